@@ -15,7 +15,6 @@ use tempfile::TempDir;
 fn signatures(criterion: &mut Criterion) {
     let folder = TempDir::new().unwrap();
     let made = genesis::dev(&folder.path().join("cluster"), &DevOptions::local(4, 1, 7000, 7100).unwrap()).unwrap();
-    let verifier = BatchVerifier::new(&made.cluster);
     let keys: Vec<SecretKey> =
         made.replicas.iter().map(|path| SecretKey::from_seed(&read_key(&path.join("voting.key")).unwrap())).collect();
     let check = |number: u16| {
@@ -27,8 +26,15 @@ fn signatures(criterion: &mut Criterion) {
     let checks: Vec<Check> = (0..256).map(check).collect();
 
     let digest = Digest::of("bench", b"to be signed");
-    criterion.bench_function("sign", |bencher| bencher.iter(|| keys[0].sign(black_box(&digest))));
-    let mut group = criterion.benchmark_group("verify");
+    let signer = synod_node::ReplicaFolder::open(&made.replicas[0]).unwrap().signer().clone();
+    criterion.bench_function("sign", |bencher| bencher.iter(|| signer.sign(black_box(&digest))));
+    criterion.bench_function("sign without assembly", |bencher| bencher.iter(|| keys[0].sign(black_box(&digest))));
+    verify(criterion, "verify", &BatchVerifier::new(&made.cluster), &checks);
+    verify(criterion, "verify with tables", &BatchVerifier::with_tables(&made.cluster), &checks);
+}
+
+fn verify(criterion: &mut Criterion, name: &str, verifier: &BatchVerifier, checks: &[Check]) {
+    let mut group = criterion.benchmark_group(name);
     for count in [1, 4, 16, 64, 256] {
         group.throughput(Throughput::Elements(count as u64));
         group.bench_with_input(BenchmarkId::from_parameter(count), &checks[..count], |bencher, checks| {

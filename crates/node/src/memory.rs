@@ -25,7 +25,7 @@ pub struct MemoryMax {
     pub replica_channels: u64,
     /// Frames from and to clients, and connections whose handshake is not finished.
     pub client_channels: u64,
-    /// Remembered signatures that need not be verified again.
+    /// Remembered signatures that need not be verified again, and tables that make verifying faster.
     pub signatures: u64,
     /// The state of the protocol.
     pub protocol: u64,
@@ -59,7 +59,7 @@ pub fn memory_max(
     MemoryMax {
         replica_channels: transport::replicas_memory(limits, members, parameters.frame_max(members)),
         client_channels: transport::clients_memory(limits),
-        signatures: verify::REMEMBERED as u64 * KnownGood::BYTES_EACH as u64,
+        signatures: verify::REMEMBERED as u64 * KnownGood::BYTES_EACH as u64 + verify::TABLES_BYTES as u64,
         protocol,
         log: protocol + MAX_PENDING as u64,
         results: RESULTS * MAX_BATCH_RESULTS as u64,

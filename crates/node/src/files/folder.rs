@@ -11,13 +11,15 @@ use super::durable::{self, create_folder};
 use super::error::{FileError, FileProblem};
 use super::key::{SecretSeed, read_labelled_key, write_key};
 use super::recovering::RecoveringMarker;
+use super::signer::NativeSigner;
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize};
 use std::net::{IpAddr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use synod_kernel::descriptor::Cluster;
-use synod_kernel::ed25519::{Ed25519Signer, SecretKey};
+use synod_kernel::ed25519::SecretKey;
+use synod_kernel::signature::Author;
 use synod_kernel::{ClientId, ReplicaId, Signer};
 
 /// The name of the descriptor in every folder.
@@ -87,7 +89,7 @@ impl ReplicaFolder {
         };
         let voting = expect(VOTING_KEY, entry.voting_key, "voting key of replica")?;
         let transport = expect(TRANSPORT_KEY, entry.transport_key, "transport key of replica")?;
-        let signer = Arc::new(Ed25519Signer::replica(id, SecretKey::from_seed(&voting)));
+        let signer = Arc::new(NativeSigner::new(Author::Replica(id), &voting));
         Ok(Self { path: path.to_owned(), cluster, id, settings, signer, transport })
     }
 
@@ -164,7 +166,7 @@ impl ClientFolder {
         };
         let whose = format!("transport key of client {}", entry.name);
         let transport = expect_key(&path.join(TRANSPORT_KEY), entry.transport_key, whose)?;
-        let signer = Arc::new(Ed25519Signer::client(key));
+        let signer = Arc::new(NativeSigner::new(Author::Client(ClientId::new(public)), &seed));
         Ok(Self { path: path.to_owned(), cluster, id: ClientId::new(public), signer, transport })
     }
 

@@ -13,6 +13,7 @@ pub(crate) mod hex;
 mod key;
 mod marker;
 mod recovering;
+mod signer;
 pub mod text;
 
 pub use cluster::ClusterFile;

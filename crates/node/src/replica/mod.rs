@@ -1,8 +1,10 @@
 //! Runs one replica: a protocol, a log, a service and connections, according to the contract of
 //! [`Process`](synod_kernel::Process).
 //!
-//! One thread runs the protocol. Others handle the sockets, verify signatures, write the log, execute batches, and save
-//! checkpoints. The queues between them stay bounded because the replica stops reading from the network when they are
+//! One thread runs the protocol and talks to other replicas. Others talk to clients, verify signatures, write the log,
+//! execute batches, and save checkpoints.
+//!
+//! The queues between them stay bounded because the replica stops reading from the network when they are
 //! full. Messages are sent only when the kernel's gate releases them, so all earlier records are durable by then. A
 //! disk error ends the replica; a full disk does not.
 

@@ -1,8 +1,11 @@
-//! The thread that handles all sockets: accepting, handshakes, reading and writing.
+//! The thread that accepts connections, does their handshakes, and reads and writes those of clients.
 //!
-//! It is separate from the protocol's thread, because strangers can cause handshakes, and members can send at line
-//! rate; neither must delay the protocol's timers or its log. The queues between the two threads are bounded by their
-//! content, and neither thread ever blocks on the other.
+//! It is separate from the protocol's thread, because strangers can cause handshakes, and a thousand clients can send
+//! at line rate; neither must delay the protocol's timers or its log. The queues between the two threads are bounded
+//! by their content, and neither thread ever blocks on the other.
+//!
+//! The few connections between replicas are on the protocol's thread, where they take turns with the protocol: to wake
+//! another thread for each vote costs more than to send it.
 
 use std::future::Future;
 use std::io;

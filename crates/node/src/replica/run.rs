@@ -40,6 +40,7 @@ use synod_kernel::gate::Gate;
 use synod_kernel::{Address, Input, Process, ReplicaId, Signer};
 use synod_state::StateMachine;
 use tokio::net::TcpListener;
+use tokio::runtime::Handle;
 use tokio::sync::{Semaphore, watch};
 use tokio::task::{JoinHandle, JoinSet};
 use tokio::time::timeout;
@@ -102,13 +103,13 @@ where
     let resume = |memory| core.resume(memory, nonce);
     let data = data::open::<P, M>(folder, machine.clone(), (options.log, &space), resume)?;
     let admission = Admission::new(machine, space, metrics.clone());
-    let failed = |action| move |source| RunError::System { action, source };
     // Dropped last, because the connections must outlive everything that uses them.
     let network = Network::start().map_err(failed("start the network thread"))?;
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build();
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     let runtime = runtime.map_err(failed("start the runtime"))?;
-    let (mut running, start) = network.enter(assemble(folder, (core, metrics), (data, admission), options))?;
-    runtime.block_on(async {
+    let assembled = assemble(folder, (core, metrics), (data, admission), options, runtime.handle());
+    let (mut running, start) = network.enter(assembled)?;
+    let ended = runtime.block_on(async {
         tracing::info!(
             "replica {} of {} runs: {} cluster {}, of which {} may {}",
             folder.id(),
@@ -121,7 +122,14 @@ where
         let result = running.driver.run(start, &mut shutdown).await;
         let closed = running.close(if shutdown.is_crash() { Duration::ZERO } else { FAREWELL }).await;
         result.and(closed)
-    })
+    });
+    // Does not wait for name lookups in progress.
+    runtime.shutdown_background();
+    ended
+}
+
+fn failed(action: &'static str) -> impl FnOnce(io::Error) -> RunError {
+    move |source| RunError::System { action, source }
 }
 
 /// A number that no process of this replica was given before.
@@ -151,6 +159,7 @@ async fn assemble<P: Process, M: StateMachine>(
     (core, metrics): (P, Arc<Metrics>),
     (data, admission): (Data<P, M>, Admission),
     options: ReplicaOptions,
+    main: &Handle,
 ) -> Result<(Running<P>, Input<P>), RunError> {
     let ReplicaOptions { protocol, verify_threads, limits, listener, admin_listener, inspection, .. } = options;
     let (cluster, scope) = (folder.cluster(), *folder.cluster().scope());
@@ -160,10 +169,9 @@ async fn assemble<P: Process, M: StateMachine>(
     let limits = affordable(patient(limits, cluster), resources::open_files_max());
     let connectivity = Connectivity::new(&scope.membership);
     let roster = Arc::new(Roster::new(limits.clone(), connectivity.clone(), metrics.clone()));
-    let (verified, inputs) = inputs();
-    let verifier = BatchVerifier::new(cluster);
+    let ((verified, inputs), verifier) = (inputs(), BatchVerifier::with_tables(cluster));
     let pool = Pool::start::<P>(verify_threads.get(), scope, &verifier, (&roster, &metrics), &verified);
-    let pool = pool.map_err(|source| RunError::System { action: "start the verification threads", source })?;
+    let (pool, in_place) = pool.map_err(failed("start the verification threads"))?;
     let status = watch::Sender::new(core.status());
     metrics.show(&status.borrow());
     let Data { log, records, executor, saver, executed, state, log_syncs, checkpoint_syncs, memory, marker } = data;
@@ -184,16 +192,16 @@ async fn assemble<P: Process, M: StateMachine>(
     let identity = TlsIdentity::new(folder.transport());
     let (stop_accepting, stopped) = watch::channel(false);
     let members = Arc::new(MemberAddresses::default());
-    let acceptor = acceptor(folder, &identity, &limits, &roster, &metrics, members.clone(), sink);
+    let acceptor = acceptor(folder, &identity, &limits, &roster, &metrics, members.clone(), (sink, main));
     let acceptor = tokio::spawn(acceptor.run(listener, stopped));
     let header = Header { domain: scope.domain, protocol, kind: FrameKind::Status };
-    let (dialers, origins) = dial_others(folder, &identity, &limits, (&connectivity, &metrics), (header, &reporter));
+    let (dialers, origins) =
+        dial_others(folder, &identity, &limits, (&connectivity, &metrics), (header, &reporter), main);
     let mut observers = observe(folder, members, connectivity.clone(), notifier.clone());
     observers.spawn(tell_of_shortage(space.clone(), origins.values().cloned().collect(), header));
     let admin = Admin::new(folder.id(), scope.membership, reporter, connectivity.clone(), metrics.clone());
     let admin = admin::serve(admin_listener, Arc::new(admin));
 
-    let failed = |action| move |source| RunError::System { action, source };
     let watch = Watch::start(space.clone()).map_err(failed("start the thread that measures the disk"))?;
     let (executor, others) = ((executor, saver), (notifier, queries.clone(), space.clone()));
     let driver = Driver {
@@ -205,6 +213,7 @@ async fn assemble<P: Process, M: StateMachine>(
         queries: Progress::new(queries),
         outgoing: Outgoing::new(scope.domain, protocol, origins, roster),
         inputs,
+        in_place,
         admission,
         status,
         stages: Stages::new(&metrics),
@@ -245,7 +254,7 @@ fn acceptor(
     roster: &Arc<Roster>,
     metrics: &Arc<Metrics>,
     members: Arc<MemberAddresses>,
-    sink: Ingress,
+    (sink, main): (Ingress, &Handle),
 ) -> Acceptor<Ingress> {
     let cluster = folder.cluster();
     let directory = Arc::new(PeerDirectory::new(cluster, folder.id()));
@@ -257,6 +266,7 @@ fn acceptor(
         metrics: metrics.clone(),
         members,
         replica_frame_max: cluster.descriptor().parameters.frame_max(&cluster.scope().membership),
+        for_replicas: main.clone(),
         sink,
     }
 }
@@ -303,6 +313,7 @@ fn dial_others(
     limits: &Limits,
     (connectivity, metrics): (&Connectivity, &Metrics),
     (header, reporter): (Header, &Reporter),
+    main: &Handle,
 ) -> (JoinSet<()>, BTreeMap<ReplicaId, Arc<Origin>>) {
     let (mut dialers, mut origins) = (JoinSet::new(), BTreeMap::new());
     let process = Bytes::from(header.frame_of(PROCESS, &reporter.twins().own()));
@@ -316,7 +327,7 @@ fn dial_others(
         ));
         origins.insert(id, origin.clone());
         let (queue, process) = (origin.queue.clone(), process.clone());
-        dialers.spawn(dial_until_finished(Dialer {
+        let dialer = Dialer {
             id,
             address: entry.address.clone(),
             source: folder.outgoing_address(),
@@ -330,7 +341,8 @@ fn dial_others(
             on_up: move || {
                 queue.push(process.clone(), Weight::Essential);
             },
-        }));
+        };
+        dialers.spawn_on(dial_until_finished(dialer), main);
     }
     (dialers, origins)
 }

@@ -24,6 +24,7 @@ use std::time::Duration;
 use synod_kernel::Address;
 use synod_kernel::frame::MAX_CLIENT_FRAME;
 use tokio::net::{TcpListener, TcpStream};
+use tokio::runtime::Handle;
 use tokio::sync::{oneshot, watch};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
@@ -124,6 +125,8 @@ pub(crate) struct Acceptor<K> {
     pub(crate) members: Arc<MemberAddresses>,
     /// Bytes of a frame from a replica, at most.
     pub(crate) replica_frame_max: usize,
+    /// The runtime that carries a connection once it has proved to be a replica's.
+    pub(crate) for_replicas: Handle,
     /// Receives the frames.
     pub(crate) sink: K,
 }
@@ -179,7 +182,19 @@ impl<K: Sink> Acceptor<K> {
             _ = evicted => Err(HandshakeError::Crowded),
         };
         match handshake {
-            Ok((stream, peer)) => self.carry(stream, peer, from).await,
+            Ok((stream, peer @ Address::Client(_))) => self.carry(stream, peer, from).await,
+            Ok((mut stream, peer @ Address::Replica(_))) => {
+                // A set, so that the task ends when this one does.
+                let (runtime, mut task) = (self.for_replicas.clone(), JoinSet::new());
+                let carry = async move {
+                    if let Err(error) = socket::adopt(stream.get_mut().0) {
+                        tracing::debug!("the network thread goes on watching the connection of {peer}: {error}");
+                    }
+                    self.carry(stream, peer, from).await;
+                };
+                task.spawn_on(carry, &runtime);
+                task.join_next().await;
+            }
             Err(error) => {
                 self.metrics.refuse_handshake(error.reason());
                 tracing::debug!("connection from {from} refused: {error}");

@@ -5,6 +5,7 @@
 
 use socket2::{SockRef, TcpKeepalive};
 use std::io;
+use std::os::fd::AsFd;
 use std::time::Duration;
 use tokio::net::TcpStream;
 
@@ -37,6 +38,12 @@ pub(crate) fn prepare(socket: &TcpStream, silence_max: Duration) -> io::Result<(
 /// The system counts milliseconds in a signed integer and refuses negative numbers.
 #[cfg(target_os = "linux")]
 const USER_TIMEOUT_MAX: Duration = Duration::from_millis(i32::MAX as u64);
+
+/// Lets the current runtime watch a socket that another one has accepted. After an error it works as before.
+pub(crate) fn adopt(socket: &mut TcpStream) -> io::Result<()> {
+    *socket = TcpStream::from_std(socket.as_fd().try_clone_to_owned()?.into())?;
+    Ok(())
+}
 
 #[cfg(test)]
 mod tests;

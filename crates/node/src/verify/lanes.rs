@@ -159,6 +159,18 @@ impl<T> Lane<T> {
         }
     }
 
+    /// Counts a frame as taken that has not waited. Returns false if it has to wait.
+    fn pass(&mut self, address: Address, bytes: usize) -> bool {
+        let (taken, held) = self.peers.get(&address).map_or((0, 0), |peer| (peer.taken, peer.bytes));
+        let has_room = self.taken < self.taken_max && taken < self.taken_of_peer_max;
+        if self.waiting > 0 || !has_room || held + bytes > self.bytes_of_peer_max {
+            return false;
+        }
+        self.peers.insert(address, Peer { waiting: VecDeque::new(), taken: taken + 1, bytes: held + bytes });
+        self.taken += 1;
+        true
+    }
+
     /// A frame of this peer is done. Returns true if another one may now be taken that had to wait before.
     fn done(&mut self, address: Address, bytes: usize) -> bool {
         let was_full = self.taken >= self.taken_max;
@@ -224,6 +236,12 @@ impl<T> Lanes<T> {
         let has_room = self.inner().lane(way).push(peer, bytes, item);
         self.changed.notify_one();
         has_room
+    }
+
+    /// Counts a frame as taken at once, if nothing waits in its lane and its peer has room. Then the caller must create
+    /// a [`Turn`] for it.
+    pub(super) fn pass(&self, Ticket { way, peer, bytes }: Ticket) -> bool {
+        self.inner().lane(way).pass(peer, bytes)
     }
 
     /// Waits for items, and takes a fair share of them for one of `readers`, at most `maximum`; returns none once the

@@ -10,9 +10,12 @@ mod inputs;
 mod lanes;
 mod pool;
 mod remembering;
+mod shortcut;
+mod table;
 
 pub use batch::BatchVerifier;
+pub(crate) use batch::TABLES_BYTES;
 pub(crate) use counted::{CountedSigner, CountedVerifier};
 pub(crate) use inputs::{Inputs, Verified, inputs};
-pub(crate) use pool::{Content, Job, Pool, PoolHandle, REMEMBERED};
+pub(crate) use pool::{Content, InPlace, Job, Pool, PoolHandle, REMEMBERED};
 pub(crate) use remembering::Remembering;

@@ -14,6 +14,7 @@ use super::counted::CountedVerifier;
 use super::inputs::{Outputs, Verified};
 use super::lanes::{Lanes, Ticket, Turn, Way};
 use super::remembering::Remembering;
+use super::shortcut::Shortcut;
 use crate::metrics::{Meter, Metrics, Stage};
 use crate::transport::{Origin, Roster};
 use bytes::Bytes;
@@ -26,6 +27,7 @@ use synod_kernel::{
     Address, Decode, Input, Invalid, Malformed, Message, Process, Request, Scope, Unverified, Verifier,
 };
 use tokio::sync::OwnedSemaphorePermit;
+use tokio::sync::mpsc;
 
 /// Frames that one thread takes at once. With more, the first ones would wait longer, and little would be saved.
 const FRAMES_AT_ONCE: usize = 32;
@@ -109,11 +111,12 @@ impl std::fmt::Display for Offence {
 }
 
 /// A waiting frame, and when it arrived.
-type Queued = (Instant, Job);
+pub(super) type Queued = (Instant, Job);
 
 /// The verification threads.
 pub(crate) struct Pool {
     lanes: Arc<Lanes<Queued>>,
+    shortcut: Arc<Shortcut>,
     threads: Vec<JoinHandle<()>>,
 }
 
@@ -121,13 +124,35 @@ pub(crate) struct Pool {
 #[derive(Clone)]
 pub(crate) struct PoolHandle {
     lanes: Arc<Lanes<Queued>>,
+    shortcut: Arc<Shortcut>,
+}
+
+/// The frames that the protocol's thread verifies itself. Once this is dropped, the threads verify all of them.
+pub(crate) struct InPlace<P: Process> {
+    worker: Worker<P>,
+    waiting: mpsc::Receiver<Queued>,
+}
+
+impl<P: Process> InPlace<P> {
+    /// Waits for a frame, and does with it what a thread would. `None` when the pool has ended. Cancel-safe.
+    pub(crate) async fn verify_next(&mut self) -> Option<()> {
+        let job = self.waiting.recv().await?;
+        self.worker.work(vec![job])
+    }
 }
 
 impl PoolHandle {
     /// Submits a frame. Returns false if it is a forwarded request for which there is no room; its client will send it
     /// again.
     pub(crate) fn submit(&self, job: Job) -> bool {
-        self.lanes.push(job.ticket(), (Instant::now(), job))
+        let (ticket, now) = (job.ticket(), Instant::now());
+        match self.shortcut.admit(&job, now.into()) {
+            Some(place) if self.lanes.pass(ticket) => {
+                place.send((now, job));
+                true
+            }
+            Some(_) | None => self.lanes.push(ticket, (now, job)),
+        }
     }
 }
 
@@ -142,31 +167,32 @@ impl Pool {
         verifier: &BatchVerifier,
         (roster, metrics): (&Arc<Roster>, &Arc<Metrics>),
         out: &Outputs<P>,
-    ) -> io::Result<Self> {
+    ) -> io::Result<(Self, InPlace<P>)> {
         let verifier = CountedVerifier::new(verifier.clone(), metrics);
         let verifier = Arc::new(Remembering::new(verifier, REMEMBERED));
-        let lanes = Lanes::new(roster.limits().replica_budget_bytes / 2);
-        let mut pool = Self { lanes: Arc::new(lanes), threads: Vec::new() };
+        let lanes = Arc::new(Lanes::new(roster.limits().replica_budget_bytes / 2));
+        let (shortcut, waiting) = Shortcut::new();
+        let mut pool = Self { lanes: lanes.clone(), shortcut: Arc::new(shortcut), threads: Vec::new() };
+        let worker = || Worker {
+            lanes: lanes.clone(),
+            count,
+            scope,
+            verifier: verifier.clone(),
+            meter: metrics.stage(Stage::Verify),
+            roster: roster.clone(),
+            metrics: metrics.clone(),
+            out: out.clone(),
+        };
         for number in 0..count {
-            let worker = Worker {
-                lanes: pool.lanes.clone(),
-                count,
-                scope,
-                verifier: verifier.clone(),
-                meter: metrics.stage(Stage::Verify),
-                roster: roster.clone(),
-                metrics: metrics.clone(),
-                out: out.clone(),
-            };
-            let thread = thread::Builder::new().name(format!("verify-{number}"));
+            let (worker, thread) = (worker(), thread::Builder::new().name(format!("verify-{number}")));
             pool.threads.push(thread.spawn(move || worker.run())?);
         }
-        Ok(pool)
+        Ok((pool, InPlace { worker: worker(), waiting }))
     }
 
     /// A handle to submit frames with.
     pub(crate) fn handle(&self) -> PoolHandle {
-        PoolHandle { lanes: self.lanes.clone() }
+        PoolHandle { lanes: self.lanes.clone(), shortcut: self.shortcut.clone() }
     }
 }
 
@@ -246,13 +272,16 @@ impl Verifier for FoundGood {
 
 impl<P: Process> Worker<P> {
     fn run(self) {
-        loop {
-            let jobs = self.lanes.take(self.count, FRAMES_AT_ONCE);
-            let Some((since, _)) = jobs.first() else { return };
-            let begun = self.meter.waited(*since, Instant::now());
-            self.verify_all(jobs);
-            self.meter.worked(begun);
-        }
+        while self.work(self.lanes.take(self.count, FRAMES_AT_ONCE)).is_some() {}
+    }
+
+    /// Verifies frames, and measures that. `None` if there are none.
+    fn work(&self, jobs: Vec<Queued>) -> Option<()> {
+        let (since, _) = jobs.first()?;
+        let begun = self.meter.waited(*since, Instant::now());
+        self.verify_all(jobs);
+        self.meter.worked(begun);
+        Some(())
     }
 
     fn verify_all(&self, jobs: Vec<Queued>) {

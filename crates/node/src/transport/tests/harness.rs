@@ -113,6 +113,7 @@ pub(super) async fn failing_site(limits: Limits, failures: usize, code: i32) -> 
         metrics,
         members: members.clone(),
         limits,
+        for_replicas: tokio::runtime::Handle::current(),
         replica_frame_max: MAX_REPLICA_FRAME,
         sink: Collect(sender, roster_kept.clone()),
     };

@@ -48,6 +48,9 @@ fn spoil(check: &mut Check, choose: &mut Seeded) {
 fn it_agrees_with_single_verification() {
     let world = world();
     let batch = BatchVerifier::new(&world.cluster);
+    let all = BatchVerifier::with_tables(&world.cluster);
+    let tables = world.authors.iter().take(2).map(|(author, key)| (*author, TabledKey::new(key.public())));
+    let some = BatchVerifier { tables: Arc::new(tables.collect()), ..batch.clone() };
     let (mut accepted, mut refused) = (0, 0);
     for seed in 0..300 {
         let mut choose = Seeded::new(seed);
@@ -60,8 +63,10 @@ fn it_agrees_with_single_verification() {
             }
         }
         let expected = world.cluster.verifier().verify(&checks);
-        assert_eq!(batch.verify(&checks), expected, "seed {seed}");
-        assert_eq!(batch.are_all_good(&checks), expected.is_ok(), "seed {seed}");
+        for batch in [&batch, &some, &all] {
+            assert_eq!(batch.verify(&checks), expected, "seed {seed}");
+            assert_eq!(batch.are_all_good(&checks), expected.is_ok(), "seed {seed}");
+        }
         if expected.is_ok() { accepted += 1 } else { refused += 1 }
     }
     assert!(accepted > 50 && refused > 50, "{accepted} accepted, {refused} refused");
