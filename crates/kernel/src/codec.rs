@@ -28,7 +28,8 @@ pub trait Encode {
 
     /// The encoding, by itself.
     fn to_bytes(&self) -> Vec<u8> {
-        let mut writer = Writer::default();
+        // Most values fit, and the others skip the first steps of growing.
+        let mut writer = Writer::with_room(64);
         self.encode(&mut writer);
         writer.into_bytes()
     }

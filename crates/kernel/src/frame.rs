@@ -134,7 +134,8 @@ impl Header {
 
     /// The same with the number of another kind, such as [`FOLLOW`].
     pub fn frame_of(&self, kind: u8, body: &impl Encode) -> alloc::vec::Vec<u8> {
-        let mut writer = Writer::default();
+        // A vote fits.
+        let mut writer = Writer::with_room(192);
         writer.raw(&[0; 4]);
         writer.raw(&[VERSION]);
         self.domain.cluster.encode(&mut writer);

@@ -163,7 +163,8 @@ impl Journal {
     /// Drops the recorded values, so that the writes are permanent. Returns whether there were any.
     pub(crate) fn keep(&mut self) -> bool {
         let has_written = !self.before.is_empty();
-        self.before.clear();
+        // Unlike `clear`, this keeps some memory for the next operation.
+        while self.before.pop_last().is_some() {}
         has_written
     }
 

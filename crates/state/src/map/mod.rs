@@ -21,6 +21,7 @@
 
 mod assemble;
 mod bounds;
+mod buffer;
 mod chunk;
 mod diff;
 mod error;

@@ -4,25 +4,30 @@
 //! [`Branch::edit`], which copies a shared branch and removes its digest. A branch in a map has at least two slots in
 //! use. No code here is recursive along a path, not even dropping.
 
+use super::buffer::joined;
 use super::hash::{self, BranchHeader, DigestCell};
 use super::nibbles;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use bytes::Bytes;
+use core::hint::black_box;
 use synod_kernel::Digest;
 
 /// A leaf: an entry of the map.
 #[derive(Debug)]
+#[repr(C)] // The digest lies beside the count of references: a checkpoint needs both of each neighbour of a change.
 pub(super) struct Leaf {
+    digest: DigestCell,
     key: Bytes,
     value: Bytes,
-    digest: DigestCell,
 }
 
 impl Leaf {
-    /// Copies both, so that the map never keeps a larger buffer alive of which they are slices.
+    /// Copies both, so that the map never keeps a larger buffer alive of which they are slices. They share one
+    /// buffer: who has compared the key finds the value in the processor's cache.
     pub(super) fn new(key: &[u8], value: &[u8]) -> Self {
-        let (key, value) = (Bytes::copy_from_slice(key), Bytes::copy_from_slice(value));
+        let mut value = joined(key, value);
+        let key = value.split_to(key.len());
         Self { key, value, digest: DigestCell::default() }
     }
 
@@ -105,8 +110,7 @@ impl Node {
 /// A branch: the place where keys diverge.
 #[derive(Clone, Debug)]
 pub(super) struct Branch {
-    /// Any key that begins with the path of this branch. It need not be in the map any more; only its first `depth`
-    /// nibbles are used.
+    /// The path of this branch in whole bytes; only its first `depth` nibbles are used.
     sample: Bytes,
     start: usize,
     depth: usize,
@@ -121,7 +125,8 @@ impl Branch {
     /// Creates the branch where `displaced`, whose slot begins at nibble `start`, and `leaf` diverge. They share
     /// `depth` nibbles.
     pub(super) fn fork(start: usize, depth: usize, mut displaced: Node, leaf: Arc<Leaf>) -> Self {
-        let sample = leaf.key.clone();
+        // A copy, because the key would keep its value alive.
+        let sample = joined(&leaf.key[..depth.div_ceil(2)], &[]);
         let (entry, occupied, children, digest) = (None, 0, Vec::with_capacity(2), DigestCell::default());
         let mut fork = Self { sample, start, depth, entry, occupied, children, digest };
         displaced.restart(depth + 1);
@@ -132,9 +137,22 @@ impl Branch {
 
     /// Prepares a branch for a change: copies it if it is shared, and removes its digest.
     pub(super) fn edit(shared: &mut Arc<Self>) -> &mut Self {
+        if Arc::strong_count(shared) > 1 {
+            shared.fetch_children();
+        }
         let branch = Arc::make_mut(shared);
         branch.digest.clear();
         branch
+    }
+
+    /// Has the processor fetch all children from memory side by side. To count a reference to one of them takes an
+    /// atomic instruction, and those would wait for one child after the other.
+    fn fetch_children(&self) {
+        let counts = self.children.iter().map(|child| match child {
+            Node::Leaf(leaf) => Arc::strong_count(leaf),
+            Node::Branch(branch) => Arc::strong_count(branch),
+        });
+        black_box(counts.fold(0, usize::wrapping_add));
     }
 
     pub(super) fn depth(&self) -> usize {
@@ -176,7 +194,8 @@ impl Branch {
 
     /// Whether `key` begins with the path of this branch, given that the first `start` nibbles agree.
     pub(super) fn leads_to(&self, key: &[u8]) -> bool {
-        nibbles::common(&self.sample, key, self.start) >= self.depth && nibbles::count(key) >= self.depth
+        nibbles::count(key) >= self.depth
+            && (self.start == self.depth || nibbles::common(&self.sample, key, self.start) >= self.depth)
     }
 
     /// Inserts a node into its slot; its path must extend that of this branch. Returns the leaf with the same key that
@@ -243,6 +262,9 @@ impl Branch {
         let mut stack = Vec::from([(self, 0)]);
         let mut digest = Digest::ZERO;
         while let Some((branch, next)) = stack.pop() {
+            if next == 0 {
+                branch.fetch_children();
+            }
             let unhashed = branch.children[next..].iter().enumerate().find_map(|(skipped, child)| match child {
                 Node::Branch(child) if child.digest.get().is_none() => Some((next + skipped + 1, child)),
                 Node::Branch(_) | Node::Leaf(_) => None,
@@ -295,6 +317,7 @@ impl Drop for Branch {
 impl Branch {
     /// Drops the leaves, and moves the branches below to `pending`.
     fn release(&mut self, pending: &mut Vec<Arc<Self>>) {
+        self.fetch_children();
         pending.extend(self.children.drain(..).filter_map(|child| match child {
             Node::Leaf(_) => None,
             Node::Branch(branch) => Some(branch),

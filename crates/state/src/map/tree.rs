@@ -74,7 +74,7 @@ impl MerkleMap {
         }
         let leaf = Arc::new(Leaf::new(key, value));
         let replaced = match &mut self.top {
-            Some(top) => place(top, leaf),
+            Some(top) => place(top, key, leaf),
             None => {
                 self.top = Some(Node::Leaf(leaf));
                 None
@@ -155,21 +155,20 @@ pub(super) fn check_key(key: &[u8]) -> Result<(), MapError> {
     if key.len() > MAX_KEY_BYTES { Err(MapError::KeyTooLong { bytes: key.len() }) } else { Ok(()) }
 }
 
-/// Inserts `leaf` into the trie below `slot`, and returns the leaf that it replaces.
-fn place(mut slot: &mut Node, leaf: Arc<Leaf>) -> Option<Arc<Leaf>> {
-    let key = leaf.key().clone();
+/// Inserts `leaf`, which has this key, into the trie below `slot`, and returns the leaf that it replaces.
+fn place(mut slot: &mut Node, key: &[u8], leaf: Arc<Leaf>) -> Option<Arc<Leaf>> {
     let mut start = 0;
-    while let Some((depth, nibble)) = way_down(slot, &key) {
+    while let Some((depth, nibble)) = way_down(slot, key) {
         start = depth + 1;
         slot = step_down(slot, nibble);
     }
     match slot {
         Node::Leaf(old) if *old.key() == key => return Some(core::mem::replace(old, leaf)),
-        Node::Branch(branch) if branch.leads_to(&key) => return Branch::edit(branch).attach(Node::Leaf(leaf)),
+        Node::Branch(branch) if branch.leads_to(key) => return Branch::edit(branch).attach(Node::Leaf(leaf)),
         Node::Leaf(_) | Node::Branch(_) => {}
     }
     let (sample, length) = slot.as_ref().path();
-    let depth = nibbles::common(sample, &key, start).min(length);
+    let depth = nibbles::common(sample, key, start).min(length);
     let displaced = core::mem::replace(slot, Node::Leaf(Arc::clone(&leaf)));
     *slot = Node::Branch(Arc::new(Branch::fork(start, depth, displaced, leaf)));
     None

@@ -339,3 +339,13 @@ fn a_write_copies_only_what_is_shared() {
     });
     assert_eq!(shared.count(), 15);
 }
+
+#[test]
+fn keys_and_values_of_every_short_length_are_read_back() {
+    let bytes: Vec<u8> = (1..=255).cycle().take(500).collect();
+    for length in 0..bytes.len() {
+        let (mut map, (key, value)) = (MerkleMap::new(), bytes[..length].split_at(length / 3));
+        assert_eq!(map.insert(key, value), Ok(None));
+        assert!(map.iter().map(|(key, value)| (&key[..], &value[..])).eq([(key, value)]));
+    }
+}
