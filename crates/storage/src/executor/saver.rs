@@ -143,9 +143,10 @@ impl<D: Disk> Saver<D> {
         self.store.discard_draft()
     }
 
-    /// Whether the last state may take more than one part.
+    /// Whether a full checkpoint is written in parts. If one part would be enough, it takes the place of the changes:
+    /// otherwise a state that changes all over would be written twice at each checkpoint.
     fn is_large(&self) -> bool {
-        self.store.newest_bytes() > self.part_bytes
+        self.renewal.is_some() || self.store.newest_bytes() > self.part_bytes.max(PACE * self.store.last_bytes())
     }
 
     /// The same on a disk that is short of room: prefers a full checkpoint also if it takes at most three quarters of
