@@ -7,6 +7,10 @@
 //!
 //! If replicas cannot answer so, the client has the operation ordered, like any other.
 
+mod stale;
+
+pub use stale::StaleReading;
+
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use bytes::Bytes;
@@ -16,12 +20,15 @@ use synod_kernel::{Digest, Malformed, Membership, Reader, ReplicaId, Seq, Writer
 /// A result of at most so many bytes is told whole by every replica.
 pub const SHORT_RESULT: usize = 1024;
 
+/// In place of a batch, asks for the newest state that a replica can show at once. It may lack acknowledged writes.
+pub const NEWEST: Seq = Seq::new(u64::MAX);
+
 /// A question to all replicas.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Query {
     /// Names it among those of its client, which uses each number once.
     pub number: u64,
-    /// The state that is asked for; none for a current one.
+    /// The state that is asked for; none for a current one. See also [`NEWEST`].
     pub at: Option<Seq>,
     /// Who tells results whole that are longer than [`SHORT_RESULT`].
     pub replier: Replier,

@@ -15,8 +15,10 @@ use bytes::Bytes;
 use std::sync::Arc;
 use std::time::Duration;
 use synod_kernel::frame::{FrameKind, Header};
+use synod_kernel::request::MAX_REQUEST_BYTES;
 use synod_kernel::{ClientId, ReplicaId, Seq};
 use synod_state::client::{Destination, Outcome, SubmitError, Ticket, UnknownTicket};
+use tokio::sync::Semaphore;
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinSet;
 use tokio::time::timeout;
@@ -26,6 +28,10 @@ const COMMANDS_MAX: usize = 256;
 /// How many verified signatures are remembered. A client has few batches in flight, each with one signature per
 /// replica.
 const SIGNATURES_REMEMBERED: usize = 512;
+/// Reads that may be stale under way, at most. Further ones wait.
+const STALE_READS_MAX: usize = 16;
+/// How long such a read takes, at most.
+const STALE_PATIENCE: Duration = Duration::from_secs(1);
 
 /// A client of a cluster. Clones share its connections and its session, which are closed when the last clone is
 /// dropped.
@@ -37,6 +43,7 @@ pub struct Client {
     metrics: Arc<Metrics>,
     identity: ClientId,
     status_timeout: Duration,
+    stale_reads: Arc<Semaphore>,
 }
 
 /// The end of a call.
@@ -114,6 +121,7 @@ impl Client {
         let connectivity = Connectivity::new(&membership);
         let (commands, waiting) = mpsc::channel(COMMANDS_MAX);
         let client = Self {
+            stale_reads: Arc::new(Semaphore::new(STALE_READS_MAX)),
             commands,
             connectivity: connectivity.clone(),
             changes: changes.clone(),
@@ -179,6 +187,21 @@ impl Client {
         let (answer, answered) = oneshot::channel();
         self.commands.send(Command::Query { operation, answer }).await.ok()?;
         answered.await.ok()?
+    }
+
+    /// Like [`Client::query`], but f+1 replicas that agree are enough. So it works while the cluster can order nothing.
+    /// The result was true once, and may lack any number of acknowledged writes, those of this client too.
+    ///
+    /// None if they do not agree within a second.
+    pub async fn query_stale(&self, operation: Bytes) -> Option<Bytes> {
+        let ask = async {
+            let operation = Some(operation).filter(|operation| operation.len() <= MAX_REQUEST_BYTES)?;
+            let _turn = self.stale_reads.acquire().await.ok()?;
+            let (answer, answered) = oneshot::channel();
+            self.commands.send(Command::StaleQuery { operation, answer }).await.ok()?;
+            answered.await.ok()?
+        };
+        timeout(STALE_PATIENCE, ask).await.ok()?
     }
 
     async fn call_to(&self, operations: Vec<Bytes>, purpose: Purpose) -> Result<Outcome, CallError> {

@@ -11,6 +11,7 @@ mod handle;
 mod options;
 mod queries;
 mod replies;
+mod stale;
 mod worker;
 
 pub use bundler::{Bundler, OperationOutcome};

@@ -6,6 +6,7 @@ use super::handle::{CallError, Settled, StatusError};
 use super::options::ClientOptions;
 use super::queries::{self, Queries};
 use super::replies::{Evidence, Heard, Replies};
+use super::stale::{self, StaleReads};
 use crate::disk_space::DiskReport;
 use crate::files::ClientFolder;
 use crate::metrics::Metrics;
@@ -24,6 +25,7 @@ use synod_kernel::{Address, Encode, ReplicaId, Request, SessionId};
 use synod_state::client::{
     Client as Logic, ClientEffect, ClientInput, ClientTimer, Destination, Outcome, Patience, Ticket,
 };
+use synod_state::query::NEWEST;
 use synod_state::query::Query;
 use tokio::sync::{Semaphore, mpsc, oneshot};
 use tokio::task::JoinSet;
@@ -50,6 +52,7 @@ pub(super) enum Purpose {
 pub(super) enum Command {
     Submit { operations: Vec<Bytes>, to: Destination, purpose: Purpose, answer: Answer },
     Query { operation: Bytes, answer: queries::Caller },
+    StaleQuery { operation: Bytes, answer: stale::Caller },
     Retry { ticket: Ticket, answer: Answer },
     Forget { ticket: Ticket },
     Status { replica: ReplicaId, answer: oneshot::Sender<Result<NodeStatus, StatusError>> },
@@ -70,6 +73,7 @@ pub(super) struct Worker {
     timers: Timers<ClientTimer>,
     /// Reads that are not ordered.
     reads: Queries,
+    stale: StaleReads,
     /// The callers that wait, by the ticket of their request. The client logic bounds the number of requests.
     calls: BTreeMap<Ticket, (Purpose, Answer)>,
     /// When a request was last known to be executed.
@@ -143,6 +147,7 @@ impl Worker {
             heard,
             timers: Timers::new(),
             reads: Queries::new(scope.membership, session, patience.widen),
+            stale: StaleReads::new(scope.membership),
             calls: BTreeMap::new(),
             executed: Instant::now(),
             queries: BTreeMap::new(),
@@ -163,6 +168,7 @@ impl Worker {
                 },
                 Some(heard) = self.heard.recv() => match heard {
                     Heard::Reply { from, reply } => self.logic.step(ClientInput::Reply { from, reply }, &mut out),
+                    Heard::Told { from, told } if told.at == Some(NEWEST) => self.stale.hear(from, told),
                     Heard::Told { from, told } => {
                         let more = self.reads.hear(from, told, Instant::now());
                         more.into_iter().for_each(|query| self.query(&query));
@@ -207,6 +213,10 @@ impl Worker {
                 let is_writing = self.calls.values().any(|(purpose, _)| *purpose == Purpose::Write);
                 let writes = is_writing || self.executed.elapsed() < IDLE;
                 self.reads.add(operation, answer, writes, Instant::now());
+            }
+            Command::StaleQuery { operation, answer } => {
+                let query = self.stale.add(operation, answer);
+                self.query(&query);
             }
             Command::Retry { ticket, answer } => match self.logic.retry(ticket, out) {
                 Ok(()) => drop(self.calls.insert(ticket, (Purpose::Write, answer))),

@@ -67,7 +67,7 @@ impl<M: StateMachine> Answering<M> {
             self.states.push_back((executed, service.clone()));
         }
         // Enough others have prepared a state that a client has reason to ask for. Perhaps a liar has named this one.
-        let is_far = question.query.at.is_some_and(|at| at > question.frontier.max(executed));
+        let is_far = question.exact().is_some_and(|at| at > question.frontier.max(executed));
         if is_far || self.held_for(question.client) >= WAITING_EACH {
             return question.answer(None);
         }
@@ -108,9 +108,9 @@ impl<M: StateMachine> Answering<M> {
         let shown = self.queries.shown(true);
         for _ in 0..self.waiting.len() {
             let Some(question) = self.waiting.pop_front() else { break };
-            let wanted = question.query.at.unwrap_or(question.frontier);
+            let wanted = question.exact().unwrap_or(question.frontier);
             let newest = self.states.iter().rev().find(|(seq, _)| *seq <= shown);
-            let state = match question.query.at {
+            let state = match question.exact() {
                 Some(at) => self.states.iter().find(|(seq, _)| *seq == at),
                 None => newest,
             };

@@ -16,6 +16,7 @@ use std::sync::{Arc, OnceLock, mpsc};
 use synod_kernel::frame::{FrameKind, Header, QUERY};
 use synod_kernel::{Address, ClientId, Domain, ReplicaId, Seq};
 use synod_state::plain;
+use synod_state::query::NEWEST;
 use synod_state::query::{Query, Seen, Told};
 
 /// What is told as long as nothing may be answered.
@@ -103,7 +104,8 @@ impl Queries {
         let query: Query = plain::decode(body).map_err(|_| Refusal("malformed content"))?;
         let frontier = self.frontier.load(Ordering::SeqCst);
         let (header, id, origin) = (self.header, self.id, origin.clone());
-        let question = Question { client, query, frontier: Seq::new(frontier), id, header, origin, _permits: permits };
+        let least = if query.at == Some(NEWEST) { 0 } else { frontier };
+        let question = Question { client, query, frontier: Seq::new(least), id, header, origin, _permits: permits };
         match self.service.get().filter(|_| frontier != NOTHING) {
             // Fails only when the replica ends.
             Some(service) => drop(service.send(Work::Answer(question))),
@@ -147,6 +149,11 @@ impl Progress {
 }
 
 impl Question {
+    /// The one state that is asked for, if not any will do from `frontier` on.
+    pub(super) fn exact(&self) -> Option<Seq> {
+        self.query.at.filter(|at| *at != NEWEST)
+    }
+
     /// Tells the client what this replica sees; none if it cannot answer, or if long results wait to be read already.
     /// An answer leaves as much room on the connection as it takes, so that replies to requests still fit.
     pub(super) fn answer(self, seen: Option<Seen>) {

@@ -138,3 +138,16 @@ fn messages_are_read_as_they_were_written() {
     let told = Told { number: 7, at: None, seen: Some(Seen { seq: Seq::new(1), results }) };
     assert_eq!(crate::plain::decode::<Told>(told.to_bytes().into()), Ok(told));
 }
+
+#[test]
+fn a_stale_read_takes_two_replicas_that_agree_however_often_one_speaks() {
+    use core::ops::ControlFlow::{Break, Continue};
+    let members = Membership::new(4, synod_kernel::Faults::Byzantine(1)).expect("3f+1");
+    let seen = |text: &'static str| Some(Seen { seq: Seq::new(3), results: Vec::from([Shown::Whole(text.into())]) });
+    let mut reading = StaleReading::new(members);
+    for (from, told) in [(0, seen("lie")), (0, seen("lie")), (1, seen("true")), (2, None)] {
+        assert_eq!(reading.hear(ReplicaId::new(from), told), Continue(()));
+    }
+    assert_eq!(reading.clone().hear(ReplicaId::new(3), seen("older")), Break(None));
+    assert_eq!(reading.hear(ReplicaId::new(3), seen("true")), Break(Some("true".into())));
+}

@@ -110,3 +110,14 @@ async fn a_client_that_has_much_to_read_gets_no_more_and_keeps_its_connection() 
         assert_eq!(site.answer().await, Some(answer));
     }
 }
+
+#[tokio::test]
+async fn a_stale_read_waits_for_the_log_and_not_for_what_is_prepared() {
+    let mut site = Site::new(9);
+    site.queries.show(Seq::new(4));
+    site.ask(Some(synod_state::query::NEWEST.get()), 5);
+    assert_eq!(site.answer().await, None);
+    site.queries.show(Seq::new(5));
+    site.answering.go_through();
+    assert_eq!(site.answer().await, Some(Some(5)));
+}
