@@ -3,22 +3,32 @@
 use crate::Error;
 use crate::replica::expect_service;
 use crate::service::{self, Failure, Service};
+use bytes::Bytes;
 use std::fmt;
 use std::marker::PhantomData;
 use std::path::Path;
+use std::sync::Arc;
 use std::time::Duration;
+use synod_node::Bundler;
 use synod_node::{ClientFolder, ClientOptions};
 use synod_state::Refusal;
-use synod_state::client::{Destination, Outcome};
+use synod_state::client::Outcome;
+use tokio::sync::Semaphore;
 
 /// How long a call goes on asking.
 const PATIENCE: Duration = Duration::from_secs(60);
+/// Requests under way, at most. A few are enough for speed; with more, calls need not wait for each other in an outage.
+const REQUESTS_MAX: usize = 48;
 
 /// A client of a service. It trusts no replica: it accepts an answer that f+1 of them give.
 ///
-/// Clones share its connections. Many calls may wait at once.
+/// Clones share its connections. Any number of calls may wait at once: they share requests, and so signatures and
+/// syncs. Replicas with full disks take a request only if none of its operations may grow the state.
 pub struct Client<S> {
     client: synod_node::Client,
+    bundler: Bundler,
+    /// Turns for operations that need a request of their own.
+    alone: Arc<Semaphore>,
     service: PhantomData<fn() -> S>,
 }
 
@@ -66,7 +76,9 @@ impl<S: Service> Client<S> {
     /// If the cluster runs another service.
     pub async fn connect_with(folder: &ClientFolder, options: ClientOptions) -> Result<Self, Error> {
         expect_service::<S>(folder.cluster())?;
-        Ok(Self { client: synod_node::Client::connect_without_proofs(folder, options).await, service: PhantomData })
+        let client = synod_node::Client::connect_without_proofs(folder, options).await;
+        let bundler = Bundler::new(client.clone(), REQUESTS_MAX);
+        Ok(Self { client, bundler, alone: Arc::new(Semaphore::new(1)), service: PhantomData })
     }
 
     /// Has an operation executed, exactly once, and returns its answer. It is sent again while the replicas are silent,
@@ -75,24 +87,16 @@ impl<S: Service> Client<S> {
     /// # Errors
     /// [`CallError`] says whether the operation was executed.
     pub async fn call(&self, operation: S::Operation) -> Result<S::Answer, CallError> {
-        let not_executed = |error: &dyn fmt::Display| CallError::NotExecuted(error.to_string());
-        let operation = service::encode(&operation).map_err(|error| not_executed(&error))?;
-        let settled = self.client.submit(vec![operation], Destination::Primary).await;
-        let settled = settled.map_err(|error| not_executed(&error))?;
-        match settled.outcome {
-            Outcome::Committed { results, .. } => {
-                let result = results.first().and_then(|result| service::decode::<service::Result<S>>(result));
-                Ok(result.ok_or(CallError::NotUnderstood)??)
-            }
-            Outcome::Rejected(refusal) => Err(refused(refusal)),
-            Outcome::Unavailable => Err(CallError::NotExecuted(
-                "no replica of this cluster answers at the addresses in its descriptor".to_owned(),
-            )),
-            Outcome::Unknown => {
-                self.client.forget(settled.ticket).await;
-                Err(CallError::Unknown)
-            }
+        let operation = service::encode(&operation).map_err(not_executed)?;
+        let outcome = self.bundler.call(operation.clone()).await.map_err(not_executed)?;
+        let had_company = matches!(outcome.request(), Outcome::Committed { results, .. } if results.len() > 1);
+        match answer::<S>(outcome.request(), outcome.index()) {
+            // It has changed nothing. The answers of a request share the room in it, so alone this one may fit.
+            Err(CallError::Failed(Failure::AnswerTooLong { .. })) if had_company => {}
+            answer => return answer,
         }
+        let _turn = self.alone.acquire().await.expect("nobody closes it");
+        answer::<S>(&self.client.call(vec![operation]).await.map_err(not_executed)?, 0)
     }
 
     /// The same for an operation that changes nothing. It is not ordered if that can be avoided, which is several times
@@ -101,13 +105,21 @@ impl<S: Service> Client<S> {
     /// # Errors
     /// As those of [`Client::call`].
     pub async fn read(&self, operation: S::Operation) -> Result<S::Answer, CallError> {
-        let found = match service::encode(&operation) {
-            Ok(operation) => self.client.query(operation).await,
-            Err(error) => return Err(CallError::NotExecuted(error.to_string())),
-        };
-        match found {
-            Some(found) => Ok(service::decode::<service::Result<S>>(&found.result).ok_or(CallError::NotUnderstood)??),
+        match self.client.query(service::encode(&operation).map_err(not_executed)?).await {
+            Some(found) => decode::<S>(Some(&found.result)),
             None => self.call(operation).await,
+        }
+    }
+
+    /// The same, but f+1 replicas are enough, so it works while the cluster can order nothing. The answer was true
+    /// once, and may lack any number of acknowledged writes.
+    ///
+    /// # Errors
+    /// As those of [`Client::call`].
+    pub async fn read_stale(&self, operation: S::Operation) -> Result<S::Answer, CallError> {
+        match self.client.query_stale(service::encode(&operation).map_err(not_executed)?).await {
+            Some(result) => decode::<S>(Some(&result)),
+            None => self.read(operation).await,
         }
     }
 
@@ -116,6 +128,27 @@ impl<S: Service> Client<S> {
     pub fn inner(&self) -> &synod_node::Client {
         &self.client
     }
+}
+
+/// The answer to the operation at this position of a request.
+fn answer<S: Service>(outcome: &Outcome, position: usize) -> Result<S::Answer, CallError> {
+    match outcome {
+        Outcome::Committed { results, .. } => decode::<S>(results.get(position)),
+        Outcome::Rejected(refusal) => Err(refused(*refusal)),
+        Outcome::Unavailable => {
+            Err(not_executed("no replica of this cluster answers at the addresses in its descriptor"))
+        }
+        Outcome::Unknown => Err(CallError::Unknown),
+    }
+}
+
+fn decode<S: Service>(result: Option<&Bytes>) -> Result<S::Answer, CallError> {
+    let result = result.and_then(|result| service::decode::<service::Result<S>>(result));
+    Ok(result.ok_or(CallError::NotUnderstood)??)
+}
+
+fn not_executed(why: impl fmt::Display) -> CallError {
+    CallError::NotExecuted(why.to_string())
 }
 
 fn refused(refusal: Refusal) -> CallError {
@@ -128,7 +161,12 @@ fn refused(refusal: Refusal) -> CallError {
 
 impl<S> Clone for Client<S> {
     fn clone(&self) -> Self {
-        Self { client: self.client.clone(), service: PhantomData }
+        Self {
+            client: self.client.clone(),
+            bundler: self.bundler.clone(),
+            alone: self.alone.clone(),
+            service: PhantomData,
+        }
     }
 }
 

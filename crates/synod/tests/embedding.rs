@@ -189,3 +189,21 @@ fn the_command_makes_clusters_for_any_service() {
     assert_eq!(file.service().unwrap().as_str(), "tally/1");
     synod(&["genesis", "dev", "--dir", text(&dir), "--service", "two words"]).expect(64, &["1 to 64 letters"]);
 }
+
+#[tokio::test]
+async fn a_thousand_calls_wait_at_once_and_each_has_the_room_of_a_request() {
+    let mut cluster = Cluster::start(4, || Tally { mistake: 0 });
+    let client = cluster.client().await;
+    let mut calls = tokio::task::JoinSet::new();
+    for number in 0..1_000 {
+        let (client, order) = (client.clone(), if number < 3 { Order::Answer(2 << 20) } else { Order::Add(1_000) });
+        calls.spawn(async move { client.call(order).await.unwrap().0 / 1_000 });
+    }
+    let mut totals = calls.join_all().await;
+    totals.sort_unstable();
+    assert!(totals.into_iter().eq(1..=1_000));
+
+    cluster.crash(2);
+    cluster.crash(3);
+    assert_eq!(client.read_stale(Order::Loop(Duration::ZERO)).await.unwrap().0, 0, "two replicas are enough");
+}
