@@ -15,6 +15,11 @@ pub trait Backend: Send + Sync + 'static {
     /// was executed.
     fn call(&self, request: Request) -> Answered<'_, Result<Answer, CallError>>;
 
+    /// The answer to a request that changes nothing, from a state that may be old. None if there is no such answer.
+    fn call_stale(&self, _request: Request) -> Answered<'_, Option<Answer>> {
+        Box::pin(async { None })
+    }
+
     /// Whether the store seems able to execute operations.
     fn has_quorum(&self) -> bool {
         true

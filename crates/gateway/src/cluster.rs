@@ -125,6 +125,10 @@ impl Backend for Cluster {
         Box::pin(self.execute(request))
     }
 
+    fn call_stale(&self, request: Request) -> Answered<'_, Option<Answer>> {
+        Box::pin(async move { Answer::parse(&self.client.query_stale(request.to_bytes().into()).await?).ok() })
+    }
+
     fn has_quorum(&self) -> bool {
         self.client.connected().len() >= self.quorum
     }

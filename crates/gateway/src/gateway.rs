@@ -4,12 +4,13 @@ use crate::Options;
 use crate::api::etcdserverpb as pb;
 use crate::backend::Backend;
 use crate::leases::Leases;
+use crate::listener::Address;
 use crate::metrics::Metrics;
 use crate::passwords::Passwords;
 use crate::responses::{no_leader, refused, timed_out, unanswered};
 use crate::tokens::Tokens;
 use crate::watches::Feed;
-use std::net::SocketAddr;
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 use synod_etcd::{
@@ -33,6 +34,18 @@ const CALLS_MAX: usize = 1024;
 /// Bytes of keys and values that one answer can have.
 const RANGE_BYTES_MAX: usize = 256 << 20;
 
+/// How long a client that accepts an old answer waits for a new one, while there seems to be a quorum.
+const FRESH_PATIENCE: Duration = Duration::from_secs(1);
+
+/// How new the answer to a read has to be.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Consistency {
+    /// It has every write that was acknowledged before.
+    Linearizable,
+    /// The same if that can be had soon; otherwise anything that was true once.
+    Serializable,
+}
+
 /// A gateway, as one of its clients may use it. All share the rest.
 #[derive(Clone)]
 pub(crate) struct Gateway {
@@ -47,13 +60,13 @@ pub(crate) struct Gateway {
     pub(crate) rights: Arc<watch::Sender<()>>,
     pub(crate) options: Options,
     /// Where it listens.
-    pub(crate) address: SocketAddr,
+    pub(crate) address: Address,
     /// Whose rights count; `None` for those of the gateway itself.
     pub(crate) caller: Option<Caller>,
 }
 
 impl Gateway {
-    pub(crate) fn new(backend: Arc<dyn Backend>, address: SocketAddr, options: Options) -> Self {
+    pub(crate) fn new(backend: Arc<dyn Backend>, address: Address, options: Options) -> Self {
         Self {
             feed: Arc::new(Feed::new(backend.clone())),
             leases: Arc::new(Leases::new(backend.clone())),
@@ -109,6 +122,23 @@ impl Gateway {
         }
     }
 
+    /// Has an operation executed that changes nothing, in an old state if no new one can be had.
+    async fn call_serializable(&self, operation: Operation) -> Result<Answer, Status> {
+        operation.check().map_err(refused)?;
+        let request = Request { caller: self.caller.clone(), operation: operation.clone() };
+        let mut fresh = pin!(self.call(operation));
+        if self.backend.has_quorum()
+            && let Ok(answer) = timeout(FRESH_PATIENCE, &mut fresh).await
+        {
+            return answer;
+        }
+        match self.backend.call_stale(request).await {
+            Some(Answer::Refused(error)) => Err(refused(error)),
+            Some(answer) => Ok(answer),
+            None => fresh.await,
+        }
+    }
+
     /// Returns once there has been no quorum for a while.
     async fn quorum_is_lost(&self) {
         let mut misses = 0;
@@ -156,10 +186,19 @@ impl Gateway {
 
     /// Reads keys in as many operations as it takes, all at one revision.
     pub(crate) async fn range(&self, request: RangeRequest) -> Result<RangeResponse, Status> {
-        let mut response = self.range_part(request.clone()).await?;
+        self.range_with(Consistency::Linearizable, request).await
+    }
+
+    /// The same for a client that may accept an old answer.
+    pub(crate) async fn range_with(
+        &self,
+        consistency: Consistency,
+        request: RangeRequest,
+    ) -> Result<RangeResponse, Status> {
+        let mut response = self.range_part(consistency, request.clone()).await?;
         let mut bytes = 0;
         while let Some(rest) = request.rest(&response) {
-            let part = self.range_part(rest).await?;
+            let part = self.range_part(consistency, rest).await?;
             bytes += part.kvs.iter().map(|kv| kv.key.len() + kv.value.len()).sum::<usize>();
             if bytes > RANGE_BYTES_MAX {
                 return Err(refused(Error::AnswerTooLarge));
@@ -169,8 +208,13 @@ impl Gateway {
         Ok(response)
     }
 
-    async fn range_part(&self, request: RangeRequest) -> Result<RangeResponse, Status> {
-        match self.call(Operation::Range(request)).await? {
+    async fn range_part(&self, consistency: Consistency, request: RangeRequest) -> Result<RangeResponse, Status> {
+        let answer = match consistency {
+            Consistency::Linearizable => self.call(Operation::Range(request)).await?,
+            // Boxed, or every call would carry the room for it.
+            Consistency::Serializable => Box::pin(self.call_serializable(Operation::Range(request))).await?,
+        };
+        match answer {
             Answer::Range(response) => Ok(response),
             _ => Err(unexpected()),
         }

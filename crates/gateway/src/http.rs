@@ -6,6 +6,7 @@ mod pages;
 use crate::backend::Backend;
 use crate::calls;
 use crate::gateway::Gateway;
+use crate::listener::{Connection, Listener};
 use crate::{Answered, Options};
 use hyper::body::Incoming;
 use hyper::header::{CONTENT_TYPE, ORIGIN};
@@ -19,8 +20,6 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 use synod_etcd::Caller;
-use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
@@ -61,10 +60,28 @@ pub enum ServeError {
 ///
 /// # Errors
 /// [`ServeError`], before it has answered anybody.
-pub async fn serve(listener: TcpListener, backend: Arc<dyn Backend>, options: Options) -> Result<(), ServeError> {
-    let address = listener.local_addr()?;
-    if !address.ip().is_loopback() && !options.is_shared {
-        return Err(ServeError::NotLoopback(address));
+pub fn serve(
+    listener: impl Into<Listener>,
+    backend: Arc<dyn Backend>,
+    options: Options,
+) -> Answered<'static, Result<(), ServeError>> {
+    serve_boxed(listener.into(), backend, options)
+}
+
+/// Neither generic nor `async`, so that the gateway is compiled here, and not again in each crate that starts one.
+#[inline(never)]
+fn serve_boxed(
+    listener: Listener,
+    backend: Arc<dyn Backend>,
+    options: Options,
+) -> Answered<'static, Result<(), ServeError>> {
+    Box::pin(accept_all(listener, backend, options))
+}
+
+async fn accept_all(listener: Listener, backend: Arc<dyn Backend>, options: Options) -> Result<(), ServeError> {
+    let address = listener.address()?;
+    if let Some(public) = address.public().filter(|_| !options.is_shared) {
+        return Err(ServeError::NotLoopback(public));
     }
     let gateway = Arc::new(Gateway::new(backend, address, options));
     let places = Arc::new(Semaphore::new(CONNECTIONS_MAX));
@@ -79,7 +96,7 @@ pub async fn serve(listener: TcpListener, backend: Arc<dyn Backend>, options: Op
         let place = places.clone().acquire_owned().await.expect("nobody closes it");
         while tasks.try_join_next().is_some() {}
         match listener.accept().await {
-            Ok((socket, _)) => {
+            Ok(socket) => {
                 let gateway = gateway.clone();
                 tasks.spawn(async move {
                     converse(socket, gateway).await;
@@ -94,24 +111,17 @@ pub async fn serve(listener: TcpListener, backend: Arc<dyn Backend>, options: Op
     }
 }
 
-async fn converse(socket: TcpStream, gateway: Arc<Gateway>) {
-    // Small answers must not wait for one another.
-    if let Err(error) = socket.set_nodelay(true) {
-        tracing::debug!("cannot send small packets at once: {error}");
-    }
+async fn converse(socket: Box<dyn Connection>, gateway: Arc<Gateway>) {
     let Some(tls) = gateway.options.tls.clone() else { return speak(socket, None, gateway).await };
     match timeout(HANDSHAKE_TIMEOUT, tls.accept(socket)).await {
-        Ok(Ok((stream, user))) => speak(stream, user, gateway).await,
+        Ok(Ok((stream, user))) => speak(Box::new(stream), user, gateway).await,
         Ok(Err(error)) => tracing::debug!("a client does not speak TLS with the gateway: {error}"),
         Err(_) => tracing::debug!("a client took too long to agree on keys"),
     }
 }
 
 /// Answers the requests of a connection, which are those of `user` if their headers name no other.
-async fn speak<S>(stream: S, user: Option<Caller>, gateway: Arc<Gateway>)
-where
-    S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
-{
+async fn speak(stream: Box<dyn Connection>, user: Option<Caller>, gateway: Arc<Gateway>) {
     let service = service_fn(move |request: Request<Incoming>| {
         let mut request = request.map(Body::new);
         if let Some(user) = &user {

@@ -6,7 +6,7 @@
 //! [`serve`] answers on one address: gRPC, the same calls as JSON below `/v3/`, and `/version`, `/health`, `/livez`,
 //! `/readyz` and `/metrics`. It behaves as the release of etcd that it names as its version, with these differences:
 //!
-//! * Every read is linearizable, also if a client says that an old answer will do.
+//! * A serializable read is stale only if no quorum answers within a second, and it still takes f+1 replicas.
 //! * There is one member, the gateway itself, so that clients that look for others do not leave it. Replicas are
 //!   changed with synod's own tools.
 //! * Users and roles restrict the gateway's clients only: who has a client's key of the cluster may do everything.
@@ -19,6 +19,7 @@ mod cluster;
 mod gateway;
 mod http;
 mod leases;
+mod listener;
 mod metrics;
 mod passwords;
 mod requests;
@@ -30,6 +31,7 @@ mod watches;
 pub use backend::{Answered, Backend, CallError};
 pub use cluster::Cluster;
 pub use http::{ServeError, serve};
+pub use listener::{Address, Listener, NoAddress};
 pub use tls::{ClientCertificates, Tls, TlsError, TlsFiles};
 
 use std::sync::Arc;

@@ -1,10 +1,12 @@
 //! Hashes passwords: slowly, so that who steals the hashes guesses slowly, and few at a time, so that logins leave the
-//! processors to others.
+//! processors to others. Users take turns, so whoever guesses the password of one delays no other.
 
 use crate::responses::refused;
 use bcrypt::{BcryptError, non_truncating_hash, non_truncating_verify};
 use bytes::Bytes;
+use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::sync::{Mutex, PoisonError, Weak};
 use std::thread::available_parallelism;
 use synod_etcd::Error;
 use tokio::sync::Semaphore;
@@ -12,15 +14,24 @@ use tonic::Status;
 
 /// How slowly: 2 to the power of this rounds, as in etcd. Its clients wait two seconds for a login.
 const COST: u32 = 10;
+/// Logins of one user that wait, at most: some twenty seconds of work. Further ones are refused.
+const WAITING_MAX: usize = 256;
+/// Bytes of a password that the hash function takes, at most.
+pub(crate) const PASSWORD_BYTES_MAX: usize = 72;
 
 pub(crate) struct Passwords {
     turns: Arc<Semaphore>,
+    /// How many turns there are, and how many of them one user may have or wait for.
+    width: usize,
+    /// Where the logins of each user wait, by the hash of its password, as long as there are any.
+    queues: Mutex<BTreeMap<Bytes, Weak<Semaphore>>>,
 }
 
 impl Default for Passwords {
     fn default() -> Self {
         let processors = available_parallelism().map_or(1, usize::from);
-        Self { turns: Arc::new(Semaphore::new((processors / 2).max(1))) }
+        let width = (processors / 2).max(1);
+        Self { turns: Arc::new(Semaphore::new(width)), width, queues: Mutex::default() }
     }
 }
 
@@ -36,11 +47,23 @@ impl Passwords {
 
     /// Checks the password that a user has given.
     pub(crate) async fn check(&self, password: String, hash: Bytes) -> Result<(), Status> {
+        let queue = self.queue_of(&hash).ok_or_else(|| refused(Error::TooManyRequests))?;
+        let _first = queue.acquire().await.expect("nobody closes it");
         let is_right = move || {
             let hash = str::from_utf8(&hash).unwrap_or_default();
             non_truncating_verify(password, hash).unwrap_or(false)
         };
         if self.in_turn(is_right).await? { Ok(()) } else { Err(refused(Error::AuthFailed)) }
+    }
+
+    /// The queue of the user with this hash, unless it is full.
+    fn queue_of(&self, hash: &Bytes) -> Option<Arc<Semaphore>> {
+        let mut queues = self.queues.lock().unwrap_or_else(PoisonError::into_inner);
+        queues.retain(|_, queue| queue.strong_count() > 0);
+        let known = queues.entry(hash.clone()).or_default();
+        let queue = known.upgrade().unwrap_or_else(|| Arc::new(Semaphore::new(self.width)));
+        *known = Arc::downgrade(&queue);
+        (Arc::strong_count(&queue) <= WAITING_MAX).then_some(queue)
     }
 
     async fn in_turn<T: Send + 'static>(&self, work: impl FnOnce() -> T + Send + 'static) -> Result<T, Status> {
@@ -53,3 +76,6 @@ impl Passwords {
         work.await.map_err(|_| Status::unavailable("etcdserver: server stopped"))
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -1,5 +1,6 @@
 //! TLS towards clients, with the files that etcd takes for it.
 
+use crate::listener::Connection;
 use rustls::crypto::aws_lc_rs;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
@@ -12,7 +13,6 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant, SystemTime};
 use synod_etcd::{Caller, MAX_NAME_BYTES};
-use tokio::net::TcpStream;
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
 use x509_cert::Certificate;
@@ -81,7 +81,7 @@ impl Tls {
     }
 
     /// Shakes hands with a client, and says which user it is if its certificate does.
-    pub(crate) async fn accept(&self, socket: TcpStream) -> io::Result<(TlsStream<TcpStream>, Option<Caller>)> {
+    pub(crate) async fn accept<S: Connection>(&self, socket: S) -> io::Result<(TlsStream<S>, Option<Caller>)> {
         let stream = TlsAcceptor::from(self.config()).accept(socket).await?;
         let names_users = self.files.clients.as_ref().is_some_and(|clients| clients.name_users);
         let certificate = stream.get_ref().1.peer_certificates().and_then(|chain| chain.first());

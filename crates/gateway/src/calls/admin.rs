@@ -16,9 +16,10 @@ pub(super) fn client_url<B>(gateway: &Gateway, request: &Request<B>) -> String {
     let host = request.headers().get(header::HOST).and_then(|host| host.to_str().ok()?.parse::<Authority>().ok());
     let used = request.uri().authority().cloned().or(host);
     let scheme = if gateway.options.tls.is_some() { "https" } else { "http" };
-    match used.filter(|used| used.port_u16() == Some(gateway.address.port())) {
+    match used.filter(|used| matches!(gateway.address, crate::Address::Tcp(own) if used.port_u16() == Some(own.port())))
+    {
         Some(used) => format!("{scheme}://{used}"),
-        None => format!("{scheme}://{}", gateway.address),
+        None => gateway.address.url(&gateway.options),
     }
 }
 
@@ -49,7 +50,7 @@ pub(super) async fn status(gateway: Arc<Gateway>, _: pb::StatusRequest) -> Resul
         downgrade_info: Some(pb::DowngradeInfo::default()),
         ..pb::StatusResponse::default()
     };
-    if gateway.options.is_shared && !gateway.address.ip().is_loopback() {
+    if gateway.options.is_shared && gateway.address.public().is_some() {
         response.errors.push("synod: this gateway is shared, and its clients have to trust it".to_owned());
     }
     if !gateway.backend.has_quorum() {

@@ -3,6 +3,7 @@
 use super::Call;
 use crate::api::{authpb, etcdserverpb as pb};
 use crate::gateway::{Gateway, unexpected};
+use crate::passwords::PASSWORD_BYTES_MAX;
 use crate::responses::refused;
 use authpb::permission::Type;
 use hyper::http;
@@ -17,7 +18,7 @@ pub(super) async fn answer(call: Call, method: &str) -> Option<http::Response<Bo
         "AuthEnable" => call.unary(enable).await,
         "AuthDisable" => call.unary(disable).await,
         "AuthStatus" => call.unary(status).await,
-        "Authenticate" => call.unary(authenticate).await,
+        "Authenticate" => call.patiently().unary(authenticate).await,
         "UserAdd" => call.unary(user_add).await,
         "UserGet" => call.unary(user_get).await,
         "UserList" => call.unary(user_list).await,
@@ -101,10 +102,16 @@ async fn authenticate(
     request: pb::AuthenticateRequest,
 ) -> Result<pb::AuthenticateResponse, Status> {
     let pb::AuthenticateRequest { name, password } = request;
+    if password.len() > PASSWORD_BYTES_MAX || name.len() > synod_etcd::MAX_NAME_BYTES {
+        // It is nobody's, and must not take up memory while it waits.
+        return Err(refused(Error::AuthFailed));
+    }
+    let permit = gateway.calls.acquire().await.expect("nobody closes it");
     let (revision, known) = ask(&gateway.itself(), AuthRequest::UserPassword { name: name.clone() }).await?;
+    drop(permit);
     let AuthResponse::Password { hash, auth_revision } = known else { return Err(unexpected()) };
     let checked = gateway.passwords.check(password, hash).await;
-    checked.inspect_err(|_| tracing::warn!("somebody has given a wrong password for the user {name:?}"))?;
+    checked.inspect_err(|why| tracing::warn!("a login of the user {name:?} was refused: {}", why.message()))?;
     let token = gateway.tokens.issue(&name, auth_revision);
     Ok(pb::AuthenticateResponse { header: Some(gateway.header(revision)), token })
 }

@@ -1,14 +1,15 @@
 //! Calls about keys.
 
 use crate::api::etcdserverpb as pb;
-use crate::gateway::{Gateway, unexpected};
+use crate::gateway::{Consistency, Gateway, unexpected};
 use crate::{requests, responses};
 use std::sync::Arc;
 use synod_etcd::{Answer, Operation, Revision};
 use tonic::Status;
 
 pub(super) async fn range(gateway: Arc<Gateway>, request: pb::RangeRequest) -> Result<pb::RangeResponse, Status> {
-    let response = gateway.range(requests::range(request)?).await?;
+    let consistency = if request.serializable { Consistency::Serializable } else { Consistency::Linearizable };
+    let response = gateway.range_with(consistency, requests::range(request)?).await?;
     let header = gateway.header(response.revision);
     Ok(responses::range(response, header))
 }

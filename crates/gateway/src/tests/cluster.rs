@@ -71,7 +71,7 @@ impl Site {
 }
 
 #[tokio::test]
-async fn one_replica_may_fail_and_two_are_too_many() {
+async fn one_replica_may_fail_and_without_two_only_stale_reads_go_on() {
     let mut site = Site::start();
     let gateway = Served::with(Arc::new(Cluster::connect(&site.client()).await)).await;
 
@@ -83,8 +83,14 @@ async fn one_replica_may_fail_and_two_are_too_many() {
     assert_eq!((&*read.kvs[0].value, read.kvs[0].version), (&b"2"[..], 2));
 
     site.stop_one();
-    let refused = soon(gateway.call::<pb::RangeResponse>("KV/Range", request)).await;
+    let refused = soon(gateway.call::<pb::RangeResponse>("KV/Range", request.clone())).await;
     assert_eq!(refused.unwrap_err().code(), Code::Unavailable);
+
+    let stale = pb::RangeRequest { serializable: true, ..request };
+    assert_eq!(soon(gateway.call::<pb::RangeResponse>("KV/Range", stale.clone())).await.unwrap(), read);
+    site.stop_one();
+    let refused = soon(gateway.call::<pb::RangeResponse>("KV/Range", stale)).await;
+    assert_eq!(refused.unwrap_err().code(), Code::Unavailable, "one replica is never believed");
     site.replicas.into_iter().for_each(stop);
 }
 

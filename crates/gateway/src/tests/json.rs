@@ -93,3 +93,23 @@ async fn web_pages_are_refused() {
     socket.read_to_string(&mut text).await.unwrap();
     assert!(text.starts_with("HTTP/1.1 403"), "{text}");
 }
+
+#[tokio::test]
+async fn a_unix_socket_is_served_and_replaces_only_a_dead_one() {
+    use crate::{Address, Listener};
+    let folder = tempfile::tempdir().unwrap();
+    let (path, precious) = (folder.path().join("socket"), folder.path().join("precious"));
+    std::fs::write(&precious, "data").unwrap();
+    assert!(Listener::bind(&Address::Unix(precious)).await.is_err());
+    let address: Address = format!("unix://{}", path.display()).parse().unwrap();
+    // It never listens, so it refuses connections even while a child of another test has inherited it.
+    tokio::net::UnixSocket::new_stream().unwrap().bind(&path).unwrap();
+    let listener = Listener::bind(&address).await.unwrap();
+    assert!(Listener::bind(&address).await.is_err());
+
+    tokio::spawn(crate::serve(listener, std::sync::Arc::new(super::Memory::default()), crate::Options::default()));
+    let (mut socket, mut answer) = (tokio::net::UnixStream::connect(&path).await.unwrap(), String::new());
+    socket.write_all(b"POST /v3/cluster/member/list HTTP/1.0\r\nContent-Length: 2\r\n\r\n{}").await.unwrap();
+    socket.read_to_string(&mut answer).await.unwrap();
+    assert!(answer.contains(&format!(r#""clientURLs":["{address}"]"#)), "{answer}");
+}

@@ -9,13 +9,11 @@ use crate::session::block_on;
 use crate::stderr;
 use clap::Args;
 use clap::builder::BoolishValueParser;
-use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
-use synod_gateway::{ClientCertificates, Cluster, Options, ServeError, Tls, TlsFiles, serve};
+use synod_gateway::{Address, ClientCertificates, Cluster, Listener, Options, ServeError, Tls, TlsFiles, serve};
 use synod_node::ClientFolder;
-use tokio::net::TcpListener;
 
 /// Serve etcd's clients
 ///
@@ -31,9 +29,9 @@ pub(crate) struct Gateway {
     /// The client's folder
     #[arg(long, default_value = "cluster/client")]
     dir: PathBuf,
-    /// Where to listen
-    #[arg(long, value_name = "IP:PORT", default_value = "127.0.0.1:2379")]
-    listen: SocketAddr,
+    /// Where to listen: IP:PORT, or unix://PATH for those who may write to that file
+    #[arg(long, value_name = "ADDRESS", default_value = "127.0.0.1:2379")]
+    listen: Address,
     /// Let other machines use it; they trust it then as they would trust a single server of etcd
     #[arg(long)]
     shared: bool,
@@ -67,26 +65,25 @@ pub(crate) fn run(arguments: &Gateway) -> Result<(), Failure> {
                         with `synod genesis dev --service etcd`";
         return Err(Failure::new(Cause::Configuration, sentence));
     }
-    let listen = arguments.listen;
+    let listen = &arguments.listen;
     let options = arguments.options()?;
-    let scheme = if options.tls.is_some() { "https" } else { "http" };
     block_on(async {
         let mut interrupts = Interrupts::new()?;
-        let listener = TcpListener::bind(listen).await;
+        let listener = Listener::bind(listen).await;
         let listener = listener.map_err(|error| {
             let sentence =
                 format!("cannot listen on {listen}: {error}; --listen takes another address, and port 0 any");
             Failure::new(Cause::Disk, sentence)
         })?;
-        let address = listener.local_addr().map_or(listen, |address| address);
-        if !address.ip().is_loopback() && options.tls.is_none() {
+        let address = listener.address().unwrap_or_else(|_| listen.clone());
+        if address.public().is_some() && options.tls.is_none() {
             tracing::warn!(
                 "others can read and change on the way what clients on other machines send, passwords included; \
                  --cert-file and --key-file let them speak TLS"
             );
         }
         let cluster = Cluster::connect(&folder).await;
-        output::print(&format!("etcd's clients are served at {scheme}://{address}\n"))?;
+        output::print(&format!("etcd's clients are served at {}\n", address.url(&options)))?;
         tokio::select! {
             ended = serve(listener, Arc::new(cluster), options) => ended.map_err(|error| {
                 match error {

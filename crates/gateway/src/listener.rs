@@ -1,0 +1,130 @@
+//! Where a gateway listens: on a port, or on a Unix socket, whose file says who may connect.
+
+use std::net::SocketAddr;
+use std::os::unix::fs::FileTypeExt;
+use std::path::PathBuf;
+use std::str::FromStr;
+use std::{fmt, fs, io};
+use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::net::{TcpListener, UnixListener, UnixStream};
+
+/// An address to listen on: `IP:PORT` or `unix://PATH`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Address {
+    /// A port.
+    Tcp(SocketAddr),
+    /// The file of a socket.
+    Unix(PathBuf),
+}
+
+/// A text that is no [`Address`].
+#[derive(Clone, Copy, Debug, thiserror::Error)]
+#[error("write IP:PORT, such as 127.0.0.1:2379, or unix://PATH")]
+pub struct NoAddress;
+
+impl Address {
+    /// The address and the port, if other machines may reach them.
+    pub fn public(&self) -> Option<SocketAddr> {
+        match self {
+            Self::Tcp(address) => Some(*address).filter(|address| !address.ip().is_loopback()),
+            Self::Unix(_) => None,
+        }
+    }
+
+    /// How etcd's clients name a gateway there with these options.
+    pub fn url(&self, options: &crate::Options) -> String {
+        let secure = if options.tls.is_some() { "s" } else { "" };
+        match self {
+            Self::Tcp(address) => format!("http{secure}://{address}"),
+            Self::Unix(path) => format!("unix{secure}://{}", path.display()),
+        }
+    }
+}
+
+impl FromStr for Address {
+    type Err = NoAddress;
+
+    fn from_str(text: &str) -> Result<Self, NoAddress> {
+        match text.strip_prefix("unix://").or_else(|| text.strip_prefix("unix:")) {
+            Some("") => Err(NoAddress),
+            Some(path) => Ok(Self::Unix(path.into())),
+            None => text.parse().map(Self::Tcp).map_err(|_| NoAddress),
+        }
+    }
+}
+
+impl fmt::Display for Address {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Tcp(address) => address.fmt(f),
+            Self::Unix(path) => write!(f, "unix://{}", path.display()),
+        }
+    }
+}
+
+/// A socket that listens.
+#[derive(Debug)]
+pub enum Listener {
+    /// On a port.
+    Tcp(TcpListener),
+    /// On a file.
+    Unix(UnixListener),
+}
+
+/// A connection of either kind.
+pub(crate) trait Connection: AsyncRead + AsyncWrite + Unpin + Send {}
+
+impl<S: AsyncRead + AsyncWrite + Unpin + Send> Connection for S {}
+
+impl Listener {
+    /// Listens. The file of a socket on which nobody listens any more is replaced, and no other file.
+    ///
+    /// # Errors
+    /// If the address is in use, or the system refuses it.
+    pub async fn bind(address: &Address) -> io::Result<Self> {
+        match address {
+            Address::Tcp(address) => TcpListener::bind(address).await.map(Self::Tcp),
+            Address::Unix(path) => {
+                let is_socket = fs::symlink_metadata(path).is_ok_and(|file| file.file_type().is_socket());
+                let is_refused = |error: io::Error| error.kind() == io::ErrorKind::ConnectionRefused;
+                if is_socket && UnixStream::connect(path).await.is_err_and(is_refused) {
+                    fs::remove_file(path)?;
+                }
+                UnixListener::bind(path).map(Self::Unix)
+            }
+        }
+    }
+
+    /// Where it listens.
+    ///
+    /// # Errors
+    /// If the system does not tell.
+    pub fn address(&self) -> io::Result<Address> {
+        Ok(match self {
+            Self::Tcp(listener) => Address::Tcp(listener.local_addr()?),
+            Self::Unix(listener) => {
+                Address::Unix(listener.local_addr()?.as_pathname().map(Into::into).unwrap_or_default())
+            }
+        })
+    }
+
+    pub(crate) async fn accept(&self) -> io::Result<Box<dyn Connection>> {
+        match self {
+            Self::Tcp(listener) => {
+                let (socket, _) = listener.accept().await?;
+                // Small answers must not wait for one another.
+                if let Err(error) = socket.set_nodelay(true) {
+                    tracing::debug!("cannot send small packets at once: {error}");
+                }
+                Ok(Box::new(socket))
+            }
+            Self::Unix(listener) => Ok(Box::new(listener.accept().await?.0)),
+        }
+    }
+}
+
+impl From<TcpListener> for Listener {
+    fn from(listener: TcpListener) -> Self {
+        Self::Tcp(listener)
+    }
+}

@@ -1,0 +1,21 @@
+//! Guesses at one password leave other users their logins.
+#![allow(clippy::unwrap_used)]
+
+use super::*;
+use tokio::task::JoinSet;
+use tonic::Code;
+
+#[tokio::test]
+async fn a_login_passes_the_guesses_at_another_user_which_are_bounded() {
+    let passwords = Arc::new(Passwords { turns: Arc::new(Semaphore::new(0)), width: 1, queues: Mutex::default() });
+    let [root, ann] = ["root", "ann"].map(|password| Bytes::from(non_truncating_hash(password, 4).unwrap()));
+    let mut guesses = JoinSet::new();
+    for _ in 0..=WAITING_MAX {
+        let (passwords, root) = (passwords.clone(), root.clone());
+        guesses.spawn(async move { passwords.check("guess".to_owned(), root).await.unwrap_err().code() });
+    }
+    assert_eq!(guesses.join_next().await.unwrap().unwrap(), Code::ResourceExhausted);
+    passwords.turns.add_permits(1);
+    passwords.check("ann".to_owned(), ann).await.unwrap();
+    assert!(std::iter::from_fn(|| guesses.try_join_next()).count() < 10);
+}
