@@ -163,7 +163,7 @@ fn pbft_tocs_who_lacks_nothing_is_sent_nothing() {
 }
 
 #[test]
-fn pbft_tocs_one_answer_shows_no_more_than_eight_megabytes() {
+fn pbft_tocs_one_answer_shows_no_more_than_two_megabytes() {
     static MEGABYTE: [u8; 1 << 20] = [0; 1 << 20];
     let parameters = Parameters { checkpoint_interval: 100, window: 200, pipeline: 4, ..Parameters::default() };
     let mut cluster = Cluster::with(4, 1, parameters);
@@ -173,7 +173,7 @@ fn pbft_tocs_one_answer_shows_no_more_than_eight_megabytes() {
         cluster.deliver_all();
     }
     cluster.hand(3, 0, &report(0, true, 0, true));
-    assert_eq!(decisions(&cluster, 0), (1..=8).map(|seq| (seq, seq == 8)).collect::<Vec<_>>());
+    assert_eq!(decisions(&cluster, 0), [(1, false), (2, true)]);
 }
 
 /// Sixteen megabytes, with four replicas.
