@@ -27,6 +27,9 @@
 //!   of order n messages, not n^2.
 //! * If nobody asks in time, replicas leave by themselves, as in PBFT, and the leader after that has its turn.
 //!
+//! As in PBFT, nobody suspects a leader before a strong quorum has left for its ballot: a replica that has lost its log
+//! relies on that. If the ballot does not start, replicas get each other's 1b in answer to their reports of progress.
+//!
 //! # Ballots are bounded
 //! A faulty replica must not use up the ballots, nor take the largest one. Ballots follow one another without gaps,
 //! and nobody promises ballot b before f+1 replicas have signed that they suspect the leader of b-1; the 1a message
@@ -39,7 +42,7 @@ use crate::pbft::{Cause, Out, Succession};
 use alloc::sync::Arc;
 use synod_kernel::certificate::Weak;
 use synod_kernel::descriptor::Parameters;
-use synod_kernel::{Certificate, Membership, Scope, Signer, Target, View};
+use synod_kernel::{Certificate, Scope, Signer, Target, View};
 
 pub use crate::pbft::{Checkpoint, Commit, Config, NewView, PrePrepare, Prepare, Replica, Suspect, ViewChange};
 
@@ -70,10 +73,5 @@ impl Succession for Asked {
 
     fn hears_report(&self, config: &Config, ballot: View) -> Target {
         if config.is_primary(ballot) { Target::Others } else { Target::One(config.primary(ballot)) }
-    }
-
-    /// Only the leader sees the reports of others. Nobody runs ahead for that, because it takes f+1 to leave a ballot.
-    fn reports_to_wait(&self, _: &Membership) -> usize {
-        1
     }
 }

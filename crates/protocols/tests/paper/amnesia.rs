@@ -2,7 +2,7 @@
 //! again. The cluster of these tests remembers every promise, also of a replica that does not.
 
 use super::reads::frontier;
-use crate::support::{Cluster, hint, id, vow};
+use crate::support::{Cluster, hint, vow};
 use synod_kernel::process::Memory;
 use synod_kernel::{Input, Message, Process, Record, Seq, View};
 use synod_protocols::pbft::{Commit, Hint, Inquiry, Replica, Suspect, Timer, ViewChange, Vow};
@@ -41,8 +41,8 @@ fn is_vote(message: &Message<Replica>) -> bool {
 #[test]
 fn a_replica_without_its_log_comes_back_and_is_needed_again() {
     for (n, f) in [(4, 1), (5, 1), (7, 2)] {
-        for loses_state in [false, true] {
-            let mut cluster = Cluster::new(n, f);
+        let clusters = |loses_state| [(Cluster::new(n, f), loses_state), (Cluster::ballots(n, f), loses_state)];
+        for (mut cluster, loses_state) in [false, true].into_iter().flat_map(clusters) {
             cluster.run(1..=7);
             cluster.tick(8);
             lose_log(&mut cluster, n - 1, loses_state);
@@ -57,6 +57,7 @@ fn a_replica_without_its_log_comes_back_and_is_needed_again() {
             for number in 8..=12 {
                 cluster.submit_all(number);
                 cluster.time_out(f..n);
+                cluster.fire_shortest();
                 cluster.tick(2);
             }
             cluster.assert_executed(f..n, &(1..=12).collect::<Vec<_>>());
@@ -320,10 +321,15 @@ fn a_folder_made_anew_does_not_pass_for_a_new_replica() {
 }
 
 #[test]
-fn where_one_report_is_enough_to_suspect_nobody_starts_without_its_log() {
-    let cluster = Cluster::ballots(4, 1);
-    assert!(!Replica::new(cluster.config(0)).resume(Memory::Lost, 1));
-    assert!(Replica::new(cluster.config(0)).resume(Memory::Kept, 1));
-    assert_eq!(cluster.nodes[0].core.view(), View::new(0));
-    assert_eq!(id(0).get(), 0);
+fn nobody_gives_up_a_ballot_that_no_strong_quorum_has_left_for() {
+    let mut cluster = Cluster::ballots(4, 1);
+    cluster.isolate(2);
+    for from in [0, 3] {
+        let suspicion = Message::Hint(Hint::Suspect(cluster.sign(from, Suspect { view: View::new(0) })));
+        cluster.hand(from, 2, &suspicion);
+    }
+    let is_for_ballot = |timer: &Timer| *timer == Timer::NewView(View::new(1));
+    assert!(cluster.fire_first(2, is_for_ballot));
+    assert_eq!(cluster.status(2).view, View::new(1));
+    assert!(!cluster.fire_first(2, is_for_ballot), "with a liar it could promise ballots that nobody knows of");
 }

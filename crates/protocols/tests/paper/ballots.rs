@@ -72,6 +72,7 @@ fn bpcon_5_a_leader_that_does_not_ask_loses_its_turn() {
     cluster.time_out(2..7);
     for _ in 0..4 {
         cluster.fire_shortest();
+        cluster.tick(2);
     }
     cluster.assert_executed(2..7, &[1, 2, 3]);
     assert_eq!(cluster.status(2).view, View::new(2));

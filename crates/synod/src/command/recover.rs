@@ -31,5 +31,5 @@ pub(crate) fn run(arguments: &Recover) -> Result<(), Failure> {
 
 /// Whether the protocol has rules for a replica without its log, and the others can be a strong quorum.
 pub(crate) fn can_recover(protocol: Protocol, members: &Membership) -> bool {
-    protocol == Protocol::Pbft && usize::from(members.size()) > members.strong()
+    matches!(protocol, Protocol::Pbft | Protocol::ByzantinePaxos) && usize::from(members.size()) > members.strong()
 }

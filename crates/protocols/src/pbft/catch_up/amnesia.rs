@@ -22,9 +22,8 @@
 //! *It never voted in its first view or later.* To vote in view v it had entered v, so a strong quorum had left for v.
 //! It shares a correct replica other than this one with the strong quorum of others that answered, and that one was in
 //! v or later when it did. To report for v+1 it had proof that a correct replica suspected the primary of v, and none
-//! does before a strong quorum has left for v. ([`Succession::reports_to_wait`]: where one report is enough to suspect,
-//! this does not hold, and a replica that has forgotten does not start.) So its lost votes are for views below its
-//! first, its lost reports for that one at most, and those are true: it has not voted in a lower view since.
+//! does before a strong quorum has left for v. So its lost votes are for views below its first, its lost reports for
+//! that one at most, and those are true: it has not voted in a lower view since.
 //!
 //! *Nothing that was decided is lost.* The view in which it votes again was started by reports of others alone, or by
 //! reports that it made before it forgot. What was decided below is proved in them, because a strong quorum had
@@ -35,8 +34,6 @@
 //! itself, and could not help to begin one. How often is bounded for each replica, so that a faulty one can disturb the
 //! others only a little, however many there are. All this takes a strong quorum of others, so a replica that has
 //! forgotten counts as one of the f that may be faulty until it votes again.
-//!
-//! [`Succession::reports_to_wait`]: crate::pbft::Succession::reports_to_wait
 
 use crate::pbft::message::{Hint, Inquiry, Vow};
 use crate::pbft::replica::{Out, Replica};
@@ -151,8 +148,7 @@ impl Replica {
     pub(crate) fn resume_with(&mut self, memory: Memory, nonce: u64) -> bool {
         let members = self.config.membership();
         let others = usize::from(members.size()) - 1;
-        let is_bounded = self.config.succession().reports_to_wait(members) >= members.strong();
-        if others < members.strong() || !is_bounded {
+        if others < members.strong() {
             return memory == Memory::Kept;
         }
         self.past.nonce = nonce;

@@ -19,14 +19,14 @@ use synod_kernel::{Certificate, Digest, ReplicaId, Signed, Target, View};
 const FETCH_MAX: usize = 32;
 
 impl Replica {
-    /// With a strong quorum of view-change messages the new primary starts the view. With as many as the succession
-    /// asks for, everybody starts to wait for that. [PBFT-OSDI99 §4.4] [PBFT-TOCS02]
+    /// With a strong quorum of view-change messages the new primary starts the view, and everybody starts to wait
+    /// for that. [PBFT-OSDI99 §4.4] [PBFT-TOCS02]
     pub(crate) fn try_new_view(&mut self, out: &mut Out) {
         let (view, Mode::ViewChange(wait)) = (self.view(), self.view.mode()) else { return };
         let members = *self.config.membership();
         // If this replica had heard of a later view, it would have left for that one.
         let left = self.departures.asking_for(view).count();
-        if left >= self.config.succession().reports_to_wait(&members) && wait == Wait::Quorum {
+        if left >= members.strong() && wait == Wait::Quorum {
             self.view.wait(Wait::Start);
             self.tell_waiting(left, out);
             out.arm(Timer::NewView(view), self.view_timeout());

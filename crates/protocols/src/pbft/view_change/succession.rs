@@ -2,7 +2,7 @@
 //!
 //! A view ends because f+1 replicas suspect its primary, and the next begins with a strong quorum of reports of what
 //! prepared. Whatever a variant does in between, these two keep it safe, and keep f faulty replicas from making anybody
-//! leave. A variant decides who begins, who is told, and for how long a replica waits. [`Spontaneous`] is PBFT's way.
+//! leave. A variant decides who begins, and who is told. [`Spontaneous`] is PBFT's way.
 
 use super::story::Cause;
 use crate::pbft::config::Config;
@@ -10,7 +10,7 @@ use crate::pbft::replica::{Out, Replica};
 use crate::pbft::statement::Suspect;
 use core::fmt::Debug;
 use synod_kernel::certificate::Weak;
-use synod_kernel::{Certificate, Membership, Target, View};
+use synod_kernel::{Certificate, Target, View};
 
 /// The way from one view to the next.
 pub(crate) trait Succession: Debug + Send + Sync {
@@ -19,10 +19,6 @@ pub(crate) trait Succession: Debug + Send + Sync {
 
     /// Who hears at once what this replica reports when it leaves for `view`. Others learn of it if they ask.
     fn hears_report(&self, config: &Config, view: View) -> Target;
-
-    /// How many reports for a view this replica must have seen, its own included, before it measures how long the
-    /// view takes to start.
-    fn reports_to_wait(&self, members: &Membership) -> usize;
 }
 
 /// Whoever has the proof leaves by itself and tells everybody. [PBFT-OSDI99 §4.4]
@@ -36,10 +32,5 @@ impl Succession for Spontaneous {
 
     fn hears_report(&self, _: &Config, _: View) -> Target {
         Target::Others
-    }
-
-    /// With a strong quorum all correct replicas come to be in the same view, long enough. [PBFT-TOCS02]
-    fn reports_to_wait(&self, members: &Membership) -> usize {
-        members.strong()
     }
 }
