@@ -201,6 +201,7 @@ impl Series for Enumeration {
         let attack = Attack::named(ATTACK, self.protocol).expect("copies are made of any protocol");
         let corrupt = self.scenario(number).twins;
         let options = Options {
+            segment_bytes: synod_sim::options::SEGMENT_BYTES,
             seed: number,
             membership,
             corrupt,

@@ -16,6 +16,8 @@ use synod_kernel::{Membership, ReplicaId};
 
 /// One second of virtual time.
 pub const SECOND: u64 = 1_000_000;
+/// Segments of a log that are used up often, and too small for parity.
+pub const SEGMENT_BYTES: u64 = 16 << 10;
 /// One millisecond of virtual time.
 pub const MILLISECOND: u64 = 1_000;
 
@@ -51,6 +53,8 @@ pub struct Options {
     pub speed: Speed,
     /// When all faults end.
     pub heal_at: u64,
+    /// Bytes of a segment of the logs. Seeds and traces have [`SEGMENT_BYTES`].
+    pub segment_bytes: u64,
     /// After that the run ends when nothing was executed or fetched for this long, and in any case after four times as
     /// long. Everything has to be finished then.
     pub budget: u64,
@@ -224,6 +228,7 @@ impl Options {
             faults,
             speed: Speed::draw(choose),
             heal_at,
+            segment_bytes: SEGMENT_BYTES,
             budget: 60 * SECOND,
             nudge_every: 2 * SECOND,
             checkpoints: 0,

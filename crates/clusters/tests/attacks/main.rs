@@ -3,5 +3,6 @@
 
 mod beyond;
 mod cluster;
+mod damaged_logs;
 mod two_attacks;
 mod withstood;

@@ -138,6 +138,7 @@ impl Options {
             faults,
             speed,
             heal_at,
+            segment_bytes: _,
             budget,
             nudge_every,
             checkpoints,

@@ -15,6 +15,7 @@ use synod_kernel::ReplicaId;
 use synod_kernel::chooser::Chooser;
 use synod_kernel::process::{Process, Status};
 use synod_state::client::Destination;
+use synod_storage::MemoryDisk;
 
 /// The condition of a replica.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -75,6 +76,19 @@ impl<S: Scenario> World<S> {
         if matches!(self.condition(at), Condition::Up(_)) {
             self.go_down(at, survival, (1, how), choose);
         }
+    }
+
+    /// An honest replica that is up writes parity for its log, as a real one does within a second. Returns whether it
+    /// has.
+    pub fn protect_log(&mut self, at: ReplicaId) -> bool {
+        let Seat::Honest(honest) = &mut self.seats[at.index()] else { return false };
+        honest.running.as_mut().is_some_and(|running| running.log.protect().is_ok())
+    }
+
+    /// The disk of an honest replica, for the caller to damage.
+    pub fn disk(&self, at: ReplicaId) -> Option<&MemoryDisk> {
+        let Seat::Honest(honest) = &self.seats[at.index()] else { return None };
+        Some(&honest.disk)
     }
 
     /// The condition of a replica.

@@ -11,10 +11,10 @@ use synod_kernel::{Batch, Digest, ReplicaId, Seq, View};
 use synod_storage::log::{Log, LogError, LogOptions};
 use synod_storage::{Failure, MemoryDisk};
 
-/// Small segments, so that new ones are needed often and are cheap to create.
-const LOG: LogOptions = LogOptions { segment_bytes: 16 << 10, spares_max: 2 };
+/// Segments of a log that are kept for later use.
+const SPARES_MAX: usize = 2;
 /// Files of a log without records, at most: a segment, spares, and a file that is about to become either.
-pub(crate) const LOG_FILES: u64 = LOG.spares_max as u64 + 2;
+pub(crate) const LOG_FILES: u64 = SPARES_MAX as u64 + 2;
 
 /// A replica, honest or corrupted.
 pub(crate) enum Seat<S: Scenario> {
@@ -164,10 +164,10 @@ pub(crate) fn open_log<P: Process>(
 ) -> Result<OpenLog<P>, EngineError> {
     let owner = setting.identity(id);
     if !Log::exists(disk).map_err(|error| log_error(&error))? {
-        let log = Log::create(disk.clone(), owner, LOG).map_err(|error| log_error(&error))?;
+        let log = Log::create(disk.clone(), owner, log_options(setting)).map_err(|error| log_error(&error))?;
         return Ok(OpenLog { log, raw: Vec::new(), records: Vec::new(), torn: false });
     }
-    let (log, recovered) = Log::open(disk.clone(), owner, LOG).map_err(|error| log_error(&error))?;
+    let (log, recovered) = Log::open(disk.clone(), owner, log_options(setting)).map_err(|error| log_error(&error))?;
     let torn = recovered.torn_bytes > 0;
     let raw = recovered.records;
     let decode = |bytes: &Vec<u8>| decode_own(bytes.clone().into(), &setting.scope);
@@ -181,4 +181,8 @@ pub(crate) fn durable_records(setting: &Setting, id: ReplicaId, disk: &MemoryDis
     let mut copy = disk.fork();
     copy.power_cut(|_, _| false);
     Log::read(&copy, setting.identity(id))
+}
+
+fn log_options(setting: &Setting) -> LogOptions {
+    LogOptions { segment_bytes: setting.options.segment_bytes, spares_max: SPARES_MAX }
 }
