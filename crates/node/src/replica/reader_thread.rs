@@ -110,7 +110,7 @@ impl<D: Disk> Reader<D> {
 }
 
 /// Lets everything else go first.
-fn lower_priority() {
+pub(super) fn lower_priority() {
     // Elsewhere this would be about the whole process.
     #[cfg(target_os = "linux")]
     let _ = rustix::process::nice(10);

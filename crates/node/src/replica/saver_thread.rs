@@ -4,11 +4,15 @@
 //! everything behind it. A failed save is never retried and ends the replica, unless it only found no room: then
 //! nothing has changed, the last checkpoint still serves, and the state is saved as soon as there is room.
 //!
+//! The thread has a low priority, so that votes do not wait for it. If it falls a window behind, the protocol waits,
+//! and leaves it the processor.
+//!
 //! A large full checkpoint is written in parts, each after a state was saved and reported.
 //!
 //! The thread also replaces checkpoints that turned out to be damaged.
 
 use super::executor_thread::Work;
+use super::reader_thread::lower_priority;
 use crate::disk_space::DiskSpace;
 use crate::metrics::{Metrics, Stage};
 use std::io;
@@ -53,6 +57,7 @@ where
     let (saves, waiting) = mpsc::sync_channel(WAITING_MAX);
     let meter = metrics.stage(Stage::Save);
     let thread = thread::Builder::new().name("checkpoints".to_owned()).spawn(move || {
+        lower_priority();
         let done = Listener(done);
         space.holds(saver.newest_bytes(), || saver.state_bytes());
         for order in waiting {
