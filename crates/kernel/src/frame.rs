@@ -39,6 +39,9 @@ pub const PROCESS: u8 = 11;
 /// The number of the kind by which a client asks a replica for results of operations that are not ordered, and by which
 /// the replica answers.
 pub const QUERY: u8 = 12;
+/// The number of the kind by which a client asks a replica how far it has fetched a state, with an empty body, and by
+/// which the replica answers.
+pub const FETCHED: u8 = 13;
 
 /// What a frame carries.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

@@ -25,6 +25,13 @@ const _: () = assert!(RECORD_BYTES + MAX_VALUE_BYTES <= synod_state::map::MAX_VA
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct KeyValueStore;
 
+impl KeyValueStore {
+    /// The bytes of a key and its value, if the key exists.
+    pub fn size_of(space: &Space<'_>, key: &[u8]) -> Option<usize> {
+        space.get(&placed(key)).map(|record| key.len() + record.len() - RECORD_BYTES)
+    }
+}
+
 impl StateMachine for KeyValueStore {
     fn apply(&self, space: &mut Space<'_>, context: &Context, operation: &Bytes) -> Bytes {
         let answer = match Operation::parse(operation) {

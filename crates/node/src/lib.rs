@@ -40,5 +40,5 @@ pub use memory::{MemoryMax, memory_max};
 pub use replica::{InspectionOptions, ReplicaOptions, RunError, Shutdown, ShutdownHandle, run_replica, shutdown};
 pub use replica::{Questions, WaitingRequests, waiting_requests};
 pub use resources::{group_memory, machine_memory};
-pub use status::{NodeStatus, Usage};
+pub use status::{Fetched, NodeStatus, Usage};
 pub use transport::{FrameError, FrameReader, Limits};

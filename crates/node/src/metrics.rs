@@ -190,6 +190,10 @@ metrics! {
     state_differences: Counter = Counter::default(),
     /// How many of the last 8 checkpoints differed.
     recent_state_differences: Gauge = Gauge::default(),
+    /// Entries of the state that this replica fetches; 0 if it fetches none.
+    transfer_entries: Gauge = Gauge::default(),
+    /// How many of them it has.
+    transfer_entries_fetched: Gauge = Gauge::default(),
     /// Bytes that this replica can still write to the disk of its data.
     disk_free_bytes: Gauge = Gauge::default(),
     /// With fewer free bytes on that disk, it takes no requests that may grow its state.

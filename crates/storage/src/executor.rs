@@ -309,6 +309,11 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
         self.executed
     }
 
+    /// How many entries of the state that is being fetched are here, and of how many; zeros if there is none.
+    pub fn fetched(&self) -> (u64, u64) {
+        self.incoming.as_ref().map_or((0, 0), Incoming::fetched)
+    }
+
     /// The service, for reading.
     pub fn service(&self) -> &Service<M> {
         &self.service

@@ -36,3 +36,31 @@ fn a_replica_that_is_gone_is_named_and_the_others_tell_what_they_do() {
     // It ends by itself, because its output is no longer read.
     assert!(watching.wait().unwrap().success());
 }
+
+#[test]
+fn a_store_warns_of_its_quota_refuses_beyond_it_and_takes_writes_again_after_a_deletion() {
+    let folder = tempfile::tempdir().unwrap();
+    let (dir, port) = (folder.path().join("cluster"), crate::support::free_ports(8).to_string());
+    let genesis =
+        |more: &[&str]| synod(&[&["genesis", "dev", "--dir", text(&dir), "--base-port", &port], more].concat());
+    genesis(&["--quota", "0MiB"]).expect(64, &["512MiB"]);
+    genesis(&["--quota", "1MiB", "--service", "locks/1"]).expect(64, &["of your own"]);
+    genesis(&["--quota", "1MiB"]).expect(0, &[]);
+    let _running = [0, 1, 2, 3].map(|id| Running::start_in(&dir.join(format!("replica-{id}")), "runs"));
+    let (client, value) = (dir.join("client"), folder.path().join("value"));
+    std::fs::write(&value, vec![b'x'; 900_000]).unwrap();
+    let kv = |words: &[&str]| synod(&[&["kv", "--dir", text(&client)], words].concat());
+    let put = |key| kv(&["put", key, "--file", text(&value)]);
+    // On a busy machine replicas may answer too late for one report.
+    let warns = |line| (0..20).any(|_| synod(&["status", "--dir", text(&client)]).output.contains(line));
+
+    put("a").expect(0, &[]);
+    put("a").expect(0, &[]);
+    assert!(warns("STORE NEARLY FULL: it has used 85%"));
+    put("b").expect(0, &[]);
+    put("c").expect(1, &["the store is full"]);
+    assert!(warns("STORE FULL"));
+    assert_eq!(kv(&["range", ""]).expect(0, &[]).output.lines().count(), 2);
+    kv(&["del", "a"]).expect(0, &[]);
+    put("c").expect(0, &[]);
+}

@@ -8,6 +8,7 @@ use super::worker::{Command, Purpose, Worker};
 use crate::disk_space::DiskReport;
 use crate::files::ClientFolder;
 use crate::metrics::Metrics;
+use crate::status::Fetched;
 use crate::status::{NodeStatus, Signatures};
 use crate::transport::Connectivity;
 use crate::verify::{BatchVerifier, CountedVerifier, Remembering};
@@ -284,6 +285,13 @@ impl Client {
         let (answer, answered) = oneshot::channel();
         self.commands.send(Command::Disk { replica, answer }).await.ok()?;
         answered.await.ok()
+    }
+
+    /// The same for how far it had fetched a state. `None` also if it fetches none, or has no piece of it yet.
+    pub async fn fetched(&self, replica: ReplicaId) -> Option<Fetched> {
+        let (answer, answered) = oneshot::channel();
+        self.commands.send(Command::Fetched { replica, answer }).await.ok()?;
+        answered.await.ok().filter(|fetched| fetched.total > 0)
     }
 
     /// The connected replicas that say within `patience` that their disks are full: these take no operations that may

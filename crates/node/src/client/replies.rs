@@ -2,12 +2,13 @@
 
 use super::changes::Changes;
 use crate::disk_space::DiskReport;
+use crate::status::Fetched;
 use crate::status::NodeStatus;
 use crate::transport::{Origin, Permits, Refusal, Sink};
 use crate::verify::{BatchVerifier, CountedVerifier, Remembering};
 use bytes::Bytes;
 use std::sync::Arc;
-use synod_kernel::frame::{CHANGED, DISK, Foreign, FrameKind, HEADER_BYTES, Header, QUERY};
+use synod_kernel::frame::{CHANGED, DISK, FETCHED, Foreign, FrameKind, HEADER_BYTES, Header, QUERY};
 use synod_kernel::signature::{Author, Check};
 use synod_kernel::{Address, Decode, Invalid, ReplicaId, Reply, Scope, Seq, Unverified, Verifier};
 use synod_state::query::Told;
@@ -24,6 +25,8 @@ pub(super) enum Heard {
     Told { from: ReplicaId, told: Told },
     /// How much room its disk has, as it reports itself.
     Disk { from: ReplicaId, disk: DiskReport },
+    /// How far it has fetched a state, as it reports itself.
+    Fetched { from: ReplicaId, fetched: Fetched },
 }
 
 /// Why a client believes that a replica has said something.
@@ -81,6 +84,11 @@ impl Sink for Replies {
             Err(Foreign::Kind(DISK)) => {
                 let disk = self.read(from, frame.slice(HEADER_BYTES..))?;
                 let _ = self.heard.send(Heard::Disk { from, disk }).await;
+                return Ok(());
+            }
+            Err(Foreign::Kind(FETCHED)) => {
+                let fetched = self.read(from, frame.slice(HEADER_BYTES..))?;
+                let _ = self.heard.send(Heard::Fetched { from, fetched }).await;
                 return Ok(());
             }
             Err(Foreign::Kind(QUERY)) => {

@@ -10,6 +10,7 @@ use super::stale::{self, StaleReads};
 use crate::disk_space::DiskReport;
 use crate::files::ClientFolder;
 use crate::metrics::Metrics;
+use crate::status::Fetched;
 use crate::status::NodeStatus;
 use crate::timers::Timers;
 use crate::transport::{
@@ -20,7 +21,7 @@ use bytes::Bytes;
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
-use synod_kernel::frame::{DISK, Empty, FrameKind, Header, QUERY};
+use synod_kernel::frame::{DISK, Empty, FETCHED, FrameKind, Header, QUERY};
 use synod_kernel::{Address, Encode, ReplicaId, Request, SessionId};
 use synod_state::client::{
     Client as Logic, ClientEffect, ClientInput, ClientTimer, Destination, Outcome, Patience, Ticket,
@@ -57,6 +58,7 @@ pub(super) enum Command {
     Forget { ticket: Ticket },
     Status { replica: ReplicaId, answer: oneshot::Sender<Result<NodeStatus, StatusError>> },
     Disk { replica: ReplicaId, answer: oneshot::Sender<DiskReport> },
+    Fetched { replica: ReplicaId, answer: oneshot::Sender<Fetched> },
     Follow,
 }
 
@@ -81,6 +83,8 @@ pub(super) struct Worker {
     queries: BTreeMap<ReplicaId, VecDeque<oneshot::Sender<Result<NodeStatus, StatusError>>>>,
     /// What each replica last said of its disk, which it does just before it answers a status query.
     disks: BTreeMap<ReplicaId, DiskReport>,
+    /// The same for how far it has fetched a state.
+    fetched: BTreeMap<ReplicaId, Fetched>,
     /// Keeps the connections up until it is dropped.
     _dialers: JoinSet<()>,
 }
@@ -152,6 +156,7 @@ impl Worker {
             executed: Instant::now(),
             queries: BTreeMap::new(),
             disks: BTreeMap::new(),
+            fetched: BTreeMap::new(),
             _dialers: dialers,
         }
     }
@@ -174,6 +179,7 @@ impl Worker {
                         more.into_iter().for_each(|query| self.query(&query));
                     }
                     Heard::Status { from, status } => self.on_status(from, &status),
+                    Heard::Fetched { from, fetched } => drop(self.fetched.insert(from, fetched)),
                     Heard::Disk { from, disk } => drop(self.disks.insert(from, disk)),
                 },
                 () = sleep_until(next.unwrap_or_else(Instant::now)), if next.is_some() => {
@@ -228,6 +234,7 @@ impl Worker {
             }
             Command::Status { replica, answer } => self.ask_status(replica, answer),
             Command::Disk { replica, answer } => drop(self.disks.get(&replica).map(|disk| answer.send(*disk))),
+            Command::Fetched { replica, answer } => drop(self.fetched.get(&replica).map(|said| answer.send(*said))),
             Command::Follow => self.changes.want(self.origins.iter().map(|origin| &*origin.queue)),
         }
     }
@@ -288,8 +295,10 @@ impl Worker {
         } else if !self.connectivity.is_outbound(replica) {
             drop(answer.send(Err(StatusError::NotConnected(replica))));
         } else {
-            let disk = Bytes::from(self.header.frame_of(DISK, &Empty));
-            self.origins[replica.index()].queue.push(disk, Weight::Expendable);
+            for kind in [DISK, FETCHED] {
+                let question = Bytes::from(self.header.frame_of(kind, &Empty));
+                self.origins[replica.index()].queue.push(question, Weight::Expendable);
+            }
             self.push(replica, FrameKind::StatusQuery, &Empty, Weight::Expendable);
             let waiting = self.queries.entry(replica).or_default();
             waiting.retain(|query| !query.is_closed());

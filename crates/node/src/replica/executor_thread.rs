@@ -264,6 +264,9 @@ impl<M: StateMachine, D: Disk> Worker<M, D> {
     }
 
     fn report(&self, report: Option<Report>, done: Instant) {
+        let (entries, total) = self.executor.fetched();
+        self.metrics.transfer_entries_fetched.set(entries.cast_signed());
+        self.metrics.transfer_entries.set(total.cast_signed());
         // Sending fails only when the replica ends.
         let _ = self.results.blocking_send((report, done));
     }

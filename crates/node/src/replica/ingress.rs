@@ -15,7 +15,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant as StdInstant};
 use synod_kernel::frame::{
-    CHANGED, DISK, Empty, FOLLOW, Foreign, FrameKind, HEADER_BYTES, Header, LATER, PROCESS, QUERY,
+    CHANGED, DISK, Empty, FETCHED, FOLLOW, Foreign, FrameKind, HEADER_BYTES, Header, LATER, PROCESS, QUERY,
 };
 use synod_kernel::{Address, ClientId, Domain, SessionId};
 use tokio::sync::Semaphore;
@@ -122,6 +122,10 @@ impl Ingress {
                 answer(origin, header.frame_of(DISK, &self.shared.reporter.disk().report()));
                 Ok(())
             }
+            (FETCHED, Address::Client(_)) if body.is_empty() => {
+                answer(origin, self.header(FrameKind::Status).frame_of(FETCHED, &self.shared.reporter.fetched()));
+                Ok(())
+            }
             (DISK, Address::Replica(replica)) => {
                 match body {
                     [0] => self.shared.reporter.disk().hear_of_room(replica),
@@ -137,7 +141,7 @@ impl Ingress {
                 }
                 Ok(())
             }
-            (FOLLOW | DISK, Address::Client(_)) => Err(Refusal("a question with a body")),
+            (FOLLOW | DISK | FETCHED, Address::Client(_)) => Err(Refusal("a question with a body")),
             (_, Address::Client(_) | Address::Replica(_)) => Err(Refusal("an answer that nobody asked for")),
         }
     }
@@ -193,7 +197,7 @@ impl Sink for Ingress {
                 return Ok(());
             }
             Err(Foreign::Kind(QUERY)) => return self.shared.queries.take(origin, frame.slice(HEADER_BYTES..), permits),
-            Err(Foreign::Kind(kind @ (FOLLOW | CHANGED | DISK | PROCESS))) => {
+            Err(Foreign::Kind(kind @ (FOLLOW | CHANGED | DISK | FETCHED | PROCESS))) => {
                 return self.take_numbered(origin, kind, &frame[HEADER_BYTES..]);
             }
             Err(foreign) => {

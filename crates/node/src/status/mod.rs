@@ -4,11 +4,13 @@
 //! itself and proves nothing; only its size is guaranteed.
 
 mod differences;
+mod fetched;
 mod process;
 mod reporter;
 mod usage;
 
 pub(crate) use differences::Differences;
+pub use fetched::Fetched;
 pub(crate) use reporter::{Reporter, Sources};
 pub use usage::{Messages, NodeStatus, PeerLink, Queues, Signatures, Syncs, Usage, Work};
 

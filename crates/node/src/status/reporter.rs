@@ -1,5 +1,6 @@
 //! Assembles the answer to a status query.
 
+use super::Fetched;
 use super::usage::{Messages, NodeStatus, PeerLink, Queues, Syncs, Usage, Work};
 use super::{differences, process};
 use crate::disk_space::DiskSpace;
@@ -99,6 +100,15 @@ impl Reporter {
     /// The disk of the data folder.
     pub(crate) fn disk(&self) -> &DiskSpace {
         &self.shared.sources.disk
+    }
+
+    /// How far the state is fetched.
+    pub(crate) fn fetched(&self) -> Fetched {
+        let metrics = &self.shared.sources.metrics;
+        Fetched {
+            entries: length(metrics.transfer_entries_fetched.get()),
+            total: length(metrics.transfer_entries.get()),
+        }
     }
 
     /// The processes that run with one key.

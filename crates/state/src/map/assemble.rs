@@ -32,6 +32,8 @@ pub struct Assembler {
     map: MerkleMap,
     /// Bytes of the keys and values in all chunks so far, each counted once.
     fed: u64,
+    /// The entries of the whole content, once a chunk has proved their number.
+    total: u64,
     donors: Vec<Snapshot>,
 }
 
@@ -39,7 +41,7 @@ impl Assembler {
     /// Starts to assemble the content with this root.
     pub fn new(root: Digest) -> Self {
         let missing = BTreeMap::from([(Bytes::new(), None)]);
-        Self { root, missing, map: MerkleMap::new(), fed: 0, donors: Vec::new() }
+        Self { root, missing, map: MerkleMap::new(), fed: 0, total: 0, donors: Vec::new() }
     }
 
     /// From now on, takes subtrees from `donor` that are also in the wanted content. The donor need not be trusted.
@@ -58,6 +60,11 @@ impl Assembler {
     /// The number of entries so far.
     pub fn len(&self) -> usize {
         self.map.len()
+    }
+
+    /// The number of entries in the end; 0 before the first chunk.
+    pub fn total(&self) -> u64 {
+        self.total
     }
 
     /// Whether there are no entries yet.
@@ -92,6 +99,7 @@ impl Assembler {
                 self.fed += if known.is_none() { (key.len() + value.len()) as u64 } else { 0 };
             }
         }
+        self.total = chunk.map_len();
         self.cover(from, next);
         chunk.beyond().for_each(|pruned| self.take_from_donor(pruned));
         // Divides at the largest subtrees first, and only as long as the ranges are larger than a chunk.

@@ -65,6 +65,11 @@ impl<D: Disk> Incoming<D> {
         self.seq == seq && self.root == *root
     }
 
+    /// How many entries are here, and of how many.
+    pub(super) fn fetched(&self) -> (u64, u64) {
+        (self.assembler.len() as u64, self.assembler.total())
+    }
+
     /// The progress of the transfer.
     pub(super) fn transfer(&self) -> Transfer {
         let range = |(from, to): (&Bytes, Option<&Bytes>)| {

@@ -115,6 +115,10 @@ pub(crate) struct DevGenesis {
     /// service, such as locks/1 [default: synod's key-value store]
     #[arg(long, value_name = "NAME", value_parser = ServiceName::new)]
     pub(crate) service: Option<ServiceName>,
+    /// The size of the store at which all replicas refuse writes, e.g. 512MiB or 8GiB; it cannot be changed later
+    /// [default: 2GiB with --service etcd, otherwise none]
+    #[arg(long, value_name = "SIZE")]
+    pub(crate) quota: Option<crate::quota::Quota>,
     /// How many clients; each gets its own folder and keys: client, client-2, client-3, ...
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..=1000))]
     pub(crate) clients: u16,

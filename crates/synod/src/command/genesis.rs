@@ -7,7 +7,7 @@ pub(crate) use addresses::GivenAddress;
 use crate::cli::{DevGenesis, GenesisCommand};
 use crate::failure::{Cause, Failure};
 use crate::output;
-use crate::service::ETCD;
+use crate::service::{ETCD, Known};
 use addresses::Site;
 use serde::Serialize;
 use std::fmt::Write;
@@ -46,9 +46,10 @@ fn dev(arguments: &DevGenesis) -> Result<(), Failure> {
     make_parent(dir)?;
     let settings = |position| sites.get(usize::from(position)).map(Site::settings).unwrap_or_default();
     let options = DevOptions { clients, parameters, ..options };
-    let made = match &arguments.service {
+    let limited = arguments.quota.map(|quota| Known::name_with(arguments.service.as_ref(), quota)).transpose()?;
+    let made = match limited.as_ref().or(arguments.service.as_ref()) {
         None => genesis::dev_with_settings(dir, &options, settings)?,
-        Some(service) if service.as_str() == ETCD => {
+        Some(service) if is_etcd(service) => {
             genesis::dev_with_replica_clients(dir, &options, service.clone(), settings)?
         }
         Some(service) => genesis::dev_for_service(dir, &options, service.clone(), settings)?,
@@ -109,6 +110,10 @@ pub(crate) fn make_for_etcd(
     make_parent(dir)?;
     let service = ServiceName::new(ETCD).expect("it is a name");
     Ok(genesis::dev_with_replica_clients(dir, options, service, settings)?)
+}
+
+fn is_etcd(service: &ServiceName) -> bool {
+    matches!(Known::named(service), Some((Known::Etcd, _)))
 }
 
 fn make_parent(dir: &Path) -> Result<(), Failure> {
@@ -207,7 +212,7 @@ fn tell(made: &DevCluster, sites: &[Site]) -> String {
     }
     line(format!("  operator   {}", operator.display()));
     line("\nAll keys were made on this machine, so it is for trying things out and not for production.".to_owned());
-    if let Some(service) = made.cluster.service().filter(|service| service.as_str() != ETCD) {
+    if let Some(service) = made.cluster.service().filter(|service| Known::named(service).is_none()) {
         return text + &steps_of_service(service);
     }
     let is_elsewhere = sites.iter().any(|site| !site.is_loopback());
@@ -238,7 +243,7 @@ fn steps_here(made: &DevCluster) -> String {
 /// How etcd's clients reach the cluster, if they can.
 fn step_of_gateway(made: &DevCluster) -> String {
     let (program, client) = (output::program(), output::typed(&made.client));
-    let is_etcd = made.cluster.service().is_some_and(|service| service.as_str() == ETCD);
+    let is_etcd = made.cluster.service().is_some_and(is_etcd);
     if is_etcd { format!("  {program} gateway --dir {client}    # and use etcdctl\n") } else { String::new() }
 }
 

@@ -18,6 +18,7 @@ mod lab;
 mod latencies;
 mod lease_clock;
 mod local;
+mod quota;
 mod recover;
 mod requests;
 mod service;

@@ -1,11 +1,12 @@
 //! The services that the commands know: today's key-value store, which descriptors do not name, and etcd's data model.
 
 use crate::failure::{Cause, Failure};
+use crate::quota::{ADVICE, LimitedStore, Quota};
 use bytes::Bytes;
 use std::sync::Arc;
 use synod_etcd::{Answer, Error, EtcdStore, LeaseId, Revision, Seconds};
 use synod_kernel::Encode;
-use synod_kernel::descriptor::Cluster;
+use synod_kernel::descriptor::{Cluster, ServiceName};
 use synod_kv::KeyValueStore;
 use synod_node::genesis::replica_clients;
 use synod_state::{Context, Space, StateMachine};
@@ -13,9 +14,10 @@ use tokio::sync::Notify;
 
 /// The name of etcd's data model in a descriptor.
 pub(crate) const ETCD: &str = "etcd";
-/// Bytes that the state of such a store may take. It is part of what the name stands for: all replicas refuse writes at
-/// the same size.
-const QUOTA: u64 = 2 << 30;
+/// The name of the key-value store, which descriptors have only with a quota.
+const KV: &str = "kv";
+/// What stands between the name of a store and its quota.
+const WITH_QUOTA: &str = "/quota-";
 
 /// A service that the commands know.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -30,30 +32,53 @@ impl Known {
     /// The service that a cluster runs. Refuses somebody's own: its replicas and clients are other programs.
     pub(crate) fn of(cluster: &Cluster) -> Result<Self, Failure> {
         let refuse = |sentence| Err(Failure::new(Cause::Configuration, sentence));
-        match cluster.service().map(|service| service.as_str()) {
-            None => Ok(Self::KeyValue),
-            Some(ETCD) if replica_clients(cluster.descriptor()).len() == cluster.descriptor().replicas.len() => {
-                Ok(Self::Etcd)
-            }
-            Some(ETCD) => refuse(
+        let Some(service) = cluster.service() else { return Ok(Self::KeyValue) };
+        let has_clocks = replica_clients(cluster.descriptor()).len() == cluster.descriptor().replicas.len();
+        match Self::named(service) {
+            Some((Self::Etcd, _)) if !has_clocks => refuse(
                 "the descriptor names the service `etcd`, but no client for each replica, which it needs to end \
                  leases; make the cluster with `synod genesis dev --service etcd`"
                     .to_owned(),
             ),
-            Some(service) => refuse(format!(
+            Some((known, _)) => Ok(known),
+            None => refuse(format!(
                 "the descriptor says that this cluster runs the service `{service}`, and not one of synod's own; use \
                  the program of that service"
             )),
         }
     }
 
+    /// The store that a name stands for, and its quota.
+    pub(crate) fn named(name: &ServiceName) -> Option<(Self, Quota)> {
+        match name.as_str().split_once(WITH_QUOTA) {
+            None if name.as_str() == ETCD => Some((Self::Etcd, Quota::OF_ETCD)),
+            Some((ETCD, quota)) => Some((Self::Etcd, quota.parse().ok()?)),
+            Some((KV, quota)) => Some((Self::KeyValue, quota.parse().ok()?)),
+            Some(_) | None => None,
+        }
+    }
+
+    /// The name of a store with a quota. Refuses a service of somebody's own.
+    pub(crate) fn name_with(service: Option<&ServiceName>, quota: Quota) -> Result<ServiceName, Failure> {
+        let name = ServiceName::new(&format!("{}{WITH_QUOTA}{quota}", service.map_or(KV, ServiceName::as_str)));
+        let sentence = "--quota is for synod's stores; a service of your own limits its state itself";
+        name.ok().filter(|name| Self::named(name).is_some()).ok_or_else(|| Failure::new(Cause::Usage, sentence))
+    }
+
+    /// The quota of the store that a cluster runs, if it has one.
+    pub(crate) fn quota(cluster: &Cluster) -> Option<Quota> {
+        Self::named(cluster.service()?).map(|(_, quota)| quota)
+    }
+
     /// What the replicas of this cluster execute. `news` is notified of each grant and renewal of a lease.
     pub(crate) fn machine(self, cluster: &Cluster, news: Arc<Notify>) -> Box<dyn StateMachine> {
-        match self {
-            Self::KeyValue => Box::new(KeyValueStore),
-            Self::Etcd => {
+        match (self, Self::quota(cluster)) {
+            (Self::KeyValue, None) => Box::new(KeyValueStore),
+            (Self::KeyValue, Some(quota)) => Box::new(LimitedStore(quota)),
+            (Self::Etcd, quota) => {
+                let quota = quota.unwrap_or(Quota::OF_ETCD).bytes();
                 let (clocks, votes) = (replica_clients(cluster.descriptor()), cluster.scope().membership.weak());
-                Box::new(Overheard { store: EtcdStore::new(clocks, votes, QUOTA), tags: tags(), news })
+                Box::new(Overheard { store: EtcdStore::new(clocks, votes, quota), tags: tags(), news })
             }
         }
     }
@@ -64,12 +89,7 @@ impl Known {
 pub(crate) fn refusal(result: &Bytes) -> Option<Failure> {
     let Ok(Answer::Refused(why)) = Answer::parse(result) else { return None };
     let sentence = match why {
-        Error::NoSpace => format!(
-            "nothing was written, because the store is full: with the history of its keys it has reached its quota of \
-             {} GiB. Delete keys that are not needed, and then forget the history: `synod gateway` lets you use \
-             `etcdctl compact REVISION`, with the revision that the last deletion printed",
-            QUOTA >> 30
-        ),
+        Error::NoSpace => format!("nothing was written, because the store is full: it has reached its quota. {ADVICE}"),
         Error::Compacted => {
             "the store has forgotten this revision meanwhile, because somebody has compacted it; read again".to_owned()
         }

@@ -15,6 +15,7 @@ use crate::cli::parse_duration;
 use crate::failure::{Cause, Failure};
 use crate::interrupts::Interrupts;
 use crate::output::{self, Reader};
+use crate::quota::QuotaUsage;
 use crate::session::{self, Session};
 use assessment::{Assessment, Writes};
 use clap::Args;
@@ -105,7 +106,7 @@ impl<'a> Watch<'a> {
         } else {
             self.last.clone()
         };
-        let assessment = self.show(answers)?.1;
+        let assessment = self.show(answers).await?.1;
         if self.is_behind {
             return Err(Failure::told(Cause::Unverified));
         }
@@ -129,27 +130,30 @@ impl<'a> Watch<'a> {
                     sample(&self.session, &self.addresses, patience).await
                 } => answers,
             };
-            if self.show(answers)?.0 == Reader::Gone {
+            if self.show(answers).await?.0 == Reader::Gone {
                 return Ok(());
             }
         }
     }
 
     /// Prints a report with rates since the previous answers.
-    fn show(&mut self, answers: Vec<Answer>) -> Result<(Reader, Assessment), Failure> {
+    async fn show(&mut self, answers: Vec<Answer>) -> Result<(Reader, Assessment), Failure> {
+        let quota = QuotaUsage::ask(&self.session).await;
         let vitals: Vec<Option<Vitals>> = answers.iter().zip(&self.last).map(|(new, old)| vitals(new, old)).collect();
         let words = answers.iter().map(|answer| answer.clone().map(|said| said.status.protocol)).collect();
         let usages = answers.iter().map(|answer| answer.as_ref().ok().map(|said| &said.status.usage));
         let disks = answers.iter().map(|answer| answer.as_ref().ok()?.disk).collect();
+        let fetched = answers.iter().map(|answer| answer.as_ref().ok()?.fetched).collect();
         let connected: Vec<Vec<_>> =
             usages.map(|usage| usage.into_iter().flat_map(table::connected).collect()).collect();
         let scope = self.session.cluster().scope();
-        let assessment = Assessment::new(&scope.membership, scope.window, words, &connected).with_disks(disks);
+        let assessment =
+            Assessment::new(&scope.membership, scope.window, words, &connected).with_disks(disks).with_fetched(fetched);
         self.last = answers;
         let newest = Some(&self.session.newest)
             .filter(|newest| newest.is_behind() || assessment.has_fallen_behind(newest.place()));
         self.is_behind = newest.is_some();
-        let shown = Shown { assessment: &assessment, addresses: &self.addresses, vitals: &vitals, newest };
+        let shown = Shown { assessment: &assessment, addresses: &self.addresses, vitals: &vitals, newest, quota };
         let width = if self.arguments.wide { None } else { output::terminal_columns() };
         let reader = match (self.arguments.json, self.arguments.watch) {
             (true, false) => output::print_json(&table::to_json(&shown)).map(|()| Reader::Listens),

@@ -7,7 +7,7 @@
 use super::links::{Circle, Links};
 use std::collections::BTreeMap;
 use synod_kernel::{Membership, ReplicaId, ReplicaState, Seq, Status, View};
-use synod_node::DiskReport;
+use synod_node::{DiskReport, Fetched};
 
 /// The status that a replica reported, or why it did not answer.
 pub(crate) type Word = Result<Status, String>;
@@ -26,6 +26,8 @@ pub(crate) struct Assessment {
     writes: Writes,
     /// What the replicas report of their disks, as far as they do.
     disks: Vec<Option<DiskReport>>,
+    /// How far they have fetched a state.
+    fetched: Vec<Option<Fetched>>,
 }
 
 /// Whether a write that is sent now would be ordered.
@@ -66,7 +68,8 @@ impl Assessment {
         let links = Links::new(membership, connected);
         let (circle, writes) = (Circle::default(), Writes::Stopped);
         let (membership, disks) = (*membership, Vec::new());
-        let mut assessment = Self { membership, window, view, executed, words, links, circle, writes, disks };
+        let mut assessment =
+            Self { membership, window, view, executed, words, links, circle, writes, disks, fetched: Vec::new() };
         (assessment.circle, assessment.writes) = assessment.order();
         assessment
     }
@@ -74,6 +77,24 @@ impl Assessment {
     /// The same with what the replicas report of their disks, in order.
     pub(crate) fn with_disks(self, disks: Vec<Option<DiskReport>>) -> Self {
         Self { disks, ..self }
+    }
+
+    /// The same with how far the replicas have fetched a state, in order.
+    pub(crate) fn with_fetched(self, fetched: Vec<Option<Fetched>>) -> Self {
+        Self { fetched, ..self }
+    }
+
+    /// How far a replica has fetched a state, if it has a piece of one.
+    pub(crate) fn fetched(&self, id: ReplicaId) -> Option<Fetched> {
+        *self.fetched.get(id.index())?
+    }
+
+    /// The replicas that say that they have lost votes or fetch a state, and which of the two.
+    pub(crate) fn under_repair(&self) -> impl Iterator<Item = (ReplicaId, ReplicaState)> {
+        use ReplicaState::{Recovering, Transfer, TransferAndViewChange};
+        let words = self.membership.replicas().zip(&self.words);
+        let states = words.filter_map(|(id, word)| Some((id, word.as_ref().ok()?.replica_state()?)));
+        states.filter(|(_, state)| matches!(state, Recovering | Transfer | TransferAndViewChange))
     }
 
     /// The disks that the replicas report.

@@ -5,7 +5,7 @@ use std::io;
 use std::time::Duration;
 use synod_kernel::ReplicaId;
 use synod_node::client::{Client, StatusError};
-use synod_node::{DiskReport, NodeStatus};
+use synod_node::{DiskReport, Fetched, NodeStatus};
 use tokio::net::TcpStream;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
@@ -22,6 +22,8 @@ pub(super) struct Said {
     pub(super) status: NodeStatus,
     /// The room on its disk; `None` if it is of a release that does not say.
     pub(super) disk: Option<DiskReport>,
+    /// How far it has fetched a state.
+    pub(super) fetched: Option<Fetched>,
 }
 
 /// What a replica reported, or why it did not answer.
@@ -46,7 +48,9 @@ async fn ask(client: &Client, id: ReplicaId, address: &str, until: Instant) -> A
     let mut probed = None;
     while Instant::now() < until {
         match tokio::time::timeout_at(until, client.status(id)).await {
-            Ok(Ok(status)) => return Ok(Said { disk: client.disk(id).await, status }),
+            Ok(Ok(status)) => {
+                return Ok(Said { disk: client.disk(id).await, fetched: client.fetched(id).await, status });
+            }
             Ok(Err(StatusError::NotConnected(_))) => {}
             Ok(Err(error @ (StatusError::NotAMember(_) | StatusError::Ended))) => return Err(error.to_string()),
             Ok(Err(StatusError::Silent { .. })) | Err(_) => {

@@ -4,7 +4,8 @@
 
 use super::assessment::{Assessment, Standing, Writes};
 use synod_kernel::ReplicaId;
-use synod_node::DiskReport;
+use synod_kernel::ReplicaState;
+use synod_node::{DiskReport, Fetched};
 
 /// The most important facts, on one line.
 pub(super) fn summary(assessment: &Assessment) -> String {
@@ -87,9 +88,37 @@ pub(super) fn alarms(assessment: &Assessment) -> Vec<String> {
     contradictions
         .chain(diverging)
         .chain(twice)
+        .chain(repairs(assessment))
         .chain(full_disks(assessment))
         .chain(nearly_full_disks(assessment))
         .collect()
+}
+
+/// What replicas repair, and how far they are.
+fn repairs(assessment: &Assessment) -> Vec<String> {
+    let has_nothing = |&(id, state): &_| state != ReplicaState::Recovering && assessment.fetched(id).is_none();
+    if assessment.under_repair().filter(has_nothing).count() == assessment.size() {
+        return vec![
+            "STATE MISSING: every replica asks the others for the state. If this lasts, the checkpoints of all are \
+             damaged: put back those of one replica as they were when it ended, or else copies of all folders from \
+             one moment"
+                .to_owned(),
+        ];
+    }
+    let repair = |(id, state)| {
+        let has_forgotten = state == ReplicaState::Recovering;
+        let what = if has_forgotten { "may have lost votes" } else { "lacks the others' state" };
+        let progress = match assessment.fetched(id) {
+            Some(Fetched { entries, total }) if entries >= total => "has fetched the state, and saves it".to_owned(),
+            Some(Fetched { entries, total }) => {
+                format!("has fetched {}% of the state's {total} entries", entries.saturating_mul(100) / total)
+            }
+            None if has_forgotten => format!("votes again once {} others begin a view with it", assessment.needed()),
+            None => "waits for the first piece".to_owned(),
+        };
+        format!("REPAIRING: replica {id} {what}; it {progress}")
+    };
+    assessment.under_repair().map(repair).collect()
 }
 
 fn full_disks(assessment: &Assessment) -> Option<String> {

@@ -5,10 +5,12 @@ use super::layout;
 use super::rates::{Rates, short, size};
 use super::summary::{alarms, summary};
 use crate::output::hexadecimal;
+use crate::quota::QuotaUsage;
 use crate::session::Newest;
 use serde::Serialize;
 use std::time::Duration;
 use synod_kernel::{ReplicaId, Seq, Status};
+use synod_node::Fetched;
 use synod_node::{DiskReport, Usage};
 
 const HEADER: [&str; 13] = [
@@ -42,6 +44,8 @@ pub(super) struct Shown<'a> {
     pub(super) vitals: &'a [Option<Vitals>],
     /// The newest place that was proved to this client, if all replicas are behind it.
     pub(super) newest: Option<&'a Newest>,
+    /// How full the store is, if it has a quota.
+    pub(super) quota: Option<QuotaUsage>,
 }
 
 /// Process data of one replica.
@@ -70,6 +74,8 @@ pub(crate) struct Json {
     diverged: Vec<u64>,
     /// Whether all replicas are behind what was proved to this client: acknowledged writes are lost.
     fallen_behind: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    quota: Option<QuotaUsage>,
     replicas: Vec<ReplicaJson>,
 }
 
@@ -103,6 +109,8 @@ enum WordJson {
         usage: Option<Box<UsageJson>>,
         #[serde(skip_serializing_if = "Option::is_none")]
         disk: Option<DiskJson>,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        fetched: Option<Fetched>,
     },
     Unreachable {
         state: &'static str,
@@ -215,6 +223,7 @@ pub(super) fn to_json(shown: &Shown<'_>) -> Json {
         taking_part: assessment.count(Standing::TakesPart),
         view: assessment.view().get(),
         diverged: assessment.diverged().into_iter().map(Seq::get).collect(),
+        quota: shown.quota,
         fallen_behind: shown.newest.is_some(),
         replicas: assessment.words().zip(shown.addresses).map(replica).collect(),
     }
@@ -231,6 +240,7 @@ fn reached(assessment: &Assessment, (id, status): (ReplicaId, &Status), vitals: 
         pending: status.pending,
         accuses: numbers(&status.accused),
         usage: vitals.map(|vitals| Box::new(UsageJson::new(vitals))),
+        fetched: assessment.fetched(id),
         disk: assessment.disks().find(|(of, _)| *of == id).map(|(_, disk)| disk.into()),
     }
 }
@@ -259,6 +269,7 @@ pub(super) fn to_text(shown: &Shown<'_>, width: Option<usize>) -> String {
     let mut lines: Vec<String> = shown.newest.map(fallen_behind).into_iter().collect();
     lines.push(summary(assessment));
     lines.extend(alarms(assessment));
+    lines.extend(shown.quota.and_then(QuotaUsage::alarm));
     let lines: String = lines.iter().map(|line| layout::paragraph(line, width)).collect();
     let layout::Table { text, left_out } = layout::table(&rows, &IMPORTANCE, width);
     let mut legend = Vec::new();

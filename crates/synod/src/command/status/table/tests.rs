@@ -40,7 +40,7 @@ fn shown_with<T>(words: Vec<Word>, disks: Vec<Option<DiskReport>>, show: impl Fn
     let assessment = assessment.with_disks(disks);
     let addresses: Vec<String> = (0..4).map(|number| format!("10.0.0.{number}:7600")).collect();
     let vitals = [vitals(), vitals(), None, None];
-    show(&Shown { assessment: &assessment, addresses: &addresses, vitals: &vitals, newest: None })
+    show(&Shown { assessment: &assessment, addresses: &addresses, vitals: &vitals, newest: None, quota: None })
 }
 
 #[test]
@@ -48,7 +48,8 @@ fn the_table_shows_who_leads_who_lags_and_who_is_gone() {
     let gone = Err("connection refused".to_owned());
     let words = vec![status("normal", &[]), status("normal", &[]), status("transfer", &[]), gone];
     let text = shown(words, |shown| to_text(shown, None));
-    let lines: Vec<&str> = text.lines().collect();
+    let mut lines: Vec<&str> = text.lines().collect();
+    assert!(lines.remove(1).starts_with("REPAIRING: replica 2 lacks"), "{text}");
     assert!(lines[0].starts_with("no write can be ordered now; tolerates 0 more faults: "), "{text}");
     let cells = |line: &str| line.split_whitespace().map(str::to_owned).collect::<Vec<_>>();
     assert_eq!(cells(lines[2]), HEADER, "no column for accusers");
