@@ -7,7 +7,7 @@ import shutil
 import statistics
 import subprocess
 
-from cluster import Bad, CannotTry, Cluster, Folder, busy, free_ports, output, page, say, wait_for
+from cluster import Bad, CannotTry, Cluster, Folder, busy, free_ports, output, page, say, usage, wait_for
 
 # What is called, by how many clients, and how many calls each keeps outstanding. Puts come first: they fill the store.
 LOADS = [("put", 16, 64), ("put", 16, 8), ("put", 63, 1), ("put", 1, 1), ("get", 1, 1), ("get", 16, 8)]
@@ -34,6 +34,24 @@ def measure_synod(run, load):
         measured = measure(load, ask)
         cluster.end()
         return measured
+
+
+def measure_sizes(run, value_size):
+    """Puts into a small store and into a large one, for long enough to include its full checkpoints."""
+    rows = []
+    with Cluster(run) as cluster:
+        cluster.start_and_connect()
+        for keys in (10**4, 10**6):
+            say(f"puts into {keys} keys")
+            cluster.fill(range(keys), value_size)
+            row = {"keys": keys, "MiB of a replica": usage(cluster.process(1))[1] >> 20}
+            for clients, outstanding, seconds in ((16, 64, 30), (1, 1, 5)):
+                load = ["--clients", clients, "--outstanding", outstanding, "--seconds", seconds, "--keys", keys]
+                measured = json.loads(output(cluster.command("bench", "--json", "--value-size", value_size, *load)))
+                row[f"{clients} x {outstanding}: puts/s"] = round(measured["ops_per_second"])
+                row[f"{clients} x {outstanding}: p99 us"] = measured["p99_us"]
+            rows.append(row)
+    return rows
 
 
 class Members(Folder):
@@ -130,4 +148,5 @@ def bench_etcd(run, seconds=5, warmup=1, rounds=3, value_size=256, leader_only=F
         rounds_of["etcd"].append(measure_etcd(run, generator, load, leader_only))
     rows, failures = medians(LOADS, rounds_of)
     run.failures += failures
+    run.report["sizes"] = measure_sizes(run, value_size)
     run.report.update(busy_after=busy(), load=" ".join(map(str, load)), medians=rows)

@@ -152,10 +152,10 @@ class Folder:
 class Cluster(Folder):
     """Replicas, and folders for clients. Nothing runs yet."""
 
-    def __init__(self, run, replicas=4, clients=1, service=None):
+    def __init__(self, run, replicas=4, clients=1, service=None, genesis=()):
         self.synod, self.size, self.base_port = run.program("synod"), replicas, free_ports(3 * replicas)
         super().__init__(run)
-        genesis = [self.synod, "genesis", "dev", "--json", "--replicas", replicas, "--clients", clients]
+        genesis = [self.synod, "genesis", "dev", "--json", "--replicas", replicas, "--clients", clients, *genesis]
         genesis += ["--service", service] if service else []
         made = json.loads(output([*genesis, "--base-port", self.base_port, "--dir", f"{self.path}/cluster"]))
         self.admins = [replica["admin"] for replica in made["replicas"]]
@@ -205,6 +205,19 @@ class Cluster(Folder):
         self.check()
         answer = page(self.admins[replica], "/readyz")
         return json.loads(answer) if answer else {}
+
+    def metric(self, replica, name):
+        """The sum of a replica's metrics that begin with this name."""
+        lines = (page(self.admins[replica], "/metrics") or "").splitlines()
+        return sum(float(line.rpartition(" ")[2]) for line in lines if line.startswith(name))
+
+    def fill(self, positions, value_size):
+        """Writes new values to these keys of `synod bench`."""
+        with tempfile.TemporaryFile("w+", dir=self.path) as lines:
+            lines.writelines(f"bench-{key:08}\t{os.urandom(value_size // 2).hex()}\n" for key in positions)
+            lines.seek(0)
+            self.spawn("fill", self.command("kv", "--timeout", "5m", "import"), stdin=lines, stdout=subprocess.DEVNULL)
+            self.wait_for_end("fill", 1200)
 
     def process(self, replica):
         """The process of a replica; None if it was killed."""

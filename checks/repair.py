@@ -1,11 +1,13 @@
 """Disks that go wrong one after the other, while a client writes and one replica lies."""
 
+import contextlib
 import glob
 import os
 import shutil
+import subprocess
 import time
 
-from cluster import Bad, Cluster, output, say, wait_for
+from cluster import Bad, Cluster, free_ports, output, say, wait_for
 from load import Load, settle
 
 BACK_MAX = 120  # Seconds until a replica must take part again.
@@ -21,8 +23,13 @@ def spoil(paths, random):
 
 
 def damage_log(cluster, data, random):
-    """The log is damaged."""
+    """A block of the log is damaged."""
     spoil(glob.glob(f"{data}/log-0*"), random)
+
+
+def cut_log(cluster, data, random):
+    """The log is cut short, and its parity is gone."""
+    os.truncate(max(glob.glob(f"{data}/log-0*")), 2 * BLOCK)
 
 
 def damage_state(cluster, data, random):
@@ -42,18 +49,74 @@ def put_back(cluster, data, random):
     shutil.copytree(f"{data}.copy", data)
 
 
-def repair(run, rounds=8, replicas=7, writes_per_second=500):
+@contextlib.contextmanager
+def small_disk(cluster):
+    """Moves all folders to a disk in memory that can be filled, and yields its path; None if it cannot be mounted."""
+    disk, folders = f"{cluster.path}/disk", f"{cluster.path}/cluster"
+    os.mkdir(disk)
+    mount = ["mount", "-t", "tmpfs", "-o", f"size={256 * cluster.size}m", "tmpfs", disk]
+    if subprocess.run(mount, capture_output=True, check=False).returncode != 0:
+        say("full disks are left out: nothing can be mounted; `unshare -rm checks/run repair` allows it")
+        yield None
+        return
+    try:
+        os.symlink(shutil.move(folders, disk), folders)
+        yield disk
+    finally:
+        output(["umount", "--lazy", disk])
+
+
+def wait_for_alarm(cluster, alarm):
+    """Waits until `synod status` says this."""
+
+    def is_said():
+        cluster.check()
+        return alarm in subprocess.run(cluster.command("status"), capture_output=True, text=True, check=False).stdout
+
+    wait_for(is_said, BACK_MAX, f"status did not say {alarm}")
+
+
+def fill_disks(cluster, load, disk):
+    """All disks are full at once, and later have room again."""
+    output(cluster.command("kv put", "before", "full"))
+    with contextlib.suppress(OSError), open(f"{disk}/filler", "wb", buffering=0) as filler:
+        while True:
+            filler.write(bytes(1 << 20))
+    wait_for_alarm(cluster, "no write is taken")
+    if output(cluster.command("kv get", "before")).strip() != "full":
+        raise Bad("a key was read wrong from full disks")
+    output(cluster.command("kv del", "before"))
+    os.remove(f"{disk}/filler")
+    load.wait_for(load.acknowledged + 1000, BACK_MAX)
+
+
+def run_twice(cluster, load, victim):
+    """A copy of a folder is started beside it, until `status` names it."""
+    twin, port = f"{cluster.path}/twin", free_ports(2)
+    cluster.kill_replicas([victim])
+    shutil.copytree(f"{cluster.path}/cluster/replica-{victim}", twin)
+    with open(f"{twin}/replica.toml", "w", encoding="ascii") as settings:
+        settings.write(f'position = {victim}\nlisten = "127.0.0.1:{port}"\nadmin = "127.0.0.1:{port + 1}"\n')
+    cluster.start_and_connect()
+    cluster.spawn("twin", [cluster.synod, "start", "--dir", twin, "--until-stdin-closes"])
+    wait_for_alarm(cluster, f"RUNS TWICE: another process has the key of replica {victim}")
+    load.wait_for(load.acknowledged + 1000, BACK_MAX)
+    cluster.kill(["twin", f"replica-{victim}"])
+    cluster.start_and_connect()
+
+
+def repair(run, rounds=10, replicas=7, writes_per_second=500, protocol="pbft"):
     """Damage, lose and put back the disks of a loaded cluster in turn, and look whether each replica comes back.
 
     One replica lies all the while, so with seven the cluster bears exactly one more that is not there. Each has two
-    minutes to come back, and no honest one may be accused."""
-    with Cluster(run, replicas) as cluster:
+    minutes to come back, and no honest one may be accused. Then all disks fill up, and one replica runs twice."""
+    with Cluster(run, replicas, genesis=["--protocol", protocol]) as cluster, small_disk(cluster) as disk:
         liar, rows = replicas - 1, []
         cluster.lies = {liar: "lying-replies"}
         cluster.start_and_connect()
         load = Load(cluster, writes_per_second)
         load.wait_for(1, BACK_MAX)
-        faults = [damage_log, lose_disk, damage_state, put_back]
+        faults = [damage_log, cut_log, lose_disk, damage_state, put_back]
         for number in range(rounds):
             fault, victim = faults[number % len(faults)], run.random.randrange(liar)
             data = f"{cluster.path}/cluster/replica-{victim}/data"
@@ -75,8 +138,13 @@ def repair(run, rounds=8, replicas=7, writes_per_second=500):
             rows.append({"replica": victim, "back after s": seconds, "what": fault.__doc__})
             say(f"round {number + 1}/{rounds}: replica {victim} is back after {seconds:.2f} s: {fault.__doc__}")
             shutil.rmtree(f"{data}.copy", ignore_errors=True)
-        run.report["repairs"] = rows
+        run.report.update(repairs=rows, full_disks="tried" if disk else "left out")
+        if disk:
+            say(fill_disks.__doc__)
+            fill_disks(cluster, load, disk)
         lines = [line for name in range(liar) for line in cluster.said(f"replica-{name}").splitlines()]
         if accused := [line for line in lines if "contradictory" in line]:
             raise Bad(f"an honest replica was accused: {accused[0]}")
+        say(run_twice.__doc__)
+        run_twice(cluster, load, run.random.randrange(liar))
         settle(cluster, load, nudge=True)

@@ -8,16 +8,14 @@ mod tidy;
 
 use std::io;
 use std::path::PathBuf;
-use std::process::ExitCode;
+use std::process::{Command, ExitCode};
 
 use clap::{Parser, Subcommand};
 
 use steps::{Missing, Runner};
 
 /// What is no task of ours.
-const ELSEWHERE: &str =
-    "Checks on real clusters are `checks/run`: storm, endure, memory, catchup, hostile, durability, bench-etcd,
-etcd-clients and etcd-differential.
+const ELSEWHERE: &str = "Checks on real clusters are `checks/run`, whose --help lists them.
 Whether tests notice changes to the code, in place of code-mutants: `cargo mutants --package synod-kernel`.";
 
 /// The repository's own checks.
@@ -72,6 +70,12 @@ enum Task {
         #[arg(long)]
         target: Option<String>,
     },
+    /// Measure synod beside etcd: the same as `checks/run bench-etcd`, with its options.
+    #[command(disable_help_flag = true)]
+    BenchEtcd {
+        #[arg(allow_hyphen_values = true)]
+        options: Vec<String>,
+    },
     /// Weaken the protocol in one way after the other and look whether the simulator notices. Not part of ci.
     Mutants(mutants::Options),
     /// Build a synod with one of those mistakes in it, and say how to find it. The product stays as it is.
@@ -117,6 +121,9 @@ fn run(task: Task) -> io::Result<bool> {
         Task::Deny => one("deny", Runner::Cargo),
         Task::Fuzz { seconds, target } => {
             steps::run_one(&root, &steps::fuzz(&root, seconds, target.as_deref())?, &mut io::stdout())
+        }
+        Task::BenchEtcd { options } => {
+            Ok(Command::new(root.join("checks/run")).arg("bench-etcd").args(options).status()?.success())
         }
         Task::Mutants(options) => mutants::run(&root, &options),
         Task::Plant(options) => mutants::plant(&root, &options),

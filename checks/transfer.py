@@ -1,0 +1,88 @@
+"""What it takes a replica to fetch a large state: all of it, and the little that it has missed."""
+
+import json
+import os
+import shutil
+import time
+
+from cluster import CannotTry, Cluster, output, say, wait_for
+from load import Load, converge
+from repair import lose_disk
+
+AWAY = 3  # The replica that fetches. It is not the first primary.
+BACK_MAX = 900  # Seconds until it must be back.
+MIB = 1 << 20
+
+
+def disk_speed(folder, size):
+    """Bytes a second with which a new file of this size is written and synced."""
+    piece, began = os.urandom(MIB), time.monotonic()
+    with open(f"{folder}/probe", "wb") as probe:
+        probe.writelines(piece for _ in range(size // MIB))
+        probe.flush()
+        os.fdatasync(probe)
+    speed = size / (time.monotonic() - began)
+    os.remove(f"{folder}/probe")
+    return speed
+
+
+def come_back(cluster, what, size):
+    """Starts the replica, waits until it takes part and has what the others had, and returns a row of the report."""
+    goal, began, fetched = cluster.ready(0)["executed"], time.monotonic(), []
+    cluster.start()
+
+    def is_back():
+        if cluster.metric(AWAY, "synod_transfer_entries_fetched") < cluster.metric(AWAY, "synod_transfer_entries "):
+            fetched.append(time.monotonic())
+        said = cluster.ready(AWAY)
+        return said.get("state") == "normal" and said["executed"] >= goal
+
+    wait_for(is_back, BACK_MAX, f"replica {AWAY} was not back ({what})", every=0.2)
+    row = {"replica": what, "back after s": time.monotonic() - began}
+    row["fetching s"] = fetched[-1] - fetched[0] if fetched else 0
+    row["received / state"] = cluster.metric(AWAY, "synod_bytes_received_total") / size
+    say(json.dumps(row))
+    return row
+
+
+def transfer(run, keys=1 << 18, value_size=4096):
+    """Measure how a replica comes back to a large state: with a hundredth of the keys missed, and without its disk.
+
+    It may receive three hundredths of the state for what it has missed. The second time that it loses its disk, a
+    client writes as fast as it can. The default state has 1 GiB, and the cluster needs 12 GiB of memory for it."""
+    size = keys * value_size
+    with Cluster(run) as cluster:
+        data = f"{cluster.path}/cluster/replica-{AWAY}/data"
+        if shutil.disk_usage(cluster.path).free < 20 * size:
+            raise CannotTry(f"{cluster.path} has less than {20 * size // MIB} MiB free")
+        run.report.update(state_mib=size // MIB, disk_mib_per_s=round(disk_speed(cluster.path, size) / MIB))
+        cluster.start_and_connect()
+
+        def pass_checkpoints():
+            output(cluster.command("bench", "--keys", 1, "--outstanding", 1, "--seconds", 5))
+
+        cluster.fill(range(keys), value_size)
+        pass_checkpoints()
+        converge(cluster, nudge=False)
+        cluster.kill_replicas([AWAY])
+        cluster.fill(run.random.sample(range(keys), keys // 100), value_size)
+        pass_checkpoints()
+        rows = [come_back(cluster, "missed 1%", size)]
+        run.failures += ["it received more than 3% of the state"] * (rows[0]["received / state"] > 0.03)
+
+        cluster.kill_replicas([AWAY])
+        lose_disk(cluster, data, run.random)
+        rows.append(come_back(cluster, "wiped, idle", size))
+
+        load = Load(cluster, 100_000, 10_000)
+        load.wait_for(10_000, BACK_MAX)
+        rate = load.measure()
+        cluster.run_for(15)
+        before = rate()
+        cluster.kill_replicas([AWAY])
+        lose_disk(cluster, data, run.random)
+        rate = load.measure()
+        rows.append(come_back(cluster, "wiped, load", size))
+        run.report.update(returns=rows, writes_per_s_before=round(before), writes_per_s_meanwhile=round(rate()))
+        load.finish()
+        converge(cluster, nudge=False)
