@@ -73,6 +73,11 @@ fn take_changed<'a>(older: &mut Cursor<'a>, newer: &mut Cursor<'a>) -> Option<&'
         older.take_leaf();
         return newer.take_leaf();
     }
+    if let (Some(NodeRef::Branch(old)), Some(NodeRef::Branch(new))) = (older.peek(), newer.peek()) {
+        older.open_to(old.slots_not_in(new));
+        newer.open_to(new.slots_not_in(old));
+        return None;
+    }
     older.open();
     newer.open();
     None
@@ -112,10 +117,15 @@ impl<'a> Cursor<'a> {
     /// Replaces the next node, if it is a branch, by its slots.
     fn open(&mut self) {
         if let Some(NodeRef::Branch(branch)) = self.peek() {
-            self.pending.pop();
-            self.pending.extend(branch.slots().rev());
-            self.opened += 1;
+            self.open_to(branch.slots());
         }
+    }
+
+    /// Replaces the next node by these of its slots.
+    fn open_to(&mut self, slots: impl DoubleEndedIterator<Item = NodeRef<'a>>) {
+        self.pending.pop();
+        self.pending.extend(slots.rev());
+        self.opened += 1;
     }
 }
 

@@ -176,6 +176,15 @@ impl Branch {
         self.entry.iter().map(|leaf| NodeRef::Leaf(leaf)).chain(self.children.iter().map(Node::as_ref))
     }
 
+    /// The same without the children that it shares in memory with `other`, which has the same path. They are not read.
+    pub(super) fn slots_not_in<'a>(&'a self, other: &'a Self) -> impl DoubleEndedIterator<Item = NodeRef<'a>> {
+        let own = |nibble| {
+            let child = self.child(nibble)?.as_ref();
+            other.child(nibble).is_none_or(|theirs| !child.is(theirs.as_ref())).then_some(child)
+        };
+        self.entry.iter().map(|leaf| NodeRef::Leaf(leaf)).chain((0..16).filter_map(own))
+    }
+
     /// The number of children before `nibble`.
     pub(super) fn rank(&self, nibble: u8) -> usize {
         (self.occupied & ((1 << nibble) - 1)).count_ones() as usize

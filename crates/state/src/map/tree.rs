@@ -23,6 +23,7 @@ use synod_kernel::Digest;
 pub struct MerkleMap {
     top: Option<Node>,
     len: usize,
+    bytes: usize,
 }
 
 impl MerkleMap {
@@ -34,6 +35,11 @@ impl MerkleMap {
     /// The number of entries.
     pub fn len(&self) -> usize {
         self.len
+    }
+
+    /// The bytes of all keys and values.
+    pub fn bytes(&self) -> usize {
+        self.bytes
     }
 
     /// Whether there are no entries.
@@ -80,6 +86,8 @@ impl MerkleMap {
                 None
             }
         };
+        self.bytes += key.len() + value.len();
+        self.bytes -= replaced.as_ref().map_or(0, |leaf| key.len() + leaf.value().len());
         self.len += usize::from(replaced.is_none());
         Ok(replaced.map(|leaf| leaf.value().clone()))
     }
@@ -92,6 +100,7 @@ impl MerkleMap {
             Some(Node::Leaf(_)) | None => self.top = None,
         }
         self.len -= 1;
+        self.bytes -= key.len() + value.len();
         Some(value)
     }
 

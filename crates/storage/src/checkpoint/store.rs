@@ -242,6 +242,14 @@ impl<D: Disk> CheckpointStore<D> {
         self.has_deltas_for(2)
     }
 
+    /// Whether a new base of so many bytes would gain little: the files of the newest checkpoint are large, and at most
+    /// a third of them is obsolete. So it is with a state that mostly grows.
+    pub(crate) fn is_compact(&self, base: u64) -> bool {
+        let Some(Ok(chain)) = self.newest().map(|newest| self.chain(newest)) else { return false };
+        let are_few = chain.len() < DELTAS_CROWDED_MAX / 2 && 2 * chain.len() as u64 * BASE_BYTES_PER_DELTA < base;
+        are_few && 2 * self.newest_bytes() <= 3 * base
+    }
+
     /// Whether the deltas, taken so many times, are reason enough for a new base.
     fn has_deltas_for(&self, times: u64) -> bool {
         let Some(Ok(chain)) = self.newest().map(|newest| self.chain(newest)) else { return true };

@@ -87,7 +87,7 @@ impl<D: Disk> Saver<D> {
     /// [`ExecutorError::Checkpoint`], which is final: nothing can be saved after it. Only if the error
     /// [`is_for_want_of_room`](crate::DiskError::is_for_want_of_room), the same state may be saved again later.
     pub fn save(&mut self, save: Save) -> Result<Saved, ExecutorError> {
-        let is_due = self.store.should_rebase() && !self.is_large();
+        let is_due = self.store.should_rebase() && !self.is_large() && !self.store.is_compact(self.state_bytes());
         match self.save_as(save.clone(), is_due) {
             Err(ExecutorError::Checkpoint(CheckpointError::Disk(error)))
                 if error.is_for_want_of_room() && self.renewal.is_some() =>
@@ -120,6 +120,7 @@ impl<D: Disk> Saver<D> {
         let renewal = match self.renewal.take() {
             Some(renewal) => renewal,
             None if !self.is_large() || !self.store.should_begin_draft() => return Ok(()),
+            None if self.store.is_compact(size(state)) => return Ok(()),
             None if self.postponed > 0 => {
                 self.postponed -= 1;
                 return Ok(());
@@ -166,7 +167,7 @@ impl<D: Disk> Saver<D> {
         self.store.newest_bytes()
     }
 
-    /// The bytes that the last state takes as a full checkpoint, approximately. This looks at every entry.
+    /// The bytes that the last state takes as a full checkpoint, approximately.
     #[must_use]
     pub fn state_bytes(&self) -> u64 {
         self.newest.as_ref().map_or(0, |(_, state)| size(state))
@@ -233,7 +234,7 @@ fn save_base<D: Disk>(store: &mut CheckpointStore<D>, seq: Seq, state: &Snapshot
 
 /// The bytes of all entries, each with its lengths.
 fn size(state: &Snapshot) -> u64 {
-    state.range(&[], None).map(|(key, value)| (2 * size_of::<u32>() + key.len() + value.len()) as u64).sum()
+    (2 * size_of::<u32>() * state.len() + state.map().bytes()) as u64
 }
 
 /// Whether a checkpoint was not saved because it found no room.

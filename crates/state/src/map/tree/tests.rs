@@ -347,5 +347,8 @@ fn keys_and_values_of_every_short_length_are_read_back() {
         let (mut map, (key, value)) = (MerkleMap::new(), bytes[..length].split_at(length / 3));
         assert_eq!(map.insert(key, value), Ok(None));
         assert!(map.iter().map(|(key, value)| (&key[..], &value[..])).eq([(key, value)]));
+        assert_eq!(map.bytes(), length);
+        assert!(map.insert(key, b"x").is_ok() && map.bytes() == key.len() + 1);
+        assert!(map.remove(key).is_some() && map.bytes() == 0);
     }
 }

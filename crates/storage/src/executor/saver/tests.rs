@@ -415,3 +415,17 @@ fn a_large_state_that_is_being_written_makes_room_for_changes() {
     drop(saver);
     assert_eq!(opened(&disk).state, root);
 }
+
+#[test]
+fn a_large_state_is_not_written_again_while_it_only_grows() {
+    let mut saver = opened(&MemoryDisk::new()).saver;
+    let (mut map, value) = (MerkleMap::new(), vec![0; 1 << 20]);
+    let mut files_after = |seq: u8, written: u8| {
+        (0..3).for_each(|key| drop(map.insert(&[written, key], &[&value, &[seq][..]].concat()).unwrap()));
+        saver.save(checkpoint(Seq::new(seq.into()), map.seal())).unwrap();
+        saver.renew().unwrap();
+        saver.store.sequences().count()
+    };
+    (1..=6).for_each(|seq| assert_eq!(files_after(seq, seq), usize::from(seq)));
+    assert!((7..=14).any(|seq| files_after(seq, 1) <= 2), "but it is when much was overwritten");
+}
