@@ -5,7 +5,7 @@ use super::reads::frontier;
 use crate::support::{Cluster, hint, vow};
 use synod_kernel::process::Memory;
 use synod_kernel::{Input, Message, Process, Record, Seq, View};
-use synod_protocols::pbft::{Commit, Hint, Inquiry, Replica, Suspect, Timer, ViewChange, Vow};
+use synod_protocols::pbft::{Commit, Hint, Inquiry, Replica, Rule, Suspect, Timer, ViewChange, Vow};
 
 /// Starts a replica with the records that it has, and tells it what is known of them.
 fn start(cluster: &mut Cluster, at: u16, memory: Memory, nonce: u64) {
@@ -320,16 +320,44 @@ fn a_folder_made_anew_does_not_pass_for_a_new_replica() {
     assert!(cluster.nodes[0].notes.iter().any(|note| note.sentence.contains("older copy")));
 }
 
-#[test]
-fn nobody_gives_up_a_ballot_that_no_strong_quorum_has_left_for() {
-    let mut cluster = Cluster::ballots(4, 1);
-    cluster.isolate(2);
+/// Replicas 0 and 3 tell this one that they suspect the first leader.
+fn suspect_first_leader(cluster: &mut Cluster, to: u16) {
     for from in [0, 3] {
         let suspicion = Message::Hint(Hint::Suspect(cluster.sign(from, Suspect { view: View::new(0) })));
-        cluster.hand(from, 2, &suspicion);
+        cluster.hand(from, to, &suspicion);
     }
-    let is_for_ballot = |timer: &Timer| *timer == Timer::NewView(View::new(1));
-    assert!(cluster.fire_first(2, is_for_ballot));
+}
+
+fn is_for_ballot_1(timer: &Timer) -> bool {
+    *timer == Timer::NewView(View::new(1))
+}
+
+/// Otherwise it could promise ballots that only a liar knows of, and nobody could tell it after it has lost its log.
+#[test]
+fn nobody_gives_up_a_ballot_that_no_strong_quorum_has_left_for() {
+    for is_asked in [false, true] {
+        let mut cluster = Cluster::ballots(4, 1);
+        cluster.crash(0);
+        cluster.crash(3);
+        suspect_first_leader(&mut cluster, 2);
+        if is_asked {
+            suspect_first_leader(&mut cluster, 1);
+            cluster.deliver_all();
+        }
+        assert!(cluster.fire_first(2, is_for_ballot_1));
+        assert!(!cluster.fire_first(2, is_for_ballot_1));
+        assert_eq!((cluster.status(2).view, cluster.applied(2, Rule::Suspect)), (View::new(1), 1), "{is_asked}");
+    }
+}
+
+#[test]
+fn a_replica_may_find_its_first_ballot_while_it_waits_to_be_asked_for_it() {
+    let mut cluster = Cluster::ballots(4, 1);
+    lose_log(&mut cluster, 2, false);
+    suspect_first_leader(&mut cluster, 2);
+    cluster.deliver_all();
     assert_eq!(cluster.status(2).view, View::new(1));
-    assert!(!cluster.fire_first(2, is_for_ballot), "with a liar it could promise ballots that nobody knows of");
+    assert!(cluster.fire_first(2, is_for_ballot_1));
+    cluster.tick(14);
+    assert!(!has_forgotten(&cluster, 2));
 }

@@ -361,6 +361,7 @@ impl Replica {
             self.past.stage = Stage::Forgotten(Some(self.view()));
             self.tell_first_view(out);
             self.inquire(out);
+            self.suspicions.clear();
         }
     }
 

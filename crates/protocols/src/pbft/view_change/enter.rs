@@ -157,7 +157,8 @@ impl Replica {
             // Nobody asked for that view in time, although its turn has come.
             return self.leave_view(proof.clone(), Cause::Suspected, out);
         }
-        if view != self.view() || self.is_active() {
+        // Before a strong quorum has left, this is the timer with which it waited to be asked.
+        if view != self.view() || self.view.mode() != Mode::ViewChange(Wait::Start) {
             return out.applied(Rule::IgnoreStaleTimer);
         }
         self.view.wait(Wait::Over);
