@@ -152,6 +152,20 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
     /// # Errors
     /// Any error in a checkpoint; an older one is never used instead.
     pub fn open(disk: D, identity: Identity, machine: Arc<M>) -> Result<Opened<M, D>, ExecutorError> {
+        let error = match Self::load(disk.clone(), identity, machine.clone()) {
+            Err(ExecutorError::Checkpoint(error)) if error.is_damage() => error,
+            loaded => return loaded,
+        };
+        let repaired = crate::checkpoint::repair(&disk, identity)?;
+        if repaired.is_empty() {
+            return Err(error.into());
+        }
+        let mut opened = Self::load(disk, identity, machine)?;
+        opened.saver.repaired = repaired;
+        Ok(opened)
+    }
+
+    fn load(disk: D, identity: Identity, machine: Arc<M>) -> Result<Opened<M, D>, ExecutorError> {
         let store = CheckpointStore::open(disk.clone(), identity)?;
         let mut executor = Self {
             service: Service::new(machine),

@@ -1,4 +1,6 @@
 //! Four writes are acknowledged, the power of all replicas fails, and their logs are damaged in every combination.
+//!
+//! Each replica puts lost blocks right with the parity in its own log. Only for a whole log does it need the others.
 
 use synod_clusters::setup::Stage;
 use synod_clusters::store::{self, Store};
@@ -21,6 +23,8 @@ enum Loss {
     Blocks(u16),
     /// One bit for each: its whole log.
     Logs(u16),
+    /// One bit for each: a part of every checkpoint.
+    States(u16),
 }
 
 impl Stage for Loss {
@@ -41,6 +45,8 @@ impl Stage for Loss {
             match self {
                 Self::Blocks(bits) => overwrite(world.disk(id).unwrap(), bits >> (4 * position)),
                 Self::Logs(bits) => assert!(bits >> position & 1 == 0 || world.forget(id, false)),
+                Self::States(bits) if bits >> position & 1 == 0 => {}
+                Self::States(_) => spoil_checkpoints(world.disk(id).unwrap(), 60 * position),
             }
         }
         world.perform(Action::Heal, choose).unwrap();
@@ -70,11 +76,17 @@ fn overwrite(disk: &MemoryDisk, writes: u16) {
     });
 }
 
+fn spoil_checkpoints(disk: &MemoryDisk, offset: usize) {
+    let names = disk.list().unwrap().into_iter().filter(|name| name.starts_with("checkpoint-"));
+    assert!(names.filter(|name| disk.edit(name, |bytes| bytes[offset..][..30].fill(0xa5))).count() > 0);
+}
+
 /// `liar` has two bits for who lies, and two for how.
 fn broken_by(loss: Loss, protocol: Protocol, liar: Option<u16>) -> Vec<Rule> {
     let mut setup = Setup::calm(protocol, protocol.membership(4, 1).unwrap());
-    // The writes are in no checkpoint.
-    (setup.sizes.parameters.checkpoint_interval, setup.sizes.parameters.window) = (32, 64);
+    // The writes are where the damage is, and nowhere else.
+    let interval = if let Loss::States(_) = loss { 2 } else { 32 };
+    (setup.sizes.parameters.checkpoint_interval, setup.sizes.parameters.window) = (interval, 64);
     setup.options.audit_every = u64::MAX;
     if let Loss::Blocks(_) = loss {
         // With a quarter of the parity that real logs have.
@@ -110,6 +122,14 @@ fn no_combination_of_lost_blocks_does_harm() {
             scope.spawn(move || lose_blocks((0..=u16::MAX).skip(thread).step_by(threads)));
         }
     });
+}
+
+#[test]
+fn a_state_whose_checkpoints_are_damaged_on_every_replica_is_still_there() {
+    for states in 0..16 {
+        assert_eq!(broken_by(Loss::States(states), Protocol::Pbft, None), [], "{states:#06b}");
+        assert_eq!(broken_by(Loss::States(0b111), Protocol::Pbft, Some(states)), [], "liar {states}");
+    }
 }
 
 #[test]

@@ -72,6 +72,9 @@ pub(super) fn open<P: Process, M: StateMachine>(
     let (log_syncs, checkpoint_syncs) = (disk.syncs().clone(), checkpoint_disk.syncs().clone());
     let opened = open_executor(folder, &checkpoint_disk, identity, &machine)?;
     let Opened { executor, saver, executed, state } = opened;
+    for file in saver.repaired() {
+        tracing::warn!("{} was damaged, and is repaired from its parity; check this disk", path.join(file).display());
+    }
     if !has_log && executed > Seq::default() && memory == Memory::Kept {
         // A checkpoint exists only after votes, so the log was lost.
         return Err(lost());

@@ -243,6 +243,8 @@ async fn a_replica_with_a_damaged_log_and_a_damaged_state_comes_back_by_itself()
             bytes[middle..].fill(0xee);
             fs::write(&path, bytes).unwrap();
             spoiled.push(name);
+        } else if name.starts_with("parity-") {
+            fs::remove_file(path).unwrap();
         }
     }
     assert!(spoiled.len() >= 2, "{spoiled:?}");

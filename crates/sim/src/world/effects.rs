@@ -12,6 +12,7 @@ use crate::counters::Count;
 use crate::draw::between;
 use crate::scenario::{EngineError, Scenario};
 use crate::transcript::{Event, Place};
+use std::collections::BTreeSet;
 use std::time::Duration;
 use synod_kernel::adversary::Adversary;
 use synod_kernel::chooser::Chooser;
@@ -348,7 +349,9 @@ impl<S: Scenario> World<S> {
     /// Reports what an honest replica has on its disk to the checkers.
     pub(super) fn look_at_disk(&mut self, at: ReplicaId) -> Result<(), Violation> {
         let Seat::Honest(honest) = &self.seats[at.index()] else { return Ok(()) };
-        let Ok(files) = honest.disk.list() else { return Ok(()) };
+        let Ok(names) = honest.disk.list() else { return Ok(()) };
+        // A checkpoint and its parity count as one.
+        let files: BTreeSet<String> = names.iter().map(|name| name.replace("parity-", "checkpoint-")).collect();
         let others = LOG_FILES.saturating_add(self.scenario.files_max(&self.setting));
         let disks = &self.checkers.disks;
         let findings =

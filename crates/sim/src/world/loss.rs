@@ -21,6 +21,11 @@ pub(super) fn checkpoints(disk: &MemoryDisk) -> Vec<String> {
     disk.list().unwrap_or_default().into_iter().filter(|name| name.starts_with("checkpoint-")).collect()
 }
 
+/// Whether this file has the parity of a checkpoint.
+pub(super) fn is_parity(name: &str) -> bool {
+    name.starts_with("parity-")
+}
+
 impl<S: Scenario> World<S> {
     /// How many more replicas may stay down although one has lost its state. None if already that is one too many.
     ///
@@ -67,8 +72,11 @@ impl<S: Scenario> World<S> {
         if is_same {
             return Ok(());
         }
+        // In half of the runs its parity is lost, too.
+        let parity = copy.list().unwrap_or_default().into_iter().filter(|name| is_parity(name));
+        parity.filter(|_| self.setting.options.seed % 4 < 2).for_each(|name| drop(copy.remove(&name)));
         if let Ok(Booted { executed, state, .. }) = self.scenario.engine(&self.setting, at, copy) {
-            // Perhaps the damaged file was left behind by a crash, and nobody needs it.
+            // Perhaps the damaged file was repaired, or a crash left it behind and nobody needs it.
             let sound = self.scenario.engine(&self.setting, at, disk.fork());
             if sound.is_ok_and(|sound| (sound.executed, sound.state) == (executed, state)) {
                 return Ok(());

@@ -1,7 +1,7 @@
 //! Errors of the checkpoint store.
 
 use super::MAX_ENTRY_PART;
-use crate::{DiskError, Identity};
+use crate::{DiskError, Identity, Operation};
 use std::fmt;
 
 /// A failure of the checkpoint store. The message says what failed, in which file, why, and what to do about it.
@@ -68,6 +68,13 @@ pub enum CheckpointError {
         /// Its length in bytes.
         length: usize,
     },
+}
+
+impl CheckpointError {
+    /// Whether a file is not as it was written, or cannot be read.
+    pub(crate) fn is_damage(&self) -> bool {
+        matches!(self, Self::Damaged { .. } | Self::Disk(DiskError { operation: Operation::Read, .. }))
+    }
 }
 
 impl fmt::Display for CheckpointError {

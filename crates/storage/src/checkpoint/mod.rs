@@ -22,6 +22,8 @@
 //! A large base is written as a draft, a little at a time, while deltas are saved as usual. When it is complete, one
 //! rename puts it in the place of the newest delta, which leads to the same content.
 //!
+//! Beside a checkpoint there may be a file with its parity, which repairs it. Earlier releases ignore these files.
+//!
 //! The folder may also have files with chunks of a checkpoint that is being fetched from peers. They are not part of
 //! the store, and removing them only costs time.
 //!
@@ -34,6 +36,7 @@ mod error;
 mod format;
 mod frames;
 mod inspection;
+mod parity;
 pub(crate) mod staging;
 mod store;
 
@@ -41,6 +44,7 @@ pub(crate) use draft::Draft;
 pub use error::CheckpointError;
 pub(crate) use format::sequence_of;
 pub(crate) use inspection::Inspection;
+pub(crate) use parity::repair;
 pub use store::{CheckpointStore, Loaded, Replayed};
 
 /// The longest key, and the longest value, in bytes.

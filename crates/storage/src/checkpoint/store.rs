@@ -7,12 +7,12 @@ use super::entries::{EntryWriter, next_entry};
 use super::error::CheckpointError;
 use super::format::{self, DRAFT, HEADER_BYTES, Header, PARENT_AT, Parent, TEMPORARY};
 use super::frames::{FrameReader, FrameWriter, SHORTEST};
-use super::{BASE_BYTES_PER_DELTA, DELTAS_CROWDED_MAX, DELTAS_MAX};
+use super::{BASE_BYTES_PER_DELTA, DELTAS_CROWDED_MAX, DELTAS_MAX, parity};
 use crate::tag::Tag;
 use crate::{Disk, DiskFile, Failure, Identity, Inspector};
 use std::collections::{BTreeMap, BTreeSet};
 
-const LOCK: &str = "checkpoint.lock";
+pub(super) const LOCK: &str = "checkpoint.lock";
 
 /// A checkpoint as it was saved.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -56,6 +56,8 @@ struct Indexed {
     /// The last tag in the file.
     end: Tag,
     bytes: u64,
+    /// Whether its parity was written or checked since the store was opened.
+    is_protected: bool,
 }
 
 impl<D: Disk> CheckpointStore<D> {
@@ -73,6 +75,9 @@ impl<D: Disk> CheckpointStore<D> {
         }
         for unfinished in names.iter().filter(|name| *name == TEMPORARY || *name == DRAFT) {
             disk.remove(unfinished)?;
+        }
+        for gone in names.iter().filter_map(|name| parity::owner_of(name)).filter(|owner| !files.contains_key(owner)) {
+            parity::remove(&disk, gone)?;
         }
         // After a crash, a rename may be visible but not durable, and the caller will act on what it loads.
         disk.sync_dir()?;
@@ -104,6 +109,20 @@ impl<D: Disk> CheckpointStore<D> {
                     Err(error)
                 }
             }
+        })
+    }
+
+    /// Writes the parity of all checkpoints that have none, as far as there is room.
+    pub(crate) fn protect(&mut self) -> Result<(), CheckpointError> {
+        self.guarded(|store| {
+            for (&sequence, file) in store.files.iter_mut().filter(|(_, file)| !file.is_protected) {
+                match parity::write(&store.disk, sequence, file.end, file.bytes) {
+                    Err(error) if error.failure == Failure::Full => return Ok(parity::remove(&store.disk, sequence)?),
+                    written => written?,
+                }
+                file.is_protected = true;
+            }
+            Ok(store.disk.sync_dir()?)
         })
     }
 
@@ -299,7 +318,7 @@ impl<D: Disk> CheckpointStore<D> {
                 return Ok(());
             }
             for sequence in unneeded {
-                store.disk.remove(&format::name_of(sequence))?;
+                store.remove_files(sequence)?;
                 store.files.remove(&sequence);
             }
             store.disk.sync_dir()?;
@@ -316,7 +335,7 @@ impl<D: Disk> CheckpointStore<D> {
         self.guarded(|store| {
             // Newest first, so that the remaining files always have everything they depend on.
             while let Some(newest) = store.newest().filter(|&newest| newest >= from) {
-                store.disk.remove(&format::name_of(newest))?;
+                store.remove_files(newest)?;
                 store.disk.sync_dir()?;
                 store.files.remove(&newest);
             }
@@ -331,11 +350,16 @@ impl<D: Disk> CheckpointStore<D> {
     pub fn remove_older(&mut self, sequence: u64) -> Result<(), CheckpointError> {
         self.guarded(|store| {
             if store.newest() != Some(sequence) && store.files.remove(&sequence).is_some() {
-                store.disk.remove(&format::name_of(sequence))?;
+                store.remove_files(sequence)?;
                 store.disk.sync_dir()?;
             }
             Ok(())
         })
+    }
+
+    fn remove_files(&self, sequence: u64) -> Result<(), CheckpointError> {
+        self.disk.remove(&format::name_of(sequence))?;
+        Ok(parity::remove(&self.disk, sequence)?)
     }
 
     /// Will read the files of this folder again.
@@ -406,9 +430,12 @@ impl<D: Disk> CheckpointStore<D> {
 
     /// Gives a durable file its final name, durably, and adds it to the index.
     fn publish(&mut self, file: &str, header: &Header, (end, bytes): (Tag, u64)) -> Result<(), CheckpointError> {
+        if self.files.contains_key(&header.sequence) {
+            parity::remove(&self.disk, header.sequence)?;
+        }
         self.disk.rename(file, &format::name_of(header.sequence))?;
         self.disk.sync_dir()?;
-        self.files.insert(header.sequence, Indexed { parent: header.parent, end, bytes });
+        self.files.insert(header.sequence, Indexed { parent: header.parent, end, bytes, is_protected: false });
         Ok(())
     }
 
@@ -472,5 +499,5 @@ fn index<D: Disk>(disk: &D, identity: Identity, sequence: u64) -> Result<Indexed
     let bytes = file.length()?;
     let mut end = [0; Tag::BYTES];
     file.read_at(bytes - Tag::BYTES as u64, &mut end)?;
-    Ok(Indexed { parent: header.parent, end: Tag::from_bytes(end), bytes })
+    Ok(Indexed { parent: header.parent, end: Tag::from_bytes(end), bytes, is_protected: false })
 }

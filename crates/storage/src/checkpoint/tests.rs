@@ -4,6 +4,7 @@
 mod crash;
 mod damage;
 mod life;
+mod parity;
 
 use super::{CheckpointError, CheckpointStore, Loaded};
 use crate::{Identity, MemoryDisk};

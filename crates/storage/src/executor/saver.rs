@@ -27,6 +27,7 @@ pub struct Saver<D: Disk> {
     /// Checkpoints to wait for before another one is begun, because the last one failed.
     postponed: u32,
     part_bytes: u64,
+    pub(super) repaired: Vec<String>,
 }
 
 /// After so many of them a full one is tried again: it takes the last room for a moment.
@@ -71,7 +72,13 @@ pub(super) enum Purpose {
 
 impl<D: Disk> Saver<D> {
     pub(super) fn new(store: CheckpointStore<D>, newest: Option<(Seq, Snapshot)>) -> Self {
-        Self { store, newest, crowded: 0, renewal: None, postponed: 0, part_bytes: PART_BYTES }
+        Self { store, newest, crowded: 0, renewal: None, postponed: 0, part_bytes: PART_BYTES, repaired: Vec::new() }
+    }
+
+    /// The files that were damaged when the store was opened, and were repaired from their parity.
+    #[must_use]
+    pub fn repaired(&self) -> &[String] {
+        &self.repaired
     }
 
     /// Writes full checkpoints in parts of so many bytes at least, in place of a mebibyte.
@@ -99,7 +106,7 @@ impl<D: Disk> Saver<D> {
         }
     }
 
-    /// Writes some of the next full checkpoint, if the state is large and one is due. Call this after each
+    /// Writes parity, and some of the next full checkpoint if the state is large and one is due. Call this after each
     /// [`Saver::save`], when its result has been passed on, but not on a disk that is short of room.
     ///
     /// # Errors
@@ -107,12 +114,13 @@ impl<D: Disk> Saver<D> {
     pub fn renew(&mut self) -> Result<(), ExecutorError> {
         match self.write_part() {
             Err(CheckpointError::Disk(error)) if !error.is_for_want_of_room() => {
-                Err(CheckpointError::Disk(error).into())
+                return Err(CheckpointError::Disk(error).into());
             }
             // Nothing depends on a draft, so a damaged one is no reason to end either.
-            Err(_) => Ok(self.postpone_renewal()?),
-            Ok(()) => Ok(()),
+            Err(_) => self.postpone_renewal()?,
+            Ok(()) => {}
         }
+        Ok(self.store.protect()?)
     }
 
     fn write_part(&mut self) -> Result<(), CheckpointError> {
@@ -222,6 +230,7 @@ impl<D: Disk> Saver<D> {
         let Some((seq, state)) = self.newest.as_ref().filter(|_| is_there) else { return Ok(false) };
         save_base(&mut self.store, *seq, state)?;
         self.store.remove_older(damaged.get())?;
+        self.store.protect()?;
         Ok(true)
     }
 }

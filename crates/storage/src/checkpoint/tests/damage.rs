@@ -20,7 +20,7 @@ fn sample_of(base: &Entries) -> MemoryDisk {
     disk
 }
 
-fn content(disk: &MemoryDisk, name: &str) -> Vec<u8> {
+pub(super) fn content(disk: &MemoryDisk, name: &str) -> Vec<u8> {
     let file = disk.open(name).unwrap();
     let mut bytes = vec![0; usize::try_from(file.length().unwrap()).unwrap()];
     file.read_at(0, &mut bytes).unwrap();

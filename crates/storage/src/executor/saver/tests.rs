@@ -325,8 +325,10 @@ fn a_large_state_is_written_in_parts_while_changes_are_saved() {
     for (seq, state) in changing(100, 1000, 400) {
         let before = disk.counters().bytes_written;
         let root = saver.save(checkpoint(seq, state)).unwrap().root;
+        let saved = disk.counters().bytes_written - before;
+        assert!(saved < 3_000 || seq == Seq::new(1), "only what has changed is saved: {saved}");
+        saver.store.protect().unwrap();
         let saved = disk.counters().bytes_written;
-        assert!(saved - before < 3_000 || seq == Seq::new(1), "only what has changed is saved: {}", saved - before);
         saver.renew().unwrap();
         unfinished += u32::from(saver.renewal.is_some());
         idle += u32::from(disk.counters().bytes_written == saved);
@@ -347,8 +349,10 @@ fn a_state_that_hardly_changes_takes_few_files_however_large_it_is() {
         map.insert(b"changing", &seq.to_le_bytes()).unwrap();
         saver.save(checkpoint(Seq::new(seq), map.seal())).unwrap();
         saver.renew().unwrap();
-        let files = disk.list().unwrap().len();
-        assert!(files < 4 * DELTAS_MAX, "{files} files after {seq}");
+        let names = disk.list().unwrap();
+        let parity = names.iter().filter(|name| name.starts_with("parity-")).count();
+        let files = names.len() - parity;
+        assert!(files < 4 * DELTAS_MAX && parity <= files, "{files} files and {parity} with parity after {seq}");
     }
 }
 

@@ -1,0 +1,198 @@
+//! The parity of a checkpoint: a small file beside it, from which one damaged stretch of it is computed.
+//!
+//! A replica serves only a state that it has completely. Without parity, one flipped bit in a checkpoint of each would
+//! lose the state for good.
+//!
+//! The checkpoint is cut into stripes, and its parity is their exclusive or. The sum of the parity and all stripes is
+//! then zero, but for the damage. Tags tell in which frame that begins, so the sum is added to one stripe's length from
+//! there on. The result is written only if all its tags are right: parity that is torn or stale does no harm.
+
+use super::error::CheckpointError;
+use super::format::{name_of, number_of, numbered, sequence_of};
+use super::frames::FrameReader;
+use super::store::{LOCK, read_header};
+use crate::tag::{Tag, TagKey, array};
+use crate::{Disk, DiskError, DiskFile, Failure, Identity};
+
+const PREFIX: &str = "parity-";
+const CONTEXT: &str = "synod storage checkpoint version 1: parity";
+/// Bytes that a disk loses at once. It takes them again only as a whole.
+const BLOCK_BYTES: usize = 4096;
+/// A frame, and 64 KiB of damage that begin at its end.
+const STRIPE_BYTES: usize = 34 * BLOCK_BYTES;
+/// A file has a tag over all the rest, the last tag and the length of its checkpoint, and the sum.
+const SUM_AT: usize = 2 * Tag::BYTES + 8;
+
+/// The content of a parity file.
+struct Parity {
+    end: Tag,
+    length: u64,
+    sum: Vec<u8>,
+}
+
+impl Parity {
+    /// The parity of this checkpoint, if it is there and whole.
+    fn read(disk: &impl Disk, sequence: u64) -> Option<Self> {
+        let file = disk.open(&numbered(PREFIX, sequence)).ok()?;
+        let mut bytes = vec![0; at_most(file.length().ok()?, SUM_AT + STRIPE_BYTES).max(SUM_AT)];
+        file.read_at(0, &mut bytes).ok()?;
+        let is_whole = TagKey::derive(CONTEXT, &[]).tag(&bytes[Tag::BYTES..]) == Tag::from_bytes(array(&bytes, 0));
+        let (end, length) = (Tag::from_bytes(array(&bytes, Tag::BYTES)), u64::from_le_bytes(array(&bytes, SUM_AT - 8)));
+        let sum = bytes.split_off(SUM_AT);
+        (is_whole && sum.len() == at_most(length, STRIPE_BYTES)).then_some(Self { end, length, sum })
+    }
+
+    fn encode(&self) -> Vec<u8> {
+        let body = [&self.end.as_bytes()[..], &self.length.to_le_bytes(), &self.sum].concat();
+        [&TagKey::derive(CONTEXT, &[]).tag(&body).as_bytes()[..], &body].concat()
+    }
+
+    /// Adds all stripes of a checkpoint to the sum.
+    fn add(&mut self, file: &impl DiskFile) -> Result<(), DiskError> {
+        let mut stripe = self.sum.clone();
+        for offset in (0..self.length).step_by(STRIPE_BYTES) {
+            stripe.truncate(at_most(self.length - offset, STRIPE_BYTES));
+            file.read_at(offset, &mut stripe)?;
+            self.sum.iter_mut().zip(&stripe).for_each(|(sum, byte)| *sum ^= byte);
+        }
+        Ok(())
+    }
+}
+
+fn at_most(bytes: u64, max: usize) -> usize {
+    usize::try_from(bytes).map_or(max, |bytes| bytes.min(max))
+}
+
+/// The checkpoint whose parity has this name; `None` for any other name.
+pub(super) fn owner_of(name: &str) -> Option<u64> {
+    number_of(name, PREFIX)
+}
+
+/// Writes the parity of the checkpoint with this last tag and length, unless it is there. Does not sync the folder.
+pub(super) fn write(disk: &impl Disk, sequence: u64, end: Tag, length: u64) -> Result<(), DiskError> {
+    if Parity::read(disk, sequence).is_some_and(|parity| parity.end == end) {
+        return Ok(());
+    }
+    remove(disk, sequence)?;
+    let mut parity = Parity { end, length, sum: vec![0; at_most(length, STRIPE_BYTES)] };
+    if parity.add(&disk.open(&name_of(sequence))?).is_err() {
+        // It is too late for this file. The inspector finds it, and it is saved anew.
+        return Ok(());
+    }
+    let mut file = disk.create(&numbered(PREFIX, sequence))?;
+    file.write_at(0, &parity.encode())?;
+    file.sync()
+}
+
+/// Removes the parity of a checkpoint, if it has any.
+pub(super) fn remove(disk: &impl Disk, sequence: u64) -> Result<(), DiskError> {
+    match disk.remove(&numbered(PREFIX, sequence)) {
+        Err(error) if error.failure == Failure::NotFound => Ok(()),
+        removed => removed,
+    }
+}
+
+/// Repairs the checkpoints of a store that is not open, as far as parity allows. Returns the names of those repaired.
+pub(crate) fn repair(disk: &impl Disk, identity: Identity) -> Result<Vec<String>, CheckpointError> {
+    let _lock = disk.lock(LOCK)?;
+    let mut repaired = Vec::new();
+    for sequence in disk.list()?.iter().filter_map(|name| sequence_of(name)) {
+        if let Some(parity) = Parity::read(disk, sequence)
+            && repair_file(disk, identity, sequence, parity)?
+        {
+            repaired.push(name_of(sequence));
+        }
+    }
+    Ok(repaired)
+}
+
+/// Returns whether the file was damaged, and is whole now. A crash leaves it less damaged.
+fn repair_file(disk: &impl Disk, identity: Identity, sequence: u64, mut parity: Parity) -> Result<bool, DiskError> {
+    let (open, length) = (|| disk.open(&name_of(sequence)), parity.length);
+    let mut file = open()?;
+    let present = file.length()?;
+    if verify(open()?, identity, sequence).is_ok() || length.saturating_sub(present) > STRIPE_BYTES as u64 {
+        return Ok(false);
+    }
+    let mended = |from, sum: &[u8]| open().map(|file| Mended { file, present, length, from, sum: sum.to_vec() });
+    let from = match verify(mended(0, &[])?, identity, sequence) {
+        Err(CheckpointError::Damaged { offset, .. }) => offset - offset % BLOCK_BYTES as u64,
+        Err(_) => return Ok(false),
+        // Only its length is wrong, or what cannot be read were zeros.
+        Ok(_) => length,
+    };
+    parity.add(&mended(0, &[])?)?;
+    if verify(mended(from, &parity.sum)?, identity, sequence) != Ok(parity.end) {
+        return Ok(false);
+    }
+    let mended = mended(from, &parity.sum)?;
+    for offset in (0..length).step_by(BLOCK_BYTES) {
+        let mut right = vec![0; at_most(length - offset, BLOCK_BYTES)];
+        let mut found = right.clone();
+        mended.read_at(offset, &mut right)?;
+        let is_near = (from..from + STRIPE_BYTES as u64).contains(&offset);
+        if file.read_at(offset, &mut found).is_err() || (is_near && found != right) {
+            file.write_at(offset, &right)?;
+        }
+    }
+    file.set_length(length)?;
+    file.sync()?;
+    Ok(true)
+}
+
+/// Checks all tags of a checkpoint, and returns the last.
+fn verify(file: impl DiskFile, identity: Identity, sequence: u64) -> Result<Tag, CheckpointError> {
+    let (_, tag, key) = read_header(&file, identity, sequence)?;
+    let mut frames = FrameReader::new(name_of(sequence), file, tag, key)?;
+    while frames.skip_frame()?.is_some() {}
+    Ok(frames.tag())
+}
+
+/// A checkpoint as it would be after a repair. What is missing or cannot be read counts as zeros. Nothing writes to it.
+struct Mended<F> {
+    file: F,
+    /// The length that the file has, and the one that it should have.
+    present: u64,
+    length: u64,
+    /// The offset of the block from which `sum` is added.
+    from: u64,
+    sum: Vec<u8>,
+}
+
+impl<F: DiskFile> DiskFile for Mended<F> {
+    fn read_at(&self, mut offset: u64, mut buffer: &mut [u8]) -> Result<(), DiskError> {
+        let within = |offset: u64, unit: usize| at_most(offset % unit as u64, unit);
+        while !buffer.is_empty() {
+            let skipped = within(offset, BLOCK_BYTES);
+            let (start, mut block) = (offset - skipped as u64, [0; BLOCK_BYTES]);
+            let there = at_most(self.present.saturating_sub(start), BLOCK_BYTES);
+            if self.file.read_at(start, &mut block[..there]).is_err() {
+                block.fill(0);
+            }
+            let (piece, rest) = buffer.split_at_mut(buffer.len().min(BLOCK_BYTES - skipped));
+            piece.copy_from_slice(&block[skipped..][..piece.len()]);
+            if (self.from..self.from + STRIPE_BYTES as u64).contains(&start) {
+                let sum = self.sum.get(within(offset, STRIPE_BYTES)..).unwrap_or_default();
+                piece.iter_mut().zip(sum).for_each(|(byte, sum)| *byte ^= sum);
+            }
+            (offset, buffer) = (offset + piece.len() as u64, rest);
+        }
+        Ok(())
+    }
+
+    fn length(&self) -> Result<u64, DiskError> {
+        Ok(self.length)
+    }
+
+    fn write_at(&mut self, _: u64, _: &[u8]) -> Result<(), DiskError> {
+        unreachable!("it is only read")
+    }
+
+    fn sync(&mut self) -> Result<(), DiskError> {
+        unreachable!("it is only read")
+    }
+
+    fn set_length(&mut self, _: u64) -> Result<(), DiskError> {
+        unreachable!("it is only read")
+    }
+}
