@@ -33,8 +33,8 @@ def cut_log(cluster, data, random):
 
 
 def damage_state(cluster, data, random):
-    """All saved states are damaged."""
-    spoil(glob.glob(f"{data}/checkpoint-0*"), random)
+    """All saved states are damaged, and so is their parity."""
+    spoil(glob.glob(f"{data}/checkpoint-0*") + glob.glob(f"{data}/parity-0*"), random)
 
 
 def lose_disk(cluster, data, random):
@@ -105,18 +105,27 @@ def run_twice(cluster, load, victim):
     cluster.start_and_connect()
 
 
+def damage_all(cluster, load, random):
+    """The checkpoints of all replicas are damaged at once."""
+    cluster.kill_replicas(range(cluster.size))
+    spoil(glob.glob(f"{cluster.path}/cluster/replica-*/data/checkpoint-0*"), random)
+    cluster.start_and_connect()
+    load.wait_for(load.acknowledged + 1000, BACK_MAX)
+
+
 def repair(run, rounds=10, replicas=7, writes_per_second=500, protocol="pbft"):
     """Damage, lose and put back the disks of a loaded cluster in turn, and look whether each replica comes back.
 
     One replica lies all the while, so with seven the cluster bears exactly one more that is not there. Each has two
-    minutes to come back, and no honest one may be accused. Then all disks fill up, and one replica runs twice."""
+    minutes to come back, and no honest one may be accused. Then all disks fill up, all are damaged, and one replica
+    runs twice."""
     with Cluster(run, replicas, genesis=["--protocol", protocol]) as cluster, small_disk(cluster) as disk:
         liar, rows = replicas - 1, []
-        cluster.lies = {liar: "lying-replies"}
+        cluster.lies = {} if protocol == "paxos" else {liar: "lying-replies"}
         cluster.start_and_connect()
         load = Load(cluster, writes_per_second)
         load.wait_for(1, BACK_MAX)
-        faults = [damage_log, cut_log, lose_disk, damage_state, put_back]
+        faults = [damage_log, cut_log, lose_disk, damage_state] + [put_back] * (protocol != "paxos")
         for number in range(rounds):
             fault, victim = faults[number % len(faults)], run.random.randrange(liar)
             data = f"{cluster.path}/cluster/replica-{victim}/data"
@@ -142,6 +151,8 @@ def repair(run, rounds=10, replicas=7, writes_per_second=500, protocol="pbft"):
         if disk:
             say(fill_disks.__doc__)
             fill_disks(cluster, load, disk)
+        say(damage_all.__doc__)
+        damage_all(cluster, load, run.random)
         lines = [line for name in range(liar) for line in cluster.said(f"replica-{name}").splitlines()]
         if accused := [line for line in lines if "contradictory" in line]:
             raise Bad(f"an honest replica was accused: {accused[0]}")

@@ -17,6 +17,8 @@ pub(super) fn covet(core: &Replica, input: Input<Replica>) -> Option<Input<Repli
         hint @ (Hint::Prepare(_)
         | Hint::Learn { .. }
         | Hint::Learned { .. }
+        | Hint::AskLatest { .. }
+        | Hint::Latest { .. }
         | Hint::FetchValue(_)
         | Hint::Value(_)
         | Hint::FetchChunk { .. }

@@ -51,6 +51,8 @@ fn heard(input: &Input<Replica>) -> Option<Ballot> {
             Hint::Progress(progress) => progress.ballot,
             Hint::Learn { .. }
             | Hint::Learned { .. }
+            | Hint::AskLatest { .. }
+            | Hint::Latest { .. }
             | Hint::FetchValue(_)
             | Hint::Value(_)
             | Hint::FetchChunk { .. }

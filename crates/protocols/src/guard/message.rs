@@ -81,7 +81,12 @@ pub enum Hint {
 fn is_plain(hint: &paxos::Hint) -> bool {
     use paxos::Hint as Core;
     match hint {
-        Core::Prepare(_) | Core::Accept { .. } | Core::Chosen(_) | Core::Learned { .. } => false,
+        Core::Prepare(_)
+        | Core::Accept { .. }
+        | Core::Chosen(_)
+        | Core::Learned { .. }
+        | Core::AskLatest { .. }
+        | Core::Latest { .. } => false,
         Core::Progress(_)
         | Core::Learn { .. }
         | Core::FetchValue(_)

@@ -129,6 +129,8 @@ impl<P: PaxosLike> Guarded<P> {
             }
             hint @ (paxos::Hint::Progress(_)
             | paxos::Hint::Learn { .. }
+            | paxos::Hint::AskLatest { .. }
+            | paxos::Hint::Latest { .. }
             | paxos::Hint::FetchValue(_)
             | paxos::Hint::Value(_)
             | paxos::Hint::FetchChunk { .. }

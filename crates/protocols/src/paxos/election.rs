@@ -41,7 +41,7 @@ pub(super) struct Peer {
 
 impl Replica {
     /// Status intervals without a word after which a replica is missed: at least two, as one may always be late.
-    fn patience(&self) -> u32 {
+    pub(super) fn patience(&self) -> u32 {
         let (timeout, interval) = (self.config.view_timeout(self.attempts), self.config.status_interval());
         let intervals = timeout.as_millis().div_ceil(interval.as_millis().max(1));
         u32::try_from(intervals).unwrap_or(u32::MAX / 2).saturating_add(1)
@@ -138,17 +138,26 @@ impl Replica {
         let (members, patience) = (*self.config.membership(), self.patience());
         let misses = |peer: &&Peer| peer.progress.misses && peer.progress.ballot <= self.latest && peer.age < patience;
         let missing = self.peers.values().filter(misses).count() + 1;
-        if !self.misses_leader() || missing < members.strong() {
+        if !self.misses_leader() || missing < members.strong() || self.amnesia.is_some() {
             return;
         }
-        let ahead = self.peers.values().map(|peer| peer.progress.learned.get()).max().unwrap_or_default();
         let lacks = |peer: &Peer| peer.age < patience && peer.progress.checkpoint > self.learned;
-        let is_behind = ahead > self.learned.plus(self.config.window()).get() || self.peers.values().any(lacks);
+        let is_behind = self.is_far_behind() || self.peers.values().any(lacks);
         let turn = Ballot::turn(self.latest, self.config.id(), &members);
         let turn = u32::try_from(turn).unwrap_or(u32::MAX) + if is_behind { u32::from(members.size()) } else { 0 };
         if self.silence >= patience.saturating_mul(turn) {
             self.stand(out);
         }
+    }
+
+    /// Whether a peer has learned more than a window beyond this replica.
+    pub(super) fn is_far_behind(&self) -> bool {
+        self.peers.values().any(|peer| peer.progress.learned > self.learned.plus(self.config.window()))
+    }
+
+    /// How many peers were heard of lately.
+    pub(super) fn peers_heard(&self) -> usize {
+        self.peers.values().filter(|peer| peer.age <= self.patience()).count()
     }
 
     /// Patience fades where there is a leader and nothing that waits for it. One that gets nowhere calms nobody.
@@ -181,13 +190,14 @@ impl Replica {
         self.remind_leader(out);
         self.tell_progress(Target::Others, out);
         self.stand_if_due(out);
+        self.recover(out);
         out.arm(Timer::Status, self.config.status_interval());
     }
 
     /// Gives up if we hear no majority, or get nowhere.
     fn watch_ourselves(&mut self, interval: Interval, out: &mut Out) {
         let patience = self.patience();
-        let heard = self.peers.values().filter(|peer| peer.age <= patience).count() + 1;
+        let heard = self.peers_heard() + 1;
         let has_work = match self.role {
             Role::Leader { proposed } => proposed > self.learned,
             Role::Candidate(_) => true,

@@ -129,6 +129,18 @@ pub enum Hint {
         /// The piece.
         chunk: Option<Bytes>,
     },
+    /// A replica that has lost its log asks for the highest ballot that the receiver has heard of.
+    AskLatest {
+        /// Names the question.
+        nonce: u64,
+    },
+    /// The answer.
+    Latest {
+        /// Names the question.
+        nonce: u64,
+        /// That ballot.
+        ballot: Option<Ballot>,
+    },
 }
 
 /// How far a replica is, and what it thinks of the leader.
@@ -248,6 +260,8 @@ wire!(enum Hint("hint") {
     8 => Value(value),
     9 => FetchChunk { seq, range },
     10 => Chunk { seq, range, chunk: optional_bytes("chunk", CHUNK_MAX) },
+    11 => AskLatest { nonce },
+    12 => Latest { nonce, ballot },
 });
 
 fn is_chosen(value: &Batch, chosen: &Chosen) -> Result<(), Malformed> {

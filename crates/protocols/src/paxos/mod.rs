@@ -31,6 +31,7 @@
 //!   is durable and not used again after a crash.
 //! * To accept in a higher ballot than was promised is to promise it.
 //! * Leaders are elected by silence, not by a clock that all share: see the module `election`.
+//! * A replica that has lost its log comes back by leading once: see the module `amnesia`.
 //! * Nothing is signed but answers to clients. Channels are authenticated, and a peer's word is as good as our own.
 //!
 //! # What this does not do
@@ -38,6 +39,7 @@
 //! ordered, no change of members. And it doubts nobody.
 
 mod acceptor;
+mod amnesia;
 mod ballot;
 mod checkpoint;
 mod election;

@@ -19,6 +19,8 @@ pub fn proofs(shown: Shown<'_, Replica>) -> Vec<Proof> {
             | Hint::Accept { .. }
             | Hint::Progress(_)
             | Hint::Learn { .. }
+            | Hint::AskLatest { .. }
+            | Hint::Latest { .. }
             | Hint::FetchValue(_)
             | Hint::Value(_)
             | Hint::FetchChunk { .. }

@@ -60,10 +60,15 @@ impl Replica {
         out.applied(Rule::Prepare);
         self.tell_candidacy(ballot, out);
         self.hear_of(ballot, out);
-        let own = self.promise(ballot, out);
-        out.bind(Vow::Promise(own.clone()));
+        let mut candidacy = Candidacy::default();
+        // Without its log its own promise would leave out what it has accepted.
+        if self.amnesia.is_none() {
+            let own = self.promise(ballot, out);
+            out.bind(Vow::Promise(own.clone()));
+            candidacy.take(self.config.id(), own);
+        }
         out.hint(Target::Others, Hint::Prepare(ballot));
-        self.role = Role::Candidate(Candidacy { promises: [(self.config.id(), own)].into(), ..Candidacy::default() });
+        self.role = Role::Candidate(candidacy);
         (self.silence, self.idle) = (0, 0);
         self.try_lead(out);
     }
@@ -142,6 +147,7 @@ impl Replica {
             }
             self.propose_at(ballot, seq, value, out);
         }
+        self.make_up(ballot, out);
         self.tell_progress(Target::Others, out);
         self.lead_requests(out);
         self.prove_ballot(ballot, out);
@@ -281,7 +287,7 @@ impl Replica {
         let (Role::Candidate(candidacy), Some(ballot)) = (&mut self.role, self.latest) else { return };
         candidacy.asked.clear();
         let silent = self.config.membership().replicas().filter(|id| !candidacy.promises.contains_key(id));
-        silent.for_each(|id| out.hint(Target::One(id), Hint::Prepare(ballot)));
+        silent.filter(|id| *id != self.config.id()).for_each(|id| out.hint(Target::One(id), Hint::Prepare(ballot)));
         self.try_lead(out);
     }
 }

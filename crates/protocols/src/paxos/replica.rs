@@ -3,6 +3,7 @@
 //! Every replica is acceptor ([`super::acceptor`]), learner ([`super::learner`]) and, when it is its turn, proposer
 //! ([`super::proposer`]) at once. [PAXOS-01 §3]
 
+use super::amnesia::Amnesia;
 use super::ballot::Ballot;
 use super::election::Peer;
 use super::message::{Accepted, Chosen, Fact, Hint, Promise, Vow};
@@ -15,8 +16,10 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::ToString;
 use alloc::vec::Vec;
 use core::convert::Infallible;
+use synod_kernel::process::Memory;
 use synod_kernel::{
-    Batch, Digest, Input, Message, Outbox, Process, ReplicaId, ReplicaState, Report, RequestKey, Seq, Status, View,
+    Batch, Digest, Input, Message, Outbox, Process, ReplicaId, ReplicaState, Report, RequestKey, Seq, Status, Target,
+    View,
 };
 
 /// What is written during a step.
@@ -127,6 +130,8 @@ pub struct Replica {
     pub(super) answers: Answers,
     /// Whether the operator is to be told of the first batch that is executed in this ballot.
     pub(super) tells_execution: bool,
+    /// Until it has made up for a lost log.
+    pub(super) amnesia: Option<Amnesia>,
 }
 
 impl Replica {
@@ -162,6 +167,7 @@ impl Replica {
             requests: Backlog::default(),
             answers: Answers::default(),
             tells_execution: false,
+            amnesia: None,
         }
     }
 
@@ -210,6 +216,9 @@ impl Replica {
 
     fn on_hint(&mut self, from: ReplicaId, hint: Hint, out: &mut Out) {
         match hint {
+            Hint::Prepare(ballot) | Hint::Accept { ballot, .. } if self.amnesia.is_some() => self.hear_of(ballot, out),
+            Hint::AskLatest { nonce } => out.hint(Target::One(from), Hint::Latest { nonce, ballot: self.latest }),
+            Hint::Latest { nonce, ballot } => self.on_latest(from, nonce, ballot, out),
             Hint::Prepare(ballot) => self.on_prepare(from, ballot, out),
             Hint::Accept { ballot, seq, value } => self.on_accept(from, ballot, seq, value, out),
             Hint::Chosen(chosen) => self.on_chosen(from, chosen, out),
@@ -270,12 +279,25 @@ impl Process for Replica {
         self.requests.keys()
     }
 
+    fn resume(&mut self, memory: Memory, nonce: u64) -> bool {
+        self.resume_with(memory, nonce)
+    }
+
+    fn has_forgotten(&self) -> bool {
+        self.amnesia.is_some()
+    }
+
+    fn is_later(hint: &Hint) -> bool {
+        matches!(hint, Hint::AskLatest { .. } | Hint::Latest { .. })
+    }
+
     fn hand_over(&mut self, out: &mut Out) -> bool {
         self.hand_over_lead(out)
     }
 
     fn status(&self) -> Status {
         let state = match (&self.transfer, &self.role) {
+            _ if self.amnesia.is_some() => ReplicaState::Recovering,
             (Some(_), _) => ReplicaState::Transfer,
             (None, Role::Candidate(_)) => ReplicaState::ViewChange,
             (None, Role::Follower) if self.misses_leader() => ReplicaState::ViewChange,

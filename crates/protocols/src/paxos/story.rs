@@ -10,6 +10,7 @@ use synod_kernel::process::{Chapter, Note};
 use synod_kernel::{Batch, ReplicaId, Seq};
 
 const TOPIC: &str = "election";
+const RECOVERY: &str = "recovery";
 
 fn tell(chapter: Chapter, sentence: String, out: &mut Out) {
     out.note(Note { topic: TOPIC, chapter, sentence });
@@ -19,6 +20,7 @@ impl Replica {
     /// This replica is about to stand.
     pub(super) fn tell_candidacy(&self, ballot: Ballot, out: &mut Out) {
         let why = match (self.latest, self.owner()) {
+            _ if self.amnesia.is_some() => "it has to lead once to make up for its lost log".into(),
             (Some(latest), Some(owner)) => {
                 format!("a majority misses replica {owner}, the owner of ballot {latest}")
             }
@@ -44,6 +46,19 @@ impl Replica {
              of them no-ops"
         );
         tell(Chapter::GoesOn, sentence, out);
+    }
+
+    /// This replica has lost its log, and waits for a peer.
+    pub(super) fn tell_missing_answer(peer: ReplicaId, out: &mut Out) {
+        let sentence =
+            format!("this replica has forgotten votes, and needs all others: replica {peer} does not answer");
+        out.note(Note { topic: RECOVERY, chapter: Chapter::GoesOn, sentence });
+    }
+
+    /// It votes again.
+    pub(super) fn tell_made_up(ballot: Ballot, out: &mut Out) {
+        let sentence = format!("recovered: this replica takes part again, in ballot {ballot}");
+        out.note(Note { topic: RECOVERY, chapter: Chapter::Ends, sentence });
     }
 
     /// A batch was executed: the first that was chosen in this ballot, if none was told of.

@@ -60,7 +60,13 @@ pub(super) fn assert_hint(hint: &Hint) {
         }
         Hint::FetchChunk { range, .. } => assert_range(range),
         Hint::Chunk { range, chunk, .. } => assert_piece(range, chunk.as_ref()),
-        Hint::Prepare(_) | Hint::Accept { .. } | Hint::Learn { .. } | Hint::FetchValue(_) | Hint::Value(_) => {}
+        Hint::Prepare(_)
+        | Hint::Accept { .. }
+        | Hint::Learn { .. }
+        | Hint::AskLatest { .. }
+        | Hint::Latest { .. }
+        | Hint::FetchValue(_)
+        | Hint::Value(_) => {}
     }
 }
 

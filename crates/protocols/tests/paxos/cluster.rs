@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::rc::Rc;
 use std::sync::Arc;
 use synod_kernel::descriptor::Parameters;
-use synod_kernel::process::{Binding, Question, Report};
+use synod_kernel::process::{Binding, Memory, Question, Report};
 use synod_kernel::signature::Author;
 use synod_kernel::symbolic::Referee;
 use synod_kernel::{
@@ -338,7 +338,19 @@ impl Cluster {
 
     /// A new process, from what is on disk.
     pub fn reboot(&mut self, at: u16) {
-        let core = Replica::new(self.config(at));
+        self.boot(at, Memory::Kept);
+    }
+
+    /// A new process with an empty disk, which is told so.
+    pub fn lose_disk(&mut self, at: u16) {
+        self.node(at).records.clear();
+        self.node(at).service = Service::default();
+        self.boot(at, Memory::Lost);
+    }
+
+    fn boot(&mut self, at: u16, memory: Memory) {
+        let mut core = Replica::new(self.config(at));
+        assert!(core.resume(memory, 1));
         let node = self.node(at);
         (node.core, node.up) = (core, true);
         node.service.reboot();

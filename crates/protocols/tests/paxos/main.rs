@@ -1,6 +1,7 @@
 //! The rules of Paxos, one test each, named by the section they come from. [PAXOS-01]
 #![allow(clippy::unwrap_used, unreachable_pub)]
 
+mod amnesia;
 mod boot;
 mod choosing;
 mod cluster;

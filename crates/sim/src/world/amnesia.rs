@@ -5,8 +5,9 @@
 //! forgotten something at a time, and only if enough others are there from whom it can learn how far that reaches.
 
 use super::World;
-use super::loss::checkpoints;
+use super::loss::{checkpoints, is_parity};
 use super::seat::Seat;
+use crate::checkers::liars;
 use crate::counters::Count;
 use crate::draw::chance;
 use crate::scenario::Scenario;
@@ -20,15 +21,18 @@ use synod_storage::{Disk, MemoryDisk};
 
 /// The files of a log, with those that are kept for later use.
 fn log_files(disk: &MemoryDisk) -> Vec<String> {
-    disk.list().unwrap_or_default().into_iter().filter(|name| !name.starts_with("checkpoint-")).collect()
+    let is_state = |name: &str| name.starts_with("checkpoint-") || is_parity(name);
+    disk.list().unwrap_or_default().into_iter().filter(|name| !is_state(name)).collect()
 }
 
 impl<S: Scenario> World<S> {
     /// How many more replicas may stay down while one has forgotten its votes. None if already that is one too many.
     pub(super) fn spare_voters(&self) -> Option<usize> {
         let options = &self.setting.options;
-        let others = usize::from(options.membership.size()) - 1 - options.corrupt.len() - options.frail.len();
-        others.checked_sub(options.membership.strong())
+        let (members, all) = (&options.membership, usize::from(options.membership.size()) - 1);
+        // Where no certificate proves how far the others are, each of them has to say it.
+        let needed = if liars(members) > 0 { members.strong() } else { members.strong().max(all) };
+        all.checked_sub(options.corrupt.len() + options.frail.len() + needed)
     }
 
     /// Whether a replica has forgotten its votes, and has not made up for that yet.

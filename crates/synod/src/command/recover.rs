@@ -24,12 +24,13 @@ pub(crate) fn run(arguments: &Recover) -> Result<(), Failure> {
         "Replica {} will recover. Start it as always:\n  {start}\nWhile {} others run, it fetches what it lacks and \
          votes again by itself. Until then it counts as faulty: never do this to more than {} at a time.\n",
         folder.id(),
-        members.strong(),
+        if protocol == Protocol::Paxos { usize::from(members.size()) - 1 } else { members.strong() },
         members.tolerated()
     ))
 }
 
 /// Whether the protocol has rules for a replica without its log, and the others can be a strong quorum.
 pub(crate) fn can_recover(protocol: Protocol, members: &Membership) -> bool {
-    matches!(protocol, Protocol::Pbft | Protocol::ByzantinePaxos) && usize::from(members.size()) > members.strong()
+    matches!(protocol, Protocol::Pbft | Protocol::ByzantinePaxos | Protocol::Paxos)
+        && usize::from(members.size()) > members.strong()
 }

@@ -49,6 +49,8 @@ pub(crate) fn messages() -> Vec<(&'static str, Message<Replica>)> {
         ("newcomer", Hint::Progress(newcomer)),
         ("learn", Hint::Learn { after: seq }),
         ("learned", Hint::Learned { chosen: chosen(&[0, 1, 2, 3]), value: value.clone(), more: true }),
+        ("ask-latest", Hint::AskLatest { nonce: 7 }),
+        ("latest", Hint::Latest { nonce: 7, ballot: Some(ballot) }),
         ("fetch-value", Hint::FetchValue(accepted(4, 129))),
         ("value", Hint::Value(value)),
         ("fetch-chunk", Hint::FetchChunk { seq, range: range() }),
