@@ -133,9 +133,10 @@ impl Gateway {
             return answer;
         }
         match self.backend.call_stale(request).await {
+            // That revision may exist in a newer state, such as the one from which an earlier part was read.
+            None | Some(Answer::Refused(Error::FutureRevision)) => fresh.await,
             Some(Answer::Refused(error)) => Err(refused(error)),
             Some(answer) => Ok(answer),
-            None => fresh.await,
         }
     }
 

@@ -46,14 +46,14 @@ impl Passwords {
     }
 
     /// Checks the password that a user has given.
-    pub(crate) async fn check(&self, password: String, hash: Bytes) -> Result<(), Status> {
+    pub(crate) async fn is_right(&self, password: String, hash: Bytes) -> Result<bool, Status> {
         let queue = self.queue_of(&hash).ok_or_else(|| refused(Error::TooManyRequests))?;
         let _first = queue.acquire().await.expect("nobody closes it");
         let is_right = move || {
             let hash = str::from_utf8(&hash).unwrap_or_default();
             non_truncating_verify(password, hash).unwrap_or(false)
         };
-        if self.in_turn(is_right).await? { Ok(()) } else { Err(refused(Error::AuthFailed)) }
+        self.in_turn(is_right).await
     }
 
     /// The queue of the user with this hash, unless it is full.

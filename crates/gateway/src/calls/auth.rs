@@ -8,7 +8,9 @@ use crate::responses::refused;
 use authpb::permission::Type;
 use hyper::http;
 use std::sync::Arc;
-use synod_etcd::{Answer, AuthRequest, AuthResponse, Error, KeyRange, Operation, Permission, PermissionKind, Revision};
+use synod_etcd::{
+    Answer, AuthRequest, AuthResponse, Error, KeyRange, MAX_NAME_BYTES, Operation, Permission, PermissionKind, Revision,
+};
 use tonic::Status;
 use tonic::body::Body;
 
@@ -101,17 +103,17 @@ async fn authenticate(
     gateway: Arc<Gateway>,
     request: pb::AuthenticateRequest,
 ) -> Result<pb::AuthenticateResponse, Status> {
-    let pb::AuthenticateRequest { name, password } = request;
-    if password.len() > PASSWORD_BYTES_MAX || name.len() > synod_etcd::MAX_NAME_BYTES {
-        // It is nobody's, and must not take up memory while it waits.
-        return Err(refused(Error::AuthFailed));
-    }
+    // Thousands of logins may wait, so none keeps more than it takes to see that a text is too long.
+    let short = |text: String, bytes_max: usize| text.chars().take(bytes_max + 1).collect::<String>();
+    let (name, password) = (short(request.name, MAX_NAME_BYTES), short(request.password, PASSWORD_BYTES_MAX));
     let permit = gateway.calls.acquire().await.expect("nobody closes it");
     let (revision, known) = ask(&gateway.itself(), AuthRequest::UserPassword { name: name.clone() }).await?;
     drop(permit);
     let AuthResponse::Password { hash, auth_revision } = known else { return Err(unexpected()) };
-    let checked = gateway.passwords.check(password, hash).await;
-    checked.inspect_err(|why| tracing::warn!("a login of the user {name:?} was refused: {}", why.message()))?;
+    if !gateway.passwords.is_right(password, hash).await? {
+        tracing::warn!("somebody has given a wrong password for the user {name:?}");
+        return Err(refused(Error::AuthFailed));
+    }
     let token = gateway.tokens.issue(&name, auth_revision);
     Ok(pb::AuthenticateResponse { header: Some(gateway.header(revision)), token })
 }

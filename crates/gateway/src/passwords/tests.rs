@@ -12,10 +12,10 @@ async fn a_login_passes_the_guesses_at_another_user_which_are_bounded() {
     let mut guesses = JoinSet::new();
     for _ in 0..=WAITING_MAX {
         let (passwords, root) = (passwords.clone(), root.clone());
-        guesses.spawn(async move { passwords.check("guess".to_owned(), root).await.unwrap_err().code() });
+        guesses.spawn(async move { passwords.is_right("guess".to_owned(), root).await });
     }
-    assert_eq!(guesses.join_next().await.unwrap().unwrap(), Code::ResourceExhausted);
+    assert_eq!(guesses.join_next().await.unwrap().unwrap().unwrap_err().code(), Code::ResourceExhausted);
     passwords.turns.add_permits(1);
-    passwords.check("ann".to_owned(), ann).await.unwrap();
+    assert!(passwords.is_right("ann".to_owned(), ann).await.unwrap());
     assert!(std::iter::from_fn(|| guesses.try_join_next()).count() < 10);
 }
