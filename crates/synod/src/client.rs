@@ -13,22 +13,26 @@ use synod_node::Bundler;
 use synod_node::{ClientFolder, ClientOptions};
 use synod_state::Refusal;
 use synod_state::client::Outcome;
+use synod_state::client::SubmitError;
 use tokio::sync::Semaphore;
+use tokio::time::{Instant, sleep, timeout};
 
 /// How long a call goes on asking.
 const PATIENCE: Duration = Duration::from_secs(60);
-/// Requests under way, at most. A few are enough for speed; with more, calls need not wait for each other in an outage.
-const REQUESTS_MAX: usize = 48;
+/// Calls that have a request of their own under way, at most: a session has room for no more.
+const REQUESTS_MAX: usize = 64;
+/// How often a call looks whether the oldest request has ended and made room for it.
+const LOOK: Duration = Duration::from_millis(2);
 
 /// A client of a service. It trusts no replica: it accepts an answer that f+1 of them give.
 ///
-/// Clones share its connections. Any number of calls may wait at once: they share requests, and so signatures and
-/// syncs. Replicas with full disks take a request only if none of its operations may grow the state.
+/// Clones share its connections. Any number of calls may wait at once; see also [`Client::bundled`].
 pub struct Client<S> {
     client: synod_node::Client,
-    bundler: Bundler,
+    bundler: Option<Bundler>,
     /// Turns for operations that need a request of their own.
-    alone: Arc<Semaphore>,
+    turns: Arc<Semaphore>,
+    patience: Duration,
     service: PhantomData<fn() -> S>,
 }
 
@@ -76,27 +80,63 @@ impl<S: Service> Client<S> {
     /// If the cluster runs another service.
     pub async fn connect_with(folder: &ClientFolder, options: ClientOptions) -> Result<Self, Error> {
         expect_service::<S>(folder.cluster())?;
+        let patience = options.patience.deadline;
         let client = synod_node::Client::connect_without_proofs(folder, options).await;
-        let bundler = Bundler::new(client.clone(), REQUESTS_MAX);
-        Ok(Self { client, bundler, alone: Arc::new(Semaphore::new(1)), service: PhantomData })
+        Ok(Self {
+            client,
+            bundler: None,
+            turns: Arc::new(Semaphore::new(REQUESTS_MAX)),
+            patience,
+            service: PhantomData,
+        })
+    }
+
+    /// A clone whose calls share requests while they wait together, and so signatures and syncs. For many calls at once
+    /// that is several times faster.
+    ///
+    /// They also share what may go wrong. Replicas with full disks take no request in which any operation may grow the
+    /// state. And the answers of a request outlast a restart of all replicas only if they have 64 KiB at most together.
+    ///
+    /// # Panics
+    /// Outside a tokio runtime.
+    #[must_use]
+    pub fn bundled(&self) -> Self {
+        Self { bundler: Some(Bundler::new(self.client.clone(), Bundler::USUAL_REQUESTS)), ..self.clone() }
     }
 
     /// Has an operation executed, exactly once, and returns its answer. It is sent again while the replicas are silent,
-    /// for up to 60 s.
+    /// for up to 60 s. If 64 other calls are under way, it first waits for its turn, at most as long.
     ///
     /// # Errors
     /// [`CallError`] says whether the operation was executed.
     pub async fn call(&self, operation: S::Operation) -> Result<S::Answer, CallError> {
         let operation = service::encode(&operation).map_err(not_executed)?;
-        let outcome = self.bundler.call(operation.clone()).await.map_err(not_executed)?;
-        let had_company = matches!(outcome.request(), Outcome::Committed { results, .. } if results.len() > 1);
+        let Some(bundler) = &self.bundler else { return self.call_alone(operation).await };
+        let outcome = timeout(self.patience, bundler.call(operation.clone())).await.map_err(|_| CallError::Unknown)?;
+        let outcome = match outcome {
+            Err(synod_node::CallError::Submit(SubmitError::Busy { .. })) => return self.call_alone(operation).await,
+            outcome => outcome.map_err(not_executed)?,
+        };
         match answer::<S>(outcome.request(), outcome.index()) {
             // It has changed nothing. The answers of a request share the room in it, so alone this one may fit.
-            Err(CallError::Failed(Failure::AnswerTooLong { .. })) if had_company => {}
-            answer => return answer,
+            Err(CallError::Failed(Failure::AnswerTooLong { .. })) => self.call_alone(operation).await,
+            answer => answer,
         }
-        let _turn = self.alone.acquire().await.expect("nobody closes it");
-        answer::<S>(&self.client.call(vec![operation]).await.map_err(not_executed)?, 0)
+    }
+
+    /// Sends an operation in a request of its own, as soon as the session has room for that.
+    async fn call_alone(&self, operation: Bytes) -> Result<S::Answer, CallError> {
+        let (begun, crowded) = (Instant::now(), || not_executed("too many earlier calls wait for their answers"));
+        let _turn = timeout(self.patience, self.turns.acquire()).await.map_err(|_| crowded())?;
+        loop {
+            match self.client.call(vec![operation.clone()]).await {
+                Err(synod_node::CallError::Submit(SubmitError::Busy { .. })) => sleep(LOOK).await,
+                outcome => return answer::<S>(&outcome.map_err(not_executed)?, 0),
+            }
+            if begun.elapsed() >= self.patience {
+                return Err(crowded());
+            }
+        }
     }
 
     /// The same for an operation that changes nothing. It is not ordered if that can be avoided, which is several times
@@ -112,7 +152,8 @@ impl<S: Service> Client<S> {
     }
 
     /// The same, but f+1 replicas are enough, so it works while the cluster can order nothing. The answer was true
-    /// once, and may lack any number of acknowledged writes.
+    /// once, and may lack any number of acknowledged writes. A replica counts only if it has reached a quorum since it
+    /// started; without f+1 such that agree, this is a [`Client::read`].
     ///
     /// # Errors
     /// As those of [`Client::call`].
@@ -164,7 +205,8 @@ impl<S> Clone for Client<S> {
         Self {
             client: self.client.clone(),
             bundler: self.bundler.clone(),
-            alone: self.alone.clone(),
+            turns: self.turns.clone(),
+            patience: self.patience,
             service: PhantomData,
         }
     }

@@ -194,9 +194,11 @@ fn the_command_makes_clusters_for_any_service() {
 async fn a_thousand_calls_wait_at_once_and_each_has_the_room_of_a_request() {
     let mut cluster = Cluster::start(4, || Tally { mistake: 0 });
     let client = cluster.client().await;
+    let bundled = client.bundled();
     let mut calls = tokio::task::JoinSet::new();
     for number in 0..1_000 {
-        let (client, order) = (client.clone(), if number < 3 { Order::Answer(2 << 20) } else { Order::Add(1_000) });
+        let client = if number < 800 { bundled.clone() } else { client.clone() };
+        let order = if number < 3 { Order::Answer(2 << 20) } else { Order::Add(1_000) };
         calls.spawn(async move { client.call(order).await.unwrap().0 / 1_000 });
     }
     let mut totals = calls.join_all().await;
