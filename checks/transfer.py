@@ -49,7 +49,9 @@ def transfer(run, keys=1 << 18, value_size=4096):
     """Measure how a replica comes back to a large state: with a hundredth of the keys missed, and without its disk.
 
     It may receive three hundredths of the state for what it has missed. The second time that it loses its disk, a
-    client writes as fast as it can. The default state has 1 GiB, and the cluster needs 12 GiB of memory for it."""
+    client writes as fast as it can. Speeds are reported, and not judged.
+
+    The default state has 1 GiB, and the cluster needs 12 GiB of memory for it."""
     size = keys * value_size
     with Cluster(run) as cluster:
         data = f"{cluster.path}/cluster/replica-{AWAY}/data"
@@ -68,7 +70,7 @@ def transfer(run, keys=1 << 18, value_size=4096):
         cluster.fill(run.random.sample(range(keys), keys // 100), value_size)
         pass_checkpoints()
         rows = [come_back(cluster, "missed 1%", size)]
-        run.failures += ["it received more than 3% of the state"] * (rows[0]["received / state"] > 0.03)
+        run.failures += ["it did not receive 1 to 3% of the state"] * (not 0.01 <= rows[0]["received / state"] <= 0.03)
 
         cluster.kill_replicas([AWAY])
         lose_disk(cluster, data, run.random)

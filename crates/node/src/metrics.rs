@@ -190,6 +190,10 @@ metrics! {
     state_differences: Counter = Counter::default(),
     /// How many of the last 8 checkpoints differed.
     recent_state_differences: Gauge = Gauge::default(),
+    /// Entries of the state. For a quota each counts about 200 bytes more than its key and value.
+    state_entries: Gauge = Gauge::default(),
+    /// Bytes of their keys and values.
+    state_bytes: Gauge = Gauge::default(),
     /// Entries of the state that this replica fetches; 0 if it fetches none.
     transfer_entries: Gauge = Gauge::default(),
     /// How many of them it has.

@@ -173,6 +173,10 @@ impl<P: Process> Driver<P> {
                 self.on_durable(durable);
             }
         }
+        if count == INPUTS_AT_ONCE {
+            // More may wait, and the connections to other replicas need this thread, too.
+            tokio::task::yield_now().await;
+        }
         Ok(())
     }
 

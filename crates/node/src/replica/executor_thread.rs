@@ -174,6 +174,7 @@ struct Worker<M, D: Disk> {
 
 impl<M: StateMachine, D: Disk> Worker<M, D> {
     fn run(mut self, given: &mpsc::Receiver<Work>) -> Ended {
+        self.measure();
         loop {
             let work = match self.answering.is_idle() {
                 true => given.recv().map_err(|_| TryRecvError::Disconnected),
@@ -263,10 +264,18 @@ impl<M: StateMachine, D: Disk> Worker<M, D> {
         Ok(())
     }
 
-    fn report(&self, report: Option<Report>, done: Instant) {
+    /// Shows in the metrics how large the state is, and how much of another one is fetched.
+    fn measure(&self) {
+        let (state, gauge) = (self.executor.service().seal(), |count| i64::try_from(count).unwrap_or(i64::MAX));
+        self.metrics.state_entries.set(gauge(state.len()));
+        self.metrics.state_bytes.set(gauge(state.map().bytes()));
         let (entries, total) = self.executor.fetched();
         self.metrics.transfer_entries_fetched.set(entries.cast_signed());
         self.metrics.transfer_entries.set(total.cast_signed());
+    }
+
+    fn report(&self, report: Option<Report>, done: Instant) {
+        self.measure();
         // Sending fails only when the replica ends.
         let _ = self.results.blocking_send((report, done));
     }

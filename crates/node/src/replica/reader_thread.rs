@@ -113,7 +113,7 @@ impl<D: Disk> Reader<D> {
 pub(super) fn lower_priority() {
     // Elsewhere this would be about the whole process.
     #[cfg(target_os = "linux")]
-    let _ = rustix::process::nice(10);
+    let _ = rustix::process::nice(5);
 }
 
 /// Asks the system to forget what it has in memory of these files, so that the disk itself is read.

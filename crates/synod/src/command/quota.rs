@@ -96,7 +96,8 @@ impl StateMachine for LimitedStore {
             Err(_) if *operation == status_question() => {
                 let (revision, quota) = (Revision::default(), self.0.bytes());
                 let status = Answer::Status { revision, compact_revision: revision, bytes: used, quota, unswept: 0 };
-                return status.to_bytes().into();
+                let status = Some(status.to_bytes()).filter(|status| status.len() <= context.room);
+                return status.unwrap_or_else(|| Answer::Refused(Error::AnswerTooLarge).to_bytes()).into();
             }
             Ok(Operation::Get { .. } | Operation::Range { .. }) | Err(_) => {
                 return KeyValueStore.apply(space, context, operation);

@@ -131,6 +131,7 @@ fn judge_result(sort: Sort, result: Option<&Bytes>, first: bool) -> Ended {
             Ended::Acknowledged { first }
         }
         (Sort::Put | Sort::Get, Some(Ok(Answer::Invalid(_)))) => Ended::Refused,
+        (Sort::Put | Sort::Get, _) if result.and_then(crate::service::refusal).is_some() => Ended::Refused,
         (Sort::Put | Sort::Get, _) => Ended::Nonsense,
     }
 }
