@@ -12,25 +12,20 @@ use synod_kernel::{Request, RequestId};
 use synod_state::StateMachine;
 
 pub(super) struct Admission {
-    may_grow: Box<dyn Fn(&Bytes) -> bool + Send>,
+    machine: Arc<dyn StateMachine>,
     space: Arc<DiskSpace>,
     metrics: Arc<Metrics>,
 }
 
 impl Admission {
     /// The service `machine` says which operations may grow its state.
-    pub(super) fn new<M: StateMachine>(machine: Arc<M>, space: Arc<DiskSpace>, metrics: Arc<Metrics>) -> Self {
-        // A panic of the service must not end the replica here, either.
-        let may_grow = move |operation: &Bytes| {
-            let asked = catch_unwind(AssertUnwindSafe(|| machine.may_grow(operation)));
-            asked.unwrap_or(true)
-        };
-        Self { may_grow: Box::new(may_grow), space, metrics }
+    pub(super) fn new(machine: Arc<dyn StateMachine>, space: Arc<DiskSpace>, metrics: Arc<Metrics>) -> Self {
+        Self { machine, space, metrics }
     }
 
-    /// The disk whose room counts.
-    pub(super) fn space(&self) -> &Arc<DiskSpace> {
-        &self.space
+    /// A panic of the service must not end the replica here, either.
+    fn may_grow(&self, operation: &Bytes) -> bool {
+        catch_unwind(AssertUnwindSafe(|| self.machine.may_grow(operation))).unwrap_or(true)
     }
 
     /// Whether to pass a request to the protocol.
@@ -38,7 +33,7 @@ impl Admission {
         // Requests with the id 0 are never executed: with these, clients ask about their sessions.
         let takes = self.space.takes_growth()
             || request.key().id == RequestId::default()
-            || !request.operations().any(|operation| (self.may_grow)(&operation));
+            || !request.operations().any(|operation| self.may_grow(&operation));
         if !takes {
             self.metrics.requests_without_room.inc();
         }

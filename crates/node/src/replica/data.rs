@@ -6,6 +6,7 @@
 
 use super::aside::put_aside;
 use super::error::RunError;
+use super::machine::Machine;
 use crate::disk_space::DiskSpace;
 use crate::files::{self, FileError, FileProblem, RecoveringMarker, ReplicaFolder, has_voted, mark_as_voted};
 use bytes::Bytes;
@@ -14,22 +15,16 @@ use std::path::Path;
 use std::sync::Arc;
 use synod_kernel::codec::decode_own;
 use synod_kernel::process::{Memory, MemoryNote};
-use synod_kernel::{Digest, Process, Record, Seq};
-use synod_state::StateMachine;
+use synod_kernel::{Digest, Input, Process, Seq};
 use synod_storage::checkpoint::CheckpointError;
 use synod_storage::log::{Log, LogError, LogOptions};
 use synod_storage::{Executor, ExecutorError, Identity, Opened, RealDisk, Saver, SyncCounter};
 
 /// All durable data, open and locked.
-pub(super) struct Data<P: Process, M> {
+pub(super) struct Data {
     pub(super) log: Log<RealDisk>,
-    pub(super) records: Vec<Record<P>>,
-    pub(super) executor: Executor<M, RealDisk>,
+    pub(super) executor: Executor<Machine, RealDisk>,
     pub(super) saver: Saver<RealDisk>,
-    /// The newest durable checkpoint.
-    pub(super) executed: Seq,
-    /// The digest of the state at that checkpoint.
-    pub(super) state: Digest,
     /// Counts the syncs of the log.
     pub(super) log_syncs: SyncCounter,
     /// Counts the syncs of checkpoints.
@@ -40,15 +35,35 @@ pub(super) struct Data<P: Process, M> {
     pub(super) marker: RecoveringMarker,
 }
 
+/// What a protocol starts from.
+pub(super) struct Past {
+    records: Vec<Vec<u8>>,
+    /// The newest durable checkpoint.
+    executed: Seq,
+    /// The digest of the state at that checkpoint.
+    state: Digest,
+}
+
+impl Past {
+    /// The first input of the protocol.
+    pub(super) fn start<P: Process>(self, folder: &ReplicaFolder) -> Result<Input<P>, RunError> {
+        let records = self.records.into_iter().enumerate().map(|(number, record)| {
+            let record = decode_own(Bytes::from(record), folder.cluster().scope());
+            record.map_err(|error| RunError::BadRecord { path: folder.data(), number, error })
+        });
+        Ok(Input::Start { records: records.collect::<Result<_, _>>()?, executed: self.executed, state: self.state })
+    }
+}
+
 /// Opens the data folder, and creates it at the first start. Damaged files are put aside if the replica can do without
 /// them: a state can be fetched, and a protocol may have rules for a replica that has lost its log. `resume` tells the
 /// protocol what is known of the log, and returns whether it can start so.
-pub(super) fn open<P: Process, M: StateMachine>(
+pub(super) fn open(
     folder: &ReplicaFolder,
-    machine: Arc<M>,
+    machine: Arc<Machine>,
     (options, space): (LogOptions, &Arc<DiskSpace>),
-    mut resume: impl FnMut(Memory) -> bool,
-) -> Result<Data<P, M>, RunError> {
+    resume: &mut dyn FnMut(Memory) -> bool,
+) -> Result<(Data, Past), RunError> {
     let (cluster, id, path) = (folder.cluster(), folder.id(), folder.data());
     let voted = has_voted(folder.path(), cluster, id)?;
     let marker = RecoveringMarker::of(folder.path());
@@ -80,7 +95,7 @@ pub(super) fn open<P: Process, M: StateMachine>(
         return Err(lost());
     }
     let mut is_resumed = false;
-    let (log, recovered) = match has_log.then(|| Log::open(disk.clone(), identity, options)) {
+    let (log, records) = match has_log.then(|| Log::open(disk.clone(), identity, options)) {
         None => (Log::create(disk, identity, options).map_err(log_failed)?, Vec::new()),
         Some(Ok((log, recovered))) => {
             recovered.repaired.iter().for_each(|block| tracing::warn!("{}: {block}", path.display()));
@@ -105,16 +120,11 @@ pub(super) fn open<P: Process, M: StateMachine>(
     if !is_resumed && !resume(memory) {
         return Err(lost());
     }
-    let records = recovered.into_iter().enumerate().map(|(number, record)| {
-        let record = decode_own(Bytes::from(record), cluster.scope());
-        record.map_err(|error| RunError::BadRecord { path: path.clone(), number, error })
-    });
-    let records = records.collect::<Result<Vec<_>, _>>()?;
     if !voted {
         mark_as_voted(folder.path(), cluster, id)?;
     }
     let memory = MemoryNote::new(marker.read()?);
-    Ok(Data { log, records, executor, saver, executed, state, log_syncs, checkpoint_syncs, memory, marker })
+    Ok((Data { log, executor, saver, log_syncs, checkpoint_syncs, memory, marker }, Past { records, executed, state }))
 }
 
 /// What is wrong, without what to do about it: that is done here.
@@ -129,12 +139,12 @@ fn is_damage(error: &LogError) -> bool {
 }
 
 /// Opens the checkpoints. If they are damaged, the replica starts without: the others have the state.
-fn open_executor<M: StateMachine>(
+fn open_executor(
     folder: &ReplicaFolder,
     disk: &RealDisk,
     identity: Identity,
-    machine: &Arc<M>,
-) -> Result<Opened<M, RealDisk>, RunError> {
+    machine: &Arc<Machine>,
+) -> Result<Opened<Machine, RealDisk>, RunError> {
     let path = folder.data();
     let failed = |error| RunError::executor(path.clone(), error);
     let error = match Executor::open(disk.clone(), identity, machine.clone()) {

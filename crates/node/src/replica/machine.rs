@@ -1,0 +1,22 @@
+//! The service of a replica, whatever its type. So the executor and the checkpoints are compiled once, in this crate.
+
+use bytes::Bytes;
+use std::sync::Arc;
+use synod_state::{Context, Space, StateMachine};
+
+/// Any service.
+pub(super) struct Machine(pub(super) Arc<dyn StateMachine>);
+
+impl StateMachine for Machine {
+    fn apply(&self, space: &mut Space<'_>, context: &Context, operation: &Bytes) -> Bytes {
+        self.0.apply(space, context, operation)
+    }
+
+    fn after_panic(&self) -> Option<Bytes> {
+        self.0.after_panic()
+    }
+
+    fn may_grow(&self, operation: &Bytes) -> bool {
+        self.0.may_grow(operation)
+    }
+}

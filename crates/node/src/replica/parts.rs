@@ -1,0 +1,352 @@
+//! Starts and ends all that surrounds the protocol: threads, connections and the admin pages. It knows no protocol.
+
+use super::announce::announce;
+use super::data::Data;
+use super::error::RunError;
+use super::executor_thread::ExecutorThread;
+use super::ingress::{Ingress, Returns};
+use super::log_thread::LogThread;
+use super::network::Network;
+use super::notifier::Notifier;
+use super::options::ReplicaOptions;
+use super::outgoing::Outgoing;
+use super::queries::Progress;
+use super::shortage::tell_of_shortage;
+use crate::admin::{self, Admin};
+use crate::disk_space::{DiskSpace, Gauge, Setting, Watch, segment_bytes_max};
+use crate::files::{RecoveringMarker, ReplicaFolder};
+use crate::metrics::Metrics;
+use crate::resources;
+use crate::status::{Reporter, Sources};
+use crate::transport::{Acceptor, Connectivity, Dialer, Limits, MemberAddresses, Origin, PeerDirectory};
+use crate::transport::{Roster, SendQueue, TlsIdentity, Weight, dial_until_finished, warn_if_heard_here_only};
+use crate::verify::Pool;
+use bytes::Bytes;
+use std::collections::BTreeMap;
+use std::io;
+use std::net::TcpListener as StdListener;
+use std::pin::Pin;
+use std::sync::Arc;
+use std::time::Duration;
+use synod_kernel::descriptor::Cluster;
+use synod_kernel::frame::{FrameKind, HEADER_BYTES, Header, PROCESS};
+use synod_kernel::process::MemoryNote;
+use synod_kernel::{Address, ReplicaId, Status};
+use synod_storage::log::LogOptions;
+use tokio::net::TcpListener;
+use tokio::runtime::{Builder, Handle, Runtime};
+use tokio::sync::{Semaphore, watch};
+use tokio::task::{JoinHandle, JoinSet};
+use tokio::time::timeout;
+
+/// Bytes of queued messages that a replica receives when it reconnects. The newest messages let it follow again, and it
+/// asks for what it has missed. More would only delay that, because it has to process them first.
+const BACKLOG_BYTES: usize = 1 << 20;
+
+/// File descriptors for everything except clients and handshakes: the log, checkpoints, two connections with each of up
+/// to 32 other replicas, the admin pages.
+const RESERVED_FILES: usize = 128;
+
+/// What the parts of a replica share, and what they run on. It has to outlive them.
+pub(super) struct Base<'a> {
+    pub(super) folder: &'a ReplicaFolder,
+    pub(super) metrics: Arc<Metrics>,
+    pub(super) space: Arc<DiskSpace>,
+    pub(super) connectivity: Connectivity,
+    pub(super) roster: Arc<Roster>,
+    /// That of the protocol's thread. `None` only while this is dropped.
+    runtime: Option<Runtime>,
+    network: Network,
+}
+
+/// The parts with which the driver performs effects.
+pub(super) struct Parts {
+    pub(super) log: LogThread,
+    pub(super) executor: ExecutorThread,
+    pub(super) queries: Progress,
+    pub(super) outgoing: Outgoing,
+    pub(super) memory: MemoryNote,
+    pub(super) marker: RecoveringMarker,
+}
+
+/// The parts that work by themselves.
+pub(super) struct Tasks {
+    acceptor: JoinHandle<()>,
+    stop_accepting: watch::Sender<bool>,
+    dialers: JoinSet<()>,
+    /// Tasks that tell others of the state of this replica until they are dropped.
+    _observers: JoinSet<()>,
+    watch: Watch,
+    /// Serves the admin pages until dropped.
+    _admin: JoinSet<()>,
+    /// Verifies frames until dropped.
+    _pool: Pool,
+}
+
+pub(super) fn failed(action: &'static str) -> impl FnOnce(io::Error) -> RunError {
+    move |source| RunError::System { action, source }
+}
+
+impl<'a> Base<'a> {
+    /// `gauge` says how much room the disk has.
+    pub(super) fn new(
+        folder: &'a ReplicaFolder,
+        options: &ReplicaOptions,
+        metrics: Arc<Metrics>,
+        gauge: Gauge,
+    ) -> Result<Self, RunError> {
+        let cluster = folder.cluster();
+        let space = Arc::new(DiskSpace::new(folder.data(), gauge, Setting::of(cluster), metrics.clone()));
+        let limits = affordable(patient(options.limits.clone(), cluster), resources::open_files_max());
+        let connectivity = Connectivity::new(&cluster.scope().membership);
+        let roster = Arc::new(Roster::new(limits, connectivity.clone(), metrics.clone()));
+        let network = Network::start().map_err(failed("start the network thread"))?;
+        let runtime = Builder::new_current_thread().enable_all().build().map_err(failed("start the runtime"))?;
+        Ok(Self { folder, metrics, space, connectivity, roster, runtime: Some(runtime), network })
+    }
+
+    /// The options of the log, with segments that the disk can afford.
+    pub(super) fn log_options(&self, options: &ReplicaOptions) -> LogOptions {
+        let mut log = options.log;
+        log.segment_bytes = log.segment_bytes.min(segment_bytes_max(self.folder.path()));
+        log
+    }
+
+    /// Listens, dials, and starts all threads.
+    pub(super) fn start(
+        &self,
+        data: Data,
+        options: ReplicaOptions,
+        pool: Pool,
+        status: watch::Receiver<Status>,
+    ) -> Result<(Parts, Tasks), RunError> {
+        let started = self.network.enter(self.assemble(data, options, pool, status))?;
+        let (id, cluster) = (self.folder.id(), self.folder.cluster());
+        tracing::info!(
+            "replica {id} of {} runs: {} cluster {}, of which {} may {}",
+            cluster.scope().membership.size(),
+            if cluster.descriptor().dev { "development" } else { "production" },
+            cluster.scope().domain.cluster,
+            cluster.scope().membership.tolerated(),
+            cluster.descriptor().protocol.harm(),
+        );
+        Ok(started)
+    }
+
+    async fn assemble(
+        &self,
+        data: Data,
+        options: ReplicaOptions,
+        pool: Pool,
+        status: watch::Receiver<Status>,
+    ) -> Result<(Parts, Tasks), RunError> {
+        let Self { folder, metrics, space, connectivity, roster, .. } = self;
+        let ReplicaOptions { protocol, listener, admin_listener, inspection, .. } = options;
+        let Data { log, executor, saver, log_syncs, checkpoint_syncs, memory, marker } = data;
+        let (scope, limits, main) = (*folder.cluster().scope(), roster.limits(), self.runtime().handle());
+        let listener = listen(listener, folder.listen_address()).await?;
+        warn_if_heard_here_only(folder.listen_address(), &listener);
+        let admin_listener = listen(admin_listener, folder.admin_address()).await?;
+        let reporter = Reporter::new(Sources {
+            id: folder.id(),
+            membership: scope.membership,
+            status,
+            connectivity: connectivity.clone(),
+            metrics: metrics.clone(),
+            disk: space.clone(),
+            log_syncs,
+            checkpoint_syncs,
+        });
+        let sink = Ingress::new(scope.domain, protocol, limits, pool.handle(), &reporter, metrics, roster);
+        let (notifier, queries) = (sink.notifier(), sink.queries());
+
+        let identity = TlsIdentity::new(folder.transport());
+        let (stop_accepting, stopped) = watch::channel(false);
+        let members = Arc::new(MemberAddresses::default());
+        let acceptor = acceptor(folder, &identity, limits, roster, metrics, members.clone(), (sink, main));
+        let acceptor = tokio::spawn(acceptor.run(listener, stopped));
+        let header = Header { domain: scope.domain, protocol, kind: FrameKind::Status };
+        let (dialers, origins) =
+            dial_others(folder, &identity, limits, (connectivity, metrics), (header, &reporter), main);
+        let mut observers = observe(folder, members, connectivity.clone(), notifier.clone());
+        observers.spawn(tell_of_shortage(space.clone(), origins.values().cloned().collect(), header));
+        let admin = Admin::new(folder.id(), scope.membership, reporter, connectivity.clone(), metrics.clone());
+        let admin = admin::serve(admin_listener, Arc::new(admin));
+
+        let watch = Watch::start(space.clone()).map_err(failed("start the thread that measures the disk"))?;
+        let (executor, others) = ((executor, saver), (notifier, queries.clone(), space.clone()));
+        let parts = Parts {
+            log: LogThread::start(log, folder.data(), metrics.clone(), space.clone())
+                .map_err(failed("start the log thread"))?,
+            executor: ExecutorThread::start(executor, folder.data(), inspection, metrics.clone(), others)
+                .map_err(failed("start the threads of the service"))?,
+            queries: Progress::new(queries),
+            outgoing: Outgoing::new(scope.domain, protocol, origins, roster.clone()),
+            memory,
+            marker,
+        };
+        Ok((
+            parts,
+            Tasks { acceptor, stop_accepting, dialers, _observers: observers, watch, _admin: admin, _pool: pool },
+        ))
+    }
+
+    /// Runs the driver on this thread, in turns with the connections to other replicas.
+    pub(super) fn block_on(&self, driver: Pin<Box<dyn Future<Output = Ended> + '_>>) -> Ended {
+        self.runtime().block_on(driver)
+    }
+
+    /// Sends queued frames for `farewell_max`, finishes the log, and ends all threads.
+    pub(super) fn close(
+        &self,
+        mut tasks: Tasks,
+        farewell_max: Duration,
+        executor: &mut ExecutorThread,
+        log: &mut LogThread,
+    ) -> Ended {
+        tasks.stop_accepting.send_replace(true);
+        let farewell = async {
+            let _ = (&mut tasks.acceptor).await;
+            while tasks.dialers.join_next().await.is_some() {}
+        };
+        if self.runtime().block_on(async { timeout(farewell_max, farewell).await }).is_err() {
+            tracing::info!("some of what was queued could not be sent in time");
+        }
+        tasks.acceptor.abort();
+        // Before the threads that may wait for room.
+        tasks.watch.end();
+        let (executed, logged) = (executor.end(), log.end());
+        tracing::info!("replica ended");
+        logged.and(executed)
+    }
+
+    fn runtime(&self) -> &Runtime {
+        self.runtime.as_ref().expect("it is there until this is dropped")
+    }
+}
+
+impl Drop for Base<'_> {
+    /// Does not wait for name lookups in progress.
+    fn drop(&mut self) {
+        self.runtime.take().into_iter().for_each(Runtime::shutdown_background);
+    }
+}
+
+type Ended = Result<(), RunError>;
+
+fn observe(
+    folder: &ReplicaFolder,
+    members: Arc<MemberAddresses>,
+    connectivity: Connectivity,
+    notifier: Arc<Notifier>,
+) -> JoinSet<()> {
+    let (cluster, mut observers) = (folder.cluster(), JoinSet::new());
+    let names = members_named(cluster);
+    observers.spawn(async move { members.keep_looking_up(names).await });
+    observers.spawn(announce(connectivity, folder.id(), cluster.clone()));
+    observers.spawn(async move { notifier.run().await });
+    observers
+}
+
+fn acceptor(
+    folder: &ReplicaFolder,
+    identity: &TlsIdentity,
+    limits: &Limits,
+    roster: &Arc<Roster>,
+    metrics: &Arc<Metrics>,
+    members: Arc<MemberAddresses>,
+    (sink, main): (Ingress, &Handle),
+) -> Acceptor<Ingress> {
+    let cluster = folder.cluster();
+    let directory = Arc::new(PeerDirectory::new(cluster, folder.id()));
+    Acceptor {
+        tls: identity.server(directory.clone()),
+        directory,
+        limits: limits.clone(),
+        roster: roster.clone(),
+        metrics: metrics.clone(),
+        members,
+        replica_frame_max: cluster.descriptor().parameters.frame_max(&cluster.scope().membership),
+        for_replicas: main.clone(),
+        sink,
+    }
+}
+
+/// The id and the address of every replica.
+fn members_named(cluster: &Cluster) -> Vec<(ReplicaId, String)> {
+    let entries = (0..).map(ReplicaId::new).zip(&cluster.descriptor().replicas);
+    entries.map(|(id, entry)| (id, entry.address.clone())).collect()
+}
+
+/// Replicas may send nothing but a status now and then, so a connection may be idle for several status intervals.
+fn patient(mut limits: Limits, cluster: &Cluster) -> Limits {
+    let interval = Duration::from_millis(cluster.descriptor().parameters.status_interval_ms.into());
+    limits.replica_idle = limits.replica_idle.max(3 * interval);
+    limits
+}
+
+/// Reduces the number of connections to what the system's limit on file descriptors allows. Connections of members,
+/// files and the admin pages come first. The rest is shared equally between handshakes and clients, up to the
+/// configured numbers.
+fn affordable(mut limits: Limits, open_files_max: Option<usize>) -> Limits {
+    let Some(open_files) = open_files_max else { return limits };
+    let left = open_files.saturating_sub(RESERVED_FILES);
+    limits.handshakes_max = limits.handshakes_max.min(left / 4).max(1);
+    let clients = left.saturating_sub(2 * limits.handshakes_max).max(1);
+    if clients < limits.client_connections_max {
+        tracing::info!("at most {clients} client connections: this process may have {open_files} files open");
+        limits.client_connections_max = clients;
+    }
+    limits
+}
+
+async fn listen(given: Option<StdListener>, address: &str) -> Result<TcpListener, RunError> {
+    let listener = match given {
+        Some(listener) => listener.set_nonblocking(true).and_then(|()| TcpListener::from_std(listener)),
+        None => TcpListener::bind(address).await,
+    };
+    listener.map_err(|source| RunError::Listen { address: address.to_owned(), source })
+}
+
+fn dial_others(
+    folder: &ReplicaFolder,
+    identity: &TlsIdentity,
+    limits: &Limits,
+    (connectivity, metrics): (&Connectivity, &Metrics),
+    (header, reporter): (Header, &Reporter),
+    main: &Handle,
+) -> (JoinSet<()>, BTreeMap<ReplicaId, Arc<Origin>>) {
+    let (mut dialers, mut origins) = (JoinSet::new(), BTreeMap::new());
+    let process = Bytes::from(header.frame_of(PROCESS, &reporter.twins().own()));
+    let entries = (0..).map(ReplicaId::new).zip(&folder.cluster().descriptor().replicas);
+    for (id, entry) in entries.filter(|(id, _)| *id != folder.id()) {
+        let origin = Arc::new(Origin::new(
+            Address::Replica(id),
+            Arc::new(SendQueue::dropping(limits.replica_queue_bytes, limits.replica_queue_frames)),
+            Arc::new(Semaphore::new(0)),
+            metrics.peer(Address::Replica(id)),
+        ));
+        origins.insert(id, origin.clone());
+        let (queue, process) = (origin.queue.clone(), process.clone());
+        let dialer = Dialer {
+            id,
+            address: entry.address.clone(),
+            source: folder.outgoing_address(),
+            tls: identity.client(entry.transport_key),
+            limits: limits.clone(),
+            origin,
+            backlog_max: BACKLOG_BYTES,
+            frame_max: HEADER_BYTES,
+            sink: Returns { header, reporter: reporter.clone() },
+            connectivity: connectivity.clone(),
+            on_up: move || {
+                queue.push(process.clone(), Weight::Essential);
+            },
+        };
+        dialers.spawn_on(dial_until_finished(dialer), main);
+    }
+    (dialers, origins)
+}
+
+#[cfg(test)]
+mod tests;
