@@ -1,11 +1,14 @@
 //! How much a replica does for peers that lag, and pieces of state for them.
 //!
 //! A few bytes from a peer can make this replica read and send megabytes. So every peer has a share for each status
-//! interval, whatever it asks for: decisions, votes, batches, proofs, pieces of state. A peer that has used up its
-//! share waits for the next interval: the newest report of its progress and the newest piece it asked for are kept, and
-//! answered then. So a faulty replica that asks without end costs no more than a correct one that catches up.
+//! interval, one for decisions, votes, batches and proofs, and one for pieces of state, which depends on the load. A
+//! peer that has used one up waits for the next interval: the newest report of its progress and the newest piece it
+//! asked for are kept, and answered then. So a faulty replica that asks without end costs no more than a correct one
+//! that catches up.
 //!
 //! A checkpoint that a peer fetches is kept for it while it goes on fetching, and for a bounded time.
+
+mod throttle;
 
 use crate::decisions::weight;
 use crate::pbft::message::{Hint, Progress};
@@ -15,7 +18,8 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use bytes::Bytes;
 use synod_kernel::process::KeyRange;
-use synod_kernel::{Digest, Encode, Membership, ReplicaId, Seq, Target, Task};
+use synod_kernel::{Batch, Digest, Encode, Membership, ReplicaId, Seq, Target, Task};
+use throttle::Throttle;
 
 /// Bytes for all peers together in one status interval. With the default interval that is 192 MiB a second, more than
 /// a gigabit link carries; so honest replicas are never held up, and yet a replica cannot be made to send without end.
@@ -29,12 +33,16 @@ const IDLE_MAX: u32 = 40;
 const SERVED_MAX: u32 = 2400;
 /// What an answer costs at least, in bytes.
 const ANSWER_BYTES: usize = 128;
+/// The same for a piece of state, which takes a turn of the service however small it is.
+const PIECE_BYTES_MIN: usize = 4096;
 
 /// What each peer was given, and what it waits for.
 #[derive(Clone, Debug, Hash)]
 pub(crate) struct Help {
-    /// Bytes for one peer in one status interval.
-    share: usize,
+    /// How many peers there are.
+    others: usize,
+    /// Shares for pieces of state.
+    throttle: Throttle,
     /// Bytes that each peer was given in this interval.
     spent: BTreeMap<ReplicaId, usize>,
     /// The newest report of each peer that used up its share.
@@ -59,9 +67,9 @@ struct Served {
 impl Help {
     /// Nobody was helped yet, in a cluster of these members.
     pub(crate) fn new(members: &Membership) -> Self {
-        let others = usize::from(members.size() - 1).max(1);
         Self {
-            share: (SHARED_BYTES / others).max(PEER_BYTES_MIN),
+            others: usize::from(members.size() - 1).max(1),
+            throttle: Throttle::default(),
             spent: BTreeMap::new(),
             reports: BTreeMap::new(),
             reading: BTreeSet::new(),
@@ -72,7 +80,7 @@ impl Help {
 
     /// Whether a peer has something left of its share.
     pub(crate) fn has_share(&self, peer: ReplicaId) -> bool {
-        self.spent.get(&peer).is_none_or(|spent| *spent < self.share)
+        self.spent.get(&peer).is_none_or(|spent| *spent < (SHARED_BYTES / self.others).max(PEER_BYTES_MIN))
     }
 
     /// Takes something from a peer's share. The last thing may exceed it.
@@ -86,6 +94,12 @@ impl Help {
         out.hint(Target::One(peer), hint);
     }
 
+    /// Gives a peer a piece of state out of its share, or tells it that there is none.
+    fn send_piece(&mut self, peer: ReplicaId, seq: Seq, range: KeyRange, chunk: Option<Bytes>, out: &mut Out) {
+        self.throttle.charge(peer, chunk.as_ref().map_or(0, Bytes::len).max(PIECE_BYTES_MIN));
+        out.hint(Target::One(peer), Hint::Chunk { seq, range, chunk });
+    }
+
     /// Keeps a report for the next interval if its author has used up its share. Returns whether it has.
     pub(crate) fn defer(&mut self, peer: ReplicaId, report: Progress, out: &mut Out) -> bool {
         let defers = !self.has_share(peer);
@@ -96,9 +110,15 @@ impl Help {
         defers
     }
 
-    /// Shares are whole again.
+    /// A batch was ordered: clients want their part of this replica.
+    pub(crate) fn note_batch(&mut self, batch: &Batch) {
+        self.throttle.note_batch(weight(batch));
+    }
+
+    /// Shares are whole again, and as in an idle cluster.
     pub(crate) fn forget_spent(&mut self) {
         self.spent.clear();
+        self.throttle = Throttle::default();
     }
 
     /// A status interval has passed: keeps no checkpoint for peers that stopped reading it, or take too long.
@@ -117,7 +137,8 @@ impl Help {
 impl Replica {
     /// A new interval: shares are whole again, and whoever waits is answered.
     pub(crate) fn renew_shares(&mut self, out: &mut Out) {
-        self.help.forget_spent();
+        self.help.spent.clear();
+        self.help.throttle = self.help.throttle.next();
         self.help.release_checkpoints(out);
         for (peer, report) in core::mem::take(&mut self.help.reports) {
             self.on_progress(peer, report, out);
@@ -149,12 +170,12 @@ impl Replica {
 
     /// Has the service read what a peer waits for, one piece at a time: the service has other things to do.
     fn read_wanted(&mut self, peer: ReplicaId, out: &mut Out) {
-        if self.help.reading.contains(&peer) || !self.help.has_share(peer) {
+        if self.help.reading.contains(&peer) || !self.help.throttle.allows(peer, self.help.others) {
             return out.applied(Rule::DeferHelp);
         }
         let Some((seq, range)) = self.help.wanted.remove(&peer) else { return };
         if seq > self.execution.executed() || !self.config.is_checkpoint(seq) {
-            return self.help.send(peer, Hint::Chunk { seq, range, chunk: None }, out);
+            return self.help.send_piece(peer, seq, range, None, out);
         }
         self.help.reading.insert(peer);
         out.ask(Task::ReadChunk { to: peer, seq, range });
@@ -175,8 +196,7 @@ impl Replica {
             let served = self.help.served.entry(to).or_insert(fresh);
             *served = if served.seq == seq { Served { idle: 0, ..*served } } else { fresh };
         }
-        self.help.charge(to, chunk.as_ref().map_or(0, Bytes::len));
-        out.hint(Target::One(to), Hint::Chunk { seq, range, chunk });
+        self.help.send_piece(to, seq, range, chunk, out);
         if self.help.wanted.contains_key(&to) {
             self.read_wanted(to, out);
         }

@@ -46,6 +46,7 @@ impl Replica {
             let Some(batch) = self.batches.get(digest) else { break };
             self.execution.ordered = seq;
             out.applied(if batch.is_null() { Rule::ExecuteNull } else { Rule::Execute });
+            self.help.note_batch(&batch);
             out.ask(Task::Execute { seq, batch });
             if self.config.is_checkpoint(seq) {
                 self.remember_decisions(seq, out);

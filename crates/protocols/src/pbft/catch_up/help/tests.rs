@@ -120,6 +120,7 @@ fn one_piece_is_read_for_a_peer_and_then_the_next() {
 fn who_has_used_up_its_share_gets_its_piece_in_the_next_interval() {
     let (mut replica, ..) = replica(4);
     replica.help.charge(PEER, SHARED_BYTES);
+    replica.help.throttle.charge(PEER, throttle::IDLE_BYTES);
     assert_eq!(reads(&mut replica, |it, out| it.on_fetch_chunk(PEER, SEQ, later(), out)), [] as [Bytes; 0]);
     let mut out = Out::default();
     replica.on_progress(PEER, report(), &mut out);
@@ -136,4 +137,29 @@ fn nothing_is_read_where_no_checkpoint_is() {
         let answer = Hint::Chunk { seq: Seq::new(seq), range: later(), chunk: None };
         assert_eq!(out.drain(), [Effect::Send { to: Target::One(PEER), message: Message::Hint(answer) }]);
     }
+}
+
+/// How many pieces of a mebibyte a peer gets in the interval after one with so many batches of so many bytes.
+fn pieces_after(replica: &mut Replica, batches: usize, bytes: usize) -> usize {
+    (0..batches).for_each(|_| replica.help.throttle.note_batch(bytes));
+    replica.help.wanted.clear();
+    replica.renew_shares(&mut Out::default());
+    let (piece, mut pieces) = (Bytes::from(vec![0; 1 << 20]), 0);
+    while !reads(replica, |it, out| it.on_fetch_chunk(PEER, SEQ, later(), out)).is_empty() {
+        replica.on_chunk_read(PEER, SEQ, later(), Some(piece.clone()), &mut Out::default());
+        pieces += 1;
+    }
+    pieces
+}
+
+#[test]
+fn the_busier_the_cluster_the_fewer_pieces_but_more_than_clients_write() {
+    let (mut replica, ..) = replica(5);
+    assert_eq!(pieces_after(&mut replica, 0, 0), 64);
+    assert_eq!(pieces_after(&mut replica, 1, 0), 32);
+    assert_eq!(pieces_after(&mut replica, 1_000, 0), 2);
+    assert_eq!(pieces_after(&mut replica, 40, 1 << 20), 22);
+    assert_eq!(pieces_after(&mut replica, 1_000, 1 << 20), 64);
+    assert_eq!(pieces_after(&mut replica, 0, 0), 64, "only the last interval counts");
+    assert!(replica.help.has_share(PEER), "pieces take nothing from the share for decisions");
 }

@@ -1,0 +1,55 @@
+//! How fast a replica gives pieces of state to a peer: the busier the cluster, the slower.
+//!
+//! An idle cluster has nothing better to do, and tolerates one fault fewer until the peer is back. In a busy one the
+//! pieces take processors, disks and links from clients. But the peer always gets twice as much as clients write, or it
+//! might never catch up.
+
+use alloc::collections::BTreeMap;
+use synod_kernel::ReplicaId;
+
+/// Bytes that a peer gets from all others together in one status interval, at most: 1 GiB a second by default.
+pub(super) const IDLE_BYTES: usize = 256 << 20;
+/// The same, at least: 32 MiB a second by default.
+pub(super) const BUSY_BYTES: usize = 8 << 20;
+
+/// What was ordered in one status interval.
+#[derive(Clone, Copy, Debug, Default, Hash)]
+struct Load {
+    batches: usize,
+    bytes: usize,
+}
+
+/// The load of the cluster, and what each peer was given.
+#[derive(Clone, Debug, Default, Hash)]
+pub(super) struct Throttle {
+    /// That of the last interval, which counts.
+    last: Load,
+    current: Load,
+    /// Bytes in this interval.
+    given: BTreeMap<ReplicaId, usize>,
+}
+
+impl Throttle {
+    /// A batch of so many bytes was ordered.
+    pub(super) fn note_batch(&mut self, bytes: usize) {
+        self.current.batches += 1;
+        self.current.bytes = self.current.bytes.saturating_add(bytes);
+    }
+
+    /// Whether a peer may have another piece from this replica, which is one of so many `others`.
+    pub(super) fn allows(&self, peer: ReplicaId, others: usize) -> bool {
+        let Load { batches, bytes } = self.last;
+        let all = (IDLE_BYTES / (1 + batches)).max(BUSY_BYTES).saturating_add(bytes.saturating_mul(2));
+        self.given.get(&peer).is_none_or(|given| *given < all.min(IDLE_BYTES) / others)
+    }
+
+    /// A peer was given a piece. The last one may exceed what it may have.
+    pub(super) fn charge(&mut self, peer: ReplicaId, bytes: usize) {
+        *self.given.entry(peer).or_default() += bytes;
+    }
+
+    /// The same in the next interval.
+    pub(super) fn next(&self) -> Self {
+        Self { last: self.current, ..Self::default() }
+    }
+}
