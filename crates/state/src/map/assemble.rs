@@ -1,8 +1,10 @@
 //! Assembles the content of a map from chunks.
 
+use super::node::Leaf;
 use super::verify::Pruned;
 use super::{AssembleError, Content, MerkleMap, Snapshot, VerifiedChunk};
 use alloc::collections::BTreeMap;
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 use bytes::Bytes;
 use synod_kernel::Digest;
@@ -93,9 +95,9 @@ impl Assembler {
         if chunk.entries().iter().any(|(_, content)| matches!(content, Content::Digest(_))) {
             return Err(AssembleError::ValueMissing);
         }
-        for (key, content) in chunk.entries() {
+        for ((key, content), digest) in chunk.entries().iter().zip(chunk.leaves()) {
             if let Content::Value(value) = content {
-                let known = self.map.insert(key, value).expect("a verified entry is within the limits");
+                let known = self.map.insert_leaf(key, Arc::new(Leaf::hashed(key, value, *digest)));
                 self.fed += if known.is_none() { (key.len() + value.len()) as u64 } else { 0 };
             }
         }
@@ -137,8 +139,9 @@ impl Assembler {
         }
         let has_it = |donor: &&Snapshot| donor.map().slot_digest(&pruned.path) == Some(pruned.digest);
         if let Some(donor) = self.donors.iter().find(has_it) {
-            for (key, value) in donor.range(&start, end.as_deref()) {
-                self.map.insert(key, value).expect("an entry of a map is within the limits");
+            // Shared, so that they take no more memory and are not hashed again.
+            for (key, _) in donor.range(&start, end.as_deref()) {
+                self.map.insert_leaf(key, Arc::clone(donor.map().leaf(key).expect("the donor has listed it")));
             }
             self.cover(&start, end.as_ref());
         }

@@ -31,6 +31,13 @@ impl Leaf {
         Self { key, value, digest: DigestCell::default() }
     }
 
+    /// The same for an entry whose digest is known.
+    pub(super) fn hashed(key: &[u8], value: &[u8], digest: Digest) -> Self {
+        let leaf = Self::new(key, value);
+        leaf.digest.set(digest);
+        leaf
+    }
+
     pub(super) fn key(&self) -> &Bytes {
         &self.key
     }

@@ -49,16 +49,19 @@ impl MerkleMap {
 
     /// The value of `key`.
     pub fn get(&self, key: &[u8]) -> Option<&Bytes> {
+        self.leaf(key).map(|leaf| leaf.value())
+    }
+
+    /// The leaf of `key`.
+    pub(super) fn leaf(&self, key: &[u8]) -> Option<&Arc<Leaf>> {
         let mut node = self.top.as_ref()?;
         loop {
             match node {
-                Node::Leaf(leaf) => return (leaf.key() == key).then(|| leaf.value()),
+                Node::Leaf(leaf) => return (leaf.key() == key).then_some(leaf),
                 Node::Branch(branch) if nibbles::count(key) > branch.depth() => {
                     node = branch.child(nibbles::at(key, branch.depth()))?;
                 }
-                Node::Branch(branch) => {
-                    return branch.entry().filter(|leaf| leaf.key() == key).map(|leaf| leaf.value());
-                }
+                Node::Branch(branch) => return branch.entry().filter(|leaf| leaf.key() == key),
             }
         }
     }
@@ -78,7 +81,12 @@ impl MerkleMap {
         if value.len() > MAX_VALUE_BYTES {
             return Err(MapError::ValueTooLong { bytes: value.len() });
         }
-        let leaf = Arc::new(Leaf::new(key, value));
+        Ok(self.insert_leaf(key, Arc::new(Leaf::new(key, value))).map(|leaf| leaf.value().clone()))
+    }
+
+    /// Inserts a leaf, which has this key, and returns the one that it replaces.
+    pub(super) fn insert_leaf(&mut self, key: &[u8], leaf: Arc<Leaf>) -> Option<Arc<Leaf>> {
+        self.bytes += key.len() + leaf.value().len();
         let replaced = match &mut self.top {
             Some(top) => place(top, key, leaf),
             None => {
@@ -86,10 +94,9 @@ impl MerkleMap {
                 None
             }
         };
-        self.bytes += key.len() + value.len();
         self.bytes -= replaced.as_ref().map_or(0, |leaf| key.len() + leaf.value().len());
         self.len += usize::from(replaced.is_none());
-        Ok(replaced.map(|leaf| leaf.value().clone()))
+        replaced
     }
 
     /// Removes `key`, and returns its value. Copies and changes nothing if the key is absent.

@@ -67,6 +67,8 @@ pub struct VerifiedChunk {
     next: Option<Bytes>,
     map_len: u64,
     entries: Vec<(Bytes, Content)>,
+    /// The digest of each entry.
+    leaves: Vec<Digest>,
     beyond: VecDeque<Pruned>,
 }
 
@@ -96,6 +98,11 @@ impl VerifiedChunk {
         &self.entries
     }
 
+    /// The digest of each entry.
+    pub(super) fn leaves(&self) -> &[Digest] {
+        &self.leaves
+    }
+
     /// Pruned subtrees behind the range, in key order: only the largest ones.
     pub(super) fn beyond(&self) -> impl DoubleEndedIterator<Item = &Pruned> {
         self.beyond.iter()
@@ -121,6 +128,7 @@ pub(super) fn verify(chunk: &Chunk, root: &Digest, from: &[u8], span: Span<'_>) 
         digests: Vec::new(),
         buffer: Vec::new(),
         entries: Vec::new(),
+        leaves: Vec::new(),
         beyond: VecDeque::new(),
     };
     let mut walk = chunk.walk();
@@ -141,6 +149,7 @@ pub(super) fn verify(chunk: &Chunk, root: &Digest, from: &[u8], span: Span<'_>) 
         next: chunk.next().cloned(),
         map_len: chunk.map_len(),
         entries: check.entries,
+        leaves: check.leaves,
         beyond: check.beyond,
     })
 }
@@ -155,6 +164,7 @@ struct Check<'a> {
     digests: Vec<Digest>,
     buffer: Vec<u8>,
     entries: Vec<(Bytes, Content)>,
+    leaves: Vec<Digest>,
     /// The last subtrees that were pruned behind the range. The walk moves upwards there, so later ones are larger.
     beyond: VecDeque<Pruned>,
 }
@@ -206,8 +216,10 @@ impl<'a> Check<'a> {
             Shown::Value(value) => (hash::value_digest(value), Content::Value(self.chunk.share(value))),
             Shown::Digest(digest) => (digest, Content::Digest(digest)),
         };
-        self.digests.push(hash::leaf_digest(&key, &value));
+        let digest = hash::leaf_digest(&key, &value);
+        self.digests.push(digest);
         if inside {
+            self.leaves.push(digest);
             self.entries.push((key.into(), content));
         }
         Ok(())
