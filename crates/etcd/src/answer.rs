@@ -4,7 +4,7 @@ use crate::auth::AuthResponse;
 use crate::error::Error;
 use crate::number::{LeaseId, Renewal, Revision, Seconds, Version};
 use crate::operation::Place;
-use crate::store::HashResponse;
+use crate::store::{Alarm, HashResponse};
 use crate::{MAX_CHANGES, MAX_KEY_BYTES, MAX_TXN_DEPTH, MAX_TXN_OPERATIONS, MAX_VISITED};
 use alloc::vec::Vec;
 use bytes::Bytes;
@@ -106,6 +106,13 @@ pub enum Answer {
         revision: Revision,
         /// What was asked for.
         response: AuthResponse,
+    },
+    /// The alarms that were asked for, raised or ended.
+    Alarms {
+        /// The revision of the store.
+        revision: Revision,
+        /// Those alarms.
+        alarms: Vec<Alarm>,
     },
 }
 
@@ -284,6 +291,7 @@ wire!(enum Answer("answer") {
     30 => Refused(why),
     31 => Hash(response),
     32 => Auth { revision, response },
+    34 => Alarms { revision, alarms: list("alarms", crate::MAX_ALARMS) },
 });
 
 wire!(struct KeyValue {

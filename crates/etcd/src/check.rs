@@ -30,7 +30,8 @@ impl Operation {
             | Self::Leases { .. }
             | Self::LeaseExpired { .. }
             | Self::Status
-            | Self::Hash(_) => Ok(()),
+            | Self::Hash(_)
+            | Self::Alarm(_) => Ok(()),
         }
     }
 }

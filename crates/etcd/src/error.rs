@@ -52,7 +52,7 @@ errors! {
     6 => Compacted: 11 "etcdserver: mvcc: required revision has been compacted",
     /// The revision does not exist yet.
     7 => FutureRevision: 11 "etcdserver: mvcc: required revision is a future revision",
-    /// The state has reached its quota. Deletions, compactions and revocations are still carried out.
+    /// The state has reached its quota, or an alarm says so. Deletions, compactions and revocations are carried out.
     8 => NoSpace: 8 "etcdserver: mvcc: database space exceeded",
     /// There is no such lease.
     9 => LeaseNotFound: 5 "etcdserver: requested lease not found",
@@ -99,6 +99,8 @@ errors! {
     29 => InvalidAuthToken: 16 "etcdserver: invalid auth token",
     /// The user or role `root` is needed as long as users are told apart, or a permission is for no keys.
     30 => InvalidAuthManagement: 3 "etcdserver: invalid auth management",
+    /// Somebody has raised the alarm [`Corrupt`](crate::AlarmKind::Corrupt).
+    31 => Corrupt: 15 "etcdserver: corrupt cluster",
 }
 
 impl fmt::Display for Error {

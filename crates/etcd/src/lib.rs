@@ -45,7 +45,7 @@ pub use operation::{
 };
 pub use range::KeyRange;
 pub use request::{Caller, Request};
-pub use store::{EtcdStore, HashRequest, HashResponse};
+pub use store::{Alarm, AlarmKind, AlarmRequest, EtcdStore, HashRequest, HashResponse};
 
 /// Bytes of a key, at most; at least one. The ends of ranges may be longer.
 pub const MAX_KEY_BYTES: usize = 1000;
@@ -68,6 +68,8 @@ pub const MAX_RENEWALS: usize = 1000;
 pub const MIN_TTL: Seconds = Seconds::new(2);
 /// The longest time that a lease is granted for.
 pub const MAX_TTL: Seconds = Seconds::new(9_000_000_000);
+/// Alarms that are raised at a time, at most.
+pub const MAX_ALARMS: usize = 64;
 /// Bytes of the name of a user or role, at most.
 pub const MAX_NAME_BYTES: usize = 256;
 /// Bytes of the hash of a password, at most.

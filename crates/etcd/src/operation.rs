@@ -7,7 +7,7 @@
 use crate::auth::AuthRequest;
 use crate::number::{LeaseId, Renewal, Revision, Seconds, Version};
 use crate::range::KeyRange;
-use crate::store::HashRequest;
+use crate::store::{AlarmRequest, HashRequest};
 use crate::{MAX_RENEWALS, MAX_TXN_DEPTH, MAX_TXN_OPERATIONS, MAX_TXN_TOTAL};
 use alloc::vec::Vec;
 use bytes::Bytes;
@@ -76,6 +76,8 @@ pub enum Operation {
     Hash(HashRequest),
     /// Changes or shows users and roles.
     Auth(AuthRequest),
+    /// Raises, ends or lists alarms.
+    Alarm(AlarmRequest),
 }
 
 /// What to read.
@@ -258,6 +260,7 @@ impl Operation {
             | Self::Hash(_) => true,
             Self::Txn(request) => request.is_read_only(),
             Self::Auth(request) => request.is_read_only(),
+            Self::Alarm(request) => *request == AlarmRequest::List,
             Self::Put(_)
             | Self::DeleteRange(_)
             | Self::Compact { .. }
@@ -287,7 +290,8 @@ impl Operation {
             | Self::LeaseExpired { .. }
             | Self::Events(_)
             | Self::Status
-            | Self::Hash(_) => false,
+            | Self::Hash(_)
+            | Self::Alarm(_) => false,
         }
     }
 }
@@ -340,6 +344,7 @@ wire!(enum Operation("operation") {
     28 => Status,
     31 => Hash(request),
     32 => Auth(request),
+    34 => Alarm(request),
 });
 
 wire!(struct RangeRequest {

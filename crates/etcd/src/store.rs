@@ -8,6 +8,7 @@
 //! Whatever is refused has changed nothing but that some of what a compaction has left was removed.
 
 mod access;
+mod alarm;
 mod auth;
 mod compact;
 mod hash;
@@ -17,6 +18,7 @@ mod read;
 mod txn;
 mod write;
 
+pub use alarm::{Alarm, AlarmKind, AlarmRequest};
 pub use hash::{HashRequest, HashResponse};
 
 use crate::answer::{Answer, KeyValue};
@@ -56,10 +58,18 @@ impl EtcdStore {
     }
 
     fn answer(&self, store: &mut Store<'_, '_>, context: &Context, operation: Operation) -> Result<Answer, Error> {
+        use Operation::{Compact, DeleteRange, LeaseGrant, LeaseRevoke, Put, Txn};
+        let is_stopped_by_alarm = matches!(
+            operation,
+            Put(_) | DeleteRange(_) | Txn(_) | Compact { .. } | LeaseGrant { .. } | LeaseRevoke { .. }
+        );
+        if is_stopped_by_alarm && !operation.is_read_only() {
+            store.check_sound()?;
+        }
         Ok(match operation {
             Operation::Range(request) => Answer::Range(store.range(&request)?),
             Operation::Put(request) => {
-                store.check_quota()?;
+                store.check_room()?;
                 // As in etcd, this comes first only if the put is by itself.
                 store.check_lease(request.lease)?;
                 Answer::Put(store.put(&request)?)
@@ -81,6 +91,7 @@ impl EtcdStore {
             Operation::Events(request) => store.events(&request)?,
             Operation::Hash(request) => Answer::Hash(store.hash(&request)?),
             Operation::Status => store.status(),
+            Operation::Alarm(request) => store.alarm(request)?,
             Operation::Auth(request) => {
                 let response = store.administer(&request)?;
                 Answer::Auth { revision: store.revision(), response }

@@ -13,6 +13,7 @@
 //! | 8 | | [`Auth`], once there was a user or role |
 //! | 9 | the name of a user | [`User`] |
 //! | 10 | the name of a role | [`Role`] |
+//! | 11 | | the alarms, while there are any |
 //!
 //! So each value is stored once, and a put of an existing key touches 0, 1, 3 and 4. What a key had at an old revision
 //! is the first entry of 4 from there on, if its replacement is younger. Numbers are big-endian, so that they are in
@@ -40,6 +41,7 @@ pub(crate) const RENEWALS: u8 = 7;
 pub(crate) const AUTH: u8 = 8;
 pub(crate) const USERS: u8 = 9;
 pub(crate) const ROLES: u8 = 10;
+pub(crate) const ALARMS: u8 = 11;
 
 /// The longest key in the space: that of a key of a lease.
 const _: () = assert!(1 + 8 + crate::MAX_KEY_BYTES <= MAX_SPACE_KEY_BYTES);

@@ -12,11 +12,11 @@ mod verdict;
 use bytes::Bytes;
 use harness::{Decoder, Files, patched, with_damage};
 use synod_etcd::{
-    Answer, AuthRequest, AuthResponse, AuthRevision, Caller, Compare, CompareResult, CompareTarget, DeleteRangeRequest,
-    DeleteRangeResponse, Error, Event, EventKind, EventsRequest, EventsResponse, HashRequest, HashResponse, KeyRange,
-    KeyValue, LeaseId, LeaseStatus, Operation, Permission, PermissionKind, Place, PutRequest, PutResponse,
-    RangeRequest, RangeResponse, Renewal, Request, RequestOp, ResponseOp, Revision, Seconds, SortOrder, SortTarget,
-    TxnRequest, TxnResponse, Version, Vote,
+    Alarm, AlarmKind, AlarmRequest, Answer, AuthRequest, AuthResponse, AuthRevision, Caller, Compare, CompareResult,
+    CompareTarget, DeleteRangeRequest, DeleteRangeResponse, Error, Event, EventKind, EventsRequest, EventsResponse,
+    HashRequest, HashResponse, KeyRange, KeyValue, LeaseId, LeaseStatus, Operation, Permission, PermissionKind, Place,
+    PutRequest, PutResponse, RangeRequest, RangeResponse, Renewal, Request, RequestOp, ResponseOp, Revision, Seconds,
+    SortOrder, SortTarget, TxnRequest, TxnResponse, Version, Vote,
 };
 use synod_kernel::Encode;
 
@@ -76,6 +76,7 @@ fn operations() -> Files {
         ("events", Operation::Events(events)),
         ("status", Operation::Status),
         ("hash", Operation::Hash(hash)),
+        ("alarm", Operation::Alarm(AlarmRequest::Raise(Alarm { kind: AlarmKind::Corrupt, member: 7 }))),
     ]);
     let (name, role, login) = ("ann".to_owned(), "r".to_owned(), Some(AuthRevision::new(3)));
     let for_caller = |caller| Request { caller: Some(caller), operation: Operation::Put(put.clone()) };
@@ -145,6 +146,7 @@ fn answers() -> Files {
         ("events-compacted", Answer::EventsCompacted { revision, compact_revision }),
         ("status", Answer::Status { revision, compact_revision, bytes: 1000, quota: 2000, unswept: 0 }),
         ("hash", Answer::Hash(hash)),
+        ("alarms", Answer::Alarms { revision, alarms: vec![Alarm { kind: AlarmKind::NoSpace, member: 7 }] }),
     ]);
     files.extend([
         ("malformed-tag".to_owned(), vec![31]),

@@ -3,8 +3,8 @@
 //! The rules are etcd's: whoever has the role `root` may do everything, and others what is about keys that their roles
 //! allow. All of a transaction must be allowed, also what is not carried out.
 
-use super::Store;
 use super::auth::ROOT;
+use super::{AlarmRequest, Store};
 use crate::answer::Answer;
 use crate::auth::{AuthRequest, PermissionKind};
 use crate::error::Error;
@@ -55,9 +55,12 @@ impl Store<'_, '_> {
             }
             Operation::Auth(AuthRequest::UserGet { name: other }) if other == name => Ok(()),
             Operation::Auth(AuthRequest::RoleGet { role }) if user.roles.contains(role) => Ok(()),
-            Operation::Auth(_) | Operation::Compact { .. } | Operation::LeaseExpired { .. } | Operation::Hash(_) => {
-                Err(Error::PermissionDenied)
-            }
+            Operation::Alarm(AlarmRequest::List) => Ok(()),
+            Operation::Alarm(_)
+            | Operation::Auth(_)
+            | Operation::Compact { .. }
+            | Operation::LeaseExpired { .. }
+            | Operation::Hash(_) => Err(Error::PermissionDenied),
         }
     }
 

@@ -18,7 +18,7 @@ const LEASE_BYTES: usize = 3 * 8;
 
 impl Store<'_, '_> {
     pub(super) fn grant(&mut self, id: LeaseId, ttl: Seconds, context: &Context) -> Result<Answer, Error> {
-        self.check_quota()?;
+        self.check_room()?;
         let id = if id == LeaseId::NONE { self.unused(context) } else { id };
         if self.lease(id).is_some() {
             return Err(Error::LeaseExists);

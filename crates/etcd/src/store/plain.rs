@@ -56,6 +56,9 @@ impl From<Error> for Failure {
 
 impl Store<'_, '_> {
     fn plain(&mut self, operation: Operation) -> Result<Answer, Failure> {
+        if !matches!(operation, Operation::Get { .. } | Operation::Range { .. }) {
+            self.check_sound()?;
+        }
         Ok(match operation {
             Operation::Put { key, value } => Answer::Put { revision: self.plain_put(key, value)? },
             Operation::Get { key } => Answer::Value { entry: self.plain_get(&key)?, revision: self.plain_revision() },
@@ -88,7 +91,7 @@ impl Store<'_, '_> {
     }
 
     fn plain_put(&mut self, key: Bytes, value: Bytes) -> Result<Revision, Error> {
-        self.check_quota()?;
+        self.check_room()?;
         let response = self.put(&PutRequest { key, value, ..PutRequest::default() })?;
         Ok(plain(response.revision))
     }

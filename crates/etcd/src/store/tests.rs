@@ -15,6 +15,7 @@ use synod_state::MIN_RESULT_ROOM;
 use synod_state::map::MerkleMap;
 
 mod access;
+mod alarms;
 mod audit;
 mod bounds;
 mod hash;

@@ -49,7 +49,7 @@ impl Store<'_, '_> {
                     Step::Range(request)
                 }
                 RequestOp::Put(request) => {
-                    self.check_quota()?;
+                    self.check_room()?;
                     self.writing(request)?;
                     Step::Put(request)
                 }

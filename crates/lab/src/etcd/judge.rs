@@ -52,7 +52,8 @@ impl Judge {
         };
         let operation = request.operation;
         let is_cut = given == Answer::Refused(Error::AnswerTooLarge) && operation.is_read_only();
-        let is_modelled = !matches!(operation, Operation::Status | Operation::Hash(_) | Operation::Auth(_));
+        let is_modelled =
+            !matches!(operation, Operation::Status | Operation::Hash(_) | Operation::Auth(_) | Operation::Alarm(_));
         if is_cut || !is_modelled || request.caller.is_some() {
             return Ok(());
         }

@@ -101,9 +101,12 @@ impl People {
             Operation::LeaseGrant { .. } | Operation::LeaseTimeToLive { .. } | Operation::Status => Ok(()),
             Operation::Auth(AuthRequest::UserGet { name: other }) if name == other => Ok(()),
             Operation::Auth(AuthRequest::RoleGet { role }) if user.roles.contains(role) => Ok(()),
-            Operation::Auth(_) | Operation::Compact { .. } | Operation::LeaseExpired { .. } | Operation::Hash(_) => {
-                Err(Error::PermissionDenied)
-            }
+            Operation::Alarm(AlarmRequest::List) => Ok(()),
+            Operation::Alarm(_)
+            | Operation::Auth(_)
+            | Operation::Compact { .. }
+            | Operation::LeaseExpired { .. }
+            | Operation::Hash(_) => Err(Error::PermissionDenied),
         }
     }
 

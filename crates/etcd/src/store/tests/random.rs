@@ -171,6 +171,7 @@ pub(super) fn name(answer: &Answer) -> &'static str {
         Answer::EventsCompacted { .. } => "events that are compacted",
         Answer::Status { .. } => "status",
         Answer::Hash(_) => "hash",
+        Answer::Alarms { .. } => "alarms",
         Answer::Auth { .. } => "users and roles",
     }
 }
