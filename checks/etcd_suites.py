@@ -14,7 +14,7 @@ from cluster import Bad, CannotTry, say, wait_for
 
 TESTS_MAX = 900  # Seconds for all tests of a suite, and to build them.
 LINE_MAX = 60  # Seconds for a line of etcdctl's.
-ALARMS, MEMBERS, SNAPSHOTS = "alarms that clients raise", "changes of members", "snapshots"
+MEMBERS, SNAPSHOTS = "changes of members", "snapshots"
 
 
 def need(tool, how):
@@ -170,10 +170,8 @@ class PythonEtcd3(Suite):
     """The tests of the package that programs in Python use."""
 
     name, title, version, is_quick = "python", "Python: etcd3", "0.12.0", False
-    alarms = ("create_alarm_all_members", "create_alarm_specific_member", "list_alarms", "disarm_alarm")
     left_out = (
         (SNAPSHOTS, ("snapshot",)),
-        (ALARMS, alarms),
         ("reads without a quorum", ("get_key_serializable", "get_prefix_serializable")),
         ("a cluster of its own", ("member_list", "user_pwd_auth")),
     )

@@ -3,7 +3,9 @@
 //! Calls arrive as gRPC. Those that came as JSON were translated before ([`crate::http`]).
 
 mod admin;
+pub(crate) mod alarm;
 mod auth;
+pub(crate) mod codec;
 mod election;
 mod keys;
 mod lease;
@@ -14,6 +16,9 @@ mod stream;
 use crate::gateway::Gateway;
 use crate::responses::no_leader;
 use crate::watches;
+use crate::{Answered, memory};
+use bytes::Bytes;
+use codec::Raw;
 use hyper::http::header::AUTHORIZATION;
 use hyper::http::{self, HeaderMap};
 use prost::Message;
@@ -26,6 +31,7 @@ use synod_kernel::request::MAX_REQUEST_BYTES;
 use tokio::time::{Instant, timeout};
 use tokio_stream::Stream;
 use tonic::body::Body;
+use tonic::codec::Codec;
 use tonic::server::{Grpc, StreamingService};
 use tonic::{Code, Request, Response, Status, Streaming};
 use tonic_prost::ProstCodec;
@@ -33,8 +39,13 @@ use tonic_prost::ProstCodec;
 /// Bytes of a message from a client, at most: the largest operation, and what etcd allows for its wrapping.
 pub(crate) const MESSAGE_BYTES_MAX: usize = MAX_REQUEST_BYTES + (512 << 10);
 
+/// The same in a stream. These messages have keys and no values.
+const STREAM_MESSAGE_BYTES_MAX: usize = 16 << 10;
+
 /// How long the message of a call may take to arrive.
 pub(crate) const ARRIVAL_TIMEOUT: Duration = Duration::from_secs(10);
+
+const RANGE: &str = "/etcdserverpb.KV/Range";
 
 /// Why the gateway does not have what some clients may ask for.
 const FIXED: &str = "synod: the replicas of a cluster cannot be changed through the gateway";
@@ -48,7 +59,7 @@ pub(crate) async fn answer(gateway: Arc<Gateway>, request: http::Request<Body>) 
         return auth::answer(call, method).await.unwrap_or_else(|| refuse(&path).into_http());
     }
     match path.as_str() {
-        "/etcdserverpb.KV/Range" => call.unary(keys::range).await,
+        RANGE => call.unary(keys::range).await,
         "/etcdserverpb.KV/RangeStream" => call.streaming(stream::range_stream).await,
         "/etcdserverpb.KV/Put" => call.unary(keys::put).await,
         "/etcdserverpb.KV/DeleteRange" => call.unary(keys::delete_range).await,
@@ -68,7 +79,7 @@ pub(crate) async fn answer(gateway: Arc<Gateway>, request: http::Request<Body>) 
             call.unary(move |gateway, request| admin::member_list(gateway, request, url)).await
         }
         "/etcdserverpb.Maintenance/Status" => call.unary(admin::status).await,
-        "/etcdserverpb.Maintenance/Alarm" => call.unary(admin::alarm).await,
+        "/etcdserverpb.Maintenance/Alarm" => call.unary(alarm::alarm).await,
         "/etcdserverpb.Maintenance/Defragment" => call.unary(admin::defragment).await,
         "/etcdserverpb.Maintenance/Hash" => call.unary(maintenance::hash).await,
         "/etcdserverpb.Maintenance/HashKV" => call.unary(maintenance::hash_kv).await,
@@ -81,6 +92,7 @@ pub(crate) async fn answer(gateway: Arc<Gateway>, request: http::Request<Body>) 
         "/v3electionpb.Election/Observe" => call.streaming(election::observe).await,
         "/v3electionpb.Election/Resign" => call.unary(election::resign).await,
         "/grpc.health.v1.Health/Check" => call.unary(admin::check).await,
+        "/grpc.health.v1.Health/Watch" => call.streaming(admin::watch_health).await,
         _ => refuse(&path).into_http(),
     }
 }
@@ -112,6 +124,7 @@ fn needs_quorum(headers: &HeaderMap) -> bool {
 type Answers<A> = Pin<Box<dyn Stream<Item = Result<A, Status>> + Send>>;
 type Answering<A> = Pin<Box<dyn Future<Output = Result<Response<Answers<A>>, Status>> + Send>>;
 type Begin<Q, A> = Box<dyn FnOnce(Streaming<Q>) -> Answering<A> + Send>;
+type Unary = Box<dyn FnOnce(Arc<Gateway>, Bytes) -> Answered<'static, Result<Bytes, Status>> + Send>;
 
 /// One call, of which the path was read.
 struct Call {
@@ -127,34 +140,48 @@ impl Call {
     }
 
     /// Answers one message with one message.
-    async fn unary<Q, A, F, T>(self, method: F) -> http::Response<Body>
+    fn unary<Q, A, F, T>(self, method: F) -> Answered<'static, http::Response<Body>>
     where
         Q: Message + Default + 'static,
         A: Message + 'static,
         F: FnOnce(Arc<Gateway>, Q) -> T + Send + 'static,
         T: Future<Output = Result<A, Status>> + Send,
     {
+        Box::pin(self.unary_in_bytes(Box::new(|gateway, request| {
+            Box::pin(async move {
+                let request = Q::decode(request).map_err(|error| Status::internal(error.to_string()))?;
+                Ok(method(gateway, request).await?.encode_to_vec().into())
+            })
+        })))
+    }
+
+    async fn unary_in_bytes(self, method: Unary) -> http::Response<Body> {
         let Self { gateway, request, is_patient } = self;
         let (headers, path) = (request.headers(), request.uri().path().to_owned());
         let deadline = headers.get("grpc-timeout").and_then(|value| patience(value.to_str().ok()?));
         let is_refused = needs_quorum(headers) && !gateway.backend.has_quorum();
-        serve(request, move |requests| {
+        let charge = request.extensions().get::<Arc<memory::Charge>>().cloned();
+        serve(Raw, MESSAGE_BYTES_MAX, memory::charged(request), move |requests| {
             Box::pin(async move {
                 let begun = Instant::now();
                 let answer = async {
                     if is_refused {
                         return Err(no_leader());
                     }
-                    let permit = gateway.calls.acquire().await.expect("nobody closes it");
+                    // In this order, or those who send nothing would take the turns of all others.
                     let request = only(requests).await?;
+                    let permit = gateway.calls.acquire().await.expect("nobody closes it");
                     let _permit = (!is_patient).then_some(permit);
-                    method(gateway.clone(), request).await
+                    let answer = method(gateway.clone(), request).await?;
+                    let room = charge.map_or(Ok(()), |charge| charge.add(answer.len()));
+                    // Any other call may have written, and its client must hear of that.
+                    room.or_else(|refusal| if path == RANGE { Err(refusal) } else { Ok(()) }).map(|()| answer)
                 };
                 let answer = timeout(deadline.unwrap_or(Duration::MAX), answer).await;
                 let answer = answer.unwrap_or_else(|_| Err(Status::deadline_exceeded("context deadline exceeded")));
                 let code = answer.as_ref().err().map_or(Code::Ok, Status::code);
                 gateway.metrics.answered(&path, code, begun.elapsed());
-                let answers: Answers<A> = Box::pin(tokio_stream::once(Ok(answer?)));
+                let answers: Answers<Bytes> = Box::pin(tokio_stream::once(Ok(answer?)));
                 Ok(Response::new(answers))
             })
         })
@@ -171,7 +198,7 @@ impl Call {
     {
         let Self { gateway, request, .. } = self;
         let is_refused = needs_quorum(request.headers()) && !gateway.backend.has_quorum();
-        serve(request, move |requests| {
+        serve(ProstCodec::<A, Q>::default(), STREAM_MESSAGE_BYTES_MAX, request, move |requests| {
             Box::pin(async move {
                 if is_refused {
                     return Err(no_leader());
@@ -184,20 +211,18 @@ impl Call {
     }
 }
 
-async fn serve<Q, A>(
+async fn serve<C: Codec>(
+    codec: C,
+    bytes_max: usize,
     request: http::Request<Body>,
-    method: impl FnOnce(Streaming<Q>) -> Answering<A> + Send + 'static,
-) -> http::Response<Body>
-where
-    Q: Message + Default + 'static,
-    A: Message + 'static,
-{
-    let grpc = Grpc::new(ProstCodec::<A, Q>::default()).max_decoding_message_size(MESSAGE_BYTES_MAX);
+    method: impl FnOnce(Streaming<C::Decode>) -> Answering<C::Encode> + Send + 'static,
+) -> http::Response<Body> {
+    let grpc = Grpc::new(codec).max_decoding_message_size(bytes_max);
     grpc.max_encoding_message_size(usize::MAX).streaming(Method(Some(Box::new(method))), request).await
 }
 
 /// The only message of a stream.
-async fn only<Q>(mut requests: Streaming<Q>) -> Result<Q, Status> {
+async fn only(mut requests: Streaming<Bytes>) -> Result<Bytes, Status> {
     let late = || Status::deadline_exceeded("synod: the message took too long to arrive");
     match timeout(ARRIVAL_TIMEOUT, requests.message()).await.map_err(|_| late())? {
         Ok(Some(request)) => Ok(request),

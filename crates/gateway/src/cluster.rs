@@ -82,11 +82,14 @@ impl Cluster {
             return answer;
         }
         let outcome = self.bundler.call(operation.clone()).await.map_err(not_sent)?;
-        let result = outcome.result().ok_or_else(|| lost(outcome.request()))?;
-        match Answer::parse(result).map_err(|_| CallError::NotUnderstood)? {
+        let is_forgotten = matches!(outcome.request(), Outcome::Rejected(Refusal::ResultForgotten { .. }));
+        match outcome.result().map(Answer::parse) {
+            // Replicas keep no long results for a request that is repeated. A read can be made again.
+            None if is_forgotten && request.operation.is_read_only() => {}
+            None => return Err(lost(outcome.request())),
             // The answers of a request share the room in it. Alone, this one may fit.
-            Answer::Refused(Error::AnswerTooLarge) => {}
-            answer => return Ok(answer),
+            Some(Ok(Answer::Refused(Error::AnswerTooLarge))) => {}
+            Some(answer) => return answer.map_err(|_| CallError::NotUnderstood),
         }
         alone(&self.client.call(vec![operation]).await.map_err(not_sent)?).map(|(answer, _)| answer)
     }

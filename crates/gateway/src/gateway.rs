@@ -7,7 +7,7 @@ use crate::leases::Leases;
 use crate::listener::Address;
 use crate::metrics::Metrics;
 use crate::passwords::Passwords;
-use crate::responses::{no_leader, refused, timed_out, unanswered};
+use crate::responses::{cut_off, no_leader, refused, timed_out, unanswered};
 use crate::tokens::Tokens;
 use crate::watches::Feed;
 use std::pin::pin;
@@ -29,8 +29,8 @@ const QUORUM_CHECK: Duration = Duration::from_millis(500);
 const RIGHTS_CHECK: Duration = Duration::from_secs(60);
 /// After how many checks without a quorum in a row an operation is given up.
 const QUORUM_MISSES: u32 = 3;
-/// Calls that read or wait for the store at a time, at most. Each has up to two megabytes. Further ones wait.
-const CALLS_MAX: usize = 1024;
+/// Calls that wait for the store at a time, at most. Further ones wait for their turn.
+pub(crate) const CALLS_MAX: usize = 1024;
 /// Bytes of keys and values that one answer can have.
 const RANGE_BYTES_MAX: usize = 256 << 20;
 
@@ -109,10 +109,16 @@ impl Gateway {
     /// Has an operation executed. Invalid ones are refused here already.
     pub(crate) async fn call(&self, operation: Operation) -> Result<Answer, Status> {
         operation.check().map_err(refused)?;
+        // Clients take "no leader" to mean that nothing was written. So a write is not sent while there is no quorum,
+        // and one that was sent ends with another error.
+        let is_read_only = operation.is_read_only();
+        if !is_read_only {
+            self.quorum_is_there().await?;
+        }
         let request = Request { caller: self.caller.clone(), operation };
         let answer = tokio::select! {
             answer = timeout(OPERATION_TIMEOUT, self.backend.call(request)) => answer,
-            () = self.quorum_is_lost() => return Err(no_leader()),
+            () = self.quorum_is_lost() => return Err(if is_read_only { no_leader() } else { cut_off() }),
         };
         match answer {
             Ok(Ok(Answer::Refused(error))) => Err(refused(error)),
@@ -137,6 +143,25 @@ impl Gateway {
             None | Some(Answer::Refused(Error::FutureRevision)) => fresh.await,
             Some(Answer::Refused(error)) => Err(refused(error)),
             Some(answer) => Ok(answer),
+        }
+    }
+
+    /// Waits for a quorum, for a while.
+    async fn quorum_is_there(&self) -> Result<(), Status> {
+        for _ in 0..QUORUM_MISSES {
+            if self.backend.has_quorum() {
+                return Ok(());
+            }
+            sleep(QUORUM_CHECK).await;
+        }
+        if self.backend.has_quorum() { Ok(()) } else { Err(no_leader()) }
+    }
+
+    /// Checks that the caller may administer the store, as of the revision that is returned.
+    pub(crate) async fn must_be_root(&self) -> Result<Revision, Status> {
+        match self.call(Operation::Auth(AuthRequest::Status)).await? {
+            Answer::Auth { revision, .. } => Ok(revision),
+            _ => Err(unexpected()),
         }
     }
 

@@ -108,3 +108,8 @@ pub(crate) fn no_leader() -> Status {
 pub(crate) fn timed_out() -> Status {
     Status::unavailable("etcdserver: request timed out")
 }
+
+/// The replicas went out of reach after a write was sent to them.
+pub(crate) fn cut_off() -> Status {
+    Status::unavailable("etcdserver: request timed out, possibly due to connection lost")
+}

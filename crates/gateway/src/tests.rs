@@ -9,6 +9,7 @@ mod etcdctl;
 mod json;
 mod maintenance;
 mod misuse;
+mod room;
 mod store;
 mod tls;
 mod watches;

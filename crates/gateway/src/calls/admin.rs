@@ -4,10 +4,18 @@ use crate::ETCD_VERSION;
 use crate::api::{etcdserverpb as pb, health};
 use crate::gateway::{Gateway, unexpected};
 use crate::responses::{no_leader, signed};
+use health::health_check_response::ServingStatus;
 use hyper::http::{Request, header, uri::Authority};
 use std::sync::Arc;
+use std::time::Duration;
 use synod_etcd::{Answer, Operation, Revision};
-use tonic::Status;
+use tokio::time::interval;
+use tokio_stream::wrappers::IntervalStream;
+use tokio_stream::{Stream, StreamExt};
+use tonic::{Status, Streaming};
+
+/// How often the health is looked at for a client that watches it.
+const HEALTH_CHECK: Duration = Duration::from_secs(1);
 
 /// Where the gateway's clients reach it. Some replace the addresses they know by this one.
 ///
@@ -61,9 +69,11 @@ pub(super) async fn status(gateway: Arc<Gateway>, _: pb::StatusRequest) -> Resul
     let Answer::Status { revision, bytes, quota, .. } = gateway.call(Operation::Status).await? else {
         return Err(unexpected());
     };
-    if bytes >= quota {
-        response.errors.push("alarm:NOSPACE".to_owned());
+    let mut alarms = super::alarm::raised(&gateway).await;
+    if bytes >= quota && !alarms.contains(&"NOSPACE") {
+        alarms.push("NOSPACE");
     }
+    response.errors.extend(alarms.iter().map(|alarm| format!("alarm:{alarm}")));
     let index = u64::try_from(revision.get()).unwrap_or_default();
     Ok(pb::StatusResponse {
         header: Some(gateway.header(revision)),
@@ -78,24 +88,12 @@ pub(super) async fn status(gateway: Arc<Gateway>, _: pb::StatusRequest) -> Resul
     })
 }
 
-/// The one alarm is that the store is full. It ends by itself as soon as there is room.
-pub(super) async fn alarm(gateway: Arc<Gateway>, request: pb::AlarmRequest) -> Result<pb::AlarmResponse, Status> {
-    use pb::alarm_request::AlarmAction;
-    if request.action == i32::from(AlarmAction::Activate) {
-        return Err(Status::unimplemented("synod: clients cannot raise alarms"));
-    }
-    let Answer::Status { revision, bytes, quota, .. } = gateway.call(Operation::Status).await? else {
-        return Err(unexpected());
-    };
-    let full = pb::AlarmMember { member_id: gateway.member_id(), alarm: pb::AlarmType::Nospace.into() };
-    let is_asked = request.action == i32::from(AlarmAction::Get)
-        && [pb::AlarmType::None, pb::AlarmType::Nospace].map(i32::from).contains(&request.alarm);
-    let alarms = if bytes >= quota && is_asked { vec![full] } else { Vec::new() };
-    Ok(pb::AlarmResponse { header: Some(gateway.header(revision)), alarms })
-}
-
 /// There is nothing to do: replicas free space by themselves.
-pub(super) async fn defragment(_: Arc<Gateway>, _: pb::DefragmentRequest) -> Result<pb::DefragmentResponse, Status> {
+pub(super) async fn defragment(
+    gateway: Arc<Gateway>,
+    _: pb::DefragmentRequest,
+) -> Result<pb::DefragmentResponse, Status> {
+    gateway.must_be_root().await?;
     Ok(pb::DefragmentResponse { header: None })
 }
 
@@ -104,6 +102,7 @@ pub(super) async fn move_leader(
     gateway: Arc<Gateway>,
     request: pb::MoveLeaderRequest,
 ) -> Result<pb::MoveLeaderResponse, Status> {
+    gateway.must_be_root().await?;
     if request.target_id != gateway.member_id() {
         return Err(Status::failed_precondition("etcdserver: bad leader transferee"));
     }
@@ -114,10 +113,34 @@ pub(super) async fn check(
     gateway: Arc<Gateway>,
     request: health::HealthCheckRequest,
 ) -> Result<health::HealthCheckResponse, Status> {
-    use health::health_check_response::ServingStatus;
-    if !request.service.is_empty() {
-        return Err(Status::not_found("unknown service"));
+    match health_of(&gateway, &request.service) {
+        ServingStatus::ServiceUnknown => Err(Status::not_found("unknown service")),
+        status => Ok(health::HealthCheckResponse { status: status.into() }),
     }
-    let status = if gateway.backend.has_quorum() { ServingStatus::Serving } else { ServingStatus::NotServing };
-    Ok(health::HealthCheckResponse { status: status.into() })
+}
+
+/// Tells the health at once, and then whenever it has changed.
+pub(super) fn watch_health(
+    gateway: Arc<Gateway>,
+    requests: Streaming<health::HealthCheckRequest>,
+) -> impl Stream<Item = Result<health::HealthCheckResponse, Status>> {
+    let ticks = IntervalStream::new(interval(HEALTH_CHECK)).map(|_| None);
+    let (mut service, mut told) = (None, None);
+    requests.take(1).map(Some).chain(ticks).filter_map(move |request| {
+        match request {
+            Some(Ok(request)) => service = Some(request.service),
+            Some(Err(status)) => return Some(Err(status)),
+            None => {}
+        }
+        let status = health_of(&gateway, service.as_deref().unwrap_or_default());
+        (told.replace(status) != Some(status)).then_some(Ok(health::HealthCheckResponse { status: status.into() }))
+    })
+}
+
+fn health_of(gateway: &Gateway, service: &str) -> ServingStatus {
+    match service {
+        "" if gateway.backend.has_quorum() => ServingStatus::Serving,
+        "" => ServingStatus::NotServing,
+        _ => ServingStatus::ServiceUnknown,
+    }
 }

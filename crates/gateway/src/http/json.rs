@@ -3,9 +3,12 @@
 //! What a call does is the same either way, because it is the same code that answers it.
 
 use crate::api::DESCRIPTORS;
+use crate::calls::codec::Raw;
 use crate::calls::{self, ARRIVAL_TIMEOUT, MESSAGE_BYTES_MAX};
 use crate::gateway::Gateway;
-use bytes::{Buf, BufMut, Bytes, BytesMut};
+use crate::memory;
+use crate::responses::refused;
+use bytes::{BufMut, Bytes, BytesMut};
 use http_body_util::{BodyExt, Full, Limited, StreamBody};
 use hyper::body::Frame;
 use hyper::header::{AUTHORIZATION, CONTENT_TYPE, HOST, HeaderName, HeaderValue};
@@ -15,14 +18,17 @@ use prost_reflect::{DescriptorPool, DeserializeOptions, DynamicMessage, MessageD
 use serde_json::json;
 use std::convert::Infallible;
 use std::sync::{Arc, LazyLock};
+use synod_etcd::Error;
 use tokio::time::timeout;
 use tokio_stream::StreamExt;
 use tonic::body::Body;
-use tonic::codec::{DecodeBuf, Decoder};
 use tonic::{Code, Status, Streaming};
 
 /// Bytes of a request, at most: keys and values take a third more than in a message.
 const BODY_BYTES_MAX: usize = 2 * MESSAGE_BYTES_MAX;
+/// Objects and elements in a request, at most: several times as many as the largest transaction has. Each takes a
+/// hundred times the memory and the time of a byte in a key.
+const PARTS_MAX: usize = 32 * synod_etcd::MAX_TXN_TOTAL;
 
 static POOL: LazyLock<DescriptorPool> =
     LazyLock::new(|| DescriptorPool::decode(DESCRIPTORS).expect("it was generated with the messages"));
@@ -77,14 +83,17 @@ const PATHS: [(&str, &str, &str); 45] = [
 ];
 
 /// The paths of calls that the gateway refuses, and the services that they belong to.
-const REFUSED: [(&str, &str); 2] =
-    [("/v3/cluster/", "etcdserverpb.Cluster/"), ("/v3/maintenance/snapshot", "etcdserverpb.Maintenance/Snapshot")];
+const REFUSED: [(&str, &str); 3] = [
+    ("/v3/cluster/", "etcdserverpb.Cluster/"),
+    ("/v3/maintenance/downgrade", "etcdserverpb.Maintenance/Downgrade"),
+    ("/v3/maintenance/snapshot", "etcdserverpb.Maintenance/Snapshot"),
+];
 
 pub(super) async fn answer(gateway: Arc<Gateway>, request: Request<Body>) -> Response<Body> {
     let path = request.uri().path();
     let Some((_, service, method)) = PATHS.into_iter().find(|(known, ..)| *known == path) else {
-        let refused = REFUSED.into_iter().find(|(start, _)| path.starts_with(start));
-        return refusal(&refused.map_or_else(|| Status::not_found("Not Found"), |(_, service)| calls::refuse(service)));
+        let known = REFUSED.into_iter().find(|(start, _)| path.starts_with(start));
+        return refusal(&known.map_or_else(|| Status::not_found("Not Found"), |(_, service)| calls::refuse(service)));
     };
     if request.method() != Method::POST {
         return failure(StatusCode::METHOD_NOT_ALLOWED, &Status::unimplemented("Method Not Allowed"));
@@ -129,10 +138,15 @@ async fn translate(
     input: &MessageDescriptor,
     is_stream: bool,
 ) -> Result<Request<Bytes>, Status> {
-    let (mut parts, body) = request.into_parts();
+    let (mut parts, body) = memory::charged(request).into_parts();
     let body = timeout(ARRIVAL_TIMEOUT, Limited::new(body, BODY_BYTES_MAX).collect()).await;
     let body = body.map_err(|_| Status::deadline_exceeded("synod: the request took too long to arrive"))?;
-    let body = body.map_err(|_| Status::invalid_argument("etcdserver: request is too large"))?.to_bytes();
+    let body =
+        body.map_err(|error| error.downcast().map_or_else(|_| refused(Error::RequestTooLarge), |status| *status))?;
+    let body = body.to_bytes();
+    if body.iter().filter(|byte| b"{,".contains(byte)).count() > PARTS_MAX {
+        return Err(refused(Error::TooManyOperations));
+    }
     let mut json = serde_json::Deserializer::from_slice(&body);
     let options = DeserializeOptions::new().deny_unknown_fields(false);
     let mut messages = BytesMut::new();
@@ -185,7 +199,7 @@ fn describe(status: &Status) -> serde_json::Value {
     })
 }
 
-fn refusal(status: &Status) -> Response<Body> {
+pub(super) fn refusal(status: &Status) -> Response<Body> {
     failure(http_code(status.code()), status)
 }
 
@@ -215,17 +229,5 @@ fn http_code(code: Code) -> StatusCode {
         Code::Unavailable => StatusCode::SERVICE_UNAVAILABLE,
         Code::DeadlineExceeded => StatusCode::GATEWAY_TIMEOUT,
         Code::Cancelled | Code::Unknown | Code::Internal | Code::DataLoss => StatusCode::INTERNAL_SERVER_ERROR,
-    }
-}
-
-/// Takes messages as they are.
-struct Raw;
-
-impl Decoder for Raw {
-    type Item = Bytes;
-    type Error = Status;
-
-    fn decode(&mut self, message: &mut DecodeBuf<'_>) -> Result<Option<Bytes>, Status> {
-        Ok(Some(message.copy_to_bytes(message.remaining())))
     }
 }

@@ -1,6 +1,7 @@
 //! The pages for people and monitoring: version, health and metrics.
 
 use crate::ETCD_VERSION;
+use crate::calls::alarm;
 use crate::gateway::Gateway;
 use crate::metrics;
 use bytes::Bytes;
@@ -35,7 +36,14 @@ pub(super) async fn answer(gateway: Arc<Gateway>, request: Request<Body>) -> Res
                 let health = json!({ "health": "false", "reason": format!("RANGE ERROR:{}", error.message()) });
                 page(StatusCode::SERVICE_UNAVAILABLE, JSON, health.to_string())
             }
-            Ok(()) | Err(_) => page(StatusCode::OK, JSON, json!({ "health": "true", "reason": "" }).to_string()),
+            Err(_) => healthy(),
+            Ok(()) => match alarm::raised(&gateway).await.into_iter().find(|name| !has(&format!("exclude={name}"))) {
+                Some(name) => {
+                    let health = json!({ "health": "false", "reason": format!("ALARM {name}") });
+                    page(StatusCode::SERVICE_UNAVAILABLE, JSON, health.to_string())
+                }
+                None => healthy(),
+            },
         },
         "/livez" => text(StatusCode::OK, if has("verbose") { "[+]gateway ok\nok\n" } else { "ok\n" }),
         "/readyz" | "/readyz/linearizable_read" => match read(&gateway).await {
@@ -49,6 +57,10 @@ pub(super) async fn answer(gateway: Arc<Gateway>, request: Request<Body>) -> Res
         "/metrics" => page(StatusCode::OK, "text/plain; version=0.0.4; charset=utf-8", metrics::page(&gateway).await),
         _ => text(StatusCode::NOT_FOUND, "404 page not found\n"),
     }
+}
+
+fn healthy() -> Response<Body> {
+    page(StatusCode::OK, JSON, json!({ "health": "true", "reason": "" }).to_string())
 }
 
 /// Whether the replicas answer.

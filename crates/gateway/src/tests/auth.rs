@@ -205,3 +205,18 @@ async fn users_log_in_with_json_too() {
     assert_eq!(gateway.fetch_with("POST /v3/kv/range", &header, r#"{"key":"Yg=="}"#).await.0, 403);
     assert_eq!(gateway.fetch_with("POST /v3/auth/user/list", &header, "{}").await.0, 403);
 }
+
+#[tokio::test]
+async fn only_root_administers_the_store() {
+    let gateway = Served::start().await.with_users().await;
+    let alarm = r#"{"action":"ACTIVATE","alarm":"NOSPACE"}"#;
+    let leader = r#"{"targetID":"11150031900141442681"}"#;
+    for (user, code) in [("ann", 403), ("root", 200)] {
+        let token = format!("authorization: {}\r\n", gateway.log_in(user, user).await.unwrap());
+        for (call, body) in [("defragment", ""), ("transfer-leadership", leader), ("alarm", alarm)] {
+            let answer = gateway.fetch_with(&format!("POST /v3/maintenance/{call}"), &token, body).await;
+            assert_eq!(answer.0, code, "{user}, {call}: {}", answer.1);
+        }
+        assert_eq!(gateway.fetch_with("POST /v3/maintenance/alarm", &token, "").await.0, 200);
+    }
+}

@@ -213,3 +213,57 @@ async fn only_a_shared_gateway_listens_to_other_machines() {
     let refused = serve(listener, store, Options::default()).await;
     assert!(matches!(refused, Err(ServeError::NotLoopback(_))), "{refused:?}");
 }
+
+/// Replicas that go out of reach with the first write that is sent to them.
+#[derive(Default)]
+struct Vanishing(std::sync::atomic::AtomicU32);
+
+impl Vanishing {
+    fn writes(&self) -> u32 {
+        self.0.load(std::sync::atomic::Ordering::Relaxed)
+    }
+}
+
+impl crate::Backend for Vanishing {
+    fn call(&self, request: synod_etcd::Request) -> crate::Answered<'_, Result<synod_etcd::Answer, crate::CallError>> {
+        self.0.fetch_add((!request.operation.is_read_only()).into(), std::sync::atomic::Ordering::Relaxed);
+        Box::pin(std::future::pending())
+    }
+
+    fn has_quorum(&self) -> bool {
+        self.writes() == 0
+    }
+
+    fn id(&self) -> u64 {
+        1
+    }
+
+    fn secret(&self) -> [u8; 32] {
+        [1; 32]
+    }
+}
+
+#[tokio::test]
+async fn no_leader_means_that_a_write_was_not_sent() {
+    let gateway = Served::with(std::sync::Arc::new(Vanishing::default())).await;
+    for text in ["etcdserver: request timed out, possibly due to connection lost", "etcdserver: no leader"] {
+        let put = pb::PutRequest { key: "a".into(), ..pb::PutRequest::default() };
+        let refused = gateway.call::<pb::PutResponse>("KV/Put", put).await.unwrap_err();
+        assert_eq!((refused.message(), gateway.store.writes()), (text, 1));
+    }
+}
+
+#[tokio::test]
+async fn who_watches_the_health_hears_when_it_changes() {
+    use crate::api::health::health_check_response::ServingStatus;
+    use crate::api::health::{HealthCheckRequest, HealthCheckResponse};
+    let gateway = Served::start().await;
+    let (mut client, path) = (gateway.client(), "/grpc.health.v1.Health/Watch".try_into().unwrap());
+    client.ready().await.unwrap();
+    let codec = tonic_prost::ProstCodec::<HealthCheckRequest, HealthCheckResponse>::default();
+    let watching = client.server_streaming(Request::new(HealthCheckRequest::default()), path, codec).await;
+    let mut health = watching.unwrap().into_inner();
+    assert_eq!(health.message().await.unwrap().unwrap().status(), ServingStatus::Serving);
+    gateway.store.stop();
+    assert_eq!(health.message().await.unwrap().unwrap().status(), ServingStatus::NotServing);
+}

@@ -113,3 +113,18 @@ async fn a_unix_socket_is_served_and_replaces_only_a_dead_one() {
     socket.read_to_string(&mut answer).await.unwrap();
     assert!(answer.contains(&format!(r#""clientURLs":["{address}"]"#)), "{answer}");
 }
+
+#[tokio::test]
+async fn an_alarm_stops_puts_and_shows_in_the_health_until_it_is_disarmed() {
+    let gateway = Served::start().await;
+    let alarm = |action| format!(r#"{{"action":"{action}","memberID":"5","alarm":"NOSPACE"}}"#);
+    gateway.fetch("POST /v3/maintenance/alarm", &alarm("ACTIVATE")).await;
+    let listed = gateway.fetch("POST /v3/maintenance/alarm", "").await.1;
+    assert!(listed.contains(r#""alarms":[{"memberID":"5","alarm":"NOSPACE"}]"#), "{listed}");
+    assert!(gateway.fetch("POST /v3/kv/put", r#"{"key":"YQ=="}"#).await.1.contains("database space exceeded"));
+    assert!(gateway.fetch("POST /v3/maintenance/status", "").await.1.contains("alarm:NOSPACE"));
+    assert_eq!(gateway.fetch("GET /health", "").await, (503, r#"{"health":"false","reason":"ALARM NOSPACE"}"#.into()));
+    assert_eq!(gateway.fetch("GET /health?exclude=NOSPACE", "").await.0, 200);
+    gateway.fetch("POST /v3/maintenance/alarm", &alarm("DEACTIVATE")).await;
+    assert_eq!((gateway.put("a", "1").await, gateway.fetch("GET /health", "").await.0), (2, 200));
+}

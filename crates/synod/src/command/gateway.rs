@@ -62,10 +62,14 @@ pub(crate) fn run(arguments: &Gateway) -> Result<(), Failure> {
     let folder = ClientFolder::open(&arguments.dir)?;
     if Known::of(folder.cluster())? != Known::Etcd {
         let sentence = "this cluster runs synod's key-value store, which etcd's clients do not understand; make one \
-                        with `synod genesis dev --service etcd`";
+                        with `synod genesis dev --service etcd`, and move the keys with `synod kv range '' --jsonl` and \
+                        `synod kv import`";
         return Err(Failure::new(Cause::Configuration, sentence));
     }
     let listen = &arguments.listen;
+    if let Some(public) = listen.public().filter(|_| !arguments.shared) {
+        return Err(Failure::new(Cause::Usage, ServeError::NotLoopback(public)).and("--shared says so"));
+    }
     let options = arguments.options()?;
     block_on(async {
         let mut interrupts = Interrupts::new()?;
@@ -85,12 +89,7 @@ pub(crate) fn run(arguments: &Gateway) -> Result<(), Failure> {
         let cluster = Cluster::connect(&folder).await;
         output::print(&format!("etcd's clients are served at {}\n", address.url(&options)))?;
         tokio::select! {
-            ended = serve(listener, Arc::new(cluster), options) => ended.map_err(|error| {
-                match error {
-                    ServeError::NotLoopback(_) => Failure::new(Cause::Usage, error).and("--shared says so"),
-                    _ => Failure::new(Cause::Disk, error),
-                }
-            }),
+            ended = serve(listener, Arc::new(cluster), options) => ended.map_err(|error| Failure::new(Cause::Disk, error)),
             signal = interrupts.next() => {
                 tracing::info!("{signal}: ending");
                 Ok(())

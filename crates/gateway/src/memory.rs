@@ -1,0 +1,117 @@
+//! Bounds the memory that calls take, so that no client can take all of it from the others.
+//!
+//! Each call is charged for itself, its request and its answer, until that is sent. A connection
+//! has a little for itself, and takes the rest from what all share. Beyond that a call is refused at once. It must not
+//! wait: what it leaves unread would keep the other calls of its connection from arriving.
+
+use crate::responses::refused;
+use bytes::Bytes;
+use hyper::body::Frame;
+use std::pin::Pin;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::task::{Context, Poll, ready};
+use synod_etcd::Error;
+use tonic::Status;
+use tonic::body::Body;
+
+/// Bytes for the calls of all connections.
+pub(crate) const SHARED_BYTES: usize = 512 << 20;
+/// Bytes for those of each connection, besides.
+pub(crate) const OWN_BYTES: usize = 96 << 10;
+/// What a call takes without its request, roughly.
+pub(crate) const CALL_BYTES: usize = 24 << 10;
+
+/// What is left of the bytes that all connections share.
+#[derive(Debug)]
+pub(crate) struct Shared(AtomicUsize);
+
+impl Shared {
+    pub(crate) fn new(bytes: usize) -> Arc<Self> {
+        Arc::new(Self(AtomicUsize::new(bytes)))
+    }
+}
+
+/// What the calls of one connection take.
+#[derive(Debug)]
+pub(crate) struct Account {
+    shared: Arc<Shared>,
+    bytes: Mutex<usize>,
+}
+
+/// Bytes of an account, until this is dropped.
+#[derive(Debug)]
+pub(crate) struct Charge {
+    account: Arc<Account>,
+    bytes: AtomicUsize,
+}
+
+impl Account {
+    pub(crate) fn new(shared: Arc<Shared>) -> Arc<Self> {
+        Arc::new(Self { shared, bytes: Mutex::new(0) })
+    }
+
+    /// Whether no call is under way.
+    pub(crate) fn is_idle(&self) -> bool {
+        *self.bytes.lock().unwrap_or_else(PoisonError::into_inner) == 0
+    }
+
+    /// Charges for a new call.
+    pub(crate) fn begin_call(self: &Arc<Self>) -> Result<Arc<Charge>, Status> {
+        let charge = Charge { account: self.clone(), bytes: AtomicUsize::new(0) };
+        charge.add(CALL_BYTES)?;
+        Ok(Arc::new(charge))
+    }
+}
+
+/// How much of so many bytes of a connection is taken from what all share.
+fn borrowed(bytes: usize) -> usize {
+    bytes.saturating_sub(OWN_BYTES)
+}
+
+impl Charge {
+    /// Charges for more bytes, if there is room.
+    pub(crate) fn add(&self, bytes: usize) -> Result<(), Status> {
+        let mut taken = self.account.bytes.lock().unwrap_or_else(PoisonError::into_inner);
+        let more = borrowed(*taken + bytes) - borrowed(*taken);
+        let left = self.account.shared.0.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |it| it.checked_sub(more));
+        left.map_err(|_| refused(Error::TooManyRequests))?;
+        *taken += bytes;
+        self.bytes.fetch_add(bytes, Ordering::Relaxed);
+        Ok(())
+    }
+}
+
+impl Drop for Charge {
+    fn drop(&mut self) {
+        let mut taken = self.account.bytes.lock().unwrap_or_else(PoisonError::into_inner);
+        let rest = *taken - *self.bytes.get_mut();
+        self.account.shared.0.fetch_add(borrowed(*taken) - borrowed(rest), Ordering::Relaxed);
+        *taken = rest;
+    }
+}
+
+/// Has the call of a request charged for all that arrives of its body. For bodies that are kept whole.
+pub(crate) fn charged(mut request: hyper::Request<Body>) -> hyper::Request<Body> {
+    match request.extensions_mut().remove::<Arc<Charge>>() {
+        Some(charge) => request.map(|body| Body::new(Charged { body, charge })),
+        None => request,
+    }
+}
+
+struct Charged {
+    body: Body,
+    charge: Arc<Charge>,
+}
+
+impl hyper::body::Body for Charged {
+    type Data = Bytes;
+    type Error = Status;
+
+    fn poll_frame(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, Status>>> {
+        let frame = ready!(Pin::new(&mut self.body).poll_frame(context));
+        // A buffer that grows has up to twice the room that it needs.
+        let charge = |frame: Frame<Bytes>| self.charge.add(2 * frame.data_ref().map_or(0, Bytes::len)).map(|()| frame);
+        Poll::Ready(frame.map(|frame| frame.and_then(charge)))
+    }
+}

@@ -1,0 +1,110 @@
+//! Clients that take connections, turns and memory, and leave the others what they need.
+
+use super::store::Memory;
+use super::{Served, connect};
+use crate::Options;
+use crate::api::etcdserverpb as pb;
+use crate::gateway::CALLS_MAX;
+use crate::http::{Room, serve_within};
+use crate::memory::{Account, CALL_BYTES, OWN_BYTES, SHARED_BYTES, Shared};
+use hyper::http::uri::PathAndQuery;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::{TcpListener, TcpStream};
+use tokio::task::JoinSet;
+use tokio::time::timeout;
+use tonic::client::Grpc;
+use tonic::{Code, Request, Status};
+use tonic_prost::ProstCodec;
+
+impl Served {
+    async fn within(room: Room) -> Self {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let (address, store, mut task) = (listener.local_addr().unwrap(), Arc::new(Memory::default()), JoinSet::new());
+        let served = serve_within(listener.into(), store.clone(), Options::default(), room);
+        task.spawn(async move { served.await.unwrap() });
+        Self { address, store, channel: connect(address).await, _task: task }
+    }
+
+    /// Begins puts whose messages never come, on a connection of their own.
+    async fn dawdle(&self, calls: usize) -> (Grpc<tonic::transport::Channel>, JoinSet<Status>) {
+        let (client, mut tasks) = (Grpc::new(connect(self.address).await), JoinSet::new());
+        for _ in 0..calls {
+            let mut client = client.clone();
+            tasks.spawn(async move {
+                client.ready().await.unwrap();
+                let (path, nothing) = (PathAndQuery::from_static("/etcdserverpb.KV/Put"), tokio_stream::pending());
+                let codec = ProstCodec::<pb::PutRequest, pb::PutResponse>::default();
+                client.client_streaming(Request::new(nothing), path, codec).await.unwrap_err()
+            });
+        }
+        (client, tasks)
+    }
+}
+
+async fn is_answered(socket: &mut TcpStream) -> bool {
+    socket.write_all(b"GET /livez HTTP/1.1\r\nhost: here\r\n\r\n").await.unwrap();
+    socket.read(&mut [0; 1000]).await.is_ok_and(|count| count > 0)
+}
+
+#[tokio::test]
+async fn idle_connections_make_room_and_those_that_never_called_go_first() {
+    let gateway = Served::within(Room { connections: 9, bytes: SHARED_BYTES }).await;
+    let mut used = TcpStream::connect(gateway.address).await.unwrap();
+    assert!(is_answered(&mut used).await);
+    let mut watching = super::watches::Watching::start(&gateway).await;
+    watching.create(super::watches::prefix("a", "b")).await;
+    let mut silent = Vec::new();
+    for _ in 0..40 {
+        silent.push(TcpStream::connect(gateway.address).await.unwrap());
+    }
+    assert_eq!(gateway.fetch_with("POST /v3/kv/put", "", r#"{"key":"YQ=="}"#).await.0, 200);
+    assert_eq!(watching.events().await.1.len(), 1, "a connection with a call under way stays");
+    assert!(is_answered(&mut used).await, "one that was used stays");
+    for socket in &mut silent[..30] {
+        assert_eq!(socket.read(&mut [0]).await.unwrap(), 0);
+    }
+}
+
+#[tokio::test]
+async fn calls_that_send_nothing_take_nobodys_turn_and_are_bounded() {
+    let gateway = Served::within(Room { connections: 8, bytes: (CALLS_MAX + 50) * CALL_BYTES }).await;
+    let (_client, mut calls) = gateway.dawdle(CALLS_MAX + 100).await;
+    let refused = calls.join_next().await.unwrap().unwrap();
+    assert_eq!((refused.code(), refused.message()), (Code::ResourceExhausted, "etcdserver: too many requests"));
+    // Sooner than the others are given up.
+    assert_eq!(timeout(Duration::from_secs(5), gateway.put("a", "1")).await.unwrap(), 2);
+}
+
+#[tokio::test]
+async fn long_requests_and_answers_need_room_and_give_it_back() {
+    let gateway = Served::within(Room { connections: 8, bytes: 1 << 20 }).await;
+    let put = pb::PutRequest { key: "z".into(), value: vec![0; 1 << 20].into(), ..pb::PutRequest::default() };
+    assert_eq!(gateway.call::<pb::PutResponse>("KV/Put", put).await.unwrap_err().code(), Code::ResourceExhausted);
+    for key in ["a", "b", "c", "d", "e"] {
+        gateway.put(key, vec![0; 300_000]).await;
+    }
+    let range = |end: &'static str| pb::RangeRequest { key: "a".into(), range_end: end.into(), ..Default::default() };
+    let all = gateway.call::<pb::RangeResponse>("KV/Range", range("z")).await;
+    assert_eq!(all.unwrap_err().code(), Code::ResourceExhausted);
+    assert_eq!(gateway.call::<pb::RangeResponse>("KV/Range", range("c")).await.unwrap().kvs.len(), 2);
+}
+
+#[test]
+fn each_connection_has_some_room_when_all_else_is_taken() {
+    let shared = Shared::new(10 * CALL_BYTES);
+    let fill = |account: Arc<Account>| std::iter::from_fn(|| account.begin_call().ok()).collect::<Vec<_>>();
+    let (own, greedy) = (OWN_BYTES / CALL_BYTES, fill(Account::new(shared.clone())));
+    assert_eq!((greedy.len(), fill(Account::new(shared.clone())).len()), (own + 10, own));
+    drop(greedy);
+    assert_eq!(fill(Account::new(shared)).len(), own + 10);
+}
+
+#[tokio::test]
+async fn json_with_more_parts_than_any_transaction_is_refused_unread() {
+    let gateway = Served::start().await;
+    let (code, body) =
+        gateway.fetch_with("POST /v3/kv/txn", "", &format!("{{\"compare\":[{}", "{},".repeat(20_000))).await;
+    assert!(code == 400 && body.contains("too many operations"), "{code} {body}");
+}
