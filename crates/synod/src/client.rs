@@ -110,7 +110,10 @@ impl<S: Service> Client<S> {
     /// # Errors
     /// [`CallError`] says whether the operation was executed.
     pub async fn call(&self, operation: S::Operation) -> Result<S::Answer, CallError> {
-        let operation = service::encode(&operation).map_err(not_executed)?;
+        self.call_encoded(service::encode(&operation).map_err(not_executed)?).await
+    }
+
+    async fn call_encoded(&self, operation: Bytes) -> Result<S::Answer, CallError> {
         let Some(bundler) = &self.bundler else { return self.call_alone(operation).await };
         let outcome = timeout(self.patience, bundler.call(operation.clone())).await.map_err(|_| CallError::Unknown)?;
         let outcome = match outcome {
@@ -145,9 +148,14 @@ impl<S: Service> Client<S> {
     /// # Errors
     /// As those of [`Client::call`].
     pub async fn read(&self, operation: S::Operation) -> Result<S::Answer, CallError> {
-        match self.client.query(service::encode(&operation).map_err(not_executed)?).await {
+        let operation = service::encode(&operation).map_err(not_executed)?;
+        match self.client.query(operation.clone()).await {
             Some(found) => decode::<S>(Some(&found.result)),
-            None => self.call(operation).await,
+            None => match self.call_encoded(operation.clone()).await {
+                // Replicas keep no long answers for a request that is repeated. A read can be made again.
+                Err(CallError::AnswerForgotten) => self.call_encoded(operation).await,
+                answer => answer,
+            },
         }
     }
 

@@ -59,8 +59,19 @@ fn a_store_warns_of_its_quota_refuses_beyond_it_and_takes_writes_again_after_a_d
     assert!(warns("STORE NEARLY FULL: it has used 85%"));
     put("b").expect(0, &[]);
     put("c").expect(1, &["the store is full"]);
-    assert!(warns("STORE FULL"));
+    assert!(warns("STORE FULL") && warns("no write is taken, because the store is full"));
     assert_eq!(kv(&["range", ""]).expect(0, &[]).output.lines().count(), 2);
     kv(&["del", "a"]).expect(0, &[]);
     put("c").expect(0, &[]);
+}
+
+#[test]
+fn recover_leaves_a_running_replica_alone() {
+    let cluster = Cluster::new();
+    let (running, dir) = (Running::start(&cluster, "replica-0", "runs"), cluster.path("replica-0"));
+    synod(&["recover", "--dir", text(&dir)]).expect(78, &["is running"]);
+    assert!(!dir.join("recovering").exists());
+    drop(running);
+    synod(&["recover", "--dir", text(&dir)]).expect(0, &[]);
+    assert!(dir.join("recovering").exists());
 }

@@ -21,6 +21,8 @@ use synod_kernel::descriptor::Cluster;
 use synod_kernel::ed25519::SecretKey;
 use synod_kernel::signature::Author;
 use synod_kernel::{ClientId, ReplicaId, Signer};
+use synod_storage::RealDisk;
+use synod_storage::log::Log;
 
 /// The name of the descriptor in every folder.
 pub const DESCRIPTOR_FILE: &str = "descriptor.toml";
@@ -110,6 +112,11 @@ impl ReplicaFolder {
     /// If the note cannot be written.
     pub fn begin_recovery(&self) -> Result<(), FileError> {
         RecoveringMarker::of(&self.path).write()
+    }
+
+    /// Whether a process runs with the data of this replica.
+    pub fn is_running(&self) -> bool {
+        RealDisk::open(&self.data()).is_ok_and(|disk| Log::is_open(&disk))
     }
 
     /// The cluster that the replica belongs to.

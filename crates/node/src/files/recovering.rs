@@ -12,7 +12,8 @@ use synod_kernel::process::Memory;
 const FILE: &str = "recovering";
 const WHAT: &str = "the marker of a replica that recovers";
 const MODE: u32 = 0o600;
-const TEXT: &str = "# This replica may have forgotten votes. It recovers by itself while it runs. Do not remove.\n";
+const TEXT: &str = "# This replica may have forgotten votes. It recovers by itself while it runs.\n\
+                    # Remove this file only together with putting back data that has all its votes.\n";
 
 /// The marker of one replica.
 #[derive(Clone, Debug)]

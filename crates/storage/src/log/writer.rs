@@ -104,6 +104,11 @@ impl<D: Disk> Log<D> {
         Ok(!sequences_in(&disk.list()?).is_empty())
     }
 
+    /// Whether somebody has the log on this disk open.
+    pub fn is_open(disk: &D) -> bool {
+        disk.lock(LOCK).is_err_and(|error| error.failure == crate::Failure::Locked)
+    }
+
     /// Creates an empty log, which is durable on return.
     ///
     /// # Errors

@@ -68,8 +68,16 @@ async fn ask_in<T>(
     parse: impl Fn(&Bytes) -> Option<T>,
 ) -> Result<Verified<T>, Failure> {
     let destination = if report.arguments.all { Destination::All } else { Destination::Primary };
-    let settled = session.client.submit(vec![encoded], destination).await;
-    let Settled { outcome, .. } = settled.map_err(|error| Failure::new(Cause::Failed, error))?;
+    // Replicas keep no long results for a request that is repeated. A read can be made again.
+    let mut repeats = if matches!(report.operation, Operation::Get { .. } | Operation::Range { .. }) { 3 } else { 0 };
+    let outcome = loop {
+        let settled = session.client.submit(vec![encoded.clone()], destination).await;
+        let Settled { outcome, .. } = settled.map_err(|error| Failure::new(Cause::Failed, error))?;
+        match outcome {
+            Outcome::Rejected(synod_state::Refusal::ResultForgotten { .. }) if repeats > 0 => repeats -= 1,
+            outcome => break outcome,
+        }
+    };
     match outcome {
         Outcome::Committed { seq, results, certificate } => {
             let [result] = &results[..] else { return Err(nonsense()) };

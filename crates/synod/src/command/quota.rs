@@ -60,6 +60,11 @@ impl QuotaUsage {
         }
     }
 
+    /// Whether the store takes no more keys.
+    pub(crate) fn is_full(self) -> bool {
+        self.used_bytes >= self.bytes
+    }
+
     /// A warning, from four fifths on.
     pub(crate) fn alarm(self) -> Option<String> {
         let percent = self.used_bytes.saturating_mul(100).checked_div(self.bytes).filter(|percent| *percent >= 80)?;

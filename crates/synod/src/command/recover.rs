@@ -19,13 +19,20 @@ pub(crate) fn run(arguments: &Recover) -> Result<(), Failure> {
         );
         return Err(Failure::new(Cause::Configuration, sentence));
     }
+    if folder.is_running() {
+        let sentence = "this replica is running, and `recover` is for one whose data is lost or an older copy: it \
+                        gives up the votes in its log. If that is meant, stop the replica first";
+        return Err(Failure::new(Cause::Configuration, sentence));
+    }
     folder.begin_recovery()?;
     output::print(&format!(
         "Replica {} will recover. Start it as always:\n  {start}\nWhile {} others run, it fetches what it lacks and \
-         votes again by itself. Until then it counts as faulty: never do this to more than {} at a time.\n",
+         votes again by itself. Until then it counts as faulty: never do this to more than {} at a time.\n\
+         If its data has all its votes after all, remove this file before you start it:\n  {}\n",
         folder.id(),
         if protocol == Protocol::Paxos { usize::from(members.size()) - 1 } else { members.strong() },
-        members.tolerated()
+        members.tolerated(),
+        typed(&arguments.dir.join("recovering"))
     ))
 }
 

@@ -89,7 +89,7 @@ impl Known {
 pub(crate) fn refusal(result: &Bytes) -> Option<Failure> {
     let Ok(Answer::Refused(why)) = Answer::parse(result) else { return None };
     let sentence = match why {
-        Error::NoSpace => format!("nothing was written, because the store is full: it has reached its quota. {ADVICE}"),
+        Error::NoSpace => format!("a write was refused, because the store is full. {ADVICE}"),
         Error::Compacted => {
             "the store has forgotten this revision meanwhile, because somebody has compacted it; read again".to_owned()
         }

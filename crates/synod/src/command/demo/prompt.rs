@@ -203,7 +203,8 @@ impl<'a> Prompt<'a> {
         } else if together < needed {
             say(&format!(
                 "That is more than the cluster tolerates: {needed} honest replicas are needed that reach each other, \
-                 and there are {together}. Reads and writes may wait until \\heal, and nothing is lost"
+                 and there are {together}. Reads and writes wait until \\heal unless a liar helps, and nothing is \
+                 lost"
             ))
         } else {
             Ok(())

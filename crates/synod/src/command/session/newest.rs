@@ -88,7 +88,7 @@ impl Newest {
         }
         let (place, remedy) = (self.place, self.remedy());
         let sentence = format!(
-            "the cluster had fallen behind place {place} of its order, which was proved to this client: acknowledged \
+            "the cluster had fallen behind batch {place}, which was proved to this client: acknowledged \
              writes are lost. Nothing was sent; {remedy}"
         );
         Err(Failure::new(Cause::Unverified, sentence))
@@ -103,7 +103,7 @@ impl Newest {
             self.store(self.place, BEHIND);
             let (before, remedy) = (self.place, self.remedy());
             let sentence = format!(
-                "the cluster has fallen behind: it answers from place {place} of its order, and had proved place \
+                "the cluster has fallen behind: it answers from batch {place}, and had proved batch \
                  {before} to this client before. What was acknowledged in between is lost, as when all replicas are \
                  restored from old copies. This request was carried out on the older state; {remedy}"
             );

@@ -219,9 +219,12 @@ impl Assessment {
         if is_stuck { recovering } else { Vec::new() }
     }
 
-    /// Whether a quorum answers, and nobody in it has executed what was proved to be executed up to this place.
+    /// Whether nobody has executed what was proved to be executed up to this place, although a quorum has nothing more
+    /// to load or fetch.
     pub(crate) fn has_fallen_behind(&self, proved: u64) -> bool {
-        self.has_quorum() && self.words.iter().flatten().all(|status| status.executed.get() < proved)
+        let states = self.words.iter().flatten().map(|status| status.replica_state());
+        let settled = states.filter(|state| matches!(state, Some(ReplicaState::Normal | ReplicaState::ViewChange)));
+        settled.count() >= self.needed() && self.words.iter().flatten().all(|status| status.executed.get() < proved)
     }
 
     /// How many replicas answer.

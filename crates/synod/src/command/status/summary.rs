@@ -57,12 +57,12 @@ fn reasons(assessment: &Assessment) -> String {
     if !stuck.is_empty() {
         reasons += &format!(
             "; replicas {} have forgotten votes, and each needs {} others that have not: put back the data that one of \
-             them had when it ended last",
+             them had when it ended last, and remove the file `recovering` from its folder",
             stuck.join(" and "),
             assessment.needed()
         );
     } else if busy > 0 {
-        reasons += "; replicas are changing views or fetching state";
+        reasons += "; replicas are changing views or fetching state; if this lasts, look at the network";
     }
     reasons
 }

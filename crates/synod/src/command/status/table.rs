@@ -251,9 +251,7 @@ fn numbers(ids: &[ReplicaId]) -> Vec<u16> {
 
 fn fallen_behind(newest: &Newest) -> String {
     let (place, remedy) = (newest.place(), newest.remedy());
-    format!(
-        "FALLEN BEHIND: the cluster has lost writes that were acknowledged, up to place {place} of its order; {remedy}"
-    )
+    format!("FALLEN BEHIND: the cluster has lost writes that were acknowledged, up to batch {place}; {remedy}")
 }
 
 /// The state as text, with lines of at most `width` columns if it is given.
@@ -267,7 +265,9 @@ pub(super) fn to_text(shown: &Shown<'_>, width: Option<usize>) -> String {
     rows.extend(assessment.words().map(|(id, word)| row(shown, id, word, columns)));
     // The worst news comes first.
     let mut lines: Vec<String> = shown.newest.map(fallen_behind).into_iter().collect();
-    lines.push(summary(assessment));
+    let full =
+        shown.quota.filter(|quota| quota.is_full()).map_or("", |_| "no write is taken, because the store is full; ");
+    lines.push(format!("{full}{}", summary(assessment)));
     lines.extend(alarms(assessment));
     lines.extend(shown.quota.and_then(QuotaUsage::alarm));
     let lines: String = lines.iter().map(|line| layout::paragraph(line, width)).collect();

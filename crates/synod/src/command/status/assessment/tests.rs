@@ -190,3 +190,12 @@ fn what_is_repaired_is_named_with_its_progress_whatever_numbers_a_liar_tells() {
     let all = alarms(&assess(1, [(); 4].map(|()| doing("transfer", word(0, 0, &[])))));
     assert!(all[0].starts_with("STATE MISSING"), "{all:?}");
 }
+
+#[test]
+fn a_cluster_has_not_fallen_behind_while_its_replicas_load_or_fetch() {
+    for (state, has) in [("normal", true), ("view-change", true), ("starting", false), ("transfer", false)] {
+        let words = || [word(0, 5, &[]), word(0, 5, &[]), doing(state, word(0, 0, &[])), gone()];
+        assert_eq!(assess(1, words()).has_fallen_behind(6), has, "{state}");
+        assert!(!assess(1, words()).has_fallen_behind(5));
+    }
+}
