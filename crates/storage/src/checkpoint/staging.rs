@@ -2,9 +2,9 @@
 //! again.
 //!
 //! There is one file for each checkpoint that is being fetched: a header that identifies it, and the chunks, each with
-//! a tag that is chained to the one before it. A chunk is durable once [`Staging::append`] has returned. Reading stops
-//! at the first incomplete chunk, which a crash has cut short or which is damaged. Nothing here is trusted: the reader
-//! verifies each chunk again, so anything lost or wrong only costs time.
+//! a tag that is chained to the one before it. Reading stops at the first incomplete chunk, which a crash has cut
+//! short or which is damaged. Nothing here is trusted: the reader verifies each chunk again, so anything lost or wrong
+//! only costs time.
 
 use super::format::{number_of, numbered};
 use crate::tag::{Tag, TagKey, array};
@@ -22,6 +22,9 @@ const BODY_BYTES: usize = 8 + 4 + Identity::ENCODED_BYTES + 8 + 32;
 const HEADER_BYTES: usize = Tag::BYTES + BODY_BYTES;
 /// The lengths of the key and of the chunk.
 const PREFIX_BYTES: usize = 8;
+/// So many bytes are synced chunk by chunk. The rest is left to the system, which writes it within about half a minute:
+/// a transfer that is over by then has its state written once, and does not wait for the disk.
+const SYNCED_BYTES_MAX: u64 = 16 << 20;
 const HEADER_CONTEXT: &str = "synod storage transfer version 1: header";
 const FRAME_CONTEXT: &str = "synod storage transfer version 1: pieces of the file with this header tag";
 
@@ -110,14 +113,16 @@ impl<F: DiskFile> Staging<F> {
         Self { file, offset: HEADER_BYTES as u64, key, previous: header }
     }
 
-    /// Stores a chunk durably.
+    /// Stores a chunk.
     pub(crate) fn append(&mut self, from: &[u8], chunk: &[u8]) -> Result<(), DiskError> {
         let length = |part: &[u8]| u32::try_from(part.len()).expect("keys and pieces are bounded").to_le_bytes();
         let prefix = [length(from), length(chunk)].concat();
         let tag = self.key.chain(self.previous, &[&prefix, from, chunk]);
         let frame = [&prefix, from, chunk, tag.as_bytes().as_slice()].concat();
         self.file.write_at(self.offset, &frame)?;
-        self.file.sync()?;
+        if self.offset < SYNCED_BYTES_MAX {
+            self.file.sync()?;
+        }
         self.offset += frame.len() as u64;
         self.previous = tag;
         Ok(())
