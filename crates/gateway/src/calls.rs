@@ -160,7 +160,7 @@ impl Call {
         let (headers, path) = (request.headers(), request.uri().path().to_owned());
         let deadline = headers.get("grpc-timeout").and_then(|value| patience(value.to_str().ok()?));
         let is_refused = needs_quorum(headers) && !gateway.backend.has_quorum();
-        let charge = request.extensions().get::<Arc<memory::Charge>>().cloned();
+        let charge = memory::charge_of(&request);
         serve(Raw, MESSAGE_BYTES_MAX, memory::charged(request), move |requests| {
             Box::pin(async move {
                 let begun = Instant::now();
@@ -198,8 +198,10 @@ impl Call {
     {
         let Self { gateway, request, .. } = self;
         let is_refused = needs_quorum(request.headers()) && !gateway.backend.has_quorum();
+        let room = memory::charge_of(&request).map_or(Ok(()), |charge| charge.may_stream());
         serve(ProstCodec::<A, Q>::default(), STREAM_MESSAGE_BYTES_MAX, request, move |requests| {
             Box::pin(async move {
+                room?;
                 if is_refused {
                     return Err(no_leader());
                 }

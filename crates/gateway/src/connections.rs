@@ -5,30 +5,32 @@
 
 use crate::memory::Account;
 use std::collections::BTreeMap;
-use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::{Duration, Instant};
 use tokio::task::{AbortHandle, Id, JoinSet};
+
+/// How long a new connection stays in any case, so that it can make its first call.
+const GRACE: Duration = Duration::from_secs(1);
 
 /// What is known of a connection.
 #[derive(Debug)]
 pub(crate) struct Activity {
     pub(crate) account: Arc<Account>,
-    /// When its last call began, by `clock`; 0 before the first.
-    called: AtomicU64,
-    /// Counts calls and connections, those of all others too.
-    clock: Arc<AtomicU64>,
-    opened: u64,
+    opened: Instant,
+    /// When its last call began.
+    called: Mutex<Option<Instant>>,
 }
 
 impl Activity {
     /// A call begins.
     pub(crate) fn note_call(&self) {
-        self.called.store(tick(&self.clock), Ordering::Relaxed);
+        *self.called.lock().unwrap_or_else(PoisonError::into_inner) = Some(Instant::now());
     }
-}
 
-fn tick(clock: &AtomicU64) -> u64 {
-    clock.fetch_add(1, Ordering::Relaxed) + 1
+    /// The least is closed first.
+    fn rank(&self) -> (Option<Instant>, Instant) {
+        (*self.called.lock().unwrap_or_else(PoisonError::into_inner), self.opened)
+    }
 }
 
 /// The tasks of connections. They end when this is dropped.
@@ -36,7 +38,6 @@ fn tick(clock: &AtomicU64) -> u64 {
 pub(crate) struct Connections {
     tasks: JoinSet<()>,
     open: BTreeMap<Id, (AbortHandle, Arc<Activity>)>,
-    clock: Arc<AtomicU64>,
 }
 
 impl Connections {
@@ -53,24 +54,18 @@ impl Connections {
     where
         F: Future<Output = ()> + Send + 'static,
     {
-        let (called, opened) = (AtomicU64::new(0), tick(&self.clock));
-        let activity = Arc::new(Activity { account, called, clock: self.clock.clone(), opened });
+        let activity = Arc::new(Activity { account, opened: Instant::now(), called: Mutex::default() });
         let task = self.tasks.spawn(serve(activity.clone()));
         self.open.insert(task.id(), (task, activity));
     }
 
-    /// Closes the one that is needed least. False if all have calls under way.
-    ///
-    /// One that is newer than half of the others may not have had the time for its first call. It counts as if it had
-    /// just made one.
+    /// Closes the one that is needed least, unless it is new. False if none is closed.
     pub(crate) fn close_one(&mut self) -> bool {
-        let recent = self.clock.load(Ordering::Relaxed).saturating_sub(self.open.len() as u64 / 2);
-        let rank = |activity: &Activity| match activity.called.load(Ordering::Relaxed) {
-            0 if activity.opened <= recent => (0, activity.opened),
-            called => (1, called.max(activity.opened)),
-        };
         let idle = self.open.iter().filter(|(_, (_, activity))| activity.account.is_idle());
-        let Some(id) = idle.min_by_key(|(_, (_, activity))| rank(activity)).map(|(id, _)| *id) else { return false };
+        let least = idle.min_by_key(|(_, (_, activity))| activity.rank());
+        let Some((&id, _)) = least.filter(|(_, (_, activity))| activity.opened.elapsed() >= GRACE) else {
+            return false;
+        };
         self.open.remove(&id).inspect(|(task, _)| task.abort()).is_some()
     }
 }

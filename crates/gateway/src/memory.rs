@@ -16,19 +16,23 @@ use tonic::Status;
 use tonic::body::Body;
 
 /// Bytes for the calls of all connections.
-pub(crate) const SHARED_BYTES: usize = 512 << 20;
+pub(crate) const SHARED_BYTES: usize = 1 << 30;
 /// Bytes for those of each connection, besides.
 pub(crate) const OWN_BYTES: usize = 96 << 10;
 /// What a call takes without its request, roughly.
 pub(crate) const CALL_BYTES: usize = 24 << 10;
 
-/// What is left of the bytes that all connections share.
+/// The bytes that all connections share.
 #[derive(Debug)]
-pub(crate) struct Shared(AtomicUsize);
+pub(crate) struct Shared {
+    left: AtomicUsize,
+    /// What streams leave to other calls: they last for days.
+    reserved: usize,
+}
 
 impl Shared {
     pub(crate) fn new(bytes: usize) -> Arc<Self> {
-        Arc::new(Self(AtomicUsize::new(bytes)))
+        Arc::new(Self { left: AtomicUsize::new(bytes), reserved: bytes / 4 })
     }
 }
 
@@ -70,11 +74,20 @@ fn borrowed(bytes: usize) -> usize {
 }
 
 impl Charge {
+    /// Checks that there is room for this call to be a stream.
+    pub(crate) fn may_stream(&self) -> Result<(), Status> {
+        let Account { shared, bytes } = &*self.account;
+        let borrows = borrowed(*bytes.lock().unwrap_or_else(PoisonError::into_inner)) > 0;
+        let is_refused = borrows && shared.left.load(Ordering::Relaxed) < shared.reserved;
+        if is_refused { Err(refused(Error::TooManyRequests)) } else { Ok(()) }
+    }
+
     /// Charges for more bytes, if there is room.
     pub(crate) fn add(&self, bytes: usize) -> Result<(), Status> {
         let mut taken = self.account.bytes.lock().unwrap_or_else(PoisonError::into_inner);
         let more = borrowed(*taken + bytes) - borrowed(*taken);
-        let left = self.account.shared.0.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |it| it.checked_sub(more));
+        let left =
+            self.account.shared.left.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |it| it.checked_sub(more));
         left.map_err(|_| refused(Error::TooManyRequests))?;
         *taken += bytes;
         self.bytes.fetch_add(bytes, Ordering::Relaxed);
@@ -86,14 +99,19 @@ impl Drop for Charge {
     fn drop(&mut self) {
         let mut taken = self.account.bytes.lock().unwrap_or_else(PoisonError::into_inner);
         let rest = *taken - *self.bytes.get_mut();
-        self.account.shared.0.fetch_add(borrowed(*taken) - borrowed(rest), Ordering::Relaxed);
+        self.account.shared.left.fetch_add(borrowed(*taken) - borrowed(rest), Ordering::Relaxed);
         *taken = rest;
     }
 }
 
+/// What the call of a request is charged.
+pub(crate) fn charge_of(request: &hyper::Request<Body>) -> Option<Arc<Charge>> {
+    request.extensions().get().cloned()
+}
+
 /// Has the call of a request charged for all that arrives of its body. For bodies that are kept whole.
-pub(crate) fn charged(mut request: hyper::Request<Body>) -> hyper::Request<Body> {
-    match request.extensions_mut().remove::<Arc<Charge>>() {
+pub(crate) fn charged(request: hyper::Request<Body>) -> hyper::Request<Body> {
+    match charge_of(&request) {
         Some(charge) => request.map(|body| Body::new(Charged { body, charge })),
         None => request,
     }

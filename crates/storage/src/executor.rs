@@ -156,7 +156,8 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
             Err(ExecutorError::Checkpoint(error)) if error.is_damage() => error,
             loaded => return loaded,
         };
-        let repaired = crate::checkpoint::repair(&disk, identity)?;
+        // If the repair fails, the damage is what the caller has to deal with.
+        let repaired = crate::checkpoint::repair(&disk, identity).unwrap_or_default();
         if repaired.is_empty() {
             return Err(error.into());
         }

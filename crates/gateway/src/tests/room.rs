@@ -56,13 +56,13 @@ async fn idle_connections_make_room_and_those_that_never_called_go_first() {
     let mut watching = super::watches::Watching::start(&gateway).await;
     watching.create(super::watches::prefix("a", "b")).await;
     let mut silent = Vec::new();
-    for _ in 0..40 {
+    for _ in 0..12 {
         silent.push(TcpStream::connect(gateway.address).await.unwrap());
     }
     assert_eq!(gateway.fetch_with("POST /v3/kv/put", "", r#"{"key":"YQ=="}"#).await.0, 200);
     assert_eq!(watching.events().await.1.len(), 1, "a connection with a call under way stays");
     assert!(is_answered(&mut used).await, "one that was used stays");
-    for socket in &mut silent[..30] {
+    for socket in &mut silent[..6] {
         assert_eq!(socket.read(&mut [0]).await.unwrap(), 0);
     }
 }
@@ -88,6 +88,7 @@ async fn long_requests_and_answers_need_room_and_give_it_back() {
     let range = |end: &'static str| pb::RangeRequest { key: "a".into(), range_end: end.into(), ..Default::default() };
     let all = gateway.call::<pb::RangeResponse>("KV/Range", range("z")).await;
     assert_eq!(all.unwrap_err().code(), Code::ResourceExhausted);
+    assert_eq!(gateway.fetch_with("POST /v3/kv/range", "", r#"{"key":"YQ==","range_end":"eg=="}"#).await.0, 429);
     assert_eq!(gateway.call::<pb::RangeResponse>("KV/Range", range("c")).await.unwrap().kvs.len(), 2);
 }
 
@@ -107,4 +108,23 @@ async fn json_with_more_parts_than_any_transaction_is_refused_unread() {
     let (code, body) =
         gateway.fetch_with("POST /v3/kv/txn", "", &format!("{{\"compare\":[{}", "{},".repeat(20_000))).await;
     assert!(code == 400 && body.contains("too many operations"), "{code} {body}");
+}
+
+#[tokio::test]
+async fn newcomers_that_share_the_last_place_each_get_their_turn() {
+    let gateway = Served::within(Room { connections: 2, bytes: SHARED_BYTES }).await;
+    let mut watching = super::watches::Watching::start(&gateway).await;
+    watching.create(super::watches::prefix("a", "b")).await;
+    let mut first = TcpStream::connect(gateway.address).await.unwrap();
+    let mut second = TcpStream::connect(gateway.address).await.unwrap();
+    assert!(is_answered(&mut first).await && is_answered(&mut second).await);
+}
+
+#[test]
+fn streams_leave_a_quarter_to_other_calls() {
+    let account = Account::new(Shared::new(100 * CALL_BYTES));
+    let stream = || account.begin_call().ok().filter(|charge| charge.may_stream().is_ok());
+    let streams: Vec<_> = std::iter::from_fn(stream).collect();
+    let calls: Vec<_> = std::iter::from_fn(|| account.begin_call().ok()).collect();
+    assert_eq!((streams.len(), calls.len()), (75 + OWN_BYTES / CALL_BYTES, 25));
 }

@@ -18,6 +18,8 @@ pub(crate) const ETCD: &str = "etcd";
 const KV: &str = "kv";
 /// What stands between the name of a store and its quota.
 const WITH_QUOTA: &str = "/quota-";
+/// An alarm has the same effect as a full store.
+const DISARM: &str = "`etcdctl alarm disarm` if somebody has raised an alarm";
 
 /// A service that the commands know.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -89,7 +91,9 @@ impl Known {
 pub(crate) fn refusal(result: &Bytes) -> Option<Failure> {
     let Ok(Answer::Refused(why)) = Answer::parse(result) else { return None };
     let sentence = match why {
-        Error::NoSpace => format!("a write was refused, because the store is full. {ADVICE}"),
+        Error::NoSpace => {
+            format!("a write was refused, because the store is full. {ADVICE}, and {DISARM}")
+        }
         Error::Compacted => {
             "the store has forgotten this revision meanwhile, because somebody has compacted it; read again".to_owned()
         }

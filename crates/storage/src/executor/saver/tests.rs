@@ -433,3 +433,18 @@ fn a_large_state_is_not_written_again_while_it_only_grows() {
     (1..=6).for_each(|seq| assert_eq!(files_after(seq, seq), usize::from(seq)));
     assert!((7..=14).any(|seq| files_after(seq, 1) <= 2), "but it is when much was overwritten");
 }
+
+#[test]
+fn damage_is_still_damage_when_its_repair_fails() {
+    let disk = MemoryDisk::new();
+    let mut saver = opened(&disk).saver;
+    let (seq, state) = changing(8, 600, 1).remove(0);
+    saver.save(checkpoint(seq, state)).unwrap();
+    saver.renew().unwrap();
+    drop(saver);
+    let file = disk.list().unwrap().into_iter().find(|name| name.starts_with("checkpoint-0")).unwrap();
+    disk.edit(&file, |bytes| bytes[1000] ^= 1);
+    disk.fail_next_sync(&file);
+    let error = Executor::open(disk, IDENTITY, Arc::new(Shelf)).map(drop).unwrap_err();
+    assert!(matches!(error, ExecutorError::Checkpoint(CheckpointError::Damaged { .. })), "{error}");
+}
