@@ -26,20 +26,21 @@ def disk_speed(folder, size):
     return speed
 
 
-def come_back(cluster, what, size):
+def come_back(cluster, what, size, load=None):
     """Starts the replica, waits until it takes part and has what the others had, and returns a row of the report."""
     goal, began, fetched = cluster.ready(0)["executed"], time.monotonic(), []
     cluster.start()
 
     def is_back():
         if cluster.metric(AWAY, "synod_transfer_entries_fetched") < cluster.metric(AWAY, "synod_transfer_entries "):
-            fetched.append(time.monotonic())
+            fetched.append((time.monotonic(), load.acknowledged if load else 0))
         said = cluster.ready(AWAY)
         return said.get("state") == "normal" and said["executed"] >= goal
 
     wait_for(is_back, BACK_MAX, f"replica {AWAY} was not back ({what})", every=0.2)
     row = {"replica": what, "back after s": time.monotonic() - began}
-    row["fetching s"] = fetched[-1] - fetched[0] if fetched else 0
+    seconds, writes = (last - first for first, last in zip(fetched[0], fetched[-1])) if fetched else (0, 0)
+    row["fetching s"], row["writes/s then"] = seconds, round(writes / seconds) if seconds else 0
     row["received / state"] = cluster.metric(AWAY, "synod_bytes_received_total") / size
     say(json.dumps(row))
     return row
@@ -84,7 +85,7 @@ def transfer(run, keys=1 << 18, value_size=4096):
         cluster.kill_replicas([AWAY])
         lose_disk(cluster, data, run.random)
         rate = load.measure()
-        rows.append(come_back(cluster, "wiped, load", size))
+        rows.append(come_back(cluster, "wiped, load", size, load))
         run.report.update(returns=rows, writes_per_s_before=round(before), writes_per_s_meanwhile=round(rate()))
         load.finish()
         converge(cluster, nudge=False)

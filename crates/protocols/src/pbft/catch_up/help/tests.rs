@@ -157,8 +157,9 @@ fn the_busier_the_cluster_the_fewer_pieces_but_more_than_clients_write() {
     let (mut replica, ..) = replica(5);
     assert_eq!(pieces_after(&mut replica, 0, 0), 64);
     assert_eq!(pieces_after(&mut replica, 1, 0), 32);
-    assert_eq!(pieces_after(&mut replica, 1_000, 0), 2);
-    assert_eq!(pieces_after(&mut replica, 40, 1 << 20), 22);
+    assert_eq!(pieces_after(&mut replica, 1_000, 0), 1);
+    assert_eq!(pieces_after(&mut replica, 40, 1 << 20), 21);
+    assert_eq!(pieces_after(&mut replica, 2, 1 << 20), 2);
     assert_eq!(pieces_after(&mut replica, 1_000, 1 << 20), 64);
     assert_eq!(pieces_after(&mut replica, 0, 0), 64, "only the last interval counts");
     assert!(replica.help.has_share(PEER), "pieces take nothing from the share for decisions");

@@ -9,8 +9,10 @@ use synod_kernel::ReplicaId;
 
 /// Bytes that a peer gets from all others together in one status interval, at most: 1 GiB a second by default.
 pub(super) const IDLE_BYTES: usize = 256 << 20;
-/// The same, at least: 32 MiB a second by default.
-pub(super) const BUSY_BYTES: usize = 8 << 20;
+/// The same, at least: 16 MiB a second by default.
+const BUSY_BYTES: usize = 4 << 20;
+/// So many bytes of requests keep a cluster about as busy as the votes for one batch.
+const BATCH_BYTES: usize = 16 << 10;
 
 /// What was ordered in one status interval.
 #[derive(Clone, Copy, Debug, Default, Hash)]
@@ -39,7 +41,8 @@ impl Throttle {
     /// Whether a peer may have another piece from this replica, which is one of so many `others`.
     pub(super) fn allows(&self, peer: ReplicaId, others: usize) -> bool {
         let Load { batches, bytes } = self.last;
-        let all = (IDLE_BYTES / (1 + batches)).max(BUSY_BYTES).saturating_add(bytes.saturating_mul(2));
+        let spare = IDLE_BYTES / (1 + batches + bytes / BATCH_BYTES);
+        let all = spare.max(BUSY_BYTES).saturating_add(bytes.saturating_mul(2));
         self.given.get(&peer).is_none_or(|given| *given < all.min(IDLE_BYTES) / others)
     }
 
