@@ -32,7 +32,7 @@ pub(crate) fn run(arguments: &Recover) -> Result<(), Failure> {
         folder.id(),
         if protocol == Protocol::Paxos { usize::from(members.size()) - 1 } else { members.strong() },
         members.tolerated(),
-        typed(&arguments.dir.join("recovering"))
+        typed(arguments.dir.join("recovering"))
     ))
 }
 
