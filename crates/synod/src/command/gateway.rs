@@ -62,8 +62,8 @@ pub(crate) fn run(arguments: &Gateway) -> Result<(), Failure> {
     let folder = ClientFolder::open(&arguments.dir)?;
     if Known::of(folder.cluster())? != Known::Etcd {
         let sentence = "this cluster runs synod's key-value store, which etcd's clients do not understand; make one \
-                        with `synod genesis dev --service etcd`, and move the keys with `synod kv range '' --jsonl` and \
-                        `synod kv import`";
+                        with `synod genesis dev --service etcd`, and move the keys with \
+                        `synod kv range '' --jsonl` and `synod kv import`";
         return Err(Failure::new(Cause::Configuration, sentence));
     }
     let listen = &arguments.listen;
@@ -89,7 +89,9 @@ pub(crate) fn run(arguments: &Gateway) -> Result<(), Failure> {
         let cluster = Cluster::connect(&folder).await;
         output::print(&format!("etcd's clients are served at {}\n", address.url(&options)))?;
         tokio::select! {
-            ended = serve(listener, Arc::new(cluster), options) => ended.map_err(|error| Failure::new(Cause::Disk, error)),
+            ended = serve(listener, Arc::new(cluster), options) => {
+                ended.map_err(|error| Failure::new(Cause::Disk, error))
+            }
             signal = interrupts.next() => {
                 tracing::info!("{signal}: ending");
                 Ok(())
