@@ -222,7 +222,7 @@ fn pbft_tocs_a_peer_that_asks_for_pieces_without_end_has_a_bounded_number_read()
             cluster.effects_of(0, Input::Done(Report::ChunkRead { to, seq, range, chunk }));
         }
     }
-    assert!((16..=34).contains(&reads), "{reads} pieces of half a megabyte");
+    assert_eq!(reads, 171, "pieces of half a mebibyte: a third of the 256 MiB that an idle cluster gives");
 }
 
 #[test]
