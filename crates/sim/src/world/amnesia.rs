@@ -40,13 +40,22 @@ impl<S: Scenario> World<S> {
         matches!(&self.seats[at.index()], Seat::Honest(honest) if honest.memory.memory() == Memory::Lost)
     }
 
+    /// Whether this replica has to keep its log and its state because another one lacks either. That is so where only
+    /// crashes are tolerated: what both had accepted is proved by nothing then, and the cluster has to stop.
+    pub(super) fn must_stay_whole(&self, at: ReplicaId) -> bool {
+        let members = &self.setting.options.membership;
+        let lacks = |id| self.hollow == Some(id) || self.has_forgotten(id);
+        liars(members) == 0 && members.replicas().any(|id| id != at && lacks(id))
+    }
+
     /// Perhaps loses the log of an honest replica that is down and about to start.
     pub(super) fn perhaps_forget(&mut self, at: ReplicaId, choose: &mut dyn Chooser) {
         let mut members = self.setting.options.membership.replicas();
         if self.healed || !self.is_honest(at) || members.any(|id| id != at && self.has_forgotten(id)) {
             return;
         }
-        if self.spare_voters().is_none() || !chance(choose, "lost log", self.setting.options.faults.lost_log) {
+        let is_spare = self.spare_voters().is_some() && !self.must_stay_whole(at);
+        if !is_spare || !chance(choose, "lost log", self.setting.options.faults.lost_log) {
             return;
         }
         let loses_state = self.hollow.is_none_or(|hollow| hollow == at) && self.spare_states().is_some();

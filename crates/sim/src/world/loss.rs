@@ -48,7 +48,7 @@ impl<S: Scenario> World<S> {
     /// # Errors
     /// If it would not notice, and start from another state.
     pub(super) fn perhaps_lose_state(&mut self, at: ReplicaId, choose: &mut dyn Chooser) -> Result<(), Violation> {
-        let is_another = self.hollow.is_some_and(|hollow| hollow != at);
+        let is_another = self.hollow.is_some_and(|hollow| hollow != at) || self.must_stay_whole(at);
         if self.healed || !self.is_honest(at) || is_another || self.spare_states().is_none() {
             return Ok(());
         }
