@@ -5,14 +5,15 @@
 
 use super::SECTOR_BYTES;
 use std::collections::BTreeSet;
+use std::ops::Range;
 use std::sync::Arc;
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Contents {
     current: Arc<Vec<u8>>,
     synced: Arc<Vec<u8>>,
-    /// The numbers of the sectors written since the last sync.
-    dirty: BTreeSet<usize>,
+    /// The numbers of the sectors written since the last sync. Ranges may overlap, and may have been cut off since.
+    dirty: Vec<Range<usize>>,
     /// The numbers of sectors that cannot be read until they are written.
     unreadable: BTreeSet<usize>,
     /// The number of open handles, which keep the file alive after its name is removed.
@@ -56,25 +57,32 @@ impl Contents {
         }
         let current = Arc::make_mut(&mut self.current);
         current[offset..end].copy_from_slice(bytes);
-        self.dirty.extend(offset / SECTOR_BYTES..end.div_ceil(SECTOR_BYTES));
-        self.unreadable.retain(|sector| !(offset / SECTOR_BYTES..end.div_ceil(SECTOR_BYTES)).contains(sector));
+        let sectors = offset / SECTOR_BYTES..end.div_ceil(SECTOR_BYTES);
+        self.unreadable.retain(|sector| !sectors.contains(sector));
+        self.mark_dirty(sectors);
     }
 
     pub(super) fn set_length(&mut self, length: usize) {
         let grown_from = self.current.len() / SECTOR_BYTES;
         Arc::make_mut(&mut self.current).resize(length, 0);
-        let _cut_off = self.dirty.split_off(&length.div_ceil(SECTOR_BYTES));
         // The zeros of a grown file count as written, because an earlier, longer version may have left other bytes
         // there.
-        self.dirty.extend(grown_from..length.div_ceil(SECTOR_BYTES));
+        self.mark_dirty(grown_from..length.div_ceil(SECTOR_BYTES));
+    }
+
+    fn mark_dirty(&mut self, sectors: Range<usize>) {
+        match self.dirty.last_mut() {
+            _ if sectors.is_empty() => {}
+            Some(last) if (last.start..=last.end).contains(&sectors.start) => last.end = last.end.max(sectors.end),
+            Some(_) | None => self.dirty.push(sectors),
+        }
     }
 
     pub(super) fn sync(&mut self) {
         let synced = Arc::make_mut(&mut self.synced);
         synced.resize(self.current.len(), 0);
-        for sector in std::mem::take(&mut self.dirty) {
-            let start = sector * SECTOR_BYTES;
-            let end = (start + SECTOR_BYTES).min(self.current.len());
+        for sectors in self.dirty.drain(..) {
+            let [start, end] = [sectors.start, sectors.end].map(|sector| (sector * SECTOR_BYTES).min(synced.len()));
             synced[start..end].copy_from_slice(&self.current[start..end]);
         }
     }
@@ -87,13 +95,15 @@ impl Contents {
 
     /// Undoes all unsynced changes, except for the sectors and the change of length for which `keep` returns true.
     pub(super) fn power_cut(&mut self, mut keep: impl FnMut(u64) -> bool) {
-        if !self.dirty.is_empty() || self.current.len() != self.synced.len() {
+        let is_there = |sector: &usize| sector * SECTOR_BYTES < self.current.len();
+        let dirty: BTreeSet<usize> = self.dirty.drain(..).flatten().filter(is_there).collect();
+        if !dirty.is_empty() || self.current.len() != self.synced.len() {
             let mut survivor = self.synced.as_ref().clone();
             let cut = self.current.len();
             if cut < survivor.len() && keep(offset_of(cut / SECTOR_BYTES)) {
                 survivor.truncate(cut);
             }
-            for &sector in &self.dirty {
+            for sector in dirty {
                 if keep(offset_of(sector)) {
                     let start = sector * SECTOR_BYTES;
                     let end = (start + SECTOR_BYTES).min(cut);
@@ -103,7 +113,6 @@ impl Contents {
             }
             self.synced = Arc::new(survivor);
         }
-        self.dirty.clear();
         self.current = Arc::clone(&self.synced);
         self.handles = 0;
     }
