@@ -1,6 +1,37 @@
-//! The buffers that keys and values are kept in.
+//! The buffers that keys, values and paths are kept in.
 
+use alloc::sync::Arc;
 use bytes::Bytes;
+
+/// With a path of so many bytes, a branch fills six lines of the processor's cache.
+const SHORT_PATH_BYTES: usize = 62;
+
+/// A copy of the beginning of a key. The key itself would keep its value alive.
+#[derive(Clone, Debug)]
+pub(super) enum Path {
+    Short { length: u8, bytes: [u8; SHORT_PATH_BYTES] },
+    Long(Arc<[u8]>),
+}
+
+impl Path {
+    pub(super) fn new(path: &[u8]) -> Self {
+        let mut bytes = [0; SHORT_PATH_BYTES];
+        match (bytes.get_mut(..path.len()), u8::try_from(path.len())) {
+            (Some(used), Ok(length)) => {
+                used.copy_from_slice(path);
+                Self::Short { length, bytes }
+            }
+            _ => Self::Long(path.into()),
+        }
+    }
+
+    pub(super) fn bytes(&self) -> &[u8] {
+        match self {
+            Self::Short { length, bytes } => &bytes[..usize::from(*length)],
+            Self::Long(bytes) => bytes,
+        }
+    }
+}
 
 /// A copy of two byte strings, one after the other.
 ///

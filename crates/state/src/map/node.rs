@@ -4,13 +4,14 @@
 //! [`Branch::edit`], which copies a shared branch and removes its digest. A branch in a map has at least two slots in
 //! use. No code here is recursive along a path, not even dropping.
 
-use super::buffer::joined;
+use super::buffer::{Path, joined};
 use super::hash::{self, BranchHeader, DigestCell};
 use super::nibbles;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use bytes::Bytes;
 use core::hint::black_box;
+use core::slice;
 use synod_kernel::Digest;
 
 /// A leaf: an entry of the map.
@@ -75,7 +76,7 @@ impl<'a> NodeRef<'a> {
     pub(super) fn path(self) -> (&'a [u8], usize) {
         match self {
             Self::Leaf(leaf) => (&leaf.key, nibbles::count(&leaf.key)),
-            Self::Branch(branch) => (&branch.sample, branch.depth),
+            Self::Branch(branch) => (branch.sample(), branch.depth()),
         }
     }
 
@@ -109,33 +110,39 @@ impl Node {
     fn restart(&mut self, start: usize) {
         match self {
             Self::Leaf(_) => {}
-            Self::Branch(branch) => Branch::edit(branch).start = start,
+            Self::Branch(branch) => Branch::edit(branch).start = position(start),
         }
     }
 }
 
 /// A branch: the place where keys diverge.
+///
+/// It is one piece of memory, unless its path is long. In a large map each further piece is another wait for memory.
 #[derive(Clone, Debug)]
+#[repr(C)] // The digest lies beside the count of references, as in a leaf.
 pub(super) struct Branch {
-    /// The path of this branch in whole bytes; only its first `depth` nibbles are used.
-    sample: Bytes,
-    start: usize,
-    depth: usize,
-    entry: Option<Arc<Leaf>>,
-    occupied: u16,
-    /// One child for each bit set in `occupied`, in nibble order.
-    children: Vec<Node>,
     digest: DigestCell,
+    start: u16,
+    depth: u16,
+    entry: Option<Arc<Leaf>>,
+    /// The path of this branch in whole bytes; only its first `depth` nibbles are used.
+    sample: Path,
+    /// By their nibbles.
+    children: [Option<Node>; 16],
+}
+
+/// The position of a nibble, as a branch keeps it.
+fn position(position: usize) -> u16 {
+    u16::try_from(position).expect("keys are bounded, so positions in them are")
 }
 
 impl Branch {
     /// Creates the branch where `displaced`, whose slot begins at nibble `start`, and `leaf` diverge. They share
     /// `depth` nibbles.
     pub(super) fn fork(start: usize, depth: usize, mut displaced: Node, leaf: Arc<Leaf>) -> Self {
-        // A copy, because the key would keep its value alive.
-        let sample = joined(&leaf.key[..depth.div_ceil(2)], &[]);
-        let (entry, occupied, children, digest) = (None, 0, Vec::with_capacity(2), DigestCell::default());
-        let mut fork = Self { sample, start, depth, entry, occupied, children, digest };
+        let (sample, digest) = (Path::new(&leaf.key[..depth.div_ceil(2)]), DigestCell::default());
+        let (entry, children) = Default::default();
+        let mut fork = Self { digest, start: position(start), depth: position(depth), entry, sample, children };
         displaced.restart(depth + 1);
         fork.attach(displaced);
         fork.attach(Node::Leaf(leaf));
@@ -155,7 +162,7 @@ impl Branch {
     /// Has the processor fetch all children from memory side by side. To count a reference to one of them takes an
     /// atomic instruction, and those would wait for one child after the other.
     fn fetch_children(&self) {
-        let counts = self.children.iter().map(|child| match child {
+        let counts = self.children().map(|child| match child {
             Node::Leaf(leaf) => Arc::strong_count(leaf),
             Node::Branch(branch) => Arc::strong_count(branch),
         });
@@ -163,24 +170,29 @@ impl Branch {
     }
 
     pub(super) fn depth(&self) -> usize {
-        self.depth
+        self.depth.into()
     }
 
     pub(super) fn sample(&self) -> &[u8] {
-        &self.sample
+        self.sample.bytes()
     }
 
     pub(super) fn entry(&self) -> Option<&Arc<Leaf>> {
         self.entry.as_ref()
     }
 
-    pub(super) fn children(&self) -> &[Node] {
-        &self.children
+    pub(super) fn children(&self) -> impl DoubleEndedIterator<Item = &Node> {
+        self.children.iter().flatten()
+    }
+
+    /// The places for the children with `nibble` and all later ones. There may be none.
+    pub(super) fn children_from(&self, nibble: u8) -> slice::Iter<'_, Option<Node>> {
+        self.children[nibble.into()..].iter()
     }
 
     /// The slots in use, in key order.
     pub(super) fn slots(&self) -> impl DoubleEndedIterator<Item = NodeRef<'_>> {
-        self.entry.iter().map(|leaf| NodeRef::Leaf(leaf)).chain(self.children.iter().map(Node::as_ref))
+        self.entry.iter().map(|leaf| NodeRef::Leaf(leaf)).chain(self.children().map(Node::as_ref))
     }
 
     /// The same without the children that it shares in memory with `other`, which has the same path. They are not read.
@@ -192,73 +204,56 @@ impl Branch {
         self.entry.iter().map(|leaf| NodeRef::Leaf(leaf)).chain((0..16).filter_map(own))
     }
 
-    /// The number of children before `nibble`.
-    pub(super) fn rank(&self, nibble: u8) -> usize {
-        (self.occupied & ((1 << nibble) - 1)).count_ones() as usize
-    }
-
     /// The child for `nibble`.
     pub(super) fn child(&self, nibble: u8) -> Option<&Node> {
-        (self.occupied & 1 << nibble != 0).then(|| &self.children[self.rank(nibble)])
+        self.children[usize::from(nibble)].as_ref()
     }
 
     /// The child for `nibble`, for changing it.
     pub(super) fn child_mut(&mut self, nibble: u8) -> Option<&mut Node> {
-        let rank = self.rank(nibble);
-        (self.occupied & 1 << nibble != 0).then(|| &mut self.children[rank])
+        self.children[usize::from(nibble)].as_mut()
     }
 
     /// Whether `key` begins with the path of this branch, given that the first `start` nibbles agree.
     pub(super) fn leads_to(&self, key: &[u8]) -> bool {
-        nibbles::count(key) >= self.depth
-            && (self.start == self.depth || nibbles::common(&self.sample, key, self.start) >= self.depth)
+        nibbles::count(key) >= self.depth()
+            && (self.start == self.depth || nibbles::common(self.sample(), key, self.start.into()) >= self.depth())
     }
 
     /// Inserts a node into its slot; its path must extend that of this branch. Returns the leaf with the same key that
     /// it replaces, if any.
     pub(super) fn attach(&mut self, node: Node) -> Option<Arc<Leaf>> {
         let (key, length) = node.as_ref().path();
-        if length == self.depth {
+        if length == self.depth() {
             return match node {
                 Node::Leaf(leaf) => self.entry.replace(leaf),
                 Node::Branch(_) => unreachable!("a branch below this one has a longer path"),
             };
         }
-        let nibble = nibbles::at(key, self.depth);
-        assert!(self.child(nibble).is_none(), "the caller descends into a slot in use");
-        let rank = self.rank(nibble);
-        self.occupied |= 1 << nibble;
-        self.children.reserve_exact(1);
-        self.children.insert(rank, node);
+        let slot = &mut self.children[usize::from(nibbles::at(key, self.depth()))];
+        assert!(slot.replace(node).is_none(), "the caller descends into a slot in use");
         None
     }
 
     /// Removes and returns the leaf with `key`, if it is in a slot of this branch.
     pub(super) fn detach(&mut self, key: &[u8]) -> Option<Arc<Leaf>> {
-        if nibbles::count(key) == self.depth {
+        if nibbles::count(key) == self.depth() {
             return self.entry.take();
         }
-        let nibble = nibbles::at(key, self.depth);
-        match self.child(nibble)? {
-            Node::Leaf(leaf) => {
-                let leaf = Arc::clone(leaf);
-                self.children.remove(self.rank(nibble));
-                self.occupied &= !(1 << nibble);
-                Some(leaf)
-            }
+        let slot = &mut self.children[usize::from(nibbles::at(key, self.depth()))];
+        match slot.take_if(|child| matches!(child, Node::Leaf(_)))? {
+            Node::Leaf(leaf) => Some(leaf),
             Node::Branch(_) => None,
         }
     }
 
     /// If only one slot is left in use, returns its content, which has to replace this branch.
     pub(super) fn take_only_slot(&mut self) -> Option<Node> {
-        let mut only = match (self.children.len(), self.entry.is_some()) {
-            (1, false) => self.children.pop(),
-            (0, true) => self.entry.take().map(Node::Leaf),
-            _ => None,
-        }?;
-        self.occupied = 0;
-        only.restart(self.start);
+        if self.slots().count() != 1 {
+            return None;
+        }
+        let mut only = self.entry.take().map(Node::Leaf).or_else(|| self.children.iter_mut().find_map(Option::take))?;
+        only.restart(self.start.into());
         Some(only)
     }
 
@@ -275,21 +270,20 @@ impl Branch {
         }
         let mut buffer = Vec::new();
         let mut segment = Vec::new();
-        let mut stack = Vec::from([(self, 0)]);
+        self.fetch_children();
+        let mut stack = Vec::from([(self, self.children_from(0))]);
         let mut digest = Digest::ZERO;
-        while let Some((branch, next)) = stack.pop() {
-            if next == 0 {
-                branch.fetch_children();
-            }
-            let unhashed = branch.children[next..].iter().enumerate().find_map(|(skipped, child)| match child {
-                Node::Branch(child) if child.digest.get().is_none() => Some((next + skipped + 1, child)),
+        while let Some((branch, rest)) = stack.last_mut() {
+            let unhashed = rest.flatten().find_map(|child| match child {
+                Node::Branch(child) if child.digest.get().is_none() => Some(&**child),
                 Node::Branch(_) | Node::Leaf(_) => None,
             });
-            if let Some((next, child)) = unhashed {
-                stack.push((branch, next));
-                stack.push((child, 0));
+            if let Some(child) = unhashed {
+                child.fetch_children();
+                stack.push((child, child.children_from(0)));
             } else {
                 digest = branch.combine(&mut segment, &mut buffer);
+                stack.pop();
             }
         }
         digest
@@ -298,7 +292,7 @@ impl Branch {
     /// Computes the digest. Those of the branches below must be known.
     fn combine(&self, segment: &mut Vec<u8>, buffer: &mut Vec<u8>) -> Digest {
         let entry = self.entry.iter().map(|leaf| leaf.digest());
-        let children = self.children.iter().map(|child| match child {
+        let children = self.children().map(|child| match child {
             Node::Leaf(leaf) => leaf.digest(),
             Node::Branch(branch) => branch.digest.get().expect("children are hashed before their parent"),
         });
@@ -311,8 +305,9 @@ impl Branch {
     /// `segment`.
     pub(super) fn header<'a>(&self, segment: &'a mut Vec<u8>) -> BranchHeader<'a> {
         segment.clear();
-        nibbles::write_segment(segment, &self.sample, self.start, self.depth);
-        let (start, depth, has_entry, occupied) = (self.start, self.depth, self.entry.is_some(), self.occupied);
+        let (start, depth, has_entry) = (self.start.into(), self.depth(), self.entry.is_some());
+        nibbles::write_segment(segment, self.sample(), start, depth);
+        let occupied = self.children.iter().rfold(0, |higher, child| higher << 1 | u16::from(child.is_some()));
         BranchHeader { start, depth, segment, has_entry, occupied }
     }
 }
@@ -334,7 +329,7 @@ impl Branch {
     /// Drops the leaves, and moves the branches below to `pending`.
     fn release(&mut self, pending: &mut Vec<Arc<Self>>) {
         self.fetch_children();
-        pending.extend(self.children.drain(..).filter_map(|child| match child {
+        pending.extend(self.children.iter_mut().filter_map(|child| match child.take()? {
             Node::Leaf(_) => None,
             Node::Branch(branch) => Some(branch),
         }));

@@ -1,10 +1,11 @@
 //! Iterates over entries in key order.
 
 use super::nibbles;
-use super::node::{Branch, Leaf, Node};
+use super::node::{Leaf, Node};
 use alloc::vec::Vec;
 use bytes::Bytes;
 use core::cmp::Ordering;
+use core::slice;
 
 /// The entries of a key range, in key order. The first one costs one descent of the trie, each further one O(1)
 /// amortised.
@@ -12,8 +13,8 @@ use core::cmp::Ordering;
 pub struct Range<'a> {
     /// A leaf that comes before all nodes on the stack.
     first: Option<&'a Leaf>,
-    /// The branches on the path, each with the slot to visit next: 0 is its own entry, `i + 1` is child `i`.
-    stack: Vec<(&'a Branch, usize)>,
+    /// For each branch on the path, the children that are still to be visited.
+    stack: Vec<slice::Iter<'a, Option<Node>>>,
     to: Option<Bytes>,
 }
 
@@ -42,12 +43,12 @@ impl<'a> Range<'a> {
             Ordering::Less => None,
             Ordering::Equal if reached == depth && nibbles::count(from) > depth => {
                 let nibble = nibbles::at(from, depth);
-                let child = branch.child(nibble);
-                self.stack.push((branch, branch.rank(nibble) + 1 + usize::from(child.is_some())));
-                child
+                self.stack.push(branch.children_from(nibble + 1));
+                branch.child(nibble)
             }
             Ordering::Equal | Ordering::Greater => {
-                self.stack.push((branch, 0));
+                self.first = branch.entry().map(|leaf| &**leaf);
+                self.stack.push(branch.children_from(0));
                 None
             }
         }
@@ -57,18 +58,15 @@ impl<'a> Range<'a> {
         if let Some(first) = self.first.take() {
             return Some(first);
         }
-        while let Some((branch, slot)) = self.stack.last_mut() {
-            let (branch, visited) = (*branch, *slot);
-            *slot += 1;
-            if visited == 0 {
-                if let Some(leaf) = branch.entry() {
-                    return Some(leaf);
-                }
-                continue;
-            }
-            match branch.children().get(visited - 1) {
+        while let Some(rest) = self.stack.last_mut() {
+            match rest.flatten().next() {
                 Some(Node::Leaf(leaf)) => return Some(leaf),
-                Some(Node::Branch(child)) => self.stack.push((child, 0)),
+                Some(Node::Branch(child)) => {
+                    self.stack.push(child.children_from(0));
+                    if let Some(leaf) = child.entry() {
+                        return Some(leaf);
+                    }
+                }
                 None => {
                     self.stack.pop();
                 }

@@ -333,7 +333,7 @@ fn a_write_copies_only_what_is_shared() {
     let (Some(Node::Branch(old)), Some(Node::Branch(new))) = (snapshot.map().top(), map.top()) else {
         panic!("many entries hang under a branch");
     };
-    let shared = old.children().iter().zip(new.children()).filter(|(old, new)| match (old, new) {
+    let shared = old.children().zip(new.children()).filter(|(old, new)| match (old, new) {
         (Node::Branch(old), Node::Branch(new)) => Arc::ptr_eq(old, new),
         _ => false,
     });
