@@ -14,6 +14,7 @@ mod queue;
 mod stream;
 
 use crate::gateway::Gateway;
+use crate::memory::Charge;
 use crate::responses::no_leader;
 use crate::watches;
 use crate::{Answered, memory};
@@ -59,8 +60,14 @@ pub(crate) async fn answer(gateway: Arc<Gateway>, request: http::Request<Body>) 
         return auth::answer(call, method).await.unwrap_or_else(|| refuse(&path).into_http());
     }
     match path.as_str() {
-        RANGE => call.unary(keys::range).await,
-        "/etcdserverpb.KV/RangeStream" => call.streaming(stream::range_stream).await,
+        RANGE => {
+            let parts = memory::charge_of(&call.request).map(|charge| charge.another());
+            call.unary(move |gateway, request| keys::range(gateway, request, parts)).await
+        }
+        "/etcdserverpb.KV/RangeStream" => {
+            let charge = memory::charge_of(&call.request);
+            call.streaming(move |gateway, requests| stream::range_stream(gateway, requests, charge)).await
+        }
         "/etcdserverpb.KV/Put" => call.unary(keys::put).await,
         "/etcdserverpb.KV/DeleteRange" => call.unary(keys::delete_range).await,
         "/etcdserverpb.KV/Txn" => call.unary(keys::txn).await,
@@ -172,10 +179,12 @@ impl Call {
                     let request = only(requests).await?;
                     let permit = gateway.calls.acquire().await.expect("nobody closes it");
                     let _permit = (!is_patient).then_some(permit);
+                    // Any other call may write, and its client must hear of that.
+                    let may_write = path != RANGE;
+                    charge.as_ref().filter(|_| may_write).map_or(Ok(()), |charge| charge.may_overdraw())?;
                     let answer = method(gateway.clone(), request).await?;
-                    let room = charge.map_or(Ok(()), |charge| charge.add(answer.len()));
-                    // Any other call may have written, and its client must hear of that.
-                    room.or_else(|refusal| if path == RANGE { Err(refusal) } else { Ok(()) }).map(|()| answer)
+                    let add = if may_write { Charge::overdraw } else { Charge::add };
+                    charge.map_or(Ok(()), |charge| add(&charge, answer.len())).map(|()| answer)
                 };
                 let answer = timeout(deadline.unwrap_or(Duration::MAX), answer).await;
                 let answer = answer.unwrap_or_else(|_| Err(Status::deadline_exceeded("context deadline exceeded")));

@@ -5,6 +5,7 @@ use crate::api::etcdserverpb as pb;
 use crate::backend::Backend;
 use crate::leases::Leases;
 use crate::listener::Address;
+use crate::memory::{self, Charge};
 use crate::metrics::Metrics;
 use crate::passwords::Passwords;
 use crate::responses::{cut_off, no_leader, refused, timed_out, unanswered};
@@ -212,14 +213,15 @@ impl Gateway {
 
     /// Reads keys in as many operations as it takes, all at one revision.
     pub(crate) async fn range(&self, request: RangeRequest) -> Result<RangeResponse, Status> {
-        self.range_with(Consistency::Linearizable, request).await
+        self.range_with(Consistency::Linearizable, request, None).await
     }
 
-    /// The same for a client that may accept an old answer.
+    /// The same for a client that may accept an old answer. Parts after the first are added to `charge`.
     pub(crate) async fn range_with(
         &self,
         consistency: Consistency,
         request: RangeRequest,
+        charge: Option<Charge>,
     ) -> Result<RangeResponse, Status> {
         let mut response = self.range_part(consistency, request.clone()).await?;
         let mut bytes = 0;
@@ -229,6 +231,7 @@ impl Gateway {
             if bytes > RANGE_BYTES_MAX {
                 return Err(refused(Error::AnswerTooLarge));
             }
+            charge.as_ref().map_or(Ok(()), |charge| charge.add(memory::taken_by(&part)))?;
             response = request.join(response, part);
         }
         Ok(response)

@@ -3,6 +3,9 @@
 //! Each call is charged for itself, its request and its answer, until that is sent. A connection
 //! has a little for itself, and takes the rest from what all share. Beyond that a call is refused at once. It must not
 //! wait: what it leaves unread would keep the other calls of its connection from arriving.
+//!
+//! The answer to a call that may have written is never refused. It may overdraw what all share, and until that is made
+//! up for, such calls are carried out only within their connection's own room; beyond twice of it, not at all.
 
 use crate::responses::refused;
 use bytes::Bytes;
@@ -11,7 +14,7 @@ use std::pin::Pin;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::task::{Context, Poll, ready};
-use synod_etcd::Error;
+use synod_etcd::{Error, RangeResponse};
 use tonic::Status;
 use tonic::body::Body;
 
@@ -25,14 +28,13 @@ pub(crate) const CALL_BYTES: usize = 24 << 10;
 /// The bytes that all connections share.
 #[derive(Debug)]
 pub(crate) struct Shared {
-    left: AtomicUsize,
-    /// What streams leave to other calls: they last for days.
-    reserved: usize,
+    bytes: usize,
+    used: AtomicUsize,
 }
 
 impl Shared {
     pub(crate) fn new(bytes: usize) -> Arc<Self> {
-        Arc::new(Self { left: AtomicUsize::new(bytes), reserved: bytes / 4 })
+        Arc::new(Self { bytes, used: AtomicUsize::new(0) })
     }
 }
 
@@ -74,21 +76,48 @@ fn borrowed(bytes: usize) -> usize {
 }
 
 impl Charge {
-    /// Checks that there is room for this call to be a stream.
+    /// An empty charge on the same account, for what is given back sooner.
+    pub(crate) fn another(&self) -> Self {
+        Self { account: self.account.clone(), bytes: AtomicUsize::new(0) }
+    }
+
+    /// Checks that there is room for this call to be a stream. Streams leave a quarter to others: they last for days.
     pub(crate) fn may_stream(&self) -> Result<(), Status> {
+        self.is_within(self.account.shared.bytes - self.account.shared.bytes / 4)
+    }
+
+    /// Checks that a call may be carried out whose answer cannot be refused.
+    pub(crate) fn may_overdraw(&self) -> Result<(), Status> {
+        let Shared { bytes, used } = &*self.account.shared;
+        if used.load(Ordering::Relaxed) / 2 > *bytes {
+            return Err(refused(Error::TooManyRequests));
+        }
+        self.is_within(*bytes)
+    }
+
+    fn is_within(&self, limit: usize) -> Result<(), Status> {
         let Account { shared, bytes } = &*self.account;
         let borrows = borrowed(*bytes.lock().unwrap_or_else(PoisonError::into_inner)) > 0;
-        let is_refused = borrows && shared.left.load(Ordering::Relaxed) < shared.reserved;
+        let is_refused = borrows && shared.used.load(Ordering::Relaxed) > limit;
         if is_refused { Err(refused(Error::TooManyRequests)) } else { Ok(()) }
     }
 
     /// Charges for more bytes, if there is room.
     pub(crate) fn add(&self, bytes: usize) -> Result<(), Status> {
+        self.add_within(bytes, self.account.shared.bytes)
+    }
+
+    /// Charges for more bytes, even if there is no room.
+    pub(crate) fn overdraw(&self, bytes: usize) -> Result<(), Status> {
+        self.add_within(bytes, usize::MAX)
+    }
+
+    fn add_within(&self, bytes: usize, limit: usize) -> Result<(), Status> {
         let mut taken = self.account.bytes.lock().unwrap_or_else(PoisonError::into_inner);
         let more = borrowed(*taken + bytes) - borrowed(*taken);
-        let left =
-            self.account.shared.left.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |it| it.checked_sub(more));
-        left.map_err(|_| refused(Error::TooManyRequests))?;
+        let add = |used: usize| used.checked_add(more).filter(|used| more == 0 || *used <= limit);
+        let added = self.account.shared.used.fetch_update(Ordering::Relaxed, Ordering::Relaxed, add);
+        added.map_err(|_| refused(Error::TooManyRequests))?;
         *taken += bytes;
         self.bytes.fetch_add(bytes, Ordering::Relaxed);
         Ok(())
@@ -99,9 +128,14 @@ impl Drop for Charge {
     fn drop(&mut self) {
         let mut taken = self.account.bytes.lock().unwrap_or_else(PoisonError::into_inner);
         let rest = *taken - *self.bytes.get_mut();
-        self.account.shared.left.fetch_add(borrowed(*taken) - borrowed(rest), Ordering::Relaxed);
+        self.account.shared.used.fetch_sub(borrowed(*taken) - borrowed(rest), Ordering::Relaxed);
         *taken = rest;
     }
+}
+
+/// The memory that the keys and values of a response take.
+pub(crate) fn taken_by(response: &RangeResponse) -> usize {
+    response.kvs.iter().map(|kv| size_of_val(kv) + kv.key.len() + kv.value.len()).sum()
 }
 
 /// What the call of a request is charged.

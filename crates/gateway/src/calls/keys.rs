@@ -2,14 +2,19 @@
 
 use crate::api::etcdserverpb as pb;
 use crate::gateway::{Consistency, Gateway, unexpected};
+use crate::memory::Charge;
 use crate::{requests, responses};
 use std::sync::Arc;
 use synod_etcd::{Answer, Operation, Revision};
 use tonic::Status;
 
-pub(super) async fn range(gateway: Arc<Gateway>, request: pb::RangeRequest) -> Result<pb::RangeResponse, Status> {
+pub(super) async fn range(
+    gateway: Arc<Gateway>,
+    request: pb::RangeRequest,
+    parts: Option<Charge>,
+) -> Result<pb::RangeResponse, Status> {
     let consistency = if request.serializable { Consistency::Serializable } else { Consistency::Linearizable };
-    let response = gateway.range_with(consistency, requests::range(request)?).await?;
+    let response = gateway.range_with(consistency, requests::range(request)?, parts).await?;
     let header = gateway.header(response.revision);
     Ok(responses::range(response, header))
 }

@@ -2,6 +2,7 @@
 
 use crate::api::etcdserverpb as pb;
 use crate::gateway::{Gateway, unexpected};
+use crate::memory::{self, Charge};
 use crate::requests;
 use crate::responses::{key_value, signed};
 use std::sync::Arc;
@@ -13,6 +14,8 @@ use tonic::{Status, Streaming};
 
 /// Parts that wait for the client. The next one is read meanwhile.
 const PARTS_MAX: usize = 1;
+/// Parts in memory: also the one that was just read, and the one that is being sent.
+const PARTS_KEPT: usize = PARTS_MAX + 2;
 
 type Parts = mpsc::Sender<Result<pb::RangeStreamResponse, Status>>;
 
@@ -20,12 +23,13 @@ type Parts = mpsc::Sender<Result<pb::RangeStreamResponse, Status>>;
 pub(super) fn range_stream(
     gateway: Arc<Gateway>,
     mut requests: Streaming<pb::RangeRequest>,
+    charge: Option<Arc<Charge>>,
 ) -> impl Stream<Item = Result<pb::RangeStreamResponse, Status>> {
     let (parts, stream) = mpsc::channel(PARTS_MAX);
     tokio::spawn(async move {
         let sent = async {
             let request = requests.message().await?.unwrap_or_default();
-            send(&gateway, check(request)?, &parts).await
+            send(&gateway, check(request)?, &parts, charge.as_deref()).await
         };
         let status = tokio::select! {
             sent = sent => sent.err(),
@@ -55,12 +59,25 @@ fn check(request: pb::RangeRequest) -> Result<RangeRequest, Status> {
     }
 }
 
-async fn send(gateway: &Gateway, mut request: RangeRequest, parts: &Parts) -> Result<(), Status> {
+async fn send(
+    gateway: &Gateway,
+    mut request: RangeRequest,
+    parts: &Parts,
+    charge: Option<&Charge>,
+) -> Result<(), Status> {
     let (mut revision, mut count, mut more, mut is_full) = (None, 0, false, false);
+    let (mut read, mut largest, mut charged) = (0, 0, 0);
     loop {
+        let permit = gateway.calls.acquire().await.expect("nobody closes it");
         let Answer::Range(response) = gateway.call(Operation::Range(request.clone())).await? else {
             return Err(unexpected());
         };
+        let bytes = memory::taken_by(&response);
+        (read, largest) = (read + bytes, largest.max(bytes));
+        let kept = read.min(PARTS_KEPT * largest);
+        charge.map_or(Ok(()), |charge| charge.add(kept - charged))?;
+        charged = kept;
+        drop(permit);
         // That of the store when the call began, also if an older one is read.
         let revision = *revision.get_or_insert(response.revision);
         let (rest, sent) = (request.rest(&response), response.kvs.len() as u64);

@@ -92,6 +92,46 @@ async fn long_requests_and_answers_need_room_and_give_it_back() {
     assert_eq!(gateway.call::<pb::RangeResponse>("KV/Range", range("c")).await.unwrap().kvs.len(), 2);
 }
 
+#[tokio::test]
+async fn a_range_without_room_is_not_read_to_its_end() {
+    let gateway = Served::within(Room { connections: 8, bytes: 3 << 20 }).await;
+    for key in ["a", "b", "c", "d", "e", "f", "g", "h", "i", "j", "k", "l", "m", "n", "o", "p", "q", "r", "s", "t"] {
+        gateway.put(key, vec![0; 1 << 20]).await;
+    }
+    let (all, before) =
+        (pb::RangeRequest { key: "a".into(), range_end: "z".into(), ..Default::default() }, gateway.store.executed());
+    assert_eq!(gateway.call::<pb::RangeResponse>("KV/Range", all).await.unwrap_err().code(), Code::ResourceExhausted);
+    assert!(gateway.store.executed() - before <= 4, "{} parts", gateway.store.executed() - before);
+
+    let mut client = Grpc::new(connect(gateway.address).await);
+    client.ready().await.unwrap();
+    let all = Request::new(pb::RangeRequest { key: "a".into(), range_end: "z".into(), ..Default::default() });
+    let (path, codec) = (PathAndQuery::from_static("/etcdserverpb.KV/RangeStream"), ProstCodec::default());
+    let mut parts =
+        client.max_decoding_message_size(usize::MAX).server_streaming(all, path, codec).await.unwrap().into_inner();
+    let ended = loop {
+        match parts.message().await {
+            Ok(Some(pb::RangeStreamResponse { .. })) => {}
+            ended => break ended,
+        }
+    };
+    assert_eq!(ended.unwrap_err().code(), Code::ResourceExhausted);
+}
+
+#[test]
+fn a_connection_with_unread_answers_beyond_all_room_gets_no_more_until_they_are_read() {
+    let shared = Shared::new(10 * CALL_BYTES);
+    let (greedy, other) = (Account::new(shared.clone()), Account::new(shared));
+    let (answered, waiting) = (greedy.begin_call().unwrap(), greedy.begin_call().unwrap());
+    answered.overdraw(20 * CALL_BYTES).unwrap();
+    assert!(waiting.may_overdraw().is_err() && greedy.begin_call().is_err());
+    assert!(other.begin_call().unwrap().may_overdraw().is_ok(), "within its own room");
+    answered.overdraw(10 * CALL_BYTES).unwrap();
+    assert!(other.begin_call().unwrap().may_overdraw().is_err(), "beyond twice the room");
+    drop(answered);
+    assert!(waiting.may_overdraw().is_ok());
+}
+
 #[test]
 fn each_connection_has_some_room_when_all_else_is_taken() {
     let shared = Shared::new(10 * CALL_BYTES);

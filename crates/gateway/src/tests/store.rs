@@ -43,6 +43,11 @@ impl Memory {
         Answer::parse(&result).map_err(|_| CallError::NotUnderstood)
     }
 
+    /// How many operations were executed.
+    pub(super) fn executed(&self) -> u64 {
+        self.state.lock().unwrap().1
+    }
+
     pub(super) fn is_up(&self) -> bool {
         !self.is_down.load(Ordering::Relaxed)
     }
