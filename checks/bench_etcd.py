@@ -41,16 +41,23 @@ def measure_sizes(run, value_size):
     rows = []
     with Cluster(run) as cluster:
         cluster.start_and_connect()
+        replicas = [cluster.process(replica) for replica in range(cluster.size)]
+
+        def computed(thread=None):
+            return sum(usage(replica, thread)[0] for replica in replicas)
+
         for keys in (10**4, 10**6):
             say(f"puts into {keys} keys")
             cluster.fill(range(keys), value_size)
-            row = {"keys": keys, "MiB of a replica": usage(cluster.process(1))[1] >> 20}
-            for clients, outstanding, seconds in ((16, 64, 30), (1, 1, 5)):
+            memory = usage(replicas[1])[1] >> 20
+            for clients, outstanding, seconds in ((16, 64, 30), (16, 8, 10), (63, 1, 10), (1, 1, 5)):
                 load = ["--clients", clients, "--outstanding", outstanding, "--seconds", seconds, "--keys", keys]
+                everything, checkpoints = computed(), computed("checkpoints")
                 measured = json.loads(output(cluster.command("bench", "--json", "--value-size", value_size, *load)))
-                row[f"{clients} x {outstanding}: puts/s"] = round(measured["ops_per_second"])
-                row[f"{clients} x {outstanding}: p99 us"] = measured["p99_us"]
-            rows.append(row)
+                share = (computed("checkpoints") - checkpoints) / max(computed() - everything, 0.01)
+                row = {"keys": keys, "MiB each": memory, "clients": clients, "outstanding": outstanding}
+                row |= {"puts/s": round(measured["ops_per_second"]), "p99 us": measured["p99_us"]}
+                rows.append(row | {"checkpoints, % cpu": round(100 * share)})
     return rows
 
 

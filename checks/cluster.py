@@ -7,6 +7,7 @@ even if we are killed; only one that is paused just then stays, as it notices no
 import http.client
 import json
 import os
+import pathlib
 import random
 import re
 import shutil
@@ -249,13 +250,15 @@ class Cluster(Folder):
         return [f"{name} logged: {line}" for name, lines in logs.items() for line in lines if "panicked at" in line]
 
 
-def usage(process):
-    """Seconds that a process has computed, and bytes of memory that it has in use; zeros if nobody tells."""
+def usage(process, thread=None):
+    """Seconds that a process, or its thread of this name, has computed, and bytes of memory that it has in use; zeros
+    if nobody tells."""
+    files = pathlib.Path(f"/proc/{process.pid}").glob("task/*/stat" if thread else "stat")
     try:
-        with open(f"/proc/{process.pid}/stat", encoding="ascii", errors="replace") as stat:
-            # The name, in brackets, may hold anything; fields are counted from after it, where the third is.
-            fields = stat.read().rpartition(")")[2].split()
-    except OSError:
+        stats = (file.read_text(encoding="ascii", errors="replace") for file in files)
+        # The name, in brackets, may hold anything; fields are counted from after it, where the third is.
+        fields = next(stat for stat in stats if not thread or f"({thread})" in stat).rpartition(")")[2].split()
+    except (OSError, StopIteration):
         return 0, 0
     return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK"), int(fields[21]) * os.sysconf("SC_PAGE_SIZE")
 
