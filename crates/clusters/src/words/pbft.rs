@@ -21,6 +21,7 @@ pub fn timer(timer: Timer) -> String {
         Timer::Status => "status report is due".to_owned(),
         Timer::Piece(seq, from) => format!("piece of the state at {seq} does not come from r{from}"),
         Timer::Transfer(seq) => format!("transfer of the state at {seq} is tried again"),
+        Timer::Gather => "clients that the next batch waits for do not ask".to_owned(),
     }
 }
 

@@ -231,6 +231,11 @@ impl<W: Copy> Backlog<W> {
         self.queue.clear();
     }
 
+    /// How many requests the primary has yet to propose, and their bytes.
+    pub(crate) fn queued(&self) -> (usize, usize) {
+        self.queue.size()
+    }
+
     /// Whether enough waits for a large batch.
     pub(crate) fn has_large_batch(&self, bytes_max: usize) -> bool {
         let (count, bytes) = self.queue.size();

@@ -16,6 +16,7 @@ use super::message::{Fact, Hint, Vow};
 use super::normal::batches::Batches;
 use super::normal::early::EarlyVotes;
 use super::normal::execution::Execution;
+use super::normal::gathering::Gathering;
 use super::normal::slots::Slots;
 use super::rule::{Rule, Timer};
 use super::settled::Settled;
@@ -49,6 +50,8 @@ pub struct Replica {
     pub(super) batches: Batches,
     /// Votes for later views.
     pub(super) early_votes: EarlyVotes,
+    /// Whom the next proposal waits for.
+    pub(super) gathering: Gathering,
     /// How far the service is.
     pub(super) execution: Execution,
     /// CHECKPOINT messages, and our own states.
@@ -85,6 +88,7 @@ impl Replica {
             slots: Slots::new(config.window()),
             batches: Batches::default(),
             early_votes: EarlyVotes::default(),
+            gathering: Gathering::default(),
             execution: Execution::default(),
             checkpoints: Checkpoints::default(),
             suspicions: Suspicions::default(),
@@ -168,6 +172,7 @@ impl Replica {
             Timer::Status => self.on_status_timeout(out),
             Timer::Piece(seq, peer) => self.on_piece_timeout(seq, peer, out),
             Timer::Transfer(seq) => self.on_transfer_timeout(seq, out),
+            Timer::Gather => self.on_gather_timeout(out),
         }
     }
 

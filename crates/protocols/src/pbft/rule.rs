@@ -94,6 +94,10 @@ rules! {
         IgnoreStaleTimer,
         /// Something asked for that this replica does not have or need.
         IgnoreUnwanted,
+        /// The primary waits a moment for clients that are about to ask again.
+        AwaitClients,
+        /// They did not: it proposes without them.
+        MissClients,
     }
 }
 
@@ -112,4 +116,6 @@ pub enum Timer {
     Piece(Seq, ReplicaId),
     /// Nobody had a piece of this checkpoint: time to ask again.
     Transfer(Seq),
+    /// Clients that the next batch waits for have not asked again.
+    Gather,
 }

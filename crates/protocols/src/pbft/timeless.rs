@@ -7,7 +7,9 @@
 //! * A vote that came before its view is kept to be taken in when the view is entered. It may as well arrive then: that
 //!   takes as many steps.
 //! * What primaries deliver decides when one is suspected, which may happen at any time.
+//! * Whom the primary waits for decides only when it proposes.
 
+use super::normal::gathering::Gathering;
 use super::replica::Replica;
 use super::view_change::pace::Pace;
 
@@ -18,5 +20,6 @@ impl Replica {
         self.answers.forget_spent();
         self.early_votes.clear();
         self.pace = Pace::default();
+        self.gathering = Gathering::default();
     }
 }

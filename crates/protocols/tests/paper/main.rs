@@ -9,6 +9,7 @@ mod catch_up;
 mod checkpoint;
 mod fetching;
 mod floor;
+mod gathering;
 mod hand_over;
 mod leaving;
 mod new_view;

@@ -54,6 +54,11 @@ impl Requests {
         }
     }
 
+    /// How many requests the primary has yet to propose, and their bytes.
+    pub(crate) fn queued(&self) -> (usize, usize) {
+        self.backlog.queued()
+    }
+
     /// Whether enough waits for a large batch.
     pub(crate) fn has_large_batch(&self, bytes_max: usize) -> bool {
         self.backlog.has_large_batch(bytes_max)
@@ -83,13 +88,19 @@ impl Replica {
         }
         if asked == Asked::Here && self.is_active_primary() {
             // If it is an old one, it takes its client's own turns.
-            self.requests.backlog.enqueue(key);
-            return self.propose(out);
+            return self.enqueue(key, out);
         }
         if self.requests.backlog.stage(&key) == Some(Stage::Idle) {
             self.requests.backlog.enter(&key, Stage::Recalling);
             self.requests.backlog.recall(key, Purpose::Arrival, out);
         }
+    }
+
+    /// The primary puts a request into its queue, and proposes if it is time to.
+    fn enqueue(&mut self, key: RequestKey, out: &mut Out) {
+        self.requests.backlog.enqueue(key);
+        self.gathering.note_queued(key);
+        self.propose(out);
     }
 
     /// The service said what became of a request.
@@ -127,8 +138,7 @@ impl Replica {
         if !self.is_active() {
             self.requests.backlog.enter(&key, Stage::Idle);
         } else if self.config.is_primary(self.view()) {
-            self.requests.backlog.enqueue(key);
-            self.propose(out);
+            self.enqueue(key, out);
         } else {
             // The primary must get it before a timer runs against it.
             out.forward(self.config.primary(self.view()), request.clone());
@@ -159,6 +169,7 @@ impl Replica {
             let batches = under_way.filter_map(Slot::proposed).filter_map(|digest| self.batches.stored(digest));
             let proposed: BTreeSet<RequestKey> = batches.flat_map(Batch::requests).map(Request::key).collect();
             self.requests.backlog.enqueue_all(&proposed);
+            self.gathering.begin_view();
             return self.propose(out);
         }
         let waiting: Vec<RequestKey> = self.requests.backlog.stages().map(|(key, _)| key).collect();

@@ -75,6 +75,7 @@ impl Replica {
         }
         self.execution.executed = seq;
         self.tell_first_execution(seq, out);
+        self.gather_answered(seq, out);
         let executed = outcomes.iter().filter(|outcome| outcome.fate == Fate::Executed).count();
         if executed > 0 && self.is_active() {
             self.view.note_progress();

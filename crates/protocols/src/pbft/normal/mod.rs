@@ -3,6 +3,7 @@
 //! * [`slot`]: the votes for one sequence number are counted here, and *prepared* and *committed* are asked.
 //! * [`slots`]: all sequence numbers between the watermarks h and H.
 //! * [`propose`]: when the primary proposes, and what.
+//! * [`gathering`]: a small batch waits a moment for clients that are about to ask again.
 //! * [`phases`]: what a replica does with a PRE-PREPARE, a PREPARE and a COMMIT.
 //! * [`early`]: votes that arrive before the new-view message of their view.
 //! * [`batches`]: the batches that votes name by digest.
@@ -11,6 +12,7 @@
 pub(crate) mod batches;
 pub(crate) mod early;
 pub(crate) mod execution;
+pub(crate) mod gathering;
 pub(crate) mod phases;
 pub(crate) mod propose;
 pub(crate) mod slot;

@@ -1,8 +1,9 @@
 //! When the primary proposes, and what: the requests that wait, as one batch. [PBFT-OSDI99 §4.2]
 //!
-//! A request that arrives while everything under way is prepared leaves at once. Until then, what arrives is gathered,
-//! so that batches grow with the load by themselves: under a high one, many requests share their votes and syncs. Only
-//! batches that are large by then use the pipeline to its depth. [PBFT-TOCS02 "batching"]
+//! A request that arrives while everything under way is prepared leaves at once, unless other clients are about to ask
+//! ([`super::gathering`]). Until then, what arrives waits, so that batches grow with the load by themselves: under a
+//! high one, many requests share their votes and syncs. Only batches that are large by then use the pipeline to its
+//! depth. [PBFT-TOCS02 "batching"]
 
 use super::slot::Slot;
 use crate::pbft::message::{PrePrepare, Vow};
@@ -35,7 +36,7 @@ impl Replica {
     pub(crate) fn propose(&mut self, out: &mut Out) {
         while self.is_active_primary() {
             let seq = self.next_free();
-            if seq > self.slots.high() || !self.may_propose(seq.minus(1)) {
+            if seq > self.slots.high() || !self.may_propose(seq.minus(1)) || self.waits_for_clients(out) {
                 return;
             }
             let Some(batch) = self.requests.next_batch(self.config.batch_bytes()) else { return };
@@ -43,6 +44,7 @@ impl Replica {
             self.slots.at(seq).accept(vote.clone());
             out.applied(Rule::Propose);
             self.batches.insert(batch.clone());
+            self.gather_after(seq, &batch, out);
             out.vow(Target::Others, Vow::PrePrepare(PrePrepare::new(vote, batch)));
             self.advance(seq, out);
         }
