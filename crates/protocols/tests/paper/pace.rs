@@ -25,6 +25,28 @@ impl Load {
             self.request += requests;
             self.cluster.tick(1);
         }
+        self.view()
+    }
+
+    /// The same while the primary holds each request back for three intervals, and its client has told the backups.
+    fn pass_slowly(&mut self, intervals: usize) -> u64 {
+        let view = self.view();
+        for _ in 0..intervals / 3 {
+            self.request += 1;
+            self.cluster.lose_forwards(true);
+            let backups = self.cluster.positions().filter(|at| u64::from(*at) != view % 4);
+            backups.for_each(|at| self.cluster.submit(at, self.request));
+            self.cluster.tick(3);
+            self.cluster.lose_forwards(false);
+            self.cluster.submit_all(self.request);
+            if self.view() != view {
+                break;
+            }
+        }
+        self.view()
+    }
+
+    fn view(&self) -> u64 {
         let view = self.cluster.status(3).view;
         assert!(
             self.cluster
@@ -56,6 +78,14 @@ fn a_primary_that_delivers_less_than_half_is_replaced() {
         // One primary can be slow on purpose, and not two.
         assert_eq!(load.pass(TRIAL, 2), 2);
     }
+}
+
+#[test]
+fn a_primary_cannot_make_a_view_look_idle_by_being_slow_enough() {
+    let mut load = Load::new();
+    assert_eq!(load.pass_slowly(TRIAL + 3), 1, "by a trial");
+    assert_eq!(load.pass(2 * TRIAL, 5), 2);
+    assert_eq!(load.pass_slowly(MEASURED + 3), 3, "by comparison");
 }
 
 /// Their timers have nothing to do with each other, and one of them has restarted: it waits for the first trial.

@@ -25,7 +25,8 @@ use synod_kernel::ReplicaId;
 const SETTLING: u32 = 4;
 /// Status intervals that are compared: two seconds by default.
 const MEASURED: u32 = 8;
-/// How many of them have work, at least, if a view is busy: otherwise a load begins or ends.
+/// How many of them have work, at least, if a view is busy: otherwise a load begins or ends. A request that waits is
+/// work, too, or a primary could make its view look idle by being slow enough.
 const BUSY: usize = 6;
 /// Status intervals in which a view is busy before the first trial: twenty seconds by default.
 const TRIAL_AFTER: u32 = 80;
@@ -43,8 +44,8 @@ const COMPARABLE: u64 = 16;
 pub(crate) struct Pace {
     /// Requests executed since the last status interval began.
     executed: u64,
-    /// The same for the last intervals since the view has settled.
-    recent: VecDeque<u64>,
+    /// The same for the last intervals since the view has settled, and whether each had work.
+    recent: VecDeque<(u64, bool)>,
     /// Status intervals since it began.
     age: u32,
     /// Those in which it was busy.
@@ -90,12 +91,12 @@ impl Pace {
 
     /// What was executed in the measured intervals, if there were as many.
     fn delivered(&self) -> Option<u64> {
-        (self.recent.len() >= MEASURED as usize).then(|| self.recent.iter().sum())
+        (self.recent.len() >= MEASURED as usize).then(|| self.recent.iter().map(|(executed, _)| executed).sum())
     }
 
     /// A status interval of a view has passed, in which `tolerated` replicas may be faulty, and `next` would be the
-    /// next primary. Returns a reason to leave it.
-    fn pass(&mut self, tolerated: u16, next: ReplicaId) -> Option<Reason> {
+    /// next primary. So many requests are `waiting`. Returns a reason to leave it.
+    fn pass(&mut self, tolerated: u16, next: ReplicaId, waiting: usize) -> Option<Reason> {
         let executed = core::mem::take(&mut self.executed);
         self.age = self.age.saturating_add(1);
         if self.age <= SETTLING {
@@ -104,9 +105,9 @@ impl Pace {
         if self.delivered().is_some() {
             self.recent.pop_front();
         }
-        self.recent.push_back(executed);
+        self.recent.push_back((executed, executed > 0 || waiting > 0));
         let delivered = self.delivered()?;
-        let is_busy = self.recent.iter().filter(|requests| **requests > 0).count() >= BUSY;
+        let is_busy = delivered > 0 && self.recent.iter().filter(|(_, had_work)| *had_work).count() >= BUSY;
         let before = self.before.filter(|before| *before >= COMPARABLE);
         self.is_slower = is_busy && self.left < tolerated && before.is_some_and(|before| 2 * delivered < before);
         self.worked = self.worked.saturating_add(u32::from(is_busy));
@@ -135,6 +136,6 @@ impl Replica {
             return None;
         }
         let next = self.config.primary(self.view().next());
-        self.pace.pass(tolerated, next).filter(|_| !self.config.is_primary(self.view()))
+        self.pace.pass(tolerated, next, self.requests.waiting()).filter(|_| !self.config.is_primary(self.view()))
     }
 }
