@@ -20,8 +20,8 @@ pub fn timer(timer: Timer) -> String {
         Timer::NewView(view) => format!("new view {view} does not come"),
         Timer::Status => "status report is due".to_owned(),
         Timer::Piece(seq, from) => format!("piece of the state at {seq} does not come from r{from}"),
+        Timer::GATHER => "clients that the next batch waits for do not ask".to_owned(),
         Timer::Transfer(seq) => format!("transfer of the state at {seq} is tried again"),
-        Timer::Gather => "clients that the next batch waits for do not ask".to_owned(),
     }
 }
 

@@ -171,8 +171,8 @@ impl Replica {
             Timer::NewView(view) => self.on_new_view_timeout(view, out),
             Timer::Status => self.on_status_timeout(out),
             Timer::Piece(seq, peer) => self.on_piece_timeout(seq, peer, out),
+            Timer::GATHER => self.on_gather_timeout(out),
             Timer::Transfer(seq) => self.on_transfer_timeout(seq, out),
-            Timer::Gather => self.on_gather_timeout(out),
         }
     }
 

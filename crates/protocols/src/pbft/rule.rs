@@ -94,10 +94,6 @@ rules! {
         IgnoreStaleTimer,
         /// Something asked for that this replica does not have or need.
         IgnoreUnwanted,
-        /// The primary waits a moment for clients that are about to ask again.
-        AwaitClients,
-        /// They did not: it proposes without them.
-        MissClients,
     }
 }
 
@@ -114,8 +110,14 @@ pub enum Timer {
     Status,
     /// A peer has not sent a piece of this checkpoint.
     Piece(Seq, ReplicaId),
-    /// Nobody had a piece of this checkpoint: time to ask again.
+    /// Nobody had a piece of this checkpoint: time to ask again. With 0 it is [`Timer::GATHER`].
     Transfer(Seq),
+}
+
+impl Timer {
     /// Clients that the next batch waits for have not asked again.
-    Gather,
+    ///
+    /// It is no variant of its own, because programs for earlier releases match all of them. No checkpoint has the
+    /// number 0, so no transfer uses this timer.
+    pub const GATHER: Self = Self::Transfer(Seq::new(0));
 }

@@ -39,11 +39,11 @@ impl Crowd {
     }
 
     fn timer(&self) -> Option<Duration> {
-        self.cluster.nodes[0].timers.get(&Timer::Gather).copied()
+        self.cluster.nodes[0].timers.get(&Timer::GATHER).copied()
     }
 
     fn time_out(&mut self) {
-        self.cluster.fire(0, Timer::Gather);
+        self.cluster.fire(0, Timer::GATHER);
         self.cluster.deliver_all();
     }
 
@@ -58,7 +58,6 @@ fn pbft_tocs_batching_a_batch_waits_for_those_who_ask_again_at_once() {
     for _ in 0..20 {
         assert_eq!(crowd.round(0..4), 1);
     }
-    assert_eq!(crowd.cluster.applied(0, Rule::MissClients), 0);
 }
 
 #[test]
@@ -75,12 +74,14 @@ fn pbft_tocs_batching_clients_that_stay_away_cost_one_short_wait() {
 #[test]
 fn pbft_tocs_batching_waits_in_vain_become_ever_rarer() {
     let mut crowd = Crowd::gathered();
+    let mut waits = 0;
     for _ in 0..300 {
         crowd.round(0..4);
+        waits += usize::from(crowd.timer().is_some());
         crowd.time_out();
         assert_eq!(crowd.unanswered(), 0);
     }
-    assert_eq!(crowd.cluster.applied(0, Rule::MissClients), 7, "after 8, 16, ... 256 of some 600 batches");
+    assert_eq!(waits, 7, "after 8, 16, ... 256 of some 600 batches");
 }
 
 #[test]

@@ -94,7 +94,7 @@ impl Replica {
     pub(super) fn gather_after(&mut self, seq: Seq, batch: &Batch, out: &mut Out) {
         let gathering = &mut self.gathering;
         if core::mem::take(&mut gathering.is_timed) {
-            out.disarm(Timer::Gather);
+            out.disarm(Timer::GATHER);
             gathering.pause = PAUSE_MIN.max(gathering.pause / 2);
         }
         gathering.recent.retain(|_, (last, _)| last.plus(PROMPT_WITHIN) >= seq);
@@ -124,8 +124,7 @@ impl Replica {
 
     fn time_gathering(&mut self, out: &mut Out) {
         if self.gathering.is_waiting() && !core::mem::replace(&mut self.gathering.is_timed, true) {
-            out.applied(Rule::AwaitClients);
-            out.arm(Timer::Gather, WAIT_MAX.min(self.config.view_timeout(0) / TIMEOUT_PARTS));
+            out.arm(Timer::GATHER, WAIT_MAX.min(self.config.view_timeout(0) / TIMEOUT_PARTS));
         }
     }
 
@@ -135,7 +134,6 @@ impl Replica {
         if !core::mem::take(&mut gathering.is_timed) || !gathering.is_waiting() {
             return out.applied(Rule::IgnoreStaleTimer);
         }
-        out.applied(Rule::MissClients);
         gathering.awaited.clear();
         (gathering.paused, gathering.pause) = (gathering.pause, PAUSE_MAX.min(2 * gathering.pause));
         self.propose(out);
