@@ -4,8 +4,8 @@
 //! has a little for itself, and takes the rest from what all share. Beyond that a call is refused at once. It must not
 //! wait: what it leaves unread would keep the other calls of its connection from arriving.
 //!
-//! The answer to a call that may have written is never refused. It may overdraw what all share, and until that is made
-//! up for, such calls are carried out only within their connection's own room; beyond twice of it, not at all.
+//! The answer to a call that may have written is never refused. It may exceed what all share. While it does, such
+//! calls are carried out only within their connection's own room, and not at all once twice the shared bytes are used.
 
 use crate::responses::refused;
 use bytes::Bytes;
