@@ -81,13 +81,10 @@ pub enum Hint {
 fn is_plain(hint: &paxos::Hint) -> bool {
     use paxos::Hint as Core;
     match hint {
-        Core::Prepare(_)
-        | Core::Accept { .. }
-        | Core::Chosen(_)
-        | Core::Learned { .. }
-        | Core::AskLatest { .. }
-        | Core::Latest { .. } => false,
+        Core::Prepare(_) | Core::Accept { .. } | Core::Chosen(_) | Core::Learned { .. } => false,
         Core::Progress(_)
+        | Core::AskLatest { .. }
+        | Core::Latest { .. }
         | Core::Learn { .. }
         | Core::FetchValue(_)
         | Core::Value(_)

@@ -41,6 +41,7 @@ mod evidence;
 mod memory;
 mod message;
 mod places;
+mod presence;
 mod replica;
 mod rule;
 mod speech;

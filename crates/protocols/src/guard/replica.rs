@@ -4,6 +4,7 @@ use super::ballots::Ballots;
 use super::evidence::Evidence;
 use super::message::{Fact, Hint, Vow};
 use super::places::{Places, Sight};
+use super::presence::Presence;
 use super::rule::Rule;
 use super::statement::{Asked, Mandate, Promised, Proposed, Voted};
 use super::states::States;
@@ -17,8 +18,6 @@ use synod_kernel::{
     Status, Target,
 };
 
-/// Status intervals after which a replica that says nothing is not waited for.
-pub(super) const THERE: u32 = 3;
 /// Mandates that are kept, at most: those of the latest ballots. A mandate is the majority of promises with which the
 /// leader of a ballot justifies its proposals.
 pub(super) const MANDATES_MAX: usize = 4;
@@ -60,10 +59,7 @@ pub struct Guarded<P: PaxosLike> {
     pub(super) mandates: BTreeMap<Ballot, Signed<Mandate>>,
     /// What others say about their states.
     pub(super) states: States,
-    /// Status intervals since each replica was heard.
-    pub(super) silence: BTreeMap<ReplicaId, u32>,
-    /// Status intervals since the start: whoever has not been heard for so long may be about to say something.
-    pub(super) uptime: u32,
+    pub(super) presence: Presence,
     /// The first evidence against each replica.
     pub(super) evidence: BTreeMap<ReplicaId, Evidence>,
     /// What was vowed last: it is recorded first and sent then, and signed once.
@@ -89,8 +85,7 @@ impl<P: PaxosLike> Guarded<P> {
             promises: BTreeMap::new(),
             mandates: BTreeMap::new(),
             states: States::default(),
-            silence: BTreeMap::new(),
-            uptime: 0,
+            presence: Presence::default(),
             evidence: BTreeMap::new(),
             vowed: None,
             due: Vec::new(),
@@ -222,7 +217,8 @@ impl<P: PaxosLike> Guarded<P> {
                 self.pass_hint(from, paxos::Hint::Learned { chosen, value, more });
             }
             Hint::Evidence(evidence) => self.convict(evidence, out),
-            Hint::Reached { seq, state } => self.states.tell(from, seq, state),
+            Hint::Reached { seq, state } => self.hear_state(from, seq, state),
+            Hint::Plain(paxos::Hint::Latest { .. }) => self.presence.hear_answer(from),
             Hint::Plain(paxos::Hint::Progress(progress)) => {
                 let progress = self.believable(from, progress);
                 self.pass_hint(from, paxos::Hint::Progress(progress));
@@ -319,8 +315,7 @@ impl<P: PaxosLike> Guarded<P> {
     fn there(&self) -> impl Iterator<Item = ReplicaId> + '_ {
         let own = self.config.id();
         let others = self.config.membership().replicas().filter(move |id| *id != own);
-        let is_there = move |id: &ReplicaId| self.silence.get(id).is_some_and(|silence| *silence < THERE);
-        others.filter(move |id| is_there(id) && !self.is_convicted(*id))
+        others.filter(move |id| self.presence.is_there(*id) && !self.is_convicted(*id))
     }
 
     /// Hands proposals on that everybody who is there has seen.
@@ -362,7 +357,7 @@ impl<P: PaxosLike> Guarded<P> {
             if self.is_convicted(*from) {
                 return out.applied(Rule::IgnoreConvicted);
             }
-            self.silence.insert(*from, 0);
+            self.presence.hear(*from);
         }
         match input {
             Input::Start { records, executed, state } => self.on_start(records, executed, state),
@@ -381,11 +376,10 @@ impl<P: PaxosLike> Guarded<P> {
     }
 
     fn grow_old(&mut self, out: &mut Out<P>) {
-        self.uptime = self.uptime.saturating_add(1);
         self.ballots.grow_old();
         self.places.grow_old();
-        self.states.grow_old(self.core.status().executed, self.words_needed());
-        self.silence.values_mut().for_each(|silence| *silence = silence.saturating_add(1));
+        self.presence.grow_old();
+        self.watch_states(out);
         // A replica that has not heard of it may still follow the faulty one.
         self.evidence.values().for_each(|evidence| out.hint(Target::Others, Hint::Evidence(evidence.clone())));
         self.release(out);
@@ -406,6 +400,10 @@ impl<P: PaxosLike> Process for Guarded<P> {
 
     fn rule_names() -> Vec<&'static str> {
         Rule::names().collect()
+    }
+
+    fn is_later(hint: &Hint) -> bool {
+        matches!(hint, Hint::Plain(plain) if P::is_later(plain))
     }
 
     fn hand_over(&mut self, out: &mut Outbox<Self>) -> bool {

@@ -1,14 +1,15 @@
 //! The states that replicas say they have, and when one of them may be fetched.
 //!
 //! The pieces of a state are checked against its root, and nothing proves the root. So a correct replica has to vouch
-//! for it: there is one among f+1, and among fewer if some of the f faulty ones are unreachable. Two replicas have to
-//! believe less: one that accepted something at a place without learning what became of it, because it may be the only
-//! one that can vouch for the state to others that lag more; and one that lags for a while and hears of no state from
-//! enough, because the others may be unable to reach each other.
+//! for it: there is one among f+1, and among fewer if some of the f faulty ones are unreachable. What those said does
+//! not count, so a liar gains nothing by seeming unreachable. Two replicas have to believe less: one that accepted
+//! something at a place without learning what became of it, because it may be the only one that can vouch for the state
+//! to others that lag more; and one that lags for a while and hears of no state from enough, because the others may be
+//! unable to reach each other.
 
 use super::message::Hint;
-use super::replica::{Guarded, Out, PaxosLike, Stance, THERE};
-use crate::paxos::Progress;
+use super::replica::{Guarded, Out, PaxosLike, Stance};
+use crate::paxos::{self, Progress};
 use alloc::collections::BTreeMap;
 use synod_kernel::{Digest, ReplicaId, Report, Seq, Target};
 
@@ -37,15 +38,24 @@ impl States {
         }
     }
 
-    /// Forgets what a replica said that lied.
-    pub(super) fn forget(&mut self, liar: ReplicaId) {
-        self.told.remove(&liar);
+    /// Forgets what a replica said that counts as faulty.
+    pub(super) fn forget(&mut self, faulty: ReplicaId) {
+        self.told.remove(&faulty);
+    }
+
+    /// How many tell of a state beyond this place.
+    fn ahead_of(&self, place: Seq) -> usize {
+        self.told.values().filter(|told| told.last_key_value().is_some_and(|(seq, _)| *seq > place)).count()
+    }
+
+    /// Whether nothing was executed here in this status interval, although somebody says that there is more.
+    fn stands_still(&self, executed: Seq) -> bool {
+        executed == self.stuck.0 && self.ahead_of(executed) > 0
     }
 
     /// A status interval has passed. So much is executed here, and so many are to be believed.
     pub(super) fn grow_old(&mut self, executed: Seq, needed: usize) {
-        let beyond = |told: &BTreeMap<Seq, Digest>| told.last_key_value().is_some_and(|(seq, _)| *seq > executed);
-        let lags = self.told.values().filter(|told| beyond(told)).count() >= needed;
+        let lags = self.ahead_of(executed) >= needed;
         let mut states = self.told.values().flatten().filter(|(seq, _)| **seq > executed);
         let is_stuck =
             lags && executed == self.stuck.0 && !states.any(|(seq, state)| self.words(*seq, *state) >= needed);
@@ -80,7 +90,7 @@ impl<P: PaxosLike> Guarded<P> {
         if self.stance == Stance::Trusting {
             return progress;
         }
-        self.states.tell(from, progress.checkpoint, progress.state);
+        self.hear_state(from, progress.checkpoint, progress.state);
         let members = self.config.membership();
         let is_accepted = |seq| self.places.has_vote(self.config.id(), seq);
         let vouched = self.states.vouched(from, self.words_needed(), is_accepted);
@@ -92,15 +102,41 @@ impl<P: PaxosLike> Guarded<P> {
         }
     }
 
-    /// Of how many an honest one is among them. Those who are away, or convicted, have used up faults: so many fewer
-    /// can lie.
-    pub(super) fn words_needed(&self) -> usize {
+    /// A replica says that it has this state.
+    pub(super) fn hear_state(&mut self, from: ReplicaId, seq: Seq, state: Digest) {
+        if !self.is_gone(from) {
+            self.states.tell(from, seq, state);
+        }
+    }
+
+    /// Whether another replica has used up one of the f faults: it is unreachable, or convicted.
+    fn is_gone(&self, id: ReplicaId) -> bool {
+        let is_away = self.presence.is_silent(id) || self.presence.is_deaf(id, self.config.membership());
+        id != self.config.id() && (is_away || self.is_convicted(id))
+    }
+
+    /// Of how many that are not gone an honest one is among them.
+    fn words_needed(&self) -> usize {
         let members = self.config.membership();
-        let is_gone = |id: &ReplicaId| {
-            let silence = self.silence.get(id).copied().unwrap_or(self.uptime);
-            *id != self.config.id() && (silence >= THERE || self.is_convicted(*id))
-        };
-        usize::from(members.tolerated()).saturating_sub(members.replicas().filter(is_gone).count()) + 1
+        usize::from(members.tolerated()).saturating_sub(members.replicas().filter(|id| self.is_gone(*id)).count()) + 1
+    }
+
+    /// A status interval has passed. A replica that lags and gets nowhere finds out who hears it.
+    pub(super) fn watch_states(&mut self, out: &mut Out<P>) {
+        let (members, executed) = (*self.config.membership(), self.core.status().executed);
+        if self.stance == Stance::Guarding && self.states.stands_still(executed) {
+            members.replicas().filter(|id| *id != self.config.id()).for_each(|id| self.presence.ask(id));
+            // Any question would do that every replica answers.
+            out.hint(Target::Others, Hint::Plain(paxos::Hint::AskLatest { nonce: 0 }));
+        } else {
+            self.presence.stop_asking();
+        }
+        for id in members.replicas() {
+            if self.is_gone(id) {
+                self.states.forget(id);
+            }
+        }
+        self.states.grow_old(executed, self.words_needed());
     }
 
     /// The service has another state, or has one durably.

@@ -164,6 +164,40 @@ fn a_state_of_which_only_one_tells_is_fetched_only_if_nobody_else_is_there() {
     }
 }
 
+/// Status intervals pass in which replicas say how far they are, and some of them answer questions. The places of the
+/// states that are fetched.
+fn fetched(bench: &mut Bench, said: &[(ReplicaId, u64)], answering: &[ReplicaId]) -> Vec<u64> {
+    let mut fetched = Vec::new();
+    for _ in 0..100 {
+        for effect in bench.pass(said) {
+            match effect {
+                Effect::Ask(Task::BeginTransfer { seq, .. }) => fetched.push(seq.get()),
+                Effect::Send { message: Message::Hint(Hint::Plain(paxos::Hint::AskLatest { nonce })), .. } => {
+                    for &from in answering {
+                        bench.hear(from, Hint::Plain(paxos::Hint::Latest { nonce, ballot: None }));
+                    }
+                }
+                _ => {}
+            }
+        }
+    }
+    fetched
+}
+
+#[test]
+fn a_replica_that_speaks_and_answers_no_question_is_as_good_as_away() {
+    let (ahead, deaf) = (HONEST, LIAR);
+    assert_eq!(fetched(&mut Bench::started(), &[(ahead, 8), (deaf, 0)], &[ahead]), [8]);
+    assert_eq!(fetched(&mut Bench::started(), &[(ahead, 8), (deaf, 4)], &[ahead]), [8], "it would send no piece");
+}
+
+#[test]
+fn a_liar_gains_nothing_by_answering_or_not() {
+    for answering in [&[HONEST, LIAR][..], &[HONEST], &[]] {
+        assert_eq!(fetched(&mut Bench::started(), &[(HONEST, 0), (LIAR, 8)], answering), [], "{answering:?}");
+    }
+}
+
 #[test]
 fn what_is_kept_moves_with_an_installed_state_and_is_there_at_a_start() {
     let mut bench = Bench::started();
