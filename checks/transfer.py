@@ -12,6 +12,7 @@ from repair import lose_disk
 AWAY = 3  # The replica that fetches. It is not the first primary.
 BACK_MAX = 900  # Seconds until it must be back.
 MIB = 1 << 20
+HISTORY = 64 * MIB  # Bytes of batches that replicas keep for one that lags.
 
 
 def disk_speed(folder, size):
@@ -49,8 +50,9 @@ def come_back(cluster, what, size, load=None):
 def transfer(run, keys=1 << 18, value_size=4096):
     """Measure how a replica comes back to a large state: with a hundredth of the keys missed, and without its disk.
 
-    It may receive three hundredths of the state for what it has missed. The second time that it loses its disk, a
-    client writes as fast as it can. Speeds are reported, and not judged.
+    It may receive three hundredths of the state for what it has missed, also if those keys were written so often that
+    nobody has the batches any more. The second time that it loses its disk, a client writes as fast as it can. Speeds
+    are reported, and not judged.
 
     The default state has 1 GiB, and the cluster needs 12 GiB of memory for it."""
     size = keys * value_size
@@ -67,11 +69,16 @@ def transfer(run, keys=1 << 18, value_size=4096):
         cluster.fill(range(keys), value_size)
         pass_checkpoints()
         converge(cluster, nudge=False)
-        cluster.kill_replicas([AWAY])
-        cluster.fill(run.random.sample(range(keys), keys // 100), value_size)
-        pass_checkpoints()
-        rows = [come_back(cluster, "missed 1%", size)]
-        run.failures += ["it did not receive 1 to 3% of the state"] * (not 0.01 <= rows[0]["received / state"] <= 0.03)
+        rows = []
+        for what, times in [("missed 1%", 1), ("missed 1%, often", 2 + HISTORY // (size // 100))]:
+            cluster.kill_replicas([AWAY])
+            missed = run.random.sample(range(keys), keys // 100)
+            for _ in range(times):
+                cluster.fill(missed, value_size)
+            pass_checkpoints()
+            rows.append(come_back(cluster, what, size))
+            if not 0.01 <= rows[-1]["received / state"] <= 0.03:
+                run.failures.append(f"it did not receive 1 to 3% of the state ({what})")
 
         cluster.kill_replicas([AWAY])
         lose_disk(cluster, data, run.random)

@@ -294,6 +294,10 @@ impl<P: Process, A: Adversary<P>> Process for Corrupted<P, A> {
         P::is_later(hint)
     }
 
+    fn later_kind(hint: &P::Hint) -> Option<u8> {
+        P::later_kind(hint)
+    }
+
     fn status(&self) -> Status {
         self.puppets.cores[&self.id].status()
     }

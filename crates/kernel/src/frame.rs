@@ -42,6 +42,8 @@ pub const QUERY: u8 = 12;
 /// The number of the kind by which a client asks a replica how far it has fetched a state, with an empty body, and by
 /// which the replica answers.
 pub const FETCHED: u8 = 13;
+/// The same as [`LATER`] for messages that came later still, which the first releases with that kind cannot decode.
+pub const LATER_2: u8 = 14;
 
 /// What a frame carries.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

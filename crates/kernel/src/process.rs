@@ -48,7 +48,7 @@ pub use note::{Chapter, Note};
 pub use outbox::Outbox;
 pub use outcome::{Executed, Fate, Recalled};
 pub use proof::{Proof, Quorum, Shown};
-pub use range::{KeyRange, RANGE_KEY_MAX};
+pub use range::{FINGERPRINT_BYTES_MAX, KeyRange, RANGE_KEY_MAX};
 pub use status::{ReplicaState, Status};
 
 /// What crosses the wire or reaches the log.
@@ -148,6 +148,11 @@ pub trait Process: Clone + Debug + Hash + Send + 'static {
     /// ([`LATER`](crate::frame::LATER)).
     fn is_later(_hint: &Self::Hint) -> bool {
         false
+    }
+
+    /// The number of the kind of frame for a hint that earlier releases cannot decode; none if all of them can.
+    fn later_kind(hint: &Self::Hint) -> Option<u8> {
+        Self::is_later(hint).then_some(crate::frame::LATER)
     }
 
     /// What needs no more votes by now. Nothing, unless a process knows better.
@@ -259,7 +264,7 @@ pub enum Task {
         to: ReplicaId,
         /// Which checkpoint.
         seq: Seq,
-        /// The keys wanted: as many entries as a piece holds.
+        /// The keys wanted: as many entries as a piece holds. What its fingerprints tell of may be left out.
         range: KeyRange,
     },
     /// Keep no checkpoint for this peer any more. Not reported.
@@ -282,7 +287,7 @@ pub enum Task {
         seq: Seq,
         /// Its root.
         root: Digest,
-        /// The keys that were asked for.
+        /// The range that was asked for, or the same [as answered](KeyRange::as_answered).
         range: KeyRange,
         /// As it came from the peer: not believed.
         chunk: Bytes,
@@ -326,7 +331,7 @@ impl Task {
 pub enum Transfer {
     /// These ranges are missing, in key order: the first of them, if there are very many. They do not overlap. A piece
     /// that is stored may change any of them: what it brings is taken out, and large ranges are cut so that others can
-    /// send parts of them.
+    /// send parts of them. Each has the fingerprints of what an older state has in it.
     Missing(Vec<KeyRange>),
     /// Nothing is missing: the whole state stands ready to be installed.
     Complete,

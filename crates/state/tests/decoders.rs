@@ -42,6 +42,8 @@ fn chunks() -> Files {
         ("digested", from(b"q", &digested)),
     ];
     let mut files: Files = honest.into_iter().flat_map(|(name, bytes)| with_damage(name, &bytes)).collect();
+    let root = content.root();
+    let delta = content.chunk(b"", usize::MAX).encode_against(&root, &check::BASE.fingerprints(&root));
     let mut other = content.to_map();
     other.insert(b"other", b"value").expect("within bounds");
     let other = other.seal().chunk(b"", usize::MAX);
@@ -50,6 +52,7 @@ fn chunks() -> Files {
         ("forged-other-start".to_owned(), [b"\x03abd", &present[4..]].concat()),
         ("forged-value".to_owned(), flipped(&whole, whole.len() - 1)),
         ("forged-count-of-entries".to_owned(), flipped(&whole, 3)),
+        ("malformed-delta".to_owned(), [&[0], &delta[..]].concat()),
         ("malformed-format".to_owned(), flipped(&whole, 1)),
         ("malformed-long-bound".to_owned(), patched(&present, 6, &1026_u16.to_le_bytes())),
     ]);

@@ -376,7 +376,8 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
         let end = range.to().map(AsRef::as_ref);
         // If the end of the range is not a valid boundary, the chunk simply ends where its size is reached.
         let chunk = state.prove_range(range.from(), end, self.chunk_bytes);
-        let chunk = chunk.unwrap_or_else(|_| state.chunk(range.from(), self.chunk_bytes)).encode();
+        let chunk = chunk.unwrap_or_else(|_| state.chunk(range.from(), self.chunk_bytes));
+        let chunk = chunk.encode_against(&state.root(), range.fingerprints());
         if self.served.insert(to, seq) != Some(seq) {
             self.trim();
         }
@@ -388,9 +389,9 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
             let before = self.incoming.take().map(Incoming::into_partial);
             let newest = self.durable.last_key_value().map(|(_, state)| state.clone());
             let donors = before.into_iter().chain(newest);
-            self.incoming = Some(Incoming::begin(&self.disk, self.identity, (seq, root), donors)?);
+            self.incoming = Some(Incoming::begin(&self.disk, self.identity, (seq, root), donors, self.chunk_bytes)?);
         }
-        Ok(self.incoming.as_ref().expect("just begun").transfer())
+        Ok(self.incoming.as_mut().expect("just begun").transfer())
     }
 
     fn install(&mut self, seq: Seq, root: Digest) -> Performed {

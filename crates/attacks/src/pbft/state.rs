@@ -64,7 +64,11 @@ impl PoisonState {
                 let old = any(&self.old, "old piece", choose).map_or(Bytes::new(), |(_, _, old)| old.clone());
                 Hint::Chunk { seq, range: range.clone(), chunk: Some(old) }
             }
-            3 => Hint::Chunk { seq, range: KeyRange::all(), chunk: Some(chunk.clone()) },
+            3 => {
+                let first = self.old.iter().rfind(|(_, range, _)| range.is_all());
+                let range = first.map_or_else(KeyRange::all, |(_, range, _)| range.clone());
+                Hint::Chunk { seq, range, chunk: Some(chunk.clone()) }
+            }
             4 => {
                 let late = (at, to, Hint::Chunk { seq, range: range.clone(), chunk: Some(chunk.clone()) });
                 keep(&mut self.late, late, KEPT_MAX, choose);

@@ -92,6 +92,23 @@ fn a_range_has_keys_in_it_and_its_ends_are_short() {
     assert!(matches!(read::<KeyRange>(&backwards), Err(Malformed::Inconsistent(_))));
 }
 
+#[test]
+fn an_answer_names_the_fingerprints_of_its_question_without_repeating_them() {
+    for to in [None, Some(Bytes::from_static(b"z"))] {
+        let keys = KeyRange::new(Bytes::from_static(b"a"), to).expect("keys lie in it");
+        let asked = |byte, length| keys.clone().with_fingerprints(vec![byte; length].into());
+        let (question, answer) = (asked(1, 800), asked(1, 800).as_answered());
+        assert_eq!((question.fingerprints(), answer.fingerprints()), (&[1; 800][..], &[][..]));
+        assert!(answer != asked(2, 800).as_answered() && answer != keys.as_answered());
+        assert_eq!((question.without_base(), keys.as_answered()), (keys.clone(), keys.clone()));
+        for range in [question, answer, asked(1, 2 * FINGERPRINT_BYTES_MAX)] {
+            assert_eq!(read_verified::<KeyRange>(&range.to_bytes()), range);
+        }
+    }
+    assert_eq!(KeyRange::all().to_bytes(), [0; 5], "as in the first releases");
+    assert!(matches!(read::<KeyRange>(&[0, 0, 0, 0, 4]), Err(Malformed::UnknownTag { .. })));
+}
+
 /// Another process with the same vocabulary.
 type Other = crate::adversary::Corrupted<Tiny, crate::adversary::Honest>;
 

@@ -15,7 +15,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant as StdInstant};
 use synod_kernel::frame::{
-    CHANGED, DISK, Empty, FETCHED, FOLLOW, Foreign, FrameKind, HEADER_BYTES, Header, LATER, PROCESS, QUERY,
+    CHANGED, DISK, Empty, FETCHED, FOLLOW, Foreign, FrameKind, HEADER_BYTES, Header, LATER, LATER_2, PROCESS, QUERY,
 };
 use synod_kernel::{Address, ClientId, Domain, SessionId};
 use tokio::sync::Semaphore;
@@ -192,7 +192,7 @@ impl Sink for Ingress {
         let Shared { domain, protocol, metrics, .. } = &*self.shared;
         let header = match Header::parse(&frame, domain, *protocol) {
             Ok(header) => header,
-            Err(Foreign::Kind(LATER)) if matches!(origin.peer, Address::Replica(_)) => {
+            Err(Foreign::Kind(LATER | LATER_2)) if matches!(origin.peer, Address::Replica(_)) => {
                 self.verify(origin, Content::Message, frame.slice(HEADER_BYTES..), permits);
                 return Ok(());
             }

@@ -6,7 +6,7 @@ use crate::transport::{Closing, Origin, Roster, Weight};
 use bytes::Bytes;
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use synod_kernel::frame::{FrameKind, Header, LATER};
+use synod_kernel::frame::{FrameKind, Header};
 use synod_kernel::{ClientId, Domain, Encode, Message, Process, ReplicaId, Reply, Request, Target};
 
 /// The queues for outgoing frames.
@@ -38,12 +38,16 @@ impl Outgoing {
             Message::Vow(_) => Weight::Essential,
             Message::Hint(_) => Weight::Expendable,
         };
-        let frame = match message {
-            Message::Hint(hint) if P::is_later(hint) => {
+        let later_kind = match message {
+            Message::Vow(_) => None,
+            Message::Hint(hint) => P::later_kind(hint),
+        };
+        let frame = match later_kind {
+            Some(kind) => {
                 let header = Header { domain: self.domain, protocol: self.protocol, kind: FrameKind::Message };
-                Bytes::from(header.frame_of(LATER, message))
+                Bytes::from(header.frame_of(kind, message))
             }
-            Message::Vow(_) | Message::Hint(_) => self.frame(FrameKind::Message, message),
+            None => self.frame(FrameKind::Message, message),
         };
         match to {
             Target::One(id) => self.push(id, frame, weight),

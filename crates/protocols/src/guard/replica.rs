@@ -15,7 +15,7 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use synod_kernel::{
     Batch, Certificate, Digest, Input, Message, Outbox, Process, Record, ReplicaId, RequestKey, Seq, Signed, Statement,
-    Status, Target,
+    Status, Target, frame,
 };
 
 /// Mandates that are kept, at most: those of the latest ballots. A mandate is the majority of promises with which the
@@ -217,7 +217,7 @@ impl<P: PaxosLike> Guarded<P> {
                 self.pass_hint(from, paxos::Hint::Learned { chosen, value, more });
             }
             Hint::Evidence(evidence) => self.convict(evidence, out),
-            Hint::Reached { seq, state } => self.hear_state(from, seq, state),
+            Hint::Reached { seq, state } => self.states.tell(from, seq, state),
             Hint::Plain(paxos::Hint::Latest { .. }) => self.presence.hear_answer(from),
             Hint::Plain(paxos::Hint::Progress(progress)) => {
                 let progress = self.believable(from, progress);
@@ -402,8 +402,9 @@ impl<P: PaxosLike> Process for Guarded<P> {
         Rule::names().collect()
     }
 
-    fn is_later(hint: &Hint) -> bool {
-        matches!(hint, Hint::Plain(plain) if P::is_later(plain))
+    fn later_kind(hint: &Hint) -> Option<u8> {
+        // No release that knows only the first kind expects any of these behind a guard.
+        matches!(hint, Hint::Plain(plain) if P::later_kind(plain).is_some()).then_some(frame::LATER_2)
     }
 
     fn hand_over(&mut self, out: &mut Outbox<Self>) -> bool {

@@ -90,7 +90,8 @@ impl<P: PaxosLike> Guarded<P> {
         if self.stance == Stance::Trusting {
             return progress;
         }
-        self.hear_state(from, progress.checkpoint, progress.state);
+        self.states.tell(from, progress.checkpoint, progress.state);
+        self.forget_gone();
         let members = self.config.membership();
         let is_accepted = |seq| self.places.has_vote(self.config.id(), seq);
         let vouched = self.states.vouched(from, self.words_needed(), is_accepted);
@@ -102,10 +103,12 @@ impl<P: PaxosLike> Guarded<P> {
         }
     }
 
-    /// A replica says that it has this state.
-    pub(super) fn hear_state(&mut self, from: ReplicaId, seq: Seq, state: Digest) {
-        if !self.is_gone(from) {
-            self.states.tell(from, seq, state);
+    /// Forgets what those said who are gone. Fewer words are needed without them, so this comes before any are counted.
+    fn forget_gone(&mut self) {
+        for id in self.config.membership().replicas() {
+            if self.is_gone(id) {
+                self.states.forget(id);
+            }
         }
     }
 
@@ -131,11 +134,7 @@ impl<P: PaxosLike> Guarded<P> {
         } else {
             self.presence.stop_asking();
         }
-        for id in members.replicas() {
-            if self.is_gone(id) {
-                self.states.forget(id);
-            }
-        }
+        self.forget_gone();
         self.states.grow_old(executed, self.words_needed());
     }
 

@@ -19,7 +19,7 @@ use core::convert::Infallible;
 use synod_kernel::process::Memory;
 use synod_kernel::{
     Batch, Digest, Input, Message, Outbox, Process, ReplicaId, ReplicaState, Report, RequestKey, Seq, Status, Target,
-    View,
+    View, frame,
 };
 
 /// What is written during a step.
@@ -124,6 +124,8 @@ pub struct Replica {
     pub(super) left: u32,
     /// Status intervals since each peer read of a checkpoint that is kept for it: at most n.
     pub(super) served: BTreeMap<ReplicaId, u32>,
+    /// The peers for which the service is reading a piece of state.
+    pub(super) reading: BTreeSet<ReplicaId>,
     /// What clients wait for. Nothing is noted while it is up to the leader.
     pub(super) requests: Backlog<Infallible>,
     /// What they were answered.
@@ -164,6 +166,7 @@ impl Replica {
             transfer: None,
             left: 0,
             served: BTreeMap::new(),
+            reading: BTreeSet::new(),
             requests: Backlog::default(),
             answers: Answers::default(),
             tells_execution: false,
@@ -289,6 +292,11 @@ impl Process for Replica {
 
     fn is_later(hint: &Hint) -> bool {
         matches!(hint, Hint::AskLatest { .. } | Hint::Latest { .. })
+    }
+
+    fn later_kind(hint: &Hint) -> Option<u8> {
+        let has_base = matches!(hint, Hint::FetchChunk { range, .. } | Hint::Chunk { range, .. } if range.has_base());
+        if has_base { Some(frame::LATER_2) } else { Self::is_later(hint).then_some(frame::LATER) }
     }
 
     fn hand_over(&mut self, out: &mut Out) -> bool {

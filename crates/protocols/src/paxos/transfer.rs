@@ -69,6 +69,8 @@ impl Replica {
         match progressed {
             Progressed::Missing(missing) => {
                 if let Some(range) = missing.into_iter().next() {
+                    // Peers that send nothing may be of a release that does not know fingerprints.
+                    let range = if self.left > 1 { range.without_base() } else { range };
                     transfer.stage = Stage::Asking(range.clone());
                     out.hint(Target::One(transfer.from), Hint::FetchChunk { seq, range });
                 }
@@ -89,9 +91,10 @@ impl Replica {
 
     /// A piece from a peer.
     pub(super) fn on_chunk(&mut self, from: ReplicaId, seq: Seq, range: KeyRange, chunk: Option<Bytes>, out: &mut Out) {
-        let wanted = Stage::Asking(range.clone());
-        let is_wanted =
-            |transfer: &&mut Transfer| (transfer.from, transfer.seq) == (from, seq) && transfer.stage == wanted;
+        let is_wanted = |transfer: &&mut Transfer| {
+            let is_asked = matches!(&transfer.stage, Stage::Asking(asked) if asked.as_answered() == range);
+            is_asked && (transfer.from, transfer.seq) == (from, seq)
+        };
         let Some(transfer) = self.transfer.as_mut().filter(is_wanted) else {
             return out.applied(Rule::IgnoreUnwanted);
         };
@@ -149,9 +152,12 @@ impl Replica {
         self.execute_ready(out);
     }
 
-    /// A peer wants a piece of a checkpoint.
+    /// A peer wants a piece of a checkpoint. One at a time is read for it; it repeats a question that is left out.
     pub(super) fn on_fetch_chunk(&mut self, from: ReplicaId, seq: Seq, range: KeyRange, out: &mut Out) {
-        out.ask(Task::ReadChunk { to: from, seq, range });
+        match self.reading.insert(from) {
+            true => out.ask(Task::ReadChunk { to: from, seq, range }),
+            false => out.applied(Rule::IgnoreUnwanted),
+        }
     }
 
     /// The service read it, if it has that checkpoint.
@@ -163,9 +169,10 @@ impl Replica {
         chunk: Option<Bytes>,
         out: &mut Out,
     ) {
+        self.reading.remove(&to);
         if chunk.is_some() {
             self.served.insert(to, 0);
         }
-        out.hint(Target::One(to), Hint::Chunk { seq, range, chunk });
+        out.hint(Target::One(to), Hint::Chunk { seq, range: range.as_answered(), chunk });
     }
 }

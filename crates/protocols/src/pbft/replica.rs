@@ -32,7 +32,7 @@ use core::time::Duration;
 use synod_kernel::process::Memory;
 use synod_kernel::{
     Certificate, Digest, Input, Message, Outbox, Process, ReplicaId, ReplicaState, Report, RequestKey, Seq, Status,
-    View,
+    View, frame,
 };
 
 /// What is written during a step.
@@ -224,6 +224,11 @@ impl Process for Replica {
 
     fn is_later(hint: &Hint) -> bool {
         matches!(hint, Hint::Inquiry(_))
+    }
+
+    fn later_kind(hint: &Hint) -> Option<u8> {
+        let has_base = matches!(hint, Hint::FetchChunk { range, .. } | Hint::Chunk { range, .. } if range.has_base());
+        if has_base { Some(frame::LATER_2) } else { Self::is_later(hint).then_some(frame::LATER) }
     }
 
     fn rule_names() -> Vec<&'static str> {

@@ -6,7 +6,7 @@ use super::transfer::{Asked, is_chunk, is_later_piece, lagging, watch};
 use crate::support::{Cluster, hint, id, vow};
 use bytes::Bytes;
 use synod_kernel::process::{KeyRange, Report};
-use synod_kernel::{Effect, Input, Message, Seq, Task, View};
+use synod_kernel::{Effect, Input, Message, Process, Seq, Task, View, frame};
 use synod_protocols::pbft::{Checkpoint, Commit, Hint, Replica, Rule, Timer, Vow};
 
 /// The checkpoint that replica 3 of [`lagging`] fetches.
@@ -133,6 +133,70 @@ fn pbft_tocs_a_late_piece_is_taken_once() {
     cluster.fire(3, Timer::Piece(STATE, id(0)));
     (0..2).for_each(|_| cluster.hand(0, 3, &late));
     assert_eq!((cluster.applied(3, Rule::TakeLatePiece), cluster.applied(3, Rule::IgnoreUnwanted)), (1, 1));
+}
+
+/// [`lagging`], with a replica that tells what it has of each range.
+fn lagging_with_base() -> Cluster {
+    let mut cluster = lagging();
+    cluster.node(3).service.fingerprints = Some(Bytes::from_static(b"what it has"));
+    cluster
+}
+
+#[test]
+fn fingerprints_go_to_the_peers_and_do_not_come_back() {
+    let mut cluster = lagging_with_base();
+    let asked = watch(&mut cluster, |_, _, hint| {
+        let Hint::Chunk { range, .. } = hint else { return false };
+        assert!(range.fingerprints().is_empty() && Replica::later_kind(hint) == Some(frame::LATER_2));
+        false
+    });
+    cluster.tick(4);
+    assert_eq!(cluster.applied(3, Rule::FinishTransfer), 1);
+    assert!(asked.borrow().iter().all(|(_, range)| range.fingerprints() == b"what it has"));
+}
+
+#[test]
+fn an_answer_to_other_fingerprints_is_not_held_against_its_sender() {
+    let mut cluster = lagging_with_base();
+    watch(&mut cluster, |_, _, hint| matches!(hint, Hint::Chunk { .. }));
+    cluster.tick(4);
+    let range = KeyRange::all().with_fingerprints(Bytes::from_static(b"what it had before a restart")).as_answered();
+    cluster.hand(0, 3, &Message::Hint(Hint::Chunk { seq: STATE, range, chunk: Some(Bytes::from_static(b"delta")) }));
+    assert_eq!((cluster.applied(3, Rule::IgnoreUnwanted), cluster.applied(3, Rule::LeavePeer)), (1, 0));
+}
+
+#[test]
+fn peers_of_a_release_without_fingerprints_are_asked_without_them() {
+    let mut cluster = lagging_with_base();
+    cluster.lose(|_, _, message| {
+        hint(message).is_some_and(|hint| matches!(hint, Hint::FetchChunk { .. }) && Replica::later_kind(hint).is_some())
+    });
+    cluster.tick(4);
+    for _ in 0..3 {
+        assert_eq!(cluster.applied(3, Rule::FinishTransfer), 0);
+        (0..3).for_each(|peer| cluster.fire(3, Timer::Piece(STATE, id(peer))));
+        cluster.fire(3, Timer::Transfer(STATE));
+        cluster.deliver_all();
+    }
+    assert_eq!(cluster.applied(3, Rule::FinishTransfer), 1);
+}
+
+#[test]
+fn a_peer_that_was_only_slow_gets_fingerprints_again() {
+    let mut cluster = lagging_with_base();
+    let asked = watch(&mut cluster, |_, _, hint| matches!(hint, Hint::Chunk { .. }));
+    cluster.tick(4);
+    for _ in 0..3 {
+        (0..3).for_each(|peer| cluster.fire(3, Timer::Piece(STATE, id(peer))));
+        cluster.fire(3, Timer::Transfer(STATE));
+        cluster.deliver_all();
+    }
+    assert!(!last_asked(&asked, 0).has_base());
+    let first = asked.borrow()[0].1.as_answered();
+    cluster.hand(0, 3, &piece(&cluster, 0, first));
+    cluster.hand(0, 3, &piece(&cluster, 0, KeyRange::all()));
+    cluster.deliver_all();
+    assert!(last_asked(&asked, 0).has_base());
 }
 
 #[test]

@@ -1,9 +1,11 @@
 //! Learning what is chosen, also long after it was. [PAXOS-01 §2.3] [PAXOS-98 §3.3.2]
 
-use crate::cluster::{Cluster, hint};
+use crate::cluster::{Cluster, hint, id};
+use bytes::Bytes;
 use std::cell::Cell;
-use synod_kernel::Seq;
-use synod_protocols::paxos::{HISTORY_BYTES, Hint, Rule};
+use synod_kernel::process::KeyRange;
+use synod_kernel::{Effect, Input, Message, Process, Report, Seq};
+use synod_protocols::paxos::{HISTORY_BYTES, Hint, Replica, Rule};
 
 fn lag(history_bytes: usize) -> Cluster {
     let mut cluster = Cluster::with_history(3, history_bytes);
@@ -26,6 +28,36 @@ fn paxos_2_3_who_was_away_for_longer_fetches_a_state() {
     let cluster = lag(0);
     assert_eq!(cluster.applied(2, Rule::FinishTransfer), 1);
     assert_eq!(cluster.status(2).checkpoint, Seq::new(28));
+}
+
+#[test]
+fn a_state_is_fetched_with_fingerprints_and_without_them_from_peers_that_do_not_know_them() {
+    for knows in [true, false] {
+        let mut cluster = Cluster::with_history(3, 0);
+        cluster.node(2).service.fingerprints = Some(Bytes::from_static(b"what it has"));
+        cluster.isolate(2);
+        cluster.run(0, 1..=30);
+        cluster.heal();
+        cluster.lose(move |_, _, message| match hint(message) {
+            Some(hint @ Hint::FetchChunk { .. }) => Replica::later_kind(hint).is_some() != knows,
+            Some(Hint::Chunk { range, .. }) => !range.fingerprints().is_empty(),
+            _ => false,
+        });
+        cluster.tick_until(|cluster| cluster.applied(2, Rule::FinishTransfer) > 0);
+    }
+}
+
+#[test]
+fn one_piece_at_a_time_is_read_for_a_peer() {
+    let (mut cluster, seq, range) = (Cluster::new(3), Seq::new(4), KeyRange::all());
+    let reads = |cluster: &mut Cluster, from| {
+        let message = Message::Hint(Hint::FetchChunk { seq, range: KeyRange::all() });
+        let effects = cluster.effects_of(0, Input::Deliver { from: id(from), message });
+        effects.iter().filter(|effect| matches!(effect, Effect::Ask(_))).count()
+    };
+    assert_eq!([2, 2, 1].map(|from| reads(&mut cluster, from)), [1, 0, 1]);
+    cluster.step(0, Input::Done(Report::ChunkRead { to: id(2), seq, range, chunk: None }));
+    assert_eq!(reads(&mut cluster, 2), 1);
 }
 
 #[test]

@@ -76,15 +76,21 @@ struct Fetched {
     root: Digest,
     state: Option<State>,
     missing: Vec<KeyRange>,
+    fingerprints: Option<Bytes>,
 }
 
 impl Fetched {
-    fn new(root: Digest) -> Self {
-        Self { root, state: None, missing: vec![KeyRange::all()] }
+    fn new(root: Digest, fingerprints: Option<Bytes>) -> Self {
+        Self { root, state: None, missing: vec![KeyRange::all()], fingerprints }
     }
 
     fn transfer(&self) -> Transfer {
-        if self.missing.is_empty() { Transfer::Complete } else { Transfer::Missing(self.missing.clone()) }
+        let question = |keys: &KeyRange| match self.fingerprints.clone() {
+            Some(fingerprints) => keys.clone().with_fingerprints(fingerprints),
+            None => keys.clone(),
+        };
+        let missing: Vec<KeyRange> = self.missing.iter().map(question).collect();
+        if missing.is_empty() { Transfer::Complete } else { Transfer::Missing(missing) }
     }
 
     fn store(&mut self, stored: &KeyRange, chunk: &[u8]) -> Transfer {
@@ -92,11 +98,11 @@ impl Fetched {
             return Transfer::Refused;
         }
         self.state = Some(decode(chunk));
-        if *stored == KeyRange::all() {
+        if stored.is_all() {
             // The first piece tells how the others are cut.
             self.missing = RANGES.into_iter().map(range).collect();
         }
-        self.missing.retain(|missing| missing != stored);
+        self.missing.retain(|missing| *missing != stored.without_base());
         self.transfer()
     }
 }
@@ -120,6 +126,8 @@ pub struct Service {
     pub batches: Vec<(Seq, Batch)>,
     /// How many ids of a session are remembered; all, unless a test is about it. The same at every replica.
     pub window: Option<u64>,
+    /// What it adds to each range that it lacks.
+    pub fingerprints: Option<Bytes>,
 }
 
 impl Service {
@@ -177,7 +185,8 @@ impl Service {
             }
             Task::BeginTransfer { seq, root } => {
                 let fetched = self.fetched.take().filter(|fetched| fetched.root == root);
-                let fetched = self.fetched.insert(fetched.unwrap_or_else(|| Fetched::new(root)));
+                let fetched =
+                    self.fetched.insert(fetched.unwrap_or_else(|| Fetched::new(root, self.fingerprints.clone())));
                 Some(Report::TransferBegun { seq, transfer: fetched.transfer() })
             }
             Task::StoreChunk { from, seq, root, range, chunk } => {

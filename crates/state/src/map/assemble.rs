@@ -2,7 +2,7 @@
 
 use super::node::Leaf;
 use super::verify::Pruned;
-use super::{AssembleError, Content, MerkleMap, Snapshot, VerifiedChunk};
+use super::{AssembleError, Chunk, Content, MerkleMap, Snapshot, VerifiedChunk};
 use alloc::collections::BTreeMap;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -24,8 +24,8 @@ const DONORS_MAX: usize = 4;
 /// peer can insert a wrong entry or omit one, and the memory is bounded by the size of the content.
 ///
 /// A chunk also shows parts of the trie outside its own range. They show where the missing part can be divided, so that
-/// several peers can be asked at once. And if an older content has a subtree with the same digest, that subtree need
-/// not be fetched: see [`Assembler::reuse`].
+/// several peers can be asked at once. And if an older content has a large subtree with the same digest, that subtree
+/// need not be fetched: see [`Assembler::reuse`].
 #[derive(Clone, Debug)]
 pub struct Assembler {
     root: Digest,
@@ -46,8 +46,8 @@ impl Assembler {
         Self { root, missing, map: MerkleMap::new(), fed: 0, total: 0, donors: Vec::new() }
     }
 
-    /// From now on, takes subtrees from `donor` that are also in the wanted content. The donor need not be trusted.
-    /// Only the first few donors are used.
+    /// From now on, takes subtrees from `donor` that are also in the wanted content, unless they are much smaller than
+    /// a chunk. The donor need not be trusted. Only the first few donors are used.
     pub fn reuse(&mut self, donor: Snapshot) {
         if !donor.is_empty() && self.donors.len() < DONORS_MAX {
             self.donors.push(donor);
@@ -57,6 +57,14 @@ impl Assembler {
     /// The missing ranges in key order: the start and the end (exclusive) of each.
     pub fn missing(&self) -> impl Iterator<Item = (&Bytes, Option<&Bytes>)> {
         self.missing.iter().map(|(from, to)| (from, to.as_ref()))
+    }
+
+    /// What a donor has of a range, as the base of a delta: see [`Chunk::encode_against`]. A donor may have gaps, so it
+    /// is the one whose entries begin first. The same arguments give the same chunk until a donor is added.
+    pub fn base(&self, from: &[u8], to: Option<&[u8]>, max_bytes: usize) -> Option<Chunk> {
+        let firsts = self.donors.iter().filter_map(|donor| Some((donor.range(from, to).next()?.0, donor)));
+        let (_, donor) = firsts.min_by_key(|(first, _)| *first)?;
+        donor.prove_range(from, to, max_bytes).ok()
     }
 
     /// The number of entries so far.
@@ -103,7 +111,9 @@ impl Assembler {
         }
         self.total = chunk.map_len();
         self.cover(from, next);
-        chunk.beyond().for_each(|pruned| self.take_from_donor(pruned));
+        // A subtree that is taken splits a range, and each range needs a proof. Small ones come cheaper in a delta.
+        let entries_min = chunk.entries().len() / 4;
+        chunk.beyond().for_each(|pruned| self.take_from_donor(pruned, entries_min));
         // Divides at the largest subtrees first, and only as long as the ranges are larger than a chunk.
         let left = usize::try_from(chunk.map_len()).unwrap_or(usize::MAX).saturating_sub(self.len());
         let worthwhile = CUTS_MAX.min(left / chunk.entries().len().max(1));
@@ -131,14 +141,15 @@ impl Assembler {
         Ok(self.map)
     }
 
-    /// Takes a subtree from a donor that has one with the same digest.
-    fn take_from_donor(&mut self, pruned: &Pruned) {
+    /// Takes a subtree from a donor that has one with the same digest, unless it has fewer than `entries_min` entries.
+    fn take_from_donor(&mut self, pruned: &Pruned, entries_min: usize) {
         let (start, end) = (pruned.first_key(), pruned.end());
         if self.missing.len() >= RANGES_MAX || self.overlapping(&start, end.as_ref()).is_empty() {
             return;
         }
         let has_it = |donor: &&Snapshot| donor.map().slot_digest(&pruned.path) == Some(pruned.digest);
-        if let Some(donor) = self.donors.iter().find(has_it) {
+        let is_large = |donor: &&Snapshot| donor.range(&start, end.as_deref()).take(entries_min).count() == entries_min;
+        if let Some(donor) = self.donors.iter().find(has_it).filter(is_large) {
             // Shared, so that they take no more memory and are not hashed again.
             for (key, _) in donor.range(&start, end.as_deref()) {
                 self.map.insert_leaf(key, Arc::clone(donor.map().leaf(key).expect("the donor has listed it")));

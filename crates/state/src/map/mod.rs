@@ -5,7 +5,7 @@
 //! * [`Snapshot`] is immutable. It can be hashed, read, compared ([`Snapshot::diff`]) and proved on any thread.
 //! * [`Chunk`] is the format of all proofs: the trie, with a digest in place of everything outside a key range. The
 //!   same encoding proves that a key is present or absent, or that a range is complete, and transfers state between
-//!   replicas; [`Assembler`] rebuilds a map from chunks.
+//!   replicas; [`Assembler`] rebuilds a map from chunks. [`Chunk::encode_against`] leaves out what the receiver has.
 //!
 //! The map is a 16-way radix trie over the nibbles of the keys, with compressed paths: every branch has at least two
 //! slots in use. Three invariants follow.
@@ -23,6 +23,7 @@ mod assemble;
 mod bounds;
 mod buffer;
 mod chunk;
+mod delta;
 mod diff;
 mod error;
 #[cfg(test)]

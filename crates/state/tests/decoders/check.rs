@@ -20,10 +20,23 @@ pub(crate) static CONTENT: LazyLock<Snapshot> = LazyLock::new(|| {
     map.seal()
 });
 
-/// Checks a chunk, preceded by the length of its first key and that key.
+/// What the receiver of a delta has: the content without one of its entries.
+pub(crate) static BASE: LazyLock<Chunk> = LazyLock::new(|| {
+    let mut map = CONTENT.to_map();
+    map.remove(b"ba");
+    map.seal().chunk(b"", usize::MAX)
+});
+
+/// Checks a chunk, preceded by the length of its first key and that key. A delta is checked, too, but counts as
+/// malformed, as it does without a base.
 pub(crate) fn chunk(input: &[u8]) -> Verdict {
     let Some((&length, rest)) = input.split_first() else { return Verdict::Malformed };
     let Some((from, bytes)) = rest.split_at_checked(usize::from(length)) else { return Verdict::Malformed };
+    if let Ok(Ok(verified)) =
+        Chunk::decode_against(Bytes::copy_from_slice(bytes), &BASE).map(|chunk| chunk.verify(&CONTENT.root(), from))
+    {
+        assert_true(&verified, from);
+    }
     let Ok(chunk) = Chunk::decode(Bytes::copy_from_slice(bytes)) else { return Verdict::Malformed };
     assert_eq!(chunk.encode(), bytes, "one chunk, one encoding");
     assert!(chunk.verify(&Digest::ZERO, from).is_err(), "no content has this root");

@@ -2,13 +2,15 @@
 //!
 //! A chunk counts only after it was verified against the certified root. It is then stored on the disk, so that after a
 //! crash only the missing ranges are fetched; when it is read back, it is verified again. Chunks of other checkpoints,
-//! and our own state, are reused where they are identical, which the digests of subtrees show. Nothing of this is used
-//! as state or served to peers before it is complete and installed.
+//! and our own state, are reused where they are identical, which the digests of subtrees show. Where they differ in
+//! a few entries, peers get fingerprints of them and send only those few. Nothing of this is used as state or served to
+//! peers before it is complete and installed.
 
 use crate::checkpoint::{CheckpointError, staging};
 use crate::{Disk, Failure, Identity};
 use bytes::Bytes;
 use staging::Staging;
+use std::collections::BTreeMap;
 use synod_kernel::process::{KeyRange, Transfer};
 use synod_kernel::{Digest, Seq};
 use synod_state::map::{AssembleError, Assembler, Chunk, MerkleMap, Snapshot};
@@ -30,15 +32,21 @@ pub(super) struct Incoming<D: Disk> {
     staging: Option<Staging<D::File>>,
     /// Bytes of the chunks in that file.
     staged: u64,
+    /// The size of the bases of deltas.
+    base_bytes: usize,
+    /// The ranges that were reported as missing last, and the same with their fingerprints.
+    questions: BTreeMap<KeyRange, KeyRange>,
 }
 
 impl<D: Disk> Incoming<D> {
-    /// Starts to fetch a checkpoint, reusing its stored chunks, and what it has in common with `donors`.
+    /// Starts to fetch a checkpoint, reusing its stored chunks, and what it has in common with `donors`. Peers send
+    /// chunks of about `chunk_bytes`.
     pub(super) fn begin(
         disk: &D,
         identity: Identity,
         (seq, root): (Seq, Digest),
         donors: impl IntoIterator<Item = Snapshot>,
+        chunk_bytes: usize,
     ) -> Result<Self, CheckpointError> {
         let mut assembler = Assembler::new(root);
         donors.into_iter().for_each(|donor| assembler.reuse(donor));
@@ -57,7 +65,9 @@ impl<D: Disk> Incoming<D> {
             add(&mut assembler, root, &from, chunk);
         });
         let staging = unless_full(opened)?;
-        Ok(Self { seq, root, assembler, staging, staged })
+        // A peer's chunk reaches further than ours if entries were removed.
+        let base_bytes = chunk_bytes.saturating_add(chunk_bytes / 16);
+        Ok(Self { seq, root, assembler, staging, staged, base_bytes, questions: BTreeMap::new() })
     }
 
     /// Whether this is the checkpoint that is being fetched.
@@ -71,18 +81,40 @@ impl<D: Disk> Incoming<D> {
     }
 
     /// The progress of the transfer.
-    pub(super) fn transfer(&self) -> Transfer {
+    pub(super) fn transfer(&mut self) -> Transfer {
         let range = |(from, to): (&Bytes, Option<&Bytes>)| {
             KeyRange::new(from.clone(), to.cloned()).expect("missing ranges are not empty, and start and end with keys")
         };
-        let missing: Vec<KeyRange> = self.assembler.missing().take(MISSING_MAX).map(range).collect();
+        let question = |keys: KeyRange| {
+            let question = self.questions.get(&keys).cloned().unwrap_or_else(|| self.question(&keys));
+            (keys, question)
+        };
+        self.questions = self.assembler.missing().take(MISSING_MAX).map(range).map(question).collect();
+        let missing: Vec<KeyRange> = self.questions.values().cloned().collect();
         if missing.is_empty() { Transfer::Complete } else { Transfer::Missing(missing) }
+    }
+
+    /// What we have of older states at the beginning of a range.
+    fn base(&self, range: &KeyRange) -> Option<Chunk> {
+        self.assembler.base(range.from(), range.to().map(AsRef::as_ref), self.base_bytes)
+    }
+
+    /// A missing range, with the fingerprints of its base if it has one.
+    fn question(&self, keys: &KeyRange) -> KeyRange {
+        match self.base(keys) {
+            Some(base) => keys.clone().with_fingerprints(base.fingerprints(&self.root)),
+            None => keys.clone(),
+        }
     }
 
     /// Adds a chunk if it verifies, and stores it on the disk unless there are too many chunks that consist mostly of
     /// proof.
     pub(super) fn store(&mut self, range: &KeyRange, chunk: Bytes) -> Result<Transfer, CheckpointError> {
-        let Ok(decoded) = Chunk::decode(chunk.clone()) else { return Ok(Transfer::Refused) };
+        let decoded = match range.has_base().then(|| self.base(range)).flatten() {
+            Some(base) => Chunk::decode_against(chunk, &base),
+            None => Chunk::decode(chunk),
+        };
+        let Ok(decoded) = decoded else { return Ok(Transfer::Refused) };
         let Ok(verified) = decoded.verify(&self.root, range.from()) else { return Ok(Transfer::Refused) };
         match self.assembler.feed(&verified) {
             Ok(()) => {}
@@ -90,7 +122,7 @@ impl<D: Disk> Incoming<D> {
             Err(AssembleError::Superfluous) => return Ok(self.transfer()),
             Err(_) => return Ok(Transfer::Refused),
         }
-        self.keep(range, &chunk)?;
+        self.keep(range, &decoded.encode())?;
         Ok(self.transfer())
     }
 

@@ -123,12 +123,13 @@ fn state_moves_piece_by_piece_and_a_bad_piece_changes_nothing() {
     let (mut target, _, _) = open(&target_disk);
     run(&mut target, 1, b"wrong");
     checkpoint(&mut target, 1);
-    let (seq, from, range) = (Seq::new(3), ReplicaId::new(1), KeyRange::all());
-    let chunk = read(&mut source, seq, &range).unwrap();
+    let (seq, from) = (Seq::new(3), ReplicaId::new(1));
+    let begun = target.perform(Task::BeginTransfer { seq, root }).unwrap();
+    let Some(Report::TransferBegun { transfer: Transfer::Missing(missing), .. }) = begun else { panic!("{begun:?}") };
+    assert!(missing[0].is_all() && !missing[0].fingerprints().is_empty());
+    let (chunk, range) = (read(&mut source, seq, &missing[0]).unwrap(), missing[0].as_answered());
     let mut bad = chunk.to_vec();
     *bad.last_mut().unwrap() ^= 1;
-    let begun = Some(Report::TransferBegun { seq, transfer: Transfer::Missing(vec![range.clone()]) });
-    assert_eq!(target.perform(Task::BeginTransfer { seq, root }).unwrap(), begun);
     let store = |chunk: Bytes| Task::StoreChunk { from, seq, root, range: range.clone(), chunk };
     let stored = |transfer| Some(Report::ChunkStored { from, seq, range: range.clone(), transfer });
     assert_eq!(target.perform(store(bad.into())).unwrap(), stored(Transfer::Refused));

@@ -193,9 +193,20 @@ fn a_replica_that_speaks_and_answers_no_question_is_as_good_as_away() {
 
 #[test]
 fn a_liar_gains_nothing_by_answering_or_not() {
+    // If only the liar answers, there are two faults, and it is believed.
     for answering in [&[HONEST, LIAR][..], &[HONEST], &[]] {
         assert_eq!(fetched(&mut Bench::started(), &[(HONEST, 0), (LIAR, 8)], answering), [], "{answering:?}");
     }
+}
+
+#[test]
+fn what_a_liar_said_before_it_counted_as_away_does_not_count_afterwards() {
+    let (mut bench, said) = (Bench::started(), [(HONEST, 0), (LIAR, 8)]);
+    assert_eq!(fetched(&mut bench, &said, &[]), [], "no question gets out");
+    bench.hear(HONEST, Hint::Plain(paxos::Hint::Latest { nonce: 0, ballot: None }));
+    let (at, state) = (Seq::new(8), Digest::of("test", &8_u64.to_be_bytes()));
+    let lie = Progress { ballot: None, leads: false, misses: true, learned: at, checkpoint: at, state };
+    assert_eq!(bench.guard.believable(LIAR, lie).checkpoint, Seq::default());
 }
 
 #[test]

@@ -35,6 +35,8 @@ const SERVED_MAX: u32 = 2400;
 const ANSWER_BYTES: usize = 128;
 /// The same for a piece of state, which takes a turn of the service however small it is.
 const PIECE_BYTES_MIN: usize = 4096;
+/// The same for a piece that was compared with fingerprints, which may take the service as long as a full one.
+const COMPARED_BYTES_MIN: usize = 512 << 10;
 
 /// What each peer was given, and what it waits for.
 #[derive(Clone, Debug, Hash)]
@@ -95,9 +97,10 @@ impl Help {
     }
 
     /// Gives a peer a piece of state out of its share, or tells it that there is none.
-    fn send_piece(&mut self, peer: ReplicaId, seq: Seq, range: KeyRange, chunk: Option<Bytes>, out: &mut Out) {
-        self.throttle.charge(peer, chunk.as_ref().map_or(0, Bytes::len).max(PIECE_BYTES_MIN));
-        out.hint(Target::One(peer), Hint::Chunk { seq, range, chunk });
+    fn send_piece(&mut self, peer: ReplicaId, seq: Seq, range: &KeyRange, chunk: Option<Bytes>, out: &mut Out) {
+        let least = if range.has_base() && chunk.is_some() { COMPARED_BYTES_MIN } else { PIECE_BYTES_MIN };
+        self.throttle.charge(peer, chunk.as_ref().map_or(0, Bytes::len).max(least));
+        out.hint(Target::One(peer), Hint::Chunk { seq, range: range.as_answered(), chunk });
     }
 
     /// Keeps a report for the next interval if its author has used up its share. Returns whether it has.
@@ -175,7 +178,7 @@ impl Replica {
         }
         let Some((seq, range)) = self.help.wanted.remove(&peer) else { return };
         if seq > self.execution.executed() || !self.config.is_checkpoint(seq) {
-            return self.help.send_piece(peer, seq, range, None, out);
+            return self.help.send_piece(peer, seq, &range, None, out);
         }
         self.help.reading.insert(peer);
         out.ask(Task::ReadChunk { to: peer, seq, range });
@@ -196,7 +199,7 @@ impl Replica {
             let served = self.help.served.entry(to).or_insert(fresh);
             *served = if served.seq == seq { Served { idle: 0, ..*served } } else { fresh };
         }
-        self.help.send_piece(to, seq, range, chunk, out);
+        self.help.send_piece(to, seq, &range, chunk, out);
         if self.help.wanted.contains_key(&to) {
             self.read_wanted(to, out);
         }

@@ -13,7 +13,7 @@
 //! The others go on meanwhile, and their next checkpoints are not chased: a transfer ends with the state it was started
 //! for, unless so few peers still have that one that all of them may be faulty. Whoever is slow still has it.
 
-use crate::pbft::message::Hint;
+use crate::pbft::message::{CHUNK_MAX, Hint};
 use crate::pbft::replica::{Out, Replica};
 use crate::pbft::rule::{Rule, Timer};
 use crate::pbft::statement::Checkpoint;
@@ -33,6 +33,10 @@ const DOUBLINGS_MAX: u32 = 3;
 /// How often in a row a peer may send nothing in time before it counts as one that does not have the state. Behind a
 /// slow link all of them are late with their first pieces, and to begin anew would make them late again.
 const SILENT_MAX: u32 = 8;
+
+/// How often a peer may send nothing before it has sent a first piece, until it is asked without fingerprints: it may be
+/// of a release that does not know them.
+const IGNORED_MAX: u32 = 3;
 
 /// How many transfer timeouts pass, at most, before a peer that never had the state is asked again.
 const ROUNDS_MAX: u32 = 8;
@@ -87,6 +91,8 @@ struct Transfer {
     overdue: BTreeMap<ReplicaId, KeyRange>,
     /// How often pieces of each peer came late.
     late: BTreeMap<ReplicaId, u32>,
+    /// Who is asked without fingerprints.
+    plain: BTreeSet<ReplicaId>,
 }
 
 /// What is known of our own state while another one is fetched.
@@ -134,7 +140,7 @@ impl Transfer {
 
     /// Whether no piece is here yet.
     fn has_nothing(&self) -> bool {
-        self.missing == [KeyRange::all()]
+        self.missing.first().is_some_and(KeyRange::is_all)
     }
 
     /// A peer is of no use now. Who says again and again that it has nothing is asked less and less often.
@@ -145,6 +151,9 @@ impl Transfer {
             Failure::Empty => (SILENT_MAX, (*failures / SILENT_MAX + 1).min(ROUNDS_MAX)),
         };
         *failures = failures.saturating_add(silences);
+        if (IGNORED_MAX..SILENT_MAX).contains(failures) && !self.pace.contains_key(&peer) {
+            self.plain.insert(peer);
+        }
         self.left.insert(peer, rounds);
     }
 
@@ -161,7 +170,7 @@ impl Transfer {
     fn wanted(&self, peer: ReplicaId) -> Option<KeyRange> {
         if self.has_nothing() {
             let gave = self.checking.iter().any(|(from, _)| *from == peer);
-            return Some(KeyRange::all()).filter(|_| !gave);
+            return self.missing.first().filter(|_| !gave).cloned();
         }
         let is_under_way = |range: &KeyRange| {
             // The service may have cut it short meanwhile. A piece reaches as far as it does, from where it starts.
@@ -216,6 +225,7 @@ impl Replica {
             failures: BTreeMap::new(),
             overdue: BTreeMap::new(),
             late: BTreeMap::new(),
+            plain: BTreeSet::new(),
         });
         self.transfer.beginning += 1;
         out.ask(Task::BeginTransfer { seq, root });
@@ -270,7 +280,8 @@ impl Replica {
         let seq = transfer.seq();
         for peer in transfer.idle(own) {
             let Some(range) = transfer.wanted(peer) else { continue };
-            transfer.asked.insert(peer, range.clone());
+            let range = if transfer.plain.contains(&peer) { range.without_base() } else { range };
+            transfer.asked.insert(peer, range.as_answered());
             out.hint(Target::One(peer), Hint::FetchChunk { seq, range });
             let doublings = transfer.late.get(&peer).copied().unwrap_or_default();
             out.arm(Timer::Piece(seq, peer), self.config.transfer_timeout() * 2_u32.pow(doublings));
@@ -318,6 +329,9 @@ impl Replica {
         let Some(transfer) = self.transfer.current.as_mut().filter(is_fetching) else {
             return out.applied(Rule::IgnoreUnwanted);
         };
+        if range.has_base() {
+            transfer.plain.remove(&from);
+        }
         if transfer.asked.get(&from) == Some(&range) {
             transfer.asked.remove(&from);
             out.disarm(Timer::Piece(seq, from));
@@ -332,10 +346,11 @@ impl Replica {
         transfer.overdue.remove(&from);
         match chunk {
             Some(chunk) => {
-                transfer.pace.insert(from, chunk.len());
+                // The length of a delta says nothing about how much it brings.
+                transfer.pace.insert(from, if range.has_base() { CHUNK_MAX } else { chunk.len() });
                 transfer.failures.remove(&from);
                 // Everybody was asked for the first piece, and one is enough.
-                if range != KeyRange::all() || transfer.has_nothing() {
+                if !range.is_all() || transfer.has_nothing() {
                     transfer.checking.insert((from, range.clone()));
                     let root = transfer.certificate.statement().state;
                     out.ask(Task::StoreChunk { from, seq, root, range, chunk });

@@ -4,6 +4,7 @@
 
 use super::*;
 use crate::MemoryDisk;
+use crate::executor::CHUNK_BYTES;
 use std::collections::BTreeSet;
 
 const IDENTITY: Identity = Identity { cluster: [7; 32], replica: 3, incarnation: 0 };
@@ -21,7 +22,7 @@ fn content(version: u8) -> Snapshot {
 }
 
 fn begin(disk: &MemoryDisk, seq: u64, root: Digest) -> Result<Incoming<MemoryDisk>, CheckpointError> {
-    Incoming::begin(disk, IDENTITY, (Seq::new(seq), root), [])
+    Incoming::begin(disk, IDENTITY, (Seq::new(seq), root), [], PIECE_BYTES)
 }
 
 /// Fetches missing ranges, the last one first, until nothing is missing or the disk fails. Records the chunks that were
@@ -35,7 +36,8 @@ fn fetch(
     while let Transfer::Missing(ranges) = incoming.transfer() {
         let range = ranges.last().unwrap();
         let end = range.to().map(AsRef::as_ref);
-        let chunk = content.prove_range(range.from(), end, PIECE_BYTES).unwrap().encode();
+        let chunk = content.prove_range(range.from(), end, PIECE_BYTES).unwrap();
+        let chunk = chunk.encode_against(&content.root(), range.fingerprints());
         fetched.push(range.from().clone());
         assert_ne!(incoming.store(range, chunk)?, Transfer::Refused);
         stored.insert(range.from().clone());
@@ -116,6 +118,56 @@ fn pieces_of_an_older_checkpoint_serve_a_newer_one_and_are_bounded() {
     assert!(staging::staged(&disk).unwrap().iter().all(|&staged| staged > 8));
 }
 
+/// Fetches `new` with the help of `old`. The bytes that came, and those of the questions.
+fn traffic(disk: &MemoryDisk, old: Snapshot, new: &Snapshot) -> (usize, usize) {
+    let root = new.root();
+    let mut incoming = Incoming::begin(disk, IDENTITY, (Seq::new(5), root), [old], CHUNK_BYTES).unwrap();
+    let (mut received, mut sent) = (0, 0);
+    while let Transfer::Missing(ranges) = incoming.transfer() {
+        let range = &ranges[0];
+        let chunk = new.prove_range(range.from(), range.to().map(AsRef::as_ref), CHUNK_BYTES).unwrap();
+        let delta = chunk.encode_against(&root, range.fingerprints());
+        (received, sent) = (received + delta.len(), sent + range.fingerprints().len());
+        assert_ne!(incoming.store(&range.as_answered(), delta).unwrap(), Transfer::Refused);
+    }
+    assert_eq!(incoming.finish().seal(), *new);
+    (received, sent)
+}
+
+#[test]
+fn who_missed_a_hundredth_of_the_keys_receives_less_than_three_hundredths_of_the_state() {
+    const KEYS: u64 = 20_000;
+    let scatter = |number: u64| number.wrapping_mul(0x9e37_79b9_7f4a_7c15);
+    let keys: [&dyn Fn(u64) -> Vec<u8>; 2] =
+        [&|number| format!("key/{number:08}").into(), &|number| scatter(number).to_be_bytes().into()];
+    for key in keys {
+        let value = |number: u64| number.to_le_bytes().repeat(32);
+        let mut map = MerkleMap::new();
+        (0..KEYS).for_each(|number| drop(map.insert(&key(number), &value(number)).unwrap()));
+        let old = map.seal();
+        for change in 0..KEYS / 100 {
+            let number = (scatter(change) >> 32) % KEYS;
+            match change % 4 {
+                0 => drop(map.remove(&key(number))),
+                1 => drop(map.insert(&[key(number), b"new".into()].concat(), &value(KEYS + change)).unwrap()),
+                _ => drop(map.insert(&key(number), &value(KEYS + change)).unwrap()),
+            }
+        }
+        let (new, disk) = (map.seal(), MemoryDisk::new());
+        let size: usize = new.range(&[], None).map(|(key, value)| key.len() + value.len()).sum();
+        let (received, sent) = traffic(&disk, old, &new);
+        assert!(100 * received < 3 * size && 100 * sent < 4 * size, "{received} came and {sent} went, of {size}");
+    }
+}
+
+#[test]
+fn what_came_as_a_delta_is_there_after_a_crash_without_its_base() {
+    let (disk, new) = (MemoryDisk::new(), content(2));
+    let (received, _) = traffic(&disk, content(1), &new);
+    assert!(received < PIECE_BYTES, "{received}");
+    assert_eq!(begin(&disk, 5, new.root()).unwrap().transfer(), Transfer::Complete);
+}
+
 #[test]
 fn a_full_disk_costs_only_what_a_crash_would_have_saved() {
     let content = content(1);
@@ -125,7 +177,8 @@ fn a_full_disk_costs_only_what_a_crash_would_have_saved() {
     fetch(&mut incoming, &content, &mut Vec::new(), &mut BTreeSet::new()).unwrap();
     assert_eq!(incoming.finish().seal(), content);
     disk.set_capacity(Some(0));
-    assert_eq!(begin(&disk, 6, content.root()).unwrap().transfer(), Transfer::Missing(vec![KeyRange::all()]));
+    let transfer = begin(&disk, 6, content.root()).unwrap().transfer();
+    assert!(matches!(transfer, Transfer::Missing(missing) if missing[0].is_all()));
 }
 
 /// A peer sends one entry at a time, with a proof of thirty times its size.
@@ -146,7 +199,7 @@ fn pieces_take_no_more_than_twice_what_is_in_them_and_a_little() {
     assert!(2 * sent > 3 * PROOFS_MAX, "{sent}");
     assert!((PROOFS_MAX..=PROOFS_MAX + 2 * 40 * 1500).contains(&incoming.staged), "{}", incoming.staged);
     assert_eq!(incoming.finish().seal(), content);
-    let again = begin(&disk, 5, content.root()).unwrap();
+    let mut again = begin(&disk, 5, content.root()).unwrap();
     assert!(again.staged > PROOFS_MAX && again.transfer() != Transfer::Complete);
 }
 
@@ -157,6 +210,6 @@ fn pieces_of_somebody_else_are_not_ours() {
     let mut incoming = begin(&disk, 5, content.root()).unwrap();
     fetch(&mut incoming, &content, &mut Vec::new(), &mut BTreeSet::new()).unwrap();
     let other = Identity { replica: 2, ..IDENTITY };
-    let incoming = Incoming::begin(&disk, other, (Seq::new(5), content.root()), []).unwrap();
+    let mut incoming = Incoming::begin(&disk, other, (Seq::new(5), content.root()), [], PIECE_BYTES).unwrap();
     assert_eq!(incoming.transfer(), Transfer::Missing(vec![KeyRange::all()]));
 }

@@ -164,3 +164,14 @@ fn the_busier_the_cluster_the_fewer_pieces_but_more_than_clients_write() {
     assert_eq!(pieces_after(&mut replica, 0, 0), 64, "only the last interval counts");
     assert!(replica.help.has_share(PEER), "pieces take nothing from the share for decisions");
 }
+
+#[test]
+fn a_delta_counts_like_a_full_piece() {
+    let (mut replica, ..) = replica(5);
+    let (range, mut pieces) = (later().with_fingerprints(Bytes::from_static(b"what it has")), 0);
+    while !reads(&mut replica, |it, out| it.on_fetch_chunk(PEER, SEQ, range.clone(), out)).is_empty() {
+        replica.on_chunk_read(PEER, SEQ, range.clone(), Some(Bytes::from_static(b"delta")), &mut Out::default());
+        pieces += 1;
+    }
+    assert_eq!(pieces, 128);
+}
