@@ -34,8 +34,8 @@ const DOUBLINGS_MAX: u32 = 3;
 /// slow link all of them are late with their first pieces, and to begin anew would make them late again.
 const SILENT_MAX: u32 = 8;
 
-/// How often a peer may send nothing before it has sent a first piece, until it is asked without fingerprints: it may be
-/// of a release that does not know them.
+/// After so many timeouts without a first piece, a peer is asked without fingerprints: it may be of a release that does
+/// not know them.
 const IGNORED_MAX: u32 = 3;
 
 /// How many transfer timeouts pass, at most, before a peer that never had the state is asked again.
