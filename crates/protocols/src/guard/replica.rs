@@ -403,7 +403,7 @@ impl<P: PaxosLike> Process for Guarded<P> {
     }
 
     fn later_kind(hint: &Hint) -> Option<u8> {
-        // No release that knows only the first kind expects any of these behind a guard.
+        // Earlier guards refuse all of Paxos's later hints as malformed, also those that plain Paxos sends as `LATER`.
         matches!(hint, Hint::Plain(plain) if P::later_kind(plain).is_some()).then_some(frame::LATER_2)
     }
 
