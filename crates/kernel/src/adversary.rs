@@ -25,6 +25,7 @@ use crate::{Digest, Domain, Membership};
 use alloc::collections::BTreeMap;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
+use bytes::Bytes;
 use core::fmt;
 use core::hash::{Hash, Hasher};
 use core::time::Duration;
@@ -154,6 +155,10 @@ impl<P: Process> Adversary<P> for Honest {}
 pub struct Puppets<P> {
     cores: BTreeMap<ReplicaId, P>,
     signers: BTreeMap<ReplicaId, Arc<dyn Signer>>,
+    /// The keys of the clients that some replicas have in their folders.
+    clients: BTreeMap<ReplicaId, Arc<dyn Signer>>,
+    /// Operations of the service that an attacker would like to have executed.
+    operations: Arc<[Bytes]>,
     domain: Domain,
     membership: Membership,
 }
@@ -161,7 +166,8 @@ pub struct Puppets<P> {
 impl<P: Process> Puppets<P> {
     /// No puppets yet.
     pub fn new(domain: Domain, membership: Membership) -> Self {
-        Self { cores: BTreeMap::new(), signers: BTreeMap::new(), domain, membership }
+        let (signers, clients) = (BTreeMap::new(), BTreeMap::new());
+        Self { cores: BTreeMap::new(), signers, clients, operations: Arc::default(), domain, membership }
     }
 
     /// Makes a replica faulty: its state machine and its key now belong to the adversary.
@@ -170,11 +176,33 @@ impl<P: Process> Puppets<P> {
         self.signers.insert(id, signer);
     }
 
+    /// Gives the adversary the key of the client that a faulty replica has in its folder.
+    pub fn give_client(&mut self, id: ReplicaId, signer: Arc<dyn Signer>) {
+        self.clients.insert(id, signer);
+    }
+
+    /// The key of the client that a faulty replica has in its folder, if it has one.
+    pub fn client(&self, at: ReplicaId) -> Option<&dyn Signer> {
+        self.clients.get(&at).map(|signer| &**signer)
+    }
+
+    /// Tells the adversary which operations of the service would do harm.
+    pub fn teach(&mut self, operations: Vec<Bytes>) {
+        self.operations = operations.into();
+    }
+
+    /// The operations of the service that would do harm, as far as the adversary was told.
+    pub fn operations(&self) -> &[Bytes] {
+        &self.operations
+    }
+
     /// The same replicas with other state machines: for attacks on what a wrapper contains.
     pub fn map<Q>(&self, core: impl Fn(&P) -> Q) -> Puppets<Q> {
         Puppets {
             cores: self.cores.iter().map(|(&id, own)| (id, core(own))).collect(),
             signers: self.signers.clone(),
+            clients: self.clients.clone(),
+            operations: self.operations.clone(),
             domain: self.domain,
             membership: self.membership,
         }
@@ -288,6 +316,10 @@ impl<P: Process, A: Adversary<P>> Process for Corrupted<P, A> {
 
     fn rule_names() -> Vec<&'static str> {
         P::rule_names()
+    }
+
+    fn keeps_vows() -> bool {
+        false
     }
 
     fn is_later(hint: &P::Hint) -> bool {

@@ -3,10 +3,13 @@
 //! The gate stands between a step's effects and the world. The driver feeds it effects in order, does what comes
 //! back, writes the log commands in order, and tells the gate how many of them are durable; group commit falls
 //! out of that. The gate does no I/O and knows no protocol.
+//!
+//! No vow passes unrecorded, whoever wrote the effects: if a vow is to be sent and the log does not hold it, the gate
+//! records it first.
 
 use crate::codec::{Encode, Writer};
 use crate::digest::Digest;
-use crate::process::{Effect, Process, Record, Task};
+use crate::process::{Effect, Message, Process, Record, Task};
 use alloc::collections::{BTreeSet, VecDeque};
 use alloc::vec::Vec;
 
@@ -27,7 +30,7 @@ pub enum LogCommand {
 pub enum Admitted<P: Process> {
     /// It may happen now.
     Now(Effect<P>),
-    /// It is a command to the log.
+    /// It is a command to the log, or a vow that waits for this command, which records it.
     Log(LogCommand),
     /// It waits for the log.
     Held,
@@ -50,6 +53,8 @@ pub struct Gate<P: Process> {
     durable: u64,
     /// The vows in the log, so that repeating one costs no record. Reset by compaction, hence bounded by the log.
     recorded: BTreeSet<Digest>,
+    /// The latest of them. It is usually sent next, and need not be encoded and hashed again for that.
+    latest: Option<P::Vow>,
 }
 
 fn fingerprint(record: &[u8]) -> Digest {
@@ -68,26 +73,25 @@ impl<P: Process> Gate<P> {
     pub fn new(records: &[Record<P>]) -> Self {
         let vows = records.iter().filter(|record| matches!(record, Record::Vow(_)));
         let recorded = vows.map(|record| fingerprint(&record.to_bytes())).collect();
-        Self { waiting: VecDeque::new(), waiting_tasks: 0, commanded: 0, durable: 0, recorded }
+        Self { waiting: VecDeque::new(), waiting_tasks: 0, commanded: 0, durable: 0, recorded, latest: None }
     }
 
     /// Takes the next effect of a step.
     pub fn admit(&mut self, effect: Effect<P>) -> Admitted<P> {
         match effect {
-            Effect::Persist(record) => {
-                let mut writer = Writer::with_room(RECORD_BYTES);
-                record.encode(&mut writer);
-                let bytes = writer.into_bytes();
-                if matches!(record, Record::Vow(_)) && !self.recorded.insert(fingerprint(&bytes)) {
-                    return Admitted::Elided;
-                }
-                self.commanded += 1;
-                Admitted::Log(LogCommand::Append(bytes))
+            Effect::Persist(record) => self.record(record),
+            Effect::Send { message: Message::Vow(ref vow), .. }
+                if P::keeps_vows() && self.latest.as_ref() != Some(vow) =>
+            {
+                let recorded = self.record(Record::Vow(vow.clone()));
+                let sent = self.outward(effect);
+                if let Admitted::Log(_) = recorded { recorded } else { sent }
             }
             Effect::Compact(records) => {
                 let kept: Vec<Vec<u8>> = records.iter().map(Encode::to_bytes).collect();
                 let vows = records.iter().zip(&kept).filter(|(record, _)| matches!(record, Record::Vow(_)));
                 self.recorded = vows.map(|(_, bytes)| fingerprint(bytes)).collect();
+                self.latest = None;
                 self.commanded += 1;
                 Admitted::Log(LogCommand::Replace(kept))
             }
@@ -97,6 +101,21 @@ impl<P: Process> Gate<P> {
                 Admitted::Now(effect)
             }
         }
+    }
+
+    /// The command that appends a record, unless it is a vow that the log holds.
+    fn record(&mut self, record: Record<P>) -> Admitted<P> {
+        let mut writer = Writer::with_room(RECORD_BYTES);
+        record.encode(&mut writer);
+        let bytes = writer.into_bytes();
+        if let Record::Vow(vow) = record {
+            self.latest = Some(vow);
+            if !self.recorded.insert(fingerprint(&bytes)) {
+                return Admitted::Elided;
+            }
+        }
+        self.commanded += 1;
+        Admitted::Log(LogCommand::Append(bytes))
     }
 
     fn outward(&mut self, effect: Effect<P>) -> Admitted<P> {

@@ -109,6 +109,12 @@ pub trait Process: Clone + Debug + Hash + Send + 'static {
         Vec::new()
     }
 
+    /// Whether its vows bind it, so that the [`Gate`](crate::gate::Gate) lets none leave unrecorded. Only a
+    /// [`Corrupted`](crate::adversary::Corrupted) replica says no: it could not start again from a log of its lies.
+    fn keeps_vows() -> bool {
+        true
+    }
+
     /// The highest place at which something may have been decided with the help of this replica, as far as it can still
     /// count. None as long as it may have forgotten any, or if its protocol cannot tell.
     ///

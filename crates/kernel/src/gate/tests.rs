@@ -71,7 +71,7 @@ fn inward() -> Vec<Effects> {
 
 #[test]
 fn nothing_waits_when_nothing_is_owed() {
-    let mut gate = gate();
+    let mut gate = Gate::new(&[Record::Vow(vote(1, 1))]);
     for effect in outward().into_iter().chain(inward()) {
         assert_eq!(gate.admit(effect.clone()), Admitted::Now(effect));
     }
@@ -91,7 +91,18 @@ fn outward_effects_wait_for_every_earlier_record_and_keep_their_order() {
     assert_eq!(released(&mut gate), outward());
     gate.durable(2);
     assert_eq!(released(&mut gate), [say(2)]);
-    assert_eq!(gate.admit(say(3)), Admitted::Now(say(3)));
+    assert_eq!(gate.admit(say(1)), Admitted::Now(say(1)));
+}
+
+#[test]
+fn a_vow_that_the_log_does_not_hold_is_recorded_before_it_leaves() {
+    let mut gate = gate();
+    assert_eq!(gate.admit(say(1)), appended(1));
+    assert_eq!(gate.release(), None);
+    gate.durable(1);
+    assert_eq!(released(&mut gate), [say(1)]);
+    gate.admit(Effect::Compact(Vec::new()));
+    assert_eq!(gate.admit(say(1)), appended(1), "the log holds it no longer");
 }
 
 #[test]
@@ -295,6 +306,7 @@ fn any_schedule_agrees_with_the_model() {
                     repeated += usize::from(gate.commanded() == before);
                     model.admit(&mut gate, say(seq));
                 }
+                3 if chooser.choose("unrecorded", 2) == 0 => model.admit(&mut gate, say(seq)),
                 3 => model.admit(&mut gate, fact(seq)),
                 4 => model.admit(&mut gate, hint(seq)),
                 5 => model.admit(&mut gate, Effect::Disarm(1)),

@@ -1,4 +1,4 @@
-//! How a process speaks. There is no raw send here, so a vow cannot leave unrecorded.
+//! How a process speaks.
 
 use super::{Effect, Message, Note, Process, Record, Target, Task};
 use crate::id::ReplicaId;
@@ -7,8 +7,8 @@ use crate::request::Request;
 use alloc::vec::Vec;
 use core::time::Duration;
 
-/// Where a step writes its effects. The only ways to speak are [`vow`](Outbox::vow) and [`hint`](Outbox::hint): a
-/// vow cannot leave unrecorded, because no method does that.
+/// Where a step writes its effects. A protocol speaks by [`vow`](Outbox::vow) and [`hint`](Outbox::hint). However the
+/// effects were written, the [`Gate`](crate::gate::Gate) lets no vow leave unrecorded.
 #[derive(Clone, Debug, Hash)]
 pub struct Outbox<P: Process> {
     effects: Vec<Effect<P>>,
@@ -70,6 +70,10 @@ impl<P: Process> Outbox<P> {
     /// Tells the operator something.
     pub fn note(&mut self, note: Note) {
         self.effects.push(Effect::Note(note));
+    }
+    /// The effects so far.
+    pub fn effects(&self) -> &[Effect<P>] {
+        &self.effects
     }
     /// Takes the effects out.
     pub fn drain(&mut self) -> Vec<Effect<P>> {

@@ -378,6 +378,11 @@ impl Process for Toy {
     type Rule = Rule;
     type Settled = ();
 
+    /// Otherwise the gate would mend [`Defect::SendsFirst`], and the checker would see nothing.
+    fn keeps_vows() -> bool {
+        false
+    }
+
     fn step(&mut self, input: Input<Self>, out: &mut Outbox<Self>) {
         if self.defect == Defect::Scribbles && !matches!(input, Input::Start { .. }) {
             out.remember(Hint::Executed(self.asked));
