@@ -104,11 +104,18 @@ impl Site {
         self.listeners[position].0.local_addr().unwrap()
     }
 
+    /// The options with which a replica listens on its ports.
+    pub(crate) fn options(&self, position: usize) -> ReplicaOptions {
+        let (peers, admin) = &self.listeners[position];
+        let mut options = ReplicaOptions::new(pbft::PROTOCOL);
+        options.listener = Some(peers.try_clone().unwrap());
+        options.admin_listener = Some(admin.try_clone().unwrap());
+        options
+    }
+
     /// Runs a replica on this thread.
     pub(crate) fn run(&self, position: usize, shutdown: Shutdown) -> Result<(), RunError> {
-        let (peers, admin) = &self.listeners[position];
-        let (peers, admin) = (peers.try_clone().unwrap(), admin.try_clone().unwrap());
-        run(self.folder(position), (peers, admin), u32::MAX, shutdown, Box::new(measure))
+        run(self.folder(position), self.options(position), u32::MAX, shutdown, Box::new(measure))
     }
 
     /// Starts a replica that tolerates any number of offences by its peers.
@@ -139,9 +146,8 @@ impl Site {
 
     fn start_in(&self, folder: PathBuf, position: usize, offences_free: u32, gauge: Gauge) -> Running {
         let (handle, shutdown) = shutdown();
-        let (peers, admin) = &self.listeners[position];
-        let (peers, admin) = (peers.try_clone().unwrap(), admin.try_clone().unwrap());
-        let thread = thread::spawn(move || run(&folder, (peers, admin), offences_free, shutdown, gauge));
+        let options = self.options(position);
+        let thread = thread::spawn(move || run(&folder, options, offences_free, shutdown, gauge));
         Running { handle, thread }
     }
 
@@ -198,21 +204,18 @@ fn copy_folder(from: &Path, to: &Path) {
 
 fn run(
     folder: &Path,
-    (peers, admin): (TcpListener, TcpListener),
+    mut options: ReplicaOptions,
     offences_free: u32,
     shutdown: Shutdown,
     gauge: Gauge,
 ) -> Result<(), RunError> {
     let folder = ReplicaFolder::open(folder)?;
-    let mut options = ReplicaOptions::new(pbft::PROTOCOL);
-    options.listener = Some(peers);
-    options.admin_listener = Some(admin);
     options.log.segment_bytes = 1 << 20;
     options.inspection.interval = Duration::from_millis(100);
     options.limits.offences_free = offences_free;
     run_measured(&folder, build, Arc::new(Counter), options, shutdown, gauge)
 }
 
-fn build(cluster: &Cluster, _: ReplicaId, signer: Arc<dyn Signer>) -> Replica {
+pub(crate) fn build(cluster: &Cluster, _: ReplicaId, signer: Arc<dyn Signer>) -> Replica {
     Replica::new(Config::new(*cluster.scope(), cluster.descriptor().parameters, signer))
 }

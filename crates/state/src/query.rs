@@ -5,9 +5,10 @@
 //! batches are executed, replicas answer from different states, so that results may differ. Then the client asks for
 //! the state at a number that is new enough, which is the same everywhere.
 //!
-//! If replicas cannot answer so, the client has the operation ordered, like any other.
+//! If replicas cannot answer so, the client has the operation ordered, like any other. [`waiting`] is their side.
 
 mod stale;
+pub mod waiting;
 
 pub use stale::StaleReading;
 

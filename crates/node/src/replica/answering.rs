@@ -1,9 +1,7 @@
 //! Answers reads that are not ordered, on the thread that runs the service.
 //!
-//! A question for a current state waits until everything is executed that this replica had prepared when it came. Under
-//! load the replicas then answer from different states, so clients go on to ask for one particular state. To have it
-//! when they do, the last few are kept for as long as anybody asks. A state shares all data with the next one, but for
-//! what was written.
+//! [`Waiting`] decides from which state. A state that is kept for that shares all data with the next one, but for what
+//! was written.
 //!
 //! Batches do not wait for questions, whatever these ask for: the thread does a little for a question between two of
 //! its tasks, and clients take turns.
@@ -13,17 +11,12 @@ use bytes::Bytes;
 use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
+use synod_kernel::Seq;
 use synod_kernel::request::MAX_RESULT_BYTES;
-use synod_kernel::{ClientId, Seq};
+use synod_state::query::waiting::Waiting;
 use synod_state::query::{SHORT_RESULT, Seen, Shown};
 use synod_state::{Service, StateMachine};
 
-/// States that are kept.
-const STATES_MAX: usize = 32;
-/// After so many batches without a question no states are kept.
-const QUIET_MAX: u32 = 256;
-/// Questions of one client that wait, at most: two for each connection that it may have.
-const WAITING_EACH: usize = 128;
 /// Bytes that each result takes in a frame besides its own.
 const RESULT_BYTES: usize = 8;
 /// How long a question is worked on before the next task.
@@ -35,13 +28,9 @@ const EFFORT_MAX: Duration = Duration::from_millis(100);
 pub(super) struct Answering<M> {
     queries: Arc<Queries>,
     /// Until a state is there and may be shown.
-    waiting: VecDeque<Question>,
+    waiting: Waiting<Question, Service<M>>,
     /// Until it is their turn.
     ready: VecDeque<Ready<M>>,
-    /// The newest is last.
-    states: VecDeque<(Seq, Service<M>)>,
-    /// Batches since the last question.
-    quiet: u32,
 }
 
 /// A question, and the state that it is answered from.
@@ -56,81 +45,63 @@ struct Ready<M> {
 }
 
 impl<M: StateMachine> Answering<M> {
-    pub(super) fn new(queries: Arc<Queries>) -> Self {
-        Self { queries, waiting: VecDeque::new(), ready: VecDeque::new(), states: VecDeque::new(), quiet: 0 }
+    /// For a service that has executed everything up to `executed`.
+    pub(super) fn new(queries: Arc<Queries>, executed: Seq) -> Self {
+        Self { queries, waiting: Waiting::new(executed), ready: VecDeque::new() }
     }
 
-    /// A question has come. The service has executed everything up to `executed`.
-    pub(super) fn take(&mut self, question: Question, executed: Seq, service: &Service<M>) {
-        self.quiet = 0;
-        if self.states.is_empty() {
-            self.states.push_back((executed, service.clone()));
-        }
-        // Enough others have prepared a state that a client has reason to ask for. Perhaps a liar has named this one.
-        let is_far = question.exact().is_some_and(|at| at > question.frontier.max(executed));
-        if is_far || self.held_for(question.client) >= WAITING_EACH {
-            return question.answer(None);
-        }
-        self.waiting.push_back(question);
+    /// A question has come.
+    pub(super) fn take(&mut self, question: Question, service: &Service<M>) {
+        let need = question.need;
+        self.waiting.add(question, need, service);
         self.go_through();
     }
 
     /// The service has executed everything up to `executed`, and nothing further.
     pub(super) fn advance(&mut self, executed: Seq, service: &Service<M>) {
-        if self.states.is_empty() {
-            return;
-        }
-        self.quiet += 1;
-        if self.quiet > QUIET_MAX && self.waiting.is_empty() {
-            return self.states.clear();
-        }
-        if self.states.len() >= STATES_MAX {
-            self.states.pop_front();
-        }
-        self.states.push_back((executed, service.clone()));
+        self.waiting.advance(executed, service);
         self.go_through();
     }
 
     /// Another state has taken the place of the service's.
     pub(super) fn replace(&mut self, executed: Seq, service: &Service<M>) {
-        self.states.clear();
-        if !self.waiting.is_empty() {
-            self.states.push_back((executed, service.clone()));
-            self.go_through();
-        }
+        self.waiting.replace(executed, service);
+        self.go_through();
     }
 
-    /// Finds a state for each question that waits, if there is one that may be shown.
+    /// Finds a state for each question that waits, if there is one that may be shown, and refuses those that have
+    /// waited for too long.
     pub(super) fn go_through(&mut self) {
-        if self.waiting.is_empty() {
+        if self.waiting.deadline().is_none() {
             return;
         }
-        let shown = self.queries.shown(true);
-        for _ in 0..self.waiting.len() {
-            let Some(question) = self.waiting.pop_front() else { break };
-            let wanted = question.exact().unwrap_or(question.frontier);
-            let newest = self.states.iter().rev().find(|(seq, _)| *seq <= shown);
-            let state = match question.exact() {
-                Some(at) => self.states.iter().find(|(seq, _)| *seq == at),
-                None => newest,
-            };
-            match state.filter(|(seq, _)| (wanted..=shown).contains(seq)) {
-                Some((seq, state)) => self.ready.push_back(Ready::new(question, *seq, state.clone())),
-                // It was executed before anybody asked, and is not kept.
-                None if newest.is_some_and(|(seq, _)| *seq > wanted) => question.answer(None),
-                None => self.waiting.push_back(question),
+        for (question, state) in self.waiting.take_settled(self.queries.shown(true), self.queries.now()) {
+            match state {
+                Some((seq, state)) => self.ready.push_back(Ready::new(question, seq, state)),
+                None => question.answer(None),
             }
         }
-        self.queries.shown(!self.waiting.is_empty());
+        self.queries.shown(self.waiting.deadline().is_some());
     }
 
-    /// Whether there is nothing to do until the next task or question.
-    pub(super) fn is_idle(&self) -> bool {
-        self.ready.is_empty()
+    /// For how long there is nothing to do unless a task or a question comes. None if that may be for ever.
+    pub(super) fn idle_for(&self) -> Option<Duration> {
+        let left = self.waiting.deadline().map(|deadline| deadline.saturating_sub(self.queries.now()));
+        if self.ready.is_empty() { left } else { Some(Duration::ZERO) }
     }
 
-    /// Works on the next question for a moment.
+    /// Refuses the questions whose time is over, and works on the next one for a moment.
     pub(super) fn go_on(&mut self) {
+        if self.idle_for() != Some(Duration::ZERO) {
+            return;
+        }
+        let now = self.queries.now();
+        if self.waiting.deadline().is_some_and(|deadline| deadline <= now) {
+            self.go_through();
+        }
+        while self.ready.front().is_some_and(|ready| ready.results.is_empty() && ready.question.need.deadline <= now) {
+            self.ready.pop_front().into_iter().for_each(|late| late.question.answer(None));
+        }
         let Some(ready) = self.ready.front_mut() else { return };
         if !ready.go_on() {
             return;
@@ -141,11 +112,6 @@ impl<M: StateMachine> Answering<M> {
         if let Some(other) = self.ready.iter().position(|ready| ready.question.client != client) {
             self.ready.rotate_left(other);
         }
-    }
-
-    fn held_for(&self, client: ClientId) -> usize {
-        let ready = self.ready.iter().map(|ready| &ready.question);
-        self.waiting.iter().chain(ready).filter(|other| other.client == client).count()
     }
 }
 

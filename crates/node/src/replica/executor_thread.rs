@@ -18,7 +18,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::mpsc::{self, TryRecvError};
+use std::sync::mpsc::{self, RecvTimeoutError};
 use std::thread::{self, JoinHandle};
 use std::time::Instant;
 use synod_kernel::{Executed, Fate, Report, Task};
@@ -90,6 +90,7 @@ impl ExecutorThread {
         let (held, stopped) = (VecDeque::new(), stop.clone());
         // Nobody knows what has changed in the state that was loaded.
         notifier.changed(executor.executed());
+        let answering = Answering::new(queries, executor.executed());
         let worker = Worker {
             executor,
             saves,
@@ -100,7 +101,7 @@ impl ExecutorThread {
             metrics,
             notifier,
             differences: Differences::default(),
-            answering: Answering::new(queries),
+            answering,
         };
         let executor = thread::Builder::new().name("executor".to_owned()).spawn(move || worker.run(&given))?;
         let (work, executor, saver) = (Some(work), Some(executor), Some(saver));
@@ -176,21 +177,21 @@ impl<M: StateMachine, D: Disk> Worker<M, D> {
     fn run(mut self, given: &mpsc::Receiver<Work>) -> Ended {
         self.measure();
         loop {
-            let work = match self.answering.is_idle() {
-                true => given.recv().map_err(|_| TryRecvError::Disconnected),
-                false => given.try_recv(),
+            let work = match self.answering.idle_for() {
+                None => given.recv().map_err(RecvTimeoutError::from),
+                Some(time) => given.recv_timeout(time),
             };
             match work {
                 Ok(Work::Task(since, task)) => self.held.push_back((since, task)),
                 Ok(Work::Answer(question)) => {
-                    self.answering.take(question, self.executor.executed(), self.executor.service());
+                    self.answering.take(question, self.executor.service());
                     // However many questions come, they are worked on between tasks only.
                     continue;
                 }
                 Ok(Work::Show) => self.answering.go_through(),
                 Ok(Work::Saved(saved)) => self.keep(saved)?,
-                Ok(Work::End) | Err(TryRecvError::Disconnected) => return Ok(()),
-                Err(TryRecvError::Empty) => {}
+                Ok(Work::End) | Err(RecvTimeoutError::Disconnected) => return Ok(()),
+                Err(RecvTimeoutError::Timeout) => {}
             }
             self.perform_held()?;
             self.answering.go_on();

@@ -196,7 +196,7 @@ impl Sink for Ingress {
                 self.verify(origin, Content::Message, frame.slice(HEADER_BYTES..), permits);
                 return Ok(());
             }
-            Err(Foreign::Kind(QUERY)) => return self.shared.queries.take(origin, frame.slice(HEADER_BYTES..), permits),
+            Err(Foreign::Kind(QUERY)) => return self.shared.queries.take(origin, frame.slice(HEADER_BYTES..)),
             Err(Foreign::Kind(kind @ (FOLLOW | CHANGED | DISK | FETCHED | PROCESS))) => {
                 return self.take_numbered(origin, kind, &frame[HEADER_BYTES..]);
             }

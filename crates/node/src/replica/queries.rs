@@ -4,21 +4,25 @@
 //!
 //! * what this replica has *prepared*, after each step and before any message leaves. So whoever sees a decision that
 //!   this replica helped to make, and asks then, is answered from a state that has it.
-//! * which states may be *shown*: those whose batches it executed because of votes that are durable. It counts its own
-//!   votes before they are. If it showed a state then, and lost power, others could decide something else there.
+//! * which states may be *shown*: see [`Visible`].
+//!
+//! A read leaves the budget for frames as soon as it is decoded, and is counted in the [`Budget`] for reads instead.
 
 use super::executor_thread::Work;
-use crate::transport::{Origin, Permits, Refusal, Weight};
+use crate::transport::{Origin, Refusal, Weight};
 use bytes::Bytes;
-use std::collections::VecDeque;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, OnceLock, mpsc};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError, mpsc};
+use std::time::{Duration, Instant};
 use synod_kernel::frame::{FrameKind, Header, QUERY};
 use synod_kernel::{Address, ClientId, Domain, ReplicaId, Seq};
 use synod_state::plain;
-use synod_state::query::NEWEST;
+use synod_state::query::waiting::{Budget, Need, Visible};
 use synod_state::query::{Query, Seen, Told};
 
+/// Bytes that a read takes in memory besides its frame, about, and that each of its operations takes.
+const READ_BYTES: usize = 512;
+const OPERATION_BYTES: usize = 2 * size_of::<Bytes>();
 /// What is told as long as nothing may be answered.
 const NOTHING: u64 = u64::MAX;
 
@@ -31,13 +35,15 @@ pub(super) struct Queries {
     /// Whether questions wait for a state that may be shown.
     is_awaited: AtomicBool,
     service: OnceLock<mpsc::Sender<Work>>,
+    budget: Arc<Mutex<Budget>>,
+    /// From when on the time is counted.
+    begun: Instant,
 }
 
 /// What the thread of the protocol tells.
 pub(super) struct Progress {
     queries: Arc<Queries>,
-    /// The batches that were handed to the service, each with the log commands that must be durable before it counts.
-    executing: VecDeque<(Seq, u64)>,
+    visible: Visible,
 }
 
 /// A query of a client, and what it takes to answer it.
@@ -46,13 +52,26 @@ pub(super) struct Question {
     pub(super) client: ClientId,
     /// What.
     pub(super) query: Query,
-    /// What the state must have at least.
-    pub(super) frontier: Seq,
+    /// Which state answers it, and until when.
+    pub(super) need: Need,
     /// Who answers.
     pub(super) id: ReplicaId,
     header: Header,
     origin: Arc<Origin>,
-    _permits: Permits,
+    _share: Share,
+}
+
+/// The room that a read takes in the budget, until this is dropped.
+struct Share {
+    budget: Arc<Mutex<Budget>>,
+    client: ClientId,
+    bytes: usize,
+}
+
+impl Drop for Share {
+    fn drop(&mut self) {
+        self.budget.lock().unwrap_or_else(PoisonError::into_inner).give_back(self.client, self.bytes);
+    }
 }
 
 impl Queries {
@@ -66,6 +85,8 @@ impl Queries {
             shown: AtomicU64::new(0),
             is_awaited: AtomicBool::new(false),
             service: OnceLock::new(),
+            budget: Arc::default(),
+            begun: Instant::now(),
         }
     }
 
@@ -82,8 +103,8 @@ impl Queries {
 
     /// States up to this one may be shown.
     pub(super) fn show(&self, seq: Seq) {
-        self.shown.store(seq.get(), Ordering::SeqCst);
-        if self.is_awaited.load(Ordering::SeqCst)
+        if self.shown.swap(seq.get(), Ordering::SeqCst) != seq.get()
+            && self.is_awaited.load(Ordering::SeqCst)
             && let Some(service) = self.service.get()
         {
             // Fails only when the replica ends.
@@ -98,26 +119,39 @@ impl Queries {
         Seq::new(self.shown.load(Ordering::SeqCst))
     }
 
+    /// The time by which reads wait.
+    pub(super) fn now(&self) -> Duration {
+        self.begun.elapsed()
+    }
+
     /// Passes a query on, or tells its client at once that this replica cannot answer.
-    pub(super) fn take(&self, origin: &Arc<Origin>, body: Bytes, permits: Permits) -> Result<(), Refusal> {
+    pub(super) fn take(&self, origin: &Arc<Origin>, body: Bytes) -> Result<(), Refusal> {
         let Address::Client(client) = origin.peer else { return Err(Refusal("an answer that nobody asked for")) };
+        let length = body.len();
         let query: Query = plain::decode(body).map_err(|_| Refusal("malformed content"))?;
-        let frontier = self.frontier.load(Ordering::SeqCst);
+        let frontier = Some(self.frontier.load(Ordering::SeqCst)).filter(|frontier| *frontier != NOTHING);
+        let need = Need::new(query.at, frontier.map(Seq::new), self.now());
+        let share = self.share(client, READ_BYTES + length + OPERATION_BYTES * query.operations.len());
+        let (Some(service), Some(need), Some(share)) = (self.service.get(), need, share) else {
+            tell(origin, &self.header, &query, None);
+            return Ok(());
+        };
         let (header, id, origin) = (self.header, self.id, origin.clone());
-        let least = if query.at == Some(NEWEST) { 0 } else { frontier };
-        let question = Question { client, query, frontier: Seq::new(least), id, header, origin, _permits: permits };
-        match self.service.get().filter(|_| frontier != NOTHING) {
-            // Fails only when the replica ends.
-            Some(service) => drop(service.send(Work::Answer(question))),
-            None => question.answer(None),
-        }
+        // Fails only when the replica ends.
+        let _ = service.send(Work::Answer(Question { client, query, need, id, header, origin, _share: share }));
         Ok(())
+    }
+
+    fn share(&self, client: ClientId, bytes: usize) -> Option<Share> {
+        let has_room = self.budget.lock().unwrap_or_else(PoisonError::into_inner).take(client, bytes);
+        has_room.then(|| Share { budget: self.budget.clone(), client, bytes })
     }
 }
 
 impl Progress {
     pub(super) fn new(queries: Arc<Queries>) -> Self {
-        Self { queries, executing: VecDeque::new() }
+        let visible = Visible::up_to(Seq::new(queries.shown.load(Ordering::SeqCst)));
+        Self { queries, visible }
     }
 
     /// Everything up to here may have been decided with the help of this replica.
@@ -127,43 +161,35 @@ impl Progress {
 
     /// A batch is handed to the service, after so many log commands.
     pub(super) fn executes(&mut self, seq: Seq, position: u64, durable: u64) {
-        self.executing.push_back((seq, position));
+        self.visible.executes(seq, position);
         self.durable(durable);
     }
 
     /// So many log commands are durable.
     pub(super) fn durable(&mut self, durable: u64) {
-        let mut last = None;
-        while let Some((seq, _)) = self.executing.front().filter(|(_, position)| *position <= durable) {
-            last = Some(*seq);
-            self.executing.pop_front();
-        }
-        last.into_iter().for_each(|seq| self.queries.show(seq));
+        self.queries.show(self.visible.durable(durable));
     }
 
     /// Another state was installed. A certificate vouches for it.
     pub(super) fn installed(&mut self, seq: Seq) {
-        self.executing.clear();
+        self.visible = Visible::up_to(seq);
         self.queries.show(seq);
     }
 }
 
 impl Question {
-    /// The one state that is asked for, if not any will do from `frontier` on.
-    pub(super) fn exact(&self) -> Option<Seq> {
-        self.query.at.filter(|at| *at != NEWEST)
-    }
-
-    /// Tells the client what this replica sees; none if it cannot answer, or if long results wait to be read already.
-    /// An answer leaves as much room on the connection as it takes, so that replies to requests still fit.
+    /// Tells the client what this replica sees; none if it cannot answer.
     pub(super) fn answer(self, seen: Option<Seen>) {
-        let frame = |seen| {
-            let told = Told { number: self.query.number, at: self.query.at, seen };
-            Bytes::from(self.header.frame_of(QUERY, &told))
-        };
-        let answer = frame(seen);
-        let frame = if self.origin.queue.has_room(2 * answer.len()) { answer } else { frame(None) };
-        let dropped = self.origin.queue.push(frame, Weight::Expendable);
-        self.origin.counters.frames_dropped.inc_by(dropped as u64);
+        tell(&self.origin, &self.header, &self.query, seen);
     }
+}
+
+/// Answers a query, with nothing if long results wait to be read already. An answer leaves as much room on the
+/// connection as it takes, so that replies to requests still fit.
+fn tell(origin: &Origin, header: &Header, query: &Query, seen: Option<Seen>) {
+    let frame = |seen| Bytes::from(header.frame_of(QUERY, &Told { number: query.number, at: query.at, seen }));
+    let answer = frame(seen);
+    let frame = if origin.queue.has_room(2 * answer.len()) { answer } else { frame(None) };
+    let dropped = origin.queue.push(frame, Weight::Expendable);
+    origin.counters.frames_dropped.inc_by(dropped as u64);
 }

@@ -5,6 +5,7 @@
 mod full_disks;
 mod peers;
 mod queries;
+mod stuck_reads;
 
 use super::*;
 use crate::client::{Client, ClientOptions};

@@ -5,12 +5,13 @@ use super::*;
 use crate::fixture::Counter;
 use crate::metrics::Metrics;
 use crate::replica::executor_thread::Work;
-use crate::transport::{Origin, Permits, SendQueue, Weight};
+use crate::transport::{Origin, SendQueue, Weight};
 use std::sync::mpsc;
 use synod_kernel::frame::HEADER_BYTES;
 use synod_kernel::request::Replier;
-use synod_kernel::{Address, Digest, Domain, Encode, Epoch, ReplicaId};
+use synod_kernel::{Address, ClientId, Digest, Domain, Encode, Epoch, ReplicaId};
 use synod_state::plain;
+use synod_state::query::waiting::Budget;
 use synod_state::query::{Query, Told};
 use tokio::sync::Semaphore;
 
@@ -18,7 +19,7 @@ const DOMAIN: Domain = Domain { cluster: Digest::ZERO, epoch: Epoch::new(0) };
 
 const QUEUE_BYTES: usize = 1 << 20;
 
-/// A replica that has prepared everything up to `frontier`, and a client that asks it.
+/// A replica that has executed five batches and prepared everything up to `frontier`, and a client that asks it.
 struct Site {
     queries: Arc<Queries>,
     asked: mpsc::Receiver<Work>,
@@ -34,20 +35,20 @@ impl Site {
         queries.open(work);
         queries.prepared(Some(Seq::new(frontier)));
         let client = Address::Client(ClientId::new([7; 32]));
-        let queue = Arc::new(SendQueue::dropping(QUEUE_BYTES, 100));
+        let queue = Arc::new(SendQueue::dropping(QUEUE_BYTES, 1000));
         let counters = Metrics::default().peer(client);
         let origin = Arc::new(Origin::new(client, queue, Arc::new(Semaphore::new(0)), counters));
-        let (answering, service) = (Answering::new(queries.clone()), Service::new(Arc::new(Counter)));
+        let (answering, service) = (Answering::new(queries.clone(), Seq::new(5)), Service::new(Arc::new(Counter)));
         Self { queries, asked, origin, answering, service }
     }
 
-    /// The client asks for a state, when the service has executed so much.
-    fn ask(&mut self, at: Option<u64>, executed: u64) {
+    /// The client asks for a state.
+    fn ask(&mut self, at: Option<u64>) {
         let operations = vec![Bytes::from_static(b"look")];
         let query = Query { number: 1, at: at.map(Seq::new), replier: Replier::Everyone, operations };
-        self.queries.take(&self.origin, Bytes::from(query.to_bytes()), Permits::new()).unwrap();
+        self.queries.take(&self.origin, Bytes::from(query.to_bytes())).unwrap();
         if let Ok(Work::Answer(question)) = self.asked.try_recv() {
-            self.answering.take(question, Seq::new(executed), &self.service);
+            self.answering.take(question, &self.service);
         }
     }
 
@@ -68,7 +69,7 @@ impl Site {
 async fn a_state_is_shown_when_nothing_can_undo_it() {
     let mut site = Site::new(5);
     site.queries.show(Seq::new(4));
-    site.ask(None, 5);
+    site.ask(None);
     assert_eq!(site.answer().await, None, "its own vote for the last batch is not durable");
     site.queries.show(Seq::new(5));
     assert!(matches!(site.asked.try_recv(), Ok(Work::Show)));
@@ -80,7 +81,7 @@ async fn a_state_is_shown_when_nothing_can_undo_it() {
 async fn a_question_waits_for_what_was_prepared_when_it_came() {
     let mut site = Site::new(6);
     site.queries.show(Seq::new(5));
-    site.ask(None, 5);
+    site.ask(None);
     assert_eq!(site.answer().await, None);
     site.queries.show(Seq::new(6));
     site.answering.advance(Seq::new(6), &site.service);
@@ -91,11 +92,11 @@ async fn a_question_waits_for_what_was_prepared_when_it_came() {
 async fn earlier_states_are_kept_for_a_while_and_absurd_ones_are_not_waited_for() {
     let mut site = Site::new(5);
     site.queries.show(Seq::new(99));
-    site.ask(None, 5);
+    site.ask(None);
     assert_eq!(site.answer().await, Some(Some(5)));
     site.answering.advance(Seq::new(6), &site.service);
     for (at, answer) in [(5, Some(5)), (6, Some(6)), (4, None), (7, None)] {
-        site.ask(Some(at), 6);
+        site.ask(Some(at));
         assert_eq!(site.answer().await, Some(answer), "the state after {at}");
     }
 }
@@ -106,7 +107,7 @@ async fn a_client_that_has_much_to_read_gets_no_more_and_keeps_its_connection() 
         let mut site = Site::new(5);
         site.queries.show(Seq::new(5));
         site.origin.queue.push(Bytes::from(vec![0; unread]), Weight::Essential);
-        site.ask(None, 5);
+        site.ask(None);
         assert_eq!(site.answer().await, Some(answer));
     }
 }
@@ -115,9 +116,26 @@ async fn a_client_that_has_much_to_read_gets_no_more_and_keeps_its_connection() 
 async fn a_stale_read_waits_for_the_log_and_not_for_what_is_prepared() {
     let mut site = Site::new(9);
     site.queries.show(Seq::new(4));
-    site.ask(Some(synod_state::query::NEWEST.get()), 5);
+    site.ask(Some(synod_state::query::NEWEST.get()));
     assert_eq!(site.answer().await, None);
     site.queries.show(Seq::new(5));
     site.answering.go_through();
     assert_eq!(site.answer().await, Some(Some(5)));
+}
+
+#[tokio::test]
+async fn reads_beyond_their_budget_are_refused_at_once_and_the_others_after_their_deadline() {
+    let mut site = Site::new(7);
+    site.queries.show(Seq::new(5));
+    (0..Budget::READS_EACH).for_each(|_| site.ask(None));
+    assert_eq!(site.answer().await, None);
+    site.ask(None);
+    assert_eq!(site.answer().await, Some(None));
+    while let Some(time) = site.answering.idle_for() {
+        assert!(site.asked.recv_timeout(time).is_err());
+        site.answering.go_on();
+    }
+    assert_eq!(site.answer().await, Some(None));
+    site.ask(None);
+    assert_eq!(site.answer().await, None, "there is room again");
 }

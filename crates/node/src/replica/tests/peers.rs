@@ -25,7 +25,7 @@ async fn dial(site: &Site, key: std::path::PathBuf) -> Stream {
     soon(TlsConnector::from(tls).connect(name, socket)).await.unwrap()
 }
 
-async fn dial_as_client(site: &Site) -> Stream {
+pub(super) async fn dial_as_client(site: &Site) -> Stream {
     dial(site, site.made.client.join("transport.key")).await
 }
 
@@ -33,7 +33,7 @@ async fn dial_as_replica(site: &Site, position: usize) -> Stream {
     dial(site, site.folder(position).join("transport.key")).await
 }
 
-fn header(site: &Site, kind: FrameKind) -> Header {
+pub(super) fn header(site: &Site, kind: FrameKind) -> Header {
     Header { domain: site.made.cluster.scope().domain, protocol: pbft::PROTOCOL, kind }
 }
 
@@ -51,7 +51,7 @@ fn request(domain: &Domain, seed: Zeroizing<[u8; 32]>) -> Request {
     Request::sign(SessionId::new(1), RequestId::new(1), operations, domain, &signer).unwrap()
 }
 
-async fn say(stream: &mut Stream, frame: &[u8]) {
+pub(super) async fn say(stream: &mut Stream, frame: &[u8]) {
     stream.write_all(frame).await.unwrap();
     stream.flush().await.unwrap();
 }
@@ -63,13 +63,18 @@ async fn is_cut_off(stream: &mut Stream) -> bool {
 /// Whether the replica still answers on this connection.
 async fn is_answered(site: &Site, stream: &mut Stream) -> bool {
     say(stream, &header(site, FrameKind::StatusQuery).frame(&Empty)).await;
+    let frame = next_frame(stream).await;
+    let domain = site.made.cluster.scope().domain;
+    let header = Header::parse(&frame[..HEADER_BYTES], &domain, pbft::PROTOCOL).unwrap();
+    header.kind == FrameKind::Status
+}
+
+pub(super) async fn next_frame(stream: &mut Stream) -> Bytes {
     let mut length = [0; 4];
     soon(stream.read_exact(&mut length)).await.unwrap();
     let mut frame = vec![0; u32::from_le_bytes(length) as usize];
     soon(stream.read_exact(&mut frame)).await.unwrap();
-    let domain = site.made.cluster.scope().domain;
-    let header = Header::parse(&frame[..HEADER_BYTES], &domain, pbft::PROTOCOL).unwrap();
-    header.kind == FrameKind::Status
+    frame.into()
 }
 
 #[tokio::test]
