@@ -4,6 +4,7 @@
 use std::sync::Arc;
 use synod_kernel::descriptor::Cluster;
 use synod_kernel::{Protocol, Signer};
+use synod_node::genesis::replica_clients;
 use synod_node::{
     Limits, ReplicaFolder, ReplicaOptions, RunError, Shutdown, group_memory, machine_memory, run_replica,
 };
@@ -51,11 +52,13 @@ pub(crate) fn run_with_stance(
 }
 
 pub(crate) fn pbft(cluster: &Cluster, signer: Arc<dyn Signer>) -> pbft::Replica {
-    pbft::Replica::new(pbft::Config::new(*cluster.scope(), cluster.descriptor().parameters, signer))
+    let config = pbft::Config::new(*cluster.scope(), cluster.descriptor().parameters, signer);
+    pbft::Replica::new(config.with_replica_clients(&replica_clients(cluster.descriptor())))
 }
 
 pub(crate) fn byzantine_paxos(cluster: &Cluster, signer: Arc<dyn Signer>) -> pbft::Replica {
-    pbft::Replica::new(byzantine_paxos::config(*cluster.scope(), cluster.descriptor().parameters, signer))
+    let config = byzantine_paxos::config(*cluster.scope(), cluster.descriptor().parameters, signer);
+    pbft::Replica::new(config.with_replica_clients(&replica_clients(cluster.descriptor())))
 }
 
 pub(crate) fn paxos(cluster: &Cluster, signer: Arc<dyn Signer>) -> paxos::Replica {

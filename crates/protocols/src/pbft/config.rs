@@ -5,13 +5,14 @@ use crate::config;
 use alloc::sync::Arc;
 use core::ops::Deref;
 use synod_kernel::descriptor::Parameters;
-use synod_kernel::{Scope, Signer};
+use synod_kernel::{ClientId, Executed, Fate, Scope, Signer};
 
 /// Everything about a replica that does not change while it runs.
 #[derive(Clone)]
 pub struct Config {
     common: config::Config,
     succession: &'static dyn Succession,
+    replica_clients: Arc<[ClientId]>,
 }
 
 impl Config {
@@ -20,13 +21,26 @@ impl Config {
     /// # Panics
     /// If the key is not a member's voting key: handing over another is our own mistake.
     pub fn new(scope: Scope, parameters: Parameters, signer: Arc<dyn Signer>) -> Self {
-        Self { common: config::Config::new(scope, parameters, signer), succession: &Spontaneous }
+        let common = config::Config::new(scope, parameters, signer);
+        Self { common, succession: &Spontaneous, replica_clients: Arc::default() }
     }
 
     /// Keeps so many bytes of what was decided lately, in place of [`HISTORY_BYTES`](super::HISTORY_BYTES).
     #[must_use]
     pub fn with_history(self, history_bytes: usize) -> Self {
         Self { common: self.common.with_history(history_bytes), ..self }
+    }
+
+    /// Names the clients whose keys belong to replicas. What a primary does for them does not count as work: a faulty
+    /// one could keep itself busy.
+    #[must_use]
+    pub fn with_replica_clients(self, clients: &[ClientId]) -> Self {
+        Self { replica_clients: clients.into(), ..self }
+    }
+
+    /// Whether this outcome is work that a primary has done: a request of a real client, executed for the first time.
+    pub(crate) fn is_work(&self, outcome: &Executed) -> bool {
+        outcome.fate == Fate::Executed && !self.replica_clients.contains(&outcome.request.client)
     }
 
     /// Comes from one view to the next in another way than PBFT's.

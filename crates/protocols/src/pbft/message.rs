@@ -14,7 +14,7 @@ pub(crate) const CHUNK_MAX: usize = 8 << 20;
 
 /// Statements in one answer to a replica that has started: two votes for each number in two windows, its last
 /// checkpoint, and its report, alone and in a NEW-VIEW message.
-const HELD_MAX: usize = 4 * 4096 + 3;
+pub(crate) const HELD_MAX: usize = 4 * 4096 + 3;
 
 /// `<<PRE-PREPARE, v, n, d>, m>`: the primary's vote with the batch it names. [PBFT-OSDI99 §4.2]
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -188,7 +188,7 @@ impl Binding for Vow {
             Self::PrePrepare(PrePrepare { vote, .. }) | Self::Prepare(vote) => vote.statement().digest,
             Self::Commit(vote) => vote.statement().digest,
             Self::Checkpoint(vote) => vote.statement().state,
-            Self::ViewChange(departure) => Digest::of("synod answer", &departure.vote().statement().to_bytes()),
+            Self::ViewChange(departure) => answer_of_report(departure.vote().statement()),
             Self::NewView(message) => Digest::of("synod answer", &message.statement().to_bytes()),
         }
     }
@@ -200,6 +200,11 @@ impl Binding for Vow {
             Self::PrePrepare(_) | Self::Prepare(_) | Self::Commit(_) | Self::Checkpoint(_) => None,
         }
     }
+}
+
+/// What a view-change message answers, whether it comes by itself or in a NEW-VIEW message.
+pub(crate) fn answer_of_report(report: &ViewChange) -> Digest {
+    Digest::of("synod answer", &report.to_bytes())
 }
 
 impl Vow {

@@ -54,6 +54,7 @@
 //! * A replica that is fetching state does not blame the primary for requests it cannot know to be executed.
 //! * A vote that differs from the proposal makes its sender be shown what the primary signed, so that a primary
 //!   that signs two proposals is convicted by its own signatures. Whoever holds such a proof shows it to all.
+//! * A backup also suspects a primary that leaves a prepared batch uncommitted, or behind a gap.
 //! * Reads that are not ordered wait for what was prepared, and not only for f+1 equal answers: see `reads`.
 //!
 //! # What this does not do

@@ -41,7 +41,7 @@ impl Replica {
     /// The highest number up to which something may have been decided with the help of this replica. None if it may
     /// have forgotten that.
     pub(crate) fn prepared_up_to(&self) -> Option<Seq> {
-        if self.past.is_asking() || self.past.is_forgotten() {
+        if self.is_asking() || self.past.is_forgotten() {
             return None;
         }
         let began = self.view.proof().map(Signed::statement).filter(|_| self.is_active());

@@ -6,6 +6,7 @@
 use super::catch_up::amnesia::Past;
 use super::catch_up::help::Help;
 use super::catch_up::history::History;
+use super::catch_up::old_copy::{Inquest, LatestVotes};
 use super::catch_up::progress::Peers;
 use super::catch_up::transfer::StateTransfer;
 use super::checkpoints::votes::Checkpoints;
@@ -21,7 +22,9 @@ use super::normal::slots::Slots;
 use super::rule::{Rule, Timer};
 use super::settled::Settled;
 use super::view_change::departure::Departures;
+use super::view_change::favours::Favours;
 use super::view_change::pace::Pace;
+use super::view_change::stall::Stall;
 use super::view_change::suspicion::Suspicions;
 use super::view_change::view::{CurrentView, Mode};
 use crate::clients::Answers;
@@ -62,6 +65,10 @@ pub struct Replica {
     pub(super) departures: Departures,
     /// What primaries deliver.
     pub(super) pace: Pace,
+    /// The prepared batch that it waits for.
+    pub(super) stall: Stall,
+    /// Views that were left because somebody asked for the next.
+    pub(super) favours: Favours,
     /// What clients wait for.
     pub(super) requests: Requests,
     /// What they were answered.
@@ -78,6 +85,10 @@ pub struct Replica {
     pub(super) evidence: Accusations,
     /// What it may have forgotten.
     pub(super) past: Past,
+    /// Whether its log is an older copy, as long as it asks the others about that.
+    pub(super) inquest: Option<Inquest>,
+    /// What shows others that theirs is.
+    pub(super) latest_votes: LatestVotes,
 }
 
 impl Replica {
@@ -94,6 +105,8 @@ impl Replica {
             suspicions: Suspicions::default(),
             departures: Departures::default(),
             pace: Pace::default(),
+            stall: Stall::default(),
+            favours: Favours::default(),
             requests: Requests::default(),
             answers: Answers::default(),
             peers: Peers::default(),
@@ -102,6 +115,8 @@ impl Replica {
             transfer: StateTransfer::default(),
             evidence: Accusations::default(),
             past: Past::default(),
+            inquest: None,
+            latest_votes: LatestVotes::default(),
             config,
         }
     }
@@ -137,6 +152,7 @@ impl Replica {
         if vow.signer() != from {
             return out.applied(Rule::IgnoreRelayed);
         }
+        self.latest_votes.note(&vow);
         match vow {
             Vow::PrePrepare(_) | Vow::Prepare(_) | Vow::Commit(_) => self.on_vote(vow, out),
             Vow::Checkpoint(vote) => self.on_checkpoint(vote, out),
@@ -204,7 +220,7 @@ impl Process for Replica {
     fn step(&mut self, input: Input<Self>, out: &mut Out) {
         match input {
             Input::Start { records, executed, state } => self.on_start(records, executed, state, out),
-            other if self.past.is_asking() => self.step_while_asking(other, out),
+            other if self.is_asking() => self.step_while_asking(other, out),
             Input::Deliver { from, message: Message::Vow(vow) } => self.on_vow(from, vow, out),
             Input::Deliver { from, message: Message::Hint(hint) } => self.on_hint(from, hint, out),
             Input::Request { from, request } => self.on_request(from, request, out),
@@ -212,6 +228,7 @@ impl Process for Replica {
             Input::Done(report) => self.on_report(report, out),
         }
         self.make_up(out);
+        self.note_signed(out);
     }
 
     fn resume(&mut self, memory: Memory, nonce: u64) -> bool {
@@ -237,7 +254,7 @@ impl Process for Replica {
 
     fn status(&self) -> Status {
         let state = match (self.transfer.is_under_way(), self.view.mode()) {
-            _ if self.past.is_asking() => ReplicaState::Starting,
+            _ if self.is_asking() => ReplicaState::Starting,
             _ if self.past.is_forgotten() => ReplicaState::Recovering,
             (true, Mode::Normal) => ReplicaState::Transfer,
             (true, Mode::ViewChange(_)) => ReplicaState::TransferAndViewChange,
@@ -265,7 +282,9 @@ impl Process for Replica {
     }
 
     fn hand_over(&mut self, out: &mut Out) -> bool {
-        self.hand_over_view(out)
+        let is_done = self.hand_over_view(out);
+        self.note_signed(out);
+        is_done
     }
 
     fn settled(&self) -> Settled {

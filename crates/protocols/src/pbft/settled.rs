@@ -89,7 +89,7 @@ impl Replica {
     /// What this replica does not need any more.
     pub(crate) fn needs_no_more(&self) -> Settled {
         let (view, is_active, accused) = (self.view(), self.is_active(), self.evidence.accused().collect());
-        let asked = self.past.wanted();
+        let asked = self.wanted_answers();
         if !is_active {
             return Settled { view, is_active, places: Vec::new(), accused, asked };
         }

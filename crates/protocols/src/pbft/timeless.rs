@@ -7,11 +7,14 @@
 //! * A vote that came before its view is kept to be taken in when the view is entered. It may as well arrive then: that
 //!   takes as many steps.
 //! * What primaries deliver decides when one is suspected, which may happen at any time.
+//! * The latest vote of a peer matters only if its log is replaced by an older copy, which none is there.
 //! * Whom the primary waits for decides only when it proposes.
 
+use super::catch_up::old_copy::LatestVotes;
 use super::normal::gathering::Gathering;
 use super::replica::Replica;
 use super::view_change::pace::Pace;
+use super::view_change::stall::Stall;
 
 impl Replica {
     /// Forgets all that, between two steps. Whatever the replica could do next it still can, after the same messages.
@@ -20,6 +23,8 @@ impl Replica {
         self.answers.forget_spent();
         self.early_votes.clear();
         self.pace = Pace::default();
+        self.stall = Stall::default();
+        self.latest_votes = LatestVotes::default();
         self.gathering = Gathering::default();
     }
 }

@@ -5,10 +5,10 @@ use super::reads::frontier;
 use crate::support::{Cluster, hint, vow};
 use synod_kernel::process::Memory;
 use synod_kernel::{Input, Message, Process, Record, Seq, View};
-use synod_protocols::pbft::{Commit, Hint, Inquiry, Replica, Rule, Suspect, Timer, ViewChange, Vow};
+use synod_protocols::pbft::{Hint, Inquiry, Replica, Rule, Suspect, Timer, ViewChange, Vow};
 
 /// Starts a replica with the records that it has, and tells it what is known of them.
-fn start(cluster: &mut Cluster, at: u16, memory: Memory, nonce: u64) {
+pub fn start(cluster: &mut Cluster, at: u16, memory: Memory, nonce: u64) {
     let mut core = Replica::new(cluster.config(at));
     assert!(core.resume(memory, nonce));
     let node = cluster.node(at);
@@ -21,7 +21,7 @@ fn start(cluster: &mut Cluster, at: u16, memory: Memory, nonce: u64) {
 }
 
 /// The log of a replica is gone, and perhaps its state.
-fn lose_log(cluster: &mut Cluster, at: u16, loses_state: bool) {
+pub fn lose_log(cluster: &mut Cluster, at: u16, loses_state: bool) {
     cluster.crash(at);
     cluster.node(at).records.clear();
     if loses_state {
@@ -30,7 +30,7 @@ fn lose_log(cluster: &mut Cluster, at: u16, loses_state: bool) {
     start(cluster, at, Memory::Lost, 7);
 }
 
-fn has_forgotten(cluster: &Cluster, at: u16) -> bool {
+pub fn has_forgotten(cluster: &Cluster, at: u16) -> bool {
     cluster.nodes[usize::from(at)].core.has_forgotten()
 }
 
@@ -154,7 +154,7 @@ fn decided_by_one_that_forgets(loses: fn(&Message<Replica>) -> bool) -> Cluster 
     cluster.assert_executed([1], &[]);
     // Nobody tells replica 1, until the view is old enough to be left.
     cluster.lose(|_, to, _| to == 1);
-    cluster.tick(8);
+    cluster.tick(13);
     let is_decision = |message: &Message<Replica>| matches!(hint(message), Some(Hint::Decided { .. }));
     cluster.lose(move |_, _, message| is_vote(message) || is_decision(message) || loses(message));
     lose_log(&mut cluster, 2, true);
@@ -235,8 +235,8 @@ fn liars_cannot_have_view_after_view() {
         cluster.tick(1);
     }
     let view = cluster.status(0).view;
-    // Eight for each correct replica, and those that the liar leads, which it may end anyway.
-    assert!(View::new(3) < view && view <= View::new(32), "{view}");
+    // Eight, whichever replicas are asked, those that the liar would lead, and trials.
+    assert!(View::new(8) <= view && view <= View::new(14), "{view}");
     cluster.run(1..=3);
     cluster.assert_executed(0..3, &[1, 2, 3]);
 }
@@ -284,28 +284,6 @@ fn a_copy_from_before_a_report_is_found_out_by_the_view_that_began_with_it() {
     start(&mut cluster, 2, Memory::Kept, 10);
     cluster.deliver_all();
     assert!(has_forgotten(&cluster, 2), "{:#?}", cluster.summary());
-}
-
-#[test]
-fn proof_that_comes_late_counts_all_the_same() {
-    let mut cluster = Cluster::new(4, 1);
-    cluster.run(1..=2);
-    cluster.crash(2);
-    start(&mut cluster, 2, Memory::Kept, 11);
-    cluster.deliver_all();
-    assert!(!has_forgotten(&cluster, 2) && cluster.status(2).state == "normal");
-    let lost = Commit { view: View::new(0), seq: Seq::new(3), digest: cluster.batch(&[9]).digest() };
-    let held = vec![Vow::Commit(cluster.sign(2, lost))];
-    let late = Inquiry::Tell { nonce: 11, view: View::new(0), is_sure: true, held };
-    let late = Message::Hint(Hint::Inquiry(late));
-    let mut later = cluster.clone();
-    assert!(!later.needs_not(2, &late));
-    later.tick(40);
-    assert!(later.needs_not(2, &late), "nobody can have signatures checked for ever");
-    cluster.hand(0, 2, &late);
-    assert!(has_forgotten(&cluster, 2));
-    cluster.tick(12);
-    assert!(!has_forgotten(&cluster, 2), "{:#?}", cluster.summary());
 }
 
 #[test]

@@ -14,6 +14,7 @@ mod hand_over;
 mod leaving;
 mod new_view;
 mod normal;
+mod old_copy;
 mod pace;
 mod progress;
 mod reads;

@@ -1,7 +1,8 @@
 //! Primaries are compared by what they deliver. [AARDVARK-09]
 
 use crate::support::Cluster;
-use synod_kernel::View;
+use synod_kernel::{Message, View};
+use synod_protocols::pbft::{Hint, Inquiry, Suspect};
 
 /// Status intervals until a view is measured, and until its first trial.
 const MEASURED: usize = 12;
@@ -44,6 +45,28 @@ impl Load {
             }
         }
         self.view()
+    }
+
+    /// Replica 0 tells these replicas that it has lost its log and needs the next view, and suspects the primary.
+    fn ask_for_view(&mut self, asked: &[u16]) -> u64 {
+        let view = View::new(self.view());
+        let ask = Message::Hint(Hint::Inquiry(Inquiry::Ask { nonce: 0, view, wanted: view.next() }));
+        asked.iter().for_each(|at| self.cluster.hand(0, *at, &ask));
+        let suspicion = Message::Hint(Hint::Suspect(self.cluster.sign(0, Suspect { view })));
+        (1..4).for_each(|at| self.cluster.hand(0, at, &suspicion));
+        self.cluster.deliver_all();
+        self.view()
+    }
+
+    /// Replica 0 has lost the lead in the first trial, and deposes its three successors.
+    fn depose_successors(&mut self, asked: &[u16]) {
+        assert_eq!(self.pass(TRIAL, 1), 1);
+        for view in 1..=3 {
+            self.pass(MEASURED - 1, 5);
+            assert_eq!(self.ask_for_view(asked), view, "not before the view is measured");
+            self.pass(2, 5);
+            assert_eq!(self.ask_for_view(asked), view + 1);
+        }
     }
 
     fn view(&self) -> u64 {
@@ -122,4 +145,29 @@ fn a_load_that_ends_and_begins_again_is_no_reason_to_blame_a_primary() {
 #[test]
 fn without_work_nobody_asks_for_anything() {
     assert_eq!(Load::new().pass(4 * TRIAL, 0), 0);
+}
+
+#[test]
+fn a_replica_that_has_asked_for_a_view_does_not_lead() {
+    let mut load = Load::new();
+    load.depose_successors(&[1, 2, 3]);
+    assert_eq!(load.pass(1, 5), 5);
+}
+
+#[test]
+fn a_replica_that_gets_the_lead_by_asking_only_one_is_compared_and_tried_soon() {
+    let mut load = Load::new();
+    load.depose_successors(&[1]);
+    assert_eq!(load.pass(MEASURED, 1), 5);
+    let mut load = Load::new();
+    load.depose_successors(&[1]);
+    assert_eq!(load.pass(TRIAL, 3), 5);
+}
+
+#[test]
+fn a_slow_primary_is_replaced_also_if_the_load_has_just_halved() {
+    let mut load = Load::new();
+    assert_eq!(load.pass(TRIAL, 12), 1);
+    assert_eq!(load.pass(MEASURED, 5), 2);
+    assert_eq!(load.pass(MEASURED, 2), 3);
 }

@@ -37,6 +37,8 @@ pub(super) fn max(setting: &Setting, sizes: &Sizes, asked: u64) -> u64 {
         decisions * (2 * certificate + NAME),
         of_requests(setting, asked),
         RANGES + n * NAME,
+        // The latest vote of each peer, and its own statements while late answers about its log count.
+        n * VOTE + 20 * window * NAME,
     ]
     .into_iter()
     .sum()

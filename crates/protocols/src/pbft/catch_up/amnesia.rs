@@ -6,10 +6,8 @@
 //! no bound: its votes may have reached liars only.
 //!
 //! # The rules
-//! 1. **Asking.** A replica that starts with a log asks the others what they hold of it, and does nothing else until as
-//!    many have answered as make a strong quorum with itself. If one of them shows a vote with its own signature that
-//!    its log does not explain, the log is an older copy, and the replica has forgotten. An answer can leave out votes,
-//!    but not invent any.
+//! 1. **Noticing.** A replica has forgotten if its log is lost or damaged, if its operator says so, or if a peer shows
+//!    a vote of it that the log does not hold: see [`old_copy`](super::old_copy).
 //! 2. **Silence.** A replica that has forgotten signs no vote and no report. It asks a strong quorum of *others*, none
 //!    of which has forgotten anything, for the view that each is in itself, and counts an answer once that view is
 //!    proved to it. Its *first view* is the one after the highest of them.
@@ -31,38 +29,24 @@
 //!
 //! # What it costs
 //! The others begin a view for it when it asks, once it has caught up: otherwise it would not count until one begins by
-//! itself, and could not help to begin one. How often is bounded for each replica, so that a faulty one can disturb the
-//! others only a little, however many there are. All this takes a strong quorum of others, so a replica that has
-//! forgotten counts as one of the f that may be faulty until it votes again.
+//! itself, and could not help to begin one. [`favours`](crate::pbft::view_change::favours) keeps a faulty replica from
+//! gaining by that. All this takes a strong quorum of others, so a replica that has forgotten counts as one of the f
+//! that may be faulty until it votes again.
 
-use crate::pbft::message::{Hint, Inquiry, Vow};
+use super::old_copy::Inquest;
+use crate::pbft::message::{Hint, Inquiry};
 use crate::pbft::replica::{Out, Replica};
 use crate::pbft::rule::{Rule, Timer};
-use crate::pbft::statement::{NewView, Prepare};
+use crate::pbft::statement::Prepare;
 use crate::pbft::view_change::new_view;
-use crate::pbft::view_change::story::Reason;
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
-use core::cmp::Ordering;
-use synod_kernel::process::{Binding, Memory};
-use synod_kernel::{Certificate, Digest, Input, Message, ReplicaId, Seq, Signed, Target, View};
+use synod_kernel::process::Memory;
+use synod_kernel::{Certificate, Digest, ReplicaId, Seq, Signed, Target, View};
 
-/// Reports of progress after which a peer that has not answered counts as having answered that it holds nothing: the
-/// first releases do not know the question.
-const UNANSWERED_MAX: u32 = 4;
-/// Status intervals after which this replica may leave another view because somebody asks for the next one: two and a
-/// half minutes, with the default interval.
-const FAVOUR_INTERVALS: u32 = 600;
-/// Views that it may leave so in a row.
-const FAVOURS_MAX: u32 = 8;
-/// Status intervals for which it stays in a view in any case: two seconds.
-const VIEW_MIN: u32 = 8;
 /// After so many status intervals a replica that still waits for answers says again how many are missing: half a
 /// minute.
 const TELL_EVERY: u32 = 120;
-
-/// Status intervals for which answers still count that come after enough others: ten seconds.
-const LATE_MAX: u32 = 40;
 
 /// What a replica knows of its own past.
 #[derive(Clone, Debug, Default, Hash)]
@@ -72,13 +56,7 @@ pub(crate) struct Past {
     nonce: u64,
     /// Who has answered, and the view that each is in, if it has forgotten nothing itself.
     answers: BTreeMap<ReplicaId, Option<View>>,
-    /// Reports of progress from those who have not.
-    unanswered: BTreeMap<ReplicaId, u32>,
-    /// Status intervals until it has made up for the views that it left because somebody asked.
-    favours: u32,
-    /// Status intervals since its view began.
-    view_age: u32,
-    /// Status intervals since it has begun with these questions, or has learned that it forgot something.
+    /// Status intervals since it has learned that it forgot something.
     waited: u32,
 }
 
@@ -87,8 +65,6 @@ enum Stage {
     /// It remembers everything, as far as it can know.
     #[default]
     Known,
-    /// It asks the others before it begins.
-    Asking(Option<Restart>),
     /// It has forgotten something, and votes from this view on, once that is known.
     Forgotten(Option<View>),
 }
@@ -105,9 +81,9 @@ pub(crate) struct Restart {
 }
 
 impl Past {
-    /// Whether it does nothing but ask.
-    pub(crate) fn is_asking(&self) -> bool {
-        matches!(self.stage, Stage::Asking(_))
+    /// What names the questions of this start.
+    pub(crate) fn nonce(&self) -> u64 {
+        self.nonce
     }
 
     /// Whether it has forgotten something, and has not made up for it.
@@ -119,27 +95,9 @@ impl Past {
     pub(crate) fn allows(&self, view: View) -> bool {
         match self.stage {
             Stage::Known => true,
-            Stage::Asking(_) | Stage::Forgotten(None) => false,
+            Stage::Forgotten(None) => false,
             Stage::Forgotten(Some(first)) => first <= view,
         }
-    }
-
-    /// Whether this replica may leave its view because somebody asks for the next one. If so, it is counted.
-    fn grants(&mut self) -> bool {
-        let is_granted = self.view_age >= VIEW_MIN && self.favours <= (FAVOURS_MAX - 1) * FAVOUR_INTERVALS;
-        self.favours += if is_granted { FAVOUR_INTERVALS } else { 0 };
-        is_granted
-    }
-
-    /// The questions whose answers are still wanted. Each may hold thousands of signatures, which a faulty replica must
-    /// not be able to have checked for ever.
-    pub(crate) fn wanted(&self) -> Option<u64> {
-        (self.stage != Stage::Known || self.waited < LATE_MAX).then_some(self.nonce)
-    }
-
-    /// A view was entered.
-    pub(crate) fn note_view(&mut self) {
-        self.view_age = 0;
     }
 }
 
@@ -152,63 +110,53 @@ impl Replica {
             return memory == Memory::Kept;
         }
         self.past.nonce = nonce;
-        self.past.stage = match memory {
-            Memory::Kept => Stage::Asking(None),
-            Memory::Lost => Stage::Forgotten(None),
-        };
+        match memory {
+            Memory::Kept => self.inquest = Some(Inquest::default()),
+            Memory::Lost => self.past.stage = Stage::Forgotten(None),
+        }
         true
     }
 
     /// The records are read. Begins, or asks the others first.
     pub(crate) fn restart(&mut self, restart: Restart, out: &mut Out) {
-        match self.past.stage {
-            // Also without any record: perhaps somebody has made the folder of a replica anew that has voted.
-            Stage::Asking(_) => {
-                self.past.stage = Stage::Asking(Some(restart));
-                out.arm(Timer::Status, self.config.status_interval());
-                self.inquire(out);
-            }
-            Stage::Known => self.begin(restart, out),
-            Stage::Forgotten(_) => {
-                self.forget(out);
-                self.begin(restart, out);
-            }
+        if self.inquest.is_some() {
+            return self.open_inquest(restart, out);
+        }
+        if self.past.is_forgotten() {
+            self.forget(out);
+        }
+        self.begin(restart, out);
+    }
+
+    /// A peer has proved that the log is an older copy. `restart` is what this replica begins with, unless it has.
+    pub(super) fn find_forgotten(&mut self, restart: Option<Restart>, out: &mut Out) {
+        self.past.stage = Stage::Forgotten(None);
+        if restart.is_none() {
+            // It has voted since the others answered, so they have to say anew how far they are.
+            self.past.nonce = self.past.nonce.wrapping_add(1);
+            self.past.answers.clear();
+        }
+        self.forget(out);
+        if let Some(restart) = restart {
+            self.begin(restart, out);
         }
     }
 
-    /// Takes an input while this replica only asks. What it ignores comes again: the network might have lost it.
-    pub(crate) fn step_while_asking(&mut self, input: Input<Self>, out: &mut Out) {
-        match input {
-            Input::Deliver { from, message: Message::Hint(Hint::Inquiry(inquiry)) } => {
-                self.on_inquiry(from, inquiry, out);
-            }
-            Input::Deliver { from, message: Message::Hint(Hint::Progress(_)) } => {
-                let reports = self.past.unanswered.entry(from).or_default();
-                *reports += 1;
-                if *reports > UNANSWERED_MAX {
-                    self.past.answers.entry(from).or_default();
-                    self.begin_if_answered(out);
-                }
-            }
-            Input::Timeout(Timer::Status) => {
-                out.arm(Timer::Status, self.config.status_interval());
-                self.inquire(out);
-            }
-            _ => out.applied(Rule::IgnoreUnwanted),
-        }
+    /// The questions whose answers are still wanted.
+    pub(crate) fn wanted_answers(&self) -> Option<u64> {
+        (self.past.is_forgotten() || self.inquest.is_some()).then_some(self.past.nonce)
     }
 
     /// A status interval has passed: asks again for what is missing.
     pub(crate) fn repeat_inquiry(&mut self, out: &mut Out) {
-        self.past.favours = self.past.favours.saturating_sub(1);
-        self.past.view_age = self.past.view_age.saturating_add(1);
         if self.past.is_forgotten() && !self.is_active() {
             self.inquire(out);
         }
-        self.past.waited = self.past.waited.saturating_add(1);
-        if self.past.stage == Stage::Forgotten(None) && self.past.waited.is_multiple_of(TELL_EVERY) {
-            let sure = self.past.answers.values().flatten().count();
-            self.tell_missing_answers(sure, out);
+        if self.past.stage == Stage::Forgotten(None) {
+            self.past.waited = self.past.waited.saturating_add(1);
+            if self.past.waited.is_multiple_of(TELL_EVERY) {
+                self.tell_missing_answers(self.past.answers.values().flatten().count(), out);
+            }
         }
     }
 
@@ -216,7 +164,7 @@ impl Replica {
         let is_close = !self.transfer.is_under_way() && self.lag() <= self.config.checkpoint_interval();
         let wanted = match self.past.stage {
             Stage::Forgotten(Some(_)) if is_close => self.view(),
-            _ => View::default(),
+            Stage::Forgotten(_) | Stage::Known => View::default(),
         };
         out.hint(Target::Others, Hint::Inquiry(Inquiry::Ask { nonce: self.past.nonce, view: self.view(), wanted }));
     }
@@ -225,30 +173,11 @@ impl Replica {
     pub(crate) fn on_inquiry(&mut self, from: ReplicaId, inquiry: Inquiry, out: &mut Out) {
         match inquiry {
             Inquiry::Ask { nonce, view, wanted } => self.answer_inquiry(from, nonce, (view, wanted), out),
-            Inquiry::Tell { nonce, .. } if nonce != self.past.nonce => out.applied(Rule::IgnoreUnwanted),
+            Inquiry::Tell { nonce, .. } if Some(nonce) != self.wanted_answers() => out.applied(Rule::IgnoreUnwanted),
             Inquiry::Tell { view, is_sure, held, .. } => {
                 self.past.answers.insert(from, is_sure.then_some(view));
-                let unknown = held.iter().any(|vow| !self.explains(vow));
-                match self.past.stage {
-                    Stage::Asking(Some(restart)) if unknown => {
-                        self.tell_forgotten(from, out);
-                        self.past.stage = Stage::Forgotten(None);
-                        self.forget(out);
-                        self.begin(restart, out);
-                    }
-                    Stage::Asking(_) => self.begin_if_answered(out),
-                    Stage::Forgotten(None) => self.find_first_view(out),
-                    // It has voted since the others answered, so they have to say anew how far they are.
-                    Stage::Known if unknown => {
-                        self.tell_forgotten(from, out);
-                        self.past.stage = Stage::Forgotten(None);
-                        self.past.nonce = self.past.nonce.wrapping_add(1);
-                        self.past.answers.clear();
-                        self.past.waited = 0;
-                        self.forget(out);
-                    }
-                    Stage::Forgotten(Some(_)) | Stage::Known => {}
-                }
+                self.find_first_view(out);
+                self.on_held(from, &held, out);
             }
         }
     }
@@ -257,76 +186,11 @@ impl Replica {
         if !self.help.has_share(from) {
             return out.applied(Rule::DeferHelp);
         }
-        let is_sure = self.past.stage == Stage::Known;
+        let is_sure = !self.is_asking() && !self.past.is_forgotten();
         let answer = Inquiry::Tell { nonce, view: self.view(), is_sure, held: self.held_of(from, theirs) };
         self.help.send(from, Hint::Inquiry(answer), out);
-        let begins = is_sure && self.is_active() && wanted > self.view() && !self.is_suspecting();
-        if begins && self.past.grants() {
-            self.suspect(&Reason::Wanted(from), out);
-        }
-    }
-
-    /// What is kept here of another replica's statements: its votes above the stable checkpoint, its last checkpoint,
-    /// and its report, alone or in the message that began this view, if the replica is not as far as that.
-    fn held_of(&self, id: ReplicaId, theirs: View) -> Vec<Vow> {
-        let mut held = Vec::new();
-        for (_, slot) in self.slots.range(..) {
-            let prepare = slot.prepare_of(id).cloned().or_else(|| slot.prepared()?.vote_of(id));
-            let commit = slot.commit_of(id).cloned().or_else(|| slot.committed()?.vote_of(id));
-            held.extend(prepare.map(Vow::Prepare).into_iter().chain(commit.map(Vow::Commit)));
-        }
-        let stable = self.slots.stable().and_then(|proof| proof.vote_of(id));
-        held.extend(self.checkpoints.votes_of(id).last().cloned().or(stable).map(Vow::Checkpoint));
-        held.extend(self.departures.of(id).cloned().map(Vow::ViewChange));
-        let reported = |message: &&Signed<NewView>| {
-            let message = message.statement();
-            theirs < message.view() && message.view_changes().iter().any(|report| report.signer() == id)
-        };
-        held.extend(self.view.proof().filter(reported).cloned().map(Vow::NewView));
-        held
-    }
-
-    /// Whether this replica knows that it made this statement, or has gone so far that it need not: views that were
-    /// left and places below a stable checkpoint are forgotten on purpose.
-    fn explains(&self, vow: &Vow) -> bool {
-        let (own, question) = (self.config.id(), vow.question());
-        if let Vow::NewView(message) = vow {
-            // Shown because of the reports that it began with.
-            let reports = message.statement().view_changes();
-            return message.statement().view() <= self.view() || reports.iter().all(|report| report.signer() != own);
-        }
-        if vow.signer() != own {
-            return true;
-        }
-        match question.view.unwrap_or(self.view()).cmp(&self.view()) {
-            Ordering::Less => return true,
-            Ordering::Greater => return false,
-            Ordering::Equal if question.seq.is_some_and(|seq| seq <= self.slots.low()) => return true,
-            Ordering::Equal => {}
-        }
-        let slot = question.seq.and_then(|seq| self.slots.get(seq));
-        match vow {
-            Vow::PrePrepare(_) | Vow::Prepare(_) => {
-                let proposed = self.view.proof().into_iter().flat_map(|message| message.statement().proposals());
-                let mut voted = proposed.chain(slot.and_then(|slot| slot.prepare_of(own)));
-                voted.any(|vote| question.seq == Some(vote.statement().seq) && vow.answer() == vote.statement().digest)
-            }
-            Vow::Commit(_) => {
-                let voted = slot.and_then(|slot| slot.commit_of(own));
-                voted.is_some_and(|vote| vow.answer() == vote.statement().digest)
-            }
-            Vow::Checkpoint(vote) => self.checkpoints.votes_of(own).any(|known| known.statement() == vote.statement()),
-            Vow::ViewChange(_) | Vow::NewView(_) => true,
-        }
-    }
-
-    /// Begins with the log as it is, once enough have answered.
-    fn begin_if_answered(&mut self, out: &mut Out) {
-        if let Stage::Asking(Some(restart)) = self.past.stage
-            && self.past.answers.len() + 1 >= self.config.membership().strong()
-        {
-            self.past.stage = Stage::Known;
-            self.begin(restart, out);
+        if is_sure && wanted > self.view() {
+            self.on_view_wanted(from, out);
         }
     }
 

@@ -6,11 +6,13 @@
 //! * [`history`]: decisions that are kept for replicas that lag.
 //! * [`transfer`]: fetching a state, where decisions are no longer kept.
 //! * [`recovery`]: what a replica has in its log, and how it restarts with it.
+//! * [`old_copy`]: how a replica finds out that its log is an older copy.
 //! * [`amnesia`]: what a replica does that may have forgotten what it signed.
 
 pub(crate) mod amnesia;
 pub(crate) mod help;
 pub(crate) mod history;
+pub(crate) mod old_copy;
 pub(crate) mod progress;
 pub(crate) mod recovery;
 pub(crate) mod retransmission;

@@ -12,13 +12,14 @@
 
 use super::patience::Patience;
 use crate::clients::{Arrival, Asked, Backlog, Purpose, Stage, Way, is_large};
+use crate::pbft::config::Config;
 use crate::pbft::normal::slot::Slot;
 use crate::pbft::replica::{Out, Replica};
 use crate::pbft::rule::{Rule, Timer};
 use crate::pbft::view_change::story::Reason;
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
-use synod_kernel::{Address, Batch, Executed, Fate, Recalled, Request, RequestKey};
+use synod_kernel::{Address, Batch, Executed, Recalled, Request, RequestKey};
 
 /// The requests that wait, and how much was done for others.
 #[derive(Clone, Debug, Default, Hash)]
@@ -42,14 +43,14 @@ impl Requests {
     }
 
     /// Notes what was executed. To repeat or to refuse is no work.
-    pub(crate) fn note_work(&mut self, outcomes: &[Executed], batch: Option<&Batch>, bytes_max: usize) {
+    pub(crate) fn note_work(&mut self, outcomes: &[Executed], batch: Option<&Batch>, config: &Config) {
         let requests = batch.map_or(&[][..], Batch::requests);
         let (count, bytes) = outcomes
             .iter()
             .zip(requests)
-            .filter(|(outcome, _)| outcome.fate == Fate::Executed)
+            .filter(|(outcome, _)| config.is_work(outcome))
             .fold((0, 0), |(count, bytes), (_, request)| (count + 1, bytes + request.size()));
-        if is_large(count, bytes, bytes_max) {
+        if is_large(count, bytes, config.batch_bytes()) {
             self.full_batches += 1;
         }
     }

@@ -76,13 +76,12 @@ impl Replica {
         self.execution.executed = seq;
         self.tell_first_execution(seq, out);
         self.gather_answered(seq, out);
-        let executed = outcomes.iter().filter(|outcome| outcome.fate == Fate::Executed).count();
-        if executed > 0 && self.is_active() {
+        if self.is_active() && outcomes.iter().any(|outcome| outcome.fate == Fate::Executed) {
             self.view.note_progress();
-            self.pace.note_executed(executed);
+            self.pace.note_executed(outcomes.iter().filter(|outcome| self.config.is_work(outcome)).count());
         }
         let batch = self.slots.get(seq).and_then(Slot::decided).and_then(|digest| self.batches.get(digest));
-        self.requests.note_work(&outcomes, batch.as_ref(), self.config.batch_bytes());
+        self.requests.note_work(&outcomes, batch.as_ref(), &self.config);
         self.answer_batch(batch.as_ref(), outcomes, out);
     }
 }

@@ -5,6 +5,7 @@
 //! [PBFT-TOCS02]
 
 use super::new_view;
+use super::stall::Stall;
 use super::story::{Cause, Reason};
 use super::view::{Mode, Wait};
 use crate::pbft::message::{Fact, Hint, Vow};
@@ -106,8 +107,9 @@ impl Replica {
         out.applied(Rule::EnterView);
         self.tell_entry(message.statement(), out);
         self.view.tell_decision();
-        self.past.note_view();
-        self.pace.begin_view();
+        self.stall = Stall::default();
+        self.pace.begin_view(self.config.membership().tolerated());
+        self.note_beginning();
         self.stop_request_timers(out);
         out.disarm(Timer::NewView(self.view()));
         self.adopt_view(message.clone());

@@ -21,6 +21,7 @@ impl Replica {
         assert!(target > self.view(), "views are left upwards");
         out.applied(cause.rule());
         self.tell_departure(target, cause, &proof, out);
+        self.note_leaving();
         self.stop_request_timers(out);
         out.disarm(Timer::NewView(self.view()));
         // Batches are forgotten when a view is entered. Where none starts, this is what bounds them.

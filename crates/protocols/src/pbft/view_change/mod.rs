@@ -7,14 +7,18 @@
 //! * [`new_view`]: O, which follows from V. A NEW-VIEW is checked against it while it is decoded, in
 //!   [`NewView::new`](super::NewView::new).
 //! * [`pace`]: what a primary should deliver.
+//! * [`stall`]: a prepared batch that does not commit.
+//! * [`favours`]: views that begin because a replica asks for one.
 //! * [`succession`]: what Byzantine Paxos does in another way.
 //! * [`story`]: a view change in words, for the operator.
 
 pub(crate) mod departure;
 pub(crate) mod enter;
+pub(crate) mod favours;
 pub(crate) mod leave;
 pub(crate) mod new_view;
 pub(crate) mod pace;
+pub(crate) mod stall;
 pub(crate) mod story;
 pub(crate) mod succession;
 pub(crate) mod suspicion;

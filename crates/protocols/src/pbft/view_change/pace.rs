@@ -6,15 +6,18 @@
 //!
 //! * **Trial.** A view that has been busy for a while is left to see what the next primary delivers. Each trial comes
 //!   after twice the time of the one before, up to eleven minutes by default, and much later if the next primary does
-//!   not seem to be there.
+//!   not seem to be there. A view that began as a [favour](super::favours) has its trial as soon as the first view had:
+//!   nobody gains a long turn by deposing others.
 //! * **Comparison.** A view that delivers less than half of what the one before it delivered at its end is left as
-//!   well. After f views in a row that were left for this, the next one stays until the next trial, whatever it
-//!   delivers: f primaries can be slow on purpose, so it is the load that has changed. While nobody asks for anything,
-//!   nothing is compared: a primary that does nothing in spite of requests is suspected for these.
+//!   well. f primaries can be slow on purpose, so after f views in a row that were left for this it may be the load
+//!   that has changed: the next view is compared with the last of them. While nobody asks for anything, nothing is
+//!   compared: a primary that does nothing in spite of requests is suspected for these.
+//!
+//! Requests that replicas send as clients do not count, or a slow primary could look fast by serving itself.
 //!
 //! This decides only whether to suspect a primary, which binds nobody, and f+1 replicas have to agree before a view is
-//! left. So it cannot make anything wrong, and f+1 views at most are left for each trial, whatever clients and faulty
-//! replicas do. A cluster without faults loses a moment at each of them.
+//! left. So it cannot make anything wrong. Besides the trials, f views are left each time that the load halves. A
+//! cluster without faults loses a moment at each of them.
 
 use super::story::Reason;
 use crate::pbft::replica::Replica;
@@ -22,9 +25,9 @@ use alloc::collections::{BTreeMap, VecDeque};
 use synod_kernel::ReplicaId;
 
 /// Status intervals until a view has settled.
-const SETTLING: u32 = 4;
+pub(super) const SETTLING: u32 = 4;
 /// Status intervals that are compared: two seconds by default.
-const MEASURED: u32 = 8;
+pub(super) const MEASURED: u32 = 8;
 /// How many of them have work, at least, if a view is busy: otherwise a load begins or ends. A request that waits is
 /// work, too, or a primary could make its view look idle by being slow enough.
 const BUSY: usize = 6;
@@ -58,6 +61,8 @@ pub(crate) struct Pace {
     left: u16,
     /// How many other views were left that could be measured.
     trials: u32,
+    /// Whether it began as a favour.
+    is_favour: bool,
     /// When each replica was last heard to keep up: the age of the view.
     heard: BTreeMap<ReplicaId, u32>,
 }
@@ -78,15 +83,31 @@ impl Pace {
         self.heard.insert(from, self.age);
     }
 
-    /// A view begins. It is compared with the last one that was measured and not left for being slow.
-    pub(crate) fn begin_view(&mut self) {
+    /// A view begins, in a cluster of which `tolerated` replicas may be faulty. It is compared with the last view that
+    /// was measured, and not one of fewer than f in a row that were left for being slow.
+    pub(crate) fn begin_view(&mut self, tolerated: u16) {
         let Self { before, left, trials, .. } = *self;
         let (before, left, trials) = match self.delivered() {
-            _ if self.is_slower => (before, left + 1, trials),
-            Some(delivered) => (Some(delivered), 0, trials.saturating_add(1)),
+            _ if self.is_slower && left + 1 < tolerated => (before, left + 1, trials),
+            Some(delivered) => (Some(delivered), 0, trials.saturating_add(u32::from(!self.is_slower))),
             None => (before, left, trials),
         };
         *self = Self { before, left, trials, ..Self::default() };
+    }
+
+    /// This view began as a favour.
+    pub(super) fn note_favour(&mut self) {
+        self.is_favour = true;
+    }
+
+    /// Whether less than half of the time until its trial has passed.
+    pub(super) fn is_young(&self) -> bool {
+        2 * self.worked < TRIAL_AFTER << self.doublings()
+    }
+
+    /// How often the time until the trial of this view is doubled.
+    fn doublings(&self) -> u32 {
+        if self.is_favour { 0 } else { self.trials.min(DOUBLINGS_MAX) }
     }
 
     /// What was executed in the measured intervals, if there were as many.
@@ -94,9 +115,9 @@ impl Pace {
         (self.recent.len() >= MEASURED as usize).then(|| self.recent.iter().map(|(executed, _)| executed).sum())
     }
 
-    /// A status interval of a view has passed, in which `tolerated` replicas may be faulty, and `next` would be the
-    /// next primary. So many requests are `waiting`. Returns a reason to leave it.
-    fn pass(&mut self, tolerated: u16, next: ReplicaId, waiting: usize) -> Option<Reason> {
+    /// A status interval of a view has passed, in which `next` would be the next primary. So many requests are
+    /// `waiting`. Returns a reason to leave it.
+    fn pass(&mut self, next: ReplicaId, waiting: usize) -> Option<Reason> {
         let executed = core::mem::take(&mut self.executed);
         self.age = self.age.saturating_add(1);
         if self.age <= SETTLING {
@@ -109,7 +130,7 @@ impl Pace {
         let delivered = self.delivered()?;
         let is_busy = delivered > 0 && self.recent.iter().filter(|(_, had_work)| *had_work).count() >= BUSY;
         let before = self.before.filter(|before| *before >= COMPARABLE);
-        self.is_slower = is_busy && self.left < tolerated && before.is_some_and(|before| 2 * delivered < before);
+        self.is_slower = is_busy && before.is_some_and(|before| 2 * delivered < before);
         self.worked = self.worked.saturating_add(u32::from(is_busy));
         match self.is_slower {
             true => Some(Reason::Slower),
@@ -120,7 +141,7 @@ impl Pace {
     /// Whether it is time to see what the next primary delivers.
     fn is_trial_due(&self, next: ReplicaId) -> bool {
         let is_there = self.heard.get(&next).is_some_and(|heard| self.age - heard <= MEASURED);
-        let doublings = self.trials.min(DOUBLINGS_MAX) + if is_there { 0 } else { DOUBLINGS_IF_ABSENT };
+        let doublings = self.doublings() + if is_there { 0 } else { DOUBLINGS_IF_ABSENT };
         self.worked >= TRIAL_AFTER << doublings
     }
 }
@@ -136,6 +157,6 @@ impl Replica {
             return None;
         }
         let next = self.config.primary(self.view().next());
-        self.pace.pass(tolerated, next, self.requests.waiting()).filter(|_| !self.config.is_primary(self.view()))
+        self.pace.pass(next, self.requests.waiting()).filter(|_| !self.config.is_primary(self.view()))
     }
 }

@@ -128,7 +128,7 @@ impl Replica {
     /// This replica is about to end. If it is the primary, it asks the others for the next view, and goes on until that
     /// has started. True when nobody waits for this replica.
     pub(crate) fn hand_over_view(&mut self, out: &mut Out) -> bool {
-        if self.config.membership().size() == 1 || self.past.is_asking() || self.past.is_forgotten() {
+        if self.config.membership().size() == 1 || self.is_asking() || self.past.is_forgotten() {
             return true;
         }
         if self.config.is_primary(self.view()) {
@@ -166,8 +166,10 @@ impl Replica {
     /// A status interval has passed: says again what still holds.
     pub(crate) fn repeat_suspicion(&mut self, out: &mut Out) {
         self.suspicions.grow_old();
-        let slow = self.compare_primaries();
-        let reason = if self.is_led_by_liar() { Some(Reason::Convicted) } else { slow };
+        self.favours.grow_old();
+        let (stalled, slow) = (self.stalled().map(Reason::Stalled), self.compare_primaries());
+        let convicted = self.is_led_by_liar().then_some(Reason::Convicted);
+        let reason = convicted.or(self.is_led_by_asker().then_some(Reason::HasAsked)).or(stalled).or(slow);
         if let Some(reason) = reason.as_ref().filter(|_| self.is_active() && !self.is_suspecting()) {
             return self.suspect(reason, out);
         }
