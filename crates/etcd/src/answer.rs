@@ -114,6 +114,8 @@ pub enum Answer {
         /// Those alarms.
         alarms: Vec<Alarm>,
     },
+    /// Which rules the store follows.
+    Level(crate::Level),
 }
 
 /// A key with its value, its revisions and its lease.
@@ -292,6 +294,7 @@ wire!(enum Answer("answer") {
     31 => Hash(response),
     32 => Auth { revision, response },
     34 => Alarms { revision, alarms: list("alarms", crate::MAX_ALARMS) },
+    35 => Level(level),
 });
 
 wire!(struct KeyValue {

@@ -7,6 +7,7 @@
 //! * Every operation of [`synod_kv`] is accepted as well, on the same keys, and gets that store's answer. The first
 //!   byte of an encoding tells them apart.
 //! * A [`Request`] is an operation for somebody: a user, who may do what its roles allow.
+//! * The [`Level`] of a store says which rules it follows.
 //! * [`EtcdStore`] is the state machine. What one operation may do and return is bounded; a larger range is read in
 //!   pieces, see [`RangeRequest::rest`].
 //!
@@ -21,6 +22,7 @@ mod auth;
 mod check;
 mod clock;
 mod error;
+mod level;
 #[cfg(any(test, feature = "model"))]
 pub mod model;
 mod number;
@@ -38,6 +40,7 @@ pub use answer::{
 pub use auth::{AuthRequest, AuthResponse, Permission, PermissionKind};
 pub use clock::LeaseClock;
 pub use error::Error;
+pub use level::{Consent, Level, LevelRequest, Levels};
 pub use number::{AuthRevision, LeaseId, Renewal, Revision, Seconds, Version};
 pub use operation::{
     Compare, CompareResult, CompareTarget, DeleteRangeRequest, EventsRequest, Operation, Place, PutRequest,

@@ -1,8 +1,8 @@
 //! Who an operation is for.
 //!
-//! Replicas know clients by their keys. Whoever has a client's key may do everything. It can also pass on what others
-//! ask for, as a gateway does for the programs behind it, and then names the [`Caller`]: that one may do what its roles
-//! allow at the moment when the operation is executed.
+//! Replicas know clients by their keys. Whoever has a client's key may do everything, unless it is the key of a
+//! replica's own client. A client can also pass on what others ask for, as a gateway does for the programs behind it,
+//! and then names the [`Caller`], who may do what its roles allow at the moment when the operation is executed.
 
 use crate::auth::{read_name, write_name};
 use crate::error::Error;

@@ -23,6 +23,7 @@ pub use hash::{HashRequest, HashResponse};
 
 use crate::answer::{Answer, KeyValue};
 use crate::error::Error;
+use crate::level::{Level, LevelRequest, Levels};
 use crate::number::Revision;
 use crate::operation::{FIRST_TAG, Operation, Place};
 use crate::request::Request;
@@ -42,19 +43,42 @@ pub struct EtcdStore {
     clocks: BTreeSet<ClientId>,
     votes: usize,
     quota: u64,
+    levels: Levels,
 }
 
 impl EtcdStore {
     /// A store in which `clocks` say that leases have expired, and `votes` of them end one. With one clock for each
     /// replica and f+1 votes, at least one honest replica has measured the time. Puts and grants are refused once the
-    /// state has `quota_bytes`.
+    /// state has `quota_bytes`. It stays at level 0 unless it is given [levels](Self::with_levels).
     ///
     /// # Panics
     /// If no vote is needed, or more than there are clocks.
     pub fn new(clocks: impl IntoIterator<Item = ClientId>, votes: usize, quota_bytes: u64) -> Self {
         let clocks: BTreeSet<ClientId> = clocks.into_iter().collect();
         assert!((1..=clocks.len()).contains(&votes), "{votes} votes of {} clocks", clocks.len());
-        Self { clocks, votes, quota: quota_bytes }
+        Self { clocks, votes, quota: quota_bytes, levels: Levels::NONE }
+    }
+
+    /// The same store with these levels. The clocks are the clients of the replicas, which raise the level.
+    #[must_use]
+    pub fn with_levels(self, levels: Levels) -> Self {
+        Self { levels, ..self }
+    }
+
+    /// The level of a state. Nothing may be executed on a state whose level is above [`Level::NEWEST`].
+    pub fn level(&self, space: &Space<'_>) -> Level {
+        self.levels.of(space)
+    }
+
+    /// Whether an operation is refused because a replica has signed it, and it is no part of a replica's job.
+    fn oversteps(&self, space: &Space<'_>, client: ClientId, operation: &Bytes) -> bool {
+        let is_job = |Request { caller, operation }| {
+            caller.is_none()
+                && matches!(operation, Operation::Leases { .. } | Operation::LeaseExpired { .. } | Operation::Status)
+        };
+        self.clocks.contains(&client)
+            && self.level(space) >= Level::REPLICAS_RESTRICTED
+            && !Request::parse(operation).is_ok_and(is_job)
     }
 
     fn answer(&self, store: &mut Store<'_, '_>, context: &Context, operation: Operation) -> Result<Answer, Error> {
@@ -102,6 +126,12 @@ impl EtcdStore {
 
 impl StateMachine for EtcdStore {
     fn apply(&self, space: &mut Space<'_>, context: &Context, operation: &Bytes) -> Bytes {
+        if let Some(request) = LevelRequest::parse(operation) {
+            return self.levels.answer(space, (context.client, &self.clocks), &request).to_bytes().into();
+        }
+        if self.oversteps(space, context.client, operation) {
+            return refused(Error::PermissionDenied);
+        }
         if operation.first().is_none_or(|tag| *tag < FIRST_TAG) {
             return plain::apply(space, context.room, self.quota, operation);
         }

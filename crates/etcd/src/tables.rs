@@ -14,6 +14,7 @@
 //! | 9 | the name of a user | [`User`] |
 //! | 10 | the name of a role | [`Role`] |
 //! | 11 | | the alarms, while there are any |
+//! | 12 | | the [`Level`](crate::Level), once it was raised; not counted in [`Totals::bytes`] |
 //!
 //! So each value is stored once, and a put of an existing key touches 0, 1, 3 and 4. What a key had at an old revision
 //! is the first entry of 4 from there on, if its replacement is younger. Numbers are big-endian, so that they are in
@@ -42,6 +43,7 @@ pub(crate) const AUTH: u8 = 8;
 pub(crate) const USERS: u8 = 9;
 pub(crate) const ROLES: u8 = 10;
 pub(crate) const ALARMS: u8 = 11;
+pub(crate) const LEVEL: u8 = 12;
 
 /// The longest key in the space: that of a key of a lease.
 const _: () = assert!(1 + 8 + crate::MAX_KEY_BYTES <= MAX_SPACE_KEY_BYTES);

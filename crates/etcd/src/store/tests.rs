@@ -22,6 +22,7 @@ mod hash;
 mod history;
 mod keys;
 mod leases;
+mod levels;
 mod plain;
 mod random;
 mod txns;

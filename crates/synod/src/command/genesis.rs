@@ -7,7 +7,7 @@ pub(crate) use addresses::GivenAddress;
 use crate::cli::{DevGenesis, GenesisCommand};
 use crate::failure::{Cause, Failure};
 use crate::output;
-use crate::service::{ETCD, Known};
+use crate::service::{ETCD, Known, at_newest_level, without_level};
 use addresses::Site;
 use serde::Serialize;
 use std::fmt::Write;
@@ -50,7 +50,7 @@ fn dev(arguments: &DevGenesis) -> Result<(), Failure> {
     let made = match limited.as_ref().or(arguments.service.as_ref()) {
         None => genesis::dev_with_settings(dir, &options, settings)?,
         Some(service) if is_etcd(service) => {
-            genesis::dev_with_replica_clients(dir, &options, service.clone(), settings)?
+            genesis::dev_with_replica_clients(dir, &options, at_newest_level(service), settings)?
         }
         Some(service) => genesis::dev_for_service(dir, &options, service.clone(), settings)?,
     };
@@ -109,7 +109,7 @@ pub(crate) fn make_for_etcd(
 ) -> Result<DevCluster, Failure> {
     make_parent(dir)?;
     let service = ServiceName::new(ETCD).expect("it is a name");
-    Ok(genesis::dev_with_replica_clients(dir, options, service, settings)?)
+    Ok(genesis::dev_with_replica_clients(dir, options, at_newest_level(&service), settings)?)
 }
 
 fn is_etcd(service: &ServiceName) -> bool {
@@ -187,7 +187,7 @@ impl Report {
         Self {
             cluster: output::hexadecimal(made.cluster.scope().domain.cluster.as_bytes()),
             dev: descriptor.dev,
-            service: made.cluster.service().map(ToString::to_string),
+            service: made.cluster.service().map(|service| without_level(service).to_owned()),
             replicas: made.replicas.iter().zip(&descriptor.replicas).map(replica).collect(),
             faults: descriptor.faults,
             client: made.client.clone(),

@@ -4,7 +4,7 @@ use crate::failure::{Cause, Failure};
 use crate::quota::{ADVICE, LimitedStore, Quota};
 use bytes::Bytes;
 use std::sync::Arc;
-use synod_etcd::{Answer, Error, EtcdStore, LeaseId, Revision, Seconds};
+use synod_etcd::{Answer, Error, EtcdStore, LeaseId, Level, Levels, Revision, Seconds};
 use synod_kernel::Encode;
 use synod_kernel::descriptor::{Cluster, ServiceName};
 use synod_kv::KeyValueStore;
@@ -18,6 +18,8 @@ pub(crate) const ETCD: &str = "etcd";
 const KV: &str = "kv";
 /// What stands between the name of a store and its quota.
 const WITH_QUOTA: &str = "/quota-";
+/// What stands between `etcd` and the level at which a cluster starts. Without it that is 0.
+const WITH_LEVEL: &str = "/level-";
 /// An alarm has the same effect as a full store.
 const DISARM: &str = "`etcdctl alarm disarm` if somebody has raised an alarm";
 
@@ -42,6 +44,7 @@ impl Known {
                  leases; make the cluster with `synod genesis dev --service etcd`"
                     .to_owned(),
             ),
+            Some(_) if first_level(service) > Level::NEWEST => refuse(needs_upgrade(first_level(service))),
             Some((known, _)) => Ok(known),
             None => refuse(format!(
                 "the descriptor says that this cluster runs the service `{service}`, and not one of synod's own; use \
@@ -52,8 +55,9 @@ impl Known {
 
     /// The store that a name stands for, and its quota.
     pub(crate) fn named(name: &ServiceName) -> Option<(Self, Quota)> {
-        match name.as_str().split_once(WITH_QUOTA) {
-            None if name.as_str() == ETCD => Some((Self::Etcd, Quota::OF_ETCD)),
+        let name = without_level(name);
+        match name.split_once(WITH_QUOTA) {
+            None if name == ETCD => Some((Self::Etcd, Quota::OF_ETCD)),
             Some((ETCD, quota)) => Some((Self::Etcd, quota.parse().ok()?)),
             Some((KV, quota)) => Some((Self::KeyValue, quota.parse().ok()?)),
             Some(_) | None => None,
@@ -62,7 +66,7 @@ impl Known {
 
     /// The name of a store with a quota. Refuses a service of somebody's own.
     pub(crate) fn name_with(service: Option<&ServiceName>, quota: Quota) -> Result<ServiceName, Failure> {
-        let name = ServiceName::new(&format!("{}{WITH_QUOTA}{quota}", service.map_or(KV, ServiceName::as_str)));
+        let name = ServiceName::new(&format!("{}{WITH_QUOTA}{quota}", service.map_or(KV, without_level)));
         let sentence = "--quota is for synod's stores; a service of your own limits its state itself";
         name.ok().filter(|name| Self::named(name).is_some()).ok_or_else(|| Failure::new(Cause::Usage, sentence))
     }
@@ -80,10 +84,45 @@ impl Known {
             (Self::Etcd, quota) => {
                 let quota = quota.unwrap_or(Quota::OF_ETCD).bytes();
                 let (clocks, votes) = (replica_clients(cluster.descriptor()), cluster.scope().membership.weak());
-                Box::new(Overheard { store: EtcdStore::new(clocks, votes, quota), tags: tags(), news })
+                let store = EtcdStore::new(clocks, votes, quota).with_levels(levels(cluster));
+                Box::new(Overheard { store, tags: tags(), news })
             }
         }
     }
+}
+
+/// The name of a service with etcd's data model, for a new cluster: it starts at the newest level.
+pub(crate) fn at_newest_level(name: &ServiceName) -> ServiceName {
+    let name = format!("{}{WITH_LEVEL}{}", without_level(name), Level::NEWEST);
+    ServiceName::new(&name).expect("the name of a store is short")
+}
+
+/// A name of etcd's data model, and the level that ends it.
+fn split_level(name: &ServiceName) -> Option<(&str, Level)> {
+    let (store, number) = name.as_str().rsplit_once(WITH_LEVEL)?;
+    let is_etcd = store.split_once(WITH_QUOTA).map_or(store, |(store, _)| store) == ETCD;
+    Some((store, Level { number: number.parse().ok()? })).filter(|_| is_etcd)
+}
+
+/// The name of a service as its operator has typed it.
+pub(crate) fn without_level(name: &ServiceName) -> &str {
+    split_level(name).map_or(name.as_str(), |(store, _)| store)
+}
+
+fn first_level(name: &ServiceName) -> Level {
+    split_level(name).map(|(_, level)| level).unwrap_or_default()
+}
+
+/// The levels of a cluster with etcd's data model.
+pub(crate) fn levels(cluster: &Cluster) -> Levels {
+    let (scope, first) = (cluster.scope(), cluster.service().map(first_level).unwrap_or_default());
+    let needed = usize::from(scope.membership.size() - scope.membership.tolerated());
+    Levels { cluster: scope.domain.cluster, first, needed }
+}
+
+fn needs_upgrade(level: Level) -> String {
+    let newest = Level::NEWEST;
+    format!("the store is at level {level}, and this release knows levels up to {newest}: it needs an upgrade")
 }
 
 /// What etcd's data model answers to an operation of the key-value store that it does not carry out, if `result` is
@@ -96,6 +135,11 @@ pub(crate) fn refusal(result: &Bytes) -> Option<Failure> {
         }
         Error::Compacted => {
             "the store has forgotten this revision meanwhile, because somebody has compacted it; read again".to_owned()
+        }
+        Error::PermissionDenied => {
+            "the store refused, because this is the key of a replica's own client, which only says when leases have \
+             expired; use the folder of another client"
+                .to_owned()
         }
         why => format!("the store refused: {}", why.text()),
     };
@@ -119,6 +163,12 @@ fn tags() -> [u8; 2] {
 
 impl StateMachine for Overheard {
     fn apply(&self, space: &mut Space<'_>, context: &Context, operation: &Bytes) -> Bytes {
+        let level = self.store.level(space);
+        if level > Level::NEWEST {
+            // Whatever it answered could be wrong. Its log has everything, as after a crash.
+            tracing::error!("{}", needs_upgrade(level));
+            std::process::exit(Cause::Configuration.code().into());
+        }
         let answer = self.store.apply(space, context, operation);
         if answer.first().is_some_and(|tag| self.tags.contains(tag)) {
             self.news.notify_one();

@@ -172,6 +172,7 @@ pub(super) fn name(answer: &Answer) -> &'static str {
         Answer::Status { .. } => "status",
         Answer::Hash(_) => "hash",
         Answer::Alarms { .. } => "alarms",
+        Answer::Level(_) => "level",
         Answer::Auth { .. } => "users and roles",
     }
 }

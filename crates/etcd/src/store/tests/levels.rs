@@ -1,0 +1,121 @@
+//! What the client of a replica may do at each level, and who raises the level.
+
+use super::*;
+use crate::{Alarm, AlarmKind, Consent};
+use synod_kernel::ed25519::{Ed25519Signer, SecretKey};
+use synod_kernel::{Digest, Signer};
+
+const CLUSTER: Digest = Digest([7; 32]);
+const ONE: Level = Level::REPLICAS_RESTRICTED;
+
+fn key(replica: u8) -> impl Signer {
+    Ed25519Signer::client(SecretKey::from_seed(&[replica; 32].into()))
+}
+
+fn consent(replica: u8) -> Consent {
+    Consent::sign(ONE, &CLUSTER, &key(replica)).unwrap()
+}
+
+fn replica(position: u8) -> ClientId {
+    consent(position).by
+}
+
+/// A store of replicas 0 to 3, with a key and a lease.
+fn world(first: Level) -> World {
+    let machine = EtcdStore::new((0..4).map(replica), 2, 1 << 30);
+    let mut world =
+        World { machine: machine.with_levels(Levels { cluster: CLUSTER, first, needed: 3 }), ..World::default() };
+    world.put("owner", "alice");
+    world.grant(5, 60);
+    world
+}
+
+fn bytes(operation: &impl Encode) -> Bytes {
+    operation.to_bytes().into()
+}
+
+fn raise(world: &mut World, by: ClientId, consents: &[Consent]) -> Bytes {
+    world.raw(by, ROOM, &bytes(&LevelRequest::Raise { level: ONE, consents: consents.to_vec() }))
+}
+
+/// Every kind of change.
+fn changes() -> Vec<Bytes> {
+    let (id, put) = (LeaseId::new(5), put("owner", "mallory"));
+    let operations = [
+        Operation::Put(put.clone()),
+        Operation::DeleteRange(delete("a", "z")),
+        Operation::Txn(TxnRequest { success: vec![RequestOp::Put(put.clone())], ..TxnRequest::default() }),
+        Operation::Compact { revision: Revision::new(2) },
+        Operation::LeaseGrant { id: LeaseId::NONE, ttl: Seconds::new(9) },
+        Operation::LeaseRevoke { id },
+        Operation::LeaseRenew { ids: vec![id] },
+        Operation::Auth(AuthRequest::UserAdd { name: "root".into(), password: None }),
+        Operation::Alarm(AlarmRequest::Raise(Alarm { kind: AlarmKind::Corrupt, member: 1 })),
+    ];
+    let mut changes: Vec<Bytes> = operations.iter().map(bytes).collect();
+    changes.push(bytes(&Request { caller: Some(Caller::Anonymous), operation: Operation::Put(put) }));
+    changes.push(bytes(&synod_kv::Operation::Put { key: text("owner"), value: text("mallory") }));
+    changes.push(bytes(&synod_kv::Operation::Delete { key: text("owner") }));
+    changes
+}
+
+#[test]
+fn a_replica_changes_everything_at_level_0_and_nothing_at_level_1() {
+    for change in changes() {
+        let mut old = world(Level::default());
+        let before = old.map.root();
+        old.raw(replica(3), ROOM, &change);
+        assert_ne!(old.map.root(), before, "{change:?}");
+        let mut new = world(ONE);
+        assert_eq!(new.raw(replica(3), ROOM, &change), refused(Error::PermissionDenied), "{change:?}");
+        assert_eq!(new.map.root(), before, "{change:?}");
+    }
+}
+
+#[test]
+fn replicas_still_end_leases_together() {
+    let mut world = world(ONE);
+    let Answer::Leases { leases, .. } = world.run_as(replica(0), &Operation::Leases { after: Renewal::new(0) }) else {
+        panic!("a replica may list leases")
+    };
+    let expired = Operation::LeaseExpired { id: leases[0].id, renewal: leases[0].renewal };
+    let votes = [0, 0, 1].map(|position| match world.run_as(replica(position), &expired) {
+        Answer::LeaseExpired { vote, .. } => vote,
+        other => panic!("{other:?}"),
+    });
+    assert_eq!(votes, [Vote::Counted, Vote::Counted, Vote::Ended]);
+}
+
+#[test]
+fn three_of_four_replicas_raise_the_level() {
+    let mut world = world(Level::default());
+    let read = |world: &mut World| Level::told(&world.raw(ALICE, ROOM, &bytes(&LevelRequest::Read)));
+    assert_eq!(read(&mut world), Some(Level::default()));
+    assert_eq!(Level::told(&raise(&mut world, replica(0), &[0, 1, 2].map(consent))), Some(ONE));
+    assert_eq!(read(&mut world), Some(ONE));
+    assert_eq!(world.raw(replica(3), ROOM, &changes()[0]), refused(Error::PermissionDenied));
+    assert_eq!(world.put("owner", "bob"), 3, "raising the level is no revision");
+}
+
+#[test]
+fn anything_less_gets_the_refusal_of_the_earlier_release_and_changes_nothing() {
+    let of_other_cluster = Consent::sign(ONE, &Digest::ZERO, &key(2)).unwrap();
+    let of_other_level = Consent::sign(Level { number: 2 }, &CLUSTER, &key(2)).unwrap();
+    let mut forged = consent(3);
+    forged.by = replica(2);
+    let mut world = world(Level::default());
+    let before = world.map.root();
+    for third in [consent(1), consent(9), of_other_cluster, of_other_level, forged] {
+        assert_eq!(raise(&mut world, replica(0), &[consent(0), consent(1), third]), refused(Error::Malformed));
+    }
+    assert_eq!(raise(&mut world, replica(0), &[0, 1].map(consent)), refused(Error::Malformed));
+    assert_eq!(raise(&mut world, ALICE, &[0, 1, 2].map(consent)), refused(Error::Malformed));
+    assert_eq!(world.raw(ALICE, ROOM, &bytes(&LevelRequest::Read)), refused(Error::Malformed));
+    assert_eq!(world.map.root(), before);
+}
+
+#[test]
+fn old_consents_do_not_lower_the_level() {
+    let two = Level { number: 2 };
+    assert_eq!(Level::told(&raise(&mut world(two), replica(0), &[0, 1, 2].map(consent))), Some(two));
+}
