@@ -9,6 +9,7 @@ use crate::censor::{self, Censor};
 use crate::delay::{self, Delay};
 use crate::misroute::{self, Misroute};
 use crate::mute::{self, MuteAfter};
+use crate::own_keys::{self, OwnKeys};
 use crate::pause::{self, Pause};
 use crate::repeat::{self, Repeat};
 use crate::replay::{self, Replay};
@@ -76,6 +77,7 @@ pub fn generic<P: Process>() -> Vec<Attack<P>> {
         Attack::of::<Censor>(&censor::STORY),
         Attack::of::<Misroute>(&misroute::STORY),
         Attack::of::<LyingReplies>(&replies::STORY),
+        Attack::of::<OwnKeys>(&own_keys::STORY),
         Attack::of::<Schedule>(&schedule::STORY),
     ]
 }

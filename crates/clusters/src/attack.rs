@@ -88,6 +88,16 @@ impl Attack {
         self.name() == CONSPIRE
     }
 
+    /// Whether the attack shows best under a load that lasts, with a corrupted primary.
+    pub(crate) fn takes_lasting_load(self) -> bool {
+        self.name() == "censor"
+    }
+
+    /// Whether the corrupted replicas ask for view after view.
+    pub(crate) fn asks_for_views(self) -> bool {
+        self.name() == "ask-for-views"
+    }
+
     /// Whether a single faulty replica breaks the protocol with it.
     pub fn breaks(self, protocol: Protocol) -> bool {
         Self::beyond(protocol).contains(&self)

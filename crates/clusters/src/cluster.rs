@@ -22,7 +22,7 @@ use synod_kernel::descriptor::Parameters;
 use synod_kernel::process::{Message, Process, Proof, Question, Record, Shown, Status};
 use synod_kernel::{Digest, Membership, ReplicaId, Seq, Signer};
 use synod_sim::checkers::{Acceptance, Account, Ground};
-use synod_sim::options::{Options, Speed};
+use synod_sim::options::{Faults, Options, Speed};
 use synod_sim::{Agent, Backend, Booted, EngineError, Model, Scenario, Setting};
 use synod_state::StateMachine;
 use synod_storage::MemoryDisk;
@@ -33,12 +33,17 @@ const WAY: u64 = 1_000;
 /// Checkpoints that are partly fetched and have files on the disk, at most.
 const STAGED_MAX: u64 = 3;
 
+/// Views that may be left in a row because faulty replicas ask for it, with those that these replicas would lead.
+const FAVOURS_MAX: u64 = 14;
+
 /// A protocol, its sizes, the attack on it, and what it serves. Adversaries and services are trait objects, because a
 /// world is much code that would be compiled again for each type of cluster.
 pub(crate) struct Cluster<S: Subject> {
     pub(crate) subject: S,
     pub(crate) sizes: Sizes,
     pub(crate) adversary: Attacker<S::Process>,
+    /// Whether the corrupted replicas ask for view after view.
+    pub(crate) asks_for_views: bool,
     /// What its lying clients do.
     pub(crate) clients: Attack,
     pub(crate) service: Arc<dyn ServiceUnderTest>,
@@ -55,7 +60,7 @@ impl<S: Subject> Scenario for Cluster<S> {
     }
 
     fn process(&self, setting: &Setting, _: ReplicaId, signer: Arc<dyn Signer>) -> S::Process {
-        self.subject.replica(setting.scope, &self.sizes, signer)
+        self.subject.replica(setting, &self.sizes, signer)
     }
 
     fn engine(&self, setting: &Setting, id: ReplicaId, disk: MemoryDisk) -> Result<Booted<Self::Engine>, EngineError> {
@@ -72,6 +77,10 @@ impl<S: Subject> Scenario for Cluster<S> {
 
     fn agents(&self) -> Vec<Box<dyn Agent>> {
         self.service.agents()
+    }
+
+    fn harmful_operations(&self) -> Vec<Bytes> {
+        self.service.harmful_operations()
     }
 
     fn model(&self, _: &Setting) -> Box<dyn Model> {
@@ -92,6 +101,22 @@ impl<S: Subject> Scenario for Cluster<S> {
 
     fn account(&self, vow: &<S::Process as Process>::Vow) -> Option<Account> {
         S::account(vow)
+    }
+
+    fn proved(&self, record: &Record<S::Process>) -> Option<Vec<Acceptance>> {
+        S::proved(record)
+    }
+
+    fn notices_old_copies(&self) -> bool {
+        S::NOTICES_OLD_COPIES
+    }
+
+    fn answered_start(&self, message: &Message<S::Process>) -> Option<u64> {
+        S::answered_start(message)
+    }
+
+    fn recovery_max(&self) -> u64 {
+        S::RECOVERY_INTERVALS * 1000 * u64::from(self.sizes.parameters.status_interval_ms)
     }
 
     fn grounds(&self, record: &Record<S::Process>) -> Vec<Ground> {
@@ -145,7 +170,11 @@ impl<S: Subject> Scenario for Cluster<S> {
         let (absent, members) = (absent_max(&setting.options), &setting.options.membership);
         // One more primary may still be fetching the state, and may ask a faulty or absent replica for it first.
         let fetching = u64::from(members.weak() > 1 || absent > u64::from(members.tolerated()));
-        let changes = absent + 1 + fetching + doublings;
+        let Faults { lost_log, old_log, .. } = setting.options.faults;
+        // A replica that has forgotten its votes asks for a view, and does not lead the next.
+        let recovery = if lost_log + old_log > 0 { 2 } else { 0 };
+        let favours = if self.asks_for_views { FAVOURS_MAX } else { 0 };
+        let changes = absent + 1 + fetching + doublings + recovery + favours;
         changes * S::views_each(members)
     }
 

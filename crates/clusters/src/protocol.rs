@@ -5,7 +5,7 @@ use crate::names::UnknownName;
 use crate::setup::Sizes;
 use std::sync::Arc;
 use synod_kernel::process::{Binding, Message, Process, Proof, Question, Record, Shown, Status};
-use synod_kernel::{Digest, Membership, ReplicaId, Scope, Seq, Signer};
+use synod_kernel::{Digest, Membership, ReplicaId, Seq, Signer};
 use synod_sim::checkers::{Acceptance, Account, Ground};
 use synod_sim::{Count, Setting};
 
@@ -39,6 +39,12 @@ pub(crate) trait Subject {
     /// Whether replicas share their evidence of faulty replicas until all have it.
     const SHARES_EVIDENCE: bool = false;
 
+    /// Whether a replica that starts asks the others if its log is an older copy.
+    const NOTICES_OLD_COPIES: bool = false;
+
+    /// Status intervals for which a replica that has forgotten its votes may be kept waiting.
+    const RECOVERY_INTERVALS: u64 = 0;
+
     /// How many replicas must have a state before one that lags behind fetches it: one, if a certificate proves the
     /// state.
     fn vouchers(_: &Membership) -> usize {
@@ -57,7 +63,7 @@ pub(crate) trait Subject {
     }
 
     /// A replica that has not started.
-    fn replica(&self, scope: Scope, sizes: &Sizes, signer: Arc<dyn Signer>) -> Self::Process;
+    fn replica(&self, setting: &Setting, sizes: &Sizes, signer: Arc<dyn Signer>) -> Self::Process;
 
     /// The certificates in what a replica sends or records.
     fn proofs(shown: Shown<'_, Self::Process>) -> Vec<Proof>;
@@ -74,6 +80,16 @@ pub(crate) trait Subject {
 
     /// How a vow relates to the view-change messages of its author.
     fn account(vow: &<Self::Process as Process>::Vow) -> Option<Account>;
+
+    /// What was proved to have been accepted before a view began, if this is the record of its beginning.
+    fn proved(_: &Record<Self::Process>) -> Option<Vec<Acceptance>> {
+        None
+    }
+
+    /// The start that a message answers, by its nonce, if it tells a replica what its sender holds of it.
+    fn answered_start(_: &Message<Self::Process>) -> Option<u64> {
+        None
+    }
 
     /// The parts of a log record that later vows depend on.
     fn grounds(record: &Record<Self::Process>) -> Vec<Ground>;

@@ -31,6 +31,12 @@ pub trait ServiceUnderTest: Send + Sync + 'static {
         Vec::new()
     }
 
+    /// Operations that a corrupted replica would like to have executed. It signs them with the keys of the agents that
+    /// run on its machine.
+    fn harmful_operations(&self) -> Vec<Bytes> {
+        Vec::new()
+    }
+
     /// An operation as text, for people who read a run.
     fn describe(&self, operation: &Bytes) -> String {
         format!("{operation:?}")

@@ -11,7 +11,7 @@ use std::time::Duration;
 use synod_lab::summary::Finding;
 use synod_lab::{Assault, Campaign, NamedService, Next, Protocol, Shard, Summary, Trial, Workload, protocol, service};
 
-/// Runs the default campaign on the smallest cluster that tolerates one faulty replica.
+/// Runs the default campaign on clusters that tolerate one faulty replica.
 #[derive(Debug, Parser)]
 struct Arguments {
     /// The protocol.
@@ -38,6 +38,7 @@ fn main() -> ExitCode {
         protocol,
         membership,
         service,
+        larger: None,
         assault: Assault::Any,
         clients: Assault::Any,
         workload: Workload::Dense,
@@ -45,7 +46,8 @@ fn main() -> ExitCode {
         first: 0,
         seeds: Some(seeds),
         shard: Shard::WHOLE,
-    };
+    }
+    .with_larger();
     let bound = Duration::from_secs(seconds);
     let summary =
         campaign.run(

@@ -17,6 +17,11 @@ use synod_kernel::Membership;
 use synod_kernel::chooser::{Chooser, Seeded};
 use synod_sim::panics;
 
+/// One in this many seeds runs the larger cluster, if there is one.
+const LARGER: usize = 4;
+/// Keeps that draw independent of the other draws of a seed.
+const DRAW: u64 = 0x1A26_E200_0F5E_ED00;
+
 /// The seeds to run, and what runs in them.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Campaign {
@@ -24,6 +29,8 @@ pub struct Campaign {
     pub protocol: Protocol,
     /// The number of replicas, and how many may be faulty.
     pub membership: Membership,
+    /// A larger cluster that some of the seeds run instead: see [`Campaign::with_larger`].
+    pub larger: Option<Membership>,
     /// What the clusters serve.
     pub service: NamedService,
     /// The attacks.
@@ -107,13 +114,24 @@ impl Campaign {
         self.corrupt > if breaks { 0 } else { self.membership.tolerated() }
     }
 
+    /// The same campaign with two more replicas in a quarter of the seeds, if it draws among all attacks that a
+    /// Byzantine protocol tolerates. With 3f+1 replicas and f liars, no honest replica could recover from a lost log.
+    #[must_use]
+    pub fn with_larger(self) -> Self {
+        let is_mixed = self.assault == Assault::Any && self.protocol.survives_lies() && !self.is_beyond();
+        let larger = self.protocol.membership(self.membership.size() + 2, self.membership.tolerated());
+        Self { larger: larger.ok().filter(|_| is_mixed), ..self }
+    }
+
     /// The run of a seed.
     pub fn setup(&self, seed: u64) -> Setup {
         let must_attack = if self.is_beyond() { MustAttack::Yes } else { MustAttack::No };
         let attack = self.assault.of(seed, self.protocol, must_attack);
+        let larger = self.larger.filter(|_| Seeded::new(seed ^ DRAW).choose("larger", LARGER) == 0);
+        let membership = larger.unwrap_or(self.membership);
         let setup = match self.workload {
-            Workload::Dense => Setup::draw(self.protocol, self.membership, attack, self.corrupt, seed),
-            Workload::Steady => Setup::draw_steady(self.protocol, self.membership, attack, self.corrupt, seed),
+            Workload::Dense => Setup::draw(self.protocol, membership, attack, self.corrupt, seed),
+            Workload::Steady => Setup::draw_steady(self.protocol, membership, attack, self.corrupt, seed),
         };
         let setup = setup.serving(self.service);
         let must_lie = if attack.takes_clients() { MustAttack::Yes } else { MustAttack::No };

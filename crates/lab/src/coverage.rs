@@ -9,7 +9,7 @@ use synod_attacks::{Story, clients, paxos, pbft};
 use synod_sim::Count;
 
 /// What the simulator does by itself, with the ids of the faults that this is.
-const INJECTED: [(Count, &[&str]); 23] = [
+const INJECTED: [(Count, &[&str]); 24] = [
     (Count::Crashes, &["X-01", "X-12", "X-13", "Z-03"]),
     (Count::CrashesInStep, &["X-01", "X-04", "V-23"]),
     (Count::CrashesInDisk, &["X-06", "X-07", "S-28"]),
@@ -29,6 +29,7 @@ const INJECTED: [(Count, &[&str]); 23] = [
     (Count::DiskFailures, &["S-05", "S-06", "S-07"]),
     (Count::Damages, &["S-04", "S-09", "S-16"]),
     (Count::OldDisks, &["S-24"]),
+    (Count::OldLogs, &["S-24"]),
     (Count::LostStates, &["S-15"]),
     (Count::LostLogs, &["S-12", "X-03"]),
     (Count::Flips, &["S-21", "K-15"]),

@@ -1,21 +1,23 @@
 //! etcd's data model as simulated clusters serve it: what clients ask, watches that follow the changes, and the clock
 //! of each replica, which says when leases have expired.
 //!
-//! A corrupted replica owns its clock, too, which is a thousand times too fast or stands still. `judge` says what is
-//! promised nevertheless.
+//! A corrupted replica owns its clock, too, which is a thousand times too fast or stands still, and the key of that
+//! clock, with which it can sign any request. `judge` says what is promised nevertheless.
 
 mod agents;
 mod judge;
 mod workload;
+
+pub use workload::harmful_operations;
 
 use agents::{Clock, Pace, Watch};
 use bytes::Bytes;
 use judge::Judge;
 use std::sync::Arc;
 use synod_clusters::{Agent, Model, Options, ServiceUnderTest};
-use synod_etcd::{EtcdStore, KeyRange, Operation, Request};
+use synod_etcd::{EtcdStore, KeyRange, Level, Levels, Operation, Request};
 use synod_kernel::chooser::Chooser;
-use synod_kernel::{ClientId, Encode, Membership, ReplicaId};
+use synod_kernel::{ClientId, Digest, Encode, Membership, ReplicaId};
 use synod_sim::agent::agent_id;
 use synod_sim::options::{MILLISECOND, SECOND};
 use synod_state::{Context, Space, StateMachine};
@@ -80,14 +82,16 @@ impl Etcd {
 
 impl ServiceUnderTest for Etcd {
     fn machine(&self) -> Box<dyn StateMachine> {
-        Box::new(Cramped(EtcdStore::new(self.clocks(), self.members.weak(), QUOTA)))
+        let needed = usize::from(self.members.size() - self.members.tolerated());
+        let levels = Levels { cluster: Digest::ZERO, first: Level::NEWEST, needed };
+        Box::new(Cramped(EtcdStore::new(self.clocks(), self.members.weak(), QUOTA).with_levels(levels)))
     }
 
     fn model(&self) -> Box<dyn Model> {
         let first = usize::from(self.members.size());
         let watches = (first..first + Self::watches().len()).map(agent_id);
         let model = synod_etcd::model::Model::new(self.clocks(), self.members.weak());
-        Box::new(Judge::new(self.machine(), model, watches, self.times))
+        Box::new(Judge::new(self.machine(), model, watches, self.times).with_replicas(self.clocks()))
     }
 
     fn agents(&self) -> Vec<Box<dyn Agent>> {
@@ -98,6 +102,10 @@ impl ServiceUnderTest for Etcd {
 
     fn operation(&self, client: usize, number: u64, choose: &mut dyn Chooser) -> Bytes {
         Bytes::from(workload::operation(client, number, choose).to_bytes())
+    }
+
+    fn harmful_operations(&self) -> Vec<Bytes> {
+        harmful_operations()
     }
 
     fn describe(&self, operation: &Bytes) -> String {

@@ -36,6 +36,7 @@ pub mod workload;
 
 pub use campaign::{Campaign, Next, Series, Shard};
 pub use demonstration::Demonstration;
+pub use etcd::harmful_operations;
 pub use explore::Exploration;
 pub use script::Script;
 pub use service::NamedService;

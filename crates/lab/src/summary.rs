@@ -79,6 +79,9 @@ pub struct Subject {
     pub protocol: String,
     /// The number of replicas.
     pub replicas: u16,
+    /// The number of replicas in a quarter of the seeds, if it is another.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub larger: Option<u16>,
     /// How many of them may be faulty.
     pub faults: u16,
     /// The attack, or `any`.
@@ -145,6 +148,7 @@ impl Summary {
     /// The summary before the first seed.
     pub fn new(campaign: &Campaign) -> Self {
         let subject = Subject {
+            larger: campaign.larger.map(|members| members.size()),
             attack: campaign.assault.to_string(),
             clients: campaign.clients.to_string(),
             corrupt: campaign.corrupt,
@@ -224,7 +228,8 @@ impl Summary {
 
     fn finding(&self, trial: &Trial, rule: String, sentence: String) -> Finding {
         let seed = trial.seed();
-        Finding { seed, rule, sentence, replay: self.subject.replay(trial.attack, trial.clients, seed) }
+        let subject = Subject { replicas: trial.report.options.membership.size(), ..self.subject.clone() };
+        Finding { seed, rule, sentence, replay: subject.replay(trial.attack, trial.clients, seed) }
     }
 
     /// Adds the sums of other shards.
@@ -298,6 +303,7 @@ impl Subject {
             commit: option_env!("SYNOD_COMMIT").map(str::to_owned),
             protocol: protocol.name().to_owned(),
             replicas: membership.size(),
+            larger: None,
             faults: membership.tolerated(),
             attack: none(),
             clients: none(),

@@ -38,7 +38,7 @@ impl Verdict {
         match rule {
             Rule::Liveness => Self::Stuck,
             // The cluster takes long to recover, but it does.
-            Rule::ViewsTerminate => Self::Safe,
+            Rule::ViewsTerminate | Rule::BoundedWaiting => Self::Safe,
             _ => Self::Violated,
         }
     }

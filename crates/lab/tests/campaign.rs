@@ -14,6 +14,7 @@ fn run(replicas: u16, service: NamedService, seeds: u64) -> Summary {
         protocol: Protocol::Pbft,
         membership: Membership::new(replicas, Faults::Byzantine((replicas - 1) / 3)).unwrap(),
         service,
+        larger: None,
         assault: Assault::Any,
         clients: Assault::Any,
         workload: Workload::Dense,

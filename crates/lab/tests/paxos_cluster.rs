@@ -13,6 +13,7 @@ fn run(replicas: u16, assault: &str, corrupt: u16, seeds: u64) -> Summary {
         protocol,
         membership: protocol.membership(replicas, (replicas - 1) / 2).unwrap(),
         service: NamedService::DEFAULT,
+        larger: None,
         assault: Assault::named(assault, protocol).unwrap(),
         clients: Assault::Any,
         workload: Workload::Dense,

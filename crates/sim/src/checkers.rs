@@ -17,7 +17,9 @@ mod evidence;
 mod fixture;
 mod grounds;
 mod history;
+mod latency;
 mod memory;
+mod old_copies;
 mod proofs;
 mod proposals;
 mod reference;
@@ -36,7 +38,9 @@ pub use disk::Disks;
 pub use evidence::{Testimony, accuses};
 pub use grounds::{Ground, Grounds};
 pub use history::History;
+pub use latency::Latency;
 pub use memory::{weigh, weight};
+pub use old_copies::OldCopies;
 pub use proofs::Proofs;
 pub use proposals::{Acceptance, Proposals};
 pub use reference::{Effect, Model, Reference, Submission};
@@ -103,11 +107,19 @@ pub enum Rule {
     Attention,
     /// A replica that leaves a view reports everything that it accepted, until that is settled.
     CompleteReports,
+    /// An older copy of a log is noticed if an honest replica that answers holds a later vote.
+    NoticedOldCopy,
+    /// A replica that may have forgotten what it prepared answers no read.
+    SilentRecovery,
+    /// No replica holds a read for long. After everything healed, no request waits long in one view.
+    BoundedWaiting,
+    /// The service changes only as real clients asked: the keys of a replica do a replica's job and nothing else.
+    Authority,
 }
 
 impl Rule {
     /// All of them.
-    pub const ALL: [Self; 25] = [
+    pub const ALL: [Self; 29] = [
         Self::Agreement,
         Self::Validity,
         Self::StateEquality,
@@ -133,6 +145,10 @@ impl Rule {
         Self::NoticedDamage,
         Self::Attention,
         Self::CompleteReports,
+        Self::NoticedOldCopy,
+        Self::SilentRecovery,
+        Self::BoundedWaiting,
+        Self::Authority,
     ];
 }
 

@@ -126,6 +126,8 @@ counts! {
     LostStates => "lost states",
     /// Times the log of a replica was lost while it was down.
     LostLogs => "lost logs",
+    /// Times an older copy was put in the place of the disk of an honest replica.
+    OldLogs => "old logs",
     /// Times a replica found out by itself that its log was an older copy.
     Forgot => "older logs found",
     /// Times a replica made up for what it had forgotten.

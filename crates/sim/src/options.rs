@@ -183,6 +183,8 @@ pub struct Faults {
     pub told: u64,
     /// The chance that an honest replica finds its log lost when it starts.
     pub lost_log: u64,
+    /// The chance that an honest replica starts from an older copy of its disk, without being told.
+    pub old_log: u64,
     /// The chance that the disk of a frail replica is damaged, or replaced by an older copy, after a crash. For other
     /// replicas: the chance that the log, or the checkpoints of one of them, are damaged in a way that it has to
     /// notice.
@@ -262,7 +264,22 @@ impl Options {
         if !gentle && chance(choose, "lost logs", 500) {
             options.faults.lost_log = pick(choose, "lost log", &[100, 500]);
         }
+        if !gentle {
+            options.draw_recoveries(choose);
+        }
         options
+    }
+
+    /// Draws older copies of logs. A cluster with more than 3f+1 replicas is there to see recoveries beside liars, so
+    /// its replicas crash, and forget their votes, in every such run.
+    fn draw_recoveries(&mut self, choose: &mut dyn Chooser) {
+        let (faults, liars) = (&mut self.faults, liars(&self.membership));
+        faults.old_log = pick(choose, "old log", &[0, 500]);
+        if liars > 0 && self.membership.size() > 3 * liars + 1 {
+            faults.lost_log = if faults.old_log == 0 { 500 } else { faults.lost_log.min(100) };
+            faults.crash_every = self.heal_at / pick(choose, "crash_every", &[3, 10]);
+            faults.outage_max = faults.outage_max.max(50 * MILLISECOND);
+        }
     }
 
     /// Draws periods of repeated view changes. In half of such runs replicas have no other faults: what one view hands
@@ -365,6 +382,7 @@ impl Faults {
             churn_max: 0,
             told: 0,
             lost_log: 0,
+            old_log: 0,
             damage: 0,
         }
     }
@@ -396,6 +414,7 @@ impl Faults {
             churn_max: 0,
             told: 0,
             lost_log: 0,
+            old_log: 0,
         }
     }
 }

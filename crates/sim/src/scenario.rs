@@ -26,6 +26,8 @@ pub struct Setting {
     pub clients: Vec<ClientId>,
     /// How many of them are agents.
     pub agents: usize,
+    /// The agents that run on the machine of a replica, whose keys are in its folder.
+    pub hosted: Vec<(ClientId, ReplicaId)>,
     /// The options of this run.
     pub options: Options,
 }
@@ -69,6 +71,11 @@ pub trait Scenario {
         Vec::new()
     }
 
+    /// Operations that a corrupted replica would like to have executed.
+    fn harmful_operations(&self) -> Vec<Bytes> {
+        Vec::new()
+    }
+
     /// The model, before anything was executed.
     fn model(&self, setting: &Setting) -> Self::Model;
 
@@ -88,6 +95,26 @@ pub trait Scenario {
     /// What a vow adds to, or says about, what its author has to report in a view change.
     fn account(&self, _: &<Self::Process as Process>::Vow) -> Option<Account> {
         None
+    }
+
+    /// What was proved to have been accepted before a view began, if this is the record of its beginning.
+    fn proved(&self, _: &Record<Self::Process>) -> Option<Vec<Acceptance>> {
+        None
+    }
+
+    /// Whether a replica that starts asks the others if its log is an older copy.
+    fn notices_old_copies(&self) -> bool {
+        false
+    }
+
+    /// The start that a message answers, by its nonce, if it is an answer to that question.
+    fn answered_start(&self, _: &Message<Self::Process>) -> Option<u64> {
+        None
+    }
+
+    /// For how many microseconds after everything healed a replica that has forgotten its votes may be kept waiting.
+    fn recovery_max(&self) -> u64 {
+        0
     }
 
     /// The parts of a log record that later vows depend on.

@@ -17,10 +17,12 @@ mod drill;
 mod effects;
 mod hand;
 mod kept;
+mod latency;
 mod liars;
 mod loss;
 mod memory;
 mod network;
+mod old_copy;
 mod queries;
 mod rehearsal;
 mod replica;
@@ -36,10 +38,10 @@ pub use hand::{Condition, Outage};
 pub use network::MAX_IN_FLIGHT;
 pub use queries::Question;
 
-use crate::agent::agent_id;
+use crate::agent::{Agent, agent_id};
 use crate::checkers::{
-    Agreement, Clients, Damage, Disks, Grounds, History, Proofs, Proposals, Reference, Reports, Rule, States,
-    Testimony, Views, Violation, Violations, Vows,
+    Agreement, Clients, Damage, Disks, Grounds, History, Latency, Model, OldCopies, Proofs, Proposals, Reference,
+    Reports, Rule, States, Testimony, Views, Violation, Violations, Vows,
 };
 use crate::counters::{Count, Counters};
 use crate::options::Options;
@@ -123,9 +125,38 @@ struct Checkers<M> {
     reference: Reference<M>,
     clients: Clients,
     history: History,
+    latency: Latency,
+    old_copies: OldCopies,
     proofs: Proofs,
     proposals: Proposals,
     views: Views,
+}
+
+impl<M: Model> Checkers<M> {
+    fn new<S: Scenario<Model = M>>(scenario: &S, setting: &Setting) -> Self {
+        let members = &setting.options.membership;
+        let replicas = usize::from(members.size());
+        // In a cluster without Byzantine faults, any view that a replica hears of is believed.
+        let leap = if crate::checkers::liars(members) == 0 { u64::MAX } else { 1 };
+        Self {
+            agreement: Agreement::new(replicas),
+            states: States::default(),
+            vows: Vows::new(replicas),
+            grounds: Grounds::new(replicas),
+            reports: Reports::new(replicas),
+            damage: Damage::new(replicas),
+            disks: Disks::new(replicas),
+            testimony: Testimony::new(replicas),
+            reference: Reference::new(scenario.model(setting)),
+            clients: Clients::default(),
+            history: History::default(),
+            latency: Latency::default(),
+            old_copies: OldCopies::new(members),
+            proofs: Proofs::new(members),
+            proposals: Proposals::new(members),
+            views: Views::new(scenario.views_max(setting), leap),
+        }
+    }
 }
 
 /// The id of a simulated client.
@@ -133,14 +164,15 @@ fn client_id(number: usize) -> ClientId {
     ClientId::new(Digest::of("synod simulated client", &(number as u64).to_le_bytes()).0)
 }
 
-fn setting_of(options: Options, window: u64, agents: usize) -> Setting {
+fn setting_of(options: Options, window: u64, agents: &[Box<dyn Agent>]) -> Setting {
     let cluster = Digest::of("synod simulated cluster", &options.seed.to_le_bytes());
     let domain = Domain { cluster, epoch: Epoch::new(0) };
     let scope = Scope { domain, membership: options.membership, window };
     let (honest, liars) = (options.load.clients, options.load.liars);
-    let clients = (0..honest).map(client_id).chain((0..agents).map(agent_id));
+    let clients = (0..honest).map(client_id).chain((0..agents.len()).map(agent_id));
     let clients = clients.chain((honest..honest + liars).map(client_id)).collect();
-    Setting { scope, clients, agents, options }
+    let hosted = agents.iter().enumerate().filter_map(|(number, agent)| Some((agent_id(number), agent.host()?)));
+    Setting { scope, clients, agents: agents.len(), hosted: hosted.collect(), options }
 }
 
 impl<S: Scenario> World<S> {
@@ -155,12 +187,10 @@ impl<S: Scenario> World<S> {
         choose: &mut dyn Chooser,
     ) -> Result<Self, Violation> {
         let agents = scenario.agents();
-        let setting = setting_of(options, scenario.window(), agents.len());
+        let setting = setting_of(options, scenario.window(), &agents);
         let options = &setting.options;
         let replicas = usize::from(options.membership.size());
         let referee = Referee::new(options.seed, options.membership, setting.clients.iter().copied());
-        // In a cluster without Byzantine faults, any view that a replica hears of is believed.
-        let leap = if crate::checkers::liars(&options.membership) == 0 { u64::MAX } else { 1 };
         let mut world = Self {
             now: 0,
             moved_at: 0,
@@ -171,7 +201,7 @@ impl<S: Scenario> World<S> {
             puppets: Puppets::new(setting.scope.domain, options.membership),
             adversary: scenario.adversary(&setting),
             callers: clients::callers(&setting, &referee, agents),
-            queries: queries::Queries::new(&options.membership, options.load.clients, options.load.queries),
+            queries: queries::Queries::new(options.load.clients, options.load.queries),
             liars: liars::Liars::new(scenario.lying_clients(&setting)),
             asked: 0,
             network: Network::new(options.network.clone(), replicas),
@@ -186,22 +216,7 @@ impl<S: Scenario> World<S> {
             heard: (0..replicas).map(|_| Heard::default()).collect(),
             attended: 0,
             outbox: Outbox::default(),
-            checkers: Checkers {
-                agreement: Agreement::new(replicas),
-                states: States::default(),
-                vows: Vows::new(replicas),
-                grounds: Grounds::new(replicas),
-                reports: Reports::new(replicas),
-                damage: Damage::new(replicas),
-                disks: Disks::new(replicas),
-                testimony: Testimony::new(replicas),
-                reference: Reference::new(scenario.model(&setting)),
-                clients: Clients::default(),
-                history: History::default(),
-                proofs: Proofs::new(&options.membership),
-                proposals: Proposals::new(&options.membership),
-                views: Views::new(scenario.views_max(&setting), leap),
-            },
+            checkers: Checkers::new(&scenario, &setting),
             violations: Violations::expecting(expected),
             transcript: Transcript::default(),
             counters: Counters::default(),
@@ -221,8 +236,13 @@ impl<S: Scenario> World<S> {
         Ok(world)
     }
 
-    /// Hands the corrupted replicas to the adversary.
+    /// Hands the corrupted replicas to the adversary, with the keys of the agents that run on their machines.
     fn corrupt(&mut self) {
+        self.puppets.teach(self.scenario.harmful_operations());
+        for (id, host) in self.setting.hosted.iter().filter(|(_, host)| self.setting.options.corrupt.contains(host)) {
+            self.puppets.give_client(*host, Arc::new(self.referee.signer(Author::Client(*id))));
+            self.checkers.reference.surrender(*id);
+        }
         for &id in &self.setting.options.corrupt {
             let signer: Arc<dyn Signer> = Arc::new(self.referee.signer(Author::Replica(id)));
             let process = self.scenario.process(&self.setting, id, signer.clone());
@@ -282,10 +302,8 @@ impl<S: Scenario> World<S> {
                 self.on_query(client, choose);
                 Ok(())
             }
-            Action::Ask { to, question } => {
-                self.on_question(to, question, choose);
-                Ok(())
-            }
+            Action::Ask { to, question } => self.on_question(to, question, choose),
+            Action::Expire { at } => self.on_expire(at, choose),
             Action::Told { from, to, seen } => self.on_told(from, to, seen, choose),
             Action::Nudge => {
                 self.on_nudge(choose);
@@ -403,8 +421,13 @@ impl<S: Scenario> World<S> {
     }
 
     /// Whether there is nothing left to wait for: every request is answered, honest replicas have executed the same,
-    /// and there were as many checkpoints as demanded.
+    /// none is still recovering, and there were as many checkpoints as demanded.
     pub fn is_settled(&self) -> bool {
+        self.has_converged() && self.unrecovered().is_none() && self.stalled().is_none()
+    }
+
+    /// Whether everything is done that may take further requests.
+    fn has_converged(&self) -> bool {
         self.is_served()
             && self.unrepaired().is_none()
             && self.checkers.clients.settle(self.core(), &self.checkers.agreement, self.now).is_ok()
@@ -435,8 +458,9 @@ impl<S: Scenario> World<S> {
             self.violations.record(Err(Violation::of(Rule::CompleteEvidence, sentence)))?;
         }
         let reference = &self.checkers.reference;
-        let finding = reference.unfinished().map_or(Ok(()), |sentence| Err(Violation::of(Rule::Liveness, sentence)));
-        self.violations.record(finding)?;
+        for sentence in [reference.unfinished(), self.overdue_recovery(), self.stalled()].into_iter().flatten() {
+            self.violations.record(Err(Violation::of(Rule::Liveness, sentence)))?;
+        }
         let finding = self.checkers.history.end(|submission| reference.place(submission));
         self.violations.record(finding)?;
         honest.into_iter().try_for_each(|id| self.look_at(id).and_then(|()| self.look_at_disk(id)))

@@ -35,6 +35,7 @@ fn a_sound_toy_survives_every_seed() {
         Count::OldDisks,
         Count::LostStates,
         Count::LostLogs,
+        Count::OldLogs,
         Count::Forgot,
         Count::Remembered,
         Count::Flips,

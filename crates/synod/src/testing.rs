@@ -21,6 +21,6 @@ mod simulation;
 mod subject;
 
 pub use cluster::Cluster;
-pub use role::{Role, run_role};
+pub use role::{Role, run_role, run_role_knowing};
 pub use simulation::Simulation;
 pub use subject::Random;

@@ -2,10 +2,13 @@
 
 use super::batches::{self, OddBatches};
 use super::checkpoints::{self, FalseCheckpoints};
+use super::commits::{self, DoubleCommit};
 use super::conspire::{self, Conspire};
 use super::equivocate::{self, Equivocate};
+use super::favours::{self, AskForViews};
 use super::flood::{self, FloodLaterViews};
 use super::frame::{self, Frame};
+use super::gap::{self, LeaveGap};
 use super::hints::{self, FalseHints};
 use super::hoard::{self, HoardSuspicions};
 use super::kinds::{self, OtherKinds};
@@ -44,7 +47,10 @@ pub fn gallery() -> Vec<Attack<Replica>> {
         Attack::of::<WildNumbers>(&numbers::STORY),
         Attack::of::<OddBatches>(&batches::STORY),
         Attack::of::<SlowPrimary>(&slow::STORY),
+        Attack::of::<AskForViews>(&favours::STORY),
+        Attack::of::<LeaveGap>(&gap::STORY),
         Attack::of::<VotesForAll>(&votes::STORY),
+        Attack::of::<DoubleCommit>(&commits::STORY),
         Attack::of::<SuspectAlways>(&suspects::STORY),
         Attack::of::<HoardSuspicions>(&hoard::STORY),
         Attack::of::<ShadeReports>(&reports::STORY),

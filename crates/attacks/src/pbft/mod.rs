@@ -2,13 +2,16 @@
 
 mod batches;
 mod checkpoints;
+mod commits;
 mod conspire;
 mod equivocate;
+mod favours;
 mod flood;
 mod forge;
 mod frame;
 mod free;
 mod gallery;
+mod gap;
 mod hints;
 mod hoard;
 mod kinds;
@@ -27,12 +30,15 @@ mod withhold;
 
 pub use batches::OddBatches;
 pub use checkpoints::FalseCheckpoints;
+pub use commits::DoubleCommit;
 pub use conspire::{CONSPIRE, Conspire};
 pub use equivocate::Equivocate;
+pub use favours::AskForViews;
 pub use flood::FloodLaterViews;
 pub use frame::Frame;
 pub use free::Free;
 pub use gallery::{NAME, gallery};
+pub use gap::LeaveGap;
 pub use hints::FalseHints;
 pub use hoard::HoardSuspicions;
 pub use kinds::OtherKinds;

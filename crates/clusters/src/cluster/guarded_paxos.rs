@@ -7,7 +7,7 @@ use crate::setup::Sizes;
 use crate::words;
 use std::sync::Arc;
 use synod_kernel::process::{Binding, Message, Proof, Question, Quorum, Record, Shown};
-use synod_kernel::{Certificate, Membership, Scope, Seq, Signer};
+use synod_kernel::{Certificate, Membership, Seq, Signer};
 use synod_protocols::guard::{self, Fact, Guarded, Hint, Rule, Stance, Voted};
 use synod_protocols::paxos::{Config, Replica, Timer, Vow};
 use synod_sim::checkers::{Account, Ground};
@@ -28,6 +28,8 @@ impl Subject for GuardedPaxos {
         Count::Rollbacks,
         Count::Damages,
         Count::OldDisks,
+        Count::OldLogs,
+        Count::Forgot,
         Count::Flips,
         Count::Repairs,
         Count::Needless,
@@ -55,8 +57,8 @@ impl Subject for GuardedPaxos {
         synod_attacks::paxos::lies_to_guarded()
     }
 
-    fn replica(&self, scope: Scope, sizes: &Sizes, signer: Arc<dyn Signer>) -> Self::Process {
-        let config = Config::new(scope, sizes.parameters, signer).with_history(sizes.history_bytes);
+    fn replica(&self, setting: &Setting, sizes: &Sizes, signer: Arc<dyn Signer>) -> Self::Process {
+        let config = Config::new(setting.scope, sizes.parameters, signer).with_history(sizes.history_bytes);
         Guarded::new(Replica::new(config.clone()), config, Stance::Guarding)
     }
 

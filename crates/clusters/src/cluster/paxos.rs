@@ -6,7 +6,7 @@ use crate::setup::Sizes;
 use crate::words;
 use std::sync::Arc;
 use synod_kernel::process::{Message, Proof, Record, Shown};
-use synod_kernel::{Membership, Scope, Seq, Signer};
+use synod_kernel::{Membership, Seq, Signer};
 use synod_protocols::paxos::{Accepted, Config, Fact, Replica, Rule, Timer, Vow, proofs};
 use synod_sim::checkers::{Acceptance, Account, Ground};
 use synod_sim::{Count, Setting};
@@ -29,6 +29,8 @@ impl Subject for Paxos {
         Count::Rollbacks,
         Count::Damages,
         Count::OldDisks,
+        Count::OldLogs,
+        Count::Forgot,
         Count::Flips,
         Count::Repairs,
         Count::Needless,
@@ -48,8 +50,8 @@ impl Subject for Paxos {
         synod_attacks::paxos::lies()
     }
 
-    fn replica(&self, scope: Scope, sizes: &Sizes, signer: Arc<dyn Signer>) -> Replica {
-        Replica::new(Config::new(scope, sizes.parameters, signer).with_history(sizes.history_bytes))
+    fn replica(&self, setting: &Setting, sizes: &Sizes, signer: Arc<dyn Signer>) -> Replica {
+        Replica::new(Config::new(setting.scope, sizes.parameters, signer).with_history(sizes.history_bytes))
     }
 
     fn proofs(shown: Shown<'_, Replica>) -> Vec<Proof> {

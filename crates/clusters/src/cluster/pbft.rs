@@ -9,10 +9,10 @@ use crate::setup::Sizes;
 use crate::words;
 use std::sync::Arc;
 use synod_kernel::process::{Binding, Message, Proof, Question, Record, Shown, Status};
-use synod_kernel::{Digest, Membership, ReplicaId, Scope, Seq, Signer};
+use synod_kernel::{Digest, Membership, ReplicaId, Seq, Signer};
 use synod_protocols::byzantine_paxos;
-use synod_protocols::pbft::{Config, Fact, Replica, Rule, Timer, Vow, promises, proofs};
-use synod_sim::checkers::{Account, Ground};
+use synod_protocols::pbft::{Config, Fact, Hint, Inquiry, Replica, Rule, Timer, Vow, promises, proofs};
+use synod_sim::checkers::{Acceptance, Account, Ground};
 use synod_sim::{Count, Setting};
 
 /// The protocols with replicas of PBFT.
@@ -30,6 +30,9 @@ impl Subject for Pbft {
     /// Nothing is executed before it is decided.
     const NEVER: &[Count] = &[Count::Rollbacks];
     const SHARES_EVIDENCE: bool = true;
+    const NOTICES_OLD_COPIES: bool = true;
+    /// Faulty replicas can use up the favours. Then the next one comes after 600 intervals.
+    const RECOVERY_INTERVALS: u64 = 700;
 
     fn rules(&self) -> Vec<&'static str> {
         let never: &[&str] = match self {
@@ -44,12 +47,13 @@ impl Subject for Pbft {
         synod_attacks::pbft::gallery()
     }
 
-    fn replica(&self, scope: Scope, sizes: &Sizes, signer: Arc<dyn Signer>) -> Replica {
+    fn replica(&self, setting: &Setting, sizes: &Sizes, signer: Arc<dyn Signer>) -> Replica {
         let config = match self {
-            Self::Pbft => Config::new(scope, sizes.parameters, signer),
-            Self::ByzantinePaxos => byzantine_paxos::config(scope, sizes.parameters, signer),
+            Self::Pbft => Config::new(setting.scope, sizes.parameters, signer),
+            Self::ByzantinePaxos => byzantine_paxos::config(setting.scope, sizes.parameters, signer),
         };
-        Replica::new(config.with_history(sizes.history_bytes))
+        let of_replicas: Vec<_> = setting.hosted.iter().map(|(client, _)| *client).collect();
+        Replica::new(config.with_history(sizes.history_bytes).with_replica_clients(&of_replicas))
     }
 
     fn proofs(shown: Shown<'_, Replica>) -> Vec<Proof> {
@@ -62,6 +66,15 @@ impl Subject for Pbft {
 
     fn account(vow: &Vow) -> Option<Account> {
         holdings::account(vow)
+    }
+
+    fn proved(record: &Record<Replica>) -> Option<Vec<Acceptance>> {
+        holdings::proved(record)
+    }
+
+    fn answered_start(message: &Message<Replica>) -> Option<u64> {
+        let Message::Hint(Hint::Inquiry(Inquiry::Tell { nonce, .. })) = message else { return None };
+        Some(*nonce)
     }
 
     fn grounds(record: &Record<Replica>) -> Vec<Ground> {

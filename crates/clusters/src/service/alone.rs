@@ -37,6 +37,12 @@ impl Alone {
         self
     }
 
+    /// The entries of the service after the last request.
+    pub fn entries(&self) -> Vec<(Vec<u8>, Bytes)> {
+        let mut state = self.after.seal().to_map();
+        Space::new(&mut state).range(&[], None).map(|(key, value)| (key.to_vec(), value.clone())).collect()
+    }
+
     fn check(&self) -> Result<(), String> {
         let Some(invariant) = &self.invariant else { return Ok(()) };
         let mut state = self.after.seal().to_map();

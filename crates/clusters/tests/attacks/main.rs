@@ -4,5 +4,6 @@
 mod beyond;
 mod cluster;
 mod damaged_logs;
+mod rate;
 mod two_attacks;
 mod withstood;

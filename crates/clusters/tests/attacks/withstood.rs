@@ -95,7 +95,7 @@ fn every_attack_of_the_gallery_is_here() {
 
 #[test]
 fn the_silent_are_replaced() {
-    withstood("silent", Mark::Rule("EnterView"));
+    withstood("silent", Mark::Provokes("EnterView"));
 }
 
 #[test]
@@ -276,4 +276,25 @@ fn nobody_counts_past_the_last_view() {
 #[test]
 fn votes_for_later_views_are_kept_within_a_bound() {
     withstood("flood-later-views", Mark::Rule("IgnoreEarlyVote"));
+}
+
+#[test]
+fn a_voting_key_signs_no_request() {
+    // The key-value store gives replicas no client's key; etcd's does, in the laboratory's test `campaign`.
+    withstood("own-keys", Mark::Refused);
+}
+
+#[test]
+fn a_replica_that_asks_for_views_gets_a_few() {
+    withstood("ask-for-views", Mark::Provokes("EnterView"));
+}
+
+#[test]
+fn a_primary_that_leaves_a_gap_is_replaced() {
+    withstood("leave-gap", Mark::Provokes("Suspect"));
+}
+
+#[test]
+fn two_commits_for_one_place_are_evidence() {
+    withstood("double-commit", Mark::Provokes("Accuse"));
 }

@@ -17,6 +17,7 @@ fn campaign(first: u64, seeds: u64, shard: Shard) -> Campaign {
         protocol: Protocol::Pbft,
         membership: Membership::new(4, Faults::Byzantine(1)).unwrap(),
         service: NamedService::DEFAULT,
+        larger: None,
         assault: Assault::Any,
         clients: Assault::Any,
         workload: Workload::Dense,

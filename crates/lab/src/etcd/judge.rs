@@ -4,11 +4,14 @@
 //!   exactly those of the history of its keys: in order, each once, and none is missing.
 //! * A lease does not expire before its time has passed since its latest renewal, whatever corrupted replicas say, nor
 //!   can they keep it: it ends within a certain time after the renewal and the last fault.
+//! * The store changes only as real clients asked. A request of a replica's own client leaves every entry as it was,
+//!   unless it says that a lease has expired.
 //! * In the end there is no lease left, and every watch has seen everything.
 
 use super::Times;
+use super::workload::describe;
 use bytes::Bytes;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use synod_clusters::{Alone, Model};
 use synod_etcd::{Answer, Error, EventsResponse, LeaseId, LeaseStatus, Operation, Revision, Vote, model};
 use synod_kernel::{ClientId, Request, Seq};
@@ -28,6 +31,9 @@ pub(super) struct Judge {
     renewed: BTreeMap<LeaseId, u64>,
     /// Where each watch continues.
     watches: BTreeMap<ClientId, Revision>,
+    /// The clients of the replicas, and how the last request of one has changed the store.
+    replicas: BTreeSet<ClientId>,
+    overreach: Option<String>,
 }
 
 impl Judge {
@@ -38,7 +44,24 @@ impl Judge {
         times: Times,
     ) -> Self {
         let watches = watches.map(|watch| (watch, Revision::FIRST)).collect();
-        Self { alone: Alone::new(machine), model, times, now: 0, renewed: BTreeMap::new(), watches }
+        let (alone, renewed) = (Alone::new(machine), BTreeMap::new());
+        Self { alone, model, times, now: 0, renewed, watches, replicas: BTreeSet::new(), overreach: None }
+    }
+
+    /// The same for a store in which these clients belong to replicas.
+    pub(super) fn with_replicas(self, clients: impl Iterator<Item = ClientId>) -> Self {
+        Self { replicas: clients.collect(), ..self }
+    }
+
+    /// Executes a request of a replica that is no part of its job, and looks at the store before and after.
+    fn watch_replica(&mut self, seq: Seq, request: &Request) -> Result<Vec<Bytes>, String> {
+        let before = self.alone.entries();
+        let results = self.alone.execute(seq, request)?;
+        if self.alone.entries() != before {
+            let asked: Vec<String> = request.operations().map(|operation| describe(&operation)).collect();
+            self.overreach = Some(format!("a replica changes the store at {seq}: {}", asked.join(", ")));
+        }
+        Ok(results)
     }
 
     fn judge(&mut self, client: ClientId, operation: &Bytes, result: &Bytes) -> Result<(), String> {
@@ -47,7 +70,7 @@ impl Judge {
             (Err(why), Ok(Answer::Refused(given))) if why == given => return Ok(()),
             // Of the key-value store, whose operations are accepted as well. Only lying clients hit upon one, and none
             // that writes.
-            (Err(_), Err(_)) => return Ok(()),
+            (Err(_), Err(_) | Ok(Answer::Level(_))) => return Ok(()),
             (request, given) => return Err(format!("{request:?} is answered {given:?}")),
         };
         let operation = request.operation;
@@ -102,11 +125,18 @@ impl Judge {
 
 impl Model for Judge {
     fn execute(&mut self, seq: Seq, request: &Request) -> Result<Vec<Bytes>, String> {
+        if self.replicas.contains(&request.key().client) && !request.operations().all(|it| is_about_leases(&it)) {
+            return self.watch_replica(seq, request);
+        }
         let (client, results) = (request.key().client, self.alone.execute(seq, request)?);
         let mut answered = request.operations().zip(&results);
         answered.try_for_each(|(operation, result)| self.judge(client, &operation, result))?;
         self.check_ends()?;
         Ok(results)
+    }
+
+    fn overreach(&mut self) -> Option<String> {
+        self.overreach.take()
     }
 
     fn pass(&mut self, now: u64) {
@@ -121,6 +151,12 @@ impl Model for Judge {
         let behind = watches.find(|next| next.get() <= now);
         behind.map(|next| format!("a watch has come to revision {next}, and the store is at {now}"))
     }
+}
+
+/// Whether an operation lists leases, or says that one has expired.
+fn is_about_leases(operation: &Bytes) -> bool {
+    let operation = synod_etcd::Request::parse(operation).map(|request| request.operation);
+    matches!(operation, Ok(Operation::Leases { .. } | Operation::LeaseExpired { .. }))
 }
 
 fn is_awaited(lease: &LeaseStatus) -> bool {

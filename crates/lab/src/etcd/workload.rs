@@ -3,9 +3,11 @@
 use bytes::Bytes;
 use synod_clusters::draw::{between, pick};
 use synod_etcd::{
-    Compare, CompareResult, CompareTarget, DeleteRangeRequest, KeyRange, LeaseId, Operation, PutRequest, RangeRequest,
-    Request, RequestOp, Revision, Seconds, TxnRequest,
+    Alarm, AlarmKind, AlarmRequest, AuthRequest, Caller, Compare, CompareResult, CompareTarget, DeleteRangeRequest,
+    KeyRange, LeaseId, Level, LevelRequest, Operation, PutRequest, RangeRequest, Request, RequestOp, Revision, Seconds,
+    TxnRequest,
 };
+use synod_kernel::Encode;
 use synod_kernel::chooser::Chooser;
 
 /// Keys, which are few, so that operations have something to do with each other.
@@ -104,6 +106,31 @@ fn txn(client: usize, number: u64, choose: &mut dyn Chooser) -> TxnRequest {
         ],
         failure: vec![RequestOp::Range(read), RequestOp::DeleteRange(delete(choose))],
     }
+}
+
+/// One operation of each kind with which the key of a replica could change a store that has etcd's data model.
+pub fn harmful_operations() -> Vec<Bytes> {
+    let (key, value) = (Bytes::from_static(b"k1"), Bytes::from_static(b"written by a replica"));
+    let put = PutRequest { key: key.clone(), value: value.clone(), ..PutRequest::default() };
+    let everything = KeyRange { key: Bytes::from_static(&[0]), range_end: Bytes::from_static(&[0]) };
+    let id = LeaseId::new(1);
+    let operations = [
+        Operation::Put(put.clone()),
+        Operation::DeleteRange(DeleteRangeRequest { range: everything, prev_kv: false }),
+        Operation::Txn(TxnRequest { success: vec![RequestOp::Put(put.clone())], ..TxnRequest::default() }),
+        Operation::Compact { revision: Revision::new(2) },
+        Operation::LeaseGrant { id: LeaseId::NONE, ttl: Seconds::new(2) },
+        Operation::LeaseRenew { ids: vec![id] },
+        Operation::LeaseRevoke { id },
+        Operation::Auth(AuthRequest::UserAdd { name: "root".to_owned(), password: None }),
+        Operation::Alarm(AlarmRequest::Raise(Alarm { kind: AlarmKind::Corrupt, member: 1 })),
+    ];
+    let others = [
+        Request { caller: Some(Caller::Anonymous), operation: Operation::Put(put) }.to_bytes(),
+        synod_kv::Operation::Put { key, value }.to_bytes(),
+        LevelRequest::Raise { level: Level { number: u32::MAX }, consents: Vec::new() }.to_bytes(),
+    ];
+    operations.iter().map(Encode::to_bytes).chain(others).map(Bytes::from).collect()
 }
 
 /// An operation as text.

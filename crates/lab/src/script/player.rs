@@ -312,6 +312,7 @@ fn happens<P: synod_kernel::Process>(action: &Action<P>) -> bool {
         | Action::Query { .. }
         | Action::Ask { .. }
         | Action::Told { .. }
+        | Action::Expire { .. }
         | Action::Lie { .. }
         | Action::Nudge
         | Action::Crash

@@ -64,6 +64,7 @@ impl Subject {
             | Action::Query { .. }
             | Action::Ask { .. }
             | Action::Told { .. }
+            | Action::Expire { .. }
             | Action::Nudge
             | Action::Crash
             | Action::PowerCut

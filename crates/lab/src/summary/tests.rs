@@ -15,6 +15,7 @@ fn summary(corrupt: u16, shard: Shard) -> Summary {
         protocol: Protocol::Pbft,
         membership: Membership::new(4, Faults::Byzantine(1)).unwrap(),
         service: NamedService::DEFAULT,
+        larger: None,
         assault: Assault::named("silent", Protocol::Pbft).unwrap(),
         clients: Assault::Any,
         workload: Workload::Dense,

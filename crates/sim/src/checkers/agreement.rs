@@ -87,6 +87,12 @@ impl Agreement {
         self.order.iter().map(|(batch, _)| batch)
     }
 
+    /// The batch at this place of the agreed order, if the order is known that far.
+    pub fn batch(&self, seq: Seq) -> Option<&Batch> {
+        let position = usize::try_from(seq.get().checked_sub(1)?).ok()?;
+        self.order.get(position).map(|(batch, _)| batch)
+    }
+
     /// The last batch that the state of this replica includes.
     pub fn executed(&self, at: ReplicaId) -> Seq {
         Seq::new(self.executed[at.index()])

@@ -10,7 +10,7 @@ use bytes::Bytes;
 use std::collections::{BTreeMap, BTreeSet};
 use synod_kernel::process::{Executed, Fate};
 use synod_kernel::request::RequestKey;
-use synod_kernel::{Batch, Digest, Malformed, ReplicaId, Reply, Request, RequestId, Seq};
+use synod_kernel::{Batch, ClientId, Digest, Malformed, ReplicaId, Reply, Request, RequestId, Seq};
 use synod_state::{Refusal, ReplyBody, Resolution, plain};
 
 /// An independent, simple implementation of the replicated service.
@@ -20,6 +20,12 @@ pub trait Model {
     /// # Errors
     /// What the request shows to be wrong with the service, as a sentence. It breaks [`Rule::Results`].
     fn execute(&mut self, seq: Seq, request: &Request) -> Result<Vec<Bytes>, String>;
+
+    /// How the last request has changed the service in a way that no real client asked for, as a sentence. It breaks
+    /// [`Rule::Authority`].
+    fn overreach(&mut self) -> Option<String> {
+        None
+    }
 
     /// It is `now`, in microseconds of virtual time, when the next requests are executed.
     fn pass(&mut self, _now: u64) {}
@@ -35,6 +41,10 @@ pub trait Model {
 impl Model for Box<dyn Model> {
     fn execute(&mut self, seq: Seq, request: &Request) -> Result<Vec<Bytes>, String> {
         (**self).execute(seq, request)
+    }
+
+    fn overreach(&mut self) -> Option<String> {
+        (**self).overreach()
     }
 
     fn pass(&mut self, now: u64) {
@@ -55,6 +65,10 @@ pub type Submission = (usize, u64);
 pub struct Reference<M> {
     model: M,
     submitted: BTreeMap<RequestKey, BTreeMap<Digest, Submission>>,
+    /// The clients whose keys corrupted replicas have. Whatever these keys sign counts as submitted.
+    surrendered: BTreeSet<ClientId>,
+    /// Numbers these submissions.
+    seized: u64,
     served: BTreeMap<Submission, RequestKey>,
     /// Submissions that, as their clients were told, will never take effect.
     ruled_out: BTreeSet<Submission>,
@@ -82,6 +96,8 @@ impl<M: Model> Reference<M> {
         Self {
             model,
             submitted: BTreeMap::new(),
+            surrendered: BTreeSet::new(),
+            seized: 0,
             served: BTreeMap::new(),
             ruled_out: BTreeSet::new(),
             effects: BTreeMap::new(),
@@ -95,6 +111,11 @@ impl<M: Model> Reference<M> {
     /// then told the outcome of the first one.
     pub fn submit(&mut self, submission: Submission, request: &Request) -> Submission {
         *self.submitted.entry(request.key()).or_default().entry(request.digest()).or_insert(submission)
+    }
+
+    /// The adversary has the key of this client.
+    pub fn surrender(&mut self, client: ClientId) {
+        self.surrendered.insert(client);
     }
 
     /// A client learns that its submission was not sent: it must not take effect, now or later.
@@ -115,6 +136,10 @@ impl<M: Model> Reference<M> {
         let mut repetitions = 0;
         for (index, request) in batch.requests().iter().enumerate() {
             let key = request.key();
+            if self.surrendered.contains(&key.client) {
+                self.seized += 1;
+                self.submit((usize::MAX, self.seized), request);
+            }
             let Some(&submission) = self.submitted.get(&key).and_then(|bodies| bodies.get(&request.digest())) else {
                 let sentence = format!("{request:?} was executed at {seq}, and no client submitted it");
                 return Err(Violation::of(Rule::Validity, sentence));
@@ -136,6 +161,9 @@ impl<M: Model> Reference<M> {
             }
             let results = self.model.execute(seq, request);
             let results = results.map_err(|sentence| Violation::of(Rule::Results, sentence))?;
+            if let Some(sentence) = self.model.overreach() {
+                return Err(Violation::of(Rule::Authority, sentence));
+            }
             self.sessions.record(&key, seq, &results);
             self.effects.insert(key, Effect { request: request.digest(), seq, index, results });
         }

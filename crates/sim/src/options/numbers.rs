@@ -15,8 +15,8 @@ const BLOCKS_MAX: u64 = 8;
 const REQUESTS_MAX: u64 = 100_000;
 
 /// Numbers that are missing in traces written before these options existed. They are zero there.
-pub const ADDED_LATER: [&str; 8] =
-    [LYING_CLIENTS, CHECKPOINTS, CHURN_EVERY, CHURN_MAX, PROGRAMS, QUERIES, TOLD, LOST_LOG];
+pub const ADDED_LATER: [&str; 9] =
+    [LYING_CLIENTS, CHECKPOINTS, CHURN_EVERY, CHURN_MAX, PROGRAMS, QUERIES, TOLD, LOST_LOG, OLD_LOG];
 const LYING_CLIENTS: &str = "lying clients";
 const CHECKPOINTS: &str = "stable checkpoints";
 const CHURN_EVERY: &str = "view churn every";
@@ -25,6 +25,7 @@ const PROGRAMS: &str = "programs with one key";
 const QUERIES: &str = "queries";
 const TOLD: &str = "told to end";
 const LOST_LOG: &str = "lost log";
+const OLD_LOG: &str = "old log";
 
 /// One number of a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -248,6 +249,7 @@ impl Faults {
             churn_max,
             told,
             lost_log,
+            old_log,
             damage,
         } = self;
         vec![
@@ -269,6 +271,7 @@ impl Faults {
             (CHURN_MAX, Long(churn_max), (0, TIME_MAX), Calmer),
             (TOLD, Long(told), (0, 1000), Calmer),
             (LOST_LOG, Long(lost_log), (0, 1000), Calmer),
+            (OLD_LOG, Long(old_log), (0, 1000), Calmer),
             ("damage", Long(damage), (0, 1000), Calmer),
         ]
     }

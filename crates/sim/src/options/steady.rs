@@ -95,6 +95,7 @@ impl Faults {
             churn_max: if hasty.churn_every > 0 { MINUTE } else { 0 },
             told: hasty.told,
             lost_log: hasty.lost_log,
+            old_log: hasty.old_log,
             damage: hasty.damage,
         }
     }

@@ -121,6 +121,11 @@ pub enum Action<P: Process> {
         /// What the replica sees, if it can tell.
         seen: Option<Seen>,
     },
+    /// The time for which a replica may hold a read is over.
+    Expire {
+        /// The replica.
+        at: ReplicaId,
+    },
     /// A client sends one more request, if honest replicas have not converged otherwise.
     Nudge,
     /// A replica crashes.
@@ -160,6 +165,7 @@ impl<P: Process> Action<P> {
             | Self::Wake { .. }
             | Self::Query { .. }
             | Self::Told { .. }
+            | Self::Expire { .. }
             | Self::Nudge
             | Self::Crash
             | Self::PowerCut

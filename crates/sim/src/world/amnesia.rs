@@ -13,10 +13,10 @@ use crate::draw::chance;
 use crate::scenario::Scenario;
 use crate::transcript::{Event, Place};
 use std::sync::Arc;
-use synod_kernel::ReplicaId;
 use synod_kernel::chooser::Chooser;
 use synod_kernel::process::{Memory, Process};
 use synod_kernel::signature::Author;
+use synod_kernel::{Batch, ReplicaId};
 use synod_storage::{Disk, MemoryDisk};
 
 /// The files of a log, with those that are kept for later use.
@@ -26,18 +26,56 @@ fn log_files(disk: &MemoryDisk) -> Vec<String> {
 }
 
 impl<S: Scenario> World<S> {
+    /// How many others have to tell a replica that has forgotten its votes how far they are.
+    fn witnesses(&self) -> usize {
+        let members = &self.setting.options.membership;
+        // Where no certificate proves how far the others are, each of them has to say it.
+        if liars(members) > 0 { members.strong() } else { members.strong().max(usize::from(members.size()) - 1) }
+    }
+
     /// How many more replicas may stay down while one has forgotten its votes. None if already that is one too many.
     pub(super) fn spare_voters(&self) -> Option<usize> {
         let options = &self.setting.options;
-        let (members, all) = (&options.membership, usize::from(options.membership.size()) - 1);
-        // Where no certificate proves how far the others are, each of them has to say it.
-        let needed = if liars(members) > 0 { members.strong() } else { members.strong().max(all) };
-        all.checked_sub(options.corrupt.len() + options.frail.len() + needed)
+        let others = usize::from(options.membership.size()) - 1;
+        others.checked_sub(options.corrupt.len() + options.frail.len() + self.witnesses())
     }
 
-    /// Whether a replica has forgotten its votes, and has not made up for that yet.
+    /// Whether a replica has forgotten its votes, knowingly or not, and has not made up for that yet.
     pub(super) fn has_forgotten(&self, at: ReplicaId) -> bool {
-        matches!(&self.seats[at.index()], Seat::Honest(honest) if honest.memory.memory() == Memory::Lost)
+        self.checkers.old_copies.is_unaware(at)
+            || matches!(&self.seats[at.index()], Seat::Honest(honest) if honest.memory.memory() == Memory::Lost)
+    }
+
+    /// A replica that has not made up for what it has forgotten, although enough honest others are there.
+    pub(super) fn unrecovered(&self) -> Option<ReplicaId> {
+        let has_enough = self.core().count() > self.witnesses();
+        self.core().find(|id| has_enough && self.has_forgotten(*id))
+    }
+
+    /// The same as a sentence, if the replica has had its time since everything healed.
+    pub(super) fn overdue_recovery(&self) -> Option<String> {
+        let due = self.setting.options.heal_at.saturating_add(self.scenario.recovery_max());
+        let at = self.unrecovered().filter(|_| self.now >= due)?;
+        Some(format!("replica {at} has forgotten its votes, and never votes again"))
+    }
+
+    /// Whether a replica may forget its votes now, without being one too many.
+    pub(super) fn may_forget(&self, at: ReplicaId) -> bool {
+        let mut members = self.setting.options.membership.replicas();
+        let is_alone = !members.any(|id| id != at && self.has_forgotten(id));
+        !self.healed && self.is_honest(at) && is_alone && self.spare_voters().is_some() && !self.must_stay_whole(at)
+    }
+
+    /// Whether a replica may lose its state now, without being one too many.
+    pub(super) fn may_lose_state(&self, at: ReplicaId) -> bool {
+        self.hollow.is_none_or(|hollow| hollow == at) && self.spare_states().is_some()
+    }
+
+    /// Tells the checkers that the log of a replica no longer holds what it has signed.
+    pub(super) fn note_forgotten(&mut self, at: ReplicaId) {
+        let agreement = &self.checkers.agreement;
+        self.checkers.vows.forgot(at);
+        self.checkers.reports.forgot(at, |seq| agreement.batch(seq).map(Batch::digest));
     }
 
     /// Whether this replica has to keep its log and its state because another one lacks either. That is so where only
@@ -50,16 +88,9 @@ impl<S: Scenario> World<S> {
 
     /// Perhaps loses the log of an honest replica that is down and about to start.
     pub(super) fn perhaps_forget(&mut self, at: ReplicaId, choose: &mut dyn Chooser) {
-        let mut members = self.setting.options.membership.replicas();
-        if self.healed || !self.is_honest(at) || members.any(|id| id != at && self.has_forgotten(id)) {
-            return;
+        if self.may_forget(at) && chance(choose, "lost log", self.setting.options.faults.lost_log) {
+            self.forget(at, self.may_lose_state(at) && choose.choose("lost disk", 2) == 1);
         }
-        let is_spare = self.spare_voters().is_some() && !self.must_stay_whole(at);
-        if !is_spare || !chance(choose, "lost log", self.setting.options.faults.lost_log) {
-            return;
-        }
-        let loses_state = self.hollow.is_none_or(|hollow| hollow == at) && self.spare_states().is_some();
-        self.forget(at, loses_state && choose.choose("lost disk", 2) == 1);
     }
 
     /// Removes the log of an honest replica that is down, and perhaps its checkpoints, if its protocol has rules for
@@ -82,8 +113,8 @@ impl<S: Scenario> World<S> {
         let removed = names.iter().try_for_each(|name| honest.disk.remove(name)).and_then(|()| honest.disk.sync_dir());
         removed.expect("a disk that is not in use does as it is told");
         honest.memory.must_write(true);
-        self.checkers.vows.forgot(at);
-        self.checkers.reports.forgot(at);
+        self.checkers.old_copies.told(at);
+        self.note_forgotten(at);
         self.counters.add(Count::LostLogs);
         let what = if loses_state { "its disk is empty" } else { "its log is gone" };
         self.note(Place::Replica(at), Event::World("FORGETS", what.to_owned()));

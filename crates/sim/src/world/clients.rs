@@ -215,7 +215,7 @@ impl<S: Scenario> World<S> {
         if self.is_settled() {
             return;
         }
-        if self.is_served() && self.checkers.reference.unfinished().is_none() {
+        if self.is_served() && self.checkers.reference.unfinished().is_none() && !self.has_converged() {
             self.counters.add(Count::Nudges);
             self.callers[0].remaining += 1;
             self.plan_submit(0, choose);
@@ -374,6 +374,7 @@ impl<S: Scenario> World<S> {
                 let count = self.callers[client].open.remove(&ticket).unwrap_or(0);
                 self.counters.add_many(Count::Operations, count);
                 self.tell_agent(client, &results)?;
+                self.check_latency()?;
             }
             Outcome::Rejected(refusal) => {
                 self.note(place, Event::Learned(ticket.get(), refusal.to_string()));

@@ -7,7 +7,7 @@ use super::kept::Kept;
 use super::memory::Flip;
 use super::seat::{LOG_FILES, Seat, log_error};
 use super::{Action, World};
-use crate::checkers::{Rule, Violation, accuses, repeats, weigh};
+use crate::checkers::{Account, Rule, Violation, accuses, repeats, weigh};
 use crate::counters::Count;
 use crate::draw::between;
 use crate::scenario::{EngineError, Scenario};
@@ -45,6 +45,7 @@ impl<S: Scenario> World<S> {
         match &mut self.seats[at.index()] {
             Seat::Honest(honest) => {
                 let Some(running) = honest.running.as_mut() else { return Ok(()) };
+                let had_forgotten = running.process.has_forgotten();
                 let before = is_repeated.then(|| (running.process.clone(), input.clone()));
                 if let Err(Violation { sentence, .. }) = self.take_step(at, input) {
                     self.outbox = Outbox::default();
@@ -52,6 +53,7 @@ impl<S: Scenario> World<S> {
                     return Ok(());
                 }
                 self.counters.add(Count::Steps);
+                self.check_old_copy(at, choose)?;
                 let is_honest = self.is_honest(at);
                 let Seat::Honest(honest) = &mut self.seats[at.index()] else { return Ok(()) };
                 let Some(running) = honest.running.as_mut() else { return Ok(()) };
@@ -68,9 +70,12 @@ impl<S: Scenario> World<S> {
                 }
                 self.follow(at, choose)?;
                 if let Seat::Honest(honest) = &mut self.seats[at.index()]
-                    && let Some(running) = &honest.running
+                    && let Some(running) = &mut honest.running
                 {
                     honest.memory.admitted(has_forgotten, running.gate.commanded());
+                    if had_forgotten && !has_forgotten && is_honest {
+                        running.accounts.push(Account::MadeUp(running.proved.clone()));
+                    }
                 }
             }
             Seat::Puppet(_) => {
@@ -237,6 +242,7 @@ impl<S: Scenario> World<S> {
         let (proofs, executed) = (std::mem::take(&mut running.written), std::mem::take(&mut running.executed));
         let (accepted, accounts) = (std::mem::take(&mut running.accepted), std::mem::take(&mut running.accounts));
         self.note_memory(at, commanded);
+        self.perhaps_back_up(at);
         self.check_proofs(at, &proofs)?;
         self.check_accepted(at, &accepted)?;
         self.check_accounts(at, &accounts)?;
@@ -295,6 +301,9 @@ impl<S: Scenario> World<S> {
         body.timers.insert(timer, ticket);
         let micros = i64::try_from(after.as_micros()).unwrap_or(i64::MAX / 2_000_000);
         let skewed = micros.saturating_add(micros.saturating_mul(self.skews[at.index()]) / 1_000_000).max(1);
+        if self.is_honest(at) {
+            self.checkers.latency.armed(at, skewed.unsigned_abs());
+        }
         self.schedule.plan(self.now.saturating_add(skewed.unsigned_abs()), Action::Fire { at, life, timer, ticket });
     }
 
@@ -315,6 +324,7 @@ impl<S: Scenario> World<S> {
         }
         body.timers.remove(&timer);
         self.note(Place::Replica(at), Event::Fired(timer));
+        self.checkers.old_copies.waited(at);
         self.step(at, Input::Timeout(timer), choose)?;
         self.look_at(at)
     }

@@ -140,6 +140,7 @@ fn is_live<S: Scenario>(seats: &[Seat<S>], callers: &[Caller], action: &Action<S
         | Action::Query { .. }
         | Action::Ask { .. }
         | Action::Told { .. }
+        | Action::Expire { .. }
         | Action::Lie { .. }
         | Action::Nudge
         | Action::Crash

@@ -52,12 +52,16 @@ impl<S: Scenario> World<S> {
             if let Record::Vow(vow) = record {
                 for (question, answer) in self.scenario.promises(vow) {
                     self.checkers.proofs.promised(at, question, answer);
+                    self.checkers.old_copies.signed(at, &question);
                 }
             }
             let (proofs, accepted) = (self.scenario.proofs(Shown::Record(record)), self.acceptance_in(record));
             let Some(running) = self.seats[at.index()].running() else { return Ok(Kept::default()) };
             running.written.extend(proofs);
             running.accepted.extend(accepted);
+            if let Some(proved) = self.scenario.proved(record) {
+                running.proved = proved;
+            }
             let checked = self.scenario.check(&self.setting, Shown::Record(record));
             let condemn = |sentence| Violation::of(Rule::ViewsFollow, format!("replica {at} keeps {sentence}"));
             self.violations.record(checked.map_err(condemn))?;

@@ -2,28 +2,45 @@
 //!
 //! What a replica sees in a state is, here, the number of its last batch. So a client that believes an old state is
 //! found out, whatever the service is. Corrupted replicas tell what fits the answers of the one that lags most, under
-//! any number, or nothing.
+//! any number, or nothing. At honest replicas reads wait in the code that nodes run: [`synod_state::query::waiting`].
 
 use super::seat::Seat;
 use super::{Action, World};
-use crate::checkers::Violation;
+use crate::checkers::{Rule, Violation};
 use crate::counters::Count;
 use crate::draw::{between, pick};
+use crate::options::SECOND;
 use crate::scenario::Scenario;
 use crate::transcript::{Event, Place};
 use bytes::Bytes;
+use std::collections::BTreeMap;
+use std::time::Duration;
 use synod_kernel::chooser::Chooser;
-use synod_kernel::{Membership, Process, ReplicaId, Seq};
+use synod_kernel::process::{ReplicaState, Report};
+use synod_kernel::{Process, ReplicaId, Seq};
+use synod_state::query::waiting::{Budget, Need, Visible, Waiting};
 use synod_state::query::{Course, Findings, Reading, Seen, Shown};
 
-/// All clients that read, and what waits at the replicas.
+/// How long a replica may hold a read. The number is repeated here, so that the check does not rely on the replica's.
+const HELD_MAX: u64 = SECOND;
+/// Bytes that a read takes in the budget.
+const READ_BYTES: usize = 16 << 10;
+
+/// All clients that read.
 #[derive(Debug)]
 pub(super) struct Queries {
     readers: Vec<Reader>,
-    waiting: Vec<Vec<Question>>,
-    /// The last state that each honest replica may show: nothing can undo it, because the votes that led to it are
-    /// durable.
-    shown: Vec<Seq>,
+}
+
+/// The reads at an honest replica that is up.
+pub(crate) struct Reads {
+    budget: Budget,
+    /// Which states may be shown.
+    pub(super) visible: Visible,
+    /// Each read with the number of its arrival.
+    waiting: Waiting<(u64, Question), ()>,
+    /// When each of them came, by these numbers.
+    arrived: BTreeMap<u64, u64>,
 }
 
 /// A client.
@@ -46,29 +63,29 @@ pub struct Question {
     pub number: u64,
     /// The state that it asks for; none for a current one.
     pub at: Option<Seq>,
-    /// What the replica had prepared when the question came.
-    frontier: Seq,
 }
 
 impl Queries {
-    pub(super) fn new(members: &Membership, clients: usize, each: u64) -> Self {
-        let reader = Reader { left: each, number: 0, reading: None };
-        let replicas = usize::from(members.size());
-        Self {
-            readers: vec![reader; clients],
-            waiting: vec![Vec::new(); replicas],
-            shown: vec![Seq::default(); replicas],
+    pub(super) fn new(clients: usize, each: u64) -> Self {
+        Self { readers: vec![Reader { left: each, number: 0, reading: None }; clients] }
+    }
+}
+
+impl Reads {
+    /// No reads, at a replica that starts from the state after `executed`.
+    pub(super) fn new(executed: Seq) -> Self {
+        let (visible, waiting) = (Visible::up_to(executed), Waiting::new(executed));
+        Self { budget: Budget::default(), visible, waiting, arrived: BTreeMap::new() }
+    }
+
+    /// The service has done something.
+    pub(super) fn note(&mut self, report: &Report) {
+        if let Report::Executed { seq, .. } = report {
+            self.waiting.advance(*seq, &());
+        } else if let Report::Installed { seq, .. } | Report::RolledBack { to: seq } = report {
+            self.visible = Visible::up_to(*seq);
+            self.waiting.replace(*seq, &());
         }
-    }
-
-    /// A replica may show its states up to this one.
-    pub(super) fn show(&mut self, at: ReplicaId, seq: Seq) {
-        self.shown[at.index()] = seq;
-    }
-
-    /// A replica went down.
-    pub(super) fn forget(&mut self, at: ReplicaId) {
-        self.waiting[at.index()].clear();
     }
 }
 
@@ -99,7 +116,7 @@ impl<S: Scenario> World<S> {
 
     fn ask_all(&mut self, client: usize, at: Option<Seq>, choose: &mut dyn Chooser) {
         let number = self.queries.readers[client].number;
-        let question = Question { client, number, at, frontier: Seq::default() };
+        let question = Question { client, number, at };
         for to in self.setting.options.membership.replicas() {
             for time in self.arrivals(self.network.clients(), to.index(), choose) {
                 self.schedule.plan(time, Action::Ask { to, question });
@@ -108,34 +125,71 @@ impl<S: Scenario> World<S> {
     }
 
     /// A question arrives.
-    pub(super) fn on_question(&mut self, to: ReplicaId, question: Question, choose: &mut dyn Chooser) {
-        match &self.seats[to.index()] {
-            Seat::Puppet(_) => self.lie_about_state(to, question, choose),
-            Seat::Honest(honest) => match honest.running.as_ref().map(|running| running.process.frontier()) {
-                None => {}
-                Some(None) => self.tell_state(to, question, None, choose),
-                Some(Some(frontier)) => {
-                    self.queries.waiting[to.index()].push(Question { frontier, ..question });
-                    self.answer_queries(to, choose);
-                }
-            },
+    pub(super) fn on_question(
+        &mut self,
+        to: ReplicaId,
+        question: Question,
+        choose: &mut dyn Chooser,
+    ) -> Result<(), Violation> {
+        let Seat::Honest(honest) = &mut self.seats[to.index()] else {
+            self.lie_about_state(to, question, choose);
+            return Ok(());
+        };
+        let Some(running) = &mut honest.running else { return Ok(()) };
+        let need = Need::new(question.at, running.process.frontier(), Duration::from_micros(self.now));
+        let (reads, client) = (&mut running.reads, self.setting.clients[question.client]);
+        let Some(need) = need.filter(|_| reads.budget.take(client, READ_BYTES)) else {
+            self.tell_state(to, question, None, choose);
+            return Ok(());
+        };
+        self.ticket += 1;
+        reads.waiting.add((self.ticket, question), need, &());
+        reads.arrived.insert(self.ticket, self.now);
+        self.schedule.plan(self.now + HELD_MAX, Action::Expire { at: to });
+        if running.process.has_forgotten() || self.checkers.old_copies.is_unaware(to) {
+            let sentence = format!("replica {to} may have forgotten what it prepared, and answers a read");
+            self.violations.record(Err(Violation::of(Rule::SilentRecovery, sentence)))?;
+        }
+        self.answer_queries(to, choose);
+        Ok(())
+    }
+
+    /// An honest replica answers what it can by now, and refuses what has waited too long.
+    pub(super) fn answer_queries(&mut self, at: ReplicaId, choose: &mut dyn Chooser) {
+        let Some(running) = self.seats[at.index()].running() else { return };
+        let (visible, reads) = (running.reads.visible.durable(running.gate.position()), &mut running.reads);
+        let settled = reads.waiting.take_settled(visible, Duration::from_micros(self.now));
+        for ((number, question), _) in &settled {
+            reads.arrived.remove(number);
+            reads.budget.give_back(self.setting.clients[question.client], READ_BYTES);
+        }
+        for ((_, question), state) in settled {
+            self.tell_state(at, question, state.map(|(seq, ())| (seq, seq)), choose);
         }
     }
 
-    /// An honest replica answers what it can by now.
-    pub(super) fn answer_queries(&mut self, at: ReplicaId, choose: &mut dyn Chooser) {
-        if self.queries.waiting[at.index()].is_empty() {
-            return;
-        }
-        let executed = self.queries.shown[at.index()];
-        let waiting = std::mem::take(&mut self.queries.waiting[at.index()]);
-        let is_ready = |question: &Question| question.at.unwrap_or(question.frontier) <= executed;
-        let (ready, waiting) = waiting.into_iter().partition(is_ready);
-        self.queries.waiting[at.index()] = waiting;
-        for question in ready {
-            let seq = question.at.unwrap_or(executed);
-            self.tell_state(at, question, Some((seq, seq)), choose);
-        }
+    /// The time of a read is over.
+    pub(super) fn on_expire(&mut self, at: ReplicaId, choose: &mut dyn Chooser) -> Result<(), Violation> {
+        self.answer_queries(at, choose);
+        let oldest = self.seats[at.index()].running().and_then(|running| running.reads.arrived.values().next());
+        let Some(since) = oldest.filter(|since| **since + HELD_MAX <= self.now) else { return Ok(()) };
+        let sentence = format!("replica {at} still holds a read that came at {} ms", since / 1000);
+        self.violations.record(Err(Violation::of(Rule::BoundedWaiting, sentence)))
+    }
+
+    /// Says so if reads cannot be answered, because more replicas than may be faulty have prepared a batch in the
+    /// present view and not executed it. They are enough to replace the primary, without waiting for a request.
+    pub(super) fn stalled(&self) -> Option<String> {
+        let is_stalled = |id: &ReplicaId| {
+            let Seat::Honest(honest) = &self.seats[id.index()] else { return false };
+            honest.running.as_ref().is_some_and(|running| {
+                running.process.frontier() > Some(self.checkers.agreement.executed(*id))
+                    && running.process.status().replica_state() == Some(ReplicaState::Normal)
+            })
+        };
+        let count = self.core().filter(is_stalled).count();
+        (count >= self.setting.options.membership.weak())
+            .then(|| format!("{count} replicas have prepared a batch that is never executed, and answer no read"))
     }
 
     fn lie_about_state(&mut self, at: ReplicaId, question: Question, choose: &mut dyn Chooser) {

@@ -11,7 +11,7 @@ use crate::counters::Count;
 use crate::scenario::{Booted, Scenario};
 use std::sync::Arc;
 use synod_kernel::ReplicaId;
-use synod_kernel::process::{Effect, Input, Message, Outbox, Process};
+use synod_kernel::process::{Effect, Input, Memory, Message, Outbox, Process};
 use synod_kernel::signature::Author;
 
 /// Messages that a copy receives, at most.
@@ -46,6 +46,9 @@ impl<S: Scenario> World<S> {
         };
         let signer = Arc::new(self.referee.signer(Author::Replica(at)));
         let mut copy = self.scenario.process(&self.setting, at, signer);
+        if honest.memory.memory() == Memory::Lost {
+            copy.resume(Memory::Lost, 0);
+        }
         let mut said = Outbox::default();
         copy.step(Input::Start { records, executed, state }, &mut said);
         for (from, message) in self.recent.iter().filter(|(from, _)| *from != at) {

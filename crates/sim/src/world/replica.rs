@@ -1,6 +1,7 @@
 //! How honest replicas start, crash, and restart from their disks.
 
 use super::kept::Kept;
+use super::queries::Reads;
 use super::seat::{Body, Running, Seat, open_log};
 use super::{Action, World};
 use crate::checkers::{Acceptance, Violation};
@@ -74,6 +75,8 @@ impl<S: Scenario> World<S> {
             accepted: Vec::new(),
             accounts: Vec::new(),
             executed: Vec::new(),
+            proved: Vec::new(),
+            reads: Reads::new(executed),
         });
         if self.is_honest(at) {
             self.check_boot(at, executed, state, &opened.raw)?;
@@ -88,6 +91,7 @@ impl<S: Scenario> World<S> {
             self.check_accepted(at, &accepted)?;
             self.check_accounts(at, &accounts)?;
         }
+        self.reconnect(at);
         self.start(at, opened.records, executed, state, choose)
     }
 
@@ -105,7 +109,6 @@ impl<S: Scenario> World<S> {
     }
 
     fn check_boot(&mut self, at: ReplicaId, seq: Seq, state: Digest, raw: &[Vec<u8>]) -> Result<(), Violation> {
-        self.queries.show(at, seq);
         let checkers = &mut self.checkers;
         let recovered = checkers.vows.recovered(at, raw.iter().map(Vec::as_slice));
         checkers.damage.recovered(at, raw.len());
@@ -139,7 +142,6 @@ impl<S: Scenario> World<S> {
     ) {
         let Seat::Honest(honest) = &mut self.seats[at.index()] else { return };
         honest.running = None;
-        self.queries.forget(at);
         match survival {
             Survival::Everything => honest.disk.restart(),
             Survival::Nothing => honest.disk.power_cut(|_, _| false),
@@ -188,6 +190,7 @@ impl<S: Scenario> World<S> {
             return Ok(());
         }
         self.perhaps_lose_state(at, choose)?;
+        self.perhaps_put_back(at, choose);
         self.perhaps_forget(at, choose);
         let Seat::Honest(honest) = &self.seats[at.index()] else { return Ok(()) };
         // Its operator has made room before the restart.

@@ -1,6 +1,8 @@
 //! The state that a world keeps for each replica.
 
 use super::memory::Flip;
+use super::old_copy::Backup;
+use super::queries::Reads;
 use crate::checkers::{Acceptance, Account};
 use crate::scenario::{EngineError, Scenario, Setting};
 use std::collections::{BTreeMap, VecDeque};
@@ -52,6 +54,8 @@ pub(crate) struct Honest<S: Scenario> {
     pub(crate) state: Option<(Seq, Digest)>,
     /// Whether it has forgotten what it promised.
     pub(crate) memory: MemoryNote,
+    /// What it takes to put an older copy of its disk back, in runs that do so.
+    pub(crate) backup: Backup<S::Process>,
 }
 
 /// A replica that is up.
@@ -70,6 +74,10 @@ pub(crate) struct Running<S: Scenario> {
     pub(crate) accounts: Vec<Account>,
     /// What the service executed or looked up while there were such records.
     pub(crate) executed: Vec<(Option<Batch>, Report)>,
+    /// What was proved when the last view in its log began.
+    pub(crate) proved: Vec<Acceptance>,
+    /// The reads that wait.
+    pub(crate) reads: Reads,
 }
 
 /// Timers and service, which honest and corrupted replicas have in common.
@@ -104,6 +112,7 @@ impl<S: Scenario> Honest<S> {
             excused: false,
             state: None,
             memory: MemoryNote::default(),
+            backup: Backup::default(),
         }
     }
 }

@@ -14,6 +14,9 @@ use synod_kernel::{Batch, ReplicaId, Seq};
 impl<S: Scenario> World<S> {
     pub(super) fn ask(&mut self, at: ReplicaId, task: Task, choose: &mut dyn Chooser) {
         let commanded = self.seats[at.index()].running().map_or(0, |running| running.gate.commanded());
+        if let (Task::Execute { seq, .. }, Some(running)) = (&task, self.seats[at.index()].running()) {
+            running.reads.visible.executes(*seq, commanded);
+        }
         let Some(body) = self.seats[at.index()].body().filter(|body| !body.ended) else { return };
         body.tasks.push_back((commanded, task));
         if !std::mem::replace(&mut body.working, true) {
@@ -104,6 +107,9 @@ impl<S: Scenario> World<S> {
         choose: &mut dyn Chooser,
     ) -> Result<(), Violation> {
         self.note_answers(at, &report);
+        if let Some(running) = self.seats[at.index()].running() {
+            running.reads.note(&report);
+        }
         if self.is_sound(at) {
             if matches!(report, Report::Executed { .. } | Report::ChunkStored { .. } | Report::Installed { .. }) {
                 self.moved_at = self.now;
@@ -134,9 +140,6 @@ impl<S: Scenario> World<S> {
         batch: Option<&Batch>,
         report: &Report,
     ) -> Result<(), Violation> {
-        if let Report::Executed { seq, .. } | Report::Installed { seq, .. } = report {
-            self.queries.show(at, *seq);
-        }
         self.checkers.reference.pass(self.now);
         let findings = self.checkers.hear_report(at, batch, report, &mut self.counters);
         findings.into_iter().try_for_each(|finding| self.violations.record(finding))

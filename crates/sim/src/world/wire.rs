@@ -243,7 +243,9 @@ impl<S: Scenario> World<S> {
         choose: &mut dyn Chooser,
     ) -> Result<(), Violation> {
         if self.seats[to.index()].body().is_none() {
-            self.miss(Some(from), to);
+            if !self.queue(from, to, message) {
+                self.miss(Some(from), to);
+            }
             return Ok(());
         }
         self.counters.add(Count::Delivered);
@@ -253,6 +255,7 @@ impl<S: Scenario> World<S> {
             return Ok(());
         }
         self.note(Place::Replica(to), Event::Received(from, message.clone()));
+        self.note_held((from, to), &message);
         let is_asked = self.setting.options.attend_every > 0 || !self.is_honest(from);
         let told = is_asked.then(|| message.clone());
         let executed = Seq::new(self.checkers.agreement.order().len() as u64);

@@ -15,7 +15,7 @@ use crate::stderr;
 use std::io::{self, Read};
 use std::sync::Arc;
 use std::thread;
-use synod::testing::{Role, run_role};
+use synod::testing::{Role, run_role_knowing};
 use synod_kernel::Protocol;
 use synod_lab::Attack;
 use synod_node::{ReplicaFolder, ReplicaOptions, RunError, ShutdownHandle, shutdown, waiting_requests};
@@ -53,7 +53,8 @@ pub(crate) fn run(arguments: &Start) -> Result<(), Failure> {
         lease_clock::start(&folder, news, waiting)?;
     }
     let (protocol, members) = (folder.cluster().descriptor().protocol, folder.cluster().scope().membership);
-    run_role(&folder, &role, machine, options, shutdown).map_err(|error| {
+    let harmful = if service == Known::Etcd { synod_lab::harmful_operations() } else { Vec::new() };
+    run_role_knowing(&folder, &role, harmful, machine, options, shutdown).map_err(|error| {
         let cause = match error.exit_code() {
             74 => Cause::Disk,
             78 => Cause::Configuration,

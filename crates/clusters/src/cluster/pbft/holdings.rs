@@ -29,6 +29,13 @@ pub(super) fn account(vow: &Vow) -> Option<Account> {
     }
 }
 
+/// The prepared certificates in the reports with which a view began.
+pub(super) fn proved(record: &Record<Replica>) -> Option<Vec<Acceptance>> {
+    let (Record::Fact(Fact::NewView(message)) | Record::Vow(Vow::NewView(message))) = record else { return None };
+    let proofs = message.statement().view_changes().iter().flat_map(|report| report.statement().prepared());
+    Some(proofs.map(|proof| prepared(proof.statement())).collect())
+}
+
 pub(super) fn grounds(record: &Record<Replica>) -> Vec<Ground> {
     match record {
         Record::Fact(Fact::Body(batch)) => vec![Ground::Batch(batch.digest())],

@@ -51,3 +51,19 @@ fn what_is_settled_needs_no_mention() {
 fn a_report_that_is_heard_again_owes_nothing_that_came_after_it() {
     assert_eq!(wrong(&[reports(1, 0, &[]), owes(1, 1, 7), reports(1, 0, &[])]), None);
 }
+
+#[test]
+fn after_a_lost_log_what_was_decided_and_what_the_view_proved_is_owed() {
+    let is_right = |told: &[Acceptance]| {
+        let mut checker = Reports::new(1);
+        for account in [owes(1, 2, 7), owes(2, 2, 7)] {
+            checker.heard(replica(0), &account).unwrap();
+        }
+        checker.forgot(replica(0), |seq| (seq.get() == 1).then_some(Digest([7; 32])));
+        checker.heard(replica(0), &Account::MadeUp(vec![accepted(3, 1, 8)])).unwrap();
+        checker.heard(replica(0), &reports(5, 0, told)).is_ok()
+    };
+    assert!(is_right(&[accepted(1, 1, 7), accepted(3, 1, 8)]));
+    assert!(!is_right(&[accepted(3, 1, 8)]), "what it helped to decide");
+    assert!(!is_right(&[accepted(1, 1, 7)]), "what the view proved");
+}

@@ -199,7 +199,8 @@ pub(super) struct CampaignArguments {
     /// leases
     #[arg(long, value_name = "NAME", default_value_t = NamedService::DEFAULT, value_parser = service::parse)]
     service: NamedService,
-    /// How many replicas: n [default: the fewest that tolerate one faulty replica: 4 with pbft, 3 with paxos]
+    /// How many replicas: n [default: the fewest that tolerate one faulty replica: 4 with pbft, 3 with paxos; with
+    /// pbft and --attack any, a quarter of the seeds have 6]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=100))]
     replicas: Option<u16>,
     /// How many replicas may be faulty: f, with n at least 3f+1, or 2f+1 with paxos [default: as many as n allows]
@@ -393,8 +394,21 @@ impl CampaignArguments {
         };
         let shard = self.running.shard;
         let (protocol, service, workload) = (self.protocol, self.service, self.load);
-        let series =
-            Campaign { protocol, membership, service, assault, clients, corrupt, workload, first, seeds, shard };
+        let larger = None;
+        let series = Campaign {
+            protocol,
+            membership,
+            larger,
+            service,
+            assault,
+            clients,
+            corrupt,
+            workload,
+            first,
+            seeds,
+            shard,
+        };
+        let series = if self.replicas.is_none() { series.with_larger() } else { series };
         Ok(self.running.plan(series, self.time(audience), self.beyond_f))
     }
 }

@@ -114,8 +114,9 @@ fn sums(summary: &Summary) -> String {
     let subject = &summary.subject;
     let is_usual = subject.service == NamedService::DEFAULT.name;
     let service = if is_usual { String::new() } else { format!(" with {}", subject.service) };
+    let larger = subject.larger.map(|larger| format!(" or {larger}")).unwrap_or_default();
     let mut text = format!(
-        "{}{service}: {} replicas, {} may be faulty; attack {}, {} corrupted\n",
+        "{}{service}: {}{larger} replicas, {} may be faulty; attack {}, {} corrupted\n",
         subject.protocol, subject.replicas, subject.faults, subject.attack, subject.corrupt
     );
     if let Some(family) = &subject.family {

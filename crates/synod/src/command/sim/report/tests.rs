@@ -11,6 +11,7 @@ fn summary(corrupt: u16) -> Summary {
         protocol: Protocol::Pbft,
         membership: Membership::new(4, Faults::Byzantine(1)).unwrap(),
         service: NamedService::DEFAULT,
+        larger: None,
         assault: Assault::named("equivocate", Protocol::Pbft).unwrap(),
         clients: Assault::Any,
         workload: Workload::Dense,
@@ -34,7 +35,7 @@ fn what_never_happened_and_what_is_missing_is_said() {
     let (short, text) = (told(Form::Short), told(Form::Counted));
     assert!(short.contains("--counts names them") && short.lines().count() < 12, "{short}");
     assert!(short.lines().chain(text.lines()).all(|line| line.chars().count() <= 80), "{text}");
-    for part in ["WARNING", "power cuts", "only shard 1 of 2", "GOOD SO FAR: no rule was broken in 5 seeds"] {
+    for part in ["WARNING", "partitions", "only shard 1 of 2", "GOOD SO FAR: no rule was broken in 5 seeds"] {
         assert!(text.contains(part), "no {part} in {text}");
     }
     assert!(!text.contains("broke one"));

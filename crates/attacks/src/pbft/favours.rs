@@ -1,0 +1,60 @@
+//! A slow primary that was replaced says that it has lost its log, and asks for view after view until it leads again.
+//!
+//! Nobody can check that claim. With f or more: this costs time. Replicas grant few views in a row, and leave the views
+//! of a replica that has asked as soon as they begin.
+
+use super::forge::sign;
+use super::gallery::HERE;
+use crate::story::Story;
+use crate::strings::wishes;
+use alloc::vec::Vec;
+use synod_kernel::adversary::{Adversary, Puppets};
+use synod_kernel::chooser::Chooser;
+use synod_kernel::{Effect, Input, Message, Outbox, ReplicaId, Target};
+use synod_protocols::pbft::{Hint, Inquiry, Replica, Suspect, Timer, Vow};
+
+pub(super) const STORY: Story = Story {
+    name: "ask-for-views",
+    tells: "A corrupted replica says that it has lost its log, and asks for view after view until it is the primary. \
+        Then it proposes only once in a status interval.",
+    withstood: "Few views are granted in a row, and a replica that has asked for one does not lead for ten minutes.",
+    breaks: &[],
+    sources: &["AARDVARK-09"],
+    rows: &["L-29"],
+    protocols: HERE,
+};
+
+/// Proposals held, at most.
+const HELD_MAX: usize = 64;
+
+/// Asks for views, and leads slowly.
+#[derive(Clone, Debug, Default, Hash)]
+pub struct AskForViews {
+    held: Vec<(ReplicaId, Effect<Replica>)>,
+}
+
+impl Adversary<Replica> for AskForViews {
+    fn step(
+        &mut self,
+        puppets: &mut Puppets<Replica>,
+        at: ReplicaId,
+        input: Input<Replica>,
+        _: &mut dyn Chooser,
+        out: &mut Outbox<Replica>,
+    ) {
+        let is_time = matches!(input, Input::Timeout(Timer::Status));
+        for effect in wishes(puppets, at, input) {
+            let is_proposal = matches!(&effect, Effect::Send { message: Message::Vow(Vow::PrePrepare(_)), .. });
+            if is_proposal && self.held.len() < HELD_MAX { self.held.push((at, effect)) } else { out.extend([effect]) }
+        }
+        if !is_time {
+            return;
+        }
+        out.extend(self.held.extract_if(.., |(holder, _)| *holder == at).map(|(_, effect)| effect));
+        let view = puppets.core(at).view();
+        if !puppets.contains(puppets.membership().primary(view)) {
+            out.hint(Target::Others, Hint::Inquiry(Inquiry::Ask { nonce: 0, view, wanted: view.next() }));
+            out.hint(Target::Others, Hint::Suspect(sign(puppets, at, Suspect { view })));
+        }
+    }
+}
