@@ -28,6 +28,7 @@ pub mod model;
 mod number;
 mod operation;
 mod pages;
+mod question;
 mod range;
 mod request;
 mod store;
@@ -46,6 +47,7 @@ pub use operation::{
     Compare, CompareResult, CompareTarget, DeleteRangeRequest, EventsRequest, Operation, Place, PutRequest,
     RangeRequest, RequestOp, SortOrder, SortTarget, TxnRequest,
 };
+pub use question::Question;
 pub use range::KeyRange;
 pub use request::{Caller, Request};
 pub use store::{Alarm, AlarmKind, AlarmRequest, EtcdStore, HashRequest, HashResponse};

@@ -44,6 +44,9 @@ pub const QUERY: u8 = 12;
 pub const FETCHED: u8 = 13;
 /// The same as [`LATER`] for messages that came later still, which the first releases with that kind cannot decode.
 pub const LATER_2: u8 = 14;
+/// The number of the kind by which a client asks the service of one replica for what only that replica knows, and by
+/// which the replica answers.
+pub const LOCAL: u8 = 15;
 
 /// What a frame carries.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

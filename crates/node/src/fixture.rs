@@ -46,6 +46,12 @@ impl StateMachine for Counter {
     fn may_grow(&self, operation: &Bytes) -> bool {
         operation != "look"
     }
+
+    /// Repeats the question twice, unless it is empty or `panic`.
+    fn answer_locally(&self, question: &Bytes) -> Option<Bytes> {
+        assert!(question != "panic", "as the test wants it");
+        (!question.is_empty()).then(|| question.repeat(2).into())
+    }
 }
 
 /// Four replicas on ports that stay reserved as long as the test runs.

@@ -6,6 +6,7 @@
 //! * [`Service`] executes batches: it combines [`sessions`], which ensure that every request is executed at most once,
 //!   with the state machine. [`Resolution`] is its answer to a request.
 //! * [`query`]: reads that are not ordered.
+//! * [`local`]: questions that each replica answers for itself.
 //! * [`client`]: decides what a client sends, to which replicas and how often, and when it accepts an answer.
 //! * [`plain`] decodes data that contain no signatures, such as operations.
 #![cfg_attr(not(test), no_std)]
@@ -15,6 +16,7 @@ extern crate alloc;
 pub mod client;
 #[cfg(test)]
 mod fixture;
+pub mod local;
 mod machine;
 pub mod map;
 pub mod plain;

@@ -52,6 +52,16 @@ pub trait StateMachine: Send + Sync + 'static {
         let _ = operation;
         true
     }
+
+    /// Answers a [local question](crate::local) of a client with at most
+    /// [`MAX_LOCAL_BYTES`](crate::local::MAX_LOCAL_BYTES). None for a question that it does not know, and by default.
+    ///
+    /// This is no part of the replicated service: it sees no state, may depend on a clock, and must have no effect on
+    /// [`StateMachine::apply`]. It runs on the thread that serves all clients' connections, so it has to be quick.
+    fn answer_locally(&self, question: &Bytes) -> Option<Bytes> {
+        let _ = question;
+        None
+    }
 }
 
 /// For code that is compiled once for all services.
@@ -66,6 +76,10 @@ impl StateMachine for Box<dyn StateMachine> {
 
     fn may_grow(&self, operation: &Bytes) -> bool {
         (**self).may_grow(operation)
+    }
+
+    fn answer_locally(&self, question: &Bytes) -> Option<Bytes> {
+        (**self).answer_locally(question)
     }
 }
 

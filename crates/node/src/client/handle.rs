@@ -1,6 +1,7 @@
 //! The handle of a client, and the outcomes of its calls.
 
 use super::changes::Changes;
+use super::local;
 use super::options::ClientOptions;
 use super::queries::Found;
 use super::replies::Evidence;
@@ -13,16 +14,18 @@ use crate::status::{NodeStatus, Signatures};
 use crate::transport::Connectivity;
 use crate::verify::{BatchVerifier, CountedVerifier, Remembering};
 use bytes::Bytes;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use synod_kernel::frame::{FrameKind, Header};
 use synod_kernel::request::MAX_REQUEST_BYTES;
 use synod_kernel::{ClientId, ReplicaId, Seq};
 use synod_state::client::{Destination, Outcome, SubmitError, Ticket, UnknownTicket};
+use synod_state::local::MAX_LOCAL_BYTES;
 use tokio::sync::Semaphore;
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinSet;
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout, timeout_at};
 
 /// Commands that wait for the worker, at most. Further callers wait.
 const COMMANDS_MAX: usize = 256;
@@ -33,6 +36,8 @@ const SIGNATURES_REMEMBERED: usize = 512;
 const STALE_READS_MAX: usize = 16;
 /// How long such a read takes, at most.
 const STALE_PATIENCE: Duration = Duration::from_secs(1);
+/// Local questions under way, at most. Further ones wait. Their frames fit into the queues of a connection.
+const LOCAL_QUESTIONS_MAX: usize = 256;
 
 /// A client of a cluster. Clones share its connections and its session, which are closed when the last clone is
 /// dropped.
@@ -45,6 +50,9 @@ pub struct Client {
     identity: ClientId,
     status_timeout: Duration,
     stale_reads: Arc<Semaphore>,
+    local_questions: Arc<Semaphore>,
+    /// Replicas in a strong quorum.
+    quorum: usize,
 }
 
 /// The end of a call.
@@ -123,6 +131,8 @@ impl Client {
         let (commands, waiting) = mpsc::channel(COMMANDS_MAX);
         let client = Self {
             stale_reads: Arc::new(Semaphore::new(STALE_READS_MAX)),
+            local_questions: Arc::new(Semaphore::new(LOCAL_QUESTIONS_MAX)),
+            quorum: membership.strong(),
             commands,
             connectivity: connectivity.clone(),
             changes: changes.clone(),
@@ -203,6 +213,24 @@ impl Client {
             answered.await.ok()?
         };
         timeout(STALE_PATIENCE, ask).await.ok()?
+    }
+
+    /// Asks each connected replica a [local question](synod_state::local), and returns the answers: when all have
+    /// answered, 100 ms after a strong quorum has, or after `patience`. Each is one replica's word, and proves nothing.
+    ///
+    /// Replicas are missing that are late, are of an earlier release, or whose service does not know the question. All
+    /// are if it is longer than [`MAX_LOCAL_BYTES`].
+    pub async fn ask_each(&self, question: Bytes, patience: Duration) -> BTreeMap<ReplicaId, Bytes> {
+        // No sum of an instant and this overflows.
+        let deadline = Instant::now() + patience.min(Duration::from_secs(u32::MAX.into()));
+        let (answers, heard) = mpsc::unbounded_channel();
+        let ask = async {
+            let question = Some(question).filter(|question| question.len() <= MAX_LOCAL_BYTES)?;
+            let turn = self.local_questions.acquire().await.ok()?;
+            self.commands.send(Command::AskEach { question, answers }).await.ok().map(|()| turn)
+        };
+        let Ok(Some(_turn)) = timeout_at(deadline, ask).await else { return BTreeMap::new() };
+        local::gather(heard, self.quorum, deadline).await
     }
 
     async fn call_to(&self, operations: Vec<Bytes>, purpose: Purpose) -> Result<Outcome, CallError> {

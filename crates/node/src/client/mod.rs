@@ -8,6 +8,7 @@ mod announcement;
 mod bundler;
 mod changes;
 mod handle;
+mod local;
 mod options;
 mod queries;
 mod replies;

@@ -8,9 +8,10 @@ use crate::transport::{Origin, Permits, Refusal, Sink};
 use crate::verify::{BatchVerifier, CountedVerifier, Remembering};
 use bytes::Bytes;
 use std::sync::Arc;
-use synod_kernel::frame::{CHANGED, DISK, FETCHED, Foreign, FrameKind, HEADER_BYTES, Header, QUERY};
+use synod_kernel::frame::{CHANGED, DISK, FETCHED, Foreign, FrameKind, HEADER_BYTES, Header, LOCAL, QUERY};
 use synod_kernel::signature::{Author, Check};
 use synod_kernel::{Address, Decode, Invalid, ReplicaId, Reply, Scope, Seq, Unverified, Verifier};
+use synod_state::local::LocalAnswer;
 use synod_state::query::Told;
 use tokio::sync::mpsc;
 
@@ -23,6 +24,8 @@ pub(super) enum Heard {
     Status { from: ReplicaId, status: Box<NodeStatus> },
     /// An answer to a read that is not ordered.
     Told { from: ReplicaId, told: Told },
+    /// An answer to a local question.
+    Local { from: ReplicaId, answer: LocalAnswer },
     /// How much room its disk has, as it reports itself.
     Disk { from: ReplicaId, disk: DiskReport },
     /// How far it has fetched a state, as it reports itself.
@@ -94,6 +97,11 @@ impl Sink for Replies {
             Err(Foreign::Kind(QUERY)) => {
                 let told = self.read(from, frame.slice(HEADER_BYTES..))?;
                 let _ = self.heard.send(Heard::Told { from, told }).await;
+                return Ok(());
+            }
+            Err(Foreign::Kind(LOCAL)) => {
+                let answer = self.read(from, frame.slice(HEADER_BYTES..))?;
+                let _ = self.heard.send(Heard::Local { from, answer }).await;
                 return Ok(());
             }
             Err(foreign) => {

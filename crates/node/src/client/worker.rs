@@ -3,6 +3,7 @@
 use super::announcement::Announcement;
 use super::changes::Changes;
 use super::handle::{CallError, Settled, StatusError};
+use super::local::{self, LocalQuestions};
 use super::options::ClientOptions;
 use super::queries::{self, Queries};
 use super::replies::{Evidence, Heard, Replies};
@@ -21,7 +22,7 @@ use bytes::Bytes;
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
-use synod_kernel::frame::{DISK, Empty, FETCHED, FrameKind, Header, QUERY};
+use synod_kernel::frame::{DISK, Empty, FETCHED, FrameKind, Header, LOCAL, QUERY};
 use synod_kernel::{Address, Encode, ReplicaId, Request, SessionId};
 use synod_state::client::{
     Client as Logic, ClientEffect, ClientInput, ClientTimer, Destination, Outcome, Patience, Ticket,
@@ -54,6 +55,7 @@ pub(super) enum Command {
     Submit { operations: Vec<Bytes>, to: Destination, purpose: Purpose, answer: Answer },
     Query { operation: Bytes, answer: queries::Caller },
     StaleQuery { operation: Bytes, answer: stale::Caller },
+    AskEach { question: Bytes, answers: local::Caller },
     Retry { ticket: Ticket, answer: Answer },
     Forget { ticket: Ticket },
     Status { replica: ReplicaId, answer: oneshot::Sender<Result<NodeStatus, StatusError>> },
@@ -76,6 +78,7 @@ pub(super) struct Worker {
     /// Reads that are not ordered.
     reads: Queries,
     stale: StaleReads,
+    local: LocalQuestions,
     /// The callers that wait, by the ticket of their request. The client logic bounds the number of requests.
     calls: BTreeMap<Ticket, (Purpose, Answer)>,
     /// When a request was last known to be executed.
@@ -152,6 +155,7 @@ impl Worker {
             timers: Timers::new(),
             reads: Queries::new(scope.membership, session, patience.widen),
             stale: StaleReads::new(scope.membership),
+            local: LocalQuestions::default(),
             calls: BTreeMap::new(),
             executed: Instant::now(),
             queries: BTreeMap::new(),
@@ -178,6 +182,7 @@ impl Worker {
                         let more = self.reads.hear(from, told, Instant::now());
                         more.into_iter().for_each(|query| self.query(&query));
                     }
+                    Heard::Local { from, answer } => self.local.hear(from, answer),
                     Heard::Status { from, status } => self.on_status(from, &status),
                     Heard::Fetched { from, fetched } => drop(self.fetched.insert(from, fetched)),
                     Heard::Disk { from, disk } => drop(self.disks.insert(from, disk)),
@@ -224,6 +229,7 @@ impl Worker {
                 let query = self.stale.add(operation, answer);
                 self.query(&query);
             }
+            Command::AskEach { question, answers } => self.ask_each(question, answers),
             Command::Retry { ticket, answer } => match self.logic.retry(ticket, out) {
                 Ok(()) => drop(self.calls.insert(ticket, (Purpose::Write, answer))),
                 Err(error) => drop(answer.send(Err(CallError::Unknown(error)))),
@@ -285,6 +291,14 @@ impl Worker {
     fn query(&self, query: &Query) {
         let frame = Bytes::from(self.header.frame_of(QUERY, query));
         for replica in self.connectivity.outbound_up() {
+            self.origins[replica.index()].queue.push(frame.clone(), Weight::Expendable);
+        }
+    }
+
+    fn ask_each(&mut self, question: Bytes, answers: local::Caller) {
+        let replicas = self.connectivity.outbound_up();
+        let frame = Bytes::from(self.header.frame_of(LOCAL, &self.local.add(question, &replicas, answers)));
+        for replica in replicas {
             self.origins[replica.index()].queue.push(frame.clone(), Weight::Expendable);
         }
     }

@@ -12,12 +12,16 @@ use crate::transport::{Bucket, CHUNK_BYTES, Limits, Origin, Permits, Refusal, Ro
 use crate::verify::{Content, Job, PoolHandle};
 use bytes::Bytes;
 use std::collections::BTreeMap;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant as StdInstant};
 use synod_kernel::frame::{
-    CHANGED, DISK, Empty, FETCHED, FOLLOW, Foreign, FrameKind, HEADER_BYTES, Header, LATER, LATER_2, PROCESS, QUERY,
+    CHANGED, DISK, Empty, FETCHED, FOLLOW, Foreign, FrameKind, HEADER_BYTES, Header, LATER, LATER_2, LOCAL, PROCESS,
+    QUERY,
 };
 use synod_kernel::{Address, ClientId, Domain, SessionId};
+use synod_state::local::{LocalAnswer, LocalQuestion, MAX_LOCAL_BYTES};
+use synod_state::{StateMachine, plain};
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, sleep};
 
@@ -48,6 +52,8 @@ struct Shared {
     /// The rates of each client: at most one entry for each registered client.
     rates: Mutex<BTreeMap<ClientId, Rate>>,
     reporter: Reporter,
+    /// Answers local questions.
+    machine: Arc<dyn StateMachine>,
     metrics: Arc<Metrics>,
     roster: Arc<Roster>,
     notifier: Arc<Notifier>,
@@ -61,7 +67,7 @@ impl Ingress {
         protocol: u8,
         limits: &Limits,
         pool: PoolHandle,
-        reporter: &Reporter,
+        (reporter, machine): (&Reporter, Arc<dyn StateMachine>),
         metrics: &Arc<Metrics>,
         roster: &Arc<Roster>,
     ) -> Self {
@@ -74,6 +80,7 @@ impl Ingress {
             clients_small: Arc::new(Semaphore::new(limits.clients_small_budget_bytes)),
             rates: Mutex::default(),
             reporter: reporter.clone(),
+            machine,
             metrics: metrics.clone(),
             roster: roster.clone(),
             notifier,
@@ -146,6 +153,17 @@ impl Ingress {
         }
     }
 
+    /// Answers a local question at once, so that none waits anywhere.
+    fn answer_locally(&self, origin: &Origin, body: Bytes) -> Result<(), Refusal> {
+        let Address::Client(_) = origin.peer else { return Err(Refusal("an answer that nobody asked for")) };
+        let LocalQuestion { number, question } = plain::decode(body).map_err(|_| Refusal("malformed content"))?;
+        // A panic of the service must not end the connection, and a client takes a longer answer for an offence.
+        let said = catch_unwind(AssertUnwindSafe(|| self.shared.machine.answer_locally(&question)));
+        let said = said.ok().flatten().filter(|said| said.len() <= MAX_LOCAL_BYTES);
+        answer(origin, self.header(FrameKind::Status).frame_of(LOCAL, &LocalAnswer { number, answer: said }));
+        Ok(())
+    }
+
     fn answer_status(&self, origin: &Origin) {
         answer(origin, self.header(FrameKind::Status).frame(&self.shared.reporter.report()));
     }
@@ -197,6 +215,7 @@ impl Sink for Ingress {
                 return Ok(());
             }
             Err(Foreign::Kind(QUERY)) => return self.shared.queries.take(origin, frame.slice(HEADER_BYTES..)),
+            Err(Foreign::Kind(LOCAL)) => return self.answer_locally(origin, frame.slice(HEADER_BYTES..)),
             Err(Foreign::Kind(kind @ (FOLLOW | CHANGED | DISK | FETCHED | PROCESS))) => {
                 return self.take_numbered(origin, kind, &frame[HEADER_BYTES..]);
             }

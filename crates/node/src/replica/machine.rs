@@ -19,4 +19,8 @@ impl StateMachine for Machine {
     fn may_grow(&self, operation: &Bytes) -> bool {
         self.0.may_grow(operation)
     }
+
+    fn answer_locally(&self, question: &Bytes) -> Option<Bytes> {
+        self.0.answer_locally(question)
+    }
 }

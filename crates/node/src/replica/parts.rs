@@ -32,6 +32,7 @@ use synod_kernel::descriptor::Cluster;
 use synod_kernel::frame::{FrameKind, HEADER_BYTES, Header, PROCESS};
 use synod_kernel::process::MemoryNote;
 use synod_kernel::{Address, ReplicaId, Status};
+use synod_state::StateMachine;
 use synod_storage::log::LogOptions;
 use tokio::net::TcpListener;
 use tokio::runtime::{Builder, Handle, Runtime};
@@ -119,8 +120,9 @@ impl<'a> Base<'a> {
         options: ReplicaOptions,
         pool: Pool,
         status: watch::Receiver<Status>,
+        machine: Arc<dyn StateMachine>,
     ) -> Result<(Parts, Tasks), RunError> {
-        let started = self.network.enter(self.assemble(data, options, pool, status))?;
+        let started = self.network.enter(self.assemble(data, options, pool, status, machine))?;
         let (id, cluster) = (self.folder.id(), self.folder.cluster());
         tracing::info!(
             "replica {id} of {} runs: {} cluster {}, of which {} may {}",
@@ -139,6 +141,7 @@ impl<'a> Base<'a> {
         options: ReplicaOptions,
         pool: Pool,
         status: watch::Receiver<Status>,
+        machine: Arc<dyn StateMachine>,
     ) -> Result<(Parts, Tasks), RunError> {
         let Self { folder, metrics, space, connectivity, roster, .. } = self;
         let ReplicaOptions { protocol, listener, admin_listener, inspection, .. } = options;
@@ -157,7 +160,7 @@ impl<'a> Base<'a> {
             log_syncs,
             checkpoint_syncs,
         });
-        let sink = Ingress::new(scope.domain, protocol, limits, pool.handle(), &reporter, metrics, roster);
+        let sink = Ingress::new(scope.domain, protocol, limits, pool.handle(), (&reporter, machine), metrics, roster);
         let (notifier, queries) = (sink.notifier(), sink.queries());
 
         let identity = TlsIdentity::new(folder.transport());

@@ -82,7 +82,8 @@ fn run_core<P: Process>(
     let (scope, nonce) = (*folder.cluster().scope(), nonce()?);
     let admission = Admission::new(machine.clone(), space.clone(), metrics.clone());
     let resume = &mut |memory| core.resume(memory, nonce);
-    let (data, past) = data::open(folder, Arc::new(Machine(machine)), (base.log_options(&options), space), resume)?;
+    let service = Arc::new(Machine(machine));
+    let (data, past) = data::open(folder, service.clone(), (base.log_options(&options), space), resume)?;
     let start = past.start::<P>(folder)?;
     let Input::Start { records, .. } = &start else { unreachable!("that is the first input") };
 
@@ -93,7 +94,7 @@ fn run_core<P: Process>(
     let status = watch::Sender::new(core.status());
     metrics.show(&status.borrow());
     let questions = std::mem::take(&mut options.questions);
-    let (parts, tasks) = base.start(data, options, pool, status.subscribe())?;
+    let (parts, tasks) = base.start(data, options, pool, status.subscribe(), service)?;
     let Parts { log, executor, queries, outgoing, memory, marker } = parts;
     let mut driver = Driver {
         core,

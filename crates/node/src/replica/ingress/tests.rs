@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::disk_space::DiskSpace;
-use crate::fixture::Site;
+use crate::fixture::{Counter, Site};
 use crate::status::Sources;
 use crate::transport::{Connectivity, Limits, SendQueue};
 use crate::verify::{BatchVerifier, Pool, inputs};
@@ -61,7 +61,8 @@ async fn frames_that_wait<P: Process>(bytes: usize, budget: usize) -> usize {
         log_syncs: SyncCounter::default(),
         checkpoint_syncs: SyncCounter::default(),
     });
-    let ingress = Ingress::new(scope.domain, PROTOCOL, &limits, pool.handle(), &reporter, &metrics, &roster);
+    let ingress =
+        Ingress::new(scope.domain, PROTOCOL, &limits, pool.handle(), (&reporter, Arc::new(Counter)), &metrics, &roster);
     let peer = Address::Replica(ReplicaId::new(1));
     let origin = Arc::new(Origin::new(
         peer,

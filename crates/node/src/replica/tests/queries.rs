@@ -4,7 +4,9 @@ use super::{connect, count, end_all, start_all};
 use crate::Client;
 use crate::fixture::{Site, soon};
 use bytes::Bytes;
+use std::time::Duration;
 use synod_kernel::ReplicaId;
+use synod_state::local::MAX_LOCAL_BYTES;
 use tokio::task::JoinSet;
 
 /// The count, without ordering the question if that is possible.
@@ -71,5 +73,22 @@ async fn queries_beside_many_writes_are_never_behind_them() {
     let answered: u32 = writers.join_all().await.into_iter().sum();
     assert!(answered > 0, "none of the queries was answered");
     assert_eq!(look_until_told(&client).await, 320);
+    end_all(running);
+}
+
+#[tokio::test]
+async fn each_replica_answers_a_local_question_for_itself_and_without_a_quorum() {
+    let site = Site::new();
+    let running = vec![site.start(1), site.start(3)];
+    let mut options = crate::ClientOptions::new(synod_protocols::pbft::PROTOCOL);
+    options.connect_timeout = Duration::ZERO;
+    let client = Client::connect(&crate::ClientFolder::open(&site.made.client).unwrap(), options).await;
+    let ask = async |question: Vec<u8>| soon(client.ask_each(question.into(), Duration::from_secs(3600))).await;
+    soon(async { while ask(b"a".to_vec()).await.len() < 2 {} }).await;
+    // The service does not know the first, panics at the second, and answers too much to the third.
+    for question in [Vec::new(), b"panic".to_vec(), vec![0; MAX_LOCAL_BYTES], vec![0; MAX_LOCAL_BYTES + 1]] {
+        assert_eq!(ask(question).await, [].into());
+    }
+    assert_eq!(ask(b"b".to_vec()).await, [1, 3].map(|id| (ReplicaId::new(id), Bytes::from("bb"))).into());
     end_all(running);
 }

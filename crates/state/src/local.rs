@@ -1,0 +1,45 @@
+//! Local questions: each replica answers for itself, from what is not replicated, such as its clock or its version.
+//!
+//! Nothing is ordered or signed, and correct replicas may differ. So an answer is one replica's word, and whoever asks
+//! has to combine the answers so that f of them cannot decide. See
+//! [`StateMachine::answer_locally`](crate::StateMachine::answer_locally).
+
+use bytes::Bytes;
+use synod_kernel::{Decode, Encode, Malformed, Reader, Writer, wire};
+
+/// Bytes of a local question, and of its answer, at most.
+pub const MAX_LOCAL_BYTES: usize = 1024;
+
+/// A question to the service of one replica.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct LocalQuestion {
+    /// Names it among those of its client, which uses each number once.
+    pub number: u64,
+    /// What is asked, in the words of the service.
+    pub question: Bytes,
+}
+
+/// What a replica answers.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct LocalAnswer {
+    /// The number of the question.
+    pub number: u64,
+    /// None if the service does not know the question.
+    pub answer: Option<Bytes>,
+}
+
+wire!(struct LocalQuestion { number, question: bytes("question", MAX_LOCAL_BYTES) });
+wire!(struct LocalAnswer { number, answer: with(write_answer, read_answer) });
+
+fn write_answer(answer: &Option<Bytes>, writer: &mut Writer) {
+    answer.is_some().encode(writer);
+    answer.iter().for_each(|answer| writer.bytes(answer));
+}
+
+fn read_answer(reader: &mut Reader<'_>) -> Result<Option<Bytes>, Malformed> {
+    let is_there = bool::decode(reader)?;
+    is_there.then(|| reader.bytes("answer", MAX_LOCAL_BYTES)).transpose()
+}
+
+#[cfg(test)]
+mod tests;
