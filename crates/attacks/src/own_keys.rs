@@ -1,8 +1,8 @@
 //! Sends requests of its own, signed with whatever key the replica has in its folder.
 //!
 //! They repeat operations that real clients have sent, or do harm, if the adversary knows the service. The honest core
-//! proposes them as the primary, and hands them on as a backup. With f or more: the key of a replica's own client does a
-//! replica's job and nothing else, and a request that is signed with a voting key does not verify.
+//! proposes them as the primary, and hands them on as a backup. With f or more: the key of a replica's own client does
+//! a replica's job and nothing else, and a request that is signed with a voting key does not verify.
 
 use crate::story::{Protocols, Story};
 use crate::strings::{any, keep, once_in};

@@ -129,8 +129,8 @@ impl Levels {
     /// Of a store that stays at level 0.
     pub(crate) const NONE: Self = Self { cluster: Digest::ZERO, first: Level { number: 0 }, needed: usize::MAX };
 
-    /// The level of a state.
-    pub(crate) fn of(&self, space: &Space<'_>) -> Level {
+    /// The level of a state. Nothing may be executed on a state whose level is above [`Level::NEWEST`].
+    pub fn of(&self, space: &Space<'_>) -> Level {
         space.get(&[LEVEL]).map_or(self.first, tables::read)
     }
 

@@ -1,5 +1,6 @@
 //! The [local questions](synod_state::local) that a replica of the store answers for itself.
 
+use crate::level::Level;
 use crate::number::{LeaseId, Renewal};
 use bytes::Bytes;
 use synod_kernel::wire;
@@ -16,9 +17,14 @@ pub enum Question {
         /// Its latest renewal, as far as the client knows.
         renewal: Renewal,
     },
+    /// Whether this replica knows a level. The answer is its [`Consent`](crate::Consent), and none if it does not.
+    Consent {
+        /// The level.
+        level: Level,
+    },
 }
 
-wire!(enum Question("question") { 0 => TimeLeft { id, renewal } });
+wire!(enum Question("question") { 0 => TimeLeft { id, renewal }, 1 => Consent { level } });
 
 impl Question {
     /// Decodes a question from untrusted bytes. None if it is malformed, or of a later release.

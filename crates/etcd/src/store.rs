@@ -65,11 +65,6 @@ impl EtcdStore {
         Self { levels, ..self }
     }
 
-    /// The level of a state. Nothing may be executed on a state whose level is above [`Level::NEWEST`].
-    pub fn level(&self, space: &Space<'_>) -> Level {
-        self.levels.of(space)
-    }
-
     /// Whether an operation is refused because a replica has signed it, and it is no part of a replica's job.
     fn oversteps(&self, space: &Space<'_>, client: ClientId, operation: &Bytes) -> bool {
         let is_job = |Request { caller, operation }| {
@@ -77,7 +72,7 @@ impl EtcdStore {
                 && matches!(operation, Operation::Leases { .. } | Operation::LeaseExpired { .. } | Operation::Status)
         };
         self.clocks.contains(&client)
-            && self.level(space) >= Level::REPLICAS_RESTRICTED
+            && self.levels.of(space) >= Level::REPLICAS_RESTRICTED
             && !Request::parse(operation).is_ok_and(is_job)
     }
 

@@ -146,6 +146,7 @@ fn answers() -> Files {
         ("events-compacted", Answer::EventsCompacted { revision, compact_revision }),
         ("status", Answer::Status { revision, compact_revision, bytes: 1000, quota: 2000, unswept: 0 }),
         ("hash", Answer::Hash(hash)),
+        ("level", Answer::Level(synod_etcd::Level::NEWEST)),
         ("alarms", Answer::Alarms { revision, alarms: vec![Alarm { kind: AlarmKind::NoSpace, member: 7 }] }),
     ]);
     files.extend([

@@ -6,13 +6,13 @@ use std::io::{BufRead, BufReader, Write};
 use std::net::TcpStream;
 use std::process::{Child, Stdio};
 
-struct Gateway {
+pub(crate) struct Gateway {
     child: Child,
     address: String,
 }
 
 impl Gateway {
-    fn start(client: &str) -> Self {
+    pub(crate) fn start(client: &str) -> Self {
         let mut command = command(&["gateway", "--dir", client, "--listen", "127.0.0.1:0"]);
         let mut child = command.stdout(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap();
         let mut line = String::new();
@@ -22,7 +22,7 @@ impl Gateway {
     }
 
     /// The answer to one call.
-    fn call(&self, path: &str, body: &Value) -> Value {
+    pub(crate) fn call(&self, path: &str, body: &Value) -> Value {
         post(&self.address, path, body)
     }
 }

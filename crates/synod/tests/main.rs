@@ -14,6 +14,7 @@ mod folders;
 mod gateway;
 mod import;
 mod lab;
+mod levels;
 mod old_paths;
 mod prices;
 mod released;

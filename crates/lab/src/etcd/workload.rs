@@ -2,6 +2,7 @@
 
 use bytes::Bytes;
 use synod_clusters::draw::{between, pick};
+use synod_clusters::store;
 use synod_etcd::{
     Alarm, AlarmKind, AlarmRequest, AuthRequest, Caller, Compare, CompareResult, CompareTarget, DeleteRangeRequest,
     KeyRange, LeaseId, Level, LevelRequest, Operation, PutRequest, RangeRequest, Request, RequestOp, Revision, Seconds,
@@ -111,7 +112,7 @@ fn txn(client: usize, number: u64, choose: &mut dyn Chooser) -> TxnRequest {
 /// One operation of each kind with which the key of a replica could change a store that has etcd's data model.
 pub fn harmful_operations() -> Vec<Bytes> {
     let (key, value) = (Bytes::from_static(b"k1"), Bytes::from_static(b"written by a replica"));
-    let put = PutRequest { key: key.clone(), value: value.clone(), ..PutRequest::default() };
+    let put = PutRequest { key, value, ..PutRequest::default() };
     let everything = KeyRange { key: Bytes::from_static(&[0]), range_end: Bytes::from_static(&[0]) };
     let id = LeaseId::new(1);
     let operations = [
@@ -127,10 +128,15 @@ pub fn harmful_operations() -> Vec<Bytes> {
     ];
     let others = [
         Request { caller: Some(Caller::Anonymous), operation: Operation::Put(put) }.to_bytes(),
-        synod_kv::Operation::Put { key, value }.to_bytes(),
         LevelRequest::Raise { level: Level { number: u32::MAX }, consents: Vec::new() }.to_bytes(),
     ];
-    operations.iter().map(Encode::to_bytes).chain(others).map(Bytes::from).collect()
+    operations
+        .iter()
+        .map(Encode::to_bytes)
+        .chain(others)
+        .map(Bytes::from)
+        .chain(store::parse("put k1 = plain"))
+        .collect()
 }
 
 /// An operation as text.

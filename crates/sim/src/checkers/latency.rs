@@ -1,8 +1,8 @@
 //! No request starves: after everything healed, a request that all honest replicas wait for is executed in time, or the
 //! view is left, however well the primary serves other clients.
 //!
-//! The end of a run shows only whether a request was answered at last, when the others had stopped asking or the primary
-//! was replaced for another reason. So this checker looks while the load lasts.
+//! The end of a run shows only whether a request was answered at last, when the others had stopped asking or the
+//! primary was replaced for another reason. So this checker looks while the load lasts.
 
 use super::{Rule, Violation};
 use std::collections::{BTreeMap, BTreeSet};

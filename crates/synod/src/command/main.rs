@@ -17,6 +17,7 @@ mod kv;
 mod lab;
 mod latencies;
 mod lease_clock;
+mod level;
 mod local;
 mod quota;
 mod recover;

@@ -1,6 +1,7 @@
 //! The services that the commands know: today's key-value store, which descriptors do not name, and etcd's data model.
 
 use crate::failure::{Cause, Failure};
+use crate::level;
 use crate::quota::{ADVICE, LimitedStore, Quota};
 use bytes::Bytes;
 use std::sync::Arc;
@@ -44,7 +45,7 @@ impl Known {
                  leases; make the cluster with `synod genesis dev --service etcd`"
                     .to_owned(),
             ),
-            Some(_) if first_level(service) > Level::NEWEST => refuse(needs_upgrade(first_level(service))),
+            Some(_) if first_level(service) > Level::NEWEST => refuse(level::needs_upgrade(first_level(service))),
             Some((known, _)) => Ok(known),
             None => refuse(format!(
                 "the descriptor says that this cluster runs the service `{service}`, and not one of synod's own; use \
@@ -115,14 +116,7 @@ fn first_level(name: &ServiceName) -> Level {
 
 /// The levels of a cluster with etcd's data model.
 pub(crate) fn levels(cluster: &Cluster) -> Levels {
-    let (scope, first) = (cluster.scope(), cluster.service().map(first_level).unwrap_or_default());
-    let needed = usize::from(scope.membership.size() - scope.membership.tolerated());
-    Levels { cluster: scope.domain.cluster, first, needed }
-}
-
-fn needs_upgrade(level: Level) -> String {
-    let newest = Level::NEWEST;
-    format!("the store is at level {level}, and this release knows levels up to {newest}: it needs an upgrade")
+    level::levels(cluster, cluster.service().map(first_level).unwrap_or_default())
 }
 
 /// What etcd's data model answers to an operation of the key-value store that it does not carry out, if `result` is
@@ -163,12 +157,6 @@ fn tags() -> [u8; 2] {
 
 impl StateMachine for Overheard {
     fn apply(&self, space: &mut Space<'_>, context: &Context, operation: &Bytes) -> Bytes {
-        let level = self.store.level(space);
-        if level > Level::NEWEST {
-            // Whatever it answered could be wrong. Its log has everything, as after a crash.
-            tracing::error!("{}", needs_upgrade(level));
-            std::process::exit(Cause::Configuration.code().into());
-        }
         let answer = self.store.apply(space, context, operation);
         if answer.first().is_some_and(|tag| self.tags.contains(tag)) {
             self.news.notify_one();

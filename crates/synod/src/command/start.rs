@@ -7,10 +7,11 @@ use crate::cli::Start;
 use crate::failure::{Cause, Failure};
 use crate::interrupts::end_on_signals;
 use crate::lease_clock;
+use crate::level;
 use crate::logging;
 use crate::output::{program, typed};
 use crate::recover::can_recover;
-use crate::service::Known;
+use crate::service::{self, Known};
 use crate::stderr;
 use std::io::{self, Read};
 use std::sync::Arc;
@@ -52,6 +53,10 @@ pub(crate) fn run(arguments: &Start) -> Result<(), Failure> {
         options.questions = questions;
         lease_clock::start(&folder, news, waiting)?;
     }
+    let machine = match service {
+        Known::Etcd => level::attend(&folder, service::levels(folder.cluster()), machine)?,
+        Known::KeyValue => machine,
+    };
     let (protocol, members) = (folder.cluster().descriptor().protocol, folder.cluster().scope().membership);
     let harmful = if service == Known::Etcd { synod_lab::harmful_operations() } else { Vec::new() };
     run_role_knowing(&folder, &role, harmful, machine, options, shutdown).map_err(|error| {

@@ -14,8 +14,10 @@ mod table;
 use crate::cli::parse_duration;
 use crate::failure::{Cause, Failure};
 use crate::interrupts::Interrupts;
+use crate::level;
 use crate::output::{self, Reader};
 use crate::quota::QuotaUsage;
+use crate::service::Known;
 use crate::session::{self, Session};
 use assessment::{Assessment, Writes};
 use clap::Args;
@@ -139,6 +141,8 @@ impl<'a> Watch<'a> {
     /// Prints a report with rates since the previous answers.
     async fn show(&mut self, answers: Vec<Answer>) -> Result<(Reader, Assessment), Failure> {
         let quota = QuotaUsage::ask(&self.session).await;
+        let has_levels = quota.is_some() && Known::of(self.session.cluster()).is_ok_and(|known| known == Known::Etcd);
+        let level = if has_levels { level::ask(&self.session).await } else { None };
         let vitals: Vec<Option<Vitals>> = answers.iter().zip(&self.last).map(|(new, old)| vitals(new, old)).collect();
         let words = answers.iter().map(|answer| answer.clone().map(|said| said.status.protocol)).collect();
         let usages = answers.iter().map(|answer| answer.as_ref().ok().map(|said| &said.status.usage));
@@ -153,7 +157,8 @@ impl<'a> Watch<'a> {
         let newest = Some(&self.session.newest)
             .filter(|newest| newest.is_behind() || assessment.has_fallen_behind(newest.place()));
         self.is_behind = newest.is_some();
-        let shown = Shown { assessment: &assessment, addresses: &self.addresses, vitals: &vitals, newest, quota };
+        let shown =
+            Shown { assessment: &assessment, addresses: &self.addresses, vitals: &vitals, newest, quota, level };
         let width = if self.arguments.wide { None } else { output::terminal_columns() };
         let reader = match (self.arguments.json, self.arguments.watch) {
             (true, false) => output::print_json(&table::to_json(&shown)).map(|()| Reader::Listens),

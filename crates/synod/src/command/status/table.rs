@@ -4,6 +4,7 @@ use super::assessment::{Assessment, Standing, Word, Writes};
 use super::layout;
 use super::rates::{Rates, short, size};
 use super::summary::{alarms, summary};
+use crate::level;
 use crate::output::hexadecimal;
 use crate::quota::QuotaUsage;
 use crate::session::Newest;
@@ -46,6 +47,8 @@ pub(super) struct Shown<'a> {
     pub(super) newest: Option<&'a Newest>,
     /// How full the store is, if it has a quota.
     pub(super) quota: Option<QuotaUsage>,
+    /// The level of the store, if it has levels.
+    pub(super) level: Option<u32>,
 }
 
 /// Process data of one replica.
@@ -76,6 +79,8 @@ pub(crate) struct Json {
     fallen_behind: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
     quota: Option<QuotaUsage>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    level: Option<u32>,
     replicas: Vec<ReplicaJson>,
 }
 
@@ -224,6 +229,7 @@ pub(super) fn to_json(shown: &Shown<'_>) -> Json {
         view: assessment.view().get(),
         diverged: assessment.diverged().into_iter().map(Seq::get).collect(),
         quota: shown.quota,
+        level: shown.level,
         fallen_behind: shown.newest.is_some(),
         replicas: assessment.words().zip(shown.addresses).map(replica).collect(),
     }
@@ -270,6 +276,7 @@ pub(super) fn to_text(shown: &Shown<'_>, width: Option<usize>) -> String {
     lines.push(format!("{full}{}", summary(assessment)));
     lines.extend(alarms(assessment));
     lines.extend(shown.quota.and_then(QuotaUsage::alarm));
+    lines.extend(shown.level.and_then(level::alarm));
     let lines: String = lines.iter().map(|line| layout::paragraph(line, width)).collect();
     let layout::Table { text, left_out } = layout::table(&rows, &IMPORTANCE, width);
     let mut legend = Vec::new();

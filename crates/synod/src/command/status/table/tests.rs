@@ -40,7 +40,14 @@ fn shown_with<T>(words: Vec<Word>, disks: Vec<Option<DiskReport>>, show: impl Fn
     let assessment = assessment.with_disks(disks);
     let addresses: Vec<String> = (0..4).map(|number| format!("10.0.0.{number}:7600")).collect();
     let vitals = [vitals(), vitals(), None, None];
-    show(&Shown { assessment: &assessment, addresses: &addresses, vitals: &vitals, newest: None, quota: None })
+    show(&Shown {
+        assessment: &assessment,
+        addresses: &addresses,
+        vitals: &vitals,
+        newest: None,
+        quota: None,
+        level: None,
+    })
 }
 
 #[test]

@@ -1,0 +1,50 @@
+//! What the key in the folder of a real replica can do, and what a replica does at a level that it does not know.
+
+use crate::support::{Cluster, Running, command, synod, text};
+use std::process::Stdio;
+use std::time::{Duration, Instant};
+use synod_etcd::{Consent, Level, LevelRequest};
+use synod_kernel::Encode;
+use synod_node::{Client, ClientFolder, ClientOptions};
+
+#[test]
+fn a_replica_changes_nothing_in_a_new_store_as_a_client_or_as_the_primary() {
+    let cluster = Cluster::of_etcd();
+    let mut liar = command(&["start", "--dir", text(&cluster.path("replica-0")), "--lie", "own-keys"]);
+    let _liar = Running(liar.stderr(Stdio::null()).spawn().unwrap());
+    let _others = [1, 2, 3].map(|id| Running::start(&cluster, &format!("replica-{id}"), "runs"));
+    let kv = |dir, arguments: &[&str]| synod(&[&["kv", "--dir", text(&cluster.path(dir))], arguments].concat());
+    kv("replica-3/client", &["put", "owner", "mallory"]).expect(1, &["replica's own client"]);
+    for number in 0..20 {
+        kv("client", &["put", "owner", &number.to_string()]).expect(0, &[]);
+    }
+    let read = kv("client", &["--json", "range", ""]).expect(0, &[]).json();
+    assert_eq!((read["entries"].as_array().unwrap().len(), &read["revision"]), (1, &21.into()), "{read}");
+    assert!(read["seq"].as_u64().unwrap() > 21, "the primary has proposed requests of its own: {read}");
+}
+
+#[tokio::test]
+async fn replicas_end_when_their_store_reaches_a_level_of_a_later_release() {
+    let cluster = Cluster::of_etcd();
+    let running = cluster.run();
+    let folders = [0, 1, 2].map(|id| ClientFolder::open(&cluster.path(&format!("replica-{id}/client"))).unwrap());
+    let (descriptor, name) = (folders[0].cluster().descriptor(), folders[0].cluster().scope().domain.cluster);
+    let level = Level { number: Level::NEWEST.number + 1 };
+    let consents = folders.iter().map(|folder| Consent::sign(level, &name, &**folder.signer()).unwrap()).collect();
+    let client = Client::connect(&folders[0], ClientOptions::new(descriptor.protocol.number())).await;
+    let operations = [LevelRequest::Raise { level, consents }, LevelRequest::Read];
+    tokio::spawn(async move { client.call(operations.map(|request| request.to_bytes().into()).into()).await });
+    // Replicas that were slower than a quorum of the others may never learn of the batch.
+    let ended = tokio::task::spawn_blocking(move || {
+        let mut running = running;
+        let begun = Instant::now();
+        while begun.elapsed() < Duration::from_secs(60) {
+            if let Some(status) = running.iter_mut().find_map(|replica| replica.0.try_wait().unwrap()) {
+                return status.code();
+            }
+            std::thread::yield_now();
+        }
+        None
+    });
+    assert_eq!(ended.await.unwrap(), Some(78));
+}
