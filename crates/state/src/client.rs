@@ -190,6 +190,20 @@ impl Client {
         }
     }
 
+    /// Tells the client that a connection to a replica has come up. That replica gets the requests in flight at once,
+    /// and the pauses between repetitions begin again with the shortest: the cluster may be back after an outage.
+    pub fn reconnected(&mut self, to: ReplicaId, out: &mut Vec<ClientEffect>) {
+        for (&ticket, pending) in self.pending.iter_mut().filter(|(_, pending)| pending.phase == Phase::Active) {
+            pending.in_doubt += 1;
+            out.push(ClientEffect::Send { ticket, to, request: pending.request.clone() });
+            // The first timer runs on, or a primary that reconnects often could keep the request from the others.
+            if core::mem::take(&mut pending.attempt) > 0 {
+                out.push(ClientEffect::Arm { timer: ClientTimer::Retransmit(ticket), after: self.patience.pause(0) });
+            }
+        }
+        self.hurry_inquiry(to, out);
+    }
+
     /// Processes an input.
     pub fn step(&mut self, input: ClientInput, out: &mut Vec<ClientEffect>) {
         match input {

@@ -67,7 +67,8 @@ impl Bundler {
     /// again with the same operation sends a new request, so the operation may be executed twice. If that must not
     /// happen, use [`Client::submit`] and [`Client::retry`], or make the operation itself conditional.
     ///
-    /// If the caller stops waiting before the operation was sent, it is not sent.
+    /// If the caller stops waiting before the operation was sent, it is not sent. A request whose callers have all
+    /// stopped waiting makes room for the next one after half a second, and may still be executed.
     ///
     /// # Errors
     /// [`CallError`], if the operation cannot be part of any request, or if the client has no room and no request of

@@ -25,7 +25,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use synod_kernel::frame::{DISK, Empty, FETCHED, FrameKind, Header, LOCAL, QUERY};
 use synod_kernel::{Address, Encode, ReplicaId, Request, SessionId};
 use synod_state::client::{
-    Client as Logic, ClientEffect, ClientInput, ClientTimer, Destination, Outcome, Patience, Ticket,
+    Client as Logic, ClientEffect, ClientInput, ClientTimer, Destination, Outcome, Patience, SubmitError, Ticket,
 };
 use synod_state::query::NEWEST;
 use synod_state::query::Query;
@@ -167,7 +167,7 @@ impl Worker {
 
     /// Runs until every handle is dropped.
     pub(super) async fn run(mut self) {
-        let mut out = Vec::new();
+        let (mut out, mut links, mut connected) = (Vec::new(), self.connectivity.subscribe(), Vec::new());
         loop {
             let next = [self.timers.next(), self.reads.due()].into_iter().flatten().min();
             tokio::select! {
@@ -187,6 +187,12 @@ impl Worker {
                     Heard::Fetched { from, fetched } => drop(self.fetched.insert(from, fetched)),
                     Heard::Disk { from, disk } => drop(self.disks.insert(from, disk)),
                 },
+                Ok(()) = links.changed() => {
+                    let before = std::mem::replace(&mut connected, self.connectivity.outbound_up());
+                    for replica in connected.iter().filter(|replica| !before.contains(replica)) {
+                        self.logic.reconnected(*replica, &mut out);
+                    }
+                }
                 () = sleep_until(next.unwrap_or_else(Instant::now)), if next.is_some() => {
                     if let Some(timer) = self.timers.fire(Instant::now()) {
                         self.logic.step(ClientInput::Timeout(timer), &mut out);
@@ -215,7 +221,7 @@ impl Worker {
                 if is_first_write && self.executed.elapsed() >= IDLE {
                     self.logic.doubt_session();
                 }
-                match self.logic.submit(operations, to, out) {
+                match self.submit(operations, to, out) {
                     Ok(ticket) => drop(self.calls.insert(ticket, (purpose, answer))),
                     Err(error) => drop(answer.send(Err(CallError::Submit(error)))),
                 }
@@ -243,6 +249,26 @@ impl Worker {
             Command::Fetched { replica, answer } => drop(self.fetched.get(&replica).map(|said| answer.send(*said))),
             Command::Follow => self.changes.want(self.origins.iter().map(|origin| &*origin.queue)),
         }
+    }
+
+    /// Submits a request. If there is no room, the requests for which nobody waits any more make some: one that replicas
+    /// do not take, as on full disks, would block the session's window until its deadline.
+    fn submit(
+        &mut self,
+        operations: Vec<Bytes>,
+        to: Destination,
+        out: &mut Vec<ClientEffect>,
+    ) -> Result<Ticket, SubmitError> {
+        let submitted = self.logic.submit(operations.clone(), to, out);
+        let Err(SubmitError::Busy { .. }) = submitted else { return submitted };
+        self.calls.retain(|ticket, (_, caller)| {
+            let is_abandoned = caller.is_closed();
+            if is_abandoned {
+                self.logic.forget(*ticket, out);
+            }
+            !is_abandoned
+        });
+        self.logic.submit(operations, to, out)
     }
 
     /// Performs the effects of the client logic. Results that are known at once are passed back to it.

@@ -17,6 +17,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::os::unix::fs::FileExt;
 use std::path::PathBuf;
+use std::time::Duration;
 use synod_kernel::ReplicaId;
 use synod_protocols::pbft;
 use synod_state::Refusal;
@@ -43,6 +44,20 @@ async fn count(client: &Client) -> u64 {
     assert!(certificate.signers().len() >= 2);
     let [result] = &results[..] else { panic!("one result for one operation") };
     u64::from_le_bytes(result[..].try_into().unwrap())
+}
+
+#[tokio::test]
+async fn a_request_from_before_the_connections_is_sent_when_they_come_up() {
+    let (site, never) = (Site::new(), Duration::from_secs(3600));
+    let running = start_all(&site);
+    assert_eq!(count(&connect(&site).await).await, 1);
+    let mut options = ClientOptions::new(pbft::PROTOCOL);
+    // No timer repeats the request, and it is submitted before the handshakes are over.
+    (options.patience.widen, options.patience.widest, options.patience.deadline) = (never, never, never);
+    options.connect_timeout = Duration::ZERO;
+    let client = Client::connect(&ClientFolder::open(&site.made.client).unwrap(), options).await;
+    assert_eq!(count(&client).await, 2);
+    end_all(running);
 }
 
 #[tokio::test]

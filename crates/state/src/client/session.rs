@@ -145,6 +145,18 @@ impl Client {
         self.send_inquiry(&self.targets(Destination::All), pause, out);
     }
 
+    /// Asks a replica that is connected again, and shortens a pause that has grown.
+    pub(super) fn hurry_inquiry(&mut self, to: ReplicaId, out: &mut Vec<ClientEffect>) {
+        let Standing::Asked(inquiry) = &mut self.standing else { return };
+        if inquiry.spared != Some(to) {
+            out.push(ClientEffect::Send { ticket: INQUIRY, to, request: inquiry.request.clone() });
+        }
+        if inquiry.repetitions > 1 {
+            inquiry.repetitions = 1;
+            out.push(ClientEffect::Arm { timer: ClientTimer::Retransmit(INQUIRY), after: self.patience.pause(0) });
+        }
+    }
+
     /// A replica could not be reached for the inquiry, so the one that was left out is asked as well.
     pub(super) fn replace_witness(&mut self, out: &mut Vec<ClientEffect>) {
         if let Standing::Asked(inquiry) = &mut self.standing

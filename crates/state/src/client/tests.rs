@@ -13,6 +13,7 @@ use synod_kernel::request::RequestKey;
 mod closed_loop;
 mod incarnations;
 mod inquiry;
+mod reconnection;
 mod results;
 mod sessions;
 

@@ -43,6 +43,13 @@ impl Bundle {
         drop(waiting.room);
     }
 
+    /// Waits until all callers have stopped waiting.
+    pub(super) async fn abandoned(&mut self) {
+        for caller in &mut self.callers {
+            caller.closed().await;
+        }
+    }
+
     /// Gives every caller the outcome of its operation.
     pub(super) fn settle(self, result: Result<Outcome, CallError>) {
         let result = result.map(Arc::new);

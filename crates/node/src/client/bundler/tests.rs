@@ -184,6 +184,24 @@ async fn who_stops_waiting_takes_back_what_has_not_left() {
 }
 
 #[tokio::test]
+async fn a_request_without_an_answer_makes_room_when_its_last_caller_has_left() {
+    let (bundler, mut requests) = scripted(2);
+    let [gone, stays] = ["gone", "stays"].map(|name| ask(&bundler, name));
+    let awaited = soon(requests.recv()).await.unwrap();
+    assert_eq!(awaited.names(), ["gone", "stays"]);
+    let (begun, alone) = (std::time::Instant::now(), ask(&bundler, "alone"));
+    let unanswered = soon(requests.recv()).await.unwrap();
+    gone.abort();
+    alone.abort();
+    ask(&bundler, "next");
+    let next = soon(requests.recv()).await.unwrap();
+    assert_eq!(next.names(), ["next"]);
+    assert!(unanswered.answer.is_closed() && begun.elapsed().as_millis() >= 500);
+    awaited.commit();
+    assert_eq!(stays.await.unwrap().unwrap().result().unwrap(), "<stays>");
+}
+
+#[tokio::test]
 async fn a_bundle_shares_its_fate_and_no_other() {
     let (bundler, mut requests) = scripted(2);
     let first = ask(&bundler, "first");

@@ -5,9 +5,14 @@ use super::rhythm::Rhythm;
 use crate::client::handle::{CallError, Client};
 use bytes::Bytes;
 use std::future::Future;
+use std::time::Duration;
 use synod_state::client::{Outcome, SubmitError};
 use tokio::task::JoinSet;
-use tokio::time::Instant;
+use tokio::time::{Instant, sleep_until};
+
+/// How long a request counts as in flight at least, whether anybody waits for it or not. Otherwise callers that leave at
+/// once could have any number of requests sent.
+const IN_FLIGHT_MIN: Duration = Duration::from_millis(500);
 
 /// Sends operations as one request; tests replace it.
 pub(super) trait Caller: Clone + Send + 'static {
@@ -59,11 +64,19 @@ impl<C: Caller> Worker<C> {
         }
     }
 
-    fn send(&mut self, bundle: Bundle) {
+    fn send(&mut self, mut bundle: Bundle) {
         let (caller, begun) = (self.caller.clone(), Instant::now());
         self.rhythm.leaves(begun);
         self.under_way.spawn(async move {
-            let result = caller.call(bundle.operations.clone()).await;
+            let call = caller.call(bundle.operations.clone());
+            let abandoned = async {
+                bundle.abandoned().await;
+                sleep_until(begun + IN_FLIGHT_MIN).await;
+            };
+            let result = tokio::select! {
+                result = call => result,
+                () = abandoned => Ok(Outcome::Unknown),
+            };
             (bundle, result, begun)
         });
     }

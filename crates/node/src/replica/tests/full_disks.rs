@@ -91,3 +91,22 @@ async fn one_full_replica_does_not_keep_the_others_from_writing() {
     assert_eq!(count(&client).await, 2);
     end_all(running);
 }
+
+#[tokio::test]
+async fn a_write_that_full_replicas_do_not_take_blocks_nothing_once_its_caller_has_left() {
+    let (site, free) = (Site::new(), Arc::new(AtomicU64::new(0)));
+    let running = start(&site, 0..4, &free);
+    let client = connect(&site).await;
+    for replica in 0..4 {
+        wait_until(&client, replica, |disk| disk.is_full).await;
+    }
+    tokio::select! {
+        biased;
+        outcome = client.call(vec![Bytes::from_static(b"count")]) => panic!("a write on full disks: {outcome:?}"),
+        _ = look(&client) => {}
+    }
+    for _ in 0..synod_state::sessions::WINDOW {
+        assert!(matches!(look(&client).await, Outcome::Committed { .. }));
+    }
+    end_all(running);
+}
