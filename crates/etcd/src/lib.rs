@@ -39,7 +39,7 @@ pub use answer::{
     ResponseOp, TxnResponse, Vote,
 };
 pub use auth::{AuthRequest, AuthResponse, Permission, PermissionKind};
-pub use clock::LeaseClock;
+pub use clock::{ClockStep, LeaseClock};
 pub use error::Error;
 pub use level::{Consent, Level, LevelRequest, Levels};
 pub use number::{AuthRevision, LeaseId, Renewal, Revision, Seconds, Version};

@@ -6,7 +6,7 @@ use std::mem;
 use std::time::Duration;
 use synod_clusters::Agent;
 use synod_clusters::draw::between_late;
-use synod_etcd::{Answer, EventsRequest, EventsResponse, KeyRange, LeaseClock, Operation, Place, Revision};
+use synod_etcd::{Answer, ClockStep, EventsRequest, EventsResponse, KeyRange, LeaseClock, Operation, Place, Revision};
 use synod_kernel::chooser::Chooser;
 use synod_kernel::{Encode, ReplicaId, RequestKey};
 use synod_sim::agent::Step;
@@ -16,8 +16,6 @@ use synod_sim::options::SECOND;
 const FAST: u64 = 1000;
 /// Seconds of leases after which a clock asks for news at the latest.
 const ROUND: u64 = 8;
-/// How often in a second a clock looks at what waits at its replica, while a lease is due.
-const LOOKS: u64 = 20;
 
 /// How a clock goes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -39,12 +37,13 @@ pub(super) struct Clock {
     clock: LeaseClock,
     /// What waits at its replica.
     waiting: BTreeSet<RequestKey>,
-    has_paused: bool,
+    /// Whether its last pause stands for one that news have ended.
+    has_news: bool,
 }
 
 impl Clock {
     pub(super) fn new(at: ReplicaId, pace: Pace, second: u64) -> Self {
-        Self { at, pace, second, clock: LeaseClock::default(), waiting: BTreeSet::new(), has_paused: false }
+        Self { at, pace, second, clock: LeaseClock::default(), waiting: BTreeSet::new(), has_news: false }
     }
 
     fn time(&self, now: u64) -> Duration {
@@ -72,25 +71,27 @@ impl Agent for Clock {
 
     fn next(&mut self, now: u64, choose: &mut dyn Chooser) -> Step {
         let time = self.time(now);
-        if mem::take(&mut self.has_paused) && !self.clock.wake(&self.waiting, time) {
-            self.has_paused = true;
-            return Step::Pause(self.second / LOOKS);
+        if mem::take(&mut self.has_news) {
+            self.clock.hear_of_news();
         }
-        if let Some(question) = self.clock.question() {
-            return Step::Ask(vec![Bytes::from(question.to_bytes())]);
-        }
-        self.has_paused = true;
+        let encoded = |operation: &Operation| Bytes::from(operation.to_bytes());
+        let until = match self.clock.next(&self.waiting, time) {
+            ClockStep::Read(operation) => return Step::Ask(vec![encoded(&operation)]),
+            ClockStep::Vote(votes) => return Step::Ask(votes.iter().map(encoded).collect()),
+            ClockStep::Wait(until) => until,
+        };
         let round = between_late(choose, "round of a clock", self.second, ROUND * self.second);
-        let left = self.clock.due().filter(|_| self.pace == Pace::Right).map(|due| due.saturating_sub(time));
-        let left = left.and_then(|left| u64::try_from(left.as_micros()).ok()?.checked_mul(self.second));
-        Step::Pause(left.map_or(round, |left| round.min(left / SECOND + 1)))
+        let left = u64::try_from(until.saturating_sub(time).as_micros()).ok().filter(|_| self.pace == Pace::Right);
+        let left = left.and_then(|left| left.checked_mul(self.second));
+        let pause = left.map_or(round, |left| round.min(left / SECOND + 1));
+        self.has_news = pause == round;
+        Step::Pause(pause)
     }
 
     fn hear(&mut self, now: u64, results: &[Bytes]) -> Result<(), String> {
-        let time = self.time(now);
-        let answer = results.first().and_then(|result| Answer::parse(result).ok());
-        let heard = answer.as_ref().and_then(|answer| self.clock.hear(answer, time));
-        heard.ok_or_else(|| format!("is the clock of replica {}, and is answered {answer:?}", self.at))
+        let answers: Vec<Answer> = results.iter().filter_map(|result| Answer::parse(result).ok()).collect();
+        let heard = self.clock.hear(&answers, self.time(now));
+        heard.ok_or_else(|| format!("is the clock of replica {}, and is answered {answers:?}", self.at))
     }
 }
 

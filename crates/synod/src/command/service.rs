@@ -1,17 +1,17 @@
 //! The services that the commands know: today's key-value store, which descriptors do not name, and etcd's data model.
 
 use crate::failure::{Cause, Failure};
+use crate::lease_clock::Clock;
 use crate::level;
 use crate::quota::{ADVICE, LimitedStore, Quota};
 use bytes::Bytes;
 use std::sync::Arc;
-use synod_etcd::{Answer, Error, EtcdStore, LeaseId, Level, Levels, Revision, Seconds};
+use synod_etcd::{Answer, Error, EtcdStore, LeaseId, Level, Levels, Question, Revision, Seconds};
 use synod_kernel::Encode;
 use synod_kernel::descriptor::{Cluster, ServiceName};
 use synod_kv::KeyValueStore;
 use synod_node::genesis::replica_clients;
 use synod_state::{Context, Space, StateMachine};
-use tokio::sync::Notify;
 
 /// The name of etcd's data model in a descriptor.
 pub(crate) const ETCD: &str = "etcd";
@@ -77,8 +77,8 @@ impl Known {
         Self::named(cluster.service()?).map(|(_, quota)| quota)
     }
 
-    /// What the replicas of this cluster execute. `news` is notified of each grant and renewal of a lease.
-    pub(crate) fn machine(self, cluster: &Cluster, news: Arc<Notify>) -> Box<dyn StateMachine> {
+    /// What the replicas of this cluster execute. `clock` is told of each grant and renewal of a lease.
+    pub(crate) fn machine(self, cluster: &Cluster, clock: Arc<Clock>) -> Box<dyn StateMachine> {
         match (self, Self::quota(cluster)) {
             (Self::KeyValue, None) => Box::new(KeyValueStore),
             (Self::KeyValue, Some(quota)) => Box::new(LimitedStore(quota)),
@@ -86,7 +86,7 @@ impl Known {
                 let quota = quota.unwrap_or(Quota::OF_ETCD).bytes();
                 let (clocks, votes) = (replica_clients(cluster.descriptor()), cluster.scope().membership.weak());
                 let store = EtcdStore::new(clocks, votes, quota).with_levels(levels(cluster));
-                Box::new(Overheard { store, tags: tags(), news })
+                Box::new(Overheard { store, tags: tags(), clock })
             }
         }
     }
@@ -140,12 +140,12 @@ pub(crate) fn refusal(result: &Bytes) -> Option<Failure> {
     Some(Failure::new(Cause::Failed, sentence))
 }
 
-/// A store that tells this process of operations on leases.
+/// A store that tells the clock of its replica of operations on leases, and tells clients what that clock shows.
 struct Overheard {
     store: EtcdStore,
     /// What the answers to these operations begin with.
     tags: [u8; 2],
-    news: Arc<Notify>,
+    clock: Arc<Clock>,
 }
 
 fn tags() -> [u8; 2] {
@@ -159,13 +159,20 @@ impl StateMachine for Overheard {
     fn apply(&self, space: &mut Space<'_>, context: &Context, operation: &Bytes) -> Bytes {
         let answer = self.store.apply(space, context, operation);
         if answer.first().is_some_and(|tag| self.tags.contains(tag)) {
-            self.news.notify_one();
+            self.clock.tell_of_news();
         }
         answer
     }
 
     fn may_grow(&self, operation: &Bytes) -> bool {
         self.store.may_grow(operation)
+    }
+
+    fn answer_locally(&self, question: &Bytes) -> Option<Bytes> {
+        if let Some(Question::TimeLeft { id, renewal }) = Question::parse(question) {
+            return Some(self.clock.milliseconds_left(id, renewal).to_bytes().into());
+        }
+        self.store.answer_locally(question)
     }
 }
 

@@ -6,7 +6,7 @@
 use crate::cli::Start;
 use crate::failure::{Cause, Failure};
 use crate::interrupts::end_on_signals;
-use crate::lease_clock;
+use crate::lease_clock::Clock;
 use crate::level;
 use crate::logging;
 use crate::output::{program, typed};
@@ -20,7 +20,6 @@ use synod::testing::{Role, run_role_knowing};
 use synod_kernel::Protocol;
 use synod_lab::Attack;
 use synod_node::{ReplicaFolder, ReplicaOptions, RunError, ShutdownHandle, shutdown, waiting_requests};
-use tokio::sync::Notify;
 
 /// Runs the replica.
 pub(crate) fn run(arguments: &Start) -> Result<(), Failure> {
@@ -46,12 +45,12 @@ pub(crate) fn run(arguments: &Start) -> Result<(), Failure> {
     }
     let mut options = ReplicaOptions::new(folder.cluster().descriptor().protocol.number());
     let role = arguments.lie.map_or(Role::HONEST, |lie| Role::of(lie.name()));
-    let news = Arc::new(Notify::new());
-    let machine = service.machine(folder.cluster(), news.clone());
+    let clock = Arc::new(Clock::default());
+    let machine = service.machine(folder.cluster(), clock.clone());
     if service == Known::Etcd {
         let (waiting, questions) = waiting_requests();
         options.questions = questions;
-        lease_clock::start(&folder, news, waiting)?;
+        clock.start(&folder, waiting)?;
     }
     let machine = match service {
         Known::Etcd => level::attend(&folder, service::levels(folder.cluster()), machine)?,
