@@ -12,6 +12,7 @@ mod folder;
 pub(crate) mod hex;
 mod key;
 mod marker;
+mod newest;
 mod recovering;
 mod signer;
 pub mod text;
@@ -26,4 +27,5 @@ pub use folder::{
 };
 pub use key::{SecretSeed, read_key, write_key};
 pub(crate) use marker::{has_voted, mark_as_voted};
+pub use newest::{NewestFile, Proved};
 pub(crate) use recovering::RecoveringMarker;

@@ -47,8 +47,8 @@ impl Session {
         let begun = Instant::now();
         let turn = Turn::take(dir, attempt / 2).await;
         let attempt = attempt.saturating_sub(begun.elapsed()).max(attempt / 4);
-        Newest::read(dir, folder.cluster()).check()?;
-        let session = Self::connect(dir, folder, attempt, Some(turn)).await;
+        Newest::read(&folder).check()?;
+        let session = Self::connect(folder, attempt, Some(turn)).await;
         let (connected, membership) = (session.client.connected().len(), session.cluster().scope().membership);
         if connected < membership.strong() {
             let (size, needed) = (membership.size(), membership.strong());
@@ -62,14 +62,14 @@ impl Session {
     /// Connects to query the status of the replicas only: does not wait for a turn, and prints nothing if replicas are
     /// missing, because the status report shows that.
     pub(crate) async fn observe(dir: &Path, timeout: Duration) -> Result<Self, Failure> {
-        Ok(Self::connect(dir, ClientFolder::open(dir)?, timeout, None).await)
+        Ok(Self::connect(ClientFolder::open(dir)?, timeout, None).await)
     }
 
-    async fn connect(dir: &Path, folder: ClientFolder, attempt: Duration, turn: Option<Turn>) -> Self {
+    async fn connect(folder: ClientFolder, attempt: Duration, turn: Option<Turn>) -> Self {
         let mut options = ClientOptions::new(folder.cluster().descriptor().protocol.number());
         options.connect_timeout = CONNECT_MAX.min(attempt / 4);
         let patience = attempt - options.connect_timeout;
-        let newest = Newest::read(dir, folder.cluster());
+        let newest = Newest::read(&folder);
         (options.patience.deadline, options.status_timeout) = (patience, patience);
         Self { client: Client::connect(&folder, options).await, folder, patience, newest, _turn: turn }
     }

@@ -2,32 +2,26 @@
 #![allow(clippy::unwrap_used)]
 
 use super::*;
-
-fn newest(dir: &Path, cluster: &str) -> Newest {
-    Newest::of(dir, cluster.to_owned())
-}
+use synod_kernel::Protocol;
+use synod_node::genesis::{self, DevOptions};
 
 #[test]
 fn an_answer_from_before_what_was_proved_is_refused() {
-    let folder = tempfile::tempdir().unwrap();
-    let first = newest(folder.path(), "ab12");
+    let dir = tempfile::tempdir().unwrap();
+    let options = DevOptions::on_free_ports(Protocol::Pbft, 4, 1).unwrap().unwrap();
+    let folder = ClientFolder::open(&genesis::dev(&dir.path().join("cluster"), &options).unwrap().client).unwrap();
+    let first = Newest::read(&folder);
     first.vouched(5).unwrap();
     // The answers of one command may come in any order, and so may those of two at a time.
     first.vouched(4).unwrap();
-    let next = newest(folder.path(), "ab12");
+    let next = Newest::read(&folder);
     assert_eq!(next.place(), 5);
     next.vouched(6).unwrap();
     let refused = next.vouched(5).unwrap_err();
     assert_eq!(refused.cause(), Cause::Unverified);
     assert!(refused.message().unwrap().contains("fallen behind"), "{refused:?}");
-    assert_eq!(newest(folder.path(), "cd34").place(), 0, "another cluster's");
     // Nobody goes on before the operator has acted, however far the cluster comes.
-    newest(folder.path(), "ab12").check().unwrap_err();
-    fs::remove_file(&next.path).unwrap();
-    newest(folder.path(), "ab12").vouched(1).unwrap();
-}
-
-#[test]
-fn a_folder_that_cannot_be_written_to_costs_nothing_else() {
-    newest(Path::new("/nowhere/at/all"), "ab12").vouched(1).unwrap();
+    Newest::read(&folder).check().unwrap_err();
+    std::fs::remove_file(next.file.path()).unwrap();
+    Newest::read(&folder).vouched(1).unwrap();
 }
