@@ -6,6 +6,7 @@ use crate::gateway::{Gateway, unexpected};
 use crate::passwords::PASSWORD_BYTES_MAX;
 use crate::responses::refused;
 use authpb::permission::Type;
+use bytes::Bytes;
 use hyper::http;
 use std::sync::Arc;
 use synod_etcd::{
@@ -66,7 +67,9 @@ changes! {
     };
     user_delete(gateway, it: AuthUserDeleteRequest) -> AuthUserDeleteResponse AuthRequest::UserDelete { name: it.name };
     user_change_password(gateway, it: AuthUserChangePasswordRequest) -> AuthUserChangePasswordResponse {
-        let password = hash(&gateway, it.password, &it.hashed_password).await?;
+        // As in etcd, the empty password locks the user out: no password matches the empty hash.
+        let locks = it.password.is_empty() && it.hashed_password.is_empty();
+        let password = if locks { Bytes::new() } else { hash(&gateway, it.password, &it.hashed_password).await? };
         AuthRequest::UserChangePassword { name: it.name, password }
     };
     user_grant_role(gateway, it: AuthUserGrantRoleRequest) -> AuthUserGrantRoleResponse
@@ -84,7 +87,7 @@ changes! {
 }
 
 /// Hashes a new password. As in etcd, a hash that comes with a password counts for nothing.
-async fn hash(gateway: &Gateway, password: String, hashed: &str) -> Result<bytes::Bytes, Status> {
+async fn hash(gateway: &Gateway, password: String, hashed: &str) -> Result<Bytes, Status> {
     if password.is_empty() && !hashed.is_empty() {
         return Err(Status::invalid_argument("synod: the gateway hashes passwords itself; send the password"));
     }

@@ -103,6 +103,30 @@ async fn users_do_what_their_roles_allow_until_their_password_changes() {
 }
 
 #[tokio::test]
+async fn nobody_logs_in_as_a_user_whose_password_was_changed_to_none_or_who_never_had_one() {
+    let gateway = Served::start().await;
+    let options = Some(authpb::UserAddOptions { no_password: true });
+    let bob = pb::AuthUserAddRequest { name: "bob".to_owned(), options, ..pb::AuthUserAddRequest::default() };
+    gateway.done::<pb::AuthUserAddResponse>("UserAdd", bob).await;
+    let gateway = gateway.with_users().await;
+    let [ann, root] = [gateway.log_in("ann", "ann").await.unwrap(), gateway.log_in("root", "root").await.unwrap()];
+    let change = async |name: &str, password: &str| {
+        let (name, password) = (name.to_owned(), password.to_owned());
+        let change =
+            with_token(&root, pb::AuthUserChangePasswordRequest { name, password, hashed_password: String::new() });
+        gateway.request::<_, pb::AuthUserChangePasswordResponse>("Auth/UserChangePassword", change).await.unwrap();
+    };
+    change("ann", "").await;
+    change("bob", "bob").await;
+    for (name, password) in [("ann", ""), ("ann", "ann"), ("bob", ""), ("bob", "bob")] {
+        assert_eq!(refused(gateway.log_in(name, password).await).0, Code::InvalidArgument, "{name} with {password:?}");
+    }
+    assert_eq!(refused(gateway.put_as(&ann, "a").await).0, Code::Unauthenticated);
+    change("ann", "new").await;
+    gateway.log_in("ann", "new").await.unwrap();
+}
+
+#[tokio::test]
 async fn a_user_that_is_deleted_meanwhile_writes_nothing_more() {
     let gateway = Served::start().await.with_users().await;
     let [ann, root] = [gateway.log_in("ann", "ann").await.unwrap(), gateway.log_in("root", "root").await.unwrap()];
