@@ -252,6 +252,30 @@ pub enum EventKind {
 }
 
 impl Answer {
+    /// The revision of the store after the operation; none if it was refused, or is about the level.
+    pub fn revision(&self) -> Option<Revision> {
+        match self {
+            Self::Refused(_) | Self::Level(_) => None,
+            Self::Range(RangeResponse { revision, .. })
+            | Self::Put(PutResponse { revision, .. })
+            | Self::DeleteRange(DeleteRangeResponse { revision, .. })
+            | Self::Txn(TxnResponse { revision, .. })
+            | Self::Compact { revision }
+            | Self::LeaseGrant { revision, .. }
+            | Self::LeaseRevoke { revision }
+            | Self::LeaseRenew { revision, .. }
+            | Self::LeaseTimeToLive { revision, .. }
+            | Self::Leases { revision, .. }
+            | Self::LeaseExpired { revision, .. }
+            | Self::Events(EventsResponse { revision, .. })
+            | Self::EventsCompacted { revision, .. }
+            | Self::Status { revision, .. }
+            | Self::Hash(HashResponse { revision, .. })
+            | Self::Auth { revision, .. }
+            | Self::Alarms { revision, .. } => Some(*revision),
+        }
+    }
+
     /// Decodes an answer of the store.
     pub fn parse(bytes: &Bytes) -> Result<Self, Malformed> {
         plain::decode(bytes.clone())

@@ -1,9 +1,9 @@
 //! What the gateway needs of a store.
 
-use std::future::Future;
+use std::future::{Future, pending};
 use std::pin::Pin;
 use std::time::Duration;
-use synod_etcd::{Answer, Operation, Request};
+use synod_etcd::{Answer, LeaseStatus, Operation, Request};
 use synod_kernel::Seq;
 
 /// What a [`Backend`] returns: the outcome, once it is known.
@@ -23,6 +23,21 @@ pub trait Backend: Send + Sync + 'static {
     /// Whether the store seems able to execute operations.
     fn has_quorum(&self) -> bool {
         true
+    }
+
+    /// Whether the store was found to have lost what it had acknowledged. It then stays so, and has no quorum.
+    fn is_behind(&self) -> bool {
+        false
+    }
+
+    /// Waits until [`Backend::is_behind`].
+    fn falls_behind(&self) -> Answered<'_, ()> {
+        Box::pin(pending())
+    }
+
+    /// How much time a lease has left since this renewal or a later one. None if the store cannot tell.
+    fn time_left(&self, _lease: &LeaseStatus) -> Answered<'_, Option<Duration>> {
+        Box::pin(async { None })
     }
 
     /// Names the store: the same number on every gateway to it, and another one for every other store.
@@ -75,4 +90,7 @@ pub enum CallError {
     /// It was executed, but there is no answer that this program understands.
     #[error("executed, but there is no answer that this program understands")]
     NotUnderstood,
+    /// The store has lost what it had acknowledged. If the operation was executed, then on that older state.
+    #[error("the cluster has fallen behind what this gateway has seen, and acknowledged writes are lost; see its log")]
+    Behind,
 }

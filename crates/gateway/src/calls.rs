@@ -12,16 +12,17 @@ mod lease;
 mod maintenance;
 mod queue;
 mod stream;
+mod vouched;
 
 use crate::gateway::Gateway;
 use crate::memory::Charge;
-use crate::responses::no_leader;
+use crate::responses::behind;
 use crate::watches;
 use crate::{Answered, memory};
 use bytes::Bytes;
 use codec::Raw;
+use hyper::http;
 use hyper::http::header::AUTHORIZATION;
-use hyper::http::{self, HeaderMap};
 use prost::Message;
 use std::future::Future;
 use std::pin::Pin;
@@ -36,6 +37,7 @@ use tonic::codec::Codec;
 use tonic::server::{Grpc, StreamingService};
 use tonic::{Code, Request, Response, Status, Streaming};
 use tonic_prost::ProstCodec;
+use vouched::Needs;
 
 /// Bytes of a message from a client, at most: the largest operation, and what etcd allows for its wrapping.
 pub(crate) const MESSAGE_BYTES_MAX: usize = MAX_REQUEST_BYTES + (512 << 10);
@@ -72,10 +74,7 @@ pub(crate) async fn answer(gateway: Arc<Gateway>, request: http::Request<Body>) 
         "/etcdserverpb.KV/DeleteRange" => call.unary(keys::delete_range).await,
         "/etcdserverpb.KV/Txn" => call.unary(keys::txn).await,
         "/etcdserverpb.KV/Compact" => call.unary(keys::compact).await,
-        "/etcdserverpb.Watch/Watch" => {
-            let needs_quorum = needs_quorum(call.request.headers());
-            call.streaming(move |gateway, requests| watches::watch(gateway, requests, needs_quorum)).await
-        }
+        "/etcdserverpb.Watch/Watch" => call.following(watches::watch).await,
         "/etcdserverpb.Lease/LeaseGrant" => call.unary(lease::grant).await,
         "/etcdserverpb.Lease/LeaseRevoke" => call.unary(lease::revoke).await,
         "/etcdserverpb.Lease/LeaseKeepAlive" => call.streaming(lease::keep_alive).await,
@@ -96,7 +95,7 @@ pub(crate) async fn answer(gateway: Arc<Gateway>, request: http::Request<Body>) 
         "/v3electionpb.Election/Campaign" => call.patiently().unary(election::campaign).await,
         "/v3electionpb.Election/Proclaim" => call.unary(election::proclaim).await,
         "/v3electionpb.Election/Leader" => call.unary(election::leader).await,
-        "/v3electionpb.Election/Observe" => call.streaming(election::observe).await,
+        "/v3electionpb.Election/Observe" => call.following(election::observe).await,
         "/v3electionpb.Election/Resign" => call.unary(election::resign).await,
         "/grpc.health.v1.Health/Check" => call.unary(admin::check).await,
         "/grpc.health.v1.Health/Watch" => call.streaming(admin::watch_health).await,
@@ -121,11 +120,6 @@ fn caller(gateway: &Gateway, request: &http::Request<Body>) -> Caller {
         return gateway.tokens.caller(token.to_str().unwrap_or_default());
     }
     request.extensions().get().cloned().unwrap_or(Caller::Anonymous)
-}
-
-/// Whether the client wants an error rather than an answer that has to wait for a quorum.
-fn needs_quorum(headers: &HeaderMap) -> bool {
-    headers.get("hasleader").is_some_and(|value| value == "true")
 }
 
 type Answers<A> = Pin<Box<dyn Stream<Item = Result<A, Status>> + Send>>;
@@ -166,15 +160,13 @@ impl Call {
         let Self { gateway, request, is_patient } = self;
         let (headers, path) = (request.headers(), request.uri().path().to_owned());
         let deadline = headers.get("grpc-timeout").and_then(|value| patience(value.to_str().ok()?));
-        let is_refused = needs_quorum(headers) && !gateway.backend.has_quorum();
+        let admitted = Needs::of(headers).check(&gateway);
         let charge = memory::charge_of(&request);
         serve(Raw, MESSAGE_BYTES_MAX, memory::charged(request), move |requests| {
             Box::pin(async move {
                 let begun = Instant::now();
                 let answer = async {
-                    if is_refused {
-                        return Err(no_leader());
-                    }
+                    admitted?;
                     // In this order, or those who send nothing would take the turns of all others.
                     let request = only(requests).await?;
                     let permit = gateway.calls.acquire().await.expect("nobody closes it");
@@ -182,7 +174,11 @@ impl Call {
                     // Any other call may write, and its client must hear of that.
                     let may_write = path != RANGE;
                     charge.as_ref().filter(|_| may_write).map_or(Ok(()), |charge| charge.may_overdraw())?;
-                    let answer = method(gateway.clone(), request).await?;
+                    let answer = tokio::select! {
+                        answer = method(gateway.clone(), request) => answer?,
+                        // What it waits for was part of a history that is lost.
+                        () = async { gateway.backend.falls_behind().await }, if is_patient => return Err(behind()),
+                    };
                     let add = if may_write { Charge::overdraw } else { Charge::add };
                     charge.map_or(Ok(()), |charge| add(&charge, answer.len())).map(|()| answer)
                 };
@@ -197,6 +193,18 @@ impl Call {
         .await
     }
 
+    /// The same as [`Call::streaming`] for a client that takes silence to mean that nothing has changed.
+    async fn following<Q, A, F, S>(self, method: F) -> http::Response<Body>
+    where
+        Q: Message + Default + 'static,
+        A: Message + 'static,
+        F: FnOnce(Arc<Gateway>, Streaming<Q>) -> S + Send + 'static,
+        S: Stream<Item = Result<A, Status>> + Send + 'static,
+    {
+        let needs = Needs::of(self.request.headers());
+        self.streaming(move |gateway, requests| needs.guard(gateway.clone(), method(gateway, requests))).await
+    }
+
     /// Answers a stream of messages with another one.
     async fn streaming<Q, A, F, S>(self, method: F) -> http::Response<Body>
     where
@@ -206,14 +214,12 @@ impl Call {
         S: Stream<Item = Result<A, Status>> + Send + 'static,
     {
         let Self { gateway, request, .. } = self;
-        let is_refused = needs_quorum(request.headers()) && !gateway.backend.has_quorum();
+        let admitted = Needs::of(request.headers()).check(&gateway);
         let room = memory::charge_of(&request).map_or(Ok(()), |charge| charge.may_stream());
         serve(ProstCodec::<A, Q>::default(), STREAM_MESSAGE_BYTES_MAX, request, move |requests| {
             Box::pin(async move {
                 room?;
-                if is_refused {
-                    return Err(no_leader());
-                }
+                admitted?;
                 let answers: Answers<A> = Box::pin(method(gateway, requests));
                 Ok(Response::new(answers))
             })

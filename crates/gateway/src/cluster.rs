@@ -1,126 +1,223 @@
 //! The replicated store, asked by a client that believes no single replica.
 
+mod history;
+mod presence;
+
+pub use history::FallenBehind;
+
 use crate::backend::{Answered, Backend, CallError, pause};
 use bytes::Bytes;
+use history::History;
+use presence::Presence;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
-use synod_etcd::{Answer, Error, Operation, Request};
-use synod_kernel::{Digest, Encode, Seq};
+use synod_etcd::{Answer, Error, LeaseStatus, Operation, Question, Request};
+use synod_kernel::{Digest, Encode, Membership, Seq};
+use synod_node::files::{NewestFile, Proved};
 use synod_node::{Bundler, Client, ClientFolder, ClientOptions};
-use synod_state::Refusal;
 use synod_state::client::{Outcome, SubmitError};
+use synod_state::{Refusal, plain};
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
 /// How long a request is repeated. Clients of the gateway stop waiting before.
 const PATIENCE: Duration = Duration::from_secs(20);
-/// How often to ask the replicas whether their disks are full, and how long to wait for their answers.
-const DISKS: Duration = Duration::from_secs(1);
+/// The longest pause before it is repeated.
+const REPEAT_MAX: Duration = Duration::from_secs(2);
+/// The longest pause before a replica is dialled again. Renewals have to arrive soon after an outage.
+const REDIAL_MAX: Duration = Duration::from_secs(1);
+/// How long a start waits for a first answer of replicas that are connected.
+const FIRST_ANSWER: Duration = Duration::from_secs(3);
+/// How long replicas have to tell the time that a lease has left.
+const CLOCKS: Duration = Duration::from_secs(1);
 /// How often to ask for events although no replica tells of any: f+1 may be slow or cut off.
 const ROUND: Duration = Duration::from_secs(1);
+/// From one read that finds out whether the cluster has fallen behind to the next, at least.
+const PROBES_APART: Duration = Duration::from_secs(1);
 
-/// A cluster of replicas that runs the store of [`synod_etcd`]. It accepts an answer that f+1 of them give.
+/// A cluster of replicas that runs the store of [`synod_etcd`]. It accepts an answer that f+1 of them give, unless it
+/// is from before an earlier one.
 pub struct Cluster {
-    client: Client,
+    replicas: Arc<Replicas>,
     /// Combines the operations of all clients of the gateway into few signed requests.
     bundler: Bundler,
+    /// The same for renewals, which must not wait behind writes that replicas do not take.
+    renewals: Bundler,
+    members: Membership,
     id: u64,
     secret: [u8; 32],
-    quorum: usize,
     round: Duration,
-    /// Whether so many disks are full that the replicas take nothing that may grow the state.
-    are_disks_full: Arc<AtomicBool>,
-    /// Keeps that up to date until dropped.
-    _asking: JoinSet<()>,
+    /// Keep what is known of the replicas up to date until dropped.
+    _tasks: JoinSet<()>,
+}
+
+/// The way to the replicas, and what is known of them.
+struct Replicas {
+    client: Client,
+    presence: Arc<Presence>,
+    history: Arc<History>,
 }
 
 impl Cluster {
-    /// Connects with the keys in the folder of a client, and waits until enough replicas are connected, or for 5 s.
-    /// Missing and broken connections are retried as long as this lives.
+    /// Connects with the keys in the folder of a client, and waits for a first answer: for 5 s until enough replicas
+    /// are connected, and then for 3 s. Missing and broken connections are retried as long as this lives.
+    ///
+    /// # Errors
+    /// If the cluster is behind what was proved to the programs of this folder, or was found to be before.
     ///
     /// # Panics
     /// Outside a tokio runtime with I/O and time enabled.
-    pub async fn connect(folder: &ClientFolder) -> Self {
+    pub async fn connect(folder: &ClientFolder) -> Result<Self, FallenBehind> {
+        let history = Arc::new(History::new(NewestFile::of(folder)));
+        history.check()?;
         let mut options = ClientOptions::new(folder.cluster().descriptor().protocol.number());
-        options.patience.deadline = PATIENCE;
-        let scope = folder.cluster().scope();
-        let (id, _) = scope.domain.cluster.as_bytes().split_first_chunk().expect("a digest is longer");
+        (options.patience.deadline, options.patience.widest) = (PATIENCE, REPEAT_MAX);
+        (options.status_timeout, options.limits.backoff_max) = (presence::SILENCE_MAX, REDIAL_MAX);
+        let (members, domain) = (folder.cluster().scope().membership, folder.cluster().scope().domain);
+        let (id, _) = domain.cluster.as_bytes().split_first_chunk().expect("a digest is longer");
         let client = Client::connect_without_proofs(folder, options).await;
-        let (are_disks_full, mut asking) = (Arc::new(AtomicBool::new(false)), JoinSet::new());
-        asking.spawn(watch_disks(client.clone(), scope.membership.tolerated().into(), are_disks_full.clone()));
-        Self {
+        let replicas =
+            Arc::new(Replicas { client: client.clone(), presence: Arc::new(Presence::new(members)), history });
+        let mut tasks = JoinSet::new();
+        for replica in members.replicas() {
+            tasks.spawn(replicas.presence.clone().poll(client.clone(), replica));
+        }
+        if replicas.client.connected().len() >= members.strong() {
+            // If there is no answer, a later probe finds out.
+            let _ = timeout(FIRST_ANSWER, replicas.probe()).await;
+            replicas.history.check()?;
+        }
+        tasks.spawn(replicas.history.clone().keep());
+        tasks.spawn(replicas.clone().probe_after_returns());
+        Ok(Self {
+            replicas,
             bundler: Bundler::new(client.clone(), Bundler::USUAL_REQUESTS),
-            client,
+            renewals: Bundler::new(client, Bundler::USUAL_REQUESTS),
+            members,
             id: u64::from_le_bytes(*id),
             secret: Digest::of("synod gateway secret v1", &folder.transport()[..]).0,
-            quorum: scope.membership.strong(),
             round: ROUND,
-            are_disks_full,
-            _asking: asking,
-        }
+            _tasks: tasks,
+        })
     }
 
     /// The same, but it asks for events so often if no replica tells of any.
     #[cfg(test)]
-    pub(crate) fn with_round(self, round: Duration) -> Self {
-        Self { round, ..self }
+    pub(crate) fn with_round(mut self, round: Duration) -> Self {
+        self.round = round;
+        self
+    }
+
+    /// Acts as if the replicas had said that their disks are full.
+    #[cfg(test)]
+    pub(crate) fn fill_disks(&self) {
+        self.replicas.presence.fill_disks();
     }
 
     async fn execute(&self, request: Request) -> Result<Answer, CallError> {
-        if request.operation.may_grow() && self.are_disks_full.load(Ordering::Relaxed) {
+        let Replicas { presence, history, .. } = &*self.replicas;
+        history.begin()?;
+        if request.operation.may_grow() && presence.are_disks_full() {
             // The replicas would not answer, and reads would wait behind it. As beyond the quota, a refused write helps
             // to free space: with each operation that may write the store removes some of what is compacted.
             let nothing = Request::from(Operation::LeaseRenew { ids: Vec::new() });
             let _ = self.bundler.call(Bytes::from(nothing.to_bytes())).await;
             return Ok(Answer::Refused(Error::NoSpace));
         }
-        let operation = Bytes::from(request.to_bytes());
-        if request.operation.is_read_only()
-            && let Some((answer, _)) = self.query(operation.clone()).await
-        {
-            return answer;
+        let (operation, is_read_only) = (Bytes::from(request.to_bytes()), request.operation.is_read_only());
+        if is_read_only && let Some(found) = self.replicas.query(operation.clone()).await {
+            return found.map(|(answer, _)| answer);
         }
-        let outcome = self.bundler.call(operation.clone()).await.map_err(not_sent)?;
+        let before = history.begin()?;
+        let outcome = match request.operation {
+            Operation::LeaseRenew { .. } => self.renewals.call(operation.clone()).await,
+            _ => tokio::select! {
+                biased;
+                // Replicas drop a request with one operation that may grow the state, and all others in it. Once its
+                // callers have left, it makes room for requests that they take.
+                () = presence.disks_fill() => match is_read_only {
+                    true => return self.replicas.order(operation).await.map(|(answer, _)| answer),
+                    false => return Err(CallError::Unknown),
+                },
+                outcome = self.bundler.call(operation.clone()) => outcome,
+            },
+        };
+        let outcome = outcome.map_err(not_sent)?;
+        // Replicas keep no long results for a request that is repeated. A read can be made again.
         let is_forgotten = matches!(outcome.request(), Outcome::Rejected(Refusal::ResultForgotten { .. }));
-        match outcome.result().map(Answer::parse) {
-            // Replicas keep no long results for a request that is repeated. A read can be made again.
-            None if is_forgotten && request.operation.is_read_only() => {}
-            None => return Err(lost(outcome.request())),
-            // The answers of a request share the room in it. Alone, this one may fit.
-            Some(Ok(Answer::Refused(Error::AnswerTooLarge))) => {}
-            Some(answer) => return answer.map_err(|_| CallError::NotUnderstood),
-        }
-        alone(&self.client.call(vec![operation]).await.map_err(not_sent)?).map(|(answer, _)| answer)
-    }
-
-    /// The answer to an operation that changes nothing, and the first batch that may not be in it. None if the
-    /// operation has to be ordered.
-    async fn query(&self, operation: Bytes) -> Option<(Result<Answer, CallError>, Seq)> {
-        let found = self.client.query(operation).await?;
-        Some((Answer::parse(&found.result).map_err(|_| CallError::NotUnderstood), found.seq.next()))
-    }
-}
-
-/// Keeps asking the replicas whether more than `tolerated` of their disks are full. Never returns.
-async fn watch_disks(client: Client, tolerated: usize, are_full: Arc<AtomicBool>) {
-    loop {
-        let full = client.full_disks(DISKS).await;
-        if are_full.swap(full.len() > tolerated, Ordering::Relaxed) != (full.len() > tolerated) {
-            match full.len() > tolerated {
-                true => tracing::warn!("the disks of replicas {full:?} are full: writes are refused, reads go on"),
-                false => tracing::info!("the disks of the replicas have room again: writes are taken"),
+        if !(is_forgotten && is_read_only) {
+            match self.replicas.accept(before, outcome.request(), outcome.index())? {
+                // The answers of a request share the room in it. Alone, this one may fit.
+                (Answer::Refused(Error::AnswerTooLarge), _) => {}
+                (answer, _) => return Ok(answer),
             }
         }
-        sleep(DISKS).await;
+        let outcome = self.replicas.client.call(vec![operation]).await.map_err(not_sent)?;
+        self.replicas.accept(before, &outcome, 0).map(|(answer, _)| answer)
     }
 }
 
-/// The answer to the only operation of a request, and the batch in which it was executed.
-fn alone(outcome: &Outcome) -> Result<(Answer, Seq), CallError> {
-    let Outcome::Committed { seq, results, .. } = outcome else { return Err(lost(outcome)) };
-    let answer = results.first().and_then(|result| Answer::parse(result).ok());
-    Ok((answer.ok_or(CallError::NotUnderstood)?, *seq))
+impl Drop for Cluster {
+    fn drop(&mut self) {
+        self.replicas.history.save();
+    }
+}
+
+impl Replicas {
+    /// The answer to an operation that changes nothing, and the first batch that may not be in it.
+    async fn read(&self, operation: Operation) -> Result<(Answer, Seq), CallError> {
+        let operation = Bytes::from(Request::from(operation).to_bytes());
+        match self.query(operation.clone()).await {
+            Some(found) => found,
+            None => self.order(operation).await,
+        }
+    }
+
+    /// The same without ordering it. None if it has to be ordered.
+    async fn query(&self, operation: Bytes) -> Option<Result<(Answer, Seq), CallError>> {
+        let before = self.history.begin().ok()?;
+        let found = self.client.query(operation).await?;
+        let answer = Answer::parse(&found.result).map_err(|_| CallError::NotUnderstood);
+        Some(
+            answer
+                .and_then(|answer| self.history.read(before, found.seq, &answer).map(|()| (answer, found.seq.next()))),
+        )
+    }
+
+    /// The same in a request of its own.
+    async fn order(&self, operation: Bytes) -> Result<(Answer, Seq), CallError> {
+        let before = self.history.begin()?;
+        self.accept(before, &self.client.read(vec![operation]).await.map_err(not_sent)?, 0)
+    }
+
+    /// The answer to one operation of a request, and the batch in which it was executed.
+    fn accept(&self, before: Proved, outcome: &Outcome, index: usize) -> Result<(Answer, Seq), CallError> {
+        let Outcome::Committed { seq, results, .. } = outcome else { return Err(lost(outcome)) };
+        self.presence.has_ordered();
+        let answer =
+            results.get(index).and_then(|result| Answer::parse(result).ok()).ok_or(CallError::NotUnderstood)?;
+        self.history.executed(before, *seq, &answer).map(|()| (answer, *seq))
+    }
+
+    /// Reads until it is known whether the cluster has fallen behind.
+    async fn probe(&self) {
+        loop {
+            self.presence.quorum().await;
+            match self.read(Operation::Status).await {
+                Ok(_) | Err(CallError::Behind) => return,
+                Err(_) => sleep(PROBES_APART).await,
+            }
+        }
+    }
+
+    /// Probes whenever a replica is back, before other clients have written so much that nothing shows. Never returns.
+    async fn probe_after_returns(self: Arc<Self>) {
+        loop {
+            self.presence.returned().await;
+            self.probe().await;
+            sleep(PROBES_APART).await;
+        }
+    }
 }
 
 impl Backend for Cluster {
@@ -129,11 +226,30 @@ impl Backend for Cluster {
     }
 
     fn call_stale(&self, request: Request) -> Answered<'_, Option<Answer>> {
-        Box::pin(async move { Answer::parse(&self.client.query_stale(request.to_bytes().into()).await?).ok() })
+        Box::pin(async move {
+            let result = self.replicas.client.query_stale(request.to_bytes().into()).await?;
+            Answer::parse(&result).ok().filter(|_| !self.is_behind())
+        })
     }
 
     fn has_quorum(&self) -> bool {
-        self.client.connected().len() >= self.quorum
+        let Replicas { client, presence, .. } = &*self.replicas;
+        client.connected().len() >= self.members.strong() && presence.has_quorum() && !self.is_behind()
+    }
+
+    fn is_behind(&self) -> bool {
+        self.replicas.history.begin().is_err()
+    }
+
+    fn falls_behind(&self) -> Answered<'_, ()> {
+        Box::pin(self.replicas.history.falls_behind())
+    }
+
+    fn time_left(&self, lease: &LeaseStatus) -> Answered<'_, Option<Duration>> {
+        let question = Bytes::from(Question::TimeLeft { id: lease.id, renewal: lease.renewal }.to_bytes());
+        Box::pin(async move {
+            vouched_time_left(self.replicas.client.ask_each(question, CLOCKS).await.into_values(), &self.members)
+        })
     }
 
     fn id(&self) -> u64 {
@@ -145,26 +261,28 @@ impl Backend for Cluster {
     }
 
     fn read(&self, operation: Operation) -> Answered<'_, Result<(Answer, Seq), CallError>> {
-        let operation = Bytes::from(Request::from(operation).to_bytes());
-        Box::pin(async move {
-            match self.query(operation.clone()).await {
-                Some((answer, seq)) => Ok((answer?, seq)),
-                None => alone(&self.client.read(vec![operation]).await.map_err(not_sent)?),
-            }
-        })
+        Box::pin(self.replicas.read(operation))
     }
 
     fn tells(&self) -> bool {
-        self.client.hears_of_changes()
+        self.replicas.client.hears_of_changes()
     }
 
     fn news(&self, since: Seq, quiet: u32) -> Answered<'_, ()> {
         let patience = if self.tells() { self.round } else { pause(quiet) };
         Box::pin(async move {
             // It is time to ask in either case.
-            let _ = timeout(patience, self.client.changed(since)).await;
+            let _ = timeout(patience, self.replicas.client.changed(since)).await;
         })
     }
+}
+
+/// When f+1 of these clocks have run out, as it takes to end a lease. With 2f+1 answers that lies between the times of
+/// two correct replicas, and with fewer it is not below all of those. None if there are not even f+1.
+fn vouched_time_left(answers: impl Iterator<Item = Bytes>, members: &Membership) -> Option<Duration> {
+    let mut times: Vec<u64> = answers.filter_map(|answer| plain::decode(answer).ok()).collect();
+    times.sort_unstable();
+    times.get(members.weak() - 1).copied().map(Duration::from_millis)
 }
 
 fn not_sent(error: synod_node::CallError) -> CallError {
@@ -190,3 +308,6 @@ fn lost(outcome: &Outcome) -> CallError {
         }
     }
 }
+
+#[cfg(test)]
+mod tests;

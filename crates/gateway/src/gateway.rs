@@ -8,7 +8,7 @@ use crate::listener::Address;
 use crate::memory::{self, Charge};
 use crate::metrics::Metrics;
 use crate::passwords::Passwords;
-use crate::responses::{cut_off, no_leader, refused, timed_out, unanswered};
+use crate::responses::{behind, cut_off, no_leader, refused, timed_out, unanswered};
 use crate::tokens::Tokens;
 use crate::watches::Feed;
 use std::pin::pin;
@@ -37,6 +37,9 @@ const RANGE_BYTES_MAX: usize = 256 << 20;
 
 /// How long a client that accepts an old answer waits for a new one, while there seems to be a quorum.
 const FRESH_PATIENCE: Duration = Duration::from_secs(1);
+
+/// How long a page about the gateway itself waits for the replicas.
+pub(crate) const GLANCE: Duration = Duration::from_secs(1);
 
 /// How new the answer to a read has to be.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -107,6 +110,15 @@ impl Gateway {
         }
     }
 
+    /// Says why nothing can be executed now, if that is so.
+    pub(crate) fn check_quorum(&self) -> Result<(), Status> {
+        match self.backend.has_quorum() {
+            true => Ok(()),
+            false if self.backend.is_behind() => Err(behind()),
+            false => Err(no_leader()),
+        }
+    }
+
     /// Has an operation executed. Invalid ones are refused here already.
     pub(crate) async fn call(&self, operation: Operation) -> Result<Answer, Status> {
         operation.check().map_err(refused)?;
@@ -150,12 +162,12 @@ impl Gateway {
     /// Waits for a quorum, for a while.
     async fn quorum_is_there(&self) -> Result<(), Status> {
         for _ in 0..QUORUM_MISSES {
-            if self.backend.has_quorum() {
-                return Ok(());
+            if self.backend.has_quorum() || self.backend.is_behind() {
+                break;
             }
             sleep(QUORUM_CHECK).await;
         }
-        if self.backend.has_quorum() { Ok(()) } else { Err(no_leader()) }
+        self.check_quorum()
     }
 
     /// Checks that the caller may administer the store, as of the revision that is returned.

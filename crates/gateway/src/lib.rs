@@ -10,7 +10,7 @@
 //! * There is one member, the gateway itself, so that clients that look for others do not leave it. Replicas are
 //!   changed with synod's own tools.
 //! * Users and roles restrict the gateway's clients only: who has a client's key of the cluster may do everything.
-//! * A lease's remaining time is what the gateway knows: at most what the lease was granted for.
+//! * Once the cluster has answered from before what the gateway has seen, all calls are refused: [`FallenBehind`].
 
 mod api;
 mod backend;
@@ -31,7 +31,7 @@ mod tokens;
 mod watches;
 
 pub use backend::{Answered, Backend, CallError};
-pub use cluster::Cluster;
+pub use cluster::{Cluster, FallenBehind};
 pub use http::{ServeError, serve};
 pub use listener::{Address, Listener, NoAddress};
 pub use tls::{ClientCertificates, Tls, TlsError, TlsFiles};

@@ -1,6 +1,6 @@
 //! The gateway's metrics, under the names that etcd's dashboards and alerts read.
 
-use crate::gateway::Gateway;
+use crate::gateway::{GLANCE, Gateway};
 use prometheus_client::encoding::{EncodeLabelSet, text};
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
@@ -9,6 +9,7 @@ use prometheus_client::metrics::histogram::{Histogram, exponential_buckets};
 use prometheus_client::registry::Registry;
 use std::time::Duration;
 use synod_etcd::{Answer, Operation};
+use tokio::time::timeout;
 use tonic::Code;
 
 /// What the calls were, and how they ended. Clones count together.
@@ -61,9 +62,17 @@ pub(crate) async fn page(gateway: &Gateway) -> String {
     registry.register("grpc_server_handling_seconds", "How long calls took", seconds.clone());
     let mut gauge = |name: &str, help: &str, value: u64| registry.register(name, help, ConstGauge::new(value));
     let has_quorum = gateway.backend.has_quorum();
-    gauge("etcd_server_has_leader", "Whether enough replicas are connected", has_quorum.into());
+    gauge("etcd_server_has_leader", "Whether enough replicas take part to order a write", has_quorum.into());
+    gauge(
+        "synod_gateway_behind",
+        "Whether the cluster has lost acknowledged writes",
+        gateway.backend.is_behind().into(),
+    );
     gauge("synod_gateway_watches", "Watches of all clients", gateway.feed.watches() as u64);
-    if has_quorum && let Ok(Answer::Status { revision, bytes, quota, .. }) = gateway.call(Operation::Status).await {
+    if has_quorum
+        && let Ok(Ok(Answer::Status { revision, bytes, quota, .. })) =
+            timeout(GLANCE, gateway.call(Operation::Status)).await
+    {
         let revision = u64::try_from(revision.get()).unwrap_or_default();
         gauge("etcd_debugging_mvcc_current_revision", "The revision of the store", revision);
         gauge("etcd_mvcc_db_total_size_in_bytes", "Bytes that the store takes", bytes);

@@ -97,12 +97,17 @@ pub(crate) fn unanswered(error: CallError) -> Status {
         CallError::NoQuorum => no_leader(),
         CallError::TooLarge => refused(Error::RequestTooLarge),
         CallError::Unknown => timed_out(),
-        CallError::NotUnderstood => Status::data_loss(format!("synod: {error}")),
+        CallError::NotUnderstood | CallError::Behind => Status::data_loss(format!("synod: {error}")),
     }
 }
 
 pub(crate) fn no_leader() -> Status {
     Status::unavailable("etcdserver: no leader")
+}
+
+/// Clients do not try again after this, so they do not resume a watch in another history either.
+pub(crate) fn behind() -> Status {
+    unanswered(CallError::Behind)
 }
 
 pub(crate) fn timed_out() -> Status {

@@ -12,6 +12,7 @@ mod misuse;
 mod room;
 mod store;
 mod tls;
+mod vouching;
 mod watches;
 
 use crate::api::etcdserverpb as pb;

@@ -3,7 +3,7 @@
 use crate::ETCD_VERSION;
 use crate::api::{etcdserverpb as pb, health};
 use crate::gateway::{Gateway, unexpected};
-use crate::responses::{no_leader, signed};
+use crate::responses::signed;
 use health::health_check_response::ServingStatus;
 use hyper::http::{Request, header, uri::Authority};
 use std::sync::Arc;
@@ -36,8 +36,8 @@ pub(super) async fn member_list(
     request: pb::MemberListRequest,
     url: String,
 ) -> Result<pb::MemberListResponse, Status> {
-    if request.linearizable && !gateway.backend.has_quorum() {
-        return Err(no_leader());
+    if request.linearizable {
+        gateway.check_quorum()?;
     }
     let gateway_itself = pb::Member {
         id: gateway.member_id(),
@@ -61,9 +61,9 @@ pub(super) async fn status(gateway: Arc<Gateway>, _: pb::StatusRequest) -> Resul
     if gateway.options.is_shared && gateway.address.public().is_some() {
         response.errors.push("synod: this gateway is shared, and its clients have to trust it".to_owned());
     }
-    if !gateway.backend.has_quorum() {
+    if let Err(why) = gateway.check_quorum() {
         response.header = Some(gateway.header(Revision::default()));
-        response.errors.push(no_leader().message().to_owned());
+        response.errors.push(why.message().to_owned());
         return Ok(response);
     }
     let Answer::Status { revision, bytes, quota, .. } = gateway.call(Operation::Status).await? else {

@@ -5,7 +5,7 @@ use crate::gateway::{Gateway, unexpected};
 use crate::leases;
 use crate::responses::no_leader;
 use std::sync::Arc;
-use synod_etcd::{Answer, LeaseId, Operation, Renewal, Seconds};
+use synod_etcd::{Answer, LeaseId, LeaseStatus, Operation, Renewal, Seconds};
 use tokio::sync::{mpsc, oneshot};
 use tokio_stream::wrappers::ReceiverStream;
 use tokio_stream::{Stream, StreamExt};
@@ -21,7 +21,6 @@ pub(super) async fn grant(
     let operation = Operation::LeaseGrant { id: LeaseId::new(request.id), ttl: Seconds::new(request.ttl) };
     match gateway.call(operation).await? {
         Answer::LeaseGrant { revision, id, ttl } => {
-            gateway.leases.granted(id);
             let header = Some(gateway.header(revision));
             Ok(pb::LeaseGrantResponse { header, id: id.get(), ttl: ttl.get(), error: String::new() })
         }
@@ -87,12 +86,22 @@ pub(super) async fn time_to_live(
         Answer::LeaseTimeToLive { revision, lease, keys } => Ok(pb::LeaseTimeToLiveResponse {
             header: Some(gateway.header(revision)),
             id: request.id,
-            ttl: lease.as_ref().map_or(-1, |lease| gateway.leases.remaining(lease).get()),
+            ttl: match &lease {
+                Some(lease) => seconds_left(&gateway, lease).await,
+                None => -1,
+            },
             granted_ttl: lease.as_ref().map_or(0, |lease| lease.ttl.get()),
             keys,
         }),
         _ => Err(unexpected()),
     }
+}
+
+/// What the replicas' clocks say, and at most what was granted. It is rounded up, because they end a lease more than a
+/// second after its time.
+async fn seconds_left(gateway: &Gateway, lease: &LeaseStatus) -> i64 {
+    let left = gateway.backend.time_left(lease).await;
+    left.and_then(|left| left.as_millis().div_ceil(1000).try_into().ok()).unwrap_or(i64::MAX).min(lease.ttl.get())
 }
 
 pub(super) async fn leases(

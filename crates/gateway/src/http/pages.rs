@@ -2,7 +2,7 @@
 
 use crate::ETCD_VERSION;
 use crate::calls::alarm;
-use crate::gateway::Gateway;
+use crate::gateway::{GLANCE, Gateway};
 use crate::metrics;
 use bytes::Bytes;
 use http_body_util::Full;
@@ -11,6 +11,7 @@ use hyper::{Method, Request, Response, StatusCode};
 use serde_json::json;
 use std::sync::Arc;
 use synod_etcd::{KeyRange, RangeRequest};
+use tokio::time::timeout;
 use tonic::Status;
 use tonic::body::Body;
 
@@ -30,21 +31,23 @@ pub(super) async fn answer(gateway: Arc<Gateway>, request: Request<Body>) -> Res
             let versions = json!({ "etcdserver": ETCD_VERSION, "etcdcluster": "3.6.0", "storage": "3.6.0" });
             page(StatusCode::OK, JSON, versions.to_string())
         }
-        "/health" => match read(&gateway).await {
-            // Whoever asks so wants to know whether the gateway itself works.
-            Err(error) if !has("serializable=true") => {
-                let health = json!({ "health": "false", "reason": format!("RANGE ERROR:{}", error.message()) });
-                page(StatusCode::SERVICE_UNAVAILABLE, JSON, health.to_string())
+        "/health" => {
+            let health = async {
+                read(&gateway).await?;
+                Ok(alarm::raised(&gateway).await.into_iter().find(|name| !has(&format!("exclude={name}"))))
+            };
+            let alarm: Result<_, Status> = if has("serializable=true") {
+                // Whoever asks so wants to know whether the gateway itself works.
+                Ok(timeout(GLANCE, health).await.ok().and_then(Result::ok).flatten())
+            } else {
+                health.await
+            };
+            match alarm {
+                Ok(None) => page(StatusCode::OK, JSON, json!({ "health": "true", "reason": "" }).to_string()),
+                Ok(Some(name)) => unhealthy(&format!("ALARM {name}")),
+                Err(error) => unhealthy(&format!("RANGE ERROR:{}", error.message())),
             }
-            Err(_) => healthy(),
-            Ok(()) => match alarm::raised(&gateway).await.into_iter().find(|name| !has(&format!("exclude={name}"))) {
-                Some(name) => {
-                    let health = json!({ "health": "false", "reason": format!("ALARM {name}") });
-                    page(StatusCode::SERVICE_UNAVAILABLE, JSON, health.to_string())
-                }
-                None => healthy(),
-            },
-        },
+        }
         "/livez" => text(StatusCode::OK, if has("verbose") { "[+]gateway ok\nok\n" } else { "ok\n" }),
         "/readyz" | "/readyz/linearizable_read" => match read(&gateway).await {
             Ok(()) if has("verbose") => text(StatusCode::OK, "[+]linearizable_read ok\nok\n"),
@@ -59,15 +62,13 @@ pub(super) async fn answer(gateway: Arc<Gateway>, request: Request<Body>) -> Res
     }
 }
 
-fn healthy() -> Response<Body> {
-    page(StatusCode::OK, JSON, json!({ "health": "true", "reason": "" }).to_string())
+fn unhealthy(reason: &str) -> Response<Body> {
+    page(StatusCode::SERVICE_UNAVAILABLE, JSON, json!({ "health": "false", "reason": reason }).to_string())
 }
 
 /// Whether the replicas answer.
 async fn read(gateway: &Gateway) -> Result<(), Status> {
-    if !gateway.backend.has_quorum() {
-        return Err(crate::responses::no_leader());
-    }
+    gateway.check_quorum()?;
     gateway.range(RangeRequest { range: KeyRange::one(&b"health"[..]), ..RangeRequest::default() }).await.map(drop)
 }
 

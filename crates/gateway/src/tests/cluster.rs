@@ -4,13 +4,15 @@ use super::Served;
 use super::maintenance::hash;
 use super::watches::{Watching, prefix};
 use crate::api::etcdserverpb as pb;
-use crate::{Backend, Cluster};
+use crate::{Backend, CallError, Cluster};
+use std::fs;
 use std::future::Future;
 use std::path::Path;
+use std::process::Command;
 use std::sync::Arc;
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
-use synod_etcd::EtcdStore;
+use synod_etcd::{EtcdStore, Operation};
 use synod_kernel::{ClientId, Protocol, ReplicaId};
 use synod_node::genesis::{self, DevOptions};
 use synod_node::{Client, ClientFolder, ClientOptions, ReplicaFolder, ReplicaOptions};
@@ -22,7 +24,7 @@ use tokio::time::{sleep, timeout};
 use tonic::Code;
 
 /// Waits longer than any of these tests needs, and fails if `what` does not happen.
-async fn soon<T>(what: impl Future<Output = T>) -> T {
+pub(super) async fn soon<T>(what: impl Future<Output = T>) -> T {
     timeout(Duration::from_secs(30), what).await.expect("it happens soon")
 }
 
@@ -65,6 +67,17 @@ impl Site {
         ClientFolder::open(&self.folder.path().join("cluster/client")).unwrap()
     }
 
+    async fn connect(&self) -> Cluster {
+        Cluster::connect(&self.client()).await.unwrap()
+    }
+
+    /// Stops all replicas, does something to their folders, and starts them again.
+    fn restart(&mut self, change: impl Fn(&Path)) {
+        self.replicas.drain(..).for_each(stop);
+        let folders = (0..4).map(|position| self.folder.path().join(format!("cluster/replica-{position}")));
+        self.replicas = folders.inspect(|folder| change(folder)).map(|folder| start(&folder)).collect();
+    }
+
     fn stop_one(&mut self) {
         stop(self.replicas.remove(0));
     }
@@ -73,7 +86,7 @@ impl Site {
 #[tokio::test]
 async fn one_replica_may_fail_and_without_two_only_stale_reads_go_on() {
     let mut site = Site::start();
-    let gateway = Served::with(Arc::new(Cluster::connect(&site.client()).await)).await;
+    let gateway = Served::with(Arc::new(site.connect().await)).await;
 
     assert_eq!(gateway.put("a", "1").await, 2);
     site.stop_one();
@@ -98,11 +111,11 @@ async fn one_replica_may_fail_and_without_two_only_stale_reads_go_on() {
 #[tokio::test]
 async fn a_replica_that_lags_makes_no_answer_old() {
     let mut site = Site::start();
-    let gateway = Served::with(Arc::new(Cluster::connect(&site.client()).await)).await;
+    let gateway = Served::with(Arc::new(site.connect().await)).await;
     stop(site.replicas.pop().unwrap());
     gateway.put("a", "1").await;
     site.replicas.push(start(&site.folder.path().join("cluster/replica-3")));
-    let other = Served::with(Arc::new(Cluster::connect(&site.client()).await)).await;
+    let other = Served::with(Arc::new(site.connect().await)).await;
     for version in 2..20 {
         let revision = gateway.put("a", "2").await;
         let read = pb::RangeRequest { key: "a".into(), serializable: true, ..pb::RangeRequest::default() };
@@ -118,9 +131,9 @@ async fn a_replica_that_lags_makes_no_answer_old() {
 #[tokio::test]
 async fn an_idle_watch_costs_nothing_and_its_events_come_at_once() {
     let mut site = Site::start();
-    let cluster = Cluster::connect(&site.client()).await.with_round(Duration::from_secs(3600));
+    let cluster = site.connect().await.with_round(Duration::from_secs(3600));
     let watched = Served::with(Arc::new(cluster)).await;
-    let other = Served::with(Arc::new(Cluster::connect(&site.client()).await)).await;
+    let other = Served::with(Arc::new(site.connect().await)).await;
     let mut watching = Watching::start(&watched).await;
     watching.create(prefix("a", "b")).await;
     stop(site.replicas.pop().unwrap());
@@ -144,6 +157,56 @@ async fn an_idle_watch_costs_nothing_and_its_events_come_at_once() {
         assert_eq!(soon(watching.events()).await.1[0].2, revision);
     }
     site.replicas.into_iter().for_each(stop);
+}
+
+#[tokio::test]
+async fn a_cluster_that_was_put_back_is_refused_until_the_operator_accepts_it() {
+    let mut site = Site::start();
+    let gateway = Served::with(Arc::new(site.connect().await)).await;
+    gateway.put("a", "kept").await;
+    site.restart(|folder| {
+        assert!(Command::new("cp").arg("-a").args([folder, &folder.with_extension("old")]).status().unwrap().success());
+    });
+    soon(async { while gateway.store.read(Operation::Status).await.is_err() || !gateway.store.has_quorum() {} }).await;
+    for _ in 0..20 {
+        gateway.put("a", "lost").await;
+    }
+    site.restart(|folder| {
+        fs::remove_dir_all(folder).unwrap();
+        fs::rename(folder.with_extension("old"), folder).unwrap();
+    });
+
+    // No client asks anything meanwhile.
+    soon(gateway.store.falls_behind()).await;
+    let read = pb::RangeRequest { key: "a".into(), ..pb::RangeRequest::default() };
+    for serializable in [false, true] {
+        let refused = gateway.call::<pb::RangeResponse>("KV/Range", pb::RangeRequest { serializable, ..read.clone() });
+        assert_eq!(refused.await.unwrap_err().code(), Code::DataLoss);
+    }
+    let put = pb::PutRequest { key: "a".into(), ..pb::PutRequest::default() };
+    assert_eq!(gateway.call::<pb::PutResponse>("KV/Put", put).await.unwrap_err().code(), Code::DataLoss);
+    assert!(Cluster::connect(&site.client()).await.is_err());
+
+    fs::remove_file(site.client().path().join("newest")).unwrap();
+    let accepted = Served::with(Arc::new(site.connect().await)).await;
+    assert_eq!(accepted.call::<pb::RangeResponse>("KV/Range", read).await.unwrap().kvs[0].value, "kept");
+    site.replicas.into_iter().for_each(stop);
+}
+
+#[tokio::test]
+async fn a_write_that_waits_when_the_disks_fill_ends_in_doubt_and_a_renewal_waits_on() {
+    let mut site = Site::start();
+    let cluster = site.connect().await;
+    site.replicas.drain(..).for_each(stop);
+    let put = synod_etcd::PutRequest { key: "a".into(), ..synod_etcd::PutRequest::default() };
+    let [put, renewal] = [Operation::Put(put), Operation::LeaseRenew { ids: Vec::new() }];
+    tokio::select! {
+        biased;
+        renewed = cluster.call(renewal.into()) => panic!("{renewed:?}"),
+        (put, ()) = async { tokio::join!(biased; cluster.call(put.into()), async { cluster.fill_disks() }) } => {
+            assert_eq!(put, Err(CallError::Unknown));
+        }
+    }
 }
 
 /// Medians of the time until a put is answered, and until its event arrives.
@@ -173,8 +236,8 @@ async fn times(writer: &Served<Cluster>, watching: &mut Watching) -> (Duration, 
 #[ignore = "measures time: run it alone"]
 async fn an_event_takes_less_than_twice_the_time_of_its_put() {
     let site = Site::start();
-    let one = Served::with(Arc::new(Cluster::connect(&site.client()).await)).await;
-    let other = Served::with(Arc::new(Cluster::connect(&site.client()).await)).await;
+    let one = Served::with(Arc::new(site.connect().await)).await;
+    let other = Served::with(Arc::new(site.connect().await)).await;
     let mut watching = Watching::start(&one).await;
     watching.create(prefix("a", "b")).await;
     for (writer, whose) in [(&one, "the same"), (&other, "another")] {

@@ -14,7 +14,7 @@ use tonic::{Request, Streaming};
 /// One stream of watches.
 pub(super) struct Watching {
     requests: mpsc::Sender<pb::WatchRequest>,
-    answers: Streaming<pb::WatchResponse>,
+    pub(super) answers: Streaming<pb::WatchResponse>,
 }
 
 impl Watching {

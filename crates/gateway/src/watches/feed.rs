@@ -189,6 +189,8 @@ impl Feed {
                     next = None;
                     continue;
                 }
+                // All watches end, and none begins again.
+                Err(NoBatch::Unanswered(CallError::Behind)) => return,
                 Err(NoBatch::Unanswered(error)) => {
                     tracing::debug!("no events: {error}");
                     Box::pin(sleep(LONGEST_PAUSE))

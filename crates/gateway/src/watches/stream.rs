@@ -4,7 +4,7 @@ use super::feed::{Batch, Head, NoBatch, Registration, Wanted, hull};
 use crate::api::{etcdserverpb as pb, mvccpb};
 use crate::backend::LONGEST_PAUSE;
 use crate::gateway::Gateway;
-use crate::responses::{event, no_leader, refused};
+use crate::responses::{event, refused};
 use bytes::Bytes;
 use pb::watch_request::RequestUnion;
 use prost::Message;
@@ -16,7 +16,7 @@ use synod_etcd::{Error, Event, EventKind, KeyRange, MAX_TXN_OPERATIONS, Revision
 use synod_kernel::request::MAX_REQUEST_BYTES;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
-use tokio::time::{Instant, interval, interval_at, sleep};
+use tokio::time::{Instant, interval_at, sleep};
 use tokio_stream::Stream;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Code, Status, Streaming};
@@ -27,8 +27,8 @@ const ANSWERS_MAX: usize = 4;
 const BOUNDS_BYTES_MAX: usize = 4096;
 /// How often a quiet watch says how far it has come, if its client wants to know.
 const REPORT: Duration = Duration::from_secs(600);
-/// How often a client that needs a quorum is told that there is none.
-const QUORUM_CHECK: Duration = Duration::from_secs(1);
+/// How often it is asked whether a client may read keys, until there is an answer.
+const ASK_AGAIN: Duration = Duration::from_secs(1);
 /// The id in answers about no watch or all of them.
 const NO_WATCH: i64 = -1;
 
@@ -36,13 +36,11 @@ const NO_WATCH: i64 = -1;
 pub(crate) fn watch(
     gateway: Arc<Gateway>,
     requests: Streaming<pb::WatchRequest>,
-    needs_quorum: bool,
 ) -> impl Stream<Item = Result<pb::WatchResponse, Status>> {
     let (answers, stream) = mpsc::channel(ANSWERS_MAX);
     let watches = Watches {
         gateway,
         answers: answers.clone(),
-        needs_quorum,
         watches: BTreeMap::new(),
         next_id: 0,
         creating: None,
@@ -63,7 +61,6 @@ pub(crate) fn watch(
 struct Watches {
     gateway: Arc<Gateway>,
     answers: mpsc::Sender<Result<pb::WatchResponse, Status>>,
-    needs_quorum: bool,
     watches: BTreeMap<i64, Watch>,
     next_id: i64,
     /// A watch that is to begin at the present, or later, once the present is known. Later requests wait for it.
@@ -106,7 +103,6 @@ impl Watches {
     async fn serve(&mut self, requests: &mut Streaming<pb::WatchRequest>) -> Result<std::convert::Infallible, Status> {
         let mut heads = self.gateway.feed.head();
         let mut reports = interval_at(Instant::now() + REPORT, REPORT);
-        let mut checks = interval(QUORUM_CHECK);
         let mut changes = self.gateway.rights.subscribe();
         let mut has_more = true;
         loop {
@@ -125,11 +121,6 @@ impl Watches {
                 () = ready(()), if is_behind => {}
                 _ = reports.tick() => self.report(head).await?,
                 _ = changes.changed() => self.check_rights(head).await?,
-                _ = checks.tick(), if self.needs_quorum => {
-                    if !self.gateway.backend.has_quorum() {
-                        return Err(no_leader());
-                    }
-                }
             }
         }
     }
@@ -172,7 +163,7 @@ impl Watches {
                 right.spawn(async move {
                     loop {
                         match gateway.may_read([range.clone()]).await {
-                            Err(status) if !is_refusal(&status) => sleep(QUORUM_CHECK).await,
+                            Err(status) if !is_refusal(&status) => sleep(ASK_AGAIN).await,
                             known => return known,
                         }
                     }

@@ -86,7 +86,7 @@ pub(crate) fn run(arguments: &Gateway) -> Result<(), Failure> {
                  --cert-file and --key-file let them speak TLS"
             );
         }
-        let cluster = Cluster::connect(&folder).await;
+        let cluster = Cluster::connect(&folder).await.map_err(|behind| Failure::new(Cause::Unverified, behind))?;
         output::print(&format!("etcd's clients are served at {}\n", address.url(&options)))?;
         tokio::select! {
             ended = serve(listener, Arc::new(cluster), options) => {

@@ -26,7 +26,8 @@ impl Gateway {
         let listener = listen().await?;
         let refused = |error| Failure::new(Cause::Disk, format_args!("cannot start the gateway: {error}"));
         let address = listener.local_addr().map_err(refused)?;
-        let cluster = Arc::new(Cluster::connect(&ClientFolder::open(folder)?).await);
+        let cluster = Cluster::connect(&ClientFolder::open(folder)?).await;
+        let cluster = Arc::new(cluster.map_err(|behind| Failure::new(Cause::Unverified, behind))?);
         let mut serving = JoinSet::new();
         serving.spawn(async move {
             // It fails only where it may not listen, and it may on this machine's own address.
