@@ -17,6 +17,7 @@ mod backend;
 mod calls;
 mod cluster;
 mod connections;
+mod environment;
 mod gateway;
 mod http;
 mod leases;
@@ -32,6 +33,7 @@ mod watches;
 
 pub use backend::{Answered, Backend, CallError};
 pub use cluster::{Cluster, FallenBehind};
+pub use environment::{Unsupported, check_environment};
 pub use http::{ServeError, serve};
 pub use listener::{Address, Listener, NoAddress};
 pub use tls::{ClientCertificates, Tls, TlsError, TlsFiles};

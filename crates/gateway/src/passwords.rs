@@ -13,7 +13,7 @@ use tokio::sync::Semaphore;
 use tonic::Status;
 
 /// How slowly: 2 to the power of this rounds, as in etcd. Its clients wait two seconds for a login.
-const COST: u32 = 10;
+pub(crate) const COST: u32 = 10;
 /// Logins of one user that wait, at most: some twenty seconds of work. Further ones are refused.
 const WAITING_MAX: usize = 256;
 /// Bytes of a password that the hash function takes, at most.

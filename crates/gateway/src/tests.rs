@@ -5,6 +5,7 @@ mod auth;
 mod calls;
 mod cluster;
 mod crowd;
+mod environment;
 mod etcdctl;
 mod json;
 mod maintenance;

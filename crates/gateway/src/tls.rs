@@ -1,5 +1,7 @@
 //! TLS towards clients, with the files that etcd takes for it.
 
+mod revocation;
+
 use crate::listener::Connection;
 use rustls::crypto::aws_lc_rs;
 use rustls::pki_types::pem::PemObject;
@@ -13,6 +15,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant, SystemTime};
 use synod_etcd::{Caller, MAX_NAME_BYTES};
+use tokio::task::spawn_blocking;
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
 use x509_cert::Certificate;
@@ -20,8 +23,10 @@ use x509_cert::der::Decode;
 
 /// How often the files are read again, because certificates are renewed.
 const READ_AGAIN: Duration = Duration::from_secs(60);
+/// How often the log tells of a refused client, at most.
+const WARNINGS_APART: Duration = Duration::from_secs(10);
 
-/// The gateway's certificate and key, and which clients it speaks to. All files are in PEM.
+/// The gateway's certificate and key, and which clients it speaks to. Certificates and keys are in PEM.
 #[derive(Clone, Debug)]
 pub struct TlsFiles {
     /// The gateway's certificate, followed by those of the authorities between it and the one that clients trust.
@@ -39,6 +44,9 @@ pub struct ClientCertificates {
     pub authorities: PathBuf,
     /// Whether its common name is the name of a user, who does not have to log in then.
     pub name_users: bool,
+    /// Lists of revoked certificates, in DER or PEM. The file is read for each handshake, and while it cannot be, nobody
+    /// gets in.
+    pub revoked: Option<PathBuf>,
 }
 
 /// Why files cannot be used for TLS.
@@ -54,6 +62,14 @@ pub struct TlsError {
 pub struct Tls {
     files: TlsFiles,
     current: Mutex<(Arc<ServerConfig>, Instant)>,
+    /// When the log last told of a refused client.
+    warned_at: Mutex<Option<Instant>>,
+}
+
+impl TlsFiles {
+    fn revoked(&self) -> Option<&Path> {
+        self.clients.as_ref()?.revoked.as_deref()
+    }
 }
 
 impl Tls {
@@ -64,7 +80,8 @@ impl Tls {
     /// expired.
     pub fn open(files: TlsFiles) -> Result<Self, TlsError> {
         let config = load(&files)?;
-        Ok(Self { files, current: Mutex::new((config, Instant::now())) })
+        files.revoked().map(revocation::read_list).transpose()?;
+        Ok(Self { files, current: Mutex::new((config, Instant::now())), warned_at: Mutex::default() })
     }
 
     fn config(&self) -> Arc<ServerConfig> {
@@ -83,12 +100,28 @@ impl Tls {
     /// Shakes hands with a client, and says which user it is if its certificate does.
     pub(crate) async fn accept<S: Connection>(&self, socket: S) -> io::Result<(TlsStream<S>, Option<Caller>)> {
         let stream = TlsAcceptor::from(self.config()).accept(socket).await?;
+        // After the handshake, so that it holds for resumed sessions, too, and strangers cannot have the file read.
+        if let Some(file) = self.files.revoked().map(Path::to_owned) {
+            let chain = stream.get_ref().1.peer_certificates().unwrap_or_default().to_vec();
+            if let Err(why) = spawn_blocking(move || revocation::check(&file, &chain)).await? {
+                self.warn_of_refusal(&why);
+                return Err(io::Error::other(why));
+            }
+        }
         let names_users = self.files.clients.as_ref().is_some_and(|clients| clients.name_users);
         let certificate = stream.get_ref().1.peer_certificates().and_then(|chain| chain.first());
         let user = certificate.filter(|_| names_users).and_then(common_name).map(|name| {
             if name.len() <= MAX_NAME_BYTES { Caller::User { name, login: None } } else { Caller::Unproven }
         });
         Ok((stream, user))
+    }
+
+    fn warn_of_refusal(&self, why: &TlsError) {
+        let mut warned_at = self.warned_at.lock().unwrap_or_else(PoisonError::into_inner);
+        if warned_at.is_none_or(|at| at.elapsed() >= WARNINGS_APART) {
+            *warned_at = Some(Instant::now());
+            tracing::warn!("a client is refused by the CRL: {why}");
+        }
     }
 }
 
@@ -106,7 +139,7 @@ fn load(files: &TlsFiles) -> Result<Arc<ServerConfig>, TlsError> {
     check_date(certificate, &chain[0])?;
     let provider = Arc::new(aws_lc_rs::default_provider());
     let builder = ServerConfig::builder_with_provider(provider.clone());
-    let builder = builder.with_safe_default_protocol_versions().expect("the provider speaks TLS 1.3");
+    let builder = builder.with_protocol_versions(&[&rustls::version::TLS13]).expect("the provider speaks TLS 1.3");
     let builder = match clients {
         None => builder.with_no_client_auth(),
         Some(ClientCertificates { authorities, .. }) => {

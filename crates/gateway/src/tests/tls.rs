@@ -4,8 +4,9 @@ use super::Served;
 use super::store::Memory;
 use crate::{ClientCertificates, Options, Tls, TlsFiles, serve};
 use rustls::pki_types::pem::PemObject;
-use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
+use rustls::pki_types::{CertificateDer, CertificateRevocationListDer, PrivateKeyDer, ServerName};
 use rustls::{ClientConfig, RootCertStore};
+use std::fs;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -19,7 +20,7 @@ fn file(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("src/tests/tls").join(name)
 }
 
-fn files(certificate: &str, key: &str) -> TlsFiles {
+pub(super) fn files(certificate: &str, key: &str) -> TlsFiles {
     TlsFiles { certificate: file(certificate), key: file(key), clients: None }
 }
 
@@ -52,7 +53,7 @@ async fn read(address: SocketAddr, certificate: Option<&str>, key: &str) -> Opti
 async fn a_certificate_names_the_user() {
     let store = Arc::new(Memory::default());
     Served::with(store.clone()).await.with_users().await;
-    let clients = ClientCertificates { authorities: file("authority.pem"), name_users: true };
+    let clients = ClientCertificates { authorities: file("authority.pem"), name_users: true, revoked: None };
     let tls = Tls::open(TlsFiles { clients: Some(clients), ..files("gateway.pem", "gateway.pem") }).unwrap();
     let options = Options { tls: Some(Arc::new(tls)), ..Options::default() };
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
@@ -64,6 +65,44 @@ async fn a_certificate_names_the_user() {
     assert_eq!(read(address, Some("ann.pem"), "Yg==").await.as_deref(), Some("403"));
     assert_eq!(read(address, Some("gateway.pem"), "YQ==").await.as_deref(), Some("403"), "there is no such user");
     assert_eq!(read(address, None, "YQ==").await, None, "who has no certificate is not heard");
+}
+
+/// `revokes-ann.crl` lists the serial number of `ann.pem`, and `revokes-nobody.crl` none.
+#[tokio::test]
+async fn a_revoked_certificate_is_refused_from_the_next_handshake_on_and_all_are_without_a_list() {
+    let folder = tempfile::tempdir().unwrap();
+    let list = folder.path().join("list");
+    let clients =
+        ClientCertificates { authorities: file("authority.pem"), name_users: false, revoked: Some(list.clone()) };
+    let open = || Tls::open(TlsFiles { clients: Some(clients.clone()), ..files("gateway.pem", "gateway.pem") });
+    fs::copy(file("authority.pem"), &list).unwrap();
+    assert!(open().unwrap_err().to_string().contains("list: no CRL"));
+    let [nobody, ann] = ["revokes-nobody.crl", "revokes-ann.crl"].map(|name| fs::read(file(name)).unwrap());
+    fs::write(&list, &nobody).unwrap();
+    let options = Options { tls: Some(Arc::new(open().unwrap())), ..Options::default() };
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let (address, mut task) = (listener.local_addr().unwrap(), JoinSet::new());
+    task.spawn(async move { serve(listener, Arc::new(Memory::default()), options).await.unwrap() });
+
+    let heard = async || {
+        let is_heard = async |certificate| read(address, Some(certificate), "YQ==").await.is_some();
+        [is_heard("ann.pem").await, is_heard("gateway.pem").await]
+    };
+    assert_eq!(heard().await, [true, true]);
+    let der = CertificateRevocationListDer::from_pem_slice(&ann).unwrap().to_vec();
+    for (content, expected) in [
+        (ann.clone(), [false, true]),
+        (der.clone(), [false, true]),
+        ([&nobody[..], &ann].concat(), [false, true]),
+        ([&nobody[..], &ann[..ann.len() / 2]].concat(), [false, false]),
+        (der[..der.len() / 2].to_vec(), [false, false]),
+        (Vec::new(), [false, false]),
+    ] {
+        fs::write(&list, &content).unwrap();
+        assert_eq!(heard().await, expected, "{}", String::from_utf8_lossy(&content));
+    }
+    fs::remove_file(&list).unwrap();
+    assert_eq!(heard().await, [false, false]);
 }
 
 #[test]

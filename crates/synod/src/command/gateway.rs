@@ -9,11 +9,15 @@ use crate::session::block_on;
 use crate::stderr;
 use clap::Args;
 use clap::builder::BoolishValueParser;
+use std::env;
+use std::ffi::OsString;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
-use synod_gateway::{Address, ClientCertificates, Cluster, Listener, Options, ServeError, Tls, TlsFiles, serve};
+use synod_gateway::{Address, ClientCertificates, Cluster, Listener, Options, ServeError, Tls, TlsFiles};
+use synod_gateway::{check_environment, serve};
 use synod_node::ClientFolder;
+use synod_node::genesis::replica_clients;
 
 /// Serve etcd's clients
 ///
@@ -47,6 +51,9 @@ pub(crate) struct Gateway {
     /// Take the common name in a client's certificate for its user
     #[arg(long, env = "ETCD_CLIENT_CERT_AUTH", value_parser = BoolishValueParser::new())]
     client_cert_auth: bool,
+    /// Refuse clients whose certificates this revocation list names, in DER or PEM
+    #[arg(long, value_name = "FILE", env = "ETCD_CLIENT_CRL_FILE")]
+    client_crl_file: Option<OsString>,
     /// How many seconds a user stays logged in after its latest call
     #[arg(long, value_name = "SECONDS", env = "ETCD_AUTH_TOKEN_TTL", default_value_t = 24 * 3600)]
     auth_token_ttl: u64,
@@ -66,11 +73,21 @@ pub(crate) fn run(arguments: &Gateway) -> Result<(), Failure> {
                         `synod kv range '' --jsonl` and `synod kv import`";
         return Err(Failure::new(Cause::Configuration, sentence));
     }
+    if replica_clients(folder.cluster().descriptor()).contains(&folder.id()) {
+        let sentence = format!(
+            "{} has a replica's own key, which is for its votes and not for etcd's clients; give --dir the folder of a \
+             client, such as `client` beside the folders of the replicas",
+            arguments.dir.display()
+        );
+        return Err(Failure::new(Cause::Configuration, sentence));
+    }
     let listen = &arguments.listen;
     if let Some(public) = listen.public().filter(|_| !arguments.shared) {
         return Err(Failure::new(Cause::Usage, ServeError::NotLoopback(public)).and("--shared says so"));
     }
     let options = arguments.options()?;
+    let variable = |name: &str| env::var_os(name).map(|value| value.to_string_lossy().into_owned());
+    check_environment(variable, listen, &options).map_err(|error| Failure::new(Cause::Configuration, error))?;
     block_on(async {
         let mut interrupts = Interrupts::new()?;
         let listener = Listener::bind(listen).await;
@@ -107,8 +124,15 @@ impl Gateway {
             let sentence = "--client-cert-auth needs to know whose certificates count: give --trusted-ca-file, too";
             return Err(Failure::new(Cause::Usage, sentence));
         }
-        let clients =
-            authorities.map(|authorities| ClientCertificates { authorities, name_users: self.client_cert_auth });
+        // As in etcd, an empty variable counts as none.
+        let revoked = self.client_crl_file.clone().filter(|file| !file.is_empty()).map(PathBuf::from);
+        if revoked.is_some() && authorities.is_none() {
+            let sentence =
+                "--client-crl-file keeps nobody out unless clients need certificates: give --trusted-ca-file, too";
+            return Err(Failure::new(Cause::Usage, sentence));
+        }
+        let name_users = self.client_cert_auth;
+        let clients = authorities.map(|authorities| ClientCertificates { authorities, name_users, revoked });
         let files = self.cert_file.clone().zip(self.key_file.clone());
         let tls = files.map(|(certificate, key)| Tls::open(TlsFiles { certificate, key, clients }).map(Arc::new));
         Ok(Options {

@@ -1,0 +1,40 @@
+//! Certificate revocation lists (CRLs), with etcd's rule: a client is refused if it shows a certificate whose serial
+//! number is listed. The file is the operator's, so neither the issuer, the signature nor the dates of a list count.
+
+use super::{TlsError, error, read};
+use rustls::pki_types::pem::PemObject;
+use rustls::pki_types::{CertificateDer, CertificateRevocationListDer};
+use std::path::Path;
+use x509_cert::Certificate;
+use x509_cert::crl::CertificateList;
+use x509_cert::der::Decode;
+use x509_cert::serial_number::SerialNumber;
+
+/// Refuses a client that shows a revoked certificate, and any client if that cannot be told.
+pub(super) fn check(file: &Path, chain: &[CertificateDer<'_>]) -> Result<(), TlsError> {
+    let revoked = read_list(file)?;
+    for certificate in chain {
+        let certificate = Certificate::from_der(certificate)
+            .map_err(|why| error(file, format_args!("the serial number of a certificate cannot be read: {why}")))?;
+        let serial = certificate.tbs_certificate().serial_number();
+        if revoked.contains(serial) {
+            return Err(error(file, format_args!("the certificate with the serial number {serial} is revoked")));
+        }
+    }
+    Ok(())
+}
+
+/// The serial numbers in a file with one list in DER, or any number of them in PEM.
+pub(super) fn read_list(file: &Path) -> Result<Vec<SerialNumber>, TlsError> {
+    let bytes = read(file)?;
+    let lists: Result<Vec<_>, _> = CertificateRevocationListDer::pem_slice_iter(&bytes).collect();
+    let lists = lists.map_err(|why| error(file, format_args!("no CRL in PEM: {why}")))?;
+    let lists = if lists.is_empty() { vec![bytes.into()] } else { lists };
+    let mut serials = Vec::new();
+    for list in lists {
+        let list: CertificateList = CertificateList::from_der(&list)
+            .map_err(|why| error(file, format_args!("no CRL of version 2, in DER or PEM: {why}")))?;
+        serials.extend(list.tbs_cert_list.revoked_certificates.into_iter().flatten().map(|entry| entry.serial_number));
+    }
+    Ok(serials)
+}
