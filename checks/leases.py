@@ -33,8 +33,8 @@ def key(text):
 
 
 def one_round(address, count):
-    """Lets so many leases run out. Returns within how many seconds they were due, and how long after the last of them the
-    first and the last key were gone."""
+    """Lets so many leases run out. Returns within how many seconds they were due, and how long after the last of them
+    the first and the last key were gone."""
     connections = [http.client.HTTPConnection(address, timeout=30) for _ in range(CONNECTIONS)]
     begun, granted, spread = time.monotonic(), [], 0
     for burst in range(BURSTS):

@@ -89,8 +89,8 @@ enum Phase {
 }
 
 impl LeaseClock {
-    /// What to do at `now`. `waiting` are the requests that wait at its replica, at that time or later. A read or vote is
-    /// followed by [`LeaseClock::hear`].
+    /// What to do at `now`. `waiting` are the requests that wait at its replica, at that time or later. A read or vote
+    /// is followed by [`LeaseClock::hear`].
     pub fn next(&mut self, waiting: &BTreeSet<RequestKey>, now: Duration) -> ClockStep {
         if self.hold.look(&self.schedule, waiting, now) {
             self.read_at = now;
@@ -114,8 +114,8 @@ impl LeaseClock {
         ClockStep::Wait(self.hold.next_look(&self.schedule, now).map_or(self.read_at, |look| look.min(self.read_at)))
     }
 
-    /// Takes the answers to the last read or vote, which came at `now`; none if it has failed. Returns `None` if they do
-    /// not answer it. What has failed is tried again.
+    /// Takes the answers to the last read or vote, which came at `now`; none if it has failed. Returns `None` if they
+    /// do not answer it. What has failed is tried again.
     pub fn hear(&mut self, answers: &[Answer], now: Duration) -> Option<()> {
         let is_outage = |heard_at| !self.schedule.is_empty() && now.saturating_sub(heard_at) > OUTAGE;
         self.owes_grace |= self.heard_at.is_none_or(is_outage);

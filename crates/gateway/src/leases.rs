@@ -1,7 +1,8 @@
 //! Renews leases.
 //!
 //! Renewals that are asked for at about the same time are one operation, however many clients ask, unless these are
-//! users, of whom each may renew other leases. To renew twice does no harm, so one whose outcome is in doubt is repeated.
+//! users, of whom each may renew other leases. To renew twice does no harm, so one whose outcome is in doubt is
+//! repeated.
 
 use crate::backend::{Backend, CallError};
 use crate::responses::{refused, unanswered};

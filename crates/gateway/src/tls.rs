@@ -44,8 +44,8 @@ pub struct ClientCertificates {
     pub authorities: PathBuf,
     /// Whether its common name is the name of a user, who does not have to log in then.
     pub name_users: bool,
-    /// Lists of revoked certificates, in DER or PEM. The file is read for each handshake, and while it cannot be, nobody
-    /// gets in.
+    /// Lists of revoked certificates, in DER or PEM. The file is read for each handshake, and while it cannot be,
+    /// nobody gets in.
     pub revoked: Option<PathBuf>,
 }
 

@@ -1,7 +1,7 @@
 //! Holds votes back while a renewal may wait at the replica.
 //!
-//! A faulty primary can hold a renewal back, but not a vote. So a replica does not vote while a request waits there that
-//! it had when the lease was due: a client whose renewal is not executed sends it to all replicas. Then no correct
+//! A faulty primary can hold a renewal back, but not a vote. So a replica does not vote while a request waits there
+//! that it had when the lease was due: a client whose renewal is not executed sends it to all replicas. Then no correct
 //! replica votes before the renewal has counted. A primary that does not have requests executed is replaced, so they do
 //! not wait long. If they do, because all disks are full for instance, leases have to end nevertheless.
 //!

@@ -1,7 +1,7 @@
 //! When each lease that a clock knows is due.
 //!
-//! Nobody tells a clock of revoked leases. So whenever the number of its leases has doubled, it reads those of the store
-//! again, marks them, and forgets the others. It keeps about twice as many as there were at that time, at most.
+//! Nobody tells a clock of revoked leases. So whenever the number of its leases has doubled, it reads those of the
+//! store again, marks them, and forgets the others. It keeps about twice as many as there were at that time, at most.
 
 use crate::answer::LeaseStatus;
 use crate::number::{LeaseId, Renewal};

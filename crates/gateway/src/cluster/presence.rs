@@ -1,9 +1,10 @@
 //! Whether enough replicas are there to order a write, and whether their disks are full, by what each says of itself.
 //!
-//! An open socket says nothing of a frozen process, so each replica is asked for its status all the time, and none waits
-//! for another. There is a quorum if a strong quorum says that it takes part, and f+1 of these have not been between two
-//! views for long. While the correct replicas work they are enough for both, so liars cannot take the quorum away. They
-//! cannot make one up either: it takes f+1 correct replicas that are there, and one that is in a view.
+//! An open socket says nothing of a frozen process, so each replica is asked for its status all the time, and none
+//! waits for another. There is a quorum if a strong quorum says that it takes part, and f+1 of these have not been
+//! between two views for long. While the correct replicas work they are enough for both, so liars cannot take the
+//! quorum away. They cannot make one up either: it takes f+1 correct replicas that are there, and one that is in a
+//! view.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -13,7 +14,8 @@ use synod_node::{Client, NodeStatus};
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep};
 
-/// A replica that does not answer for so long is not there. The same time vouches for a quorum that has ordered a request.
+/// A replica that does not answer for so long is not there. The same time vouches for a quorum that has ordered a
+/// request.
 pub(super) const SILENCE_MAX: Duration = Duration::from_secs(3);
 /// From an answer to the next question.
 const POLL: Duration = Duration::from_millis(500);

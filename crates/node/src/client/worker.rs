@@ -251,8 +251,8 @@ impl Worker {
         }
     }
 
-    /// Submits a request. If there is no room, the requests for which nobody waits any more make some: one that replicas
-    /// do not take, as on full disks, would block the session's window until its deadline.
+    /// Submits a request. If there is no room, the requests for which nobody waits any more make some: one that
+    /// replicas do not take, as on full disks, would block the session's window until its deadline.
     fn submit(
         &mut self,
         operations: Vec<Bytes>,

@@ -99,8 +99,8 @@ impl NewestFile {
         Proved { place, revision, is_behind: words.next() == Some(BEHIND) }
     }
 
-    /// Adds to what it has, and returns both together. Where it cannot be written, less is noticed; nothing else depends
-    /// on it.
+    /// Adds to what it has, and returns both together. Where it cannot be written, less is noticed; nothing else
+    /// depends on it.
     pub fn add(&self, proved: Proved) -> Proved {
         let before = self.read();
         let both = before.and(proved);

@@ -28,7 +28,8 @@ fn report(presence: &Presence, (state, peers): (&str, u16), now: Instant) -> Rep
 /// Whether there is a quorum after the replicas have said the same for so many seconds.
 fn has_quorum(words: [Word; 4], seconds: u64) -> bool {
     let (presence, begun) = (four(), Instant::now());
-    for now in (0..=seconds).map(|second| begun + Duration::from_secs(second)) {
+    for second in 0..=seconds {
+        let now = begun + Duration::from_secs(second);
         for (replica, word) in presence.members.replicas().zip(words) {
             presence.hear(replica, word.map(|word| report(&presence, word, now)), now);
         }

@@ -10,8 +10,8 @@ use synod_state::client::{Outcome, SubmitError};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until};
 
-/// How long a request counts as in flight at least, whether anybody waits for it or not. Otherwise callers that leave at
-/// once could have any number of requests sent.
+/// How long a request counts as in flight at least, whether anybody waits for it or not. Otherwise callers that leave
+/// at once could have any number of requests sent.
 const IN_FLIGHT_MIN: Duration = Duration::from_millis(500);
 
 /// Sends operations as one request; tests replace it.
