@@ -248,7 +248,7 @@ impl Backend for Cluster {
     fn time_left(&self, lease: &LeaseStatus) -> Answered<'_, Option<Duration>> {
         let question = Bytes::from(Question::TimeLeft { id: lease.id, renewal: lease.renewal }.to_bytes());
         Box::pin(async move {
-            vouched_time_left(self.replicas.client.ask_each(question, CLOCKS).await.into_values(), &self.members)
+            vouched_time_left(self.replicas.client.ask_quorum(question, CLOCKS).await.into_values(), &self.members)
         })
     }
 

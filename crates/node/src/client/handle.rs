@@ -216,11 +216,21 @@ impl Client {
     }
 
     /// Asks each connected replica a [local question](synod_state::local), and returns the answers: when all have
-    /// answered, 100 ms after a strong quorum has, or after `patience`. Each is one replica's word, and proves nothing.
+    /// answered, or after `patience`. Each is one replica's word, and proves nothing.
     ///
     /// Replicas are missing that are late, are of an earlier release, or whose service does not know the question. All
     /// are if it is longer than [`MAX_LOCAL_BYTES`].
     pub async fn ask_each(&self, question: Bytes, patience: Duration) -> BTreeMap<ReplicaId, Bytes> {
+        self.ask_locally(question, patience, usize::MAX).await
+    }
+
+    /// The same, but it returns 100 ms after a strong quorum has answered, so that a silent replica delays nobody. A
+    /// liar's quick answer can then take the place of a distant replica's.
+    pub async fn ask_quorum(&self, question: Bytes, patience: Duration) -> BTreeMap<ReplicaId, Bytes> {
+        self.ask_locally(question, patience, self.quorum).await
+    }
+
+    async fn ask_locally(&self, question: Bytes, patience: Duration, enough: usize) -> BTreeMap<ReplicaId, Bytes> {
         // No sum of an instant and this overflows.
         let deadline = Instant::now() + patience.min(Duration::from_secs(u32::MAX.into()));
         let (answers, heard) = mpsc::unbounded_channel();
@@ -230,7 +240,7 @@ impl Client {
             self.commands.send(Command::AskEach { question, answers }).await.ok().map(|()| turn)
         };
         let Ok(Some(_turn)) = timeout_at(deadline, ask).await else { return BTreeMap::new() };
-        local::gather(heard, self.quorum, deadline).await
+        local::gather(heard, enough, deadline).await
     }
 
     async fn call_to(&self, operations: Vec<Bytes>, purpose: Purpose) -> Result<Outcome, CallError> {

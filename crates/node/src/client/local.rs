@@ -9,7 +9,7 @@ use synod_state::local::{LocalAnswer, LocalQuestion};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, timeout_at};
 
-/// How long the other replicas have once a strong quorum has answered. A silent one delays nobody for longer.
+/// How long the other replicas have once enough have answered. A silent one delays nobody for longer.
 const STRAGGLERS: Duration = Duration::from_millis(100);
 
 /// Learns the answers, one of each replica at most. It is dropped when all that were asked have answered.
@@ -48,16 +48,16 @@ impl LocalQuestions {
     }
 }
 
-/// The answers that come until the deadline, or until shortly after `quorum` of them have come.
+/// The answers that come until the deadline, or until shortly after `enough` of them have come.
 pub(super) async fn gather(
     mut heard: mpsc::UnboundedReceiver<(ReplicaId, Bytes)>,
-    quorum: usize,
+    enough: usize,
     mut deadline: Instant,
 ) -> BTreeMap<ReplicaId, Bytes> {
     let mut answers = BTreeMap::new();
     while let Ok(Some((from, answer))) = timeout_at(deadline, heard.recv()).await {
         answers.insert(from, answer);
-        if answers.len() == quorum {
+        if answers.len() == enough {
             deadline = deadline.min(Instant::now() + STRAGGLERS);
         }
     }
