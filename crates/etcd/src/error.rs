@@ -63,7 +63,7 @@ errors! {
     /// A key is longer than [`MAX_KEY_BYTES`](crate::MAX_KEY_BYTES), or the operation would change more keys than
     /// [`MAX_CHANGES`](crate::MAX_CHANGES).
     12 => RequestTooLarge: 3 "etcdserver: request is too large",
-    /// There are as many leases, or as many keys of one lease, as there may be.
+    /// There are as many leases, or as many keys of one lease, as there may be, or a replica lists leases too often.
     13 => TooManyRequests: 8 "etcdserver: too many requests",
     /// The user's roles do not allow it, the client is not one of those whose clocks count, or it is the client of a
     /// replica and this is no part of a replica's job.

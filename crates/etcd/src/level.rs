@@ -51,7 +51,8 @@ pub struct Consent {
 pub enum LevelRequest {
     /// Asks for it.
     Read,
-    /// Raises it, if enough replicas consent. Only the client of a replica may send this.
+    /// Raises it, if enough replicas consent. Only the client of a replica may send this, as its first
+    /// operation in a batch.
     Raise {
         /// The new level.
         level: Level,
@@ -143,6 +144,7 @@ impl Levels {
     ) -> Answer {
         if let LevelRequest::Raise { level, consents } = request
             && replicas.contains(&client)
+            && !space.is_further_operation()
             && *level > self.of(space)
             && self.are_enough(*level, consents, replicas)
         {
@@ -151,7 +153,7 @@ impl Levels {
         Some(self.of(space)).filter(|level| level.number > 0).map_or(Answer::Refused(Error::Malformed), Answer::Level)
     }
 
-    /// Stops at the first signature that is wrong, so that a faulty replica can have only f+1 checked at a time.
+    /// Stops at the first signature that is wrong, so that a faulty replica can have only f+1 checked in a batch.
     fn are_enough(&self, level: Level, consents: &[Consent], replicas: &BTreeSet<ClientId>) -> bool {
         let signers: BTreeSet<ClientId> = consents.iter().map(|consent| consent.by).collect();
         signers.len() == consents.len()

@@ -65,15 +65,9 @@ impl EtcdStore {
         Self { levels, ..self }
     }
 
-    /// Whether an operation is refused because a replica has signed it, and it is no part of a replica's job.
-    fn oversteps(&self, space: &Space<'_>, client: ClientId, operation: &Bytes) -> bool {
-        let is_job = |Request { caller, operation }| {
-            caller.is_none()
-                && matches!(operation, Operation::Leases { .. } | Operation::LeaseExpired { .. } | Operation::Status)
-        };
-        self.clocks.contains(&client)
-            && self.levels.of(space) >= Level::REPLICAS_RESTRICTED
-            && !Request::parse(operation).is_ok_and(is_job)
+    /// Whether the client is that of a replica, and may do a replica's job and nothing else.
+    fn is_restricted(&self, space: &Space<'_>, client: ClientId) -> bool {
+        self.clocks.contains(&client) && self.levels.of(space) >= Level::REPLICAS_RESTRICTED
     }
 
     fn answer(&self, store: &mut Store<'_, '_>, context: &Context, operation: Operation) -> Result<Answer, Error> {
@@ -124,8 +118,12 @@ impl StateMachine for EtcdStore {
         if let Some(request) = LevelRequest::parse(operation) {
             return self.levels.answer(space, (context.client, &self.clocks), &request).to_bytes().into();
         }
-        if self.oversteps(space, context.client, operation) {
-            return refused(Error::PermissionDenied);
+        let mut room = context.room;
+        if self.is_restricted(space, context.client) {
+            if let Err(why) = check_job(space, operation) {
+                return refused(why);
+            }
+            room = room.min(ROOM_OF_REPLICAS);
         }
         if operation.first().is_none_or(|tag| *tag < FIRST_TAG) {
             return plain::apply(space, context.room, self.quota, operation);
@@ -135,7 +133,7 @@ impl StateMachine for EtcdStore {
             Err(why) => return refused(why),
         };
         let is_read_only = operation.is_read_only();
-        let mut store = Store::open(space, context.room, self.quota);
+        let mut store = Store::open(space, room, self.quota);
         let allowed = caller.map_or(Ok(()), |caller| store.authorize(&caller, &operation));
         let answer = allowed.and_then(|()| self.answer(&mut store, context, operation));
         let has_failed_late = answer.is_err() && store.changed > 0;
@@ -159,6 +157,20 @@ impl StateMachine for EtcdStore {
             return synod_kv::Operation::parse(operation).is_ok_and(|operation| operation.may_grow());
         }
         Request::parse(operation).is_ok_and(|request| request.operation.may_grow())
+    }
+}
+
+/// Bytes of a list of leases for a replica, at most: some 250 leases.
+const ROOM_OF_REPLICAS: usize = 6 << 10;
+
+/// Checks that an operation is part of a replica's job. A replica lists leases only once in a batch, or it could keep
+/// the others busy with that for so long that no write and no renewal is executed in time.
+fn check_job(space: &Space<'_>, operation: &Bytes) -> Result<(), Error> {
+    let request = Request::parse(operation).ok().filter(|request| request.caller.is_none());
+    match request.map(|request| request.operation) {
+        Some(Operation::Leases { .. }) if space.is_further_operation() => Err(Error::TooManyRequests),
+        Some(Operation::Leases { .. } | Operation::LeaseExpired { .. } | Operation::Status) => Ok(()),
+        Some(_) | None => Err(Error::PermissionDenied),
     }
 }
 

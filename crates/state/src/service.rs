@@ -12,6 +12,7 @@ use crate::map::{MerkleMap, Snapshot};
 use crate::reply::{ReplyBody, Resolution};
 use crate::sessions::{self, MAX_CACHED_RESULT, Settled, Slot, Verdict};
 use crate::space::{End, Journal, Space};
+use alloc::collections::BTreeSet;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use bytes::Bytes;
@@ -71,7 +72,8 @@ impl<M: StateMachine> Service<M> {
     /// # Panics
     /// If there is no answer because the map itself panicked.
     pub fn execute_by(&mut self, seq: Seq, batch: &Batch, apply: &mut Apply<'_, M>) -> Vec<Executed> {
-        let mut course = Course { seq, index: 0, spare: ROOM_PER_BATCH, journal: Journal::default(), apply };
+        let (journal, served) = (Journal::default(), BTreeSet::new());
+        let mut course = Course { seq, index: 0, spare: ROOM_PER_BATCH, served, journal, apply };
         batch.requests().iter().map(|request| self.settle(&mut course, request)).collect()
     }
 
@@ -179,8 +181,9 @@ impl<M: StateMachine> Service<M> {
 
     /// Applies one operation. If it has no result, its writes are undone.
     fn answer(&mut self, course: &mut Course<'_, '_, M>, context: &Context, operation: &Bytes) -> Option<Bytes> {
-        let Course { seq, journal, apply, .. } = course;
-        let mut space = Space::journaled(&mut self.map, journal);
+        let Course { seq, served, journal, apply, .. } = course;
+        let space = Space::journaled(&mut self.map, journal);
+        let mut space = if served.insert(context.client) { space } else { space.for_further_operation() };
         let result = apply(&self.machine, &mut space, context, operation);
         let (result, is_kept) = match space.end() {
             End::Complete => (result, true),
@@ -205,6 +208,8 @@ struct Course<'c, 'a, M> {
     index: u32,
     /// The remaining part of [`ROOM_PER_BATCH`].
     spare: usize,
+    /// The clients that have had an operation.
+    served: BTreeSet<ClientId>,
     /// The values that the current operation has overwritten.
     journal: Journal,
     apply: &'c mut Apply<'a, M>,

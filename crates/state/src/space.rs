@@ -27,17 +27,30 @@ pub struct Space<'a> {
     /// The first write by [`Space::set`] that was refused.
     refused: Option<MapError>,
     is_aborted: bool,
+    is_further: bool,
 }
 
 impl<'a> Space<'a> {
     /// The service's part of `map`.
     pub fn new(map: &'a mut MerkleMap) -> Self {
-        Self { map, journal: None, refused: None, is_aborted: false }
+        Self { map, journal: None, refused: None, is_aborted: false, is_further: false }
     }
 
     /// The service's part of `map`, with writes that can be undone.
     pub(crate) fn journaled(map: &'a mut MerkleMap, journal: &'a mut Journal) -> Self {
-        Self { map, journal: Some(journal), refused: None, is_aborted: false }
+        Self { map, journal: Some(journal), refused: None, is_aborted: false, is_further: false }
+    }
+
+    /// The same for an operation whose client has had another one executed in this batch.
+    #[must_use]
+    pub fn for_further_operation(self) -> Self {
+        Self { is_further: true, ..self }
+    }
+
+    /// Whether the client has had another operation executed in this batch. By this a service can bound what a client
+    /// costs in each batch, whoever has proposed it.
+    pub fn is_further_operation(&self) -> bool {
+        self.is_further
     }
 
     /// The value of `key`.

@@ -141,10 +141,9 @@ impl Store<'_, '_> {
     ) -> Result<Answer, Error> {
         let vote = match self.lease(id).filter(|lease| lease.renewal == renewal) {
             None => Vote::Void,
+            Some(lease) if lease.votes.contains(&voter) => Vote::Counted,
             Some(mut lease) => {
-                if !lease.votes.contains(&voter) {
-                    lease.votes.push(voter);
-                }
+                lease.votes.push(voter);
                 if lease.votes.len() >= needed {
                     self.end(id, &lease)?;
                     Vote::Ended

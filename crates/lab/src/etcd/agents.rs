@@ -6,7 +6,9 @@ use std::mem;
 use std::time::Duration;
 use synod_clusters::Agent;
 use synod_clusters::draw::between_late;
-use synod_etcd::{Answer, ClockStep, EventsRequest, EventsResponse, KeyRange, LeaseClock, Operation, Place, Revision};
+use synod_etcd::{
+    Answer, ClockStep, Error, EventsRequest, EventsResponse, KeyRange, LeaseClock, Operation, Place, Revision,
+};
 use synod_kernel::chooser::Chooser;
 use synod_kernel::{Encode, ReplicaId, RequestKey};
 use synod_sim::agent::Step;
@@ -91,6 +93,8 @@ impl Agent for Clock {
     fn hear(&mut self, now: u64, results: &[Bytes]) -> Result<(), String> {
         let answers: Vec<Answer> = results.iter().filter_map(|result| Answer::parse(result).ok()).collect();
         let heard = self.clock.hear(&answers, self.time(now));
+        // A request from before a restart, or of the adversary, may have stood before its own in the batch.
+        let heard = heard.or((answers == [Answer::Refused(Error::TooManyRequests)]).then_some(()));
         heard.ok_or_else(|| format!("is the clock of replica {}, and is answered {answers:?}", self.at))
     }
 }

@@ -75,9 +75,10 @@ impl Judge {
         };
         let operation = request.operation;
         let is_cut = given == Answer::Refused(Error::AnswerTooLarge) && operation.is_read_only();
+        let is_rationed = given == Answer::Refused(Error::TooManyRequests) && self.replicas.contains(&client);
         let is_modelled =
             !matches!(operation, Operation::Status | Operation::Hash(_) | Operation::Auth(_) | Operation::Alarm(_));
-        if is_cut || !is_modelled || request.caller.is_some() {
+        if is_cut || is_rationed || !is_modelled || request.caller.is_some() {
             return Ok(());
         }
         self.check_lease(&operation, &given)?;

@@ -3,7 +3,8 @@
 use super::*;
 use crate::{Alarm, AlarmKind, Consent};
 use synod_kernel::ed25519::{Ed25519Signer, SecretKey};
-use synod_kernel::{Digest, Signer};
+use synod_kernel::{Batch, Digest, Domain, Epoch, RequestId, SessionId, Signer};
+use synod_state::{ReplyBody, Resolution};
 
 const CLUSTER: Digest = Digest([7; 32]);
 const ONE: Level = Level::REPLICAS_RESTRICTED;
@@ -118,4 +119,34 @@ fn anything_less_gets_the_refusal_of_the_earlier_release_and_changes_nothing() {
 fn old_consents_do_not_lower_the_level() {
     let two = Level { number: 2 };
     assert_eq!(Level::told(&raise(&mut world(two), replica(0), &[0, 1, 2].map(consent))), Some(two));
+}
+
+#[test]
+fn a_replica_has_one_short_list_and_one_raise_in_a_batch() {
+    let machine = alloc::sync::Arc::new(world(ONE).machine);
+    let mut service = synod_state::Service::new(machine);
+    let domain = Domain { cluster: CLUSTER, epoch: Epoch::new(0) };
+    let mut execute = |seq: u64, requests: Vec<(u8, Vec<Bytes>)>| -> Vec<Answer> {
+        let sign = |(id, (by, operations))| {
+            synod_kernel::Request::sign(SessionId::new(seq), RequestId::new(id), operations, &domain, &key(by)).unwrap()
+        };
+        let outcomes = service.execute(Seq::new(seq), &Batch::new((1..).zip(requests).map(sign).collect()));
+        let results = outcomes.into_iter().flat_map(|outcome| match synod_state::plain::decode(outcome.result) {
+            Ok(Resolution { body: ReplyBody::Executed(results), .. }) => results,
+            other => panic!("{other:?}"),
+        });
+        results.map(|result| Answer::parse(&result).unwrap()).collect()
+    };
+    execute(1, vec![(9, vec![bytes(&Operation::LeaseGrant { id: LeaseId::NONE, ttl: Seconds::new(9) }); 300])]);
+    let list = || bytes(&Operation::Leases { after: Renewal::new(0) });
+    let lists =
+        execute(2, vec![(3, vec![list(), list()]), (3, vec![list()]), (2, vec![list()]), (9, vec![list(), list()])]);
+    let count = |answer: &Answer| if let Answer::Leases { leases, .. } = answer { leases.len() } else { 0 };
+    assert_eq!(lists.iter().map(count).collect::<Vec<_>>(), [255, 0, 0, 255, 300, 300]);
+
+    let level = Level { number: 2 };
+    let consents = (0..3).map(|replica| Consent::sign(level, &CLUSTER, &key(replica)).unwrap()).collect();
+    let raise = bytes(&LevelRequest::Raise { level, consents });
+    assert_eq!(execute(3, vec![(3, vec![list(), raise.clone()])])[1], Answer::Level(ONE));
+    assert_eq!(execute(4, vec![(3, vec![raise])]), [Answer::Level(level)]);
 }
