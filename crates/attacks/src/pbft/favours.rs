@@ -1,7 +1,7 @@
 //! A slow primary that was replaced says that it has lost its log, and asks for view after view until it leads again.
 //!
-//! Nobody can check that claim. With f or more: this costs time. Replicas grant few views in a row, and leave the views
-//! of a replica that has asked as soon as they begin.
+//! Nobody can check that claim. With f or more: this costs time. It asks one replica at a time, so that the others do
+//! not learn who has asked. Replicas grant few views in a row, and compare each primary with the one before it.
 
 use super::forge::sign;
 use super::gallery::HERE;
@@ -17,7 +17,8 @@ pub(super) const STORY: Story = Story {
     name: "ask-for-views",
     tells: "A corrupted replica says that it has lost its log, and asks for view after view until it is the primary. \
         Then it proposes only once in a status interval.",
-    withstood: "Few views are granted in a row, and a replica that has asked for one does not lead for ten minutes.",
+    withstood: "Few views are granted in a row, and a primary that is much slower than the one before it is replaced \
+        within seconds.",
     breaks: &[],
     sources: &["AARDVARK-09"],
     rows: &["L-29"],
@@ -53,7 +54,12 @@ impl Adversary<Replica> for AskForViews {
         out.extend(self.held.extract_if(.., |(holder, _)| *holder == at).map(|(_, effect)| effect));
         let view = puppets.core(at).view();
         if !puppets.contains(puppets.membership().primary(view)) {
-            out.hint(Target::Others, Hint::Inquiry(Inquiry::Ask { nonce: 0, view, wanted: view.next() }));
+            let backups = (1..).map(|later| puppets.membership().primary(view.plus(later)));
+            let asked = backups.take(puppets.membership().size().into()).find(|id| !puppets.contains(*id));
+            out.hint(
+                asked.map_or(Target::Others, Target::One),
+                Hint::Inquiry(Inquiry::Ask { nonce: 0, view, wanted: view.next() }),
+            );
             out.hint(Target::Others, Hint::Suspect(sign(puppets, at, Suspect { view })));
         }
     }

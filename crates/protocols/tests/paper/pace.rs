@@ -148,10 +148,15 @@ fn without_work_nobody_asks_for_anything() {
 }
 
 #[test]
-fn a_replica_that_has_asked_for_a_view_does_not_lead() {
+fn after_a_favour_turns_are_short_and_double_once_in_a_round() {
     let mut load = Load::new();
-    load.depose_successors(&[1, 2, 3]);
-    assert_eq!(load.pass(1, 5), 5);
+    assert_eq!(load.pass(TRIAL + MEASURED + 1, 1), 1);
+    assert_eq!(load.ask_for_view(&[2]), 2);
+    for view in 2..=10 {
+        let turn = TRIAL + 80 * ((1 << ((view - 2) / 4)) - 1);
+        assert_eq!(load.pass(turn - 1, 1), view);
+        assert_eq!(load.pass(1, 1), view + 1);
+    }
 }
 
 #[test]

@@ -6,16 +6,18 @@
 //! * **Rarely.** A replica leaves eight views in a row as a favour, and then one every two and a half minutes. A view
 //!   that ends early although the replica did not suspect its primary counts as well: others may have been asked.
 //! * **Under comparison.** A view is not left before it is measured, so that the next primary is compared with this
-//!   one, and the next primary has its trial soon ([`super::pace`]).
-//! * **Who asks does not lead.** For ten minutes its views are left as soon as they begin. If more than f replicas
-//!   have asked, this does not apply, so that f+1 correct replicas can always lead.
+//!   one ([`super::pace`]).
+//! * **In short turns.** After a favour every primary has its trial as soon as the first one had, and that time doubles
+//!   only with each round of all n. So nobody gains a long turn by deposing others.
+//!
+//! No rule depends on who has asked: a faulty replica asks one correct replica only, and the two are enough to end a
+//! view.
 //!
 //! Like every reason to suspect a primary, this binds nobody and cannot make anything wrong.
 
 use super::pace;
 use super::story::Reason;
 use crate::pbft::replica::{Out, Replica};
-use alloc::collections::BTreeMap;
 use synod_kernel::ReplicaId;
 
 /// Status intervals that make up for one favour: two and a half minutes, with the default interval.
@@ -24,10 +26,8 @@ const FAVOUR_INTERVALS: u32 = 600;
 const DEBT_MAX: u32 = 8 * FAVOUR_INTERVALS;
 /// Status intervals for which a view stays in any case. Other replicas may have counted one less.
 const VIEW_MIN: u32 = pace::SETTLING + pace::MEASURED + 1;
-/// Status intervals for which a replica that has asked does not lead: ten minutes.
-const BARRED: u32 = 2400;
 
-/// What was done as a favour lately, and for whom.
+/// What was done as a favour lately.
 #[derive(Clone, Debug, Default, Hash)]
 pub(crate) struct Favours {
     /// Status intervals until all favours are made up for.
@@ -36,8 +36,6 @@ pub(crate) struct Favours {
     view_age: u32,
     /// The debt before the end of this view was added to it, once it was.
     counted: Option<u32>,
-    /// Who has asked, with the status intervals until it may lead again: at most n.
-    askers: BTreeMap<ReplicaId, u32>,
 }
 
 impl Favours {
@@ -45,10 +43,6 @@ impl Favours {
     pub(crate) fn grow_old(&mut self) {
         self.debt = self.debt.saturating_sub(1);
         self.view_age = self.view_age.saturating_add(1);
-        self.askers.retain(|_, left| {
-            *left -= 1;
-            *left > 0
-        });
     }
 
     /// Counts the end of this view as a favour, if the view is old enough for anybody to have granted one.
@@ -67,7 +61,6 @@ impl Favours {
 impl Replica {
     /// A peer says that it has forgotten votes, and asks for the next view.
     pub(crate) fn on_view_wanted(&mut self, by: ReplicaId, out: &mut Out) {
-        self.favours.askers.insert(by, BARRED);
         if self.is_active() && !self.is_suspecting() && self.favours.may_grant() {
             self.favours.count();
             self.suspect(&Reason::Wanted(by), out);
@@ -86,14 +79,7 @@ impl Replica {
     pub(super) fn note_beginning(&mut self) {
         self.favours.view_age = 0;
         if self.favours.counted.take().is_some_and(|debt| debt + FAVOUR_INTERVALS / 2 <= DEBT_MAX) {
-            self.pace.note_favour();
+            self.pace.note_favour(self.config.membership().size());
         }
-    }
-
-    /// Whether the primary has asked for a view lately.
-    pub(super) fn is_led_by_asker(&self) -> bool {
-        let askers = &self.favours.askers;
-        askers.len() <= usize::from(self.config.membership().tolerated())
-            && askers.contains_key(&self.config.primary(self.view()))
     }
 }

@@ -6,8 +6,8 @@
 //!
 //! * **Trial.** A view that has been busy for a while is left to see what the next primary delivers. Each trial comes
 //!   after twice the time of the one before, up to eleven minutes by default, and much later if the next primary does
-//!   not seem to be there. A view that began as a [favour](super::favours) has its trial as soon as the first view had:
-//!   nobody gains a long turn by deposing others.
+//!   not seem to be there. After a [favour](super::favours) the time begins anew, and doubles with each round of all
+//!   primaries.
 //! * **Comparison.** A view that delivers less than half of what the one before it delivered at its end is left as
 //!   well. f primaries can be slow on purpose, so after f views in a row that were left for this it may be the load
 //!   that has changed: the next view is compared with the last of them. While nobody asks for anything, nothing is
@@ -59,10 +59,10 @@ pub(crate) struct Pace {
     is_slower: bool,
     /// How many views in a row were left for that.
     left: u16,
-    /// How many other views were left that could be measured.
+    /// How many other views were left that could be measured, since the start or the last favour.
     trials: u32,
-    /// Whether it began as a favour.
-    is_favour: bool,
+    /// How many of them it takes to double the time until a trial, after a favour. Before the first favour, one.
+    round: Option<u16>,
     /// When each replica was last heard to keep up: the age of the view.
     heard: BTreeMap<ReplicaId, u32>,
 }
@@ -92,22 +92,22 @@ impl Pace {
             Some(delivered) => (Some(delivered), 0, trials.saturating_add(u32::from(!self.is_slower))),
             None => (before, left, trials),
         };
-        *self = Self { before, left, trials, ..Self::default() };
+        *self = Self { before, left, trials, round: self.round, ..Self::default() };
     }
 
-    /// This view began as a favour.
-    pub(super) fn note_favour(&mut self) {
-        self.is_favour = true;
+    /// This view began as a favour, in a cluster of so many replicas.
+    pub(super) fn note_favour(&mut self, replicas: u16) {
+        (self.trials, self.round) = (0, Some(replicas));
     }
 
-    /// Whether less than half of the time until its trial has passed.
+    /// Whether clearly less than half of the time until its trial has passed. Others may be one doubling behind.
     pub(super) fn is_young(&self) -> bool {
-        2 * self.worked < TRIAL_AFTER << self.doublings()
+        2 * (self.worked + MEASURED) < TRIAL_AFTER << self.doublings()
     }
 
     /// How often the time until the trial of this view is doubled.
     fn doublings(&self) -> u32 {
-        if self.is_favour { 0 } else { self.trials.min(DOUBLINGS_MAX) }
+        (self.trials / self.round.map_or(1, u32::from)).min(DOUBLINGS_MAX)
     }
 
     /// What was executed in the measured intervals, if there were as many.

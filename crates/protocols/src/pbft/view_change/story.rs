@@ -30,8 +30,6 @@ pub(crate) enum Reason {
     Asked,
     /// This replica has forgotten votes, and can vote again from the next view on.
     Wanted(ReplicaId),
-    /// It has asked for a view lately.
-    HasAsked,
     /// The batch with this number is prepared, and has waited as long as the view allows.
     Stalled(Seq),
     /// It has signed contradictory statements.
@@ -80,7 +78,6 @@ impl Replica {
                 let sentence = format!("leaving view {view}, so that replica {by} can vote again, which lost its log");
                 return tell(Chapter::GoesOn, sentence, out);
             }
-            Reason::HasAsked => "it has said lately that it lost its log".to_string(),
             Reason::Stalled(seq) => format!("batch {seq} is prepared, and could not be executed in {waited:?}"),
             Reason::Convicted => "it has signed contradictory statements".to_string(),
             Reason::Slower => "it delivers less than half of what the primary before it did".to_string(),

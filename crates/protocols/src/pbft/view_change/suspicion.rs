@@ -169,7 +169,7 @@ impl Replica {
         self.favours.grow_old();
         let (stalled, slow) = (self.stalled().map(Reason::Stalled), self.compare_primaries());
         let convicted = self.is_led_by_liar().then_some(Reason::Convicted);
-        let reason = convicted.or(self.is_led_by_asker().then_some(Reason::HasAsked)).or(stalled).or(slow);
+        let reason = convicted.or(stalled).or(slow);
         if let Some(reason) = reason.as_ref().filter(|_| self.is_active() && !self.is_suspecting()) {
             return self.suspect(reason, out);
         }
