@@ -7,6 +7,7 @@ use synod_attacks::pbft::CONSPIRE;
 use synod_attacks::{Story, clients};
 use synod_kernel::adversary::ClientAdversary;
 use synod_kernel::chooser::{Chooser, Seeded};
+use synod_sim::options::{Faults, Network, Options, SECOND};
 
 /// Keeps the draw of attacks independent of the other draws of a seed.
 const DRAW: u64 = 0xA77A_C4ED_0F5E_ED00;
@@ -88,9 +89,19 @@ impl Attack {
         self.name() == CONSPIRE
     }
 
-    /// Whether the attack shows best under a load that lasts, with a corrupted primary.
-    pub(crate) fn takes_lasting_load(self) -> bool {
-        self.name() == "censor"
+    /// Gives some attacks, in every second seed, what they rarely get by chance: the first primary is corrupted, no
+    /// fault replaces it, and the load lasts or ends as the attack needs it.
+    pub(crate) fn prepare(self, options: &mut Options) {
+        match self.name() {
+            _ if !options.seed.is_multiple_of(2) => return,
+            "censor" => {
+                (options.heal_at, options.restless, options.load.clients) = (0, true, options.load.clients.max(2))
+            }
+            "leave-gap" => (options.heal_at, options.load.pause_max) = (10 * SECOND, 0),
+            _ => return,
+        }
+        options.corrupt = options.membership.replicas().take(options.corrupt.len()).collect();
+        (options.network, options.faults, options.frail) = (Network::calm(), Faults::none(), Vec::new());
     }
 
     /// Whether the corrupted replicas ask for view after view.

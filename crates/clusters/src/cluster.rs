@@ -33,7 +33,7 @@ const WAY: u64 = 1_000;
 /// Checkpoints that are partly fetched and have files on the disk, at most.
 const STAGED_MAX: u64 = 3;
 
-/// Views that may be left in a row because faulty replicas ask for it, with those that these replicas would lead.
+/// Views that may be left in a row because faulty replicas ask for it: eight, and some more as time passes.
 const FAVOURS_MAX: u64 = 14;
 
 /// A protocol, its sizes, the attack on it, and what it serves. Adversaries and services are trait objects, because a
@@ -171,7 +171,7 @@ impl<S: Subject> Scenario for Cluster<S> {
         // One more primary may still be fetching the state, and may ask a faulty or absent replica for it first.
         let fetching = u64::from(members.weak() > 1 || absent > u64::from(members.tolerated()));
         let Faults { lost_log, old_log, .. } = setting.options.faults;
-        // A replica that has forgotten its votes asks for a view, and does not lead the next.
+        // A replica that has forgotten its votes asks for a view, which may have an absent primary.
         let recovery = if lost_log + old_log > 0 { 2 } else { 0 };
         let favours = if self.asks_for_views { FAVOURS_MAX } else { 0 };
         let changes = absent + 1 + fetching + doublings + recovery + favours;

@@ -6,10 +6,10 @@ use crate::protocol::{Protocol, Subject, Visitor, visit};
 use crate::service::{NamedService, ServiceUnderTest};
 use std::sync::{Arc, LazyLock};
 use synod_attacks::Attacker;
+use synod_kernel::Membership;
 use synod_kernel::adversary::Honest;
 use synod_kernel::chooser::{Chooser, Seeded};
 use synod_kernel::descriptor::{DescriptorError, Parameters};
-use synod_kernel::{Membership, ReplicaId};
 use synod_protocols::pbft::HISTORY_BYTES;
 use synod_sim::draw::pick;
 use synod_sim::options::{Lower, Number, NumberError, SECOND};
@@ -129,12 +129,7 @@ impl Setup {
     pub fn draw(protocol: Protocol, membership: Membership, attack: Attack, corrupt: u16, seed: u64) -> Self {
         let corrupt = if attack == Attack::NONE { 0 } else { corrupt };
         let (sizes, mut options) = (Sizes::draw(seed), Options::draw(seed, membership, corrupt));
-        if attack.takes_lasting_load() && seed.is_multiple_of(2) {
-            // The first primary is corrupted and no fault replaces it, while others keep it busy.
-            options.corrupt = (0..corrupt).map(ReplicaId::new).collect();
-            options.frail.clear();
-            (options.heal_at, options.restless, options.load.clients) = (0, true, options.load.clients.max(2));
-        }
+        attack.prepare(&mut options);
         Self { protocol, service: NamedService::DEFAULT, attack, clients: Attack::NONE, sizes, options }.bounded()
     }
 
