@@ -5,9 +5,14 @@
 //! sent. So a marker without a log means that the log was lost, never that a first start was interrupted. The existence
 //! of the file is what counts; its content only says which identity it belongs to. A damaged marker is therefore as
 //! good as an intact one, and is rewritten.
+//!
+//! Programs up to commit fd3ae41 know no levels of a store, and would replay an upgraded log with other results.
+//! They do refuse the marker of another identity. So a marker can be *fenced*: it then has the cluster's name with all
+//! bits inverted.
 
 use super::error::{FileError, FileProblem};
-use super::{durable, hex};
+use super::{ReplicaFolder, durable, hex};
+use std::fs;
 use std::path::{Path, PathBuf};
 use synod_kernel::ReplicaId;
 use synod_kernel::descriptor::Cluster;
@@ -22,6 +27,7 @@ struct Mark {
     cluster: [u8; 32],
     replica: String,
     key: [u8; 32],
+    is_fenced: bool,
 }
 
 impl Mark {
@@ -30,13 +36,21 @@ impl Mark {
             cluster: *cluster.scope().domain.cluster.as_bytes(),
             replica: id.to_string(),
             key: cluster.descriptor().replicas[id.index()].voting_key,
+            is_fenced: false,
         }
     }
 
+    fn fenced(cluster: &Cluster, id: ReplicaId) -> Self {
+        let own = Self::new(cluster, id);
+        Self { cluster: own.cluster.map(|byte| !byte), is_fenced: true, ..own }
+    }
+
     fn render(&self) -> String {
+        let fence = "# Its data are upgraded. Earlier programs would misread them, and must refuse this file.\n";
         format!(
             "# This identity has voted: without the log in the data folder it must never vote again. Do not remove.\n\
-             cluster {}\nreplica {}\nkey {}\n",
+             {}cluster {}\nreplica {}\nkey {}\n",
+            if self.is_fenced { fence } else { "" },
             hex::encode(&self.cluster),
             self.replica,
             hex::encode(&self.key)
@@ -50,7 +64,7 @@ impl Mark {
         let cluster = hex::decode(value("cluster")?)?;
         let replica = value("replica")?.to_owned();
         let key = hex::decode(value("key")?)?;
-        Some(Self { cluster, replica, key })
+        Some(Self { cluster, replica, key, is_fenced: false })
     }
 
     /// Whether this is the marker of another identity. The digests and keys of two identities differ in nearly every
@@ -72,7 +86,7 @@ fn path(folder: &Path) -> PathBuf {
 /// # Errors
 /// If the marker belongs to another identity, or cannot be read.
 pub(crate) fn has_voted(folder: &Path, cluster: &Cluster, id: ReplicaId) -> Result<bool, FileError> {
-    let (path, own) = (path(folder), Mark::new(cluster, id));
+    let (path, own) = (path(folder), [Mark::new(cluster, id), Mark::fenced(cluster, id)]);
     let mut file = match durable::open(&path, WHAT) {
         Ok(file) => file,
         Err(FileError { problem: FileProblem::Missing { .. }, .. }) => return Ok(false),
@@ -82,13 +96,13 @@ pub(crate) fn has_voted(folder: &Path, cluster: &Cluster, id: ReplicaId) -> Resu
         Err(error) if matches!(error.problem, FileProblem::System { .. }) => return Err(error),
         found => found.unwrap_or_default(),
     };
-    if found.lines().eq(own.render().lines()) {
+    if own.iter().any(|own| found.lines().eq(own.render().lines())) {
         return Ok(true);
     }
-    if Mark::parse(&found).is_some_and(|mark| mark.is_foreign_to(&own)) {
+    if Mark::parse(&found).is_some_and(|mark| own.iter().all(|own| mark.is_foreign_to(own))) {
         return Err(FileError::new(&path, FileProblem::ForeignMarker));
     }
-    mend(&path, &own)?;
+    mend(&path, &own[0])?;
     Ok(true)
 }
 
@@ -107,4 +121,17 @@ fn mend(path: &Path, own: &Mark) -> Result<(), FileError> {
 /// If the marker cannot be written.
 pub(crate) fn mark_as_voted(folder: &Path, cluster: &Cluster, id: ReplicaId) -> Result<(), FileError> {
     durable::write_new(&path(folder), MODE, &Mark::new(cluster, id).render())
+}
+
+/// Makes programs up to commit fd3ae41 refuse a folder that has been used, because they would misread its data.
+///
+/// # Errors
+/// If the marker belongs to another identity, or cannot be read or written.
+pub fn fence_off_earlier_programs(folder: &ReplicaFolder) -> Result<(), FileError> {
+    let (path, fenced) = (path(folder.path()), Mark::fenced(folder.cluster(), folder.id()).render());
+    let is_used = has_voted(folder.path(), folder.cluster(), folder.id())?;
+    if is_used && !fs::read_to_string(&path).is_ok_and(|found| found == fenced) {
+        durable::write_anew(&path, MODE, &fenced)?;
+    }
+    Ok(())
 }

@@ -26,6 +26,7 @@ pub use folder::{
     write_replica_folder,
 };
 pub use key::{SecretSeed, read_key, write_key};
+pub use marker::fence_off_earlier_programs;
 pub(crate) use marker::{has_voted, mark_as_voted};
 pub use newest::{NewestFile, Proved};
 pub(crate) use recovering::RecoveringMarker;

@@ -10,6 +10,7 @@ use std::{process, thread};
 use synod_etcd::{Consent, Level, LevelRequest, Levels, Question};
 use synod_kernel::descriptor::Cluster;
 use synod_kernel::{ClientId, Encode};
+use synod_node::files::fence_off_earlier_programs;
 use synod_node::genesis::{REPLICA_CLIENT, replica_clients};
 use synod_node::{Client, ClientFolder, ClientOptions, ReplicaFolder};
 use synod_state::client::Outcome;
@@ -53,6 +54,10 @@ pub(crate) fn attend(
     levels: Levels,
     store: Box<dyn StateMachine>,
 ) -> Result<Box<dyn StateMachine>, Failure> {
+    // Earlier programs refuse a descriptor that names a level anyway.
+    if levels.first == Level::default() {
+        fence_off_earlier_programs(folder)?;
+    }
     let folder = ClientFolder::open(&folder.path().join(REPLICA_CLIENT))?;
     let known = (1..=Level::NEWEST.number).map(|number| Level { number });
     let sign = |level| Some((level, Consent::sign(level, &levels.cluster, &**folder.signer())?));

@@ -158,6 +158,25 @@ fn the_marker_belongs_to_one_identity() {
 }
 
 #[test]
+fn a_fenced_marker_names_another_cluster_and_still_belongs_to_one_identity() {
+    let (_folder, made) = made();
+    let (here, there, id) = (&made.replicas[0], &made.replicas[1], ReplicaId::new(0));
+    let fence = || crate::files::fence_off_earlier_programs(&ReplicaFolder::open(here).unwrap()).unwrap();
+    let cluster = || fs::read_to_string(here.join("voted")).unwrap().lines().rev().nth(2).unwrap().to_owned();
+    fence();
+    assert!(!has_voted(here, &made.cluster, id).unwrap());
+    mark_as_voted(here, &made.cluster, id).unwrap();
+    let before = cluster();
+    fence();
+    assert!(has_voted(here, &made.cluster, id).unwrap());
+    assert!(
+        before.starts_with("cluster ") && before.bytes().zip(cluster().bytes()).skip(8).all(|(old, new)| old != new)
+    );
+    fs::copy(here.join("voted"), there.join("voted")).unwrap();
+    assert!(has_voted(there, &made.cluster, ReplicaId::new(1)).is_err());
+}
+
+#[test]
 fn a_damaged_marker_counts_and_is_mended() {
     let (_folder, made) = made();
     let (folder, id) = (&made.replicas[0], ReplicaId::new(0));
