@@ -43,7 +43,7 @@ pub fn check_environment(
     check("ETCD_CA_FILE", "the gateway takes the authorities from ETCD_TRUSTED_CA_FILE", never)?;
     check("ETCD_CLIENT_CERT_ALLOWED_HOSTNAME", "the gateway does not check the hosts in certificates", never)?;
     check("ETCD_LISTEN_CLIENT_HTTP_URLS", "the gateway serves gRPC and HTTP on one address", never)?;
-    check("ETCD_LISTEN_CLIENT_URLS", "--listen, with TLS where they have it, is none of these", &|urls| {
+    check("ETCD_LISTEN_CLIENT_URLS", "--listen is none of these addresses, or https lacks --cert-file", &|urls| {
         urls.split(',').any(|url| allows(url.trim(), address, options))
     })?;
     check("ETCD_AUTO_TLS", "the gateway makes no certificate: give --cert-file", &|on| has_tls || is_false(on))?;

@@ -10,7 +10,6 @@ use crate::stderr;
 use clap::Args;
 use clap::builder::BoolishValueParser;
 use std::env;
-use std::ffi::OsString;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
@@ -40,26 +39,31 @@ pub(crate) struct Gateway {
     #[arg(long)]
     shared: bool,
     /// Speak TLS with this certificate, in PEM, followed by those of the authorities between
-    #[arg(long, value_name = "FILE", env = "ETCD_CERT_FILE", requires = "key_file")]
+    #[arg(long, value_name = "FILE", env = unless_empty("ETCD_CERT_FILE"), requires = "key_file")]
     cert_file: Option<PathBuf>,
     /// The key of this certificate, in PEM
-    #[arg(long, value_name = "FILE", env = "ETCD_KEY_FILE", requires = "cert_file")]
+    #[arg(long, value_name = "FILE", env = unless_empty("ETCD_KEY_FILE"), requires = "cert_file")]
     key_file: Option<PathBuf>,
     /// Serve only clients with a certificate of these authorities
-    #[arg(long, value_name = "FILE", env = "ETCD_TRUSTED_CA_FILE", requires = "cert_file")]
+    #[arg(long, value_name = "FILE", env = unless_empty("ETCD_TRUSTED_CA_FILE"), requires = "cert_file")]
     trusted_ca_file: Option<PathBuf>,
     /// Take the common name in a client's certificate for its user
-    #[arg(long, env = "ETCD_CLIENT_CERT_AUTH", value_parser = BoolishValueParser::new())]
+    #[arg(long, env = unless_empty("ETCD_CLIENT_CERT_AUTH"), value_parser = BoolishValueParser::new())]
     client_cert_auth: bool,
     /// Refuse clients whose certificates this revocation list names, in DER or PEM
-    #[arg(long, value_name = "FILE", env = "ETCD_CLIENT_CRL_FILE")]
-    client_crl_file: Option<OsString>,
+    #[arg(long, value_name = "FILE", env = unless_empty("ETCD_CLIENT_CRL_FILE"))]
+    client_crl_file: Option<PathBuf>,
     /// How many seconds a user stays logged in after its latest call
-    #[arg(long, value_name = "SECONDS", env = "ETCD_AUTH_TOKEN_TTL", default_value_t = 24 * 3600)]
+    #[arg(long, value_name = "SECONDS", env = unless_empty("ETCD_AUTH_TOKEN_TTL"), default_value_t = 24 * 3600)]
     auth_token_ttl: u64,
     /// The format of the log
     #[arg(long, value_name = "FORMAT", default_value_t = LogFormat::Text)]
     pub(crate) log_format: LogFormat,
+}
+
+/// The name of a variable to take an option from. As in etcd, an empty variable counts as unset.
+fn unless_empty(variable: &'static str) -> Option<&'static str> {
+    env::var_os(variable).is_none_or(|value| !value.is_empty()).then_some(variable)
 }
 
 /// Serves until the process is told to end.
@@ -124,8 +128,7 @@ impl Gateway {
             let sentence = "--client-cert-auth needs to know whose certificates count: give --trusted-ca-file, too";
             return Err(Failure::new(Cause::Usage, sentence));
         }
-        // As in etcd, an empty variable counts as none.
-        let revoked = self.client_crl_file.clone().filter(|file| !file.is_empty()).map(PathBuf::from);
+        let revoked = self.client_crl_file.clone();
         if revoked.is_some() && authorities.is_none() {
             let sentence =
                 "--client-crl-file keeps nobody out unless clients need certificates: give --trusted-ca-file, too";

@@ -8,8 +8,8 @@ use std::time::Duration;
 
 /// Read and write keys; a result counts only when enough replicas have signed it
 ///
-/// The cluster orders every operation, reads too, so a read returns the newest value. A result is accepted when f+1
-/// replicas have signed the same one: at least one of them is honest.
+/// A read returns the newest value. A result is accepted when f+1 replicas give the same one: at least one of them is
+/// honest.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
