@@ -4,6 +4,7 @@
 //! the same id, so each happens at most once, even if every replica crashes in between.
 
 mod lines;
+mod tables;
 mod waiting;
 
 use super::Kv;
@@ -98,7 +99,7 @@ fn check(mut input: &File, form: Form, service: Known) -> Result<(), Failure> {
 /// Sends lines to `sender` until the input ends, a line is invalid, or the receiver is gone.
 fn send(mut lines: Lines<impl BufRead>, sender: &mpsc::Sender<Result<Line, Failure>>) {
     while let Some(line) = lines.next().transpose() {
-        if let Some(remark) = lines.remark() {
+        for remark in lines.remarks() {
             tell!("{remark}");
         }
         let is_last = line.is_err();

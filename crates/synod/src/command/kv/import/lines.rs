@@ -3,6 +3,7 @@
 //! The first line decides the format and the encoding, because later lines of a pipe may arrive much later. The memory
 //! for a line is bounded, however long the line is.
 
+use super::tables::Table;
 use crate::failure::{Cause, Failure};
 use crate::kv::{json, text};
 use crate::service::Known;
@@ -52,13 +53,15 @@ pub(super) struct Lines<R> {
     encoding: Encoding,
     number: u64,
     has_other_bytes: bool,
-    remark: Option<String>,
+    table: Table,
+    remarks: Vec<String>,
 }
 
 impl<R: BufRead> Lines<R> {
     /// Starts at the beginning of the input. The writes are for a cluster with this service.
     pub(super) fn new(input: R, form: Form, service: Known) -> Self {
-        Self { input, form, service, encoding: Encoding::Utf8, number: 0, has_other_bytes: false, remark: None }
+        let (encoding, table) = (Encoding::Utf8, Table::default());
+        Self { input, form, service, encoding, number: 0, has_other_bytes: false, table, remarks: Vec::new() }
     }
 
     /// The next line that is not blank; `None` at the end. Must not be called again after an error.
@@ -73,14 +76,15 @@ impl<R: BufRead> Lines<R> {
         Ok(None)
     }
 
-    /// A warning about the line that was read last; returned once.
-    pub(super) fn remark(&mut self) -> Option<String> {
-        self.remark.take()
+    /// The warnings about the line that was read last; returned once.
+    pub(super) fn remarks(&mut self) -> Vec<String> {
+        std::mem::take(&mut self.remarks)
     }
 
     /// The next line without its line end, converted to UTF-8 if it has another known encoding.
     fn read(&mut self) -> Result<Option<Vec<u8>>, Failure> {
         self.number += 1;
+        self.remarks.clear();
         let (mut line, mut is_begun) = (Vec::new(), self.number > 1);
         loop {
             let length = line.len();
@@ -117,7 +121,7 @@ impl<R: BufRead> Lines<R> {
         } else {
             let number = self.number;
             let cut = format!("line {number}, the last one, has no end: if the input was cut short, so was its value");
-            self.remark = Some(cut);
+            self.remarks.push(cut);
         }
         Ok(Some(line))
     }
@@ -130,7 +134,7 @@ impl<R: BufRead> Lines<R> {
         let (key, value) = match self.form {
             Form::Json => {
                 // A JSON object is complete by itself, so a missing line end needs no warning.
-                self.remark = None;
+                self.remarks.clear();
                 json::parse(line).map_err(|why| if is_first { format!("{why}; {HINT}") } else { why })?
             }
             Form::Unknown | Form::Text => {
@@ -140,6 +144,7 @@ impl<R: BufRead> Lines<R> {
                     return Err(format!("{doubt}; --as-is takes every line as it stands"));
                 }
                 self.look_at_encoding(line);
+                self.remarks.extend(self.table.warning(self.number, value));
                 (key.to_vec(), value.to_vec())
             }
             Form::AsIs => text::parse(line).map(|(key, value)| (key.to_vec(), value.to_vec()))?,
@@ -152,7 +157,7 @@ impl<R: BufRead> Lines<R> {
     fn look_at_encoding(&mut self, line: &[u8]) {
         if !self.has_other_bytes && std::str::from_utf8(line).is_err() {
             self.has_other_bytes = true;
-            self.remark = Some(format!("line {} is not UTF-8, and is written byte by byte", self.number));
+            self.remarks.push(format!("line {} is not UTF-8, and is written byte by byte", self.number));
         }
     }
 

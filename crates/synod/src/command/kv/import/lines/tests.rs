@@ -109,15 +109,39 @@ fn the_form_can_be_said_where_it_could_be_another() {
     assert!(read(b"a\tb\n", Form::Json).1.is_some());
 }
 
+/// All warnings about an input that is valid.
+fn warnings(input: &[u8], form: Form) -> Vec<String> {
+    let (mut lines, mut told) = (Lines::new(input, form, Known::KeyValue), Vec::new());
+    while lines.next().unwrap().is_some() {
+        told.extend(lines.remarks());
+    }
+    told
+}
+
+#[test]
+fn titles_headings_and_further_columns_are_written_with_a_warning_that_names_the_line() {
+    let table = b"Settings of March\t\n\nName\tValue\ncolor\tblue\nsize\t5\tin cm\nkind\tvalue\nOthers\t\n";
+    let told = warnings(table, Form::Unknown);
+    let expected =
+        ["line 1 has no value", "line 3 looks like the headings", "line 5 has a third", "line 7 has no value"];
+    assert!(told.len() == 4 && told.iter().zip(expected).all(|(told, start)| told.starts_with(start)), "{told:?}");
+    assert_eq!(good(table), read(table, Form::AsIs).0);
+    assert!(warnings(table, Form::AsIs).is_empty());
+    assert!(warnings(b"{\"key\":\"a\",\"value\":\"\"}\n", Form::Unknown).is_empty());
+    assert_eq!(warnings(b"a\tb\tc", Form::Unknown).len(), 2, "one warning does not hide another");
+}
+
+#[test]
+fn many_lines_of_one_kind_do_not_drown_the_warning_about_another() {
+    let told = warnings(("key\t\n".repeat(1000) + "a\tb\tc\n").as_bytes(), Form::Unknown);
+    let [.., last_title, wide] = &told[..] else { panic!("{told:?}") };
+    assert_eq!(told.len() as u64, super::super::tables::NAMED_MAX + 1);
+    assert!(last_title.ends_with("are not named") && wide.starts_with("line 1001 has a third column"), "{told:?}");
+}
+
 #[test]
 fn what_may_be_cut_short_or_in_another_encoding_is_told() {
-    let told = |input: &[u8]| {
-        let (mut lines, mut told) = (Lines::new(input, Form::Unknown, Known::KeyValue), Vec::new());
-        while lines.next().unwrap().is_some() {
-            told.extend(lines.remark());
-        }
-        told.join("; ")
-    };
+    let told = |input: &[u8]| warnings(input, Form::Unknown).join("; ");
     assert!(told(b"a\tb\nc\tblu").starts_with("line 2, the last one, has no end"));
     assert_eq!(told(b"a\tb\nc\tgr\xfcn\nd\t\xff\n"), "line 2 is not UTF-8, and is written byte by byte");
     assert_eq!(told("a\tb\nc\tgr\u{fc}n\n".as_bytes()), "");
