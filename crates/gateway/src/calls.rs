@@ -117,7 +117,9 @@ pub(crate) fn refuse(path: &str) -> Status {
 fn caller(gateway: &Gateway, request: &http::Request<Body>) -> Caller {
     let headers = request.headers();
     if let Some(token) = headers.get("token").or_else(|| headers.get(AUTHORIZATION)) {
-        return gateway.tokens.caller(token.to_str().unwrap_or_default());
+        let token = token.to_str().unwrap_or_default();
+        let bearer = token.split_once(' ').filter(|(scheme, _)| scheme.eq_ignore_ascii_case("bearer"));
+        return gateway.tokens.caller(bearer.map_or(token, |(_, token)| token.trim_start()));
     }
     request.extensions().get().cloned().unwrap_or(Caller::Anonymous)
 }

@@ -203,7 +203,7 @@ fn respond(gateway: Arc<Gateway>, request: Request<Body>) -> Answered<'static, R
     } else if request.headers().contains_key(ORIGIN) {
         // Only browsers send this. Any web page that somebody visits on this machine could use the gateway otherwise.
         Box::pin(async { pages::text(StatusCode::FORBIDDEN, "the gateway does not answer web pages\n") })
-    } else if request.uri().path().starts_with("/v3/") {
+    } else if json::call_path(request.uri()).is_some() {
         Box::pin(json::answer(gateway, request))
     } else {
         Box::pin(pages::answer(gateway, request))

@@ -2,7 +2,6 @@
 //! processors to others. Users take turns, so whoever guesses the password of one delays no other.
 
 use crate::responses::refused;
-use bcrypt::{BcryptError, non_truncating_hash, non_truncating_verify};
 use bytes::Bytes;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -38,11 +37,11 @@ impl Default for Passwords {
 impl Passwords {
     /// The hash of a new password, with a salt of its own.
     pub(crate) async fn hash(&self, password: String) -> Result<Bytes, Status> {
-        let hash = self.in_turn(move || non_truncating_hash(password, COST)).await?;
-        hash.map(Bytes::from).map_err(|error| match error {
-            BcryptError::Truncation(_) => Status::invalid_argument("synod: a password has at most 71 bytes"),
-            error => Status::internal(format!("synod: cannot hash the password: {error}")),
-        })
+        if password.len() > PASSWORD_BYTES_MAX {
+            return Err(Status::invalid_argument(format!("synod: a password has at most {PASSWORD_BYTES_MAX} bytes")));
+        }
+        let hash = self.in_turn(move || bcrypt::hash(password, COST)).await?;
+        hash.map(Bytes::from).map_err(|error| Status::internal(format!("synod: cannot hash the password: {error}")))
     }
 
     /// Checks the password that a user has given.
@@ -51,7 +50,8 @@ impl Passwords {
         let _first = queue.acquire().await.expect("nobody closes it");
         let is_right = move || {
             let hash = str::from_utf8(&hash).unwrap_or_default();
-            non_truncating_verify(password, hash).unwrap_or(false)
+            // The hash function would ignore what follows.
+            password.len() <= PASSWORD_BYTES_MAX && bcrypt::verify(password, hash).unwrap_or(false)
         };
         self.in_turn(is_right).await
     }

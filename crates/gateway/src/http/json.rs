@@ -11,8 +11,8 @@ use crate::responses::refused;
 use bytes::{BufMut, Bytes, BytesMut};
 use http_body_util::{BodyExt, Full, Limited, StreamBody};
 use hyper::body::Frame;
-use hyper::header::{AUTHORIZATION, CONTENT_TYPE, HOST, HeaderName, HeaderValue};
-use hyper::{Method, Request, Response, StatusCode};
+use hyper::header::{CONTENT_TYPE, HeaderMap, HeaderName, HeaderValue};
+use hyper::{Method, Request, Response, StatusCode, Uri};
 use prost::Message;
 use prost_reflect::{DescriptorPool, DeserializeOptions, DynamicMessage, MessageDescriptor, SerializeOptions};
 use serde_json::json;
@@ -33,64 +33,69 @@ const PARTS_MAX: usize = 32 * synod_etcd::MAX_TXN_TOTAL;
 static POOL: LazyLock<DescriptorPool> =
     LazyLock::new(|| DescriptorPool::decode(DESCRIPTORS).expect("it was generated with the messages"));
 
-/// The paths, and the services and methods behind them.
+/// The paths below `/v3/`, and the services and methods behind them.
 const PATHS: [(&str, &str, &str); 45] = [
-    ("/v3/kv/range", "etcdserverpb.KV", "Range"),
-    ("/v3/kv/put", "etcdserverpb.KV", "Put"),
-    ("/v3/kv/deleterange", "etcdserverpb.KV", "DeleteRange"),
-    ("/v3/kv/txn", "etcdserverpb.KV", "Txn"),
-    ("/v3/kv/compaction", "etcdserverpb.KV", "Compact"),
-    ("/v3/watch", "etcdserverpb.Watch", "Watch"),
-    ("/v3/lease/grant", "etcdserverpb.Lease", "LeaseGrant"),
-    ("/v3/lease/revoke", "etcdserverpb.Lease", "LeaseRevoke"),
-    ("/v3/kv/lease/revoke", "etcdserverpb.Lease", "LeaseRevoke"),
-    ("/v3/lease/keepalive", "etcdserverpb.Lease", "LeaseKeepAlive"),
-    ("/v3/lease/timetolive", "etcdserverpb.Lease", "LeaseTimeToLive"),
-    ("/v3/kv/lease/timetolive", "etcdserverpb.Lease", "LeaseTimeToLive"),
-    ("/v3/lease/leases", "etcdserverpb.Lease", "LeaseLeases"),
-    ("/v3/kv/lease/leases", "etcdserverpb.Lease", "LeaseLeases"),
-    ("/v3/cluster/member/list", "etcdserverpb.Cluster", "MemberList"),
-    ("/v3/maintenance/status", "etcdserverpb.Maintenance", "Status"),
-    ("/v3/maintenance/alarm", "etcdserverpb.Maintenance", "Alarm"),
-    ("/v3/maintenance/defragment", "etcdserverpb.Maintenance", "Defragment"),
-    ("/v3/maintenance/hash", "etcdserverpb.Maintenance", "Hash"),
-    ("/v3/maintenance/hashkv", "etcdserverpb.Maintenance", "HashKV"),
-    ("/v3/maintenance/transfer-leadership", "etcdserverpb.Maintenance", "MoveLeader"),
-    ("/v3/auth/status", "etcdserverpb.Auth", "AuthStatus"),
-    ("/v3/auth/authenticate", "etcdserverpb.Auth", "Authenticate"),
-    ("/v3/auth/enable", "etcdserverpb.Auth", "AuthEnable"),
-    ("/v3/auth/disable", "etcdserverpb.Auth", "AuthDisable"),
-    ("/v3/auth/user/add", "etcdserverpb.Auth", "UserAdd"),
-    ("/v3/auth/user/get", "etcdserverpb.Auth", "UserGet"),
-    ("/v3/auth/user/list", "etcdserverpb.Auth", "UserList"),
-    ("/v3/auth/user/delete", "etcdserverpb.Auth", "UserDelete"),
-    ("/v3/auth/user/changepw", "etcdserverpb.Auth", "UserChangePassword"),
-    ("/v3/auth/user/grant", "etcdserverpb.Auth", "UserGrantRole"),
-    ("/v3/auth/user/revoke", "etcdserverpb.Auth", "UserRevokeRole"),
-    ("/v3/auth/role/add", "etcdserverpb.Auth", "RoleAdd"),
-    ("/v3/auth/role/get", "etcdserverpb.Auth", "RoleGet"),
-    ("/v3/auth/role/list", "etcdserverpb.Auth", "RoleList"),
-    ("/v3/auth/role/delete", "etcdserverpb.Auth", "RoleDelete"),
-    ("/v3/auth/role/grant", "etcdserverpb.Auth", "RoleGrantPermission"),
-    ("/v3/auth/role/revoke", "etcdserverpb.Auth", "RoleRevokePermission"),
-    ("/v3/lock/lock", "v3lockpb.Lock", "Lock"),
-    ("/v3/lock/unlock", "v3lockpb.Lock", "Unlock"),
-    ("/v3/election/campaign", "v3electionpb.Election", "Campaign"),
-    ("/v3/election/proclaim", "v3electionpb.Election", "Proclaim"),
-    ("/v3/election/leader", "v3electionpb.Election", "Leader"),
-    ("/v3/election/observe", "v3electionpb.Election", "Observe"),
-    ("/v3/election/resign", "v3electionpb.Election", "Resign"),
+    ("kv/range", "etcdserverpb.KV", "Range"),
+    ("kv/put", "etcdserverpb.KV", "Put"),
+    ("kv/deleterange", "etcdserverpb.KV", "DeleteRange"),
+    ("kv/txn", "etcdserverpb.KV", "Txn"),
+    ("kv/compaction", "etcdserverpb.KV", "Compact"),
+    ("watch", "etcdserverpb.Watch", "Watch"),
+    ("lease/grant", "etcdserverpb.Lease", "LeaseGrant"),
+    ("lease/revoke", "etcdserverpb.Lease", "LeaseRevoke"),
+    ("kv/lease/revoke", "etcdserverpb.Lease", "LeaseRevoke"),
+    ("lease/keepalive", "etcdserverpb.Lease", "LeaseKeepAlive"),
+    ("lease/timetolive", "etcdserverpb.Lease", "LeaseTimeToLive"),
+    ("kv/lease/timetolive", "etcdserverpb.Lease", "LeaseTimeToLive"),
+    ("lease/leases", "etcdserverpb.Lease", "LeaseLeases"),
+    ("kv/lease/leases", "etcdserverpb.Lease", "LeaseLeases"),
+    ("cluster/member/list", "etcdserverpb.Cluster", "MemberList"),
+    ("maintenance/status", "etcdserverpb.Maintenance", "Status"),
+    ("maintenance/alarm", "etcdserverpb.Maintenance", "Alarm"),
+    ("maintenance/defragment", "etcdserverpb.Maintenance", "Defragment"),
+    ("maintenance/hash", "etcdserverpb.Maintenance", "Hash"),
+    ("maintenance/hashkv", "etcdserverpb.Maintenance", "HashKV"),
+    ("maintenance/transfer-leadership", "etcdserverpb.Maintenance", "MoveLeader"),
+    ("auth/status", "etcdserverpb.Auth", "AuthStatus"),
+    ("auth/authenticate", "etcdserverpb.Auth", "Authenticate"),
+    ("auth/enable", "etcdserverpb.Auth", "AuthEnable"),
+    ("auth/disable", "etcdserverpb.Auth", "AuthDisable"),
+    ("auth/user/add", "etcdserverpb.Auth", "UserAdd"),
+    ("auth/user/get", "etcdserverpb.Auth", "UserGet"),
+    ("auth/user/list", "etcdserverpb.Auth", "UserList"),
+    ("auth/user/delete", "etcdserverpb.Auth", "UserDelete"),
+    ("auth/user/changepw", "etcdserverpb.Auth", "UserChangePassword"),
+    ("auth/user/grant", "etcdserverpb.Auth", "UserGrantRole"),
+    ("auth/user/revoke", "etcdserverpb.Auth", "UserRevokeRole"),
+    ("auth/role/add", "etcdserverpb.Auth", "RoleAdd"),
+    ("auth/role/get", "etcdserverpb.Auth", "RoleGet"),
+    ("auth/role/list", "etcdserverpb.Auth", "RoleList"),
+    ("auth/role/delete", "etcdserverpb.Auth", "RoleDelete"),
+    ("auth/role/grant", "etcdserverpb.Auth", "RoleGrantPermission"),
+    ("auth/role/revoke", "etcdserverpb.Auth", "RoleRevokePermission"),
+    ("lock/lock", "v3lockpb.Lock", "Lock"),
+    ("lock/unlock", "v3lockpb.Lock", "Unlock"),
+    ("election/campaign", "v3electionpb.Election", "Campaign"),
+    ("election/proclaim", "v3electionpb.Election", "Proclaim"),
+    ("election/leader", "v3electionpb.Election", "Leader"),
+    ("election/observe", "v3electionpb.Election", "Observe"),
+    ("election/resign", "v3electionpb.Election", "Resign"),
 ];
 
 /// The paths of calls that the gateway refuses, and the services that they belong to.
 const REFUSED: [(&str, &str); 3] = [
-    ("/v3/cluster/", "etcdserverpb.Cluster/"),
-    ("/v3/maintenance/downgrade", "etcdserverpb.Maintenance/Downgrade"),
-    ("/v3/maintenance/snapshot", "etcdserverpb.Maintenance/Snapshot"),
+    ("cluster/", "etcdserverpb.Cluster/"),
+    ("maintenance/downgrade", "etcdserverpb.Maintenance/Downgrade"),
+    ("maintenance/snapshot", "etcdserverpb.Maintenance/Snapshot"),
 ];
 
+/// What follows the version in the path of a call; `None` for other paths. etcd 3.3 named the version `v3beta`.
+pub(super) fn call_path(uri: &Uri) -> Option<&str> {
+    uri.path().strip_prefix("/v3/").or_else(|| uri.path().strip_prefix("/v3beta/"))
+}
+
 pub(super) async fn answer(gateway: Arc<Gateway>, request: Request<Body>) -> Response<Body> {
-    let path = request.uri().path();
+    let path = call_path(request.uri()).unwrap_or_default();
     let Some((_, service, method)) = PATHS.into_iter().find(|(known, ..)| *known == path) else {
         let known = REFUSED.into_iter().find(|(start, _)| path.starts_with(start));
         return refusal(&known.map_or_else(|| Status::not_found("Not Found"), |(_, service)| calls::refuse(service)));
@@ -161,11 +166,15 @@ async fn translate(
     if messages.is_empty() {
         push(&mut messages, &DynamicMessage::new(input.clone()));
     }
-    // Of the headers only these matter to a call.
-    let kept = [HOST, AUTHORIZATION, HeaderName::from_static("token"), HeaderName::from_static("hasleader")];
-    let kept = kept.map(|name| (parts.headers.remove(&name), name));
-    parts.headers = kept.into_iter().filter_map(|(value, name)| Some((name, value?))).collect();
+    parts.headers = metadata(&parts.headers);
     Ok(Request::from_parts(parts, messages.freeze()))
+}
+
+/// The headers that matter to a call. etcd takes gRPC's metadata from headers with the prefix `Grpc-Metadata-`.
+fn metadata(headers: &HeaderMap) -> HeaderMap {
+    let value = |name| headers.get(name).or_else(|| headers.get(format!("grpc-metadata-{name}"))).cloned();
+    let names = ["host", "authorization", "token", "hasleader", "grpc-timeout"];
+    names.into_iter().filter_map(|name| Some((HeaderName::from_static(name), value(name)?))).collect()
 }
 
 /// Appends a message in gRPC's framing: not compressed, its length, itself.

@@ -203,6 +203,41 @@ async fn watches_and_leases_are_for_those_who_may_use_the_keys() {
 }
 
 #[tokio::test]
+async fn a_watch_outlasts_a_new_password_but_not_its_user() {
+    let gateway = Served::start().await.with_users().await;
+    let [ann, root] = [gateway.log_in("ann", "ann").await.unwrap(), gateway.log_in("root", "root").await.unwrap()];
+    let mut watching = Watching::start_with(&gateway, |requests| with_token(&ann, requests)).await;
+    let id = watching.create(prefix("a", "b")).await.watch_id;
+    let (name, password) = ("ann".to_owned(), "new".to_owned());
+    let change = with_token(&root, pb::AuthUserChangePasswordRequest { name, password, ..Default::default() });
+    gateway.request::<_, pb::AuthUserChangePasswordResponse>("Auth/UserChangePassword", change).await.unwrap();
+    assert!(watching.create(prefix("a", "b")).await.canceled, "the old login begins no further watch");
+    gateway.put_as(&root, "a").await.unwrap();
+    assert_eq!(watching.next().await.events.len(), 1);
+
+    let delete = with_token(&root, pb::AuthUserDeleteRequest { name: "ann".to_owned() });
+    gateway.request::<_, pb::AuthUserDeleteResponse>("Auth/UserDelete", delete).await.unwrap();
+    let ended = watching.next().await;
+    assert_eq!((ended.watch_id, ended.canceled), (id, true));
+}
+
+#[tokio::test]
+async fn a_token_may_follow_the_word_bearer() {
+    let gateway = Served::start().await.with_users().await;
+    let ann = gateway.log_in("ann", "ann").await.unwrap();
+    for (header, code) in [
+        ("authorization: Bearer", 200),
+        ("authorization: bearer", 200),
+        ("grpc-metadata-token:", 200),
+        ("authorization: Basic", 401),
+    ] {
+        let answer =
+            gateway.fetch_with("POST /v3beta/kv/range", &format!("{header} {ann}\r\n"), r#"{"key":"YQ=="}"#).await;
+        assert_eq!(answer.0, code, "{header}: {}", answer.1);
+    }
+}
+
+#[tokio::test]
 async fn watches_hear_of_users_that_another_gateway_has_changed() {
     let (one, other) = (Served::start().await, "127.0.0.1:0".parse().unwrap());
     let other = Gateway::new(one.store.clone(), other, Options::default());

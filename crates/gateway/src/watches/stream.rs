@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 use std::future::ready;
 use std::sync::Arc;
 use std::time::Duration;
-use synod_etcd::{Error, Event, EventKind, KeyRange, MAX_TXN_OPERATIONS, Revision};
+use synod_etcd::{Caller, Error, Event, EventKind, KeyRange, MAX_TXN_OPERATIONS, Revision};
 use synod_kernel::request::MAX_REQUEST_BYTES;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
@@ -282,12 +282,19 @@ impl Watches {
 
     /// Cancels watches of keys that the client may not read any more.
     async fn check_rights(&mut self, head: Head) -> Result<(), Status> {
+        // The login was good when each watch began. As in etcd, a new password ends no watch: clients do not renew them.
+        let gateway = match &self.gateway.caller {
+            Some(Caller::User { name, .. }) => {
+                self.gateway.on_behalf_of(Caller::User { name: name.clone(), login: None })
+            }
+            Some(Caller::Anonymous | Caller::Unproven) | None => self.gateway.clone(),
+        };
         let all: Vec<(i64, KeyRange)> = self.watches.iter().map(|(id, it)| (*id, it.wanted.range.clone())).collect();
         for some in all.chunks(MAX_TXN_OPERATIONS) {
-            let together = self.gateway.may_read(some.iter().map(|(_, range)| range.clone())).await;
+            let together = gateway.may_read(some.iter().map(|(_, range)| range.clone())).await;
             if together.is_err_and(|status| is_refusal(&status)) {
                 for (id, range) in some {
-                    if let Err(status) = self.gateway.may_read([range.clone()]).await
+                    if let Err(status) = gateway.may_read([range.clone()]).await
                         && is_refusal(&status)
                     {
                         let why = pb::WatchResponse { cancel_reason: reason(&status), ..pb::WatchResponse::default() };
