@@ -3,8 +3,7 @@
 //! A gateway takes the place of etcd, often with its environment. A restriction in there must not get lost without a
 //! word: either the gateway keeps it as it is, or it does not start. As in etcd, an empty variable counts as none.
 //!
-//! These need no check. `ETCD_CORS`: the gateway answers no web page at all. `ETCD_CIPHER_SUITES`: in etcd it restricts
-//! TLS 1.2, which the gateway does not speak. `ETCD_PEER_…`: it has no peers.
+//! These need no check. `ETCD_CORS`: the gateway answers no web page at all. `ETCD_PEER_…`: it has no peers.
 
 use crate::passwords::COST;
 use crate::{Address, Options};
@@ -47,8 +46,6 @@ pub fn check_environment(
         urls.split(',').any(|url| allows(url.trim(), address, options))
     })?;
     check("ETCD_AUTO_TLS", "the gateway makes no certificate: give --cert-file", &|on| has_tls || is_false(on))?;
-    check("ETCD_TLS_MIN_VERSION", "the gateway speaks TLS1.3", &|version| ["TLS1.2", "TLS1.3"].contains(&version))?;
-    check("ETCD_TLS_MAX_VERSION", "the gateway speaks TLS1.3", &|version| version == "TLS1.3")?;
     // etcd looks at the host only without TLS.
     check("ETCD_HOST_WHITELIST", "the gateway does not check the host of a request", &|hosts| {
         has_tls || hosts.split(',').any(|host| host == "*")

@@ -9,6 +9,7 @@ use crate::memory::{self, Charge};
 use crate::metrics::Metrics;
 use crate::passwords::Passwords;
 use crate::responses::{behind, cut_off, no_leader, refused, timed_out, unanswered};
+use crate::tls::RefusalLog;
 use crate::tokens::Tokens;
 use crate::watches::Feed;
 use std::pin::pin;
@@ -60,6 +61,7 @@ pub(crate) struct Gateway {
     pub(crate) calls: Arc<Semaphore>,
     pub(crate) passwords: Arc<Passwords>,
     pub(crate) tokens: Arc<Tokens>,
+    pub(crate) refusals: Arc<RefusalLog>,
     /// Tells watches that users or roles have changed.
     pub(crate) rights: Arc<watch::Sender<()>>,
     pub(crate) options: Options,
@@ -78,6 +80,7 @@ impl Gateway {
             calls: Arc::new(Semaphore::new(CALLS_MAX)),
             passwords: Arc::default(),
             rights: Arc::default(),
+            refusals: Arc::default(),
             tokens: Arc::new(Tokens::new(backend.secret(), options.token_lifetime)),
             backend,
             options,

@@ -7,7 +7,7 @@ use crate::backend::Backend;
 use crate::calls;
 use crate::connections::{Activity, Connections};
 use crate::gateway::Gateway;
-use crate::listener::{Connection, Listener};
+use crate::listener::{Accepted, Connection, Listener};
 use crate::memory::{Account, SHARED_BYTES, Shared};
 use crate::{Answered, Options};
 use http_body_util::BodyExt;
@@ -26,7 +26,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use synod_etcd::Caller;
 use tokio::task::{JoinSet, yield_now};
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, sleep};
 use tonic::body::Body;
 
 /// Connections that are served at once. A further one takes the place of an idle one, or waits until there is one.
@@ -36,8 +36,6 @@ const STREAMS_MAX: u32 = 10_000;
 /// Bytes of one connection that wait to be read, at most. The HTTP library cuts off whoever sends more than some two
 /// thousand small messages for each MiB of it without a pause, and clients renew thousands of leases at once.
 const WINDOW_BYTES: u32 = 4 << 20;
-/// How long a client may take to agree on keys.
-const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long the head of a request may take to arrive.
 const HEAD_TIMEOUT: Duration = Duration::from_secs(10);
 /// How often a silent client is asked whether it still exists.
@@ -142,12 +140,12 @@ async fn make_room(connections: &mut Connections) {
     if connections.close_one() { yield_now().await } else { sleep(ACCEPT_PAUSE).await }
 }
 
-async fn converse(socket: Box<dyn Connection>, activity: Arc<Activity>, gateway: Arc<Gateway>) {
+async fn converse(Accepted { socket, peer }: Accepted, activity: Arc<Activity>, gateway: Arc<Gateway>) {
     let Some(tls) = gateway.options.tls.clone() else { return speak(socket, None, activity, gateway).await };
-    match timeout(HANDSHAKE_TIMEOUT, tls.accept(socket)).await {
-        Ok(Ok((stream, user))) => speak(Box::new(stream), user, activity, gateway).await,
-        Ok(Err(error)) => tracing::debug!("a client does not speak TLS with the gateway: {error}"),
-        Err(_) => tracing::debug!("a client took too long to agree on keys"),
+    match tls.accept(socket).await {
+        Ok((stream, user)) => speak(Box::new(stream), user, activity, gateway).await,
+        Err(Some(refusal)) => gateway.refusals.tell(&peer, &refusal),
+        Err(None) => {}
     }
 }
 

@@ -36,7 +36,7 @@ pub use cluster::{Cluster, FallenBehind};
 pub use environment::{Unsupported, check_environment};
 pub use http::{ServeError, serve};
 pub use listener::{Address, Listener, NoAddress};
-pub use tls::{ClientCertificates, Tls, TlsError, TlsFiles};
+pub use tls::{ClientCertificates, ProtocolsError, Tls, TlsError, TlsFiles, TlsProtocols, TlsVersion};
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -76,6 +76,13 @@ pub(crate) trait Connection: AsyncRead + AsyncWrite + Unpin + Send {}
 
 impl<S: AsyncRead + AsyncWrite + Unpin + Send> Connection for S {}
 
+/// A new connection.
+pub(crate) struct Accepted {
+    pub(crate) socket: Box<dyn Connection>,
+    /// Where its client is, for the log.
+    pub(crate) peer: String,
+}
+
 impl Listener {
     /// Listens. The file of a socket on which nobody listens any more is replaced, and no other file.
     ///
@@ -108,17 +115,19 @@ impl Listener {
         })
     }
 
-    pub(crate) async fn accept(&self) -> io::Result<Box<dyn Connection>> {
+    pub(crate) async fn accept(&self) -> io::Result<Accepted> {
         match self {
             Self::Tcp(listener) => {
-                let (socket, _) = listener.accept().await?;
+                let (socket, peer) = listener.accept().await?;
                 // Small answers must not wait for one another.
                 if let Err(error) = socket.set_nodelay(true) {
                     tracing::debug!("cannot send small packets at once: {error}");
                 }
-                Ok(Box::new(socket))
+                Ok(Accepted { socket: Box::new(socket), peer: peer.to_string() })
             }
-            Self::Unix(listener) => Ok(Box::new(listener.accept().await?.0)),
+            Self::Unix(listener) => {
+                Ok(Accepted { socket: Box::new(listener.accept().await?.0), peer: "a Unix socket".to_owned() })
+            }
         }
     }
 }

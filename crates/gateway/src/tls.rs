@@ -1,30 +1,36 @@
 //! TLS towards clients, with the files that etcd takes for it.
 
+mod protocols;
+mod refusal;
 mod revocation;
+mod verifier;
+
+pub use protocols::{ProtocolsError, TlsProtocols, TlsVersion};
+pub(crate) use refusal::{Refusal, RefusalLog};
 
 use crate::listener::Connection;
-use rustls::crypto::aws_lc_rs;
+use rustls::ServerConfig;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
-use rustls::server::WebPkiClientVerifier;
-use rustls::{RootCertStore, ServerConfig};
+use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use std::fmt::Display;
 use std::fs;
-use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant, SystemTime};
 use synod_etcd::{Caller, MAX_NAME_BYTES};
 use tokio::task::spawn_blocking;
+use tokio::time::timeout;
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
+use verifier::Verifier;
 use x509_cert::Certificate;
-use x509_cert::der::Decode;
+use x509_cert::der::{Decode, Encode};
 
 /// How often the files are read again, because certificates are renewed.
 const READ_AGAIN: Duration = Duration::from_secs(60);
-/// How often the log tells of a refused client, at most.
-const WARNINGS_APART: Duration = Duration::from_secs(10);
+/// How long a client may take to agree on keys.
+const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The gateway's certificate and key, and which clients it speaks to. Certificates and keys are in PEM.
 #[derive(Clone, Debug)]
@@ -50,7 +56,7 @@ pub struct ClientCertificates {
 }
 
 /// Why files cannot be used for TLS.
-#[derive(Debug, thiserror::Error)]
+#[derive(Clone, Debug, thiserror::Error)]
 #[error("{}: {why}", .file.display())]
 pub struct TlsError {
     file: PathBuf,
@@ -61,9 +67,8 @@ pub struct TlsError {
 #[derive(Debug)]
 pub struct Tls {
     files: TlsFiles,
+    protocols: TlsProtocols,
     current: Mutex<(Arc<ServerConfig>, Instant)>,
-    /// When the log last told of a refused client.
-    warned_at: Mutex<Option<Instant>>,
 }
 
 impl TlsFiles {
@@ -78,10 +83,10 @@ impl Tls {
     /// # Errors
     /// If one cannot be read or has not what it should have, if they do not belong together, or if the certificate has
     /// expired.
-    pub fn open(files: TlsFiles) -> Result<Self, TlsError> {
-        let config = load(&files)?;
+    pub fn open(files: TlsFiles, protocols: TlsProtocols) -> Result<Self, TlsError> {
+        let config = load(&files, &protocols)?;
         files.revoked().map(revocation::read_list).transpose()?;
-        Ok(Self { files, current: Mutex::new((config, Instant::now())), warned_at: Mutex::default() })
+        Ok(Self { files, protocols, current: Mutex::new((config, Instant::now())) })
     }
 
     fn config(&self) -> Arc<ServerConfig> {
@@ -89,7 +94,7 @@ impl Tls {
         let (config, read_at) = &mut *current;
         if read_at.elapsed() > READ_AGAIN {
             *read_at = Instant::now();
-            match load(&self.files) {
+            match load(&self.files, &self.protocols) {
                 Ok(new) => *config = new,
                 Err(error) => tracing::warn!("the gateway keeps the certificate that it has: {error}"),
             }
@@ -97,16 +102,18 @@ impl Tls {
         config.clone()
     }
 
-    /// Shakes hands with a client, and says which user it is if its certificate does.
-    pub(crate) async fn accept<S: Connection>(&self, socket: S) -> io::Result<(TlsStream<S>, Option<Caller>)> {
-        let stream = TlsAcceptor::from(self.config()).accept(socket).await?;
+    /// Shakes hands with a client, and says which user it is if its certificate does. The error is `None` if the client
+    /// has just gone.
+    pub(crate) async fn accept<S: Connection>(
+        &self,
+        socket: S,
+    ) -> Result<(TlsStream<S>, Option<Caller>), Option<Refusal>> {
+        let stream = timeout(HANDSHAKE_TIMEOUT, TlsAcceptor::from(self.config()).accept(socket)).await;
+        let stream = stream.map_err(|_| Refusal::Slow)?.map_err(|error| Refusal::of(&error))?;
         // After the handshake, so that it holds for resumed sessions, too, and strangers cannot have the file read.
         if let Some(file) = self.files.revoked().map(Path::to_owned) {
             let chain = stream.get_ref().1.peer_certificates().unwrap_or_default().to_vec();
-            if let Err(why) = spawn_blocking(move || revocation::check(&file, &chain)).await? {
-                self.warn_of_refusal(&why);
-                return Err(io::Error::other(why));
-            }
+            spawn_blocking(move || revocation::check(&file, &chain)).await.map_err(|_| None)??;
         }
         let names_users = self.files.clients.as_ref().is_some_and(|clients| clients.name_users);
         let certificate = stream.get_ref().1.peer_certificates().and_then(|chain| chain.first());
@@ -114,14 +121,6 @@ impl Tls {
             if name.len() <= MAX_NAME_BYTES { Caller::User { name, login: None } } else { Caller::Unproven }
         });
         Ok((stream, user))
-    }
-
-    fn warn_of_refusal(&self, why: &TlsError) {
-        let mut warned_at = self.warned_at.lock().unwrap_or_else(PoisonError::into_inner);
-        if warned_at.is_none_or(|at| at.elapsed() >= WARNINGS_APART) {
-            *warned_at = Some(Instant::now());
-            tracing::warn!("a client is refused by the CRL: {why}");
-        }
     }
 }
 
@@ -131,35 +130,49 @@ fn common_name(certificate: &CertificateDer<'_>) -> Option<String> {
     Some(name.value().into_owned()).filter(|name| !name.is_empty())
 }
 
-fn load(files: &TlsFiles) -> Result<Arc<ServerConfig>, TlsError> {
-    let TlsFiles { certificate, key, clients } = files;
-    let chain = certificates(certificate)?;
-    let private = PrivateKeyDer::from_pem_slice(&read(key)?)
-        .map_err(|_| error(key, missing("private key", "a certificate", || certificates(key).is_ok())))?;
-    check_date(certificate, &chain[0])?;
-    let provider = Arc::new(aws_lc_rs::default_provider());
-    let builder = ServerConfig::builder_with_provider(provider.clone());
-    let builder = builder.with_protocol_versions(&[&rustls::version::TLS13]).expect("the provider speaks TLS 1.3");
-    let builder = match clients {
-        None => builder.with_no_client_auth(),
-        Some(ClientCertificates { authorities, .. }) => {
-            let mut roots = RootCertStore::empty();
-            for authority in certificates(authorities)? {
-                roots.add(authority).map_err(|why| error(authorities, why))?;
-            }
-            let verifier = WebPkiClientVerifier::builder_with_provider(Arc::new(roots), provider).build();
-            builder.with_client_cert_verifier(verifier.map_err(|why| error(authorities, why))?)
+fn load(files: &TlsFiles, protocols: &TlsProtocols) -> Result<Arc<ServerConfig>, TlsError> {
+    let own = SingleCertAndKey::from(certified_key(files, protocols)?);
+    let builder = match &files.clients {
+        None => protocols.builder().with_no_client_auth(),
+        Some(clients) => {
+            let verifier = Verifier::open(&clients.authorities, protocols.provider())?;
+            protocols.builder().with_client_cert_verifier(Arc::new(verifier))
         }
     };
-    let config = builder.with_single_cert(chain, private).map_err(|why| match why {
-        rustls::Error::InconsistentKeys(_) => {
-            error(key, format_args!("this is not the key of the certificate in {}", certificate.display()))
-        }
-        why => error(key, why),
-    });
-    let mut config = config?;
+    let mut config = builder.with_cert_resolver(Arc::new(own));
     config.alpn_protocols = vec![b"h2".to_vec(), b"http/1.1".to_vec()];
     Ok(Arc::new(config))
+}
+
+/// The gateway's certificates and key. The TLS library would refuse a certificate of version 1 when it compares the two,
+/// although only clients have to judge that certificate.
+fn certified_key(files: &TlsFiles, protocols: &TlsProtocols) -> Result<CertifiedKey, TlsError> {
+    let TlsFiles { certificate, key, .. } = files;
+    let chain = certificates(certificate)?;
+    let text = read(key)?;
+    let private = PrivateKeyDer::from_pem_slice(&text).map_err(|_| {
+        if String::from_utf8_lossy(&text).contains("ENCRYPTED") {
+            return error(key, "the key has a passphrase; `openssl pkey -in KEY -out PLAIN` removes it");
+        }
+        error(key, missing("private key", "a certificate", || certificates(key).is_ok()))
+    })?;
+    let parsed =
+        Certificate::from_der(&chain[0]).map_err(|why| error(certificate, format_args!("no certificate: {why}")))?;
+    let end = parsed.tbs_certificate().validity().not_after;
+    if end.to_system_time() < SystemTime::now() {
+        return Err(error(certificate, format_args!("the certificate has expired at {end}")));
+    }
+    let private = protocols.provider().key_provider.load_private_key(private).map_err(|_| {
+        error(
+            key,
+            "the gateway takes keys for RSA with 2,048 to 8,192 bits, for P-256, P-384 and P-521, and for Ed25519",
+        )
+    })?;
+    let certified = parsed.tbs_certificate().subject_public_key_info().to_der().unwrap_or_default();
+    if private.public_key().is_some_and(|public| *public != *certified) {
+        return Err(error(key, format_args!("this is not the key of the certificate in {}", certificate.display())));
+    }
+    Ok(CertifiedKey::new(chain, private))
 }
 
 fn error(file: &Path, why: impl Display) -> TlsError {
@@ -183,14 +196,4 @@ fn certificates(file: &Path) -> Result<Vec<CertificateDer<'static>>, TlsError> {
 fn missing(wanted: &str, other: &str, has_other: impl FnOnce() -> bool) -> String {
     let instead = if has_other() { format!(", but {other}: are the files swapped?") } else { String::new() };
     format!("there is no {wanted} in PEM{instead}")
-}
-
-fn check_date(file: &Path, certificate: &CertificateDer<'_>) -> Result<(), TlsError> {
-    let parsed =
-        Certificate::from_der(certificate).map_err(|why| error(file, format_args!("no certificate: {why}")))?;
-    let end = parsed.tbs_certificate().validity().not_after;
-    if end.to_system_time() < SystemTime::now() {
-        return Err(error(file, format_args!("the certificate has expired at {end}")));
-    }
-    Ok(())
 }

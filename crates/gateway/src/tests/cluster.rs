@@ -247,3 +247,15 @@ async fn an_event_takes_less_than_twice_the_time_of_its_put() {
     }
     site.replicas.into_iter().for_each(stop);
 }
+
+/// The gateway has the TLS library built with TLS 1.2, for all who use that library in the same program.
+#[tokio::test]
+async fn replicas_speak_no_tls_1_2() {
+    let site = Site::start();
+    let _connected = site.connect().await;
+    let address = site.client().cluster().descriptor().replicas[0].address.clone();
+    let socket = tokio::net::TcpStream::connect(address).await.unwrap();
+    let client = super::tls::client(&rustls::version::TLS12, None);
+    let refused = client.connect("127.0.0.1".try_into().unwrap(), socket).await.unwrap_err();
+    assert!(refused.to_string().contains("ProtocolVersion"), "{refused}");
+}

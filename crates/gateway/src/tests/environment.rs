@@ -1,13 +1,13 @@
 //! Which of etcd's settings keep a gateway from starting.
 
 use super::tls::files;
-use crate::{Options, Tls, check_environment};
+use crate::{Options, check_environment};
 use std::sync::Arc;
 
 /// Whether a gateway at this address starts with this setting: without TLS, and with it.
 fn starts(setting: &str, address: &str) -> [bool; 2] {
     let (name, value) = setting.split_once('=').unwrap();
-    let tls = Arc::new(Tls::open(files("gateway.pem", "gateway.pem")).unwrap());
+    let tls = Arc::new(super::tls::open(files("gateway.pem", "gateway.pem")).unwrap());
     [None, Some(tls)].map(|tls| {
         let lookup = |wanted: &str| (wanted.strip_prefix("ETCD_") == Some(name)).then(|| value.to_owned());
         let checked = check_environment(lookup, &address.parse().unwrap(), &Options { tls, ..Options::default() });
@@ -29,10 +29,6 @@ fn a_restriction_is_kept_or_refused() {
         ("LISTEN_CLIENT_HTTP_URLS=http://127.0.0.1:2381", NEVER),
         ("AUTO_TLS=true", WITH_TLS),
         ("AUTO_TLS=false", ALWAYS),
-        ("TLS_MIN_VERSION=TLS1.3", ALWAYS),
-        ("TLS_MIN_VERSION=TLS1.4", NEVER),
-        ("TLS_MAX_VERSION=TLS1.2", NEVER),
-        ("TLS_MAX_VERSION=TLS1.3", ALWAYS),
         ("HOST_WHITELIST=localhost", WITH_TLS),
         ("HOST_WHITELIST=*", ALWAYS),
         ("ENABLE_GRPC_GATEWAY=false", NEVER),

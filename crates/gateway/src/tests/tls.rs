@@ -2,14 +2,19 @@
 
 use super::Served;
 use super::store::Memory;
-use crate::{ClientCertificates, Options, Tls, TlsFiles, serve};
+use crate::tls::{Refusal, RefusalLog};
+use crate::{ClientCertificates, Options, ProtocolsError, Tls, TlsFiles, TlsProtocols, TlsVersion, serve};
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, CertificateRevocationListDer, PrivateKeyDer, ServerName};
-use rustls::{ClientConfig, RootCertStore};
+use rustls::sign::{CertifiedKey, SingleCertAndKey};
+use rustls::version::{TLS12, TLS13};
+use rustls::{CipherSuite, ClientConfig, RootCertStore, SupportedProtocolVersion};
 use std::fs;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::time::Duration;
+use synod_etcd::Caller;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinSet;
@@ -24,23 +29,40 @@ pub(super) fn files(certificate: &str, key: &str) -> TlsFiles {
     TlsFiles { certificate: file(certificate), key: file(key), clients: None }
 }
 
-/// Reads a key over TLS, and returns the code of the response. `None` if there is none.
-async fn read(address: SocketAddr, certificate: Option<&str>, key: &str) -> Option<String> {
+pub(super) fn open(files: TlsFiles) -> Result<Tls, crate::TlsError> {
+    Tls::open(files, TlsProtocols::default())
+}
+
+/// A client that speaks one version, and shows the certificate in a file whatever that certificate is.
+pub(super) fn client(version: &'static SupportedProtocolVersion, certificate: Option<&str>) -> TlsConnector {
     let mut roots = RootCertStore::empty();
     roots.add(CertificateDer::from_pem_file(file("authority.pem")).unwrap()).unwrap();
     let provider = Arc::new(rustls::crypto::aws_lc_rs::default_provider());
-    let config = ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions().unwrap();
+    let config = ClientConfig::builder_with_provider(provider.clone()).with_protocol_versions(&[version]).unwrap();
     let config = config.with_root_certificates(roots);
-    let config = match certificate.map(file) {
+    TlsConnector::from(Arc::new(match certificate.map(file) {
         None => config.with_no_client_auth(),
         Some(file) => {
-            let certificate = CertificateDer::from_pem_file(&file).unwrap();
-            config.with_client_auth_cert(vec![certificate], PrivateKeyDer::from_pem_file(&file).unwrap()).unwrap()
+            let key = provider.key_provider.load_private_key(PrivateKeyDer::from_pem_file(&file).unwrap()).unwrap();
+            let shown = CertifiedKey::new(vec![CertificateDer::from_pem_file(&file).unwrap()], key);
+            config.with_client_cert_resolver(Arc::new(SingleCertAndKey::from(shown)))
         }
-    };
+    }))
+}
+
+/// What the gateway makes of a handshake: the cipher suite and the user, or the reason for its log.
+async fn shake(tls: &Tls, client: TlsConnector) -> Result<(CipherSuite, Option<Caller>), String> {
+    let (near, far) = tokio::io::duplex(1 << 16);
+    let (accepted, _client) = tokio::join!(tls.accept(near), client.connect("127.0.0.1".try_into().unwrap(), far));
+    let (stream, user) = accepted.map_err(|refusal| refusal.unwrap().to_string())?;
+    Ok((stream.get_ref().1.negotiated_cipher_suite().unwrap().suite(), user))
+}
+
+/// Reads a key over TLS, and returns the code of the response. `None` if there is none.
+pub(super) async fn read(address: SocketAddr, certificate: Option<&str>, key: &str) -> Option<String> {
     let name = ServerName::from(address.ip());
     let socket = TcpStream::connect(address).await.unwrap();
-    let mut stream = TlsConnector::from(Arc::new(config)).connect(name, socket).await.ok()?;
+    let mut stream = client(&TLS13, certificate).connect(name, socket).await.ok()?;
     let (length, mut text) = (key.len() + 10, String::new());
     let request =
         format!("POST /v3/kv/range HTTP/1.0\r\nhost: x\r\ncontent-length: {length}\r\n\r\n{{\"key\":\"{key}\"}}");
@@ -54,7 +76,7 @@ async fn a_certificate_names_the_user() {
     let store = Arc::new(Memory::default());
     Served::with(store.clone()).await.with_users().await;
     let clients = ClientCertificates { authorities: file("authority.pem"), name_users: true, revoked: None };
-    let tls = Tls::open(TlsFiles { clients: Some(clients), ..files("gateway.pem", "gateway.pem") }).unwrap();
+    let tls = open(TlsFiles { clients: Some(clients), ..files("gateway.pem", "gateway.pem") }).unwrap();
     let options = Options { tls: Some(Arc::new(tls)), ..Options::default() };
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let (address, mut task) = (listener.local_addr().unwrap(), JoinSet::new());
@@ -74,7 +96,7 @@ async fn a_revoked_certificate_is_refused_from_the_next_handshake_on_and_all_are
     let list = folder.path().join("list");
     let clients =
         ClientCertificates { authorities: file("authority.pem"), name_users: false, revoked: Some(list.clone()) };
-    let open = || Tls::open(TlsFiles { clients: Some(clients.clone()), ..files("gateway.pem", "gateway.pem") });
+    let open = || open(TlsFiles { clients: Some(clients.clone()), ..files("gateway.pem", "gateway.pem") });
     fs::copy(file("authority.pem"), &list).unwrap();
     assert!(open().unwrap_err().to_string().contains("list: no CRL"));
     let [nobody, ann] = ["revokes-nobody.crl", "revokes-ann.crl"].map(|name| fs::read(file(name)).unwrap());
@@ -114,7 +136,94 @@ fn what_is_wrong_with_a_file_is_said_before_anybody_connects() {
         ("missing.pem", "gateway.pem", "missing.pem: No such file"),
         ("../tls.rs", "gateway.pem", "there is no certificate in PEM"),
     ] {
-        let error = Tls::open(files(certificate, key)).unwrap_err().to_string();
+        let error = open(files(certificate, key)).unwrap_err().to_string();
         assert!(error.contains(wanted), "{error}");
     }
+}
+
+#[tokio::test]
+async fn versions_and_cipher_suites_are_those_that_were_asked_for() {
+    use CipherSuite::TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384 as AES;
+    use CipherSuite::TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305_SHA256 as CHACHA;
+    use TlsVersion::{V1_2, V1_3};
+    let (chacha, cbc) = ("TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305", "TLS_ECDHE_ECDSA_WITH_AES_128_CBC_SHA");
+    let protocols = |versions, suites: &[&str]| {
+        TlsProtocols::new(versions, &suites.iter().map(ToString::to_string).collect::<Vec<_>>())
+    };
+    for (versions, suites, of_tls12, speaks_tls13) in [
+        (V1_2..=V1_3, &[][..], Ok(AES), true),
+        (V1_2..=V1_2, &[], Ok(AES), false),
+        (V1_3..=V1_3, &[], Err("--tls-min-version"), true),
+        (V1_2..=V1_3, &[cbc, chacha], Ok(CHACHA), true),
+        (V1_2..=V1_3, &[cbc], Err("--tls-min-version"), true),
+        (V1_2..=V1_3, &["TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256"], Err("--cipher-suites"), true),
+    ] {
+        let tls = Tls::open(files("gateway.pem", "gateway.pem"), protocols(versions, suites).unwrap()).unwrap();
+        match (shake(&tls, client(&TLS12, None)).await, of_tls12) {
+            (Ok((suite, _)), Ok(expected)) => assert_eq!(suite, expected),
+            (Err(why), Err(word)) => assert!(why.contains(word), "{why}"),
+            other => panic!("{suites:?}: {other:?}"),
+        }
+        assert_eq!(shake(&tls, client(&TLS13, None)).await.is_ok(), speaks_tls13, "{suites:?}");
+    }
+    assert_eq!(protocols(V1_3..=V1_2, &[]).unwrap_err(), ProtocolsError::EmptyRange);
+    assert_eq!(protocols(V1_2..=V1_2, &[cbc]).unwrap_err(), ProtocolsError::NoCipherSuite);
+}
+
+/// `self-signed.pem` has issued the other certificates, except `ann.pem` and `outdated.pem`, which signs itself, too.
+#[tokio::test]
+async fn certificates_of_plain_openssl_commands_are_accepted_or_refused_with_their_cause() {
+    let folder = tempfile::tempdir().unwrap();
+    let authorities = folder.path().join("trusted");
+    fs::write(&authorities, ["self-signed.pem", "outdated.pem"].map(|name| fs::read(file(name)).unwrap()).concat())
+        .unwrap();
+    let clients = Some(ClientCertificates { authorities, name_users: true, revoked: None });
+    let tls = open(TlsFiles { clients, ..files("gateway.pem", "gateway.pem") }).unwrap();
+    for version in [&TLS12, &TLS13] {
+        for name in ["self-signed", "reissued"] {
+            let (_, user) = shake(&tls, client(version, Some(&format!("{name}.pem")))).await.unwrap();
+            assert_eq!(user, Some(Caller::User { name: name.to_owned(), login: None }));
+        }
+        for (certificate, cause) in [
+            (Some("version-1.pem"), "version 1, which the gateway cannot check; this makes a good one: printf"),
+            (Some("sub-authority.pem"), "(CA:TRUE)"),
+            (Some("outdated.pem"), "not valid at this time"),
+            (Some("server-only.pem"), "lacks clientAuth"),
+            (Some("ann.pem"), "from no authority"),
+            (None, "shows no certificate"),
+        ] {
+            let why = shake(&tls, client(version, certificate)).await.unwrap_err();
+            assert!(why.contains(cause), "{certificate:?}: {why}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn the_gateways_own_certificate_is_for_clients_to_judge() {
+    let tls = open(files("version-1.pem", "version-1.pem")).unwrap();
+    assert!(shake(&tls, client(&TLS13, None)).await.unwrap_err().contains("subjectAltName of --cert-file"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_client_without_tls_or_too_slow_is_a_refusal_and_a_probe_of_the_port_is_none() {
+    let tls = open(files("gateway.pem", "gateway.pem")).unwrap();
+    let refusal = async |sent: &[u8]| {
+        let (near, mut far) = tokio::io::duplex(1 << 16);
+        far.write_all(sent).await.unwrap();
+        let _open = (!sent.is_empty()).then_some(far);
+        tls.accept(near).await.unwrap_err()
+    };
+    assert!(matches!(refusal(b"GET /health HTTP/1.1\r\n\r\n").await, Some(Refusal::NoTls)));
+    assert!(matches!(refusal(b"\x16\x03").await, Some(Refusal::Slow)));
+    assert!(refusal(b"").await.is_none());
+}
+
+#[tokio::test(start_paused = true)]
+async fn each_kind_of_refusal_has_its_own_turn_in_the_log() {
+    let (log, broken) = (RefusalLog::default(), open(files("missing.pem", "missing.pem")).unwrap_err());
+    let refusals = [Refusal::Revoked("1".into()), Refusal::Revoked("2".into()), Refusal::BrokenList(broken)];
+    let turns = || refusals.each_ref().map(|refusal| log.take_turn(refusal));
+    assert_eq!([turns(), turns()], [[true, false, true], [false; 3]]);
+    tokio::time::advance(Duration::from_secs(10)).await;
+    assert_eq!(turns(), [true, false, true]);
 }

@@ -1,7 +1,8 @@
 //! Certificate revocation lists (CRLs), with etcd's rule: a client is refused if it shows a certificate whose serial
 //! number is listed. The file is the operator's, so neither the issuer, the signature nor the dates of a list count.
 
-use super::{TlsError, error, read};
+use super::{Refusal, TlsError, error, read};
+use rustls::CertificateError;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, CertificateRevocationListDer};
 use std::path::Path;
@@ -11,14 +12,14 @@ use x509_cert::der::Decode;
 use x509_cert::serial_number::SerialNumber;
 
 /// Refuses a client that shows a revoked certificate, and any client if that cannot be told.
-pub(super) fn check(file: &Path, chain: &[CertificateDer<'_>]) -> Result<(), TlsError> {
-    let revoked = read_list(file)?;
+pub(super) fn check(file: &Path, chain: &[CertificateDer<'_>]) -> Result<(), Refusal> {
+    let revoked = read_list(file).map_err(Refusal::BrokenList)?;
     for certificate in chain {
-        let certificate = Certificate::from_der(certificate)
-            .map_err(|why| error(file, format_args!("the serial number of a certificate cannot be read: {why}")))?;
+        let certificate =
+            Certificate::from_der(certificate).map_err(|_| Refusal::Certificate(CertificateError::BadEncoding))?;
         let serial = certificate.tbs_certificate().serial_number();
         if revoked.contains(serial) {
-            return Err(error(file, format_args!("the certificate with the serial number {serial} is revoked")));
+            return Err(Refusal::Revoked(serial.to_string()));
         }
     }
     Ok(())

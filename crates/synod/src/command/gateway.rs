@@ -14,7 +14,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 use synod_gateway::{Address, ClientCertificates, Cluster, Listener, Options, ServeError, Tls, TlsFiles};
-use synod_gateway::{check_environment, serve};
+use synod_gateway::{TlsProtocols, TlsVersion, check_environment, serve};
 use synod_node::ClientFolder;
 use synod_node::genesis::replica_clients;
 
@@ -53,6 +53,15 @@ pub(crate) struct Gateway {
     /// Refuse clients whose certificates this revocation list names, in DER or PEM
     #[arg(long, value_name = "FILE", env = unless_empty("ETCD_CLIENT_CRL_FILE"))]
     client_crl_file: Option<PathBuf>,
+    /// The oldest version of TLS to speak: TLS1.2 or TLS1.3
+    #[arg(long, value_name = "VERSION", env = unless_empty("ETCD_TLS_MIN_VERSION"), default_value = "TLS1.2")]
+    tls_min_version: TlsVersion,
+    /// The newest version of TLS to speak
+    #[arg(long, value_name = "VERSION", env = unless_empty("ETCD_TLS_MAX_VERSION"), default_value = "TLS1.3")]
+    tls_max_version: TlsVersion,
+    /// Speak TLS 1.2 only with these cipher suites, separated by commas
+    #[arg(long, value_name = "NAMES", env = unless_empty("ETCD_CIPHER_SUITES"), value_delimiter = ',')]
+    cipher_suites: Vec<String>,
     /// How many seconds a user stays logged in after its latest call
     #[arg(long, value_name = "SECONDS", env = unless_empty("ETCD_AUTH_TOKEN_TTL"), default_value_t = 24 * 3600)]
     auth_token_ttl: u64,
@@ -136,8 +145,11 @@ impl Gateway {
         }
         let name_users = self.client_cert_auth;
         let clients = authorities.map(|authorities| ClientCertificates { authorities, name_users, revoked });
+        let protocols = TlsProtocols::new(self.tls_min_version..=self.tls_max_version, &self.cipher_suites);
+        let protocols = protocols.map_err(|error| Failure::new(Cause::Configuration, error))?;
         let files = self.cert_file.clone().zip(self.key_file.clone());
-        let tls = files.map(|(certificate, key)| Tls::open(TlsFiles { certificate, key, clients }).map(Arc::new));
+        let tls =
+            files.map(|(certificate, key)| Tls::open(TlsFiles { certificate, key, clients }, protocols).map(Arc::new));
         Ok(Options {
             is_shared: self.shared,
             token_lifetime: Duration::from_secs(self.auth_token_ttl),
