@@ -9,6 +9,7 @@ pub(crate) mod codec;
 mod election;
 mod keys;
 mod lease;
+pub(crate) mod limits;
 mod maintenance;
 mod queue;
 mod stream;
@@ -29,7 +30,6 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 use synod_etcd::Caller;
-use synod_kernel::request::MAX_REQUEST_BYTES;
 use tokio::time::{Instant, timeout};
 use tokio_stream::Stream;
 use tonic::body::Body;
@@ -39,10 +39,7 @@ use tonic::{Code, Request, Response, Status, Streaming};
 use tonic_prost::ProstCodec;
 use vouched::Needs;
 
-/// Bytes of a message from a client, at most: the largest operation, and what etcd allows for its wrapping.
-pub(crate) const MESSAGE_BYTES_MAX: usize = MAX_REQUEST_BYTES + (512 << 10);
-
-/// The same in a stream. These messages have keys and no values.
+/// Bytes of a message in a stream, at most. These messages have keys and no values.
 const STREAM_MESSAGE_BYTES_MAX: usize = 16 << 10;
 
 /// How long the message of a call may take to arrive.
@@ -72,7 +69,13 @@ pub(crate) async fn answer(gateway: Arc<Gateway>, request: http::Request<Body>) 
         }
         "/etcdserverpb.KV/Put" => call.unary(keys::put).await,
         "/etcdserverpb.KV/DeleteRange" => call.unary(keys::delete_range).await,
-        "/etcdserverpb.KV/Txn" => call.unary(keys::txn).await,
+        "/etcdserverpb.KV/Txn" => {
+            let txn = async |gateway: Arc<Gateway>, request| {
+                limits::check_txn(&gateway.options, &request)?;
+                keys::txn(gateway, request).await
+            };
+            call.unary(txn).await
+        }
         "/etcdserverpb.KV/Compact" => call.unary(keys::compact).await,
         "/etcdserverpb.Watch/Watch" => call.following(watches::watch).await,
         "/etcdserverpb.Lease/LeaseGrant" => call.unary(lease::grant).await,
@@ -164,13 +167,14 @@ impl Call {
         let deadline = headers.get("grpc-timeout").and_then(|value| patience(value.to_str().ok()?));
         let admitted = Needs::of(headers).check(&gateway);
         let charge = memory::charge_of(&request);
-        serve(Raw, MESSAGE_BYTES_MAX, memory::charged(request), move |requests| {
+        let bytes_max = limits::message_bytes_max(&gateway.options);
+        serve(Raw, bytes_max, memory::charged(request), move |requests| {
             Box::pin(async move {
                 let begun = Instant::now();
                 let answer = async {
                     admitted?;
                     // In this order, or those who send nothing would take the turns of all others.
-                    let request = only(requests).await?;
+                    let request = only(requests, bytes_max).await?;
                     let permit = gateway.calls.acquire().await.expect("nobody closes it");
                     let _permit = (!is_patient).then_some(permit);
                     // Any other call may write, and its client must hear of that.
@@ -241,14 +245,14 @@ async fn serve<C: Codec>(
 }
 
 /// The only message of a stream.
-async fn only(mut requests: Streaming<Bytes>) -> Result<Bytes, Status> {
+async fn only(mut requests: Streaming<Bytes>, bytes_max: usize) -> Result<Bytes, Status> {
     let late = || Status::deadline_exceeded("synod: the message took too long to arrive");
     match timeout(ARRIVAL_TIMEOUT, requests.message()).await.map_err(|_| late())? {
         Ok(Some(request)) => Ok(request),
         Ok(None) => Err(Status::internal("synod: the request has no message")),
         // The one error of this kind is that of a message beyond the limit. etcd has another code for it.
         Err(status) if status.code() == Code::OutOfRange => {
-            Err(Status::resource_exhausted(format!("grpc: received message larger than max ({MESSAGE_BYTES_MAX})")))
+            Err(Status::resource_exhausted(format!("grpc: received message larger than max ({bytes_max})")))
         }
         Err(status) => Err(status),
     }

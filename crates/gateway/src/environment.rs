@@ -10,8 +10,7 @@ use crate::{Address, Options};
 use std::net::{IpAddr, Ipv4Addr};
 
 /// Limits of resources, which keep nobody out. The gateway and the cluster have their own.
-const LIMITS: [&str; 4] =
-    ["ETCD_MAX_REQUEST_BYTES", "ETCD_MAX_TXN_OPS", "ETCD_MAX_CONCURRENT_STREAMS", "ETCD_QUOTA_BACKEND_BYTES"];
+const LIMITS: [&str; 2] = ["ETCD_MAX_CONCURRENT_STREAMS", "ETCD_QUOTA_BACKEND_BYTES"];
 
 /// A setting of etcd that the gateway would not keep.
 #[derive(Clone, Debug, thiserror::Error)]

@@ -19,6 +19,8 @@ use synod_etcd::{
     Answer, AuthRequest, AuthResponse, Caller, Error, KeyRange, Operation, RangeRequest, RangeResponse, Request,
     RequestOp, Revision, TxnRequest,
 };
+use synod_kernel::Encode;
+use synod_kernel::request::MAX_REQUEST_BYTES;
 use tokio::sync::{Semaphore, watch};
 use tokio::time::{sleep, timeout};
 use tonic::Status;
@@ -64,7 +66,7 @@ pub(crate) struct Gateway {
     pub(crate) refusals: Arc<RefusalLog>,
     /// Tells watches that users or roles have changed.
     pub(crate) rights: Arc<watch::Sender<()>>,
-    pub(crate) options: Options,
+    pub(crate) options: Arc<Options>,
     /// Where it listens.
     pub(crate) address: Address,
     /// Whose rights count; `None` for those of the gateway itself.
@@ -83,7 +85,7 @@ impl Gateway {
             refusals: Arc::default(),
             tokens: Arc::new(Tokens::new(backend.secret(), options.token_lifetime)),
             backend,
-            options,
+            options: Arc::new(options.within_limits()),
             address,
             caller: None,
         }
@@ -129,6 +131,7 @@ impl Gateway {
         // and one that was sent ends with another error.
         let is_read_only = operation.is_read_only();
         if !is_read_only {
+            self.check_size(&operation)?;
             self.quorum_is_there().await?;
         }
         let request = Request { caller: self.caller.clone(), operation };
@@ -142,6 +145,13 @@ impl Gateway {
             Ok(Err(error)) => Err(unanswered(error)),
             Err(_) => Err(timed_out()),
         }
+    }
+
+    /// Holds a client's write to the operator's limit. The backend checks the cluster's limit by itself.
+    fn check_size(&self, operation: &Operation) -> Result<(), Status> {
+        let limit = self.options.request_bytes_max;
+        let is_too_large = self.caller.is_some() && limit < MAX_REQUEST_BYTES && operation.to_bytes().len() > limit;
+        if is_too_large { Err(refused(Error::RequestTooLarge)) } else { Ok(()) }
     }
 
     /// Has an operation executed that changes nothing, in an old state if no new one can be had.

@@ -108,6 +108,7 @@ async fn accept_all(
     tasks.spawn(async move { leases.leases.run().await });
     let rights = gateway.clone();
     tasks.spawn(async move { rights.follow_rights().await });
+    tasks.spawn(crate::compaction::run(gateway.itself()));
     let mut warned = None;
     let mut warn = |why: &dyn Display| {
         if warned.is_none_or(|at: Instant| at.elapsed() >= WARNING_INTERVAL) {

@@ -16,7 +16,9 @@ mod api;
 mod backend;
 mod calls;
 mod cluster;
+mod compaction;
 mod connections;
+mod duration;
 mod environment;
 mod gateway;
 mod http;
@@ -24,6 +26,7 @@ mod leases;
 mod listener;
 mod memory;
 mod metrics;
+mod options;
 mod passwords;
 mod requests;
 mod responses;
@@ -33,35 +36,16 @@ mod watches;
 
 pub use backend::{Answered, Backend, CallError};
 pub use cluster::{Cluster, FallenBehind};
+pub use compaction::{Compaction, CompactionError, CompactionMode};
+pub use duration::{NoDuration, parse_duration};
 pub use environment::{Unsupported, check_environment};
 pub use http::{ServeError, serve};
 pub use listener::{Address, Listener, NoAddress};
+pub use options::Options;
 pub use tls::{ClientCertificates, ProtocolsError, Tls, TlsError, TlsFiles, TlsProtocols, TlsVersion};
-
-use std::sync::Arc;
-use std::time::Duration;
 
 /// The release of etcd that the gateway behaves like. Clients decide by it what they ask for.
 pub const ETCD_VERSION: &str = "3.6.11";
-
-/// The options of a gateway.
-#[derive(Clone, Debug)]
-pub struct Options {
-    /// Whether other machines may use the gateway. They then trust it as they would trust a single server of etcd, and
-    /// without TLS what they send can be read on the way. If this is `false`, [`serve`] refuses an address that others
-    /// can reach.
-    pub is_shared: bool,
-    /// How long a login lasts after its latest use.
-    pub token_lifetime: Duration,
-    /// Has clients speak TLS.
-    pub tls: Option<Arc<Tls>>,
-}
-
-impl Default for Options {
-    fn default() -> Self {
-        Self { is_shared: false, token_lifetime: Duration::from_secs(24 * 3600), tls: None }
-    }
-}
 
 #[cfg(test)]
 mod tests;

@@ -4,12 +4,14 @@
 mod auth;
 mod calls;
 mod cluster;
+mod compaction;
 mod crowd;
 mod environment;
 mod etcdctl;
 mod json;
 mod maintenance;
 mod misuse;
+mod options;
 mod room;
 mod store;
 mod tls;

@@ -4,7 +4,7 @@
 
 use crate::api::DESCRIPTORS;
 use crate::calls::codec::Raw;
-use crate::calls::{self, ARRIVAL_TIMEOUT, MESSAGE_BYTES_MAX};
+use crate::calls::{self, ARRIVAL_TIMEOUT, limits};
 use crate::gateway::Gateway;
 use crate::memory;
 use crate::responses::refused;
@@ -19,13 +19,14 @@ use serde_json::json;
 use std::convert::Infallible;
 use std::sync::{Arc, LazyLock};
 use synod_etcd::Error;
+use synod_kernel::request::MAX_REQUEST_BYTES;
 use tokio::time::timeout;
 use tokio_stream::StreamExt;
 use tonic::body::Body;
 use tonic::{Code, Status, Streaming};
 
 /// Bytes of a request, at most: keys and values take a third more than in a message.
-const BODY_BYTES_MAX: usize = 2 * MESSAGE_BYTES_MAX;
+const BODY_BYTES_MAX: usize = 2 * (MAX_REQUEST_BYTES + limits::WRAPPING_BYTES);
 /// Objects and elements in a request, at most: several times as many as the largest transaction has. Each takes a
 /// hundred times the memory and the time of a byte in a key.
 const PARTS_MAX: usize = 32 * synod_etcd::MAX_TXN_TOTAL;

@@ -52,6 +52,11 @@ impl Memory {
         !self.is_down.load(Ordering::Relaxed)
     }
 
+    /// Lets the replicas come back.
+    pub(super) fn resume(&self) {
+        self.is_down.store(false, Ordering::Relaxed);
+    }
+
     /// Lets the replicas vanish.
     pub(super) fn stop(&self) {
         self.is_down.store(true, Ordering::Relaxed);

@@ -13,10 +13,9 @@ use std::future::ready;
 use std::sync::Arc;
 use std::time::Duration;
 use synod_etcd::{Caller, Error, Event, EventKind, KeyRange, MAX_TXN_OPERATIONS, Revision};
-use synod_kernel::request::MAX_REQUEST_BYTES;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
-use tokio::time::{Instant, interval_at, sleep};
+use tokio::time::{Instant, MissedTickBehavior, interval_at, sleep};
 use tokio_stream::Stream;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Code, Status, Streaming};
@@ -25,8 +24,6 @@ use tonic::{Code, Status, Streaming};
 const ANSWERS_MAX: usize = 4;
 /// Bytes of the bounds of a watch, at most. Keys are shorter.
 const BOUNDS_BYTES_MAX: usize = 4096;
-/// How often a quiet watch says how far it has come, if its client wants to know.
-const REPORT: Duration = Duration::from_secs(600);
 /// How often it is asked whether a client may read keys, until there is an answer.
 const ASK_AGAIN: Duration = Duration::from_secs(1);
 /// The id in answers about no watch or all of them.
@@ -102,7 +99,9 @@ impl Watches {
 
     async fn serve(&mut self, requests: &mut Streaming<pb::WatchRequest>) -> Result<std::convert::Infallible, Status> {
         let mut heads = self.gateway.feed.head();
-        let mut reports = interval_at(Instant::now() + REPORT, REPORT);
+        let interval = self.gateway.options.progress_interval;
+        let mut reports = interval_at(Instant::now() + interval, interval);
+        reports.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let mut changes = self.gateway.rights.subscribe();
         let mut has_more = true;
         loop {
@@ -362,7 +361,8 @@ impl Watches {
             return Ok(());
         }
         watch.is_quiet = false;
-        let parts = if watch.fragment { fragments(events) } else { vec![events] };
+        let parts =
+            if watch.fragment { fragments(events, self.gateway.options.request_bytes_max) } else { vec![events] };
         let revision = Revision::new(batch.next.get() - 1);
         let last = parts.len() - 1;
         for (index, events) in parts.into_iter().enumerate() {
@@ -392,11 +392,11 @@ fn reason(status: &Status) -> String {
 }
 
 /// Parts of events that are no larger than a request can be, unless a single event is.
-fn fragments(events: Vec<mvccpb::Event>) -> Vec<Vec<mvccpb::Event>> {
+fn fragments(events: Vec<mvccpb::Event>, bytes_max: usize) -> Vec<Vec<mvccpb::Event>> {
     let (mut parts, mut bytes) = (vec![Vec::new()], 0);
     for event in events {
         let size = event.encoded_len();
-        if bytes + size > MAX_REQUEST_BYTES && bytes > 0 {
+        if bytes + size > bytes_max && bytes > 0 {
             parts.push(Vec::new());
             bytes = 0;
         }

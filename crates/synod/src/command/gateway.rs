@@ -14,7 +14,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 use synod_gateway::{Address, ClientCertificates, Cluster, Listener, Options, ServeError, Tls, TlsFiles};
-use synod_gateway::{TlsProtocols, TlsVersion, check_environment, serve};
+use synod_gateway::{Compaction, CompactionMode, TlsProtocols, TlsVersion, check_environment, parse_duration, serve};
 use synod_node::ClientFolder;
 use synod_node::genesis::replica_clients;
 
@@ -65,6 +65,28 @@ pub(crate) struct Gateway {
     /// How many seconds a user stays logged in after its latest call
     #[arg(long, value_name = "SECONDS", env = unless_empty("ETCD_AUTH_TOKEN_TTL"), default_value_t = 24 * 3600)]
     auth_token_ttl: u64,
+    /// Compact the store, and keep so much history: hours, a duration such as 30m, or revisions; 0 for no compaction
+    #[arg(long, value_name = "RETENTION", env = unless_empty("ETCD_AUTO_COMPACTION_RETENTION"), default_value = "0")]
+    auto_compaction_retention: String,
+    /// What the retention measures: periodic for time, or revision
+    #[arg(long, value_name = "MODE", env = unless_empty("ETCD_AUTO_COMPACTION_MODE"), default_value = "periodic")]
+    auto_compaction_mode: CompactionMode,
+    /// How often a quiet watch hears how far the store has come, if it asks for that [default: 10m]
+    #[arg(long, value_name = "DURATION", value_parser = parse_duration)]
+    #[arg(env = unless_empty("ETCD_WATCH_PROGRESS_NOTIFY_INTERVAL"))]
+    watch_progress_notify_interval: Option<Duration>,
+    /// The name of --watch-progress-notify-interval before etcd 3.6
+    #[arg(long, value_name = "DURATION", value_parser = parse_duration, hide_short_help = true)]
+    #[arg(env = unless_empty("ETCD_EXPERIMENTAL_WATCH_PROGRESS_NOTIFY_INTERVAL"))]
+    experimental_watch_progress_notify_interval: Option<Duration>,
+    /// Refuse transactions with more operations; the cluster's own limit holds in any case
+    #[arg(long, value_name = "COUNT", env = unless_empty("ETCD_MAX_TXN_OPS"))]
+    #[arg(default_value_t = Options::default().txn_operations_max)]
+    max_txn_ops: usize,
+    /// Refuse writes with more bytes; the cluster's own limit holds in any case
+    #[arg(long, value_name = "BYTES", env = unless_empty("ETCD_MAX_REQUEST_BYTES"))]
+    #[arg(default_value_t = Options::default().request_bytes_max)]
+    max_request_bytes: usize,
     /// The format of the log
     #[arg(long, value_name = "FORMAT", default_value_t = LogFormat::Text)]
     pub(crate) log_format: LogFormat,
@@ -150,10 +172,29 @@ impl Gateway {
         let files = self.cert_file.clone().zip(self.key_file.clone());
         let tls =
             files.map(|(certificate, key)| Tls::open(TlsFiles { certificate, key, clients }, protocols).map(Arc::new));
+        let retention = &self.auto_compaction_retention;
+        let compaction = Compaction::parse(self.auto_compaction_mode, retention).map_err(|error| {
+            Failure::new(Cause::Usage, format_args!("--auto-compaction-retention is {retention:?}: {error}"))
+        })?;
         Ok(Options {
             is_shared: self.shared,
             token_lifetime: Duration::from_secs(self.auth_token_ttl),
             tls: tls.transpose().map_err(|error| Failure::new(Cause::Configuration, error))?,
+            compaction,
+            progress_interval: self.progress_interval()?,
+            txn_operations_max: self.max_txn_ops,
+            request_bytes_max: self.max_request_bytes,
         })
+    }
+
+    fn progress_interval(&self) -> Result<Duration, Failure> {
+        match (self.watch_progress_notify_interval, self.experimental_watch_progress_notify_interval) {
+            (Some(new), Some(old)) if new != old => {
+                let sentence = "--watch-progress-notify-interval and its old name, which begins with --experimental, \
+                                have different values: give only one of the two options or their variables";
+                Err(Failure::new(Cause::Usage, sentence))
+            }
+            (new, old) => Ok(new.or(old).unwrap_or(Options::default().progress_interval)),
+        }
     }
 }

@@ -1,0 +1,73 @@
+//! The options of a gateway, with etcd's defaults.
+
+use crate::{Compaction, Tls};
+use std::sync::Arc;
+use std::time::Duration;
+use synod_etcd::MAX_TXN_OPERATIONS;
+use synod_kernel::request::MAX_REQUEST_BYTES;
+
+/// etcd's default for [`Options::progress_interval`].
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(600);
+/// The shortest one that etcd takes.
+const PROGRESS_INTERVAL_MIN: Duration = Duration::from_millis(100);
+
+/// The options of a gateway.
+#[derive(Clone, Debug)]
+pub struct Options {
+    /// Whether other machines may use the gateway. They then trust it as they would trust a single server of etcd, and
+    /// without TLS what they send can be read on the way. If this is `false`, [`serve`](crate::serve) refuses an address
+    /// for clients that others can reach.
+    pub is_shared: bool,
+    /// How long a login lasts after its latest use.
+    pub token_lifetime: Duration,
+    /// Has clients speak TLS.
+    pub tls: Option<Arc<Tls>>,
+    /// How much history the gateway leaves in the store. With `None` only clients compact.
+    pub compaction: Option<Compaction>,
+    /// How often a quiet watch says how far it has come, if its client wants to know. Zero stands for the default.
+    pub progress_interval: Duration,
+    /// Comparisons or operations in one list of a transaction, at most. The cluster's own limit holds in any case.
+    pub txn_operations_max: usize,
+    /// Bytes of a request that writes, at most. The cluster's own limit holds in any case.
+    pub request_bytes_max: usize,
+}
+
+impl Default for Options {
+    fn default() -> Self {
+        Self {
+            is_shared: false,
+            token_lifetime: Duration::from_secs(24 * 3600),
+            tls: None,
+            compaction: None,
+            progress_interval: PROGRESS_INTERVAL,
+            txn_operations_max: 128,
+            request_bytes_max: 1536 << 10,
+        }
+    }
+}
+
+impl Options {
+    /// The nearest options that the gateway and the cluster can keep. The log warns of each difference.
+    pub(crate) fn within_limits(self) -> Self {
+        let at_most = |option: &str, wanted: usize, limit: usize| {
+            if wanted > limit {
+                tracing::warn!("{option} is {wanted}, but the cluster takes {limit} at most: that limit holds");
+            }
+            wanted.min(limit)
+        };
+        let progress_interval = match self.progress_interval {
+            Duration::ZERO => PROGRESS_INTERVAL,
+            wanted if wanted < PROGRESS_INTERVAL_MIN => {
+                tracing::warn!("--watch-progress-notify-interval is raised to its minimum, {PROGRESS_INTERVAL_MIN:?}");
+                PROGRESS_INTERVAL_MIN
+            }
+            wanted => wanted,
+        };
+        Self {
+            progress_interval,
+            txn_operations_max: at_most("--max-txn-ops", self.txn_operations_max, MAX_TXN_OPERATIONS),
+            request_bytes_max: at_most("--max-request-bytes", self.request_bytes_max, MAX_REQUEST_BYTES),
+            ..self
+        }
+    }
+}
