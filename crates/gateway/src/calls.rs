@@ -37,7 +37,7 @@ use tonic::codec::Codec;
 use tonic::server::{Grpc, StreamingService};
 use tonic::{Code, Request, Response, Status, Streaming};
 use tonic_prost::ProstCodec;
-use vouched::Needs;
+use vouched::{Guarded, Needs};
 
 /// Bytes of a message in a stream, at most. These messages have keys and no values.
 const STREAM_MESSAGE_BYTES_MAX: usize = 16 << 10;
@@ -80,12 +80,12 @@ pub(crate) async fn answer(gateway: Arc<Gateway>, request: http::Request<Body>) 
         "/etcdserverpb.Watch/Watch" => call.following(watches::watch).await,
         "/etcdserverpb.Lease/LeaseGrant" => call.unary(lease::grant).await,
         "/etcdserverpb.Lease/LeaseRevoke" => call.unary(lease::revoke).await,
-        "/etcdserverpb.Lease/LeaseKeepAlive" => call.streaming(lease::keep_alive).await,
+        "/etcdserverpb.Lease/LeaseKeepAlive" => call.lasting(lease::keep_alive).await,
         "/etcdserverpb.Lease/LeaseTimeToLive" => call.unary(lease::time_to_live).await,
         "/etcdserverpb.Lease/LeaseLeases" => call.unary(lease::leases).await,
         "/etcdserverpb.Cluster/MemberList" => {
-            let url = admin::client_url(&call.gateway, &call.request);
-            call.unary(move |gateway, request| admin::member_list(gateway, request, url)).await
+            let urls = admin::client_urls(&call.gateway, &call.request);
+            call.unary(move |gateway, request| admin::member_list(gateway, request, urls)).await
         }
         "/etcdserverpb.Maintenance/Status" => call.unary(admin::status).await,
         "/etcdserverpb.Maintenance/Alarm" => call.unary(alarm::alarm).await,
@@ -101,7 +101,7 @@ pub(crate) async fn answer(gateway: Arc<Gateway>, request: http::Request<Body>) 
         "/v3electionpb.Election/Observe" => call.following(election::observe).await,
         "/v3electionpb.Election/Resign" => call.unary(election::resign).await,
         "/grpc.health.v1.Health/Check" => call.unary(admin::check).await,
-        "/grpc.health.v1.Health/Watch" => call.streaming(admin::watch_health).await,
+        "/grpc.health.v1.Health/Watch" => call.lasting(admin::watch_health).await,
         _ => refuse(&path).into_http(),
     }
 }
@@ -184,6 +184,7 @@ impl Call {
                         answer = method(gateway.clone(), request) => answer?,
                         // What it waits for was part of a history that is lost.
                         () = async { gateway.backend.falls_behind().await }, if is_patient => return Err(behind()),
+                        stopped = gateway.stopping.begins(), if is_patient => return Err(stopped),
                     };
                     let add = if may_write { Charge::overdraw } else { Charge::add };
                     charge.map_or(Ok(()), |charge| add(&charge, answer.len())).map(|()| answer)
@@ -199,7 +200,7 @@ impl Call {
         .await
     }
 
-    /// The same as [`Call::streaming`] for a client that takes silence to mean that nothing has changed.
+    /// The same as [`Call::lasting`] for a client that takes silence to mean that nothing has changed.
     async fn following<Q, A, F, S>(self, method: F) -> http::Response<Body>
     where
         Q: Message + Default + 'static,
@@ -208,7 +209,20 @@ impl Call {
         S: Stream<Item = Result<A, Status>> + Send + 'static,
     {
         let needs = Needs::of(self.request.headers());
-        self.streaming(move |gateway, requests| needs.guard(gateway.clone(), method(gateway, requests))).await
+        self.lasting(move |gateway, requests| needs.guard(gateway.clone(), method(gateway, requests))).await
+    }
+
+    /// The same as [`Call::streaming`] for a stream without an end of its own. It ends when the gateway stops.
+    async fn lasting<Q, A, F, S>(self, method: F) -> http::Response<Body>
+    where
+        Q: Message + Default + 'static,
+        A: Message + 'static,
+        F: FnOnce(Arc<Gateway>, Streaming<Q>) -> S + Send + 'static,
+        S: Stream<Item = Result<A, Status>> + Send + 'static,
+    {
+        let stopping = self.gateway.stopping.clone();
+        let stopped = Box::pin(async move { stopping.begins().await });
+        self.streaming(move |gateway, requests| Guarded::new(method(gateway, requests), stopped)).await
     }
 
     /// Answers a stream of messages with another one.

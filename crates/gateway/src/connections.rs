@@ -27,9 +27,14 @@ impl Activity {
         *self.called.lock().unwrap_or_else(PoisonError::into_inner) = Some(Instant::now());
     }
 
+    /// When the last call began.
+    pub(crate) fn called(&self) -> Option<Instant> {
+        *self.called.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
     /// The least is closed first.
     fn rank(&self) -> (Option<Instant>, Instant) {
-        (*self.called.lock().unwrap_or_else(PoisonError::into_inner), self.opened)
+        (self.called(), self.opened)
     }
 }
 

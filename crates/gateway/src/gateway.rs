@@ -4,11 +4,11 @@ use crate::Options;
 use crate::api::etcdserverpb as pb;
 use crate::backend::Backend;
 use crate::leases::Leases;
-use crate::listener::Address;
 use crate::memory::{self, Charge};
 use crate::metrics::Metrics;
 use crate::passwords::Passwords;
 use crate::responses::{behind, cut_off, no_leader, refused, timed_out, unanswered};
+use crate::stopping::Stopping;
 use crate::tls::RefusalLog;
 use crate::tokens::Tokens;
 use crate::watches::Feed;
@@ -67,14 +67,13 @@ pub(crate) struct Gateway {
     /// Tells watches that users or roles have changed.
     pub(crate) rights: Arc<watch::Sender<()>>,
     pub(crate) options: Arc<Options>,
-    /// Where it listens.
-    pub(crate) address: Address,
+    pub(crate) stopping: Stopping,
     /// Whose rights count; `None` for those of the gateway itself.
     pub(crate) caller: Option<Caller>,
 }
 
 impl Gateway {
-    pub(crate) fn new(backend: Arc<dyn Backend>, address: Address, options: Options) -> Self {
+    pub(crate) fn new(backend: Arc<dyn Backend>, options: Options, stopping: Stopping) -> Self {
         Self {
             feed: Arc::new(Feed::new(backend.clone())),
             leases: Arc::new(Leases::new(backend.clone())),
@@ -86,7 +85,7 @@ impl Gateway {
             tokens: Arc::new(Tokens::new(backend.secret(), options.token_lifetime)),
             backend,
             options: Arc::new(options.within_limits()),
-            address,
+            stopping,
             caller: None,
         }
     }

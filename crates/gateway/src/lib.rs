@@ -3,8 +3,9 @@
 //! etcd's clients believe the server that they talk to. So this one runs beside them, on a machine that they trust
 //! anyway, and believes no replica: [`Cluster`] accepts only answers that f+1 of them give.
 //!
-//! [`serve`] answers on one address: gRPC, the same calls as JSON below `/v3/`, and `/version`, `/health`, `/livez`,
-//! `/readyz` and `/metrics`. It behaves as the release of etcd that it names as its version, with these differences:
+//! [`serve`] answers on one address, and [`serve_until`] on several: gRPC, the same calls as JSON below `/v3/`, and
+//! `/version`, `/health`, `/livez`, `/readyz` and `/metrics`. The gateway behaves as the release of etcd that it names as
+//! its version, with these differences:
 //!
 //! * A serializable read is stale only if no quorum answers within a second, and it still takes f+1 replicas.
 //! * There is one member, the gateway itself, so that clients that look for others do not leave it. Replicas are
@@ -30,19 +31,23 @@ mod options;
 mod passwords;
 mod requests;
 mod responses;
+mod server;
+mod stopping;
 mod tls;
 mod tokens;
+mod url;
 mod watches;
 
 pub use backend::{Answered, Backend, CallError};
 pub use cluster::{Cluster, FallenBehind};
 pub use compaction::{Compaction, CompactionError, CompactionMode};
 pub use duration::{NoDuration, parse_duration};
-pub use environment::{Unsupported, check_environment};
-pub use http::{ServeError, serve};
+pub use environment::{Unsupported, check_variable};
 pub use listener::{Address, Listener, NoAddress};
 pub use options::Options;
+pub use server::{Endpoint, Endpoints, ServeError, serve, serve_until};
 pub use tls::{ClientCertificates, ProtocolsError, Tls, TlsError, TlsFiles, TlsProtocols, TlsVersion};
+pub use url::{ListenUrl, Url, UrlError};
 
 /// The release of etcd that the gateway behaves like. Clients decide by it what they ask for.
 pub const ETCD_VERSION: &str = "3.6.11";

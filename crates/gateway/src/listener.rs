@@ -1,12 +1,18 @@
 //! Where a gateway listens: on a port, or on a Unix socket, whose file says who may connect.
 
+use socket2::{SockRef, TcpKeepalive};
 use std::net::SocketAddr;
 use std::os::unix::fs::FileTypeExt;
 use std::path::PathBuf;
 use std::str::FromStr;
+use std::task::{Context, Poll, ready};
+use std::time::Duration;
 use std::{fmt, fs, io};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, UnixListener, UnixStream};
+
+/// After so much silence the system asks whether a client still exists, and then as often. HTTP/1 has no pings.
+const KEEPALIVE: Duration = Duration::from_secs(30);
 
 /// An address to listen on: `IP:PORT` or `unix://PATH`.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -28,15 +34,6 @@ impl Address {
         match self {
             Self::Tcp(address) => Some(*address).filter(|address| !address.ip().is_loopback()),
             Self::Unix(_) => None,
-        }
-    }
-
-    /// How etcd's clients name a gateway there with these options.
-    pub fn url(&self, options: &crate::Options) -> String {
-        let secure = if options.tls.is_some() { "s" } else { "" };
-        match self {
-            Self::Tcp(address) => format!("http{secure}://{address}"),
-            Self::Unix(path) => format!("unix{secure}://{}", path.display()),
         }
     }
 }
@@ -81,6 +78,8 @@ pub(crate) struct Accepted {
     pub(crate) socket: Box<dyn Connection>,
     /// Where its client is, for the log.
     pub(crate) peer: String,
+    /// Where the client has reached the gateway: one of the machine's addresses, also if the gateway listens on all.
+    pub(crate) local: Address,
 }
 
 impl Listener {
@@ -115,20 +114,25 @@ impl Listener {
         })
     }
 
-    pub(crate) async fn accept(&self) -> io::Result<Accepted> {
-        match self {
+    pub(crate) fn poll_accept(&self, context: &mut Context<'_>) -> Poll<io::Result<Accepted>> {
+        Poll::Ready(Ok(match self {
             Self::Tcp(listener) => {
-                let (socket, peer) = listener.accept().await?;
+                let (socket, peer) = ready!(listener.poll_accept(context))?;
+                let keepalive = TcpKeepalive::new().with_time(KEEPALIVE).with_interval(KEEPALIVE);
                 // Small answers must not wait for one another.
-                if let Err(error) = socket.set_nodelay(true) {
-                    tracing::debug!("cannot send small packets at once: {error}");
+                if let Err(error) = socket.set_nodelay(true).and(SockRef::from(&socket).set_tcp_keepalive(&keepalive)) {
+                    tracing::debug!("cannot set the options of a socket: {error}");
                 }
-                Ok(Accepted { socket: Box::new(socket), peer: peer.to_string() })
+                let local = socket.local_addr()?;
+                let local = Address::Tcp(SocketAddr::new(local.ip().to_canonical(), local.port()));
+                Accepted { socket: Box::new(socket), peer: peer.to_string(), local }
             }
             Self::Unix(listener) => {
-                Ok(Accepted { socket: Box::new(listener.accept().await?.0), peer: "a Unix socket".to_owned() })
+                let (socket, _) = ready!(listener.poll_accept(context))?;
+                let local = self.address()?;
+                Accepted { socket: Box::new(socket), peer: local.to_string(), local }
             }
-        }
+        }))
     }
 }
 

@@ -1,6 +1,6 @@
 //! The options of a gateway, with etcd's defaults.
 
-use crate::{Compaction, Tls};
+use crate::{Compaction, Tls, Url};
 use std::sync::Arc;
 use std::time::Duration;
 use synod_etcd::MAX_TXN_OPERATIONS;
@@ -20,8 +20,10 @@ pub struct Options {
     pub is_shared: bool,
     /// How long a login lasts after its latest use.
     pub token_lifetime: Duration,
-    /// Has clients speak TLS.
+    /// The certificates for addresses with TLS.
     pub tls: Option<Arc<Tls>>,
+    /// Where clients reach the gateway. If there is no URL, each client is told the one that it has used.
+    pub advertised_urls: Vec<Url>,
     /// How much history the gateway leaves in the store. With `None` only clients compact.
     pub compaction: Option<Compaction>,
     /// How often a quiet watch says how far it has come, if its client wants to know. Zero stands for the default.
@@ -38,6 +40,7 @@ impl Default for Options {
             is_shared: false,
             token_lifetime: Duration::from_secs(24 * 3600),
             tls: None,
+            advertised_urls: Vec::new(),
             compaction: None,
             progress_interval: PROGRESS_INTERVAL,
             txn_operations_max: 128,

@@ -6,6 +6,7 @@ mod calls;
 mod cluster;
 mod compaction;
 mod crowd;
+mod endpoints;
 mod environment;
 mod etcdctl;
 mod json;
@@ -17,6 +18,7 @@ mod store;
 mod tls;
 mod vouching;
 mod watches;
+mod wire;
 
 use crate::api::etcdserverpb as pb;
 use crate::{Backend, Options, serve};

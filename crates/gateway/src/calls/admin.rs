@@ -1,11 +1,12 @@
 //! Calls about the server: its members and its status.
 
-use crate::ETCD_VERSION;
 use crate::api::{etcdserverpb as pb, health};
 use crate::gateway::{Gateway, unexpected};
+use crate::http::host_of;
 use crate::responses::signed;
+use crate::{ETCD_VERSION, ListenUrl, Url};
 use health::health_check_response::ServingStatus;
-use hyper::http::{Request, header, uri::Authority};
+use hyper::http::Request;
 use std::sync::Arc;
 use std::time::Duration;
 use synod_etcd::{Answer, Operation, Revision};
@@ -17,24 +18,21 @@ use tonic::{Status, Streaming};
 /// How often the health is looked at for a client that watches it.
 const HEALTH_CHECK: Duration = Duration::from_secs(1);
 
-/// Where the gateway's clients reach it. Some replace the addresses they know by this one.
+/// Where the client of this request reaches the gateway. Some clients replace the addresses they know by these.
 ///
-/// It is the address that the client has used, if that has our port, and else the one that the gateway listens on.
-pub(super) fn client_url<B>(gateway: &Gateway, request: &Request<B>) -> String {
-    let host = request.headers().get(header::HOST).and_then(|host| host.to_str().ok()?.parse::<Authority>().ok());
-    let used = request.uri().authority().cloned().or(host);
-    let scheme = if gateway.options.tls.is_some() { "https" } else { "http" };
-    match used.filter(|used| matches!(gateway.address, crate::Address::Tcp(own) if used.port_u16() == Some(own.port())))
-    {
-        Some(used) => format!("{scheme}://{used}"),
-        None => gateway.address.url(&gateway.options),
-    }
+/// These are the advertised URLs; else the host and port that the client has dialled, which may be mapped to ours; else
+/// the address at which its connection has arrived.
+pub(super) fn client_urls<B>(gateway: &Gateway, request: &Request<B>) -> Vec<String> {
+    let advertised = &gateway.options.advertised_urls;
+    let arrived = request.extensions().get::<ListenUrl>().filter(|_| advertised.is_empty());
+    let used = arrived.map(|at| host_of(request).and_then(|host| Url::dialled(&host, at)).unwrap_or_else(|| at.into()));
+    advertised.iter().chain(&used).map(Url::to_string).collect()
 }
 
 pub(super) async fn member_list(
     gateway: Arc<Gateway>,
     request: pb::MemberListRequest,
-    url: String,
+    urls: Vec<String>,
 ) -> Result<pb::MemberListResponse, Status> {
     if request.linearizable {
         gateway.check_quorum()?;
@@ -42,8 +40,8 @@ pub(super) async fn member_list(
     let gateway_itself = pb::Member {
         id: gateway.member_id(),
         name: "synod-gateway".to_owned(),
-        peer_ur_ls: vec![url.clone()],
-        client_ur_ls: vec![url],
+        peer_ur_ls: urls.clone(),
+        client_ur_ls: urls,
         is_learner: false,
     };
     let header = Some(gateway.header(Revision::default()));
@@ -58,9 +56,6 @@ pub(super) async fn status(gateway: Arc<Gateway>, _: pb::StatusRequest) -> Resul
         downgrade_info: Some(pb::DowngradeInfo::default()),
         ..pb::StatusResponse::default()
     };
-    if gateway.options.is_shared && gateway.address.public().is_some() {
-        response.errors.push("synod: this gateway is shared, and its clients have to trust it".to_owned());
-    }
     if let Err(why) = gateway.check_quorum() {
         response.header = Some(gateway.header(Revision::default()));
         response.errors.push(why.message().to_owned());

@@ -53,12 +53,19 @@ impl Needs {
                 }
             }
         };
-        Guarded(Some((Box::pin(answers), Box::pin(unmet))))
+        Guarded::new(answers, Box::pin(unmet))
     }
 }
 
 /// Answers, and why they will end. None once they have.
 pub(super) struct Guarded<S>(Option<(Pin<Box<S>>, Answered<'static, Status>)>);
+
+impl<S> Guarded<S> {
+    /// Passes answers on until `end` gives an error.
+    pub(super) fn new(answers: S, end: Answered<'static, Status>) -> Self {
+        Self(Some((Box::pin(answers), end)))
+    }
+}
 
 impl<A, S: Stream<Item = Result<A, Status>>> Stream for Guarded<S> {
     type Item = S::Item;

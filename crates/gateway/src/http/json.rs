@@ -112,7 +112,9 @@ pub(super) async fn answer(gateway: Arc<Gateway>, request: Request<Body>) -> Res
     };
     let call = call.map(|body| Body::new(Full::new(body)));
     let (mut parts, body) = call.into_parts();
-    parts.uri = format!("/{}/{}", service.full_name(), method.name()).parse().expect("names are valid in paths");
+    let mut uri = parts.uri.into_parts();
+    uri.path_and_query = Some(format!("/{}/{}", service.full_name(), method.name()).parse().expect("names suit paths"));
+    parts.uri = Uri::from_parts(uri).expect("only its path is new");
     let response = calls::answer(gateway, Request::from_parts(parts, body)).await;
     if let Some(status) = Status::from_header_map(response.headers()).filter(|status| status.code() != Code::Ok) {
         return refusal(&status);

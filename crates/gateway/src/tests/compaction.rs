@@ -3,6 +3,7 @@
 use super::Served;
 use super::store::Memory;
 use crate::gateway::Gateway;
+use crate::stopping::Stop;
 use crate::{Compaction, CompactionError, CompactionMode, NoDuration, Options, compaction, parse_duration};
 use std::sync::Arc;
 use std::time::Duration;
@@ -24,7 +25,7 @@ async fn compactions(
     let (mut gateways, mut seen) = (JoinSet::new(), Vec::new());
     for (mode, retention) in retentions {
         let options = Options { compaction: Compaction::parse(*mode, retention).unwrap(), ..Options::default() };
-        gateways.spawn(compaction::run(Gateway::new(store.clone(), "127.0.0.1:0".parse().unwrap(), options)));
+        gateways.spawn(compaction::run(Gateway::new(store.clone(), options, Stop::default().signal())));
     }
     yield_now().await;
     for minute in 1..=minutes {

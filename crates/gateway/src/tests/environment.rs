@@ -1,16 +1,16 @@
-//! Which of etcd's settings keep a gateway from starting.
+//! Which of etcd's settings keep a gateway from starting, and which get a warning.
 
-use super::tls::files;
-use crate::{Options, check_environment};
+use super::tls::{files, open};
+use crate::{ListenUrl, Options, check_variable};
 use std::sync::Arc;
 
-/// Whether a gateway at this address starts with this setting: without TLS, and with it.
-fn starts(setting: &str, address: &str) -> [bool; 2] {
+/// Whether a gateway starts with this setting: without TLS, and with it.
+fn starts(setting: &str) -> [bool; 2] {
     let (name, value) = setting.split_once('=').unwrap();
-    let tls = Arc::new(super::tls::open(files("gateway.pem", "gateway.pem")).unwrap());
+    let tls = Arc::new(open(files("gateway.pem", "gateway.pem")).unwrap());
     [None, Some(tls)].map(|tls| {
-        let lookup = |wanted: &str| (wanted.strip_prefix("ETCD_") == Some(name)).then(|| value.to_owned());
-        let checked = check_environment(lookup, &address.parse().unwrap(), &Options { tls, ..Options::default() });
+        let url = ListenUrl { address: "127.0.0.1:2379".parse().unwrap(), has_tls: tls.is_some() };
+        let checked = check_variable((&format!("ETCD_{name}"), value), &[url], &Options { tls, ..Options::default() });
         checked.inspect_err(|refusal| assert!(refusal.to_string().contains(setting), "{refusal}")).is_ok()
     })
 }
@@ -37,10 +37,29 @@ fn a_restriction_is_kept_or_refused() {
         ("AUTH_TOKEN=simple", ALWAYS),
         ("BCRYPT_COST=11", NEVER),
         ("BCRYPT_COST=10", ALWAYS),
-        ("MAX_TXN_OPS=64", ALWAYS),
+        ("BCRYPT_COST=ten", NEVER),
     ] {
-        assert_eq!(starts(setting, "127.0.0.1:2379"), expected, "{setting}");
+        assert_eq!(starts(setting), expected, "{setting}");
     }
+}
+
+#[test]
+fn a_list_of_hosts_is_refused_if_any_address_lacks_tls() {
+    let urls = ["https://127.0.0.1:2379", "http://127.0.0.1:2378"].map(|url| url.parse().unwrap());
+    let options =
+        Options { tls: Some(Arc::new(open(files("gateway.pem", "gateway.pem")).unwrap())), ..Options::default() };
+    assert!(check_variable(("ETCD_HOST_WHITELIST", "localhost"), &urls, &options).is_err());
+}
+
+#[test]
+fn every_other_variable_of_etcd_gets_a_warning_without_its_value() {
+    let warning = |name, value| check_variable((name, value), &[], &Options::default()).unwrap();
+    for name in ["ETCD_CORS", "ETCD_PEER_CERT_FILE", "ETCD_LOG_LEVEL", "ETCD_ROOT_PASSWORD", "ETCD_BCRYPT_COST"] {
+        let told = warning(name, "4").unwrap();
+        assert!(told.starts_with(&format!("{name} is ignored: ")) && !told.contains('4'), "{told}");
+        assert_eq!(warning(name, ""), None);
+    }
+    assert_eq!([warning("ETCDCTL_API", "3"), warning("ETCD_AUTH_TOKEN", "simple")], [None, None]);
 }
 
 #[test]
@@ -55,8 +74,11 @@ fn a_gateway_listens_no_wider_than_etcd_would() {
         ("unix:///run/etcd", "127.0.0.1:2379", NEVER),
         ("unix:///run/etcd", "unix:///run/other", NEVER),
         ("unixs:///run/etcd", "unix:///run/etcd", WITH_TLS),
-        ("127.0.0.1:2379", "127.0.0.1:2379", NEVER),
     ] {
-        assert_eq!(starts(&format!("LISTEN_CLIENT_URLS={urls}"), address), expected, "{urls} and {address}");
+        let is_covered = [false, true].map(|has_tls| {
+            let own = ListenUrl { address: address.parse().unwrap(), has_tls };
+            urls.split(',').any(|url| url.parse::<ListenUrl>().unwrap().covers(&own))
+        });
+        assert_eq!(is_covered, expected, "{urls} and {address}");
     }
 }

@@ -4,7 +4,7 @@ use super::Served;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
-impl Served {
+impl<B> Served<B> {
     /// Sends a request, and returns the connection.
     async fn http(&self, request: &str, headers: &str, body: &str) -> TcpStream {
         let mut socket = TcpStream::connect(self.address).await.unwrap();
@@ -18,7 +18,7 @@ impl Served {
     }
 
     /// The code and the body of the response.
-    async fn fetch(&self, request: &str, body: &str) -> (u16, String) {
+    pub(super) async fn fetch(&self, request: &str, body: &str) -> (u16, String) {
         self.fetch_with(request, "", body).await
     }
 

@@ -1,0 +1,238 @@
+//! Runs a gateway: accepts connections at all its addresses, and lets calls finish when it is told to stop.
+
+use crate::backend::Backend;
+use crate::connections::Connections;
+use crate::gateway::Gateway;
+use crate::http::{self, Audience, Entrance};
+use crate::listener::{Accepted, Listener};
+use crate::memory::{Account, SHARED_BYTES, Shared};
+use crate::stopping::Stop;
+use crate::{Answered, ListenUrl, Options, compaction};
+use std::fmt::Display;
+use std::future::{pending, poll_fn};
+use std::io;
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::task::Poll;
+use std::time::Duration;
+use tokio::task::{JoinSet, yield_now};
+use tokio::time::{Instant, sleep, timeout};
+
+/// What all clients may take. A further connection takes the place of an idle one, or waits until there is one.
+const CLIENTS: Room = Room { connections: 4096, bytes: SHARED_BYTES };
+/// What monitoring may take at its own addresses, so that neither it nor the clients can crowd the other out.
+const MONITORING: Room = Room { connections: 128, bytes: 4 << 20 };
+/// How long to wait when there is no room for another connection.
+const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
+/// How often the log says so, at most.
+const WARNING_INTERVAL: Duration = Duration::from_secs(60);
+/// How long calls have to finish after a stop: longer than a write can take, and shorter than the 10 s after which
+/// Docker kills a process.
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(9);
+
+/// Why a gateway does not start.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum ServeError {
+    /// Others could use it, and would have to trust it.
+    #[error(
+        "{0} can be reached from other machines, whose users would have to trust this gateway; \
+         listen on 127.0.0.1, or say that it is shared"
+    )]
+    NotLoopback(SocketAddr),
+    /// An address is for TLS, and the options have none.
+    #[error("{0} needs a certificate: give --cert-file and --key-file")]
+    NoCertificate(ListenUrl),
+    /// The listener does not work.
+    #[error("cannot listen: {0}")]
+    Listener(#[from] io::Error),
+}
+
+/// A socket that listens, and how the gateway speaks there.
+#[derive(Debug)]
+pub struct Endpoint {
+    listener: Listener,
+    url: ListenUrl,
+}
+
+/// All sockets of a gateway.
+#[derive(Debug, Default)]
+pub struct Endpoints {
+    /// For all calls and pages.
+    pub clients: Vec<Endpoint>,
+    /// For health and metrics only. Other machines may reach these although the gateway is not shared.
+    pub monitoring: Vec<Endpoint>,
+}
+
+/// What all connections of one audience together may take.
+#[derive(Clone, Copy)]
+pub(crate) struct Room {
+    pub(crate) connections: usize,
+    pub(crate) bytes: usize,
+}
+
+impl Endpoint {
+    /// Listens, as [`Listener::bind`] does.
+    ///
+    /// # Errors
+    /// If the address is in use, or the system refuses it.
+    pub async fn bind(url: &ListenUrl) -> io::Result<Self> {
+        let listener = Listener::bind(&url.address).await?;
+        Ok(Self { url: ListenUrl { address: listener.address()?, has_tls: url.has_tls }, listener })
+    }
+
+    /// Where it listens, with the port that the system has chosen.
+    pub fn url(&self) -> &ListenUrl {
+        &self.url
+    }
+}
+
+impl Options {
+    /// Checks that a gateway with these options may listen at these URLs for clients and for monitoring.
+    ///
+    /// # Errors
+    /// [`ServeError::NotLoopback`] and [`ServeError::NoCertificate`].
+    pub fn check_urls<'a>(
+        &self,
+        clients: &[ListenUrl],
+        monitoring: impl IntoIterator<Item = &'a ListenUrl>,
+    ) -> Result<(), ServeError> {
+        if let Some(public) = clients.iter().find_map(|url| url.address.public()).filter(|_| !self.is_shared) {
+            return Err(ServeError::NotLoopback(public));
+        }
+        let mut all = clients.iter().cloned().chain(monitoring.into_iter().cloned());
+        all.find(|url| url.has_tls && self.tls.is_none()).map_or(Ok(()), |url| Err(ServeError::NoCertificate(url)))
+    }
+}
+
+/// Serves etcd's clients at one address, with TLS if the options have it, until the returned future is dropped.
+///
+/// # Errors
+/// [`ServeError`], before it has answered anybody.
+pub fn serve(
+    listener: impl Into<Listener>,
+    backend: Arc<dyn Backend>,
+    options: Options,
+) -> Answered<'static, Result<(), ServeError>> {
+    serve_within(listener.into(), backend, options, CLIENTS)
+}
+
+/// Serves at all these endpoints until `stop` is ready. Then it accepts no more connections, ends streams and waits for
+/// locks so that their clients go elsewhere, and returns when all other calls are answered, or after 9 s.
+///
+/// # Errors
+/// [`ServeError`], before it has answered anybody.
+#[inline(never)]
+pub fn serve_until(
+    endpoints: Endpoints,
+    backend: Arc<dyn Backend>,
+    options: Options,
+    stop: Answered<'static, ()>,
+) -> Answered<'static, Result<(), ServeError>> {
+    Box::pin(run(endpoints, backend, options, CLIENTS, stop))
+}
+
+/// Neither generic nor `async`, so that the gateway is compiled here, and not again in each crate that starts one.
+#[inline(never)]
+pub(crate) fn serve_within(
+    listener: Listener,
+    backend: Arc<dyn Backend>,
+    options: Options,
+    room: Room,
+) -> Answered<'static, Result<(), ServeError>> {
+    Box::pin(async move {
+        let url = ListenUrl { address: listener.address()?, has_tls: options.tls.is_some() };
+        let endpoints = Endpoints { clients: vec![Endpoint { listener, url }], monitoring: Vec::new() };
+        run(endpoints, backend, options, room, Box::pin(pending())).await
+    })
+}
+
+async fn run(
+    endpoints: Endpoints,
+    backend: Arc<dyn Backend>,
+    options: Options,
+    room: Room,
+    told_to_stop: Answered<'static, ()>,
+) -> Result<(), ServeError> {
+    let urls: Vec<_> = endpoints.clients.iter().map(|endpoint| endpoint.url.clone()).collect();
+    options.check_urls(&urls, endpoints.monitoring.iter().map(Endpoint::url))?;
+    let stop = Stop::default();
+    let gateway = Arc::new(Gateway::new(backend, options, stop.signal()));
+    // Everything ends when this future is dropped, because these sets are. Calls need the helpers until they finish.
+    let (mut helpers, mut chores) = (JoinSet::new(), JoinSet::new());
+    let (feed, leases, rights) = (gateway.feed.clone(), gateway.leases.clone(), gateway.clone());
+    helpers.spawn(async move { feed.run().await });
+    helpers.spawn(async move { leases.run().await });
+    chores.spawn(async move { rights.follow_rights().await });
+    chores.spawn(compaction::run(gateway.itself()));
+    let mut clients = Acceptor::new(Audience::Clients, room);
+    let mut monitoring = Acceptor::new(Audience::Monitoring, MONITORING);
+    tokio::select! {
+        () = clients.accept_all(endpoints.clients, gateway.clone()) => {}
+        () = monitoring.accept_all(endpoints.monitoring, gateway) => {}
+        () = told_to_stop => {}
+    }
+    drop(chores);
+    if timeout(DRAIN_TIMEOUT, stop.drain()).await.is_err() {
+        let open = clients.connections.count() + monitoring.connections.count();
+        tracing::warn!("{open} connections have not finished within {DRAIN_TIMEOUT:?}, and are closed");
+    }
+    Ok(())
+}
+
+/// The connections of one audience.
+struct Acceptor {
+    audience: Audience,
+    room: Room,
+    connections: Connections,
+    warned_at: Option<Instant>,
+}
+
+impl Acceptor {
+    fn new(audience: Audience, room: Room) -> Self {
+        Self { audience, room, connections: Connections::default(), warned_at: None }
+    }
+
+    /// Never returns. The endpoints are closed when this future is dropped, and the connections stay.
+    async fn accept_all(&mut self, mut endpoints: Vec<Endpoint>, gateway: Arc<Gateway>) {
+        let shared = Shared::new(self.room.bytes);
+        loop {
+            match accept_any(&mut endpoints).await {
+                Ok((Accepted { socket, peer, local }, has_tls)) => {
+                    let most = self.room.connections;
+                    while self.connections.count() >= most {
+                        self.make_room(format!("{most} are open")).await;
+                    }
+                    let (url, audience) = (ListenUrl { address: local, has_tls }, self.audience);
+                    self.connections.add(Account::new(shared.clone()), |activity| {
+                        http::converse(socket, Entrance { gateway: gateway.clone(), activity, audience, url, peer })
+                    });
+                }
+                // Whoever gives up before it is accepted takes nobody's place.
+                Err(error) if error.kind() == io::ErrorKind::ConnectionAborted => {}
+                // Mostly the process may open no more files.
+                Err(error) => self.make_room(error).await,
+            }
+        }
+    }
+
+    async fn make_room(&mut self, why: impl Display) {
+        if self.warned_at.is_none_or(|at| at.elapsed() >= WARNING_INTERVAL) {
+            tracing::warn!("no room for more connections: {why}; idle ones are closed, and otherwise new ones wait");
+            self.warned_at = Some(Instant::now());
+        }
+        // The socket is closed when its task has had its turn.
+        if self.connections.close_one() { yield_now().await } else { sleep(ACCEPT_PAUSE).await }
+    }
+}
+
+/// The next connection, and whether it has to speak TLS. The endpoints take turns.
+async fn accept_any(endpoints: &mut [Endpoint]) -> io::Result<(Accepted, bool)> {
+    endpoints.rotate_left(endpoints.len().min(1));
+    poll_fn(|context| {
+        let mut polled =
+            endpoints.iter().map(|it| it.listener.poll_accept(context).map_ok(|new| (new, it.url.has_tls)));
+        polled.find(Poll::is_ready).unwrap_or(Poll::Pending)
+    })
+    .await
+}
