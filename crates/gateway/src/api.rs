@@ -3,6 +3,9 @@
 //! The files in `api` are generated from those in `proto` by the program in `generate`.
 #![allow(clippy::all, clippy::cast_possible_truncation, missing_docs, unreachable_pub, dead_code)]
 
+use prost_reflect::DescriptorPool;
+use std::sync::LazyLock;
+
 pub(crate) mod authpb {
     include!("api/authpb.rs");
 }
@@ -27,5 +30,7 @@ pub(crate) mod v3lockpb {
     include!("api/v3lockpb.rs");
 }
 
-/// The description of all messages, for their translation from and to JSON.
-pub(crate) const DESCRIPTORS: &[u8] = include_bytes!("api/descriptors.bin");
+/// The description of all calls and messages, for their translation from and to JSON and for metrics.
+pub(crate) static DESCRIPTORS: LazyLock<DescriptorPool> = LazyLock::new(|| {
+    DescriptorPool::decode(&include_bytes!("api/descriptors.bin")[..]).expect("it was generated with the messages")
+});

@@ -33,7 +33,7 @@ use synod_etcd::Caller;
 use tokio::time::{Instant, timeout};
 use tokio_stream::Stream;
 use tonic::body::Body;
-use tonic::codec::Codec;
+use tonic::codec::{Codec, CompressionEncoding};
 use tonic::server::{Grpc, StreamingService};
 use tonic::{Code, Request, Response, Status, Streaming};
 use tonic_prost::ProstCodec;
@@ -166,6 +166,7 @@ impl Call {
         let (headers, path) = (request.headers(), request.uri().path().to_owned());
         let deadline = headers.get("grpc-timeout").and_then(|value| patience(value.to_str().ok()?));
         let admitted = Needs::of(headers).check(&gateway);
+        let is_packed = headers.get("grpc-encoding").is_some_and(|encoding| encoding != "identity");
         let charge = memory::charge_of(&request);
         let bytes_max = limits::message_bytes_max(&gateway.options);
         serve(Raw, bytes_max, memory::charged(request), move |requests| {
@@ -175,6 +176,8 @@ impl Call {
                     admitted?;
                     // In this order, or those who send nothing would take the turns of all others.
                     let request = only(requests, bytes_max).await?;
+                    // So far the call was charged for what has arrived, which may be a thousandth of the message.
+                    charge.as_ref().filter(|_| is_packed).map_or(Ok(()), |charge| charge.add(2 * request.len()))?;
                     let permit = gateway.calls.acquire().await.expect("nobody closes it");
                     let _permit = (!is_patient).then_some(permit);
                     // Any other call may write, and its client must hear of that.
@@ -254,7 +257,8 @@ async fn serve<C: Codec>(
     request: http::Request<Body>,
     method: impl FnOnce(Streaming<C::Decode>) -> Answering<C::Encode> + Send + 'static,
 ) -> http::Response<Body> {
-    let grpc = Grpc::new(codec).max_decoding_message_size(bytes_max);
+    // The limit also holds for what a message unpacks to. Answers are not packed: that would delay all other clients.
+    let grpc = Grpc::new(codec).accept_compressed(CompressionEncoding::Gzip).max_decoding_message_size(bytes_max);
     grpc.max_encoding_message_size(usize::MAX).streaming(Method(Some(Box::new(method))), request).await
 }
 

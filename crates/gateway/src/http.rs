@@ -5,6 +5,7 @@ mod filter;
 mod heads;
 mod json;
 mod pages;
+mod websocket;
 
 use crate::connections::Activity;
 use crate::gateway::Gateway;
@@ -26,7 +27,7 @@ use std::convert::Infallible;
 use std::future::ready;
 use std::io;
 use std::pin::Pin;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 use synod_etcd::Caller;
 use tokio::io::AsyncReadExt;
@@ -70,6 +71,8 @@ struct Conversation {
     entrance: Entrance,
     /// Whose requests these are, if their headers name nobody else.
     user: Option<Caller>,
+    /// The call that takes the connection over from HTTP/1. It runs in the connection's task, and so counts as that.
+    websocket: Mutex<Option<Answered<'static, ()>>>,
 }
 
 /// Serves a connection until it ends, or until the gateway stops and its calls have finished.
@@ -83,11 +86,15 @@ pub(crate) async fn converse(socket: Box<dyn Connection>, entrance: Entrance) {
         Err(Some(refusal)) => return entrance.gateway.refusals.tell(&entrance.peer, &refusal),
         Err(None) => return,
     };
-    let conversation = Arc::new(Conversation { entrance, user });
+    let conversation = Arc::new(Conversation { entrance, user, websocket: Mutex::default() });
     let spoken =
         if first == PREFACE { conversation.speak_http2(stream) } else { conversation.speak_http1(stream, first) };
     if let Err(error) = spoken.await {
         tracing::debug!("a connection broke: {error}");
+    }
+    let websocket = conversation.websocket.lock().unwrap_or_else(PoisonError::into_inner).take();
+    if let Some(websocket) = websocket {
+        websocket.await;
     }
 }
 
@@ -119,7 +126,7 @@ async fn open(
 
 impl Conversation {
     fn speak_http1(
-        self: Arc<Self>,
+        self: &Arc<Self>,
         stream: Box<dyn Connection>,
         first: Vec<u8>,
     ) -> Answered<'static, hyper::Result<()>> {
@@ -128,10 +135,10 @@ impl Conversation {
         // The library's own timeout for a head also runs while a connection is idle.
         let connection =
             http.header_read_timeout(None).serve_connection(stream, service_fn(move |request| this.answer(request)));
-        self.finish(connection, |connection| connection.graceful_shutdown())
+        self.finish(connection.with_upgrades(), |connection| connection.graceful_shutdown())
     }
 
-    fn speak_http2(self: Arc<Self>, stream: Box<dyn Connection>) -> Answered<'static, hyper::Result<()>> {
+    fn speak_http2(self: &Arc<Self>, stream: Box<dyn Connection>) -> Answered<'static, hyper::Result<()>> {
         let stream = Filtered { stream, filter: Authorities::default() };
         let streams = if self.entrance.audience == Audience::Clients { STREAMS_MAX } else { MONITORING_STREAMS_MAX };
         let mut http = http2::Builder::new(TokioExecutor::new());
@@ -192,6 +199,12 @@ impl Conversation {
             Box::pin(async { pages::text(StatusCode::FORBIDDEN, "the gateway does not answer web pages\n") })
         } else if audience == Audience::Clients && is_grpc(&request) {
             Box::pin(calls::answer(gateway, request))
+        } else if audience == Audience::Clients && websocket::is_asked_for(&request) {
+            let response = websocket::accept(gateway, request).map(|(response, call)| {
+                *self.websocket.lock().unwrap_or_else(PoisonError::into_inner) = Some(call);
+                response
+            });
+            Box::pin(ready(response.unwrap_or_else(|status| json::refusal(&status))))
         } else if audience == Audience::Clients && json::call_path(request.uri()).is_some() {
             Box::pin(json::answer(gateway, request))
         } else {
@@ -214,5 +227,6 @@ fn is_from_web_page(request: &Request<Body>) -> bool {
     // Proxies pass that header on with gRPC. A browser sends gRPC's content type to the page's own origin only, and a
     // page can have the gateway's origin only by a forged name and so without TLS, where browsers speak HTTP/1.
     let is_proxied = is_grpc(request) && request.version() == Version::HTTP_2;
-    request.headers().contains_key(ORIGIN) && !is_proxied
+    let is_library = || websocket::is_asked_for(request) && websocket::has_own_origin(request);
+    request.headers().contains_key(ORIGIN) && !is_proxied && !is_library()
 }

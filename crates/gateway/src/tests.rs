@@ -18,6 +18,7 @@ mod store;
 mod tls;
 mod vouching;
 mod watches;
+mod websocket;
 mod wire;
 
 use crate::api::etcdserverpb as pb;

@@ -12,12 +12,13 @@ use bytes::{BufMut, Bytes, BytesMut};
 use http_body_util::{BodyExt, Full, Limited, StreamBody};
 use hyper::body::Frame;
 use hyper::header::{CONTENT_TYPE, HeaderMap, HeaderName, HeaderValue};
+use hyper::http::request::Parts;
 use hyper::{Method, Request, Response, StatusCode, Uri};
 use prost::Message;
-use prost_reflect::{DescriptorPool, DeserializeOptions, DynamicMessage, MessageDescriptor, SerializeOptions};
+use prost_reflect::{DeserializeOptions, DynamicMessage, MessageDescriptor, MethodDescriptor, SerializeOptions};
 use serde_json::json;
 use std::convert::Infallible;
-use std::sync::{Arc, LazyLock};
+use std::sync::Arc;
 use synod_etcd::Error;
 use synod_kernel::request::MAX_REQUEST_BYTES;
 use tokio::time::timeout;
@@ -30,9 +31,6 @@ const BODY_BYTES_MAX: usize = 2 * (MAX_REQUEST_BYTES + limits::WRAPPING_BYTES);
 /// Objects and elements in a request, at most: several times as many as the largest transaction has. Each takes a
 /// hundred times the memory and the time of a byte in a key.
 const PARTS_MAX: usize = 32 * synod_etcd::MAX_TXN_TOTAL;
-
-static POOL: LazyLock<DescriptorPool> =
-    LazyLock::new(|| DescriptorPool::decode(DESCRIPTORS).expect("it was generated with the messages"));
 
 /// The paths below `/v3/`, and the services and methods behind them.
 const PATHS: [(&str, &str, &str); 45] = [
@@ -95,82 +93,99 @@ pub(super) fn call_path(uri: &Uri) -> Option<&str> {
     uri.path().strip_prefix("/v3/").or_else(|| uri.path().strip_prefix("/v3beta/"))
 }
 
-pub(super) async fn answer(gateway: Arc<Gateway>, request: Request<Body>) -> Response<Body> {
-    let path = call_path(request.uri()).unwrap_or_default();
+/// The call that a path stands for.
+pub(super) fn method_of(uri: &Uri) -> Result<MethodDescriptor, Status> {
+    let path = call_path(uri).unwrap_or_default();
     let Some((_, service, method)) = PATHS.into_iter().find(|(known, ..)| *known == path) else {
         let known = REFUSED.into_iter().find(|(start, _)| path.starts_with(start));
-        return refusal(&known.map_or_else(|| Status::not_found("Not Found"), |(_, service)| calls::refuse(service)));
+        return Err(known.map_or_else(|| Status::not_found("Not Found"), |(_, service)| calls::refuse(service)));
+    };
+    let service = DESCRIPTORS.get_service_by_name(service).expect("its descriptor is there");
+    Ok(service.methods().find(|known| known.name() == method).expect("its descriptor is there"))
+}
+
+pub(super) async fn answer(gateway: Arc<Gateway>, request: Request<Body>) -> Response<Body> {
+    let method = match method_of(request.uri()) {
+        Ok(method) => method,
+        Err(status) => return refusal(&status),
     };
     if request.method() != Method::POST {
         return failure(StatusCode::METHOD_NOT_ALLOWED, &Status::unimplemented("Method Not Allowed"));
     }
-    let service = POOL.get_service_by_name(service).expect("its descriptor is there");
-    let method = service.methods().find(|known| known.name() == method).expect("its descriptor is there");
-    let call = match translate(request, &method.input(), method.is_client_streaming()).await {
-        Ok(call) => call,
-        Err(status) => return refusal(&status),
-    };
-    let call = call.map(|body| Body::new(Full::new(body)));
-    let (mut parts, body) = call.into_parts();
-    let mut uri = parts.uri.into_parts();
-    uri.path_and_query = Some(format!("/{}/{}", service.full_name(), method.name()).parse().expect("names suit paths"));
-    parts.uri = Uri::from_parts(uri).expect("only its path is new");
-    let response = calls::answer(gateway, Request::from_parts(parts, body)).await;
-    if let Some(status) = Status::from_header_map(response.headers()).filter(|status| status.code() != Code::Ok) {
-        return refusal(&status);
-    }
-    let mut answers = Streaming::new_response(Raw, response.into_body(), StatusCode::OK, None, Some(usize::MAX));
-    let output = method.output();
-    if method.is_server_streaming() {
-        let lines = answers.map(move |answer| {
-            let line = match answer {
-                Ok(answer) => format!("{{\"result\":{}}}\n", to_json(&output, answer)),
-                Err(status) => format!("{}\n", json!({ "error": describe(&status) })),
-            };
-            Ok::<_, Infallible>(Frame::data(Bytes::from(line)))
-        });
-        return respond(StatusCode::OK, Body::new(StreamBody::new(lines)));
-    }
-    match answers.message().await {
-        Ok(answer) => {
-            let answer = to_json(&output, answer.unwrap_or_default());
-            respond(StatusCode::OK, Body::new(Full::new(Bytes::from(answer))))
+    let body = async {
+        let (parts, body) = memory::charged(request).into_parts();
+        let messages = encode(&method, &collect(body).await?)?;
+        let mut answers = call(gateway, &method, parts, Body::new(Full::new(messages))).await?;
+        if method.is_server_streaming() {
+            let lines =
+                answers.map(move |answer| Ok::<_, Infallible>(Frame::data(Bytes::from(line(&method, answer) + "\n"))));
+            return Ok(Body::new(StreamBody::new(lines)));
         }
-        Err(status) => refusal(&status),
-    }
+        let answer = answers.message().await?.unwrap_or_default();
+        // A call that is not read to its end counts as cancelled.
+        answers.trailers().await?;
+        Ok(Body::new(Full::new(Bytes::from(to_json(&method.output(), answer)))))
+    };
+    body.await.map_or_else(|status| refusal(&status), |body| respond(StatusCode::OK, body))
 }
 
-/// Turns the JSON objects of a request into messages of a call.
-async fn translate(
-    request: Request<Body>,
-    input: &MessageDescriptor,
-    is_stream: bool,
-) -> Result<Request<Bytes>, Status> {
-    let (mut parts, body) = memory::charged(request).into_parts();
+/// The whole body of a request.
+async fn collect(body: Body) -> Result<Bytes, Status> {
     let body = timeout(ARRIVAL_TIMEOUT, Limited::new(body, BODY_BYTES_MAX).collect()).await;
     let body = body.map_err(|_| Status::deadline_exceeded("synod: the request took too long to arrive"))?;
-    let body =
-        body.map_err(|error| error.downcast().map_or_else(|_| refused(Error::RequestTooLarge), |status| *status))?;
-    let body = body.to_bytes();
-    if body.iter().filter(|byte| b"{,".contains(byte)).count() > PARTS_MAX {
+    let too_large = |_| refused(Error::RequestTooLarge);
+    Ok(body.map_err(|error| error.downcast().map_or_else(too_large, |status| *status))?.to_bytes())
+}
+
+/// Turns JSON objects into the messages of a call, in gRPC's framing. No object stands for an empty message.
+pub(super) fn encode(method: &MethodDescriptor, text: &[u8]) -> Result<Bytes, Status> {
+    if text.iter().filter(|byte| b"{,".contains(byte)).count() > PARTS_MAX {
         return Err(refused(Error::TooManyOperations));
     }
-    let mut json = serde_json::Deserializer::from_slice(&body);
+    let mut json = serde_json::Deserializer::from_slice(text);
     let options = DeserializeOptions::new().deny_unknown_fields(false);
     let mut messages = BytesMut::new();
     while json.end().is_err() {
-        let message = DynamicMessage::deserialize_with_options(input.clone(), &mut json, &options);
+        let message = DynamicMessage::deserialize_with_options(method.input(), &mut json, &options);
         let message = message.map_err(|error| Status::invalid_argument(error.to_string()))?;
         push(&mut messages, &message);
-        if !is_stream {
+        if !method.is_client_streaming() {
             break;
         }
     }
     if messages.is_empty() {
-        push(&mut messages, &DynamicMessage::new(input.clone()));
+        push(&mut messages, &DynamicMessage::new(method.input()));
     }
-    parts.headers = metadata(&parts.headers);
-    Ok(Request::from_parts(parts, messages.freeze()))
+    Ok(messages.freeze())
+}
+
+/// Makes the call of a request whose messages are encoded. Returns its answers, or why it has none.
+pub(super) async fn call(
+    gateway: Arc<Gateway>,
+    method: &MethodDescriptor,
+    mut request: Parts,
+    messages: Body,
+) -> Result<Streaming<Bytes>, Status> {
+    let (mut uri, path) =
+        (request.uri.into_parts(), format!("/{}/{}", method.parent_service().full_name(), method.name()));
+    uri.path_and_query = Some(path.parse().expect("names are valid in paths"));
+    request.uri = Uri::from_parts(uri).expect("only its path is new");
+    request.headers = metadata(&request.headers);
+    let response = calls::answer(gateway, Request::from_parts(request, messages)).await;
+    match Status::from_header_map(response.headers()).filter(|status| status.code() != Code::Ok) {
+        Some(status) => Err(status),
+        None => Ok(Streaming::new_response(Raw, response.into_body(), StatusCode::OK, None, Some(usize::MAX))),
+    }
+}
+
+/// One answer of a call, or its error, as a line of JSON without the line's end. Streams wrap both in an object.
+pub(super) fn line(method: &MethodDescriptor, answer: Result<Bytes, Status>) -> String {
+    match (answer, method.is_server_streaming()) {
+        (Ok(answer), true) => format!("{{\"result\":{}}}", to_json(&method.output(), answer)),
+        (Ok(answer), false) => to_json(&method.output(), answer),
+        (Err(status), true) => json!({ "error": describe(&status) }).to_string(),
+        (Err(status), false) => describe(&status).to_string(),
+    }
 }
 
 /// The headers that matter to a call. etcd takes gRPC's metadata from headers with the prefix `Grpc-Metadata-`.

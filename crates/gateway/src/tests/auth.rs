@@ -54,7 +54,7 @@ impl Served {
         self
     }
 
-    async fn log_in(&self, name: &str, password: &str) -> Result<String, Status> {
+    pub(super) async fn log_in(&self, name: &str, password: &str) -> Result<String, Status> {
         let request = pb::AuthenticateRequest { name: name.to_owned(), password: password.to_owned() };
         self.call::<pb::AuthenticateResponse>("Auth/Authenticate", request).await.map(|response| response.token)
     }

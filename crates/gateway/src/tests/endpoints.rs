@@ -164,12 +164,15 @@ async fn a_gateway_that_stops_ends_its_streams_at_once_and_answers_the_writes_un
     client.ready().await.unwrap();
     let codec = ProstCodec::<pb::LeaseKeepAliveRequest, pb::LeaseKeepAliveResponse>::default();
     let mut renewals = client.streaming(tonic::Request::new(tokio_stream::pending()), path, codec).await.unwrap();
+    let mut socket = super::websocket::open(&gateway, "/v3/watch", &[]).await.unwrap();
     let _silent = TcpStream::connect(gateway.address).await.unwrap();
     let stops = async {
         gateway.store.puts.subscribe().wait_for(|puts| *puts == 2).await.unwrap();
         drop(stop);
         assert_stopped(&watching.answers.message().await.unwrap_err());
         assert_stopped(&renewals.get_mut().message().await.unwrap_err());
+        assert_eq!(socket.receive().await.unwrap()["error"]["message"], "etcdserver: server stopped");
+        assert_eq!(socket.receive().await, None);
         assert!(ended.try_join_next().is_none());
         gateway.store.answers.add_permits(2);
     };

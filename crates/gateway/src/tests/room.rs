@@ -93,6 +93,23 @@ async fn long_requests_and_answers_need_room_and_give_it_back() {
 }
 
 #[tokio::test]
+async fn a_packed_message_is_taken_and_counts_as_what_it_unpacks_to() {
+    let gateway = Served::within(Room { connections: 8, bytes: 1 << 20 }).await;
+    let put = async |bytes| {
+        let mut client = gateway.client().send_compressed(tonic::codec::CompressionEncoding::Gzip);
+        client.ready().await.unwrap();
+        let put = pb::PutRequest { key: "z".into(), value: vec![0; bytes].into(), ..pb::PutRequest::default() };
+        let (path, codec) =
+            (PathAndQuery::from_static("/etcdserverpb.KV/Put"), ProstCodec::<_, pb::PutResponse>::default());
+        client.unary(Request::new(put), path, codec).await
+    };
+    put(100_000).await.unwrap();
+    assert_eq!(put(1 << 20).await.unwrap_err().message(), "etcdserver: too many requests");
+    let bomb = put(3 << 20).await.unwrap_err();
+    assert!(bomb.code() == Code::ResourceExhausted && bomb.message().contains("2097152"), "{bomb}");
+}
+
+#[tokio::test]
 async fn a_range_without_room_is_not_read_to_its_end() {
     let gateway = Served::within(Room { connections: 8, bytes: 3 << 20 }).await;
     for key in ["a", "b", "c", "d", "e", "f", "g", "h", "i", "j", "k", "l", "m", "n", "o", "p", "q", "r", "s", "t"] {
