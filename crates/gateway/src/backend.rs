@@ -1,5 +1,6 @@
 //! What the gateway needs of a store.
 
+use crate::Probes;
 use std::future::{Future, pending};
 use std::pin::Pin;
 use std::time::Duration;
@@ -23,6 +24,16 @@ pub trait Backend: Send + Sync + 'static {
     /// Whether the store seems able to execute operations.
     fn has_quorum(&self) -> bool {
         true
+    }
+
+    /// Whether the store refuses what would make it grow because disks are full, whatever its quota allows.
+    fn are_disks_full(&self) -> bool {
+        false
+    }
+
+    /// What is seen of the store's replicas, for metrics.
+    fn probes(&self) -> Option<&Probes> {
+        None
     }
 
     /// Whether the store was found to have lost what it had acknowledged. It then stays so, and has no quorum.

@@ -237,6 +237,14 @@ impl Backend for Cluster {
         client.connected().len() >= self.members.strong() && presence.has_quorum() && !self.is_behind()
     }
 
+    fn are_disks_full(&self) -> bool {
+        self.replicas.presence.are_disks_full()
+    }
+
+    fn probes(&self) -> Option<&crate::Probes> {
+        Some(&self.replicas.presence.probes)
+    }
+
     fn is_behind(&self) -> bool {
         self.replicas.history.begin().is_err()
     }

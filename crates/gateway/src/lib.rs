@@ -44,6 +44,7 @@ pub use compaction::{Compaction, CompactionError, CompactionMode};
 pub use duration::{NoDuration, parse_duration};
 pub use environment::{Unsupported, check_variable};
 pub use listener::{Address, Listener, NoAddress};
+pub use metrics::Probes;
 pub use options::Options;
 pub use server::{Endpoint, Endpoints, ServeError, serve, serve_until};
 pub use tls::{ClientCertificates, ProtocolsError, Tls, TlsError, TlsFiles, TlsProtocols, TlsVersion};

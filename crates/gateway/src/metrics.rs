@@ -1,5 +1,9 @@
 //! The gateway's metrics, under the names that etcd's dashboards and alerts read.
 
+mod replicas;
+
+pub use replicas::Probes;
+
 use crate::gateway::{GLANCE, Gateway};
 use prometheus_client::encoding::{EncodeLabelSet, text};
 use prometheus_client::metrics::counter::Counter;
@@ -60,6 +64,7 @@ pub(crate) async fn page(gateway: &Gateway) -> String {
     let Metrics { answered, seconds } = &gateway.metrics;
     registry.register("grpc_server_handled", "Calls that were answered", answered.clone());
     registry.register("grpc_server_handling_seconds", "How long calls took", seconds.clone());
+    gateway.backend.probes().inspect(|probes| probes.register(&mut registry));
     let mut gauge = |name: &str, help: &str, value: u64| registry.register(name, help, ConstGauge::new(value));
     let has_quorum = gateway.backend.has_quorum();
     gauge("etcd_server_has_leader", "Whether enough replicas take part to order a write", has_quorum.into());

@@ -6,6 +6,7 @@
 //! quorum away. They cannot make one up either: it takes f+1 correct replicas that are there, and one that is in a
 //! view.
 
+use crate::Probes;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -31,6 +32,7 @@ pub(super) struct Presence {
     has_quorum: watch::Sender<bool>,
     are_disks_full: watch::Sender<bool>,
     returns: Notify,
+    pub(super) probes: Probes,
 }
 
 #[derive(Default)]
@@ -55,7 +57,14 @@ struct Report {
 impl Presence {
     pub(super) fn new(members: Membership) -> Self {
         let (has_quorum, are_disks_full) = (watch::Sender::new(false), watch::Sender::new(false));
-        Self { members, heard: Mutex::default(), has_quorum, are_disks_full, returns: Notify::new() }
+        Self {
+            members,
+            heard: Mutex::default(),
+            has_quorum,
+            are_disks_full,
+            returns: Notify::new(),
+            probes: Probes::new(members),
+        }
     }
 
     /// Whether the replicas say that they can order a write, or have just done so: under load a status may be late.
@@ -99,7 +108,9 @@ impl Presence {
     /// Keeps asking one replica. Never returns.
     pub(super) async fn poll(self: Arc<Self>, client: Client, replica: ReplicaId) {
         loop {
-            let report = match client.status(replica).await {
+            let (asked, status) = (Instant::now(), client.status(replica).await);
+            self.probes.note(replica, status.as_ref().ok(), asked.elapsed());
+            let report = match status {
                 Ok(status) => {
                     let is_full = client.disk(replica).await.is_some_and(|disk| disk.is_full);
                     Some(Report { is_full, ..Report::of(&status, &self.members, Instant::now()) })

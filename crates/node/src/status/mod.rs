@@ -11,6 +11,7 @@ mod usage;
 
 pub(crate) use differences::Differences;
 pub use fetched::Fetched;
+pub use process::{cpu_microseconds, resident_bytes};
 pub(crate) use reporter::{Reporter, Sources};
 pub use usage::{Messages, NodeStatus, PeerLink, Queues, Signatures, Syncs, Usage, Work};
 

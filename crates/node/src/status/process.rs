@@ -3,14 +3,14 @@
 use rustix::time::{ClockId, clock_gettime};
 
 /// The processor time that the process has used, user and system, in microseconds.
-pub(super) fn cpu_microseconds() -> Option<u64> {
+pub fn cpu_microseconds() -> Option<u64> {
     let time = clock_gettime(ClockId::ProcessCPUTime);
     let (seconds, nanoseconds) = (u64::try_from(time.tv_sec).ok()?, u64::try_from(time.tv_nsec).ok()?);
     seconds.checked_mul(1_000_000)?.checked_add(nanoseconds / 1000)
 }
 
 /// The resident memory of the process in bytes; `None` without `/proc`.
-pub(super) fn resident_bytes() -> Option<u64> {
+pub fn resident_bytes() -> Option<u64> {
     resident_pages(&std::fs::read_to_string("/proc/self/statm").ok()?)?.checked_mul(page_bytes()?)
 }
 
