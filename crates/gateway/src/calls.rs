@@ -30,7 +30,7 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 use synod_etcd::Caller;
-use tokio::time::{Instant, timeout};
+use tokio::time::timeout;
 use tokio_stream::Stream;
 use tonic::body::Body;
 use tonic::codec::{Codec, CompressionEncoding};
@@ -52,6 +52,11 @@ const FIXED: &str = "synod: the replicas of a cluster cannot be changed through 
 
 /// Answers one call.
 pub(crate) async fn answer(gateway: Arc<Gateway>, request: http::Request<Body>) -> http::Response<Body> {
+    let (request, counted) = gateway.metrics.calls.begin(request);
+    counted.follow(dispatch(gateway, request).await)
+}
+
+async fn dispatch(gateway: Arc<Gateway>, request: http::Request<Body>) -> http::Response<Body> {
     let gateway = gateway.on_behalf_of(caller(&gateway, &request));
     let path = request.uri().path().to_owned();
     let call = Call { gateway, request, is_patient: false };
@@ -171,7 +176,6 @@ impl Call {
         let bytes_max = limits::message_bytes_max(&gateway.options);
         serve(Raw, bytes_max, memory::charged(request), move |requests| {
             Box::pin(async move {
-                let begun = Instant::now();
                 let answer = async {
                     admitted?;
                     // In this order, or those who send nothing would take the turns of all others.
@@ -194,8 +198,6 @@ impl Call {
                 };
                 let answer = timeout(deadline.unwrap_or(Duration::MAX), answer).await;
                 let answer = answer.unwrap_or_else(|_| Err(Status::deadline_exceeded("context deadline exceeded")));
-                let code = answer.as_ref().err().map_or(Code::Ok, Status::code);
-                gateway.metrics.answered(&path, code, begun.elapsed());
                 let answers: Answers<Bytes> = Box::pin(tokio_stream::once(Ok(answer?)));
                 Ok(Response::new(answers))
             })

@@ -3,6 +3,7 @@
 use crate::Options;
 use crate::api::etcdserverpb as pb;
 use crate::backend::Backend;
+use crate::condition::LastCondition;
 use crate::leases::Leases;
 use crate::memory::{self, Charge};
 use crate::metrics::Metrics;
@@ -59,7 +60,8 @@ pub(crate) struct Gateway {
     pub(crate) backend: Arc<dyn Backend>,
     pub(crate) feed: Arc<Feed>,
     pub(crate) leases: Arc<Leases>,
-    pub(crate) metrics: Metrics,
+    pub(crate) metrics: Arc<Metrics>,
+    pub(crate) last_condition: Arc<LastCondition>,
     pub(crate) calls: Arc<Semaphore>,
     pub(crate) passwords: Arc<Passwords>,
     pub(crate) tokens: Arc<Tokens>,
@@ -77,7 +79,8 @@ impl Gateway {
         Self {
             feed: Arc::new(Feed::new(backend.clone())),
             leases: Arc::new(Leases::new(backend.clone())),
-            metrics: Metrics::default(),
+            metrics: Arc::default(),
+            last_condition: Arc::default(),
             calls: Arc::new(Semaphore::new(CALLS_MAX)),
             passwords: Arc::default(),
             rights: Arc::default(),
@@ -129,8 +132,10 @@ impl Gateway {
         // Clients take "no leader" to mean that nothing was written. So a write is not sent while there is no quorum,
         // and one that was sent ends with another error.
         let is_read_only = operation.is_read_only();
+        let mut proposal = None;
         if !is_read_only {
             self.check_size(&operation)?;
+            proposal = Some(self.metrics.propose());
             self.quorum_is_there().await?;
         }
         let request = Request { caller: self.caller.clone(), operation };
@@ -138,6 +143,9 @@ impl Gateway {
             answer = timeout(OPERATION_TIMEOUT, self.backend.call(request)) => answer,
             () = self.quorum_is_lost() => return Err(if is_read_only { no_leader() } else { cut_off() }),
         };
+        if let (Some(proposal), Ok(Ok(_))) = (proposal, &answer) {
+            proposal.executed();
+        }
         match answer {
             Ok(Ok(Answer::Refused(error))) => Err(refused(error)),
             Ok(Ok(answer)) => Ok(answer),

@@ -3,6 +3,7 @@
 mod authority;
 mod filter;
 mod heads;
+mod health;
 mod json;
 mod pages;
 mod websocket;

@@ -18,6 +18,7 @@ mod backend;
 mod calls;
 mod cluster;
 mod compaction;
+mod condition;
 mod connections;
 mod duration;
 mod environment;

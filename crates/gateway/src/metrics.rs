@@ -1,92 +1,148 @@
 //! The gateway's metrics, under the names that etcd's dashboards and alerts read.
+//!
+//! Those about disks are missing, because a gateway has none. Replicas have their own metrics.
 
+mod calls;
 mod replicas;
 
 pub use replicas::Probes;
 
-use crate::gateway::{GLANCE, Gateway};
-use prometheus_client::encoding::{EncodeLabelSet, text};
-use prometheus_client::metrics::counter::Counter;
+use crate::ETCD_VERSION;
+use crate::gateway::Gateway;
+use calls::Calls;
+use hyper::StatusCode;
+use prometheus_client::encoding::text;
+use prometheus_client::metrics::counter::{ConstCounter, Counter};
 use prometheus_client::metrics::family::Family;
-use prometheus_client::metrics::gauge::ConstGauge;
+use prometheus_client::metrics::gauge::{ConstGauge, Gauge};
 use prometheus_client::metrics::histogram::{Histogram, exponential_buckets};
 use prometheus_client::registry::Registry;
+use std::fs;
+use std::sync::Arc;
 use std::time::Duration;
-use synod_etcd::{Answer, Operation};
-use tokio::time::timeout;
-use tonic::Code;
+use synod_etcd::Revision;
+use synod_node::status::{cpu_microseconds, resident_bytes};
 
-/// What the calls were, and how they ended. Clones count together.
-#[derive(Clone)]
+type Label = (&'static str, &'static str);
+
+/// What the gateway counts.
+#[derive(Default)]
 pub(crate) struct Metrics {
-    answered: Family<Answered, Counter>,
-    seconds: Family<Method, Histogram, fn() -> Histogram>,
+    pub(crate) calls: Arc<Calls>,
+    pending: Gauge,
+    executed: Counter,
+    failed: Counter,
+    /// Gauges, because the library would give the names of counters a suffix that etcd's do not have.
+    healthy: Gauge,
+    unhealthy: Gauge,
+    last_checks: Family<[Label; 2], Gauge>,
+    checks: Family<[Label; 3], Counter>,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
-struct Answered {
-    grpc_service: String,
-    grpc_method: String,
-    grpc_type: &'static str,
-    grpc_code: String,
-}
-
-#[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
-struct Method {
-    grpc_service: String,
-    grpc_method: String,
-    grpc_type: &'static str,
-}
-
-impl Default for Metrics {
-    fn default() -> Self {
-        Self { answered: Family::default(), seconds: Family::new_with_constructor(buckets) }
-    }
+/// A write that waits for the replicas. As in etcd, it counts as failed unless their answer is seen.
+pub(crate) struct Proposal<'a> {
+    metrics: &'a Metrics,
+    outcome: &'a Counter,
 }
 
 impl Metrics {
-    /// Counts a call of a method that exists.
-    pub(crate) fn answered(&self, path: &str, code: Code, after: Duration) {
-        let (service, method) = path.trim_start_matches('/').split_once('/').unwrap_or_default();
-        let (grpc_service, grpc_method, grpc_type) = (service.to_owned(), method.to_owned(), "unary");
-        let label = Method { grpc_service, grpc_method, grpc_type };
-        self.seconds.get_or_create(&label).observe(after.as_secs_f64());
-        let Method { grpc_service, grpc_method, grpc_type } = label;
-        // etcd's names of the codes are those of their variants.
-        let grpc_code = if code == Code::Ok { "OK".to_owned() } else { format!("{code:?}") };
-        self.answered.get_or_create(&Answered { grpc_service, grpc_method, grpc_type, grpc_code }).inc();
+    pub(crate) fn propose(&self) -> Proposal<'_> {
+        self.pending.inc();
+        Proposal { metrics: self, outcome: &self.failed }
+    }
+
+    /// Counts an answer of `/health`.
+    pub(crate) fn count_health(&self, code: StatusCode) {
+        if code.is_success() { &self.healthy } else { &self.unhealthy }.inc();
+    }
+
+    /// Counts a check of `/livez` or `/readyz`.
+    pub(crate) fn count_check(&self, check @ [kind, name]: [Label; 2], outcome: &Result<(), String>) {
+        self.last_checks.get_or_create(&check).set(outcome.is_ok().into());
+        self.checks.get_or_create(&[kind, name, ("status", if outcome.is_ok() { "success" } else { "error" })]).inc();
+    }
+
+    fn register(&self, registry: &mut Registry) {
+        self.calls.register(registry);
+        let server = registry.sub_registry_with_prefix("etcd_server");
+        server.register("proposals_pending", "Writes of this gateway that wait for the replicas", self.pending.clone());
+        for name in ["proposals_committed", "proposals_applied"] {
+            server.register(name, "Writes of this gateway that the replicas have answered", self.executed.clone());
+        }
+        server.register("proposals_failed", "Writes of this gateway that got no answer", self.failed.clone());
+        server.register("health_success", "Good answers of /health so far", self.healthy.clone());
+        server.register("health_failures", "Bad answers of /health so far", self.unhealthy.clone());
+        server.register("healthcheck", "Whether a check has passed the last time", self.last_checks.clone());
+        server.register("healthchecks", "Checks of /livez and /readyz", self.checks.clone());
+        let version = server.sub_registry_with_label(("server_version".into(), ETCD_VERSION.into()));
+        version.register("version", "The release of etcd that the gateway behaves like", ConstGauge::new(1));
+    }
+}
+
+impl Proposal<'_> {
+    pub(crate) fn executed(mut self) {
+        self.outcome = &self.metrics.executed;
+    }
+}
+
+impl Drop for Proposal<'_> {
+    fn drop(&mut self) {
+        self.metrics.pending.dec();
+        self.outcome.inc();
     }
 }
 
 /// All metrics, in Prometheus' text format.
 pub(crate) async fn page(gateway: &Gateway) -> String {
+    let condition = gateway.glance().await;
     let mut registry = Registry::default();
-    let Metrics { answered, seconds } = &gateway.metrics;
-    registry.register("grpc_server_handled", "Calls that were answered", answered.clone());
-    registry.register("grpc_server_handling_seconds", "How long calls took", seconds.clone());
+    gateway.metrics.register(&mut registry);
     gateway.backend.probes().inspect(|probes| probes.register(&mut registry));
+    register_process(&mut registry);
     let mut gauge = |name: &str, help: &str, value: u64| registry.register(name, help, ConstGauge::new(value));
-    let has_quorum = gateway.backend.has_quorum();
-    gauge("etcd_server_has_leader", "Whether enough replicas take part to order a write", has_quorum.into());
+    let has_quorum = gateway.backend.has_quorum().into();
+    gauge("etcd_server_has_leader", "Whether enough replicas take part to order a write", has_quorum);
+    gauge("etcd_server_is_leader", "Whether the gateway calls itself the leader: while there is a quorum", has_quorum);
     gauge(
         "synod_gateway_behind",
         "Whether the cluster has lost acknowledged writes",
         gateway.backend.is_behind().into(),
     );
-    gauge("synod_gateway_watches", "Watches of all clients", gateway.feed.watches() as u64);
-    if has_quorum
-        && let Ok(Ok(Answer::Status { revision, bytes, quota, .. })) =
-            timeout(GLANCE, gateway.call(Operation::Status)).await
-    {
-        let revision = u64::try_from(revision.get()).unwrap_or_default();
-        gauge("etcd_debugging_mvcc_current_revision", "The revision of the store", revision);
-        gauge("etcd_mvcc_db_total_size_in_bytes", "Bytes that the store takes", bytes);
-        gauge("etcd_mvcc_db_total_size_in_use_in_bytes", "Bytes that the store takes", bytes);
-        gauge("etcd_server_quota_backend_bytes", "Bytes that the store may take", quota);
+    for name in ["synod_gateway_watches", "etcd_debugging_mvcc_watcher_total"] {
+        gauge(name, "Watches of all clients", gateway.feed.watches() as u64);
+    }
+    if let Some(store) = condition {
+        let number = |revision: Revision| u64::try_from(revision.get()).unwrap_or_default();
+        gauge("etcd_debugging_mvcc_current_revision", "The revision of the store", number(store.revision));
+        gauge("etcd_debugging_mvcc_compact_revision", "The last compaction", number(store.compact_revision));
+        gauge("etcd_mvcc_db_total_size_in_bytes", "Bytes that the store takes", store.bytes());
+        gauge("etcd_mvcc_db_total_size_in_use_in_bytes", "Bytes that the store takes", store.bytes());
+        gauge("etcd_server_quota_backend_bytes", "Bytes that the store may take", store.quota);
     }
     let mut page = String::new();
     text::encode(&mut page, &registry).expect("writing to a string succeeds");
     page
+}
+
+/// The gateway's own process. What the system does not tell is left out.
+fn register_process(registry: &mut Registry) {
+    if let Some(time) = cpu_microseconds().map(Duration::from_micros) {
+        registry.register(
+            "process_cpu_seconds",
+            "Processor time of the gateway",
+            ConstCounter::new(time.as_secs_f64()),
+        );
+    }
+    let limits = fs::read_to_string("/proc/self/limits").unwrap_or_default();
+    let files_max = limits.lines().find_map(|line| line.strip_prefix("Max open files")?.split_whitespace().next());
+    let files = fs::read_dir("/proc/self/fd").map(|files| files.count() as u64);
+    for (name, help, value) in [
+        ("process_resident_memory_bytes", "Resident memory of the gateway", resident_bytes()),
+        ("process_open_fds", "Files and sockets that the gateway has open", files.ok()),
+        ("process_max_fds", "How many of them it may have open", files_max.and_then(|most| most.parse().ok())),
+    ] {
+        value.inspect(|value| registry.register(name, help, ConstGauge::new(*value)));
+    }
 }
 
 fn buckets() -> Histogram {

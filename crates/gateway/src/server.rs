@@ -164,6 +164,7 @@ async fn run(
     helpers.spawn(async move { feed.run().await });
     helpers.spawn(async move { leases.run().await });
     chores.spawn(async move { rights.follow_rights().await });
+    chores.spawn(gateway.itself().follow_condition());
     chores.spawn(compaction::run(gateway.itself()));
     let mut clients = Acceptor::new(Audience::Clients, room);
     let mut monitoring = Acceptor::new(Audience::Monitoring, MONITORING);

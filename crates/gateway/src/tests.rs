@@ -12,6 +12,7 @@ mod etcdctl;
 mod json;
 mod maintenance;
 mod misuse;
+mod monitoring;
 mod options;
 mod room;
 mod store;

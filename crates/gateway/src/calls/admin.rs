@@ -1,7 +1,7 @@
 //! Calls about the server: its members and its status.
 
 use crate::api::{etcdserverpb as pb, health};
-use crate::gateway::{Gateway, unexpected};
+use crate::gateway::Gateway;
 use crate::http::host_of;
 use crate::responses::signed;
 use crate::{ETCD_VERSION, ListenUrl, Url};
@@ -9,7 +9,7 @@ use health::health_check_response::ServingStatus;
 use hyper::http::Request;
 use std::sync::Arc;
 use std::time::Duration;
-use synod_etcd::{Answer, Operation, Revision};
+use synod_etcd::Revision;
 use tokio::time::interval;
 use tokio_stream::wrappers::IntervalStream;
 use tokio_stream::{Stream, StreamExt};
@@ -48,38 +48,26 @@ pub(super) async fn member_list(
     Ok(pb::MemberListResponse { header, members: vec![gateway_itself] })
 }
 
-/// Works without a quorum, too: it then says that there is none.
+/// Works without a quorum, too: it then says that there is none, beside what it has last heard.
 pub(super) async fn status(gateway: Arc<Gateway>, _: pb::StatusRequest) -> Result<pb::StatusResponse, Status> {
-    let mut response = pb::StatusResponse {
+    let (condition, reached) = gateway.examine().await;
+    let condition = condition.unwrap_or_default();
+    let trouble = reached.as_ref().err().map(|why| why.message().to_owned());
+    let index = u64::try_from(condition.revision.get()).unwrap_or_default();
+    Ok(pb::StatusResponse {
+        header: Some(gateway.header(condition.revision)),
         version: ETCD_VERSION.to_owned(),
         storage_version: "3.6.0".to_owned(),
         downgrade_info: Some(pb::DowngradeInfo::default()),
-        ..pb::StatusResponse::default()
-    };
-    if let Err(why) = gateway.check_quorum() {
-        response.header = Some(gateway.header(Revision::default()));
-        response.errors.push(why.message().to_owned());
-        return Ok(response);
-    }
-    let Answer::Status { revision, bytes, quota, .. } = gateway.call(Operation::Status).await? else {
-        return Err(unexpected());
-    };
-    let mut alarms = super::alarm::raised(&gateway).await;
-    if bytes >= quota && !alarms.contains(&"NOSPACE") {
-        alarms.push("NOSPACE");
-    }
-    response.errors.extend(alarms.iter().map(|alarm| format!("alarm:{alarm}")));
-    let index = u64::try_from(revision.get()).unwrap_or_default();
-    Ok(pb::StatusResponse {
-        header: Some(gateway.header(revision)),
-        db_size: signed(bytes),
-        db_size_in_use: signed(bytes),
-        db_size_quota: signed(quota),
-        leader: gateway.member_id(),
+        db_size: signed(condition.bytes()),
+        db_size_in_use: signed(condition.bytes()),
+        db_size_quota: signed(condition.quota),
+        leader: if reached.is_ok() { gateway.member_id() } else { 0 },
         raft_index: index,
         raft_applied_index: index,
         raft_term: 1,
-        ..response
+        errors: trouble.into_iter().chain(condition.alarms.iter().map(super::alarm::as_error)).collect(),
+        is_learner: false,
     })
 }
 

@@ -1,6 +1,7 @@
 //! Alarms: those that clients raise, and that of a full store, which ends by itself as soon as there is room.
 
 use crate::api::etcdserverpb as pb;
+use crate::condition::Condition;
 use crate::gateway::{Gateway, unexpected};
 use pb::alarm_request::AlarmAction;
 use std::sync::Arc;
@@ -16,12 +17,7 @@ pub(super) async fn alarm(gateway: Arc<Gateway>, request: pb::AlarmRequest) -> R
     let named = kind.map(|kind| Alarm { kind, member: request.member_id });
     let (revision, alarms) = match (request.action(), named) {
         (AlarmAction::Get, _) => {
-            let (revision, mut alarms) = ask(&gateway, AlarmRequest::List).await?;
-            let Answer::Status { bytes, quota, .. } = gateway.call(Operation::Status).await? else {
-                return Err(unexpected());
-            };
-            let full = Alarm { kind: AlarmKind::NoSpace, member: gateway.member_id() };
-            alarms.extend((bytes >= quota && !alarms.contains(&full)).then_some(full));
+            let Condition { revision, mut alarms, .. } = gateway.condition().await?;
             alarms.retain(|alarm| kind.is_none_or(|kind| alarm.kind == kind));
             (revision, alarms)
         }
@@ -33,12 +29,15 @@ pub(super) async fn alarm(gateway: Arc<Gateway>, request: pb::AlarmRequest) -> R
     Ok(pb::AlarmResponse { header: Some(gateway.header(revision)), alarms: alarms.into_iter().map(member).collect() })
 }
 
-/// The names of the alarms that clients have raised, each once; none if the store does not tell.
-pub(crate) async fn raised(gateway: &Gateway) -> Vec<&'static str> {
-    let (_, alarms) = ask(&gateway.itself(), AlarmRequest::List).await.unwrap_or_default();
-    let mut names: Vec<_> = alarms.into_iter().map(|alarm| type_of(alarm.kind).as_str_name()).collect();
-    names.dedup();
-    names
+/// etcd's name for the kind of an alarm.
+pub(crate) fn name_of(alarm: &Alarm) -> &'static str {
+    type_of(alarm.kind).as_str_name()
+}
+
+/// An alarm as etcd writes it among the errors of a status, with the space at the end.
+pub(super) fn as_error(alarm: &Alarm) -> String {
+    let member = if alarm.member == 0 { String::new() } else { format!("memberID:{} ", alarm.member) };
+    format!("{member}alarm:{} ", name_of(alarm))
 }
 
 async fn ask(gateway: &Gateway, request: AlarmRequest) -> Result<(Revision, Vec<Alarm>), Status> {

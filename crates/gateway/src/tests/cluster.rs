@@ -259,3 +259,23 @@ async fn replicas_speak_no_tls_1_2() {
     let refused = client.connect("127.0.0.1".try_into().unwrap(), socket).await.unwrap_err();
     assert!(refused.to_string().contains("ProtocolVersion"), "{refused}");
 }
+
+#[tokio::test]
+async fn monitoring_hears_of_a_replica_that_is_gone_of_the_next_view_and_of_full_disks() {
+    let mut site = Site::start();
+    let gateway = Served::with(Arc::new(site.connect().await)).await;
+    let rises = async |series| soon(async { while gateway.metric(series).await < Some(1.0) {} }).await;
+    rises(r#"etcd_network_peer_round_trip_time_seconds_count{To="replica-1"}"#).await;
+    rises(r#"etcd_network_peer_round_trip_time_seconds_count{To="replica-2"}"#).await;
+    // A primary hands its view over when it ends.
+    stop(site.replicas.remove(0));
+    rises(r#"etcd_network_peer_sent_failures_total{To="replica-0"}"#).await;
+    gateway.put("a", "1").await;
+    rises("etcd_server_leader_changes_seen_total").await;
+    // The next status of any replica says that its disk has room.
+    let is_full = async || {
+        gateway.store.fill_disks();
+        gateway.get("/health").await.1.contains("ALARM NOSPACE")
+    };
+    soon(async { while !is_full().await {} }).await;
+}

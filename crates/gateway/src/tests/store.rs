@@ -18,8 +18,7 @@ pub(super) struct Memory {
 
 impl Default for Memory {
     fn default() -> Self {
-        let store = EtcdStore::new([client()], 1, 1 << 30);
-        Self { store, state: Mutex::default(), is_down: AtomicBool::default() }
+        Self::with_quota(1 << 30)
     }
 }
 
@@ -28,6 +27,11 @@ fn client() -> ClientId {
 }
 
 impl Memory {
+    pub(super) fn with_quota(bytes: u64) -> Self {
+        let store = EtcdStore::new([client()], 1, bytes);
+        Self { store, state: Mutex::default(), is_down: AtomicBool::default() }
+    }
+
     pub(super) fn execute(&self, request: &Request) -> Result<Answer, CallError> {
         if !self.is_up() {
             return Err(CallError::NoQuorum);
