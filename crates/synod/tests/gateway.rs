@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 use std::fs;
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
+use std::os::unix::net::UnixStream;
 use std::process::{Child, Command, Stdio};
 use std::thread::sleep;
 use std::time::{Duration, Instant};
@@ -30,10 +31,7 @@ impl Gateway {
     }
 
     fn has_leader(&self) -> bool {
-        let (mut socket, mut page) = (TcpStream::connect(&self.address).unwrap(), String::new());
-        write!(socket, "GET /metrics HTTP/1.0\r\nHost: x\r\n\r\n").unwrap();
-        socket.read_to_string(&mut page).unwrap();
-        page.contains("\netcd_server_has_leader 1")
+        metrics(&self.address).contains("\netcd_server_has_leader 1")
     }
 
     fn seconds_left(&self, lease: &Value) -> i64 {
@@ -48,6 +46,13 @@ impl Drop for Gateway {
         let _ = self.child.kill();
         let _ = self.child.wait();
     }
+}
+
+fn metrics(address: &str) -> String {
+    let (mut socket, mut page) = (TcpStream::connect(address).unwrap(), String::new());
+    write!(socket, "GET /metrics HTTP/1.0\r\nHost: x\r\n\r\n").unwrap();
+    socket.read_to_string(&mut page).unwrap();
+    page
 }
 
 #[track_caller]
@@ -141,6 +146,12 @@ fn a_gateway_does_not_start_with_less_than_was_asked_for() {
     start("replica-1/client", &[]).expect(78, &["a replica's own key"]);
     start("client", &[("ETCD_CLIENT_CRL_FILE", "list")]).expect(64, &["--trusted-ca-file"]);
     start("client", &[("ETCD_CLIENT_CRL_FILE", ""), ("ETCD_AUTO_TLS", "true")]).expect(78, &["ETCD_AUTO_TLS=true"]);
+    start("client", &[("ETCD_LISTEN_CLIENT_URLS", "unix://socket")]).expect(78, &["restricts access", "--listen"]);
+    start("client", &[("ETCD_LISTEN_METRICS_URLS", "https://127.0.0.1:0")]).expect(78, &["needs a certificate"]);
+    start("client", &[("ETCD_TLS_MIN_VERSION", "TLS1.3"), ("ETCD_TLS_MAX_VERSION", "TLS1.2")]).expect(78, &["above"]);
+    start("client", &[("ETCD_AUTO_COMPACTION_RETENTION", "1d")]).expect(64, &["--auto-compaction-retention", "1h30m"]);
+    let old = ("ETCD_EXPERIMENTAL_WATCH_PROGRESS_NOTIFY_INTERVAL", "1s");
+    start("client", &[old, ("ETCD_WATCH_PROGRESS_NOTIFY_INTERVAL", "2s")]).expect(64, &["different values"]);
 
     let _replicas = cluster.run();
     synod(&["kv", "--dir", text(&cluster.path("client")), "put", "a", "b"]).expect(0, &[]);
@@ -149,4 +160,52 @@ fn a_gateway_does_not_start_with_less_than_was_asked_for() {
     fs::write(&newest, fs::read_to_string(&newest).unwrap().replace("revision=0", "revision=5")).unwrap();
     start("client", &[]).expect(4, &["fallen behind", "newest"]);
     synod(&["kv", "--dir", text(&cluster.path("client")), "get", "a"]).expect(4, &["fallen behind"]);
+}
+
+#[test]
+fn each_variable_of_etcd_has_its_effect_or_a_warning_and_a_signal_ends_the_gateway_in_order() {
+    let cluster = Cluster::of_etcd();
+    let _replicas = cluster.run();
+    let mut gateway = command(&["gateway", "--dir", text(&cluster.path("client")), "--max-txn-ops=1"]);
+    gateway.envs([
+        ("ETCD_LISTEN_CLIENT_URLS", &format!("http://localhost:0,unix://{}", text(&cluster.path("socket")))[..]),
+        ("ETCD_LISTEN_METRICS_URLS", "http://127.0.0.1:0"),
+        ("ETCD_ADVERTISE_CLIENT_URLS", "http://a.example:1,http://b.example:2"),
+        ("ETCD_AUTO_COMPACTION_RETENTION", "200ms"),
+        ("ETCD_AUTO_COMPACTION_MODE", ""),
+        ("ETCD_EXPERIMENTAL_WATCH_PROGRESS_NOTIFY_INTERVAL", "100ms"),
+        ("ETCD_MAX_REQUEST_BYTES", "999999999"),
+        ("ETCD_MAX_TXN_OPS", "5"),
+        ("ETCD_SNAPSHOT_COUNT", "5"),
+    ]);
+    let mut gateway = [Running(gateway.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap())];
+    let lines = BufReader::new(gateway[0].0.stdout.take().unwrap()).lines().take(3);
+    let served: Vec<String> = lines.map(|line| line.unwrap().split_once("://").unwrap().1.to_owned()).collect();
+    let [port, socket, monitoring] = &served[..] else { panic!("{served:?}") };
+    assert!(UnixStream::connect(socket).is_ok());
+    let call = |path, body| post(port, path, &body);
+    let urls = &call("/v3/cluster/member/list", json!({}))["members"][0]["clientURLs"];
+    assert_eq!(*urls, json!(["http://a.example:1", "http://b.example:2"]));
+    let refused = call("/v3/kv/txn", json!({ "compare": [{ "key": A }, { "key": B }] }));
+    assert_eq!(refused["message"], "etcdserver: too many operations in txn request");
+    wait_until(|| call("/v3/kv/put", json!({ "key": A }))["header"].is_object());
+    wait_until(|| call("/v3/kv/range", json!({ "key": A, "revision": 1 }))["code"] == 11);
+    assert!(metrics(monitoring).contains("\netcd_debugging_mvcc_compact_revision "));
+
+    let body = json!({ "create_request": { "key": A, "progress_notify": true } }).to_string();
+    let (mut socket, length) = (TcpStream::connect(port).unwrap(), body.len());
+    socket.set_read_timeout(Some(Duration::from_secs(30))).unwrap();
+    write!(socket, "POST /v3/watch HTTP/1.0\r\nHost: x\r\nContent-Length: {length}\r\n\r\n{body}").unwrap();
+    let mut answers = BufReader::new(socket).lines().map(Result::unwrap).filter(|line| line.starts_with('{'));
+    assert!(!answers.nth(1).unwrap().contains("created"), "the second answer reports progress");
+    signal("-TERM", &gateway);
+    assert!(answers.last().unwrap().contains("etcdserver: server stopped"));
+    let mut log = String::new();
+    gateway[0].0.stderr.take().unwrap().read_to_string(&mut log).unwrap();
+    assert!(gateway[0].0.wait().unwrap().success());
+    for warning in ["ETCD_SNAPSHOT_COUNT is ignored", "ETCD_MAX_TXN_OPS is ignored", "--max-request-bytes is 999999999"]
+    {
+        assert!(log.contains(warning), "{warning}: {log}");
+    }
+    assert_eq!(log.matches("is ignored").count(), 2, "{log}");
 }
