@@ -118,8 +118,8 @@ pub(crate) async fn run(gateway: Gateway) {
 
 struct Compactor {
     compaction: Compaction,
-    /// Revisions, each with a time at which it was reached already. Only the first is older than the retention, so there
-    /// are ten for each hour of the retention, or ten in all.
+    /// Revisions, each with a time at which it was reached already. Only the first is older than the retention, so
+    /// there are ten for each hour of the retention, or ten in all.
     samples: VecDeque<(Instant, Revision)>,
     /// When a compaction was last due, and was carried out or found to be done.
     compacted_at: Option<Instant>,

@@ -1,8 +1,8 @@
 //! The variables of etcd for which the gateway has no option.
 //!
 //! A gateway takes the place of etcd, often with its environment. No setting in there gets lost without a word: a
-//! restriction of access holds or the gateway does not start, and all else gets a warning. As in etcd, an empty variable
-//! counts as none.
+//! restriction of access holds or the gateway does not start, and all else gets a warning. As in etcd, an empty
+//! variable counts as none.
 
 use crate::passwords::COST;
 use crate::{ListenUrl, Options};
@@ -26,11 +26,12 @@ enum Verdict {
     Refused(&'static str),
 }
 
-/// Judges a variable from which no option is taken, for a gateway that serves clients at these URLs. Returns the warning
-/// about it, if there is one. A warning never has the value, which may be a secret.
+/// Judges a variable from which no option is taken, for a gateway that serves clients at these URLs. Returns the
+/// warning about it, if there is one. A warning never has the value, which may be a secret.
 ///
 /// # Errors
-/// If the variable restricts access in a way that this gateway would not. A value that is not understood counts as such.
+/// If the variable restricts access in a way that this gateway would not. A value that is not understood counts as
+/// such.
 pub fn check_variable(
     (variable, value): (&str, &str),
     clients: &[ListenUrl],

@@ -4,8 +4,8 @@
 //! anyway, and believes no replica: [`Cluster`] accepts only answers that f+1 of them give.
 //!
 //! [`serve`] answers on one address, and [`serve_until`] on several: gRPC, the same calls as JSON below `/v3/`, and
-//! `/version`, `/health`, `/livez`, `/readyz` and `/metrics`. The gateway behaves as the release of etcd that it names as
-//! its version, with these differences:
+//! `/version`, `/health`, `/livez`, `/readyz` and `/metrics`. The gateway behaves as the release of etcd that it names
+//! as its version, with these differences:
 //!
 //! * A serializable read is stale only if no quorum answers within a second, and it still takes f+1 replicas.
 //! * There is one member, the gateway itself, so that clients that look for others do not leave it. Replicas are

@@ -144,8 +144,8 @@ fn load(files: &TlsFiles, protocols: &TlsProtocols) -> Result<Arc<ServerConfig>,
     Ok(Arc::new(config))
 }
 
-/// The gateway's certificates and key. The TLS library would refuse a certificate of version 1 when it compares the two,
-/// although only clients have to judge that certificate.
+/// The gateway's certificates and key. The TLS library would refuse a certificate of version 1 when it compares the
+/// two, although only clients have to judge that certificate.
 fn certified_key(files: &TlsFiles, protocols: &TlsProtocols) -> Result<CertifiedKey, TlsError> {
     let TlsFiles { certificate, key, .. } = files;
     let chain = certificates(certificate)?;

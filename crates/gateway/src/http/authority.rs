@@ -4,11 +4,11 @@
 //! Java send the path of the socket, and over TCP etcdctl 3.4 sends a whole URL with some commands. The library has no
 //! option for this, so the bytes are changed on their way to it.
 //!
-//! Headers are compressed with a table that both ends keep (HPACK, RFC 7541). This filter keeps no table. It changes the
-//! value where the client spells it out, and later requests refer to the changed entry. The replacement is one letter,
-//! so the gateway's table never loses an entry that the client's table still has. (An empty value grows by that letter,
-//! which matters only to a table that is full to the byte.) Whatever the filter does not understand passes unchanged,
-//! for the library to judge.
+//! Headers are compressed with a table that both ends keep (HPACK, RFC 7541). This filter keeps no table. It changes
+//! the value where the client spells it out, and later requests refer to the changed entry. The replacement is one
+//! letter, so the gateway's table never loses an entry that the client's table still has. (An empty value grows by that
+//! letter, which matters only to a table that is full to the byte.) Whatever the filter does not understand passes
+//! unchanged, for the library to judge.
 
 use super::filter::Filter;
 use crate::listener::Connection;

@@ -15,48 +15,50 @@ use tokio::time::Instant;
 const WARNINGS_APART: Duration = Duration::from_secs(10);
 
 /// Signs a request for a client's certificate so that the result has version 3 and is no authority.
-const REISSUE: &str = "printf 'basicConstraints=CA:FALSE\\nextendedKeyUsage=clientAuth\\n' > client.ext && openssl x509 \
-                       -req -in client.csr -CA ca.pem -CAkey ca.key -days 365 -extfile client.ext -out client.pem";
+const REISSUE: &str = "printf 'basicConstraints=CA:FALSE\\nextendedKeyUsage=clientAuth\\n' > client.ext && \
+                       openssl x509 -req -in client.csr -CA ca.pem -CAkey ca.key -days 365 -extfile client.ext \
+                       -out client.pem";
 
 /// Why a client is not served.
 #[derive(Clone, Debug, thiserror::Error)]
 pub(crate) enum Refusal {
-    #[error("it does not speak TLS, which this address needs: its URL has to begin with https:// or unixs://")]
+    #[error("the client does not speak TLS, which this address needs: its URL has to begin with https:// or unixs://")]
     NoTls,
-    #[error("it speaks TLS, which this address does not: its URL has to begin with http:// or unix://")]
+    #[error("the client speaks TLS, which this address does not: its URL has to begin with http:// or unix://")]
     UnexpectedTls,
-    #[error("it has none of the gateway's versions of TLS: see --tls-min-version and --tls-max-version ({0:?})")]
+    #[error("the client has no version of TLS within --tls-min-version and --tls-max-version ({0:?})")]
     Version(PeerIncompatible),
-    #[error(
-        "it has no cipher suite, group or signature that suits the gateway and its key: see --cipher-suites ({0:?})"
-    )]
+    #[error("the client has no cipher suite, group or signature that suits --cipher-suites and --key-file ({0:?})")]
     Algorithms(PeerIncompatible),
-    #[error("it shows no certificate; clients in Go also show none if theirs is not from --trusted-ca-file")]
+    #[error("the client shows no certificate; clients in Go also show none if theirs is not from --trusted-ca-file")]
     NoCertificate,
-    #[error("its certificate is from no authority in --trusted-ca-file")]
+    #[error("the client's certificate is from no authority in --trusted-ca-file")]
     UnknownAuthority,
-    #[error("its certificate is not valid at this time: {0}")]
+    #[error("the client's certificate is not valid at this time: {0}")]
     Dates(CertificateError),
-    #[error("its certificate is not for clients: extendedKeyUsage lacks clientAuth")]
+    #[error("the client's certificate is not for clients: extendedKeyUsage lacks clientAuth")]
     Purpose,
-    #[error("its certificate has X.509 version 1, which the gateway cannot check; this makes a good one: {REISSUE}")]
+    #[error(
+        "the client's certificate has X.509 version 1, which the gateway cannot check; this makes a good one: {REISSUE}"
+    )]
     Version1,
     #[error(
-        "its certificate is that of an authority (CA:TRUE), and not in --trusted-ca-file; this makes a good one: {REISSUE}"
+        "the client's certificate is that of an authority (CA:TRUE), and not in --trusted-ca-file; this makes a good \
+         one: {REISSUE}"
     )]
     Authority,
-    #[error("its certificate cannot be checked, as with SHA-1 or RSA keys below 2,048 bits: {0}")]
+    #[error("the client's certificate cannot be checked, as with SHA-1 or RSA keys below 2,048 bits: {0}")]
     Certificate(CertificateError),
-    #[error("its certificate with the serial number {0} is revoked by the CRL")]
+    #[error("the client's certificate with the serial number {0} is revoked by the CRL")]
     Revoked(String),
     #[error("nobody gets in while the CRL cannot be read: {0}")]
     BrokenList(TlsError),
     #[error(
-        "it has broken off with the alert {0:?}; most often it does not trust the gateway's authority, or misses the \
-         name that it has dialled in the subjectAltName of --cert-file"
+        "the client has broken off with the alert {0:?}; most often the client does not trust the gateway's authority, \
+         or misses the name that it has dialled in the subjectAltName of --cert-file"
     )]
     Alert(rustls::AlertDescription),
-    #[error("it has taken too long to agree on keys")]
+    #[error("the client has taken too long to agree on keys")]
     Slow,
     #[error("{0}")]
     Other(Error),
@@ -105,9 +107,9 @@ impl RefusalLog {
     /// Tells why the client at `peer` is refused: as a warning if this kind has its turn.
     pub(crate) fn tell(&self, peer: &str, refusal: &Refusal) {
         if self.take_turn(refusal) {
-            tracing::warn!("the handshake of a client at {peer} has failed: {refusal}");
+            tracing::warn!("a handshake with {peer} has failed: {refusal}");
         } else {
-            tracing::debug!("the handshake of a client at {peer} has failed: {refusal}");
+            tracing::debug!("a handshake with {peer} has failed: {refusal}");
         }
     }
 

@@ -281,7 +281,8 @@ impl Watches {
 
     /// Cancels watches of keys that the client may not read any more.
     async fn check_rights(&mut self, head: Head) -> Result<(), Status> {
-        // The login was good when each watch began. As in etcd, a new password ends no watch: clients do not renew them.
+        // The login was good when each watch began. As in etcd, a new password ends no watch: clients do not renew
+        // them.
         let gateway = match &self.gateway.caller {
             Some(Caller::User { name, .. }) => {
                 self.gateway.on_behalf_of(Caller::User { name: name.clone(), login: None })

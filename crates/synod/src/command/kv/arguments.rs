@@ -61,7 +61,8 @@ pub(crate) enum KvCommand {
     /// are not text are {"hex":"00ff"}. The first line decides which of the two, and the encoding: UTF-8, or the one
     /// that a byte-order mark names. Blank lines are skipped. Lines that are wrong or ambiguous are refused with their
     /// line number. If the input is a file, that happens before anything is written; if it is a pipe, when the line
-    /// arrives. A line without a value, with a third column, or with what looks like headings is written with a warning.
+    /// arrives. A line without a value, with a third column, or with what looks like headings is written with a
+    /// warning.
     ///
     /// Many writes are in flight at once, and they may happen in any order. If a key occurs twice, its last line wins.
     /// Each key is printed once its write is acknowledged; a key that contains the end of a line is shown escaped,
