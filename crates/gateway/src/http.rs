@@ -147,9 +147,6 @@ impl Conversation {
         http.initial_connection_window_size(WINDOW_BYTES);
         // A client may cancel all its calls at once, before the gateway has seen any of them.
         http.max_pending_accept_reset_streams(streams as usize);
-        // Messages that cross the early end of their call count as errors, for the whole life of a connection. What
-        // calls cost is bounded by their account, whether they are reset or not.
-        http.max_local_error_reset_streams(None);
         let this = self.clone();
         let connection = http.serve_connection(TokioIo::new(stream), service_fn(move |request| this.answer(request)));
         self.finish(connection, |connection| connection.graceful_shutdown())

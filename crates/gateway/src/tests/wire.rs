@@ -85,19 +85,6 @@ async fn calls_that_are_cancelled_together_do_not_end_their_connection() {
 }
 
 #[tokio::test]
-async fn messages_that_cross_the_refusal_of_their_calls_do_not_end_their_connection() {
-    let gateway = Served::start().await;
-    let mut frames = Frames::open(&gateway).await;
-    let streams = || (1..3000).step_by(2);
-    frames
-        .exchange(&streams().flat_map(|stream| headers(stream, "a", "None")).collect::<Vec<_>>(), HEADERS, 2999)
-        .await;
-    frames.exchange(&call(3001, "a", "Put"), DATA, 3001).await;
-    let late = streams().flat_map(|stream| frame(DATA, 1, stream, MESSAGE));
-    frames.exchange(&late.chain(call(3003, "a", "Put")).collect::<Vec<_>>(), DATA, 3003).await;
-}
-
-#[tokio::test]
 async fn a_connection_may_be_idle_for_any_time_but_a_head_has_ten_seconds() {
     let gateway = Served::start().await;
     let mut socket = TcpStream::connect(gateway.address).await.unwrap();
