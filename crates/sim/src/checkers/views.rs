@@ -39,6 +39,16 @@ impl Views {
         self.since = self.highest;
     }
 
+    /// The same as [`Views::seen`] for a replica that has forgotten its votes. In one step it may follow the others to
+    /// a view and begin to wait for the next, in which it can vote again.
+    ///
+    /// # Errors
+    /// As [`Views::seen`].
+    pub fn seen_forgetful(&mut self, at: ReplicaId, view: View) -> Result<(), Violation> {
+        self.seen(at, View::new(view.get().saturating_sub(1)))?;
+        self.seen(at, view)
+    }
+
     /// After a step, an honest replica is in this view, or asks for it.
     ///
     /// # Errors

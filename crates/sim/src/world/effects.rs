@@ -7,7 +7,7 @@ use super::kept::Kept;
 use super::memory::Flip;
 use super::seat::{LOG_FILES, Seat, log_error};
 use super::{Action, World};
-use crate::checkers::{Account, Rule, Violation, accuses, repeats, weigh};
+use crate::checkers::{Account, Rule, Views, Violation, accuses, repeats, weigh};
 use crate::counters::Count;
 use crate::draw::between;
 use crate::scenario::{EngineError, Scenario};
@@ -62,7 +62,8 @@ impl<S: Scenario> World<S> {
                     self.counters.add(Count::Forgot);
                 }
                 if is_honest {
-                    self.violations.record(self.checkers.views.seen(at, running.process.status().view))?;
+                    let seen = if has_forgotten { Views::seen_forgetful } else { Views::seen };
+                    self.violations.record(seen(&mut self.checkers.views, at, running.process.status().view))?;
                 }
                 if let Some(before) = before {
                     self.counters.add(Count::Repeats);

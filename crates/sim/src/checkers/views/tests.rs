@@ -39,3 +39,10 @@ fn nobody_is_led_to_a_view_that_no_honest_replica_has_come_near() {
     assert_eq!(violation.rule, Rule::ViewsTerminate);
     assert!(violation.sentence.contains("replica 0 is in view 7, and no honest replica had come further than 4"));
 }
+
+#[test]
+fn a_replica_that_has_forgotten_may_wait_one_view_further() {
+    let mut views = Views::new(3, 1);
+    views.seen_forgetful(replica(1), View::new(2)).unwrap();
+    assert!(views.seen_forgetful(replica(1), View::new(5)).is_err());
+}
