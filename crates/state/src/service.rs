@@ -12,7 +12,7 @@ use crate::map::{MerkleMap, Snapshot};
 use crate::reply::{ReplyBody, Resolution};
 use crate::sessions::{self, MAX_CACHED_RESULT, Settled, Slot, Verdict};
 use crate::space::{End, Journal, Space};
-use alloc::collections::BTreeSet;
+use alloc::collections::BTreeMap;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use bytes::Bytes;
@@ -72,7 +72,7 @@ impl<M: StateMachine> Service<M> {
     /// # Panics
     /// If there is no answer because the map itself panicked.
     pub fn execute_by(&mut self, seq: Seq, batch: &Batch, apply: &mut Apply<'_, M>) -> Vec<Executed> {
-        let (journal, served) = (Journal::default(), BTreeSet::new());
+        let (journal, served) = (Journal::default(), BTreeMap::new());
         let mut course = Course { seq, index: 0, spare: ROOM_PER_BATCH, served, journal, apply };
         batch.requests().iter().map(|request| self.settle(&mut course, request)).collect()
     }
@@ -101,6 +101,7 @@ impl<M: StateMachine> Service<M> {
         let (mut map, mut journal) = (self.map.clone(), Journal::default());
         let context = Context { client, seq, index: 0, room: MAX_RESULT_BYTES - BODY_BYTES - RESULT_BYTES };
         let mut space = Space::journaled(&mut map, &mut journal);
+        space.count_work(u64::MAX);
         let result = apply(&self.machine, &mut space, &context, operation);
         let end = space.end();
         let changes_nothing = !journal.keep() || end == End::Aborted;
@@ -183,8 +184,11 @@ impl<M: StateMachine> Service<M> {
     fn answer(&mut self, course: &mut Course<'_, '_, M>, context: &Context, operation: &Bytes) -> Option<Bytes> {
         let Course { seq, served, journal, apply, .. } = course;
         let space = Space::journaled(&mut self.map, journal);
-        let mut space = if served.insert(context.client) { space } else { space.for_further_operation() };
+        let mut space = if served.contains_key(&context.client) { space.for_further_operation() } else { space };
+        let work = served.entry(context.client).or_default();
+        space.count_work(*work);
         let result = apply(&self.machine, &mut space, context, operation);
+        *work = space.work();
         let (result, is_kept) = match space.end() {
             End::Complete => (result, true),
             End::Aborted => (result, false),
@@ -208,8 +212,8 @@ struct Course<'c, 'a, M> {
     index: u32,
     /// The remaining part of [`ROOM_PER_BATCH`].
     spare: usize,
-    /// The clients that have had an operation.
-    served: BTreeSet<ClientId>,
+    /// The clients that have had an operation, and the [work](Space::work) that was counted for each.
+    served: BTreeMap<ClientId, u64>,
     /// The values that the current operation has overwritten.
     journal: Journal,
     apply: &'c mut Apply<'a, M>,

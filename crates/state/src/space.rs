@@ -28,17 +28,18 @@ pub struct Space<'a> {
     refused: Option<MapError>,
     is_aborted: bool,
     is_further: bool,
+    work: u64,
 }
 
 impl<'a> Space<'a> {
     /// The service's part of `map`.
     pub fn new(map: &'a mut MerkleMap) -> Self {
-        Self { map, journal: None, refused: None, is_aborted: false, is_further: false }
+        Self { map, journal: None, refused: None, is_aborted: false, is_further: false, work: 0 }
     }
 
     /// The service's part of `map`, with writes that can be undone.
     pub(crate) fn journaled(map: &'a mut MerkleMap, journal: &'a mut Journal) -> Self {
-        Self { map, journal: Some(journal), refused: None, is_aborted: false, is_further: false }
+        Self { map, journal: Some(journal), refused: None, is_aborted: false, is_further: false, work: 0 }
     }
 
     /// The same for an operation whose client has had another one executed in this batch.
@@ -51,6 +52,18 @@ impl<'a> Space<'a> {
     /// costs in each batch, whoever has proposed it.
     pub fn is_further_operation(&self) -> bool {
         self.is_further
+    }
+
+    /// The work that the service has [counted](Space::count_work) for this client in this batch. By this a service can
+    /// allow a client an expensive operation, and postpone the next to another batch. For a read that is not ordered
+    /// this is `u64::MAX`, because batches would have to wait for an expensive read.
+    pub fn work(&self) -> u64 {
+        self.work
+    }
+
+    /// Adds to [`Space::work`], in units of the service's choice. The work counts even if the operation is aborted.
+    pub fn count_work(&mut self, work: u64) {
+        self.work = self.work.saturating_add(work);
     }
 
     /// The value of `key`.
@@ -134,6 +147,9 @@ impl<'a> Space<'a> {
 
     fn begin(&mut self) {
         if let Some(journal) = &mut self.journal {
+            if journal.before.len() == JOURNAL_ENTRIES && journal.copy.is_none() {
+                journal.copy = Some(self.map.clone());
+            }
             journal.is_writing = true;
         }
     }
@@ -142,7 +158,7 @@ impl<'a> Space<'a> {
     fn wrote(&mut self, key: Option<Vec<u8>>, before: Option<&Bytes>) {
         if let Some(journal) = &mut self.journal {
             journal.is_writing = false;
-            if let Some(key) = key {
+            if let Some(key) = key.filter(|_| journal.copy.is_none()) {
                 journal.before.entry(key).or_insert_with(|| before.cloned());
             }
         }
@@ -160,14 +176,20 @@ pub(crate) enum End {
     Refused,
 }
 
+/// Keys whose values a [`Journal`] records, at most.
+const JOURNAL_ENTRIES: usize = 1024;
+
 /// The values that one operation has overwritten.
 ///
 /// Restoring a clone of the map would work as well. But a write to a map that has a clone copies every branch on the
 /// path, which costs several times as much as the write, for every operation, although hardly any is ever undone.
+/// Only an operation that writes very much gets a clone, because each branch is then copied once for many writes.
 #[derive(Debug, Default)]
 pub(crate) struct Journal {
     /// The keys that the operation has written to, with the values that they had before.
     before: BTreeMap<Vec<u8>, Option<Bytes>>,
+    /// The map after those writes, if the operation has gone on beyond [`JOURNAL_ENTRIES`].
+    copy: Option<MerkleMap>,
     /// Whether a write is in progress.
     is_writing: bool,
 }
@@ -176,6 +198,7 @@ impl Journal {
     /// Drops the recorded values, so that the writes are permanent. Returns whether there were any.
     pub(crate) fn keep(&mut self) -> bool {
         let has_written = !self.before.is_empty();
+        self.copy = None;
         // Unlike `clear`, this keeps some memory for the next operation.
         while self.before.pop_last().is_some() {}
         has_written
@@ -187,6 +210,9 @@ impl Journal {
     /// If a write was not completed: see [`Space::is_whole`].
     pub(crate) fn undo(&mut self, map: &mut MerkleMap) {
         assert!(!self.is_writing, "the map is whole after every write");
+        if let Some(copy) = self.copy.take() {
+            *map = copy;
+        }
         for (key, before) in core::mem::take(&mut self.before) {
             match before {
                 Some(value) => drop(map.insert(&key, &value).expect("the map has held this entry")),

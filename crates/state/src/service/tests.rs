@@ -185,3 +185,44 @@ fn a_batch_that_only_reads_has_written_nothing() {
     assert_eq!(written(4, &[b"abort"]), 2);
     assert_eq!(written(5, &[b"write"]), 5);
 }
+
+/// Writes as many entries as its operation says, counts that as work, and aborts. Returns the work before.
+struct Wasteful;
+
+impl StateMachine for Wasteful {
+    fn apply(&self, space: &mut Space<'_>, _: &Context, operation: &Bytes) -> Bytes {
+        let (before, entries) = (space.work(), core::str::from_utf8(operation).unwrap().parse::<u64>().unwrap());
+        for entry in 0..entries {
+            space.set(&entry.to_be_bytes(), operation);
+            space.remove(&(entry / 2).to_be_bytes());
+        }
+        space.count_work(entries);
+        space.abort();
+        before.to_string().into()
+    }
+}
+
+#[test]
+fn an_operation_is_undone_however_much_it_has_written() {
+    let mut map = MerkleMap::new();
+    (0..3000_u64).step_by(3).for_each(|entry| Space::new(&mut map).set(&entry.to_be_bytes(), b"old"));
+    let entries = |map: &MerkleMap| map.prefix(&[1]).map(|(key, value)| (key.clone(), value.clone())).collect();
+    let before: Vec<(Bytes, Bytes)> = entries(&map);
+    let mut service = Service::restore(Arc::new(Wasteful), map);
+    service.execute(Seq::new(1), &Batch::new(vec![ask(1, 1, &[b"5000", b"3", b"1025"])]));
+    assert!(entries(service.seal().map()) == before);
+}
+
+#[test]
+fn work_is_counted_for_each_client_and_batch_and_a_read_has_none_left() {
+    let mut service = Service::new(Arc::new(Wasteful));
+    let requests = vec![ask(1, 1, &[b"5", b"2"]), ask_as(BOB, 1, 1, &[b"9"]), ask(1, 2, &[b"0"])];
+    let mut outcomes = service.execute(Seq::new(1), &Batch::new(requests));
+    outcomes.extend(service.execute(Seq::new(2), &Batch::new(vec![ask(1, 3, &[b"0"])])));
+    let told = |texts: &[&'static str]| ReplyBody::Executed(texts.iter().copied().map(Bytes::from).collect());
+    let bodies: Vec<ReplyBody> = outcomes.iter().map(body).collect();
+    assert_eq!(bodies, [told(&["0", "5"]), told(&["0"]), told(&["7"]), told(&["0"])]);
+    let apply: &mut Apply<'_, Wasteful> = &mut |machine, space, context, it| Some(machine.apply(space, context, it));
+    let read = service.read_by(outcomes[0].request.client, Seq::new(2), &Bytes::from("0"), apply);
+    assert_eq!(read, Some(u64::MAX.to_string().into()));
+}
