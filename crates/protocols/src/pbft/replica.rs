@@ -22,6 +22,7 @@ use super::normal::slots::Slots;
 use super::rule::{Rule, Timer};
 use super::settled::Settled;
 use super::view_change::departure::Departures;
+use super::view_change::excuses::Excuses;
 use super::view_change::favours::Favours;
 use super::view_change::pace::Pace;
 use super::view_change::stall::Stall;
@@ -67,6 +68,8 @@ pub struct Replica {
     pub(super) pace: Pace,
     /// The prepared batch that it waits for.
     pub(super) stall: Stall,
+    /// Long tasks of its service, which the primary has as well.
+    pub(super) excuses: Excuses,
     /// Views that were left because somebody asked for the next.
     pub(super) favours: Favours,
     /// What clients wait for.
@@ -106,6 +109,7 @@ impl Replica {
             departures: Departures::default(),
             pace: Pace::default(),
             stall: Stall::default(),
+            excuses: Excuses::default(),
             favours: Favours::default(),
             requests: Requests::default(),
             answers: Answers::default(),

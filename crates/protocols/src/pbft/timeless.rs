@@ -6,13 +6,14 @@
 //!   wait is a message that is late.
 //! * A vote that came before its view is kept to be taken in when the view is entered. It may as well arrive then: that
 //!   takes as many steps.
-//! * What primaries deliver decides when one is suspected, which may happen at any time.
+//! * What primaries deliver, and how long tasks take, decides when one is suspected, which may happen at any time.
 //! * The latest vote of a peer matters only if its log is replaced by an older copy, which none is there.
 //! * Whom the primary waits for decides only when it proposes.
 
 use super::catch_up::old_copy::LatestVotes;
 use super::normal::gathering::Gathering;
 use super::replica::Replica;
+use super::view_change::excuses::Excuses;
 use super::view_change::pace::Pace;
 use super::view_change::stall::Stall;
 
@@ -24,6 +25,7 @@ impl Replica {
         self.early_votes.clear();
         self.pace = Pace::default();
         self.stall = Stall::default();
+        self.excuses = Excuses::default();
         self.latest_votes = LatestVotes::default();
         self.gathering = Gathering::default();
     }

@@ -12,6 +12,7 @@ mod floor;
 mod gathering;
 mod hand_over;
 mod leaving;
+mod long_tasks;
 mod new_view;
 mod normal;
 mod old_copy;

@@ -1,7 +1,7 @@
 //! Primaries are compared by what they deliver. [AARDVARK-09]
 
 use crate::support::Cluster;
-use synod_kernel::{Message, View};
+use synod_kernel::{Message, Task, View};
 use synod_protocols::pbft::{Hint, Inquiry, Suspect};
 
 /// Status intervals until a view is measured, and until its first trial.
@@ -101,6 +101,18 @@ fn a_primary_that_delivers_less_than_half_is_replaced() {
         // One primary can be slow on purpose, and not two.
         assert_eq!(load.pass(TRIAL, 2), 2);
     }
+}
+
+#[test]
+fn a_batch_that_takes_long_to_execute_does_not_make_its_primary_a_slow_one() {
+    let mut load = Load::new();
+    assert_eq!(load.pass(TRIAL, 5), 1);
+    load.pass(MEASURED, 5);
+    (0..4).for_each(|at| load.cluster.node(at).holds = |task| !matches!(task, Task::Recall { .. }));
+    assert_eq!(load.pass(1, 1), 1);
+    assert_eq!(load.pass(2 * MEASURED, 0), 1);
+    (0..4).for_each(|at| load.cluster.resume(at));
+    assert_eq!(load.pass(4 * MEASURED, 5), 1);
 }
 
 #[test]

@@ -3,7 +3,7 @@
 use crate::clients::{Purpose, Stage};
 use crate::pbft::replica::{Out, Replica};
 use crate::pbft::rule::{Rule, Timer};
-use synod_kernel::{RequestKey, View};
+use synod_kernel::{RequestKey, Seq, View};
 
 /// How often a primary that works as hard as it can is given more time for one request. What a primary has to do before
 /// a request that a correct backup waits for is bounded, so its turn comes (decision 0005).
@@ -19,6 +19,8 @@ pub(crate) enum Patience {
         since: u64,
         /// How often the primary was given more time.
         granted: u8,
+        /// The long task for which it was given more time last; 0 if there was none.
+        excused: Seq,
     },
     /// The timer has fired, and the service is asked once more, with the question of this number.
     Confirming(u64),
@@ -31,7 +33,7 @@ const OVERDUE: Stage<Patience> = Stage::Waiting(Patience::Overdue);
 impl Replica {
     /// A backup gives the primary time to have the request executed.
     pub(crate) fn start_timer(&mut self, key: RequestKey, out: &mut Out) {
-        let timed = Patience::Timed { since: self.requests.full_batches, granted: 0 };
+        let timed = Patience::Timed { since: self.requests.full_batches, granted: 0, excused: Seq::default() };
         if self.requests.backlog.wait(&key, timed) {
             out.arm(Timer::Request(key, self.view()), self.view_timeout());
         }
@@ -68,7 +70,7 @@ impl Replica {
     pub(crate) fn on_request_timeout(&mut self, key: RequestKey, view: View, out: &mut Out) {
         self.note_lag();
         let is_current = view == self.view() && self.is_active();
-        let Some(Stage::Waiting(Patience::Timed { since, granted })) =
+        let Some(Stage::Waiting(Patience::Timed { since, granted, excused })) =
             self.requests.backlog.stage(&key).filter(|_| is_current)
         else {
             return out.applied(Rule::IgnoreStaleTimer);
@@ -78,8 +80,11 @@ impl Replica {
             self.requests.backlog.enter(&key, Stage::Idle);
             return self.start_timer(key, out);
         }
-        if self.deserves_time(since, granted) {
-            let timed = Patience::Timed { since: self.requests.full_batches, granted: granted + 1 };
+        // One long task counts once, however long it lasts.
+        let (excuse, is_same) = (self.excuse(), self.excuse() == Some(excused));
+        if is_same || self.deserves_time(since, granted) {
+            let (granted, excused) = (granted + u8::from(!is_same), excuse.unwrap_or(excused));
+            let timed = Patience::Timed { since: self.requests.full_batches, granted, excused };
             self.requests.backlog.enter(&key, Stage::Waiting(timed));
             out.arm(Timer::Request(key, self.view()), self.view_timeout());
             return out.applied(Rule::GrantTime);
@@ -91,9 +96,9 @@ impl Replica {
 
     /// Whether the primary is given more time for a request: if it worked as hard as it can since the timer was armed,
     /// because then the request's turn has not come; or if others are ahead of this replica, because then they may have
-    /// executed it. A primary that is idle, or slow, or has been given enough, is not given more.
+    /// executed it; or if it has an [excuse](crate::pbft::view_change::excuses). A primary that is idle, or slow, or has been given enough, is not given more.
     fn deserves_time(&self, since: u64, granted: u8) -> bool {
         let has_worked = self.requests.full_batches - since >= self.config.pipeline();
-        granted < GRANTS_MAX && (has_worked || self.lag() > 0)
+        granted < GRANTS_MAX && (has_worked || self.lag() > 0 || self.excuse().is_some())
     }
 }

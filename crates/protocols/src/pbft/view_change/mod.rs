@@ -8,12 +8,14 @@
 //!   [`NewView::new`](super::NewView::new).
 //! * [`pace`]: what a primary should deliver.
 //! * [`stall`]: a prepared batch that does not commit.
+//! * [`excuses`]: a batch or a checkpoint that takes every service long.
 //! * [`favours`]: views that begin because a replica asks for one.
 //! * [`succession`]: what Byzantine Paxos does in another way.
 //! * [`story`]: a view change in words, for the operator.
 
 pub(crate) mod departure;
 pub(crate) mod enter;
+pub(crate) mod excuses;
 pub(crate) mod favours;
 pub(crate) mod leave;
 pub(crate) mod new_view;

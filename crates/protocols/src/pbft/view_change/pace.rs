@@ -151,8 +151,8 @@ impl Replica {
     /// come to the same later.
     pub(super) fn compare_primaries(&mut self) -> Option<Reason> {
         let tolerated = self.config.membership().tolerated();
-        if tolerated == 0 || !self.is_active() || self.peers.is_recovering() {
-            // What is executed to catch up says nothing about the primary.
+        if tolerated == 0 || !self.is_active() || self.peers.is_recovering() || self.excuse().is_some() {
+            // What is executed to catch up, or around a long task, says nothing about the primary.
             self.pace.note_nothing();
             return None;
         }

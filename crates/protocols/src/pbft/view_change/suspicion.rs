@@ -167,6 +167,7 @@ impl Replica {
     pub(crate) fn repeat_suspicion(&mut self, out: &mut Out) {
         self.suspicions.grow_old();
         self.favours.grow_old();
+        self.note_long_tasks();
         let (stalled, slow) = (self.stalled().map(Reason::Stalled), self.compare_primaries());
         let convicted = self.is_led_by_liar().then_some(Reason::Convicted);
         let reason = convicted.or(stalled).or(slow);
