@@ -4,8 +4,8 @@ use crate::auth::AuthResponse;
 use crate::error::Error;
 use crate::number::{LeaseId, Renewal, Revision, Seconds, Version};
 use crate::operation::Place;
-use crate::store::{Alarm, HashResponse};
-use crate::{MAX_CHANGES, MAX_KEY_BYTES, MAX_TXN_DEPTH, MAX_TXN_OPERATIONS, MAX_VISITED};
+use crate::store::{Alarm, AnnouncedGateway, HashResponse};
+use crate::{MAX_KEY_BYTES, MAX_TXN_DEPTH, MAX_TXN_OPERATIONS, MAX_VISITED, USUAL_CHANGES};
 use alloc::vec::Vec;
 use bytes::Bytes;
 use synod_kernel::request::{MAX_REQUEST_BYTES, MAX_RESULT_BYTES};
@@ -25,7 +25,8 @@ pub enum Answer {
     DeleteRange(DeleteRangeResponse),
     /// One of the two lists was carried out.
     Txn(TxnResponse),
-    /// Older revisions cannot be read any more. Their space is freed bit by bit, with the next operations that write.
+    /// Older revisions cannot be read any more. Their space is freed bit by bit: by the next operations that write,
+    /// and by [`Operation::Sweep`](crate::Operation::Sweep).
     Compact {
         /// The revision of the store.
         revision: Revision,
@@ -116,6 +117,31 @@ pub enum Answer {
     },
     /// Which rules the store follows.
     Level(crate::Level),
+    /// Keys of a lease.
+    LeaseKeys {
+        /// The revision of the store.
+        revision: Revision,
+        /// As many as one answer can have, in order.
+        keys: Vec<Bytes>,
+        /// Whether there are more. To continue, ask for the keys after the last one.
+        more: bool,
+    },
+    /// How far the removal of what is compacted has come.
+    Sweep {
+        /// The revision of the store.
+        revision: Revision,
+        /// The oldest revision that can be read. The removal is complete when `next` has reached it.
+        compact_revision: Revision,
+        /// What the changes before this place have replaced is gone.
+        next: Place,
+    },
+    /// Gateways: all of them if they were to be listed, otherwise none.
+    Gateways {
+        /// The revision of the store.
+        revision: Revision,
+        /// Each with the client whose key it has, in the order of clients and ids.
+        gateways: Vec<AnnouncedGateway>,
+    },
 }
 
 /// A key with its value, its revisions and its lease.
@@ -147,7 +173,7 @@ pub struct RangeResponse {
     /// The number of keys in the range. The limit and the bounds of revisions do not matter for it.
     pub count: u64,
     /// If there is one, the answer is about the keys before this one only, because one operation cannot look at them
-    /// all, or one answer cannot hold them: see [`RangeRequest::rest`](crate::RangeRequest::rest).
+    /// all, or one answer cannot hold them: see [`Pieces`](crate::Pieces).
     pub next: Option<Bytes>,
 }
 
@@ -272,6 +298,9 @@ impl Answer {
             | Self::Status { revision, .. }
             | Self::Hash(HashResponse { revision, .. })
             | Self::Auth { revision, .. }
+            | Self::LeaseKeys { revision, .. }
+            | Self::Sweep { revision, .. }
+            | Self::Gateways { revision, .. }
             | Self::Alarms { revision, .. } => Some(*revision),
         }
     }
@@ -298,6 +327,8 @@ impl Event {
 
 /// The leases that one answer can have.
 pub(crate) const MAX_LISTED: usize = MAX_RESULT_BYTES / 24;
+/// The keys with their values that one answer can have.
+const MAX_SHOWN: usize = MAX_RESULT_BYTES / 40;
 
 wire!(enum Answer("answer") {
     16 => Range(response),
@@ -319,6 +350,9 @@ wire!(enum Answer("answer") {
     32 => Auth { revision, response },
     34 => Alarms { revision, alarms: list("alarms", crate::MAX_ALARMS) },
     35 => Level(level),
+    38 => LeaseKeys { revision, keys: with(write_keys, read_keys), more },
+    39 => Sweep { revision, compact_revision, next },
+    40 => Gateways { revision, gateways: list("gateways", crate::MAX_GATEWAYS) },
 });
 
 wire!(struct KeyValue {
@@ -331,13 +365,13 @@ wire!(struct KeyValue {
 });
 wire!(struct RangeResponse {
     revision,
-    kvs: list("keys of a range", MAX_VISITED),
+    kvs: list("keys of a range", MAX_SHOWN),
     more,
     count,
     next: optional_bytes("key", MAX_KEY_BYTES),
 });
 wire!(struct PutResponse { revision, prev_kv });
-wire!(struct DeleteRangeResponse { revision, deleted, prev_kvs: list("deleted keys", MAX_CHANGES) });
+wire!(struct DeleteRangeResponse { revision, deleted, prev_kvs: list("deleted keys", MAX_SHOWN) });
 wire!(struct LeaseStatus { id, ttl, renewal });
 wire!(enum Vote("vote") { 0 => Counted, 1 => Ended, 2 => Void });
 wire!(struct EventsResponse { revision, events: list("events", MAX_VISITED), next });
@@ -350,7 +384,7 @@ fn write_keys(keys: &[Bytes], writer: &mut Writer) {
 }
 
 fn read_keys(reader: &mut Reader<'_>) -> Result<Vec<Bytes>, Malformed> {
-    let count = reader.count("keys of a lease", MAX_CHANGES)?;
+    let count = reader.count("keys of a lease", USUAL_CHANGES)?;
     (0..count).map(|_| reader.bytes("key", MAX_KEY_BYTES)).collect()
 }
 

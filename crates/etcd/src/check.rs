@@ -31,7 +31,11 @@ impl Operation {
             | Self::LeaseExpired { .. }
             | Self::Status
             | Self::Hash(_)
-            | Self::Alarm(_) => Ok(()),
+            | Self::Alarm(_)
+            | Self::HeldRange(_)
+            | Self::LeaseKeys { .. }
+            | Self::Sweep
+            | Self::Gateways(_) => Ok(()),
         }
     }
 }

@@ -61,7 +61,7 @@ errors! {
     /// The lease is to last longer than [`MAX_TTL`](crate::MAX_TTL).
     11 => TtlTooLarge: 11 "etcdserver: too large lease TTL",
     /// A key is longer than [`MAX_KEY_BYTES`](crate::MAX_KEY_BYTES), or the operation would change more keys than
-    /// [`MAX_CHANGES`](crate::MAX_CHANGES).
+    /// [`MAX_CHANGES`](crate::MAX_CHANGES) or look at more than [`MAX_TXN_VISITED`](crate::MAX_TXN_VISITED).
     12 => RequestTooLarge: 3 "etcdserver: request is too large",
     /// There are as many leases, or as many keys of one lease, as there may be, or a replica lists leases too often.
     13 => TooManyRequests: 8 "etcdserver: too many requests",
@@ -102,6 +102,9 @@ errors! {
     30 => InvalidAuthManagement: 3 "etcdserver: invalid auth management",
     /// Somebody has raised the alarm [`Corrupt`](crate::AlarmKind::Corrupt).
     31 => Corrupt: 15 "etcdserver: corrupt cluster",
+    /// The operation is a large one, and was not ordered or its client has had its share of this batch. It may succeed
+    /// in another batch. No text of etcd's.
+    32 => Postponed: 14 "synod: the operation is large, and has to wait for another batch",
 }
 
 impl fmt::Display for Error {

@@ -7,6 +7,7 @@
 //! |---|---|
 //! | 0 | Every client may do everything. |
 //! | 1 | The client of a replica may do a replica's job and nothing else. The level can be read. |
+//! | 2 | Operations may be large. Gateways announce themselves, hold revisions and have compacted data removed. |
 //!
 //! A new cluster starts at the level that its descriptor names. An older one is raised by a single operation, with the
 //! signed [`Consent`] of n-f replicas that know the new level. All n would give a faulty replica a veto.
@@ -82,8 +83,11 @@ wire!(enum LevelRequest("operation on the level") {
 impl Level {
     /// From here on the client of a replica may do a replica's job and nothing else.
     pub const REPLICAS_RESTRICTED: Self = Self { number: 1 };
+    /// From here on an operation may change [`MAX_CHANGES`](crate::MAX_CHANGES) keys, and there are the operations that
+    /// name this as their [level](crate::Operation::level).
+    pub const LARGE_OPERATIONS: Self = Self { number: 2 };
     /// The highest level that this release knows.
-    pub const NEWEST: Self = Self::REPLICAS_RESTRICTED;
+    pub const NEWEST: Self = Self::LARGE_OPERATIONS;
 
     /// The level that the result of a [`LevelRequest`] tells. None if it is no such result.
     pub fn told(result: &Bytes) -> Option<Self> {

@@ -9,7 +9,7 @@
 //! * A [`Request`] is an operation for somebody: a user, who may do what its roles allow.
 //! * The [`Level`] of a store says which rules it follows.
 //! * [`EtcdStore`] is the state machine. What one operation may do and return is bounded; a larger range is read in
-//!   pieces, see [`RangeRequest::rest`].
+//!   pieces, see [`Pieces`].
 //!
 //! The store has no clock. A lease expires when enough replicas have said, as clients, that it has. [`LeaseClock`]
 //! tells each of them when to say so.
@@ -47,17 +47,26 @@ pub use operation::{
     Compare, CompareResult, CompareTarget, DeleteRangeRequest, EventsRequest, Operation, Place, PutRequest,
     RangeRequest, RequestOp, SortOrder, SortTarget, TxnRequest,
 };
+pub use pages::Pieces;
 pub use question::Question;
 pub use range::KeyRange;
 pub use request::{Caller, Request};
-pub use store::{Alarm, AlarmKind, AlarmRequest, EtcdStore, HashRequest, HashResponse};
+pub use store::{
+    Alarm, AlarmKind, AlarmRequest, AnnouncedGateway, Announcement, EtcdStore, GatewayRequest, HashRequest,
+    HashResponse,
+};
 
 /// Bytes of a key, at most; at least one. The ends of ranges may be longer.
 pub const MAX_KEY_BYTES: usize = 1000;
 /// Keys that one operation changes, at most, and keys that one lease has, because its end deletes them at once.
-pub const MAX_CHANGES: usize = 10_000;
-/// Keys or changes that one operation looks at, at most. A range or a list of events then goes on in a further
-/// operation.
+pub const MAX_CHANGES: usize = 1_250_000;
+/// The same below [`Level::LARGE_OPERATIONS`]. From that level on, an operation that changes more keys is a large one,
+/// which may be [postponed](Error::Postponed).
+pub const USUAL_CHANGES: usize = 10_000;
+/// Keys that a transaction looks at, at most; to count ten keys is like looking at one. A transaction that looks at
+/// more than [`MAX_VISITED`] is a large operation.
+pub const MAX_TXN_VISITED: usize = 2_500_000;
+/// Keys or changes that a range or a list of events looks at, at most. It then goes on in a further operation.
 pub const MAX_VISITED: usize = 2000;
 /// Keys that one operation counts, at most, if it looks at no others.
 pub const MAX_COUNTED: usize = 10 * MAX_VISITED;
@@ -75,6 +84,10 @@ pub const MIN_TTL: Seconds = Seconds::new(2);
 pub const MAX_TTL: Seconds = Seconds::new(9_000_000_000);
 /// Alarms that are raised at a time, at most.
 pub const MAX_ALARMS: usize = 64;
+/// Gateways that the store knows of, at most.
+pub const MAX_GATEWAYS: usize = 1024;
+/// Bytes of what a gateway says about itself, at most.
+pub const MAX_ABOUT_BYTES: usize = 1024;
 /// Bytes of the name of a user or role, at most.
 pub const MAX_NAME_BYTES: usize = 256;
 /// Bytes of the hash of a password, at most.

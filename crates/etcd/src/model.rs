@@ -5,10 +5,10 @@
 //! `model` only.
 
 use crate::{
-    Answer, Compare, CompareResult, CompareTarget, DeleteRangeRequest, DeleteRangeResponse, Error, Event, EventKind,
-    EventsRequest, EventsResponse, KeyRange, KeyValue, LeaseId, LeaseStatus, Operation, Place, PutRequest, PutResponse,
-    RangeRequest, RangeResponse, Renewal, RequestOp, ResponseOp, Revision, Seconds, SortOrder, SortTarget as Target,
-    TxnRequest, TxnResponse, Version, Vote,
+    Announcement, Answer, Compare, CompareResult, CompareTarget, DeleteRangeRequest, DeleteRangeResponse, Error, Event,
+    EventKind, EventsRequest, EventsResponse, GatewayRequest, KeyRange, KeyValue, LeaseId, LeaseStatus, Operation,
+    Place, PutRequest, PutResponse, RangeRequest, RangeResponse, Renewal, RequestOp, ResponseOp, Revision, Seconds,
+    SortOrder, SortTarget as Target, TxnRequest, TxnResponse, Version, Vote,
 };
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec;
@@ -27,6 +27,10 @@ pub struct Model {
     is_open: bool,
     events: Vec<Event>,
     compacted: i64,
+    /// The revisions that gateways hold.
+    holds: BTreeMap<(ClientId, u64), i64>,
+    /// The oldest revision of which the store cannot have removed anything.
+    whole: i64,
     leases: BTreeMap<i64, (i64, i64, BTreeSet<ClientId>)>,
     renewals: i64,
 }
@@ -41,6 +45,8 @@ impl Model {
             is_open: false,
             events: vec![],
             compacted: -1,
+            holds: BTreeMap::new(),
+            whole: -1,
             leases: BTreeMap::new(),
             renewals: 0,
         }
@@ -88,11 +94,16 @@ impl Model {
     }
 
     fn range(&self, request: &RangeRequest) -> Result<RangeResponse, Error> {
+        self.range_from(self.compacted, request)
+    }
+
+    /// Reads keys if no revision before `oldest` can be read.
+    fn range_from(&self, oldest: i64, request: &RangeRequest) -> Result<RangeResponse, Error> {
         let asked = request.revision.get();
         if asked > self.now() {
             return Err(Error::FutureRevision);
         }
-        if asked > 0 && asked < self.compacted {
+        if asked > 0 && asked < oldest {
             return Err(Error::Compacted);
         }
         let asked = usize::try_from(asked).unwrap_or(0);
@@ -378,6 +389,11 @@ impl Model {
                 Answer::Compact { revision: self.revision() }
             }
             Operation::Events(request) => self.events(request, None),
+            Operation::HeldRange(request) => Answer::Range(self.range_from(self.whole, request)?),
+            Operation::Gateways(GatewayRequest::Announce(Announcement { id, hold, .. })) => {
+                self.holds.insert((client, *id), hold.map_or(i64::MAX, Revision::get));
+                Answer::Gateways { revision: self.revision(), gateways: vec![] }
+            }
             lease => self.lease_operation(client, lease)?,
         })
     }
@@ -385,11 +401,12 @@ impl Model {
     /// Carries out an operation, which has to keep the limits of [`Operation::check`].
     ///
     /// # Panics
-    /// If it is about users, sizes or checksums, which the model does not have.
+    /// If it is about users, sizes, checksums or lists of gateways, which the model does not have.
     pub fn answer(&mut self, client: ClientId, operation: &Operation) -> Answer {
         let (states, events) = (self.states.len(), self.events.len());
         let answer = self.attempt(client, operation);
         self.is_open = false;
+        self.whole = self.whole.max(self.holds.values().copied().fold(self.compacted, i64::min));
         answer.unwrap_or_else(|why| {
             self.states.truncate(states);
             self.events.truncate(events);
@@ -398,7 +415,7 @@ impl Model {
     }
 
     /// Carries out an operation to which the store has given an answer, and leaves to it what it may decide: the name
-    /// of a lease, and where an answer ends that would be too long. The answers are equal if the store's is right.
+    /// of a lease, where an answer ends that would be too long, and whether it still has a revision that is not held. The answers are equal if the store's is right.
     pub fn answer_as(&mut self, client: ClientId, operation: &Operation, given: &Answer) -> Answer {
         match (operation, given) {
             (Operation::LeaseGrant { id: LeaseId::NONE, ttl }, Answer::LeaseGrant { id, .. }) if id.get() > 0 => {
@@ -407,15 +424,8 @@ impl Model {
             (Operation::Events(request), Answer::Events(given)) if self.may_stop(request.from, given.next) => {
                 self.events(request, Some(given.next))
             }
-            (Operation::Range(request), Answer::Range(RangeResponse { next: Some(next), .. }))
-                if *next > request.range.key =>
-            {
-                let range = KeyRange { key: request.range.key.clone(), range_end: next.clone() };
-                let part = self.range(&RangeRequest { range, ..request.clone() });
-                part.map_or_else(Answer::Refused, |part| {
-                    Answer::Range(RangeResponse { next: Some(next.clone()), ..part })
-                })
-            }
+            (Operation::Range(request), Answer::Range(given)) => self.part(self.compacted, request, given),
+            (Operation::HeldRange(request), Answer::Range(given)) => self.part(0, request, given),
             (Operation::Leases { .. }, Answer::Leases { leases: given, more: true, .. }) if !given.is_empty() => {
                 let Answer::Leases { revision, mut leases, .. } = self.answer(client, operation) else {
                     unreachable!("leases are always listed")
@@ -426,6 +436,15 @@ impl Model {
             }
             _ => self.answer(client, operation),
         }
+    }
+
+    /// The part of a range that ends where the store's answer does.
+    fn part(&self, oldest: i64, request: &RangeRequest, given: &RangeResponse) -> Answer {
+        let next = given.next.clone().filter(|next| *next > request.range.key);
+        let mut request = request.clone();
+        request.range.range_end = next.clone().unwrap_or(request.range.range_end);
+        let part = self.range_from(oldest, &request);
+        part.map_or_else(Answer::Refused, |part| Answer::Range(RangeResponse { next, ..part }))
     }
 
     /// Whether a list of events from one place on may stop before another: it has come further, and ends with a whole

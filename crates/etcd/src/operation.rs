@@ -7,8 +7,8 @@
 use crate::auth::AuthRequest;
 use crate::number::{LeaseId, Renewal, Revision, Seconds, Version};
 use crate::range::KeyRange;
-use crate::store::{AlarmRequest, HashRequest};
-use crate::{MAX_RENEWALS, MAX_TXN_DEPTH, MAX_TXN_OPERATIONS, MAX_TXN_TOTAL};
+use crate::store::{AlarmRequest, GatewayRequest, HashRequest};
+use crate::{Level, MAX_KEY_BYTES, MAX_RENEWALS, MAX_TXN_DEPTH, MAX_TXN_OPERATIONS, MAX_TXN_TOTAL};
 use alloc::vec::Vec;
 use bytes::Bytes;
 use synod_kernel::request::MAX_REQUEST_BYTES;
@@ -78,6 +78,20 @@ pub enum Operation {
     Auth(AuthRequest),
     /// Raises, ends or lists alarms.
     Alarm(AlarmRequest),
+    /// Reads keys as [`Operation::Range`] does, but also at a compacted revision, as long as nothing of that revision
+    /// was removed. A gateway sees to that by its [hold](crate::Announcement::hold).
+    HeldRange(RangeRequest),
+    /// Lists the keys of a lease that has too many for [`Operation::LeaseTimeToLive`].
+    LeaseKeys {
+        /// Which lease.
+        id: LeaseId,
+        /// Only the keys after this one; empty for all.
+        after: Bytes,
+    },
+    /// Removes much of what compactions have left.
+    Sweep,
+    /// Announces, forgets or lists gateways.
+    Gateways(GatewayRequest),
 }
 
 /// What to read.
@@ -253,7 +267,9 @@ impl Operation {
     pub fn is_read_only(&self) -> bool {
         match self {
             Self::Range(_)
+            | Self::HeldRange(_)
             | Self::LeaseTimeToLive { .. }
+            | Self::LeaseKeys { .. }
             | Self::Leases { .. }
             | Self::Events(_)
             | Self::Status
@@ -261,18 +277,24 @@ impl Operation {
             Self::Txn(request) => request.is_read_only(),
             Self::Auth(request) => request.is_read_only(),
             Self::Alarm(request) => *request == AlarmRequest::List,
+            Self::Gateways(request) => *request == GatewayRequest::List,
             Self::Put(_)
             | Self::DeleteRange(_)
             | Self::Compact { .. }
             | Self::LeaseGrant { .. }
             | Self::LeaseRevoke { .. }
             | Self::LeaseRenew { .. }
-            | Self::LeaseExpired { .. } => false,
+            | Self::LeaseExpired { .. }
+            | Self::Sweep => false,
         }
     }
-}
 
-impl Operation {
+    /// The lowest level at which the store knows this operation.
+    pub fn level(&self) -> Level {
+        let is_new = matches!(self, Self::HeldRange(_) | Self::LeaseKeys { .. } | Self::Sweep | Self::Gateways(_));
+        if is_new { Level::LARGE_OPERATIONS } else { Level::default() }
+    }
+
     /// Whether it may add to the state, so that it is refused beyond the quota. A deletion adds a record of itself, and
     /// is not refused, because the next compaction then makes room.
     pub fn may_grow(&self) -> bool {
@@ -291,7 +313,11 @@ impl Operation {
             | Self::Events(_)
             | Self::Status
             | Self::Hash(_)
-            | Self::Alarm(_) => false,
+            | Self::Alarm(_)
+            | Self::HeldRange(_)
+            | Self::LeaseKeys { .. }
+            | Self::Sweep
+            | Self::Gateways(_) => false,
         }
     }
 }
@@ -345,6 +371,10 @@ wire!(enum Operation("operation") {
     31 => Hash(request),
     32 => Auth(request),
     34 => Alarm(request),
+    37 => HeldRange(request),
+    38 => LeaseKeys { id, after: bytes("key", MAX_KEY_BYTES) },
+    39 => Sweep,
+    40 => Gateways(request),
 });
 
 wire!(struct RangeRequest {

@@ -4,16 +4,16 @@
 //! several:
 //!
 //! ```
-//! # use synod_etcd::{Error, RangeRequest, RangeResponse};
+//! # use synod_etcd::{Error, Pieces, RangeRequest, RangeResponse};
 //! fn read(
 //!     request: &RangeRequest,
 //!     mut ask: impl FnMut(&RangeRequest) -> Result<RangeResponse, Error>,
 //! ) -> Result<RangeResponse, Error> {
-//!     let mut response = ask(request)?;
-//!     while let Some(rest) = request.rest(&response) {
-//!         response = request.join(response, ask(&rest)?);
+//!     let mut pieces = Pieces::new(request, ask(&request.first())?);
+//!     while let Some(rest) = pieces.rest() {
+//!         pieces.add(ask(&rest)?);
 //!     }
-//!     Ok(response)
+//!     Ok(pieces.finish())
 //! }
 //! ```
 
@@ -26,7 +26,60 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use core::cmp::Reverse;
 
+/// Puts the answer to a range together. A piece takes time for its own keys only.
+pub struct Pieces<'r> {
+    page: Page<'r>,
+    /// The answer so far, without its keys.
+    so_far: RangeResponse,
+}
+
+impl<'r> Pieces<'r> {
+    /// Begins with the response to [`RangeRequest::first`].
+    pub fn new(request: &'r RangeRequest, first: RangeResponse) -> Self {
+        let so_far = RangeResponse { revision: first.revision, ..RangeResponse::default() };
+        let page = Page { drops_values: request.first().keys_only, ..Page::new(request, usize::MAX) };
+        let mut pieces = Self { page, so_far };
+        pieces.add(first);
+        pieces
+    }
+
+    /// What is still to be asked; `None` if the answer is complete.
+    pub fn rest(&self) -> Option<RangeRequest> {
+        self.page.request.rest(&self.so_far)
+    }
+
+    /// Adds the response to [`Pieces::rest`].
+    pub fn add(&mut self, piece: RangeResponse) {
+        for kv in piece.kvs {
+            self.page.offer(kv);
+        }
+        self.so_far.more |= piece.more || self.page.more;
+        self.so_far.count += piece.count;
+        self.so_far.next = piece.next;
+    }
+
+    /// How many keys the answer has so far, and the bytes of these keys and their values.
+    pub fn size(&self) -> (usize, usize) {
+        let keys = self.page.len();
+        (keys, usize::MAX - self.page.room - keys * KeyValue::default().size())
+    }
+
+    /// The answer, as far as it has come.
+    pub fn finish(self) -> RangeResponse {
+        let (keys_only, (mut kvs, _)) = (self.page.request.keys_only, self.page.finish());
+        if keys_only {
+            kvs.iter_mut().for_each(|kv| kv.value = Bytes::new());
+        }
+        RangeResponse { kvs, ..self.so_far }
+    }
+}
+
 impl RangeRequest {
+    /// What is asked first. Pieces that are to be sorted by their values must have these.
+    pub fn first(&self) -> Self {
+        Self { keys_only: self.keys_only && self.sort_target != SortTarget::Value, ..self.clone() }
+    }
+
     /// What is still to be asked after this response; `None` if it is complete. It is about the same revision, which
     /// can be compacted in between.
     pub fn rest(&self, so_far: &RangeResponse) -> Option<Self> {
@@ -37,24 +90,8 @@ impl RangeRequest {
             range: KeyRange { key, range_end: self.range.range_end.clone() },
             revision: if self.revision.get() > 0 { self.revision } else { so_far.revision },
             count_only: self.count_only || is_full,
-            ..self.clone()
+            ..self.first()
         })
-    }
-
-    /// The response to this request, of what is there so far and the response to [`RangeRequest::rest`].
-    pub fn join(&self, so_far: RangeResponse, rest: RangeResponse) -> RangeResponse {
-        let mut page = Page::new(self, usize::MAX);
-        for kv in so_far.kvs.into_iter().chain(rest.kvs) {
-            page.offer(kv);
-        }
-        let (kvs, more) = page.finish();
-        RangeResponse {
-            revision: so_far.revision,
-            kvs,
-            more: more || so_far.more || rest.more,
-            count: so_far.count + rest.count,
-            next: rest.next,
-        }
     }
 
     fn is_in_key_order(&self) -> bool {
@@ -96,11 +133,16 @@ enum Rank {
     Greatest(Reverse<Bytes>),
 }
 
-/// The first keys of those that were offered, as many as the request's limit allows.
+/// The first keys of those that were offered, as many as the request's limit allows. Keys are offered in key order,
+/// unless the request has another.
 pub(crate) struct Page<'r> {
     request: &'r RangeRequest,
     limit: usize,
-    kept: BTreeMap<(Rank, Bytes), KeyValue>,
+    drops_values: bool,
+    /// The keys, if the request wants them in key order.
+    listed: Vec<KeyValue>,
+    /// The keys, if it wants another order.
+    ranked: BTreeMap<(Rank, Bytes), KeyValue>,
     /// Whether a key was left out for the limit.
     more: bool,
     /// Bytes that are left.
@@ -111,7 +153,19 @@ impl<'r> Page<'r> {
     /// An empty page for this request, with so many bytes of room.
     pub(crate) fn new(request: &'r RangeRequest, room: usize) -> Self {
         let limit = usize::try_from(request.limit).ok().filter(|limit| *limit > 0).unwrap_or(usize::MAX);
-        Self { request, limit, kept: BTreeMap::new(), more: false, room }
+        Self {
+            request,
+            limit,
+            drops_values: request.keys_only,
+            listed: Vec::new(),
+            ranked: BTreeMap::new(),
+            more: false,
+            room,
+        }
+    }
+
+    fn len(&self) -> usize {
+        self.listed.len() + self.ranked.len()
     }
 
     /// Whether keys that come later can make a difference.
@@ -124,31 +178,36 @@ impl<'r> Page<'r> {
         if !self.request.is_met(&kv) {
             return true;
         }
-        let place = (self.request.rank(&kv), kv.key.clone());
-        if self.request.keys_only {
+        let place = (!self.request.is_in_key_order()).then(|| (self.request.rank(&kv), kv.key.clone()));
+        if self.drops_values {
             kv.value = Bytes::new();
         }
         let mut room = self.room;
-        let is_full = self.kept.len() == self.limit;
-        if is_full && let Some((last, evicted)) = self.kept.last_key_value() {
-            if place > *last {
+        let is_full = self.len() == self.limit;
+        if is_full {
+            let evicted = self.ranked.last_key_value().filter(|(last, _)| place.as_ref() <= Some(last));
+            let Some((_, evicted)) = evicted else {
                 self.more = true;
                 return true;
-            }
+            };
             room += evicted.size();
         }
         let Some(room) = room.checked_sub(kv.size()) else { return false };
         if is_full {
-            self.kept.pop_last();
+            self.ranked.pop_last();
             self.more = true;
         }
-        self.kept.insert(place, kv);
+        match place {
+            Some(place) => drop(self.ranked.insert(place, kv)),
+            None => self.listed.push(kv),
+        }
         self.room = room;
         true
     }
 
     /// The keys in order, and whether there are more than the limit.
-    pub(crate) fn finish(self) -> (Vec<KeyValue>, bool) {
-        (self.kept.into_values().collect(), self.more)
+    pub(crate) fn finish(mut self) -> (Vec<KeyValue>, bool) {
+        self.listed.extend(self.ranked.into_values());
+        (self.listed, self.more)
     }
 }

@@ -2,15 +2,17 @@
 //!
 //! * [`tables`](crate::tables) says where the data are.
 //! * `read` has ranges and events, `write` puts and deletions, `txn` transactions, `lease` leases, `compact` what is
-//!   forgotten, `hash` checksums, `auth` users and roles, `access` what they allow, and `plain` the operations of
-//!   [`synod_kv`].
+//!   forgotten, `hash` checksums, `auth` users and roles, `access` what they allow, `gateways` what gateways
+//!   announce, `allowance` how much an operation may do, and `plain` the operations of [`synod_kv`].
 //!
 //! Whatever is refused has changed nothing but that some of what a compaction has left was removed.
 
 mod access;
 mod alarm;
+mod allowance;
 mod auth;
 mod compact;
+mod gateways;
 mod hash;
 mod lease;
 mod plain;
@@ -19,8 +21,10 @@ mod txn;
 mod write;
 
 pub use alarm::{Alarm, AlarmKind, AlarmRequest};
+pub use gateways::{AnnouncedGateway, Announcement, GatewayRequest};
 pub use hash::{HashRequest, HashResponse};
 
+use crate::MAX_COUNTED;
 use crate::answer::{Answer, KeyValue};
 use crate::error::Error;
 use crate::level::{Level, LevelRequest, Levels};
@@ -28,8 +32,8 @@ use crate::number::Revision;
 use crate::operation::{FIRST_TAG, Operation, Place};
 use crate::request::Request;
 use crate::tables::Tables;
-use crate::{MAX_CHANGES, MAX_COUNTED, MAX_VISITED};
 use alloc::collections::BTreeSet;
+use allowance::{Allowance, CHANGE};
 use bytes::Bytes;
 use synod_kernel::{ClientId, Encode};
 use synod_state::{Context, Space, StateMachine};
@@ -65,11 +69,6 @@ impl EtcdStore {
         Self { levels, ..self }
     }
 
-    /// Whether the client is that of a replica, and may do a replica's job and nothing else.
-    fn is_restricted(&self, space: &Space<'_>, client: ClientId) -> bool {
-        self.clocks.contains(&client) && self.levels.of(space) >= Level::REPLICAS_RESTRICTED
-    }
-
     fn answer(&self, store: &mut Store<'_, '_>, context: &Context, operation: Operation) -> Result<Answer, Error> {
         use Operation::{Compact, DeleteRange, LeaseGrant, LeaseRevoke, Put, Txn};
         let is_stopped_by_alarm = matches!(
@@ -81,6 +80,7 @@ impl EtcdStore {
         }
         Ok(match operation {
             Operation::Range(request) => Answer::Range(store.range(&request)?),
+            Operation::HeldRange(request) => Answer::Range(store.held_range(&request)?),
             Operation::Put(request) => {
                 store.check_room()?;
                 // As in etcd, this comes first only if the put is by itself.
@@ -93,17 +93,20 @@ impl EtcdStore {
             Operation::LeaseGrant { id, ttl } => store.grant(id, ttl, context)?,
             Operation::LeaseRevoke { id } => store.revoke(id)?,
             Operation::LeaseRenew { ids } => store.renew(&ids),
-            Operation::LeaseTimeToLive { id, keys } => store.time_to_live(id, keys),
+            Operation::LeaseTimeToLive { id, keys } => store.time_to_live(id, keys)?,
+            Operation::LeaseKeys { id, after } => store.lease_keys(id, &after)?,
             Operation::Leases { after } => store.leases(after),
             Operation::LeaseExpired { id, renewal } => {
                 if !self.clocks.contains(&context.client) {
                     return Err(Error::PermissionDenied);
                 }
-                store.expired(id, renewal, context.client, self.votes)?
+                store.expired(id, renewal, context.client, self.votes)
             }
             Operation::Events(request) => store.events(&request)?,
             Operation::Hash(request) => Answer::Hash(store.hash(&request)?),
             Operation::Status => store.status(),
+            Operation::Sweep => store.sweep_much(),
+            Operation::Gateways(request) => store.gateways(context.client, request)?,
             Operation::Alarm(request) => store.alarm(request)?,
             Operation::Auth(request) => {
                 let response = store.administer(&request)?;
@@ -118,8 +121,8 @@ impl StateMachine for EtcdStore {
         if let Some(request) = LevelRequest::parse(operation) {
             return self.levels.answer(space, (context.client, &self.clocks), &request).to_bytes().into();
         }
-        let mut room = context.room;
-        if self.is_restricted(space, context.client) {
+        let (level, mut room) = (self.levels.of(space), context.room);
+        if level >= Level::REPLICAS_RESTRICTED && self.clocks.contains(&context.client) {
             if let Err(why) = check_job(space, operation) {
                 return refused(why);
             }
@@ -129,11 +132,13 @@ impl StateMachine for EtcdStore {
             return plain::apply(space, context.room, self.quota, operation);
         }
         let Request { caller, operation } = match Request::parse(operation) {
+            Ok(request) if request.operation.level() > level => return refused(Error::Malformed),
             Ok(request) => request,
             Err(why) => return refused(why),
         };
         let is_read_only = operation.is_read_only();
-        let mut store = Store::open(space, room, self.quota);
+        let allowance = Allowance::of(level, space.work());
+        let mut store = Store::open(space, room, self.quota, allowance);
         let allowed = caller.map_or(Ok(()), |caller| store.authorize(&caller, &operation));
         let answer = allowed.and_then(|()| self.answer(&mut store, context, operation));
         let has_failed_late = answer.is_err() && store.changed > 0;
@@ -178,15 +183,13 @@ fn refused(why: Error) -> Bytes {
     Bytes::from(Answer::Refused(why).to_bytes())
 }
 
-/// How many keys can be counted in the time that it takes to look at one.
-const VISIT: usize = MAX_COUNTED / MAX_VISITED;
-
 /// The state during one operation.
 struct Store<'s, 'a> {
     tables: Tables<'s, 'a>,
     /// How many keys the operation has changed. All changes are at the next revision.
     changed: u32,
-    /// How many keys it may still count. To look at one costs [`VISIT`] of these.
+    allowance: Allowance,
+    /// How many keys it may still count. To look at one costs [`allowance::VISIT`] of these.
     visits: usize,
     /// Bytes that keys and values may still take in the answer.
     room: usize,
@@ -194,12 +197,13 @@ struct Store<'s, 'a> {
 }
 
 impl<'s, 'a> Store<'s, 'a> {
-    fn open(space: &'s mut Space<'a>, room: usize, quota: u64) -> Self {
-        Self { tables: Tables::open(space), changed: 0, visits: MAX_COUNTED, room, quota }
+    fn open(space: &'s mut Space<'a>, room: usize, quota: u64, allowance: Allowance) -> Self {
+        Self { tables: Tables::open(space), changed: 0, allowance, visits: MAX_COUNTED, room, quota }
     }
 
     fn close(mut self) {
         self.tables.totals.revision = self.revision();
+        self.tables.count_work(self.changed as usize * CHANGE);
         self.tables.close();
     }
 
@@ -209,14 +213,22 @@ impl<'s, 'a> Store<'s, 'a> {
         if self.changed > 0 { before.next() } else { before }
     }
 
+    /// Checks that the operation may change so many more keys.
+    fn check_changes(&self, more: usize) -> Result<(), Error> {
+        if self.changed as usize + more > self.allowance.changes() { Err(self.allowance.exceeded()) } else { Ok(()) }
+    }
+
     /// The place of the next change.
-    fn advance(&mut self) -> Result<Place, Error> {
-        if self.changed as usize == MAX_CHANGES {
-            return Err(Error::RequestTooLarge);
-        }
+    fn advance(&mut self) -> Place {
         let place = Place { revision: self.tables.totals.revision.next(), index: self.changed };
         self.changed += 1;
-        Ok(place)
+        place
+    }
+
+    /// Notes that the operation may count only so many keys from now on.
+    fn leave_visits(&mut self, visits: usize) {
+        self.tables.count_work(self.visits - visits);
+        self.visits = visits;
     }
 
     /// Puts a key into the answer, if there is room.

@@ -14,7 +14,11 @@
 //! | 9 | the name of a user | [`User`] |
 //! | 10 | the name of a role | [`Role`] |
 //! | 11 | | the alarms, while there are any |
-//! | 12 | | the [`Level`](crate::Level), once it was raised; not counted in [`Totals::bytes`] |
+//! | 12 | | the [`Level`](crate::Level), once it was raised |
+//! | 13 | a client, the id of one of its gateways | [`AnnouncedGateway`](crate::AnnouncedGateway) |
+//! | 14 | a revision, a client, the id of the gateway that holds the revision | that revision |
+//!
+//! The tables from 12 on do not count for the quota.
 //!
 //! So each value is stored once, and a put of an existing key touches 0, 1, 3 and 4. What a key had at an old revision
 //! is the first entry of 4 from there on, if its replacement is younger. Numbers are big-endian, so that they are in
@@ -44,6 +48,8 @@ pub(crate) const USERS: u8 = 9;
 pub(crate) const ROLES: u8 = 10;
 pub(crate) const ALARMS: u8 = 11;
 pub(crate) const LEVEL: u8 = 12;
+pub(crate) const GATEWAYS: u8 = 13;
+pub(crate) const HOLDS: u8 = 14;
 
 /// The longest key in the space: that of a key of a lease.
 const _: () = assert!(1 + 8 + crate::MAX_KEY_BYTES <= MAX_SPACE_KEY_BYTES);
@@ -63,7 +69,7 @@ pub(crate) struct Totals {
     pub(crate) swept: Place,
     /// The latest renewal of any lease.
     pub(crate) renewal: Renewal,
-    /// Bytes that all entries take, but for this one.
+    /// Bytes that the entries of the tables 1 to 11 take.
     pub(crate) bytes: u64,
 }
 
@@ -220,6 +226,11 @@ impl<'s, 'a> Tables<'s, 'a> {
         }
     }
 
+    /// Counts work for the client of the operation.
+    pub(crate) fn count_work(&mut self, work: usize) {
+        self.space.count_work(work as u64);
+    }
+
     pub(crate) fn get(&self, key: &[u8]) -> Option<&Bytes> {
         self.space.get(key)
     }
@@ -246,5 +257,5 @@ impl<'s, 'a> Tables<'s, 'a> {
 }
 
 fn size(key: &[u8], value: &[u8]) -> u64 {
-    ENTRY_BYTES + key.len() as u64 + value.len() as u64
+    if key[0] < LEVEL { ENTRY_BYTES + key.len() as u64 + value.len() as u64 } else { 0 }
 }

@@ -12,13 +12,13 @@ mod verdict;
 use bytes::Bytes;
 use harness::{Decoder, Files, patched, with_damage};
 use synod_etcd::{
-    Alarm, AlarmKind, AlarmRequest, Answer, AuthRequest, AuthResponse, AuthRevision, Caller, Compare, CompareResult,
-    CompareTarget, DeleteRangeRequest, DeleteRangeResponse, Error, Event, EventKind, EventsRequest, EventsResponse,
-    HashRequest, HashResponse, KeyRange, KeyValue, LeaseId, LeaseStatus, Operation, Permission, PermissionKind, Place,
-    PutRequest, PutResponse, RangeRequest, RangeResponse, Renewal, Request, RequestOp, ResponseOp, Revision, Seconds,
-    SortOrder, SortTarget, TxnRequest, TxnResponse, Version, Vote,
+    Alarm, AlarmKind, AlarmRequest, AnnouncedGateway, Announcement, Answer, AuthRequest, AuthResponse, AuthRevision,
+    Caller, Compare, CompareResult, CompareTarget, DeleteRangeRequest, DeleteRangeResponse, Error, Event, EventKind,
+    EventsRequest, EventsResponse, GatewayRequest, HashRequest, HashResponse, KeyRange, KeyValue, LeaseId, LeaseStatus,
+    Operation, Permission, PermissionKind, Place, PutRequest, PutResponse, RangeRequest, RangeResponse, Renewal,
+    Request, RequestOp, ResponseOp, Revision, Seconds, SortOrder, SortTarget, TxnRequest, TxnResponse, Version, Vote,
 };
-use synod_kernel::Encode;
+use synod_kernel::{ClientId, Encode};
 
 const OPERATION: Decoder =
     Decoder { target: "etcd_operation", check: check::operation, written: operations, rounds: 200 };
@@ -76,6 +76,9 @@ fn operations() -> Files {
         ("events", Operation::Events(events)),
         ("status", Operation::Status),
         ("hash", Operation::Hash(hash)),
+        ("lease-keys", Operation::LeaseKeys { id, after: text("a") }),
+        ("sweep", Operation::Sweep),
+        ("announce", Operation::Gateways(GatewayRequest::Announce(announcement()))),
         ("alarm", Operation::Alarm(AlarmRequest::Raise(Alarm { kind: AlarmKind::Corrupt, member: 7 }))),
     ]);
     let (name, role, login) = ("ann".to_owned(), "r".to_owned(), Some(AuthRevision::new(3)));
@@ -96,6 +99,10 @@ fn operations() -> Files {
         ("malformed-tag".to_owned(), patched(&Operation::Put(put).to_bytes(), 0, &[29])),
     ]);
     files
+}
+
+fn announcement() -> Announcement {
+    Announcement { id: 5, about: text("about"), hold: Some(Revision::new(2)) }
 }
 
 fn answers() -> Files {
@@ -125,6 +132,7 @@ fn answers() -> Files {
     let compact_revision = Revision::new(-1);
     let next = Some(Place::first(revision));
     let hash = HashResponse { revision, hash_revision: revision, compact_revision, hash: 7, next };
+    let gateway = AnnouncedGateway { client: ClientId::new([7; 32]), count: 2, announcement: announcement() };
     let auth = |response| Answer::Auth { revision, response };
     let permission = Permission { kind: PermissionKind::ReadWrite, range: range() };
     let mut files = honest(vec![
@@ -146,12 +154,15 @@ fn answers() -> Files {
         ("events-compacted", Answer::EventsCompacted { revision, compact_revision }),
         ("status", Answer::Status { revision, compact_revision, bytes: 1000, quota: 2000, unswept: 0 }),
         ("hash", Answer::Hash(hash)),
-        ("level", Answer::Level(synod_etcd::Level::NEWEST)),
+        ("level", Answer::Level(synod_etcd::Level::REPLICAS_RESTRICTED)),
+        ("lease-keys", Answer::LeaseKeys { revision, keys: vec![text("k")], more: true }),
+        ("sweep", Answer::Sweep { revision, compact_revision, next: Place::first(revision) }),
+        ("gateways", Answer::Gateways { revision, gateways: vec![gateway] }),
         ("alarms", Answer::Alarms { revision, alarms: vec![Alarm { kind: AlarmKind::NoSpace, member: 7 }] }),
     ]);
     files.extend([
         ("malformed-tag".to_owned(), vec![31]),
-        ("malformed-count".to_owned(), patched(&Answer::Range(read).to_bytes(), 9, &2001_u32.to_le_bytes())),
+        ("malformed-count".to_owned(), patched(&Answer::Range(read).to_bytes(), 9, &200_000_u32.to_le_bytes())),
         (
             "malformed-nesting".to_owned(),
             [&[19][..], &[[0; 9].as_slice(), &[1, 0, 0, 0, 4]].concat().repeat(40)].concat(),

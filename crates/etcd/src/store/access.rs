@@ -40,7 +40,7 @@ impl Store<'_, '_> {
         }
         let rights = self.rights(&user);
         match operation {
-            Operation::Range(request) => allow(&rights.read, &request.range),
+            Operation::Range(request) | Operation::HeldRange(request) => allow(&rights.read, &request.range),
             Operation::Events(request) => allow(&rights.read, &request.range),
             Operation::Put(request) => self.allow_put(&rights, request),
             Operation::DeleteRange(request) => allow_deletion(&rights, request),
@@ -48,7 +48,9 @@ impl Store<'_, '_> {
             Operation::LeaseGrant { .. } | Operation::LeaseTimeToLive { keys: false, .. } | Operation::Status => Ok(()),
             Operation::LeaseRevoke { id } => self.allow_lease(&rights.write, *id),
             Operation::LeaseRenew { ids } => ids.iter().try_for_each(|id| self.allow_lease(&rights.write, *id)),
-            Operation::LeaseTimeToLive { id, keys: true } => self.allow_lease(&rights.read, *id),
+            Operation::LeaseTimeToLive { id, keys: true } | Operation::LeaseKeys { id, .. } => {
+                self.allow_lease(&rights.read, *id)
+            }
             Operation::Leases { after } => {
                 let Answer::Leases { leases, .. } = self.leases(*after) else { return Ok(()) };
                 leases.iter().try_for_each(|lease| self.allow_lease(&rights.read, lease.id))
@@ -60,6 +62,8 @@ impl Store<'_, '_> {
             | Operation::Auth(_)
             | Operation::Compact { .. }
             | Operation::LeaseExpired { .. }
+            | Operation::Sweep
+            | Operation::Gateways(_)
             | Operation::Hash(_) => Err(Error::PermissionDenied),
         }
     }

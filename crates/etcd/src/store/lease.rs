@@ -1,18 +1,19 @@
 //! Leases.
 
 use super::Store;
+use super::write::DELETED_AT_ONCE;
 use crate::answer::{Answer, KeyValue, LeaseStatus, Vote};
 use crate::error::Error;
 use crate::number::{LeaseId, Renewal, Seconds};
 use crate::operation::Place;
 use crate::tables::{self, Lease, RENEWALS};
-use crate::{MAX_CHANGES, MAX_VISITED, MIN_TTL};
+use crate::{MAX_VISITED, MIN_TTL, USUAL_CHANGES};
 use alloc::vec::Vec;
 use bytes::Bytes;
 use synod_kernel::{ClientId, Digest, Encode};
 use synod_state::Context;
 
-/// Bytes of an encoded list of leases without leases, and of a lease in it.
+/// Bytes of an encoded list of leases or of their keys that is empty, and of a lease in a list.
 const LEASES_BYTES: usize = 1 + 8 + 4 + 1;
 const LEASE_BYTES: usize = 3 * 8;
 
@@ -62,7 +63,7 @@ impl Store<'_, '_> {
     /// Adds a key to a lease. Fails before it changes anything.
     pub(super) fn attach(&mut self, id: LeaseId, key: &[u8]) -> Result<(), Error> {
         if let Some(mut lease) = self.lease(id) {
-            if lease.keys as usize == MAX_CHANGES {
+            if lease.keys as usize == self.allowance.lease_keys() {
                 return Err(Error::TooManyRequests);
             }
             lease.keys += 1;
@@ -87,22 +88,23 @@ impl Store<'_, '_> {
         self.tables.range(&from, &to).map(|(entry, _)| &entry[1 + 8..])
     }
 
-    /// Ends a lease and deletes its keys.
-    fn end(&mut self, id: LeaseId, lease: &Lease) -> Result<(), Error> {
-        let keys = self.keys_of(id, &[]).map(|key| self.latest(key).expect("a key of a lease exists"));
-        let keys: Vec<(Place, KeyValue)> = keys.collect();
+    /// Ends a lease and deletes its keys. This is never postponed: it cannot fail, and each key was paid for by a put.
+    fn end(&mut self, id: LeaseId, lease: &Lease) {
         self.tables.remove(&tables::lease(id));
         self.tables.remove(&tables::renewal(lease.renewal));
-        for (place, kv) in keys {
-            self.tables.remove(&tables::lease_key(id, &kv.key));
-            self.delete(place, &kv)?;
+        for _ in 0..(lease.keys as usize).div_ceil(DELETED_AT_ONCE) {
+            let keys = self.keys_of(id, &[]).map(|key| self.latest(key).expect("a key of a lease exists"));
+            let first: Vec<(Place, KeyValue)> = keys.take(DELETED_AT_ONCE).collect();
+            for (place, kv) in first {
+                self.tables.remove(&tables::lease_key(id, &kv.key));
+                self.delete(place, &kv);
+            }
         }
-        Ok(())
     }
 
     pub(super) fn revoke(&mut self, id: LeaseId) -> Result<Answer, Error> {
         let lease = self.lease(id).ok_or(Error::LeaseNotFound)?;
-        self.end(id, &lease)?;
+        self.end(id, &lease);
         Ok(Answer::LeaseRevoke { revision: self.revision() })
     }
 
@@ -113,10 +115,30 @@ impl Store<'_, '_> {
         Answer::LeaseRenew { revision: self.revision(), leases }
     }
 
-    pub(super) fn time_to_live(&self, id: LeaseId, keys: bool) -> Answer {
-        let lease = self.lease(id).map(|Lease { ttl, renewal, .. }| LeaseStatus { id, ttl, renewal });
+    pub(super) fn time_to_live(&self, id: LeaseId, keys: bool) -> Result<Answer, Error> {
+        let lease = self.lease(id);
+        if keys && lease.as_ref().is_some_and(|lease| lease.keys as usize > USUAL_CHANGES) {
+            return Err(Error::AnswerTooLarge);
+        }
+        let lease = lease.map(|Lease { ttl, renewal, .. }| LeaseStatus { id, ttl, renewal });
         let keys = if keys { self.keys_of(id, &[]).map(Bytes::copy_from_slice).collect() } else { Vec::new() };
-        Answer::LeaseTimeToLive { revision: self.revision(), lease, keys }
+        Ok(Answer::LeaseTimeToLive { revision: self.revision(), lease, keys })
+    }
+
+    pub(super) fn lease_keys(&self, id: LeaseId, after: &[u8]) -> Result<Answer, Error> {
+        let (mut keys, mut bytes, mut more) = (Vec::new(), LEASES_BYTES, false);
+        for key in self.keys_of(id, &[after, &[0]].concat()) {
+            bytes += 4 + key.len();
+            more = keys.len() == USUAL_CHANGES || bytes > self.room;
+            if more {
+                break;
+            }
+            keys.push(Bytes::copy_from_slice(key));
+        }
+        if more && keys.is_empty() {
+            return Err(Error::AnswerTooLarge);
+        }
+        Ok(Answer::LeaseKeys { revision: self.revision(), keys, more })
     }
 
     pub(super) fn leases(&self, after: Renewal) -> Answer {
@@ -132,20 +154,14 @@ impl Store<'_, '_> {
     }
 
     /// Counts a vote that a lease has expired since a renewal.
-    pub(super) fn expired(
-        &mut self,
-        id: LeaseId,
-        renewal: Renewal,
-        voter: ClientId,
-        needed: usize,
-    ) -> Result<Answer, Error> {
+    pub(super) fn expired(&mut self, id: LeaseId, renewal: Renewal, voter: ClientId, needed: usize) -> Answer {
         let vote = match self.lease(id).filter(|lease| lease.renewal == renewal) {
             None => Vote::Void,
             Some(lease) if lease.votes.contains(&voter) => Vote::Counted,
             Some(mut lease) => {
                 lease.votes.push(voter);
                 if lease.votes.len() >= needed {
-                    self.end(id, &lease)?;
+                    self.end(id, &lease);
                     Vote::Ended
                 } else {
                     self.save(id, &lease);
@@ -153,6 +169,6 @@ impl Store<'_, '_> {
                 }
             }
         };
-        Ok(Answer::LeaseExpired { revision: self.revision(), vote })
+        Answer::LeaseExpired { revision: self.revision(), vote }
     }
 }

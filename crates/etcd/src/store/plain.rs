@@ -3,7 +3,7 @@
 //! That store has shorter keys and values. One that is longer is refused where it would have to be shown. It also knows
 //! no quota: a write beyond it gets [`Answer::Refused`](crate::Answer::Refused).
 
-use super::{Store, refused};
+use super::{Allowance, Store, refused};
 use crate::answer::KeyValue;
 use crate::error::Error;
 use crate::operation::{DeleteRangeRequest, PutRequest};
@@ -26,7 +26,7 @@ pub(super) fn apply(space: &mut Space<'_>, room: usize, quota: u64, operation: &
         Err(why) => return Bytes::from(Answer::Invalid(why).to_bytes()),
     };
     let is_read_only = matches!(operation, Operation::Get { .. } | Operation::Range { .. });
-    let mut store = Store::open(space, room, quota);
+    let mut store = Store::open(space, room, quota, Allowance::Small);
     let answer = match store.plain(operation) {
         Ok(answer) => answer.to_bytes(),
         Err(Failure::Invalid(why)) => Answer::Invalid(why).to_bytes(),

@@ -1,6 +1,7 @@
 //! Ranges and events.
 
-use super::{Store, VISIT};
+use super::Store;
+use super::allowance::VISIT;
 use crate::answer::{Answer, Event, EventKind, EventsResponse, KeyValue, RangeResponse};
 use crate::error::Error;
 use crate::number::Revision;
@@ -35,7 +36,20 @@ impl Written<'_> {
 
 impl<'s, 'a> Store<'s, 'a> {
     pub(super) fn range(&mut self, request: &RangeRequest) -> Result<RangeResponse, Error> {
-        let at = self.readable(request.revision)?;
+        self.range_at(self.readable(request.revision)?, request)
+    }
+
+    /// The same at any revision of which nothing was removed, compacted or not.
+    pub(super) fn held_range(&mut self, request: &RangeRequest) -> Result<RangeResponse, Error> {
+        match self.readable(request.revision) {
+            Err(Error::Compacted) if self.tables.totals.swept <= Place::first(request.revision.next()) => {
+                self.range_at(Some(request.revision), request)
+            }
+            at => self.range_at(at?, request),
+        }
+    }
+
+    fn range_at(&mut self, at: Option<Revision>, request: &RangeRequest) -> Result<RangeResponse, Error> {
         let room = self.room.saturating_sub(RANGE_BYTES);
         // The key to continue from needs some, too.
         let mut page = Page::new(request, room - (4 + MAX_KEY_BYTES).min(room / 4));
@@ -55,12 +69,13 @@ impl<'s, 'a> Store<'s, 'a> {
             visits = left.unwrap_or(0);
             count += u64::from(written.is_some());
         }
+        let has_not_begun = visits == self.visits;
+        self.leave_visits(visits);
         // Without their values, the parts could not be sorted by them.
         let cannot_be_joined = request.keys_only && request.sort_target == SortTarget::Value;
-        if next.is_some() && (visits == self.visits || cannot_be_joined) {
+        if next.is_some() && (has_not_begun || cannot_be_joined) {
             return Err(Error::AnswerTooLarge);
         }
-        self.visits = visits;
         let (kvs, more) = page.finish();
         kvs.iter().try_for_each(|kv| self.show(kv))?;
         Ok(RangeResponse { revision: self.revision(), kvs, more, count, next })

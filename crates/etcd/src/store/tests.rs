@@ -4,7 +4,7 @@
 use super::*;
 use crate::{
     AuthRequest, AuthResponse, AuthRevision, Caller, Compare, CompareResult, CompareTarget, DeleteRangeRequest,
-    EventKind, EventsRequest, HashRequest, KeyRange, LeaseId, MAX_TTL, Permission, PermissionKind, PutRequest,
+    EventKind, EventsRequest, HashRequest, KeyRange, LeaseId, MAX_TTL, Permission, PermissionKind, Pieces, PutRequest,
     RangeRequest, RangeResponse, Renewal, RequestOp, ResponseOp, Seconds, SortOrder, SortTarget, TxnRequest,
     TxnResponse, Version, Vote,
 };
@@ -18,9 +18,11 @@ mod access;
 mod alarms;
 mod audit;
 mod bounds;
+mod gateways;
 mod hash;
 mod history;
 mod keys;
+mod large;
 mod leases;
 mod levels;
 mod plain;
@@ -38,20 +40,28 @@ struct World {
     map: MerkleMap,
     machine: EtcdStore,
     seq: u64,
+    /// The work that was done for the client of each operation before it.
+    work: u64,
 }
 
 impl Default for World {
     fn default() -> Self {
-        Self { map: MerkleMap::new(), machine: EtcdStore::new(CLOCKS, 2, 1 << 30), seq: 0 }
+        Self { map: MerkleMap::new(), machine: EtcdStore::new(CLOCKS, 2, 1 << 30), seq: 0, work: 0 }
     }
 }
 
 impl World {
+    /// The same state at another level.
+    fn at(self, first: Level) -> Self {
+        Self { machine: self.machine.with_levels(Levels { first, ..Levels::NONE }), ..self }
+    }
+
     fn raw(&mut self, client: ClientId, room: usize, operation: &Bytes) -> Bytes {
         self.seq += 1;
         let context = Context { client, seq: Seq::new(self.seq), index: 0, room };
         let before = self.map.clone();
         let mut space = Space::new(&mut self.map);
+        space.count_work(self.work);
         let result = self.machine.apply(&mut space, &context, operation);
         if space.is_aborted() {
             self.map = before;

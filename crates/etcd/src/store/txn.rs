@@ -4,8 +4,10 @@
 //! nothing, but for what only shows while the transaction is carried out: that it changes or returns too much, or
 //! writes to a key with the value or lease that it has itself deleted. Then everything is undone.
 
-use super::{Store, VISIT};
-use crate::answer::{KeyValue, ResponseOp, TxnResponse};
+use super::Store;
+use super::allowance::{Allowance, VISIT};
+use crate::MAX_COUNTED;
+use crate::answer::{KeyValue, RangeResponse, ResponseOp, TxnResponse};
 use crate::error::Error;
 use crate::number::Revision;
 use crate::operation::{
@@ -29,6 +31,7 @@ enum Step<'r> {
 
 impl Store<'_, '_> {
     pub(super) fn txn(&mut self, request: &TxnRequest) -> Result<TxnResponse, Error> {
+        self.visits += self.allowance.visits() - MAX_COUNTED;
         let decided = self.decide(request)?;
         let response = self.carry_out(&decided)?;
         Ok(TxnResponse { revision: self.revision(), ..response })
@@ -72,31 +75,38 @@ impl Store<'_, '_> {
     }
 
     fn holds(&mut self, compare: &Compare) -> Result<bool, Error> {
-        let (mut visits, mut holds) = (self.visits, true);
+        let (mut visited, mut holds, most) = (0, true, self.visits / VISIT);
         for (_, written) in self.keys(&compare.range, None) {
-            visits = visits.checked_sub(VISIT).ok_or(Error::RequestTooLarge)?;
-            holds = written.is_some_and(|written| compare.holds(&self.change(written.place()).kv));
+            visited += 1;
+            holds = visited <= most && written.is_some_and(|written| compare.holds(&self.change(written.place()).kv));
             if !holds {
                 break;
             }
         }
-        let is_empty = visits == self.visits;
-        self.visits = visits;
+        self.leave_visits(self.visits.saturating_sub(visited * VISIT));
+        if visited > most {
+            return Err(self.allowance.exceeded());
+        }
         let is_value = matches!(compare.target, CompareTarget::Value(_));
-        Ok(if is_empty { !is_value && compare.holds(&KeyValue::default()) } else { holds })
+        Ok(if visited == 0 { !is_value && compare.holds(&KeyValue::default()) } else { holds })
+    }
+
+    /// A transaction has one answer, so its ranges cannot be read in pieces.
+    fn whole_range(&mut self, request: &RangeRequest) -> Result<RangeResponse, Error> {
+        match self.range(request) {
+            Ok(RangeResponse { next: Some(_), .. }) | Err(Error::AnswerTooLarge) => {
+                let is_for_visits = self.visits < VISIT && self.allowance != Allowance::Small;
+                Err(if is_for_visits { self.allowance.exceeded() } else { Error::AnswerTooLarge })
+            }
+            whole => whole,
+        }
     }
 
     fn carry_out(&mut self, decided: &Decided<'_>) -> Result<TxnResponse, Error> {
         let mut responses = Vec::with_capacity(decided.steps.len());
         for step in &decided.steps {
             responses.push(match step {
-                Step::Range(request) => {
-                    let response = self.range(request)?;
-                    if response.next.is_some() {
-                        return Err(Error::AnswerTooLarge);
-                    }
-                    ResponseOp::Range(response)
-                }
+                Step::Range(request) => ResponseOp::Range(self.whole_range(request)?),
                 Step::Put(request) => ResponseOp::Put(self.put(request)?),
                 Step::DeleteRange(request) => ResponseOp::DeleteRange(self.delete_range(request)?),
                 Step::Txn(decided) => ResponseOp::Txn(self.carry_out(decided)?),

@@ -1,16 +1,19 @@
 //! Puts and deletions.
 
 use super::Store;
-use super::read::Written;
-use crate::MAX_CHANGES;
+use super::allowance::VISIT;
 use crate::answer::{DeleteRangeResponse, EventKind, KeyValue, PutResponse};
 use crate::error::Error;
 use crate::number::{LeaseId, Version};
 use crate::operation::{DeleteRangeRequest, Place, PutRequest};
+use crate::range::KeyRange;
 use crate::tables::{self, Change, DELETED, KEYS, Replaced, entry};
 use alloc::vec::Vec;
 use bytes::Bytes;
 use synod_kernel::Encode;
+
+/// Keys that a deletion has in memory at a time, at most.
+pub(super) const DELETED_AT_ONCE: usize = 1000;
 
 /// What a put will write.
 pub(super) struct Writing {
@@ -59,7 +62,8 @@ impl Store<'_, '_> {
             self.attach(lease, key)?;
             self.detach(old_lease, key);
         }
-        let place = self.advance()?;
+        self.check_changes(1)?;
+        let place = self.advance();
         let (create_revision, version) = old.as_ref().map_or((place.revision, Version::new(1)), |(_, kv)| {
             (kv.create_revision, Version::new(kv.version.get() + 1))
         });
@@ -76,27 +80,41 @@ impl Store<'_, '_> {
     }
 
     pub(super) fn delete_range(&mut self, request: &DeleteRangeRequest) -> Result<DeleteRangeResponse, Error> {
-        let most = MAX_CHANGES - self.changed as usize;
-        let found: Vec<Written<'_>> =
-            self.keys(&request.range, None).filter_map(|(_, written)| written).take(most + 1).collect();
-        if found.len() > most {
-            return Err(Error::RequestTooLarge);
+        let count = self.keys(&request.range, None).take(self.allowance.changes() + 1).count();
+        self.tables.count_work(count);
+        self.check_changes(count)?;
+        let prev_kvs = if request.prev_kv { self.show_all(&request.range)? } else { Vec::new() };
+        for _ in 0..count.div_ceil(DELETED_AT_ONCE) {
+            let first: Vec<(Place, KeyValue)> = self.current(&request.range).take(DELETED_AT_ONCE).collect();
+            first.iter().for_each(|(place, kv)| self.delete(*place, kv));
         }
-        let places = found.iter().map(Written::place);
-        let old: Vec<(Place, KeyValue)> = places.map(|place| (place, self.change(place).kv)).collect();
-        let mut prev_kvs = Vec::new();
-        if request.prev_kv {
-            old.iter().try_for_each(|(_, kv)| self.show(kv))?;
-            prev_kvs = old.iter().map(|(_, kv)| kv.clone()).collect();
+        Ok(DeleteRangeResponse { revision: self.revision(), deleted: count as u64, prev_kvs })
+    }
+
+    /// What the keys of a range have, and where each was written.
+    fn current<'k>(&'k self, range: &'k KeyRange) -> impl Iterator<Item = (Place, KeyValue)> + 'k {
+        let places = self.keys(range, None).filter_map(|(_, written)| written).map(|written| written.place());
+        places.map(|place| (place, self.change(place).kv))
+    }
+
+    /// Puts all keys of a range into the answer, if there is room.
+    fn show_all(&mut self, range: &KeyRange) -> Result<Vec<KeyValue>, Error> {
+        let (mut kvs, mut bytes) = (Vec::new(), 0);
+        for (_, kv) in self.current(range) {
+            bytes += kv.size();
+            kvs.push(kv);
+            if bytes > self.room {
+                break;
+            }
         }
-        let deleted = old.len() as u64;
-        old.into_iter().try_for_each(|(place, kv)| self.delete(place, &kv))?;
-        Ok(DeleteRangeResponse { revision: self.revision(), deleted, prev_kvs })
+        self.tables.count_work(kvs.len() * VISIT);
+        kvs.iter().try_for_each(|kv| self.show(kv))?;
+        Ok(kvs)
     }
 
     /// Deletes a key that has this and was written there.
-    pub(super) fn delete(&mut self, previous: Place, old: &KeyValue) -> Result<(), Error> {
-        let place = self.advance()?;
+    pub(super) fn delete(&mut self, previous: Place, old: &KeyValue) {
+        let place = self.advance();
         let key = &old.key;
         self.detach(old.lease, key);
         self.replace(key, previous, place);
@@ -104,7 +122,6 @@ impl Store<'_, '_> {
         self.tables.set(&entry(DELETED, &[key]), &place.to_bytes());
         let kv = KeyValue { key: key.clone(), mod_revision: place.revision, ..KeyValue::default() };
         self.record(place, &Change { kind: EventKind::Delete, kv, previous: Some(previous) });
-        Ok(())
     }
 
     /// Remembers when something that was written to a key has ceased to be current.

@@ -3,8 +3,8 @@
 use crate::verdict::Verdict;
 use bytes::Bytes;
 use std::sync::LazyLock;
-use synod_etcd::{Answer, Error, EtcdStore, LeaseId, Operation, PutRequest, Request, Revision, Seconds};
-use synod_kernel::{ClientId, Encode, Seq};
+use synod_etcd::{Answer, Error, EtcdStore, LeaseId, Level, Levels, Operation, PutRequest, Request, Revision, Seconds};
+use synod_kernel::{ClientId, Digest, Encode, Seq};
 use synod_state::map::{MerkleMap, Snapshot};
 use synod_state::{Context, MIN_RESULT_ROOM, Space, StateMachine, plain};
 
@@ -14,6 +14,10 @@ pub(crate) fn operation(input: &[u8]) -> Verdict {
     if let Ok(operation) = plain::decode::<Operation>(bytes.clone()) {
         assert_eq!(operation.to_bytes(), input, "one operation, one encoding");
     }
+    let levels = Levels { cluster: Digest::ZERO, first: Level::NEWEST, needed: 1 };
+    let newest = EtcdStore::new([ClientId::new([1; 32])], 1, 1 << 20).with_levels(levels);
+    let context = Context { client: CLIENT, seq: Seq::new(1), index: 0, room: 200 };
+    assert!(newest.apply(&mut Space::new(&mut STORE.to_map()), &context, &bytes).len() <= context.room);
     let refusals = [MIN_RESULT_ROOM, 200, 1 << 20].map(|room| answers(&bytes, room));
     match Request::parse(&bytes) {
         Ok(request) => {

@@ -2,6 +2,7 @@
 //!
 //! * Every answer is that of a much simpler model, wherever the store has cut it short. So the events of a watch are
 //!   exactly those of the history of its keys: in order, each once, and none is missing.
+//! * A revision that a gateway holds can be read, compacted or not, and no revision is read once a part of it is gone.
 //! * A lease does not expire before its time has passed since its latest renewal, whatever corrupted replicas say, nor
 //!   can they keep it: it ends within a certain time after the renewal and the last fault.
 //! * The store changes only as real clients asked. A request of a replica's own client leaves every entry as it was,
@@ -13,7 +14,9 @@ use super::workload::describe;
 use bytes::Bytes;
 use std::collections::{BTreeMap, BTreeSet};
 use synod_clusters::{Alone, Model};
-use synod_etcd::{Answer, Error, EventsResponse, LeaseId, LeaseStatus, Operation, Revision, Vote, model};
+use synod_etcd::{
+    Answer, Error, EventsResponse, GatewayRequest, LeaseId, LeaseStatus, Operation, Revision, Vote, model,
+};
 use synod_kernel::{ClientId, Request, Seq};
 use synod_state::StateMachine;
 
@@ -76,8 +79,16 @@ impl Judge {
         let operation = request.operation;
         let is_cut = given == Answer::Refused(Error::AnswerTooLarge) && operation.is_read_only();
         let is_rationed = given == Answer::Refused(Error::TooManyRequests) && self.replicas.contains(&client);
-        let is_modelled =
-            !matches!(operation, Operation::Status | Operation::Hash(_) | Operation::Auth(_) | Operation::Alarm(_));
+        let is_modelled = !matches!(
+            operation,
+            Operation::Status
+                | Operation::Hash(_)
+                | Operation::Auth(_)
+                | Operation::Alarm(_)
+                | Operation::Sweep
+                | Operation::LeaseKeys { .. }
+                | Operation::Gateways(GatewayRequest::List | GatewayRequest::Forget { .. })
+        );
         if is_cut || is_rationed || !is_modelled || request.caller.is_some() {
             return Ok(());
         }

@@ -4,9 +4,9 @@ use bytes::Bytes;
 use synod_clusters::draw::{between, pick};
 use synod_clusters::store;
 use synod_etcd::{
-    Alarm, AlarmKind, AlarmRequest, AuthRequest, Caller, Compare, CompareResult, CompareTarget, DeleteRangeRequest,
-    KeyRange, LeaseId, Level, LevelRequest, Operation, PutRequest, RangeRequest, Request, RequestOp, Revision, Seconds,
-    TxnRequest,
+    Alarm, AlarmKind, AlarmRequest, Announcement, AuthRequest, Caller, Compare, CompareResult, CompareTarget,
+    DeleteRangeRequest, GatewayRequest, KeyRange, LeaseId, Level, LevelRequest, Operation, PutRequest, RangeRequest,
+    Request, RequestOp, Revision, Seconds, TxnRequest,
 };
 use synod_kernel::Encode;
 use synod_kernel::chooser::Chooser;
@@ -29,14 +29,18 @@ enum Kind {
     Revoke,
     TimeToLive,
     Compact,
+    Hold,
+    HeldRead,
+    Sweep,
 }
 
 /// Each as often as it is here.
-const KINDS: [Kind; 32] = {
-    use Kind::{Compact, Delete, Grant, Put, Read, Renew, Revoke, TimeToLive, Txn};
+const KINDS: [Kind; 37] = {
+    use Kind::{Compact, Delete, Grant, HeldRead, Hold, Put, Read, Renew, Revoke, Sweep, TimeToLive, Txn};
     [
         Put, Put, Put, Put, Put, Put, Put, Put, Put, Put, Put, Delete, Delete, Delete, Read, Read, Read, Read, Read,
-        Txn, Txn, Txn, Txn, Txn, Grant, Grant, Grant, Renew, Renew, Revoke, TimeToLive, Compact,
+        Txn, Txn, Txn, Txn, Txn, Grant, Grant, Grant, Renew, Renew, Revoke, TimeToLive, Compact, Compact, Hold,
+        HeldRead, HeldRead, Sweep,
     ]
 };
 
@@ -56,6 +60,14 @@ pub(super) fn operation(client: usize, number: u64, choose: &mut dyn Chooser) ->
         Kind::Revoke => Operation::LeaseRevoke { id: lease(choose) },
         Kind::TimeToLive => Operation::LeaseTimeToLive { id: lease(choose), keys: true },
         Kind::Compact => Operation::Compact { revision: revision(number / 2, number, choose) },
+        Kind::Hold => {
+            let hold = (choose.choose("holds", 3) > 0).then(|| revision(number / 2, number, choose));
+            Operation::Gateways(GatewayRequest::Announce(Announcement { hold, ..Announcement::default() }))
+        }
+        Kind::HeldRead => {
+            Operation::HeldRange(RangeRequest { revision: revision(1, number, choose), ..read(number, choose) })
+        }
+        Kind::Sweep => Operation::Sweep,
     }
 }
 
@@ -125,6 +137,7 @@ pub fn harmful_operations() -> Vec<Bytes> {
         Operation::LeaseRevoke { id },
         Operation::Auth(AuthRequest::UserAdd { name: "root".to_owned(), password: None }),
         Operation::Alarm(AlarmRequest::Raise(Alarm { kind: AlarmKind::Corrupt, member: 1 })),
+        Operation::Gateways(GatewayRequest::Announce(Announcement::default())),
     ];
     let others = [
         Request { caller: Some(Caller::Anonymous), operation: Operation::Put(put) }.to_bytes(),

@@ -80,7 +80,7 @@ impl People {
         let reads_lease = |id| model.keys_of(id).try_for_each(|key| read(&one(key)));
         match operation {
             Operation::Txn(request) => self.permits_txn(caller, request, model),
-            Operation::Range(request) => read(&request.range),
+            Operation::Range(request) | Operation::HeldRange(request) => read(&request.range),
             Operation::Events(request) => read(&request.range),
             Operation::Put(request) => {
                 write(&one(&request.key))?;
@@ -93,7 +93,7 @@ impl People {
             }
             Operation::LeaseRevoke { id } => writes_lease(*id),
             Operation::LeaseRenew { ids } => ids.iter().try_for_each(|id| writes_lease(*id)),
-            Operation::LeaseTimeToLive { id, keys: true } => reads_lease(*id),
+            Operation::LeaseTimeToLive { id, keys: true } | Operation::LeaseKeys { id, .. } => reads_lease(*id),
             Operation::Leases { after } => {
                 let mut listed = model.leases().filter(|lease| lease.renewal > *after);
                 listed.try_for_each(|lease| reads_lease(lease.id))
@@ -106,6 +106,8 @@ impl People {
             | Operation::Auth(_)
             | Operation::Compact { .. }
             | Operation::LeaseExpired { .. }
+            | Operation::Sweep
+            | Operation::Gateways(_)
             | Operation::Hash(_) => Err(Error::PermissionDenied),
         }
     }

@@ -13,7 +13,8 @@ pub(super) fn audit(map: &MerkleMap) {
     let entries: BTreeMap<&[u8], &Bytes> = space.range(&[], None).collect();
     let Some(totals) = entries.get(&[TOTALS][..]) else { return assert!(entries.is_empty()) };
     let totals: Totals = tables::read(totals);
-    let sizes = entries.iter().filter(|(key, _)| key[0] != TOTALS).map(|(key, value)| 200 + key.len() + value.len());
+    let sizes = entries.iter().filter(|(key, _)| (KEYS..tables::LEVEL).contains(&key[0]));
+    let sizes = sizes.map(|(key, value)| 200 + key.len() + value.len());
     assert_eq!(totals.bytes, sizes.sum::<usize>() as u64, "the bytes are counted");
 
     let table =

@@ -1,10 +1,10 @@
 //! No operation does or returns more than a bounded amount.
 
 use super::*;
-use crate::{MAX_CHANGES, MAX_VISITED};
+use crate::{MAX_VISITED, USUAL_CHANGES};
 
 /// A store with so many keys, each of which has a lease if there is one.
-fn filled(count: usize, lease: i64) -> World {
+pub(super) fn filled(count: usize, lease: i64) -> World {
     let mut world = World::default();
     world.grant(7, 60);
     for key in 0..count {
@@ -25,8 +25,10 @@ fn a_range_of_any_size_can_be_read_in_pieces() {
         assert_eq!((first.count, first.next.clone()), (MAX_VISITED as u64, Some(text("002000"))));
         // What is written in between is not seen.
         world.put("1", "");
-        let rest = world.range(request.rest(&first).unwrap());
-        let whole = request.join(first, rest);
+        let mut pieces = Pieces::new(&request, first);
+        pieces.add(world.range(pieces.rest().unwrap()));
+        assert_eq!(pieces.size(), (expected, expected * "000000v".len()));
+        let whole = pieces.finish();
         assert_eq!((whole.kvs.len(), whole.more, whole.count), (expected, more, count as u64));
         assert!(whole.kvs.iter().any(|kv| kv.key == "002004"), "also from the second piece");
         assert_eq!(request.rest(&whole), None);
@@ -45,18 +47,18 @@ fn a_range_of_any_size_can_be_read_in_pieces() {
 
 #[test]
 fn one_operation_deletes_a_bounded_number_of_keys() {
-    let mut world = filled(MAX_CHANGES + 1, 0);
+    let mut world = filled(USUAL_CHANGES + 1, 0);
     assert_eq!(world.refusal(Operation::DeleteRange(delete("0", "\0"))), Error::RequestTooLarge);
     let halves = [("0", "005000"), ("005000", "\0")].map(|(from, to)| RequestOp::DeleteRange(delete(from, to)));
     let both = TxnRequest { success: halves.to_vec(), ..TxnRequest::default() };
     assert_eq!(world.refusal(Operation::Txn(both)), Error::RequestTooLarge, "also in parts");
     world.delete("0", "000001");
-    assert_eq!(world.delete("0", "\0").0, MAX_CHANGES as u64);
+    assert_eq!(world.delete("0", "\0").0, USUAL_CHANGES as u64);
 }
 
 #[test]
 fn a_lease_has_no_more_keys_than_can_be_deleted_at_once() {
-    let mut world = filled(MAX_CHANGES, 7);
+    let mut world = filled(USUAL_CHANGES, 7);
     let one_more = Operation::Put(PutRequest { lease: LeaseId::new(7), ..put("x", "") });
     assert_eq!(world.refusal(one_more), Error::TooManyRequests);
     let again = Operation::Put(PutRequest { lease: LeaseId::new(7), ..put("000000", "") });

@@ -74,6 +74,25 @@ fn a_replica_changes_everything_at_level_0_and_nothing_at_level_1() {
 }
 
 #[test]
+fn the_operations_of_level_2_are_none_below_it_and_never_for_replicas() {
+    let operations = [
+        Operation::HeldRange(read("owner", "")),
+        Operation::HeldRange(read("", "")),
+        Operation::LeaseKeys { id: LeaseId::new(5), after: Bytes::new() },
+        Operation::Sweep,
+        Operation::Gateways(GatewayRequest::Announce(Announcement::default())),
+    ];
+    for operation in operations {
+        for level in [Level::default(), ONE] {
+            assert_eq!(world(level).refusal(operation.clone()), Error::Malformed, "{operation:?}");
+        }
+        let mut new = world(Level::LARGE_OPERATIONS);
+        assert_eq!(new.run_as(replica(3), &operation), Answer::Refused(Error::PermissionDenied));
+        assert!(!matches!(new.run(operation), Answer::Refused(_)));
+    }
+}
+
+#[test]
 fn replicas_still_end_leases_together() {
     let mut world = world(ONE);
     let Answer::Leases { leases, .. } = world.run_as(replica(0), &Operation::Leases { after: Renewal::new(0) }) else {

@@ -42,7 +42,7 @@ impl Workload {
     }
 
     /// Mostly a revision near the current one.
-    fn revision(&mut self) -> Revision {
+    pub(super) fn revision(&mut self) -> Revision {
         Revision::new(match self.below(12) {
             0 => -1,
             1 => self.now + 1,
@@ -58,7 +58,7 @@ impl Workload {
         LeaseId::new(self.below(5) as i64 + 1)
     }
 
-    fn read(&mut self) -> RangeRequest {
+    pub(super) fn read(&mut self) -> RangeRequest {
         RangeRequest {
             range: self.range(),
             limit: if self.is(2) { self.below(4) as u64 } else { 0 },
@@ -173,6 +173,9 @@ pub(super) fn name(answer: &Answer) -> &'static str {
         Answer::Hash(_) => "hash",
         Answer::Alarms { .. } => "alarms",
         Answer::Level(_) => "level",
+        Answer::LeaseKeys { .. } => "keys of a lease",
+        Answer::Sweep { .. } => "sweep",
+        Answer::Gateways { .. } => "gateways",
         Answer::Auth { .. } => "users and roles",
     }
 }
@@ -212,12 +215,12 @@ fn in_pieces(world: &mut World, request: &RangeRequest) -> Option<(u32, RangeRes
         Answer::Refused(Error::AnswerTooLarge) => None,
         other => panic!("{other:?}"),
     };
-    let (mut pieces, mut response) = (1, ask(request)?);
-    while let Some(rest) = request.rest(&response) {
-        response = request.join(response, ask(&rest)?);
-        pieces += 1;
+    let (mut count, mut pieces) = (1, Pieces::new(request, ask(&request.first())?));
+    while let Some(rest) = pieces.rest() {
+        pieces.add(ask(&rest)?);
+        count += 1;
     }
-    Some((pieces, response))
+    Some((count, pieces.finish()))
 }
 
 #[test]

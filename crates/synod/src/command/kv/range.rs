@@ -15,7 +15,7 @@ use crate::service::Known;
 use crate::session::{self, Session};
 use crate::stderr::tell;
 use bytes::Bytes;
-use synod_etcd::{KeyRange, RangeRequest, RangeResponse};
+use synod_etcd::{KeyRange, Pieces, RangeRequest, RangeResponse};
 use synod_kernel::Encode;
 use synod_kv::{Answer, KeyValue, Operation, Revision};
 
@@ -137,15 +137,17 @@ impl Reading<'_> {
         let range = KeyRange { key, range_end: self.to.clone().unwrap_or(all) };
         let limit = self.wanted.map_or(0, u64::from);
         let request = RangeRequest { range, limit, revision: self.at, ..RangeRequest::default() };
-        let mut page = self.ask_page(session, operation, &request).await?;
+        let Verified { answer, mut seq, mut replicas } = self.ask_page(session, operation, &request).await?;
+        let mut pieces = Pieces::new(&request, answer);
         // Pages without keys say nothing yet, and full ones do not say whether there are more.
-        while let Some(rest) = request.rest(&page.answer)
-            && (page.answer.kvs.is_empty() || (page.answer.kvs.len() as u64 == limit && !page.answer.more))
+        while let Some(rest) = pieces.rest()
+            && (pieces.size().0 == 0 || (pieces.size().0 as u64 == limit && !rest.count_only))
         {
             let next = self.ask_page(session, operation, &rest).await?;
-            page = Verified { answer: request.join(page.answer, next.answer), ..next };
+            (seq, replicas) = (next.seq, next.replicas);
+            pieces.add(next.answer);
         }
-        let Verified { answer: RangeResponse { revision, kvs, more, next, .. }, seq, replicas } = page;
+        let RangeResponse { revision, kvs, more, next, .. } = pieces.finish();
         self.at = if self.at.get() > 0 { self.at } else { revision };
         let (more, revision) = (more || next.is_some(), Revision::new(self.at.get().unsigned_abs()));
         Ok(Verified {

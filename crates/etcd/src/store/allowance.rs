@@ -1,0 +1,60 @@
+//! How much one operation may do.
+//!
+//! A transaction or deletion is atomic, so all other clients wait for it. It may be large, but a client gets only
+//! little more than one large operation in a batch: a request has up to a thousand operations, and a transaction that
+//! is refused at its end can be repeated for nothing. Further large operations are [postponed](Error::Postponed).
+
+use crate::error::Error;
+use crate::level::Level;
+use crate::{MAX_CHANGES, MAX_COUNTED, MAX_TXN_VISITED, MAX_VISITED, USUAL_CHANGES};
+
+/// The work to look at a key. The unit is the work to count a key.
+pub(super) const VISIT: usize = MAX_COUNTED / MAX_VISITED;
+/// The work to change a key.
+pub(super) const CHANGE: usize = 5 * VISIT;
+/// The work for a client in a batch from which on its large operations are postponed.
+const SHARE: u64 = 250_000 * VISIT as u64;
+
+/// Which limits an operation has.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Allowance {
+    /// The store is at a level without large operations.
+    Small,
+    /// The client has had its share of this batch.
+    Spent,
+    /// The operation may be large.
+    Large,
+}
+
+impl Allowance {
+    /// That of a client for which so much work was done in this batch.
+    pub(super) fn of(level: Level, work: u64) -> Self {
+        if level < Level::LARGE_OPERATIONS {
+            Self::Small
+        } else if work >= SHARE {
+            Self::Spent
+        } else {
+            Self::Large
+        }
+    }
+
+    /// How many keys the operation may change.
+    pub(super) fn changes(self) -> usize {
+        if self == Self::Large { MAX_CHANGES } else { USUAL_CHANGES }
+    }
+
+    /// How many keys a transaction may count.
+    pub(super) fn visits(self) -> usize {
+        if self == Self::Large { MAX_TXN_VISITED * VISIT } else { MAX_COUNTED }
+    }
+
+    /// How many keys a lease may have.
+    pub(super) fn lease_keys(self) -> usize {
+        if self == Self::Small { USUAL_CHANGES } else { MAX_CHANGES }
+    }
+
+    /// The refusal of an operation that would do more.
+    pub(super) fn exceeded(self) -> Error {
+        if self == Self::Spent { Error::Postponed } else { Error::RequestTooLarge }
+    }
+}
