@@ -5,7 +5,7 @@ use std::future::{Future, pending};
 use std::pin::Pin;
 use std::time::Duration;
 use synod_etcd::{Answer, LeaseStatus, Operation, Request};
-use synod_kernel::Seq;
+use synod_kernel::{ClientId, Seq};
 
 /// What a [`Backend`] returns: the outcome, once it is known.
 pub type Answered<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
@@ -53,6 +53,9 @@ pub trait Backend: Send + Sync + 'static {
 
     /// Names the store: the same number on every gateway to it, and another one for every other store.
     fn id(&self) -> u64;
+
+    /// The client as which the store knows this gateway.
+    fn client(&self) -> ClientId;
 
     /// A secret that stays the same when the gateway starts again. Gateways that share it accept each other's logins,
     /// and whoever else learns it can pass for any user.

@@ -7,6 +7,7 @@ pub(crate) mod alarm;
 mod auth;
 pub(crate) mod codec;
 mod election;
+pub(crate) mod framing;
 mod keys;
 mod lease;
 pub(crate) mod limits;
@@ -22,20 +23,19 @@ use crate::watches;
 use crate::{Answered, memory};
 use bytes::Bytes;
 use codec::Raw;
+use framing::{Answers, Encoded};
 use hyper::http;
-use hyper::http::header::AUTHORIZATION;
+use hyper::http::header::{AUTHORIZATION, HeaderValue};
 use prost::Message;
 use std::future::Future;
-use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 use synod_etcd::Caller;
 use tokio::time::timeout;
-use tokio_stream::Stream;
+use tokio_stream::{Stream, StreamExt};
 use tonic::body::Body;
-use tonic::codec::{Codec, CompressionEncoding};
-use tonic::server::{Grpc, StreamingService};
-use tonic::{Code, Request, Response, Status, Streaming};
+use tonic::codec::{Codec, CompressionEncoding, Decoder};
+use tonic::{Code, Status, Streaming};
 use tonic_prost::ProstCodec;
 use vouched::{Guarded, Needs};
 
@@ -64,10 +64,7 @@ async fn dispatch(gateway: Arc<Gateway>, request: http::Request<Body>) -> http::
         return auth::answer(call, method).await.unwrap_or_else(|| refuse(&path).into_http());
     }
     match path.as_str() {
-        RANGE => {
-            let parts = memory::charge_of(&call.request).map(|charge| charge.another());
-            call.unary(move |gateway, request| keys::range(gateway, request, parts)).await
-        }
+        RANGE => call.unary(keys::range).await,
         "/etcdserverpb.KV/RangeStream" => {
             let charge = memory::charge_of(&call.request);
             call.streaming(move |gateway, requests| stream::range_stream(gateway, requests, charge)).await
@@ -89,8 +86,8 @@ async fn dispatch(gateway: Arc<Gateway>, request: http::Request<Body>) -> http::
         "/etcdserverpb.Lease/LeaseTimeToLive" => call.unary(lease::time_to_live).await,
         "/etcdserverpb.Lease/LeaseLeases" => call.unary(lease::leases).await,
         "/etcdserverpb.Cluster/MemberList" => {
-            let urls = admin::client_urls(&call.gateway, &call.request);
-            call.unary(move |gateway, request| admin::member_list(gateway, request, urls)).await
+            let approach = admin::Approach::of(&call.request);
+            call.unary(move |gateway, request| admin::member_list(gateway, request, approach)).await
         }
         "/etcdserverpb.Maintenance/Status" => call.unary(admin::status).await,
         "/etcdserverpb.Maintenance/Alarm" => call.unary(alarm::alarm).await,
@@ -132,10 +129,7 @@ fn caller(gateway: &Gateway, request: &http::Request<Body>) -> Caller {
     request.extensions().get().cloned().unwrap_or(Caller::Anonymous)
 }
 
-type Answers<A> = Pin<Box<dyn Stream<Item = Result<A, Status>> + Send>>;
-type Answering<A> = Pin<Box<dyn Future<Output = Result<Response<Answers<A>>, Status>> + Send>>;
-type Begin<Q, A> = Box<dyn FnOnce(Streaming<Q>) -> Answering<A> + Send>;
-type Unary = Box<dyn FnOnce(Arc<Gateway>, Bytes) -> Answered<'static, Result<Bytes, Status>> + Send>;
+type Unary = Box<dyn FnOnce(Arc<Gateway>, Bytes) -> Answered<'static, Result<Encoded, Status>> + Send>;
 
 /// One call, of which the path was read.
 struct Call {
@@ -154,14 +148,14 @@ impl Call {
     fn unary<Q, A, F, T>(self, method: F) -> Answered<'static, http::Response<Body>>
     where
         Q: Message + Default + 'static,
-        A: Message + 'static,
+        A: Into<Encoded> + 'static,
         F: FnOnce(Arc<Gateway>, Q) -> T + Send + 'static,
         T: Future<Output = Result<A, Status>> + Send,
     {
         Box::pin(self.unary_in_bytes(Box::new(|gateway, request| {
             Box::pin(async move {
                 let request = Q::decode(request).map_err(|error| Status::internal(error.to_string()))?;
-                Ok(method(gateway, request).await?.encode_to_vec().into())
+                Ok(method(gateway, request).await?.into())
             })
         })))
     }
@@ -194,12 +188,12 @@ impl Call {
                         stopped = gateway.stopping.begins(), if is_patient => return Err(stopped),
                     };
                     let add = if may_write { Charge::overdraw } else { Charge::add };
-                    charge.map_or(Ok(()), |charge| add(&charge, answer.len())).map(|()| answer)
+                    charge.map_or(Ok(()), |charge| add(&charge, answer.uncounted_bytes())).map(|()| answer)
                 };
                 let answer = timeout(deadline.unwrap_or(Duration::MAX), answer).await;
                 let answer = answer.unwrap_or_else(|_| Err(Status::deadline_exceeded("context deadline exceeded")));
-                let answers: Answers<Bytes> = Box::pin(tokio_stream::once(Ok(answer?)));
-                Ok(Response::new(answers))
+                let answers: Answers = Box::pin(tokio_stream::once(Ok(answer?)));
+                Ok(answers)
             })
         })
         .await
@@ -209,7 +203,7 @@ impl Call {
     async fn following<Q, A, F, S>(self, method: F) -> http::Response<Body>
     where
         Q: Message + Default + 'static,
-        A: Message + 'static,
+        A: Into<Encoded> + 'static,
         F: FnOnce(Arc<Gateway>, Streaming<Q>) -> S + Send + 'static,
         S: Stream<Item = Result<A, Status>> + Send + 'static,
     {
@@ -221,7 +215,7 @@ impl Call {
     async fn lasting<Q, A, F, S>(self, method: F) -> http::Response<Body>
     where
         Q: Message + Default + 'static,
-        A: Message + 'static,
+        A: Into<Encoded> + 'static,
         F: FnOnce(Arc<Gateway>, Streaming<Q>) -> S + Send + 'static,
         S: Stream<Item = Result<A, Status>> + Send + 'static,
     {
@@ -234,34 +228,43 @@ impl Call {
     async fn streaming<Q, A, F, S>(self, method: F) -> http::Response<Body>
     where
         Q: Message + Default + 'static,
-        A: Message + 'static,
+        A: Into<Encoded> + 'static,
         F: FnOnce(Arc<Gateway>, Streaming<Q>) -> S + Send + 'static,
         S: Stream<Item = Result<A, Status>> + Send + 'static,
     {
         let Self { gateway, request, .. } = self;
         let admitted = Needs::of(request.headers()).check(&gateway);
         let room = memory::charge_of(&request).map_or(Ok(()), |charge| charge.may_stream());
-        serve(ProstCodec::<A, Q>::default(), STREAM_MESSAGE_BYTES_MAX, request, move |requests| {
+        serve(ProstCodec::<(), Q>::default().decoder(), STREAM_MESSAGE_BYTES_MAX, request, move |requests| {
             Box::pin(async move {
                 room?;
                 admitted?;
-                let answers: Answers<A> = Box::pin(method(gateway, requests));
-                Ok(Response::new(answers))
+                let answers: Answers = Box::pin(method(gateway, requests).map(|answer| answer.map(Into::into)));
+                Ok(answers)
             })
         })
         .await
     }
 }
 
-async fn serve<C: Codec>(
-    codec: C,
+async fn serve<Q: 'static>(
+    decoder: impl Decoder<Item = Q, Error = Status> + Send + 'static,
     bytes_max: usize,
     request: http::Request<Body>,
-    method: impl FnOnce(Streaming<C::Decode>) -> Answering<C::Encode> + Send + 'static,
+    method: impl FnOnce(Streaming<Q>) -> Answered<'static, Result<Answers, Status>>,
 ) -> http::Response<Body> {
     // The limit also holds for what a message unpacks to. Answers are not packed: that would delay all other clients.
-    let grpc = Grpc::new(codec).accept_compressed(CompressionEncoding::Gzip).max_decoding_message_size(bytes_max);
-    grpc.max_encoding_message_size(usize::MAX).streaming(Method(Some(Box::new(method))), request).await
+    let packing = match request.headers().get("grpc-encoding").map(HeaderValue::as_bytes) {
+        None | Some(b"identity") => None,
+        Some(b"gzip") => Some(CompressionEncoding::Gzip),
+        Some(_) => {
+            let mut response = Status::unimplemented("synod: messages can be packed with gzip only").into_http();
+            response.headers_mut().insert("grpc-accept-encoding", HeaderValue::from_static("gzip,identity"));
+            return response;
+        }
+    };
+    let answers = method(Streaming::new_request(decoder, request.into_body(), packing, Some(bytes_max))).await;
+    answers.map_or_else(Status::into_http, framing::respond)
 }
 
 /// The only message of a stream.
@@ -275,20 +278,6 @@ async fn only(mut requests: Streaming<Bytes>, bytes_max: usize) -> Result<Bytes,
             Err(Status::resource_exhausted(format!("grpc: received message larger than max ({bytes_max})")))
         }
         Err(status) => Err(status),
-    }
-}
-
-/// The answer to one call, in the form that tonic wants.
-struct Method<Q, A>(Option<Begin<Q, A>>);
-
-impl<Q, A: 'static> StreamingService<Q> for Method<Q, A> {
-    type Response = A;
-    type ResponseStream = Answers<A>;
-    type Future = Answering<A>;
-
-    fn call(&mut self, request: Request<Streaming<Q>>) -> Self::Future {
-        let method = self.0.take().expect("tonic calls it once");
-        method(request.into_inner())
     }
 }
 

@@ -6,13 +6,14 @@ mod presence;
 pub use history::FallenBehind;
 
 use crate::backend::{Answered, Backend, CallError, pause};
+use crate::limits::LARGE_TIMEOUT;
 use bytes::Bytes;
 use history::History;
 use presence::Presence;
 use std::sync::Arc;
 use std::time::Duration;
 use synod_etcd::{Answer, Error, LeaseStatus, Operation, Question, Request};
-use synod_kernel::{Digest, Encode, Membership, Seq};
+use synod_kernel::{ClientId, Digest, Encode, Membership, Seq};
 use synod_node::files::{NewestFile, Proved};
 use synod_node::{Bundler, Client, ClientFolder, ClientOptions};
 use synod_state::client::{Outcome, SubmitError};
@@ -21,7 +22,7 @@ use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
 /// How long a request is repeated. Clients of the gateway stop waiting before.
-const PATIENCE: Duration = Duration::from_secs(20);
+const PATIENCE: Duration = LARGE_TIMEOUT.saturating_add(Duration::from_secs(5));
 /// The longest pause before it is repeated.
 const REPEAT_MAX: Duration = Duration::from_secs(2);
 /// The longest pause before a replica is dialled again. Renewals have to arrive soon after an outage.
@@ -35,6 +36,9 @@ const ROUND: Duration = Duration::from_secs(1);
 /// From one read that finds out whether the cluster has fallen behind to the next, at least.
 const PROBES_APART: Duration = Duration::from_secs(1);
 
+/// The answer to a large operation that was not carried out, but may be in another batch.
+const POSTPONED: Answer = Answer::Refused(Error::Postponed);
+
 /// A cluster of replicas that runs the store of [`synod_etcd`]. It accepts an answer that f+1 of them give, unless it
 /// is from before an earlier one.
 pub struct Cluster {
@@ -45,6 +49,7 @@ pub struct Cluster {
     renewals: Bundler,
     members: Membership,
     id: u64,
+    client: ClientId,
     secret: [u8; 32],
     round: Duration,
     /// Keep what is known of the replicas up to date until dropped.
@@ -95,6 +100,7 @@ impl Cluster {
             renewals: Bundler::new(client, Bundler::USUAL_REQUESTS),
             members,
             id: u64::from_le_bytes(*id),
+            client: folder.id(),
             secret: Digest::of("synod gateway secret v1", &folder.transport()[..]).0,
             round: ROUND,
             _tasks: tasks,
@@ -125,9 +131,20 @@ impl Cluster {
             return Ok(Answer::Refused(Error::NoSpace));
         }
         let (operation, is_read_only) = (Bytes::from(request.to_bytes()), request.operation.is_read_only());
+        let mut answer = POSTPONED;
         if is_read_only && let Some(found) = self.replicas.query(operation.clone()).await {
-            return found.map(|(answer, _)| answer);
+            (answer, _) = found?;
         }
+        // Each attempt is in a later batch, and the caller bounds their number by its patience.
+        while answer == POSTPONED {
+            answer = self.order(&request, operation.clone()).await?;
+        }
+        Ok(answer)
+    }
+
+    /// Has a request ordered, whose encoding is `operation`.
+    async fn order(&self, request: &Request, operation: Bytes) -> Result<Answer, CallError> {
+        let (Replicas { presence, history, .. }, is_read_only) = (&*self.replicas, request.operation.is_read_only());
         let before = history.begin()?;
         let outcome = match request.operation {
             Operation::LeaseRenew { .. } => self.renewals.call(operation.clone()).await,
@@ -262,6 +279,10 @@ impl Backend for Cluster {
 
     fn id(&self) -> u64 {
         self.id
+    }
+
+    fn client(&self) -> ClientId {
+        self.client
     }
 
     fn secret(&self) -> [u8; 32] {

@@ -5,6 +5,7 @@
 
 use crate::duration::{DURATION_MAX, NoDuration, parse_duration};
 use crate::gateway::{Gateway, unexpected};
+use crate::responses::is_refusal;
 use std::collections::VecDeque;
 use std::num::NonZeroU64;
 use std::str::FromStr;
@@ -162,10 +163,10 @@ impl Compactor {
 }
 
 async fn compact(gateway: &Gateway, revision: Revision) -> Result<(), Status> {
-    match gateway.call(Operation::Compact { revision }).await {
+    match gateway.compact(revision).await {
         Ok(_) => tracing::info!("automatic compaction: the history before revision {} is dropped", revision.get()),
         // Another gateway or a client was faster.
-        Err(status) if status.message() == Error::Compacted.text() => {}
+        Err(status) if is_refusal(&status, Error::Compacted) => {}
         Err(status) => return Err(status),
     }
     Ok(())

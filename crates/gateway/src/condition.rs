@@ -43,7 +43,7 @@ impl Gateway {
         else {
             return Err(unexpected());
         };
-        let full = Alarm { kind: AlarmKind::NoSpace, member: self.member_id() };
+        let full = Alarm { kind: AlarmKind::NoSpace, member: self.members.own.id };
         if (bytes >= quota || self.backend.are_disks_full()) && !alarms.contains(&full) {
             alarms.push(full);
         }

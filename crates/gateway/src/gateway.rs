@@ -1,11 +1,12 @@
 //! What all calls share: the store, the header of answers, and the limits.
 
-use crate::Options;
 use crate::api::etcdserverpb as pb;
 use crate::backend::Backend;
 use crate::condition::LastCondition;
 use crate::leases::Leases;
-use crate::memory::{self, Charge};
+use crate::limits::{self, Limited};
+use crate::long::Pool;
+use crate::members::{Members, this_machine};
 use crate::metrics::Metrics;
 use crate::passwords::Passwords;
 use crate::responses::{behind, cut_off, no_leader, refused, timed_out, unanswered};
@@ -13,21 +14,20 @@ use crate::stopping::Stopping;
 use crate::tls::RefusalLog;
 use crate::tokens::Tokens;
 use crate::watches::Feed;
+use crate::{ListenUrl, Options};
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 use synod_etcd::{
-    Answer, AuthRequest, AuthResponse, Caller, Error, KeyRange, Operation, RangeRequest, RangeResponse, Request,
-    RequestOp, Revision, TxnRequest,
+    Answer, AuthRequest, AuthResponse, Caller, Error, KeyRange, Operation, RangeRequest, Request, RequestOp, Revision,
+    TxnRequest,
 };
 use synod_kernel::Encode;
 use synod_kernel::request::MAX_REQUEST_BYTES;
-use tokio::sync::{Semaphore, watch};
+use tokio::sync::{Notify, Semaphore, watch};
 use tokio::time::{sleep, timeout};
 use tonic::Status;
 
-/// How long an operation may take. etcd gives up after the same time.
-const OPERATION_TIMEOUT: Duration = Duration::from_secs(7);
 /// How often it is checked whether there is a quorum, while an operation takes long.
 const QUORUM_CHECK: Duration = Duration::from_millis(500);
 /// How often it is asked whether another gateway has changed users or roles.
@@ -36,8 +36,6 @@ const RIGHTS_CHECK: Duration = Duration::from_secs(60);
 const QUORUM_MISSES: u32 = 3;
 /// Calls that wait for the store at a time, at most. Further ones wait for their turn.
 pub(crate) const CALLS_MAX: usize = 1024;
-/// Bytes of keys and values that one answer can have.
-const RANGE_BYTES_MAX: usize = 256 << 20;
 
 /// How long a client that accepts an old answer waits for a new one, while there seems to be a quorum.
 const FRESH_PATIENCE: Duration = Duration::from_secs(1);
@@ -45,21 +43,16 @@ const FRESH_PATIENCE: Duration = Duration::from_secs(1);
 /// How long a page about the gateway itself waits for the replicas.
 pub(crate) const GLANCE: Duration = Duration::from_secs(1);
 
-/// How new the answer to a read has to be.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Consistency {
-    /// It has every write that was acknowledged before.
-    Linearizable,
-    /// The same if that can be had soon; otherwise anything that was true once.
-    Serializable,
-}
-
 /// A gateway, as one of its clients may use it. All share the rest.
 #[derive(Clone)]
 pub(crate) struct Gateway {
     pub(crate) backend: Arc<dyn Backend>,
     pub(crate) feed: Arc<Feed>,
     pub(crate) leases: Arc<Leases>,
+    pub(crate) members: Arc<Members>,
+    pub(crate) long_answers: Pool,
+    /// Tells that a compaction has left something to remove.
+    pub(crate) compactions: Arc<Notify>,
     pub(crate) metrics: Arc<Metrics>,
     pub(crate) last_condition: Arc<LastCondition>,
     pub(crate) calls: Arc<Semaphore>,
@@ -75,9 +68,14 @@ pub(crate) struct Gateway {
 }
 
 impl Gateway {
-    pub(crate) fn new(backend: Arc<dyn Backend>, options: Options, stopping: Stopping) -> Self {
+    /// A gateway whose clients come in at these URLs.
+    pub(crate) fn new(backend: Arc<dyn Backend>, urls: &[ListenUrl], options: Options, stopping: Stopping) -> Self {
+        let long_answers = Pool::new(options.long_answers_bytes);
         Self {
-            feed: Arc::new(Feed::new(backend.clone())),
+            feed: Arc::new(Feed::new(backend.clone(), long_answers.clone())),
+            members: Arc::new(Members::new(backend.client(), this_machine(), urls, &options)),
+            long_answers,
+            compactions: Arc::default(),
             leases: Arc::new(Leases::new(backend.clone())),
             metrics: Arc::default(),
             last_condition: Arc::default(),
@@ -103,15 +101,10 @@ impl Gateway {
         Self { caller: None, ..self.clone() }
     }
 
-    /// The number by which the gateway calls itself the only member, and the leader.
-    pub(crate) fn member_id(&self) -> u64 {
-        self.backend.id().rotate_left(32) | 1
-    }
-
     pub(crate) fn header(&self, revision: Revision) -> pb::ResponseHeader {
         pb::ResponseHeader {
             cluster_id: self.backend.id(),
-            member_id: self.member_id(),
+            member_id: self.members.own.id,
             revision: revision.get(),
             raft_term: 1,
         }
@@ -128,26 +121,27 @@ impl Gateway {
 
     /// Has an operation executed. Invalid ones are refused here already.
     pub(crate) async fn call(&self, operation: Operation) -> Result<Answer, Status> {
-        operation.check().map_err(refused)?;
+        limits::check(&operation)?;
         // Clients take "no leader" to mean that nothing was written. So a write is not sent while there is no quorum,
         // and one that was sent ends with another error.
         let is_read_only = operation.is_read_only();
         let mut proposal = None;
         if !is_read_only {
             self.check_size(&operation)?;
-            proposal = Some(self.metrics.propose());
+            proposal = (!matches!(operation, Operation::Gateways(_))).then(|| self.metrics.propose());
             self.quorum_is_there().await?;
         }
+        let (limited, patience) = (Limited::of(&operation), limits::timeout_of(&operation));
         let request = Request { caller: self.caller.clone(), operation };
         let answer = tokio::select! {
-            answer = timeout(OPERATION_TIMEOUT, self.backend.call(request)) => answer,
+            answer = timeout(patience, self.backend.call(request)) => answer,
             () = self.quorum_is_lost() => return Err(if is_read_only { no_leader() } else { cut_off() }),
         };
         if let (Some(proposal), Ok(Ok(_))) = (proposal, &answer) {
             proposal.executed();
         }
         match answer {
-            Ok(Ok(Answer::Refused(error))) => Err(refused(error)),
+            Ok(Ok(Answer::Refused(error))) => Err(limited.refused(error)),
             Ok(Ok(answer)) => Ok(answer),
             Ok(Err(error)) => Err(unanswered(error)),
             Err(_) => Err(timed_out()),
@@ -162,8 +156,8 @@ impl Gateway {
     }
 
     /// Has an operation executed that changes nothing, in an old state if no new one can be had.
-    async fn call_serializable(&self, operation: Operation) -> Result<Answer, Status> {
-        operation.check().map_err(refused)?;
+    pub(crate) async fn call_serializable(&self, operation: Operation) -> Result<Answer, Status> {
+        limits::check(&operation)?;
         let request = Request { caller: self.caller.clone(), operation: operation.clone() };
         let mut fresh = pin!(self.call(operation));
         if self.backend.has_quorum()
@@ -241,44 +235,6 @@ impl Gateway {
         // All that a transaction could do must be allowed, and this one does nothing.
         let request = TxnRequest { failure: reads.collect(), ..TxnRequest::default() };
         self.call(Operation::Txn(request)).await.map(drop)
-    }
-
-    /// Reads keys in as many operations as it takes, all at one revision.
-    pub(crate) async fn range(&self, request: RangeRequest) -> Result<RangeResponse, Status> {
-        self.range_with(Consistency::Linearizable, request, None).await
-    }
-
-    /// The same for a client that may accept an old answer. Parts after the first are added to `charge`.
-    pub(crate) async fn range_with(
-        &self,
-        consistency: Consistency,
-        request: RangeRequest,
-        charge: Option<Charge>,
-    ) -> Result<RangeResponse, Status> {
-        let mut response = self.range_part(consistency, request.clone()).await?;
-        let mut bytes = 0;
-        while let Some(rest) = request.rest(&response) {
-            let part = self.range_part(consistency, rest).await?;
-            bytes += part.kvs.iter().map(|kv| kv.key.len() + kv.value.len()).sum::<usize>();
-            if bytes > RANGE_BYTES_MAX {
-                return Err(refused(Error::AnswerTooLarge));
-            }
-            charge.as_ref().map_or(Ok(()), |charge| charge.add(memory::taken_by(&part)))?;
-            response = request.join(response, part);
-        }
-        Ok(response)
-    }
-
-    async fn range_part(&self, consistency: Consistency, request: RangeRequest) -> Result<RangeResponse, Status> {
-        let answer = match consistency {
-            Consistency::Linearizable => self.call(Operation::Range(request)).await?,
-            // Boxed, or every call would carry the room for it.
-            Consistency::Serializable => Box::pin(self.call_serializable(Operation::Range(request))).await?,
-        };
-        match answer {
-            Answer::Range(response) => Ok(response),
-            _ => Err(unexpected()),
-        }
     }
 }
 

@@ -8,8 +8,8 @@
 //! as its version, with these differences:
 //!
 //! * A serializable read is stale only if no quorum answers within a second, and it still takes f+1 replicas.
-//! * There is one member, the gateway itself, so that clients that look for others do not leave it. Replicas are
-//!   changed with synod's own tools.
+//! * The members are the gateways that a client has reason to trust, and never the replicas, which are changed with
+//!   synod's own tools.
 //! * Users and roles restrict the gateway's clients only: who has a client's key of the cluster may do everything.
 //! * Once the cluster has answered from before what the gateway has seen, all calls are refused: [`FallenBehind`].
 
@@ -25,15 +25,20 @@ mod environment;
 mod gateway;
 mod http;
 mod leases;
+mod limits;
 mod listener;
+mod long;
+mod members;
 mod memory;
 mod metrics;
 mod options;
 mod passwords;
+mod ranges;
 mod requests;
 mod responses;
 mod server;
 mod stopping;
+mod sweeper;
 mod tls;
 mod tokens;
 mod url;

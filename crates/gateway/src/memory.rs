@@ -14,7 +14,7 @@ use std::pin::Pin;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::task::{Context, Poll, ready};
-use synod_etcd::{Error, RangeResponse};
+use synod_etcd::{Error, KeyValue, RangeResponse};
 use tonic::Status;
 use tonic::body::Body;
 
@@ -76,11 +76,6 @@ fn borrowed(bytes: usize) -> usize {
 }
 
 impl Charge {
-    /// An empty charge on the same account, for what is given back sooner.
-    pub(crate) fn another(&self) -> Self {
-        Self { account: self.account.clone(), bytes: AtomicUsize::new(0) }
-    }
-
     /// Checks that there is room for this call to be a stream. Streams leave a quarter to others: they last for days.
     pub(crate) fn may_stream(&self) -> Result<(), Status> {
         self.is_within(self.account.shared.bytes - self.account.shared.bytes / 4)
@@ -135,7 +130,12 @@ impl Drop for Charge {
 
 /// The memory that the keys and values of a response take.
 pub(crate) fn taken_by(response: &RangeResponse) -> usize {
-    response.kvs.iter().map(|kv| size_of_val(kv) + kv.key.len() + kv.value.len()).sum()
+    taken_by_keys(response.kvs.len(), response.kvs.iter().map(|kv| kv.key.len() + kv.value.len()).sum())
+}
+
+/// The same for so many keys, which have so many bytes with their values.
+pub(crate) fn taken_by_keys(keys: usize, bytes: usize) -> usize {
+    keys * size_of::<KeyValue>() + bytes
 }
 
 /// What the call of a request is charged.

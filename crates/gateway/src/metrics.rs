@@ -101,8 +101,9 @@ pub(crate) async fn page(gateway: &Gateway) -> String {
     register_process(&mut registry);
     let mut gauge = |name: &str, help: &str, value: u64| registry.register(name, help, ConstGauge::new(value));
     let has_quorum = gateway.backend.has_quorum().into();
+    let is_leader = has_quorum * u64::from(gateway.members.leader() == gateway.members.own.id);
     gauge("etcd_server_has_leader", "Whether enough replicas take part to order a write", has_quorum);
-    gauge("etcd_server_is_leader", "Whether the gateway calls itself the leader: while there is a quorum", has_quorum);
+    gauge("etcd_server_is_leader", "Whether this gateway is the member that counts as the leader", is_leader);
     gauge(
         "synod_gateway_behind",
         "Whether the cluster has lost acknowledged writes",

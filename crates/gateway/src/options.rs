@@ -4,6 +4,7 @@ use crate::{Compaction, Tls, Url};
 use std::sync::Arc;
 use std::time::Duration;
 use synod_etcd::MAX_TXN_OPERATIONS;
+use synod_kernel::ClientId;
 use synod_kernel::request::MAX_REQUEST_BYTES;
 
 /// etcd's default for [`Options::progress_interval`].
@@ -24,6 +25,8 @@ pub struct Options {
     pub tls: Option<Arc<Tls>>,
     /// Where clients reach the gateway. If there is no URL, each client is told the one that it has used.
     pub advertised_urls: Vec<Url>,
+    /// The clients of the cluster whose gateways are listed as members, besides the gateways with the same key.
+    pub listed_clients: Vec<ClientId>,
     /// How much history the gateway leaves in the store. With `None` only clients compact.
     pub compaction: Option<Compaction>,
     /// How often a quiet watch says how far it has come, if its client wants to know. Zero stands for the default.
@@ -32,6 +35,8 @@ pub struct Options {
     pub txn_operations_max: usize,
     /// Bytes of a request that writes, at most. The cluster's own limit holds in any case.
     pub request_bytes_max: usize,
+    /// Bytes of memory for all long answers together.
+    pub long_answers_bytes: usize,
 }
 
 impl Default for Options {
@@ -41,10 +46,12 @@ impl Default for Options {
             token_lifetime: Duration::from_secs(24 * 3600),
             tls: None,
             advertised_urls: Vec::new(),
+            listed_clients: Vec::new(),
             compaction: None,
             progress_interval: PROGRESS_INTERVAL,
             txn_operations_max: 128,
             request_bytes_max: 1536 << 10,
+            long_answers_bytes: 3 << 30,
         }
     }
 }

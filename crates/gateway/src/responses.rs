@@ -91,6 +91,11 @@ pub(crate) fn refused(error: Error) -> Status {
     Status::new(Code::from_i32(error.code()), error.text())
 }
 
+/// Whether a status stands for this refusal of the store.
+pub(crate) fn is_refusal(status: &Status, error: Error) -> bool {
+    status.message().starts_with(error.text())
+}
+
 /// There is no answer. The texts are etcd's, because its clients decide by them whether to try again.
 pub(crate) fn unanswered(error: CallError) -> Status {
     match error {

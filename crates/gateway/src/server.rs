@@ -157,7 +157,7 @@ async fn run(
     let urls: Vec<_> = endpoints.clients.iter().map(|endpoint| endpoint.url.clone()).collect();
     options.check_urls(&urls, endpoints.monitoring.iter().map(Endpoint::url))?;
     let stop = Stop::default();
-    let gateway = Arc::new(Gateway::new(backend, options, stop.signal()));
+    let gateway = Arc::new(Gateway::new(backend, &urls, options, stop.signal()));
     // Everything ends when this future is dropped, because these sets are. Calls need the helpers until they finish.
     let (mut helpers, mut chores) = (JoinSet::new(), JoinSet::new());
     let (feed, leases, rights) = (gateway.feed.clone(), gateway.leases.clone(), gateway.clone());
@@ -165,6 +165,8 @@ async fn run(
     helpers.spawn(async move { leases.run().await });
     chores.spawn(async move { rights.follow_rights().await });
     chores.spawn(gateway.itself().follow_condition());
+    chores.spawn(gateway.itself().follow_members());
+    chores.spawn(gateway.itself().follow_compactions());
     chores.spawn(compaction::run(gateway.itself()));
     let mut clients = Acceptor::new(Audience::Clients, room);
     let mut monitoring = Acceptor::new(Audience::Monitoring, MONITORING);

@@ -10,7 +10,9 @@ mod endpoints;
 mod environment;
 mod etcdctl;
 mod json;
+mod large;
 mod maintenance;
+mod members;
 mod misuse;
 mod monitoring;
 mod options;
@@ -88,6 +90,11 @@ impl<B: Backend> Served<B> {
         client.unary(request, path, ProstCodec::<Q, A>::default()).await.map(tonic::Response::into_inner)
     }
 
+    async fn member_id(&self) -> u64 {
+        let listed = self.call::<pb::MemberListResponse>("Cluster/MemberList", pb::MemberListRequest::default()).await;
+        listed.unwrap().header.unwrap().member_id
+    }
+
     /// Writes a key, and returns the new revision.
     async fn put(&self, key: &'static str, value: impl Into<bytes::Bytes>) -> i64 {
         let request = pb::PutRequest { key: key.into(), value: value.into(), ..pb::PutRequest::default() };
@@ -118,6 +125,10 @@ impl Backend for Memory {
 
     fn id(&self) -> u64 {
         0x1234_5678_9abc_def0
+    }
+
+    fn client(&self) -> synod_kernel::ClientId {
+        self.client
     }
 
     fn secret(&self) -> [u8; 32] {

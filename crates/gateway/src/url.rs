@@ -2,9 +2,9 @@
 
 use crate::Address;
 use hyper::http::uri::Authority;
-use std::fmt;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::str::FromStr;
+use std::{fmt, mem};
 
 /// Where clients reach a gateway. The host may be a name.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -45,6 +45,19 @@ impl Url {
     pub(crate) fn dialled(authority: &Authority, at: &ListenUrl) -> Option<Self> {
         let place = Place::of(authority).filter(|_| matches!(at.address, Address::Tcp(_)))?;
         Some(Self { place, has_tls: at.has_tls }).filter(|url| !url.is_unspecified())
+    }
+
+    /// Whether the URL means something else on each machine.
+    pub(crate) fn is_local(&self) -> bool {
+        match &self.place {
+            Place::Host { name, .. } => ip_of(name).is_some_and(|ip| ip.to_canonical().is_loopback()),
+            Place::File(_) => true,
+        }
+    }
+
+    /// Whether a client that uses `other` can use this URL in the same way: both have the same scheme.
+    pub(crate) fn is_like(&self, other: &Self) -> bool {
+        self.has_tls == other.has_tls && mem::discriminant(&self.place) == mem::discriminant(&other.place)
     }
 
     /// Whether the host stands for all addresses of a machine, which no client elsewhere can dial.

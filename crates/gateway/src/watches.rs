@@ -5,6 +5,7 @@
 //! feed does not have it any more. So a slow client needs no memory: it continues from the store, until that has
 //! forgotten the events and the watch is cancelled.
 
+mod delivery;
 mod feed;
 mod follow;
 mod stream;
@@ -12,3 +13,9 @@ mod stream;
 pub(crate) use feed::Feed;
 pub(crate) use follow::Follower;
 pub(crate) use stream::watch;
+
+/// The refusal of one more watch.
+fn too_many() -> tonic::Status {
+    let limit = format!("a gateway has at most {} watches", feed::WATCHES_MAX);
+    crate::limits::beyond(synod_etcd::Error::TooManyRequests, &limit)
+}

@@ -31,7 +31,7 @@ impl Released {
         let dir = folder.path().join(Path::new(archive).file_name().unwrap());
         let mut running = Vec::new();
         for id in (0..4).rev().filter(|id| dir.join(format!("replica-{id}")).exists()) {
-            let word = if id == 0 && archive.contains("etcd") { "the store is at level 1" } else { "runs" };
+            let word = if id == 0 && archive.contains("etcd") { "the store is at level 2" } else { "runs" };
             running.push(Running::start_in(&dir.join(format!("replica-{id}")), word));
         }
         Some(Self { _running: running, dir, _folder: folder })
@@ -150,5 +150,5 @@ fn what_a_replica_wrote_at_level_0_stays_and_it_writes_no_more() {
     }
     cluster.kv("replica-3/client", &["del", "after"]).expect(1, &["replica's own client"]);
     let status = synod(&["status", "--dir", text(&cluster.dir.join("client")), "--json"]).expect(0, &[]).json();
-    assert_eq!(status["level"], 1);
+    assert_eq!(status["level"], 2);
 }

@@ -18,39 +18,49 @@ use tonic::{Status, Streaming};
 /// How often the health is looked at for a client that watches it.
 const HEALTH_CHECK: Duration = Duration::from_secs(1);
 
-/// Where the client of this request reaches the gateway. Some clients replace the addresses they know by these.
-///
-/// These are the advertised URLs; else the host and port that the client has dialled, which may be mapped to ours; else
-/// the address at which its connection has arrived.
-pub(super) fn client_urls<B>(gateway: &Gateway, request: &Request<B>) -> Vec<String> {
-    let advertised = &gateway.options.advertised_urls;
-    let arrived = request.extensions().get::<ListenUrl>().filter(|_| advertised.is_empty());
-    let used = arrived.map(|at| host_of(request).and_then(|host| Url::dialled(&host, at)).unwrap_or_else(|| at.into()));
-    advertised.iter().chain(&used).map(Url::to_string).collect()
+/// How a client has reached the gateway.
+pub(super) struct Approach {
+    /// The address at which its connection has arrived.
+    entrance: Url,
+    /// The host and port that it has dialled, which may be mapped to that address.
+    dialled: Option<Url>,
 }
 
+impl Approach {
+    pub(super) fn of<B>(request: &Request<B>) -> Option<Self> {
+        let at = request.extensions().get::<ListenUrl>()?;
+        Some(Self { entrance: at.into(), dialled: host_of(request).and_then(|host| Url::dialled(&host, at)) })
+    }
+}
+
+/// Lists this gateway at its advertised URLs, or else where the client has reached it, and then the other gateways.
 pub(super) async fn member_list(
     gateway: Arc<Gateway>,
     request: pb::MemberListRequest,
-    urls: Vec<String>,
+    approach: Option<Approach>,
 ) -> Result<pb::MemberListResponse, Status> {
     if request.linearizable {
         gateway.check_quorum()?;
     }
-    let gateway_itself = pb::Member {
-        id: gateway.member_id(),
-        name: "synod-gateway".to_owned(),
-        peer_ur_ls: urls.clone(),
-        client_ur_ls: urls,
-        is_learner: false,
-    };
-    let header = Some(gateway.header(Revision::default()));
-    Ok(pb::MemberListResponse { header, members: vec![gateway_itself] })
+    gateway.glance_at_members().await;
+    let Approach { entrance, dialled } =
+        approach.ok_or_else(|| Status::internal("synod: the call has no connection"))?;
+    let (used, advertised) = ([dialled.unwrap_or_else(|| entrance.clone())], &gateway.options.advertised_urls);
+    let own = member(gateway.members.own.id, if advertised.is_empty() { &used } else { advertised });
+    // A client is on this machine only if it has dialled loopback and has arrived there: a proxy may be between.
+    let others = gateway.members.others_for(if entrance.is_local() { &used[0] } else { &entrance });
+    let members = [own].into_iter().chain(others.iter().map(|other| member(other.id, &other.urls))).collect();
+    Ok(pb::MemberListResponse { header: Some(gateway.header(Revision::default())), members })
+}
+
+fn member(id: u64, urls: &[Url]) -> pb::Member {
+    let urls: Vec<String> = urls.iter().map(Url::to_string).collect();
+    pb::Member { id, name: "synod-gateway".to_owned(), peer_ur_ls: urls.clone(), client_ur_ls: urls, is_learner: false }
 }
 
 /// Works without a quorum, too: it then says that there is none, beside what it has last heard.
 pub(super) async fn status(gateway: Arc<Gateway>, _: pb::StatusRequest) -> Result<pb::StatusResponse, Status> {
-    let (condition, reached) = gateway.examine().await;
+    let ((condition, reached), ()) = tokio::join!(gateway.examine(), gateway.glance_at_members());
     let condition = condition.unwrap_or_default();
     let trouble = reached.as_ref().err().map(|why| why.message().to_owned());
     let index = u64::try_from(condition.revision.get()).unwrap_or_default();
@@ -62,7 +72,7 @@ pub(super) async fn status(gateway: Arc<Gateway>, _: pb::StatusRequest) -> Resul
         db_size: signed(condition.bytes()),
         db_size_in_use: signed(condition.bytes()),
         db_size_quota: signed(condition.quota),
-        leader: if reached.is_ok() { gateway.member_id() } else { 0 },
+        leader: if reached.is_ok() { gateway.members.leader() } else { 0 },
         raft_index: index,
         raft_applied_index: index,
         raft_term: 1,
@@ -71,22 +81,23 @@ pub(super) async fn status(gateway: Arc<Gateway>, _: pb::StatusRequest) -> Resul
     })
 }
 
-/// There is nothing to do: replicas free space by themselves.
+/// Replicas have no file with holes. This waits until the room of all that is compacted is free.
 pub(super) async fn defragment(
     gateway: Arc<Gateway>,
     _: pb::DefragmentRequest,
 ) -> Result<pb::DefragmentResponse, Status> {
     gateway.must_be_root().await?;
+    gateway.sweep().await?;
     Ok(pb::DefragmentResponse { header: None })
 }
 
-/// The gateway is the only member, so it stays the leader. Replicas choose their primary by themselves.
+/// No gateway leads anything, so the leader cannot be moved. Replicas choose their primary by themselves.
 pub(super) async fn move_leader(
     gateway: Arc<Gateway>,
     request: pb::MoveLeaderRequest,
 ) -> Result<pb::MoveLeaderResponse, Status> {
     gateway.must_be_root().await?;
-    if request.target_id != gateway.member_id() {
+    if request.target_id != gateway.members.leader() {
         return Err(Status::failed_precondition("etcdserver: bad leader transferee"));
     }
     Ok(pb::MoveLeaderResponse { header: None })

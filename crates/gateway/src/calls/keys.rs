@@ -1,22 +1,24 @@
 //! Calls about keys.
 
+use super::framing::Encoded;
 use crate::api::etcdserverpb as pb;
-use crate::gateway::{Consistency, Gateway, unexpected};
-use crate::memory::Charge;
+use crate::gateway::{Gateway, unexpected};
+use crate::ranges::Consistency;
 use crate::{requests, responses};
 use std::sync::Arc;
 use synod_etcd::{Answer, Operation, Revision};
 use tonic::Status;
 
-pub(super) async fn range(
-    gateway: Arc<Gateway>,
-    request: pb::RangeRequest,
-    parts: Option<Charge>,
-) -> Result<pb::RangeResponse, Status> {
+/// The number of the field `kvs` in a range's response.
+const KVS: u32 = 2;
+
+pub(super) async fn range(gateway: Arc<Gateway>, request: pb::RangeRequest) -> Result<Encoded, Status> {
     let consistency = if request.serializable { Consistency::Serializable } else { Consistency::Linearizable };
-    let response = gateway.range_with(consistency, requests::range(request)?, parts).await?;
+    let (mut response, share) = gateway.range_with(consistency, requests::range(request)?).await?;
     let header = gateway.header(response.revision);
-    Ok(responses::range(response, header))
+    let Some(share) = share else { return Ok(responses::range(response, header).into()) };
+    let kvs = std::mem::take(&mut response.kvs).into_iter().map(responses::key_value);
+    Encoded::long(responses::range(response, header), (KVS, kvs), share).await
 }
 
 pub(super) async fn put(gateway: Arc<Gateway>, request: pb::PutRequest) -> Result<pb::PutResponse, Status> {
@@ -56,9 +58,9 @@ pub(super) async fn compact(
     gateway: Arc<Gateway>,
     request: pb::CompactionRequest,
 ) -> Result<pb::CompactionResponse, Status> {
-    let revision = Revision::new(request.revision);
-    match gateway.call(Operation::Compact { revision }).await? {
-        Answer::Compact { revision } => Ok(pb::CompactionResponse { header: Some(gateway.header(revision)) }),
-        _ => Err(unexpected()),
+    let revision = gateway.compact(Revision::new(request.revision)).await?;
+    if request.physical {
+        gateway.sweep().await?;
     }
+    Ok(pb::CompactionResponse { header: Some(gateway.header(revision)) })
 }

@@ -3,9 +3,11 @@
 use crate::api::etcdserverpb as pb;
 use crate::gateway::{Gateway, unexpected};
 use crate::leases;
-use crate::responses::no_leader;
+use crate::long::Share;
+use crate::responses::{is_refusal, no_leader};
+use bytes::Bytes;
 use std::sync::Arc;
-use synod_etcd::{Answer, LeaseId, LeaseStatus, Operation, Renewal, Seconds};
+use synod_etcd::{Answer, Error, LeaseId, LeaseStatus, Operation, Renewal, Seconds};
 use tokio::sync::{mpsc, oneshot};
 use tokio_stream::wrappers::ReceiverStream;
 use tokio_stream::{Stream, StreamExt};
@@ -81,19 +83,40 @@ pub(super) async fn time_to_live(
     gateway: Arc<Gateway>,
     request: pb::LeaseTimeToLiveRequest,
 ) -> Result<pb::LeaseTimeToLiveResponse, Status> {
-    let operation = Operation::LeaseTimeToLive { id: LeaseId::new(request.id), keys: request.keys };
-    match gateway.call(operation).await? {
-        Answer::LeaseTimeToLive { revision, lease, keys } => Ok(pb::LeaseTimeToLiveResponse {
-            header: Some(gateway.header(revision)),
-            id: request.id,
-            ttl: match &lease {
-                Some(lease) => seconds_left(&gateway, lease).await,
-                None => -1,
-            },
-            granted_ttl: lease.as_ref().map_or(0, |lease| lease.ttl.get()),
-            keys,
-        }),
-        _ => Err(unexpected()),
+    let id = LeaseId::new(request.id);
+    let (answer, listed) = match gateway.call(Operation::LeaseTimeToLive { id, keys: request.keys }).await {
+        Err(status) if is_refusal(&status, Error::AnswerTooLarge) => {
+            let listed = Box::pin(many_keys(&gateway, id)).await?;
+            (gateway.call(Operation::LeaseTimeToLive { id, keys: false }).await?, Some(listed))
+        }
+        answer => (answer?, None),
+    };
+    let Answer::LeaseTimeToLive { revision, lease, keys } = answer else { return Err(unexpected()) };
+    Ok(pb::LeaseTimeToLiveResponse {
+        header: Some(gateway.header(revision)),
+        id: request.id,
+        ttl: match &lease {
+            Some(lease) => seconds_left(&gateway, lease).await,
+            None => -1,
+        },
+        granted_ttl: lease.as_ref().map_or(0, |lease| lease.ttl.get()),
+        keys: listed.filter(|_| lease.is_some()).unwrap_or(keys),
+    })
+}
+
+/// Lists the keys of a lease in several operations. A key that joins or leaves the lease meanwhile may be among them.
+async fn many_keys(gateway: &Gateway, id: LeaseId) -> Result<Vec<Bytes>, Status> {
+    let (mut all, mut share) = (Vec::<Bytes>::new(), Share::default());
+    loop {
+        let after = all.last().cloned().unwrap_or_default();
+        let Answer::LeaseKeys { keys, more, .. } = gateway.call(Operation::LeaseKeys { id, after }).await? else {
+            return Err(unexpected());
+        };
+        gateway.long_answers.add(&mut share, keys.iter().map(|key| size_of_val(key) + key.len()).sum())?;
+        all.extend(keys);
+        if !more {
+            return Ok(all);
+        }
     }
 }
 

@@ -4,7 +4,8 @@
 
 use super::pages::{JSON, TEXT, page};
 use crate::calls::alarm::name_of;
-use crate::gateway::{Consistency, Gateway};
+use crate::gateway::Gateway;
+use crate::ranges::Consistency;
 use crate::responses::no_leader;
 use hyper::{Response, StatusCode, Uri};
 use serde_json::json;
@@ -99,7 +100,7 @@ async fn run(gateway: &Gateway, check: Check) -> Result<(), String> {
                 }
                 let request =
                     RangeRequest { range: KeyRange::one(&b"health"[..]), count_only: true, ..RangeRequest::default() };
-                gateway.range_with(consistency, request, None).await
+                gateway.range_with(consistency, request).await
             };
             read.await.map(drop).map_err(|why| why.message().to_owned())
         }

@@ -6,6 +6,7 @@ use crate::api::DESCRIPTORS;
 use crate::calls::codec::Raw;
 use crate::calls::{self, ARRIVAL_TIMEOUT, limits};
 use crate::gateway::Gateway;
+use crate::long::{Pool, Share};
 use crate::memory;
 use crate::responses::refused;
 use bytes::{BufMut, Bytes, BytesMut};
@@ -21,6 +22,7 @@ use std::convert::Infallible;
 use std::sync::Arc;
 use synod_etcd::Error;
 use synod_kernel::request::MAX_REQUEST_BYTES;
+use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 use tokio_stream::StreamExt;
 use tonic::body::Body;
@@ -31,6 +33,10 @@ const BODY_BYTES_MAX: usize = 2 * (MAX_REQUEST_BYTES + limits::WRAPPING_BYTES);
 /// Objects and elements in a request, at most: several times as many as the largest transaction has. Each takes a
 /// hundred times the memory and the time of a byte in a key.
 const PARTS_MAX: usize = 32 * synod_etcd::MAX_TXN_TOTAL;
+/// Bytes of an answer that is translated while other clients wait, at most.
+const TRANSLATED_AT_ONCE: usize = 256 << 10;
+/// How many times its own bytes an answer is charged for its translation.
+const JSON_GROWTH: usize = 3;
 
 /// The paths below `/v3/`, and the services and methods behind them.
 const PATHS: [(&str, &str, &str); 45] = [
@@ -115,16 +121,19 @@ pub(super) async fn answer(gateway: Arc<Gateway>, request: Request<Body>) -> Res
     let body = async {
         let (parts, body) = memory::charged(request).into_parts();
         let messages = encode(&method, &collect(body).await?)?;
+        let pool = gateway.long_answers.clone();
         let mut answers = call(gateway, &method, parts, Body::new(Full::new(messages))).await?;
         if method.is_server_streaming() {
-            let lines =
-                answers.map(move |answer| Ok::<_, Infallible>(Frame::data(Bytes::from(line(&method, answer) + "\n"))));
+            let lines = answers.then(move |answer| {
+                let (method, pool) = (method.clone(), pool.clone());
+                async move { Ok::<_, Infallible>(Frame::data(line(&method, answer, &pool, "\n").await)) }
+            });
             return Ok(Body::new(StreamBody::new(lines)));
         }
         let answer = answers.message().await?.unwrap_or_default();
         // A call that is not read to its end counts as cancelled.
         answers.trailers().await?;
-        Ok(Body::new(Full::new(Bytes::from(to_json(&method.output(), answer)))))
+        Ok(Body::new(Full::new(translate(method.output(), answer, &pool, ("", String::new())).await?)))
     };
     body.await.map_or_else(|status| refusal(&status), |body| respond(StatusCode::OK, body))
 }
@@ -178,13 +187,46 @@ pub(super) async fn call(
     }
 }
 
-/// One answer of a call, or its error, as a line of JSON without the line's end. Streams wrap both in an object.
-pub(super) fn line(method: &MethodDescriptor, answer: Result<Bytes, Status>) -> String {
-    match (answer, method.is_server_streaming()) {
-        (Ok(answer), true) => format!("{{\"result\":{}}}", to_json(&method.output(), answer)),
-        (Ok(answer), false) => to_json(&method.output(), answer),
-        (Err(status), true) => json!({ "error": describe(&status) }).to_string(),
-        (Err(status), false) => describe(&status).to_string(),
+/// One answer of a call, or its error, as JSON followed by `end`. Streams wrap both in an object.
+pub(super) async fn line(method: &MethodDescriptor, answer: Result<Bytes, Status>, pool: &Pool, end: &str) -> Bytes {
+    let is_stream = method.is_server_streaming();
+    let around = if is_stream { ("{\"result\":", format!("}}{end}")) } else { ("", end.to_owned()) };
+    let translated = async { translate(method.output(), answer?, pool, around).await };
+    translated.await.unwrap_or_else(|status| {
+        let error = if is_stream { json!({ "error": describe(&status) }) } else { describe(&status) };
+        format!("{error}{end}").into()
+    })
+}
+
+/// A message as JSON between two texts. A long one takes its memory from the pool, and its time on another thread.
+async fn translate(
+    kind: MessageDescriptor,
+    message: Bytes,
+    pool: &Pool,
+    (before, after): (&'static str, String),
+) -> Result<Bytes, Status> {
+    let bytes = message.len();
+    let write = move || {
+        let mut text = to_json(&kind, message, before.into());
+        text.extend_from_slice(after.as_bytes());
+        text
+    };
+    if bytes <= TRANSLATED_AT_ONCE {
+        return Ok(write().into());
+    }
+    let share = pool.wait_for(JSON_GROWTH * bytes).await?;
+    let long = spawn_blocking(move || LongText { text: write(), _share: share }).await;
+    long.map(Bytes::from_owner).map_err(|_| Status::internal("synod: the answer cannot be written as JSON"))
+}
+
+struct LongText {
+    text: Vec<u8>,
+    _share: Share,
+}
+
+impl AsRef<[u8]> for LongText {
+    fn as_ref(&self) -> &[u8] {
+        &self.text
     }
 }
 
@@ -202,13 +244,13 @@ fn push(messages: &mut BytesMut, message: &DynamicMessage) {
     message.encode(messages).expect("the buffer grows");
 }
 
-/// The message as etcd writes it: with the names of the definition, in its order, and without what is empty.
-fn to_json(kind: &MessageDescriptor, message: Bytes) -> String {
+/// Appends the message as etcd writes it: with the names of the definition, in its order, and without what is empty.
+fn to_json(kind: &MessageDescriptor, message: Bytes, text: Vec<u8>) -> Vec<u8> {
     let message = DynamicMessage::decode(kind.clone(), message).expect("the gateway has just encoded it");
     let options = SerializeOptions::new().use_proto_field_name(true);
-    let mut json = serde_json::Serializer::new(Vec::new());
+    let mut json = serde_json::Serializer::new(text);
     message.serialize_with_options(&mut json, &options).expect("all messages have a JSON form");
-    String::from_utf8(json.into_inner()).expect("JSON is text")
+    json.into_inner()
 }
 
 /// Has the fields of all releases of etcd.

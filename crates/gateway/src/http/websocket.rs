@@ -92,7 +92,7 @@ async fn converse(
     let config = config.read_buffer_size(1024).write_buffer_size(0).max_write_buffer_size(2 * FRAME_BYTES_MAX);
     let (mut sink, mut stream) =
         WebSocketStream::from_raw_socket(TokioIo::new(socket), Role::Server, Some(config)).await.split();
-    let (requests, messages) = mpsc::channel(1);
+    let (pool, (requests, messages)) = (gateway.long_answers.clone(), mpsc::channel(1));
     let (refusals, mut refused) = mpsc::channel(1);
     let reads = async {
         if let Err(status) = read(&mut stream, &method, requests).await {
@@ -115,7 +115,7 @@ async fn converse(
                 answer = answers.message() => answer?,
             };
             let Some(answer) = answer else { return Ok(()) };
-            if send(&mut sink, json::line(&method, Ok(answer))).await.is_err() {
+            if send(&mut sink, json::line(&method, Ok(answer), &pool, "").await).await.is_err() {
                 return Ok(());
             }
         }
@@ -126,7 +126,7 @@ async fn converse(
     };
     let closes = async {
         if let Err(status) = ended {
-            send(&mut sink, json::line(&method, Err(status))).await?;
+            send(&mut sink, json::line(&method, Err(status), &pool, "").await).await?;
         }
         // This fails if the client has closed first, and the loop then sends the reply to that.
         let _ = sink.send(Message::Close(Some(CloseFrame { code: CloseCode::Normal, reason: "".into() }))).await;
@@ -159,8 +159,8 @@ async fn read(
 }
 
 /// Sends one message of text, in as many frames as it takes.
-async fn send(sink: &mut (impl Sink<Message, Error = Error> + Unpin), text: String) -> Result<(), Error> {
-    let (mut rest, mut kind) = (Bytes::from(text), Data::Text);
+async fn send(sink: &mut (impl Sink<Message, Error = Error> + Unpin), text: Bytes) -> Result<(), Error> {
+    let (mut rest, mut kind) = (text, Data::Text);
     while !rest.is_empty() {
         let part = rest.split_to(rest.len().min(FRAME_BYTES_MAX));
         sink.send(Message::Frame(Frame::message(part, OpCode::Data(kind), rest.is_empty()))).await?;

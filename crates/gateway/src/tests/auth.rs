@@ -240,7 +240,7 @@ async fn a_token_may_follow_the_word_bearer() {
 #[tokio::test]
 async fn watches_hear_of_users_that_another_gateway_has_changed() {
     let one = Served::start().await;
-    let other = Gateway::new(one.store.clone(), Options::default(), crate::stopping::Stop::default().signal());
+    let other = Gateway::new(one.store.clone(), &[], Options::default(), crate::stopping::Stop::default().signal());
     let (mut changes, mut known) = (other.rights.subscribe(), None);
     other.compare_rights(&mut known).await;
     changes.mark_unchanged();
@@ -269,7 +269,7 @@ async fn users_log_in_with_json_too() {
 async fn only_root_administers_the_store() {
     let gateway = Served::start().await.with_users().await;
     let alarm = r#"{"action":"ACTIVATE","alarm":"NOSPACE"}"#;
-    let leader = r#"{"targetID":"11150031900141442681"}"#;
+    let leader = &*format!(r#"{{"targetID":"{}"}}"#, gateway.member_id().await);
     for (user, code) in [("ann", 403), ("root", 200)] {
         let token = format!("authorization: {}\r\n", gateway.log_in(user, user).await.unwrap());
         for (call, body) in [("defragment", ""), ("transfer-leadership", leader), ("alarm", alarm)] {

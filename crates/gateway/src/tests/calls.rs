@@ -214,7 +214,7 @@ async fn only_a_shared_gateway_listens_to_other_machines() {
     assert!(matches!(refused, Err(ServeError::NotLoopback(_))), "{refused:?}");
 }
 
-/// Replicas that go out of reach with the first write that is sent to them.
+/// Replicas that go out of reach with the first put that is sent to them.
 #[derive(Default)]
 struct Vanishing(std::sync::atomic::AtomicU32);
 
@@ -226,7 +226,10 @@ impl Vanishing {
 
 impl crate::Backend for Vanishing {
     fn call(&self, request: synod_etcd::Request) -> crate::Answered<'_, Result<synod_etcd::Answer, crate::CallError>> {
-        self.0.fetch_add((!request.operation.is_read_only()).into(), std::sync::atomic::Ordering::Relaxed);
+        self.0.fetch_add(
+            matches!(request.operation, synod_etcd::Operation::Put(_)).into(),
+            std::sync::atomic::Ordering::Relaxed,
+        );
         Box::pin(std::future::pending())
     }
 
@@ -236,6 +239,10 @@ impl crate::Backend for Vanishing {
 
     fn id(&self) -> u64 {
         1
+    }
+
+    fn client(&self) -> synod_kernel::ClientId {
+        super::store::CLIENT
     }
 
     fn secret(&self) -> [u8; 32] {

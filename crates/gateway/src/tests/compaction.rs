@@ -25,7 +25,7 @@ async fn compactions(
     let (mut gateways, mut seen) = (JoinSet::new(), Vec::new());
     for (mode, retention) in retentions {
         let options = Options { compaction: Compaction::parse(*mode, retention).unwrap(), ..Options::default() };
-        gateways.spawn(compaction::run(Gateway::new(store.clone(), options, Stop::default().signal())));
+        gateways.spawn(compaction::run(Gateway::new(store.clone(), &[], options, Stop::default().signal())));
     }
     yield_now().await;
     for minute in 1..=minutes {

@@ -34,7 +34,7 @@ impl<B> Served<B> {
 #[tokio::test]
 async fn calls_as_json_have_etcds_form() {
     let gateway = Served::start().await;
-    let ids = r#""cluster_id":"1311768467463790320","member_id":"11150031900141442681""#;
+    let ids = format!(r#""cluster_id":"1311768467463790320","member_id":"{}""#, gateway.member_id().await);
     let header = format!(r#""header":{{{ids},"revision":"2","raft_term":"1"}}"#);
     // The key is "foo", and the value "bar".
     let put = gateway.fetch("POST /v3/kv/put", r#"{"key": "Zm9v", "value": "YmFy"}"#).await;

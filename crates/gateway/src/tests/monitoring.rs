@@ -39,11 +39,11 @@ async fn a_full_store_is_unhealthy_but_ready_and_is_known_as_full_without_a_quor
     for path in ["/health?exclude=CORRUPT&exclude=NOSPACE", "/readyz", "/livez"] {
         assert_eq!(gateway.get(path).await.0, 200, "{path}");
     }
-    let (full, alarm) = (gateway.status().await, "memberID:11150031900141442681 alarm:NOSPACE ");
-    assert_eq!(full.errors, [alarm]);
+    let (full, alarm) = (gateway.status().await, format!("memberID:{} alarm:NOSPACE ", gateway.member_id().await));
+    assert_eq!(full.errors, [alarm.as_str()]);
 
     gateway.store.stop();
-    let errors = vec!["etcdserver: no leader".to_owned(), alarm.to_owned()];
+    let errors = vec!["etcdserver: no leader".to_owned(), alarm];
     assert_eq!(gateway.status().await, pb::StatusResponse { leader: 0, errors, ..full });
     assert_eq!(gateway.get("/health?exclude=NOSPACE").await, unhealthy("RAFT NO LEADER"));
     assert_eq!(gateway.get("/health?exclude=NOSPACE&serializable=true").await.0, 200);

@@ -110,16 +110,11 @@ async fn a_packed_message_is_taken_and_counts_as_what_it_unpacks_to() {
 }
 
 #[tokio::test]
-async fn a_range_without_room_is_not_read_to_its_end() {
+async fn a_streamed_range_without_room_is_refused() {
     let gateway = Served::within(Room { connections: 8, bytes: 3 << 20 }).await;
     for key in ["a", "b", "c", "d", "e", "f", "g", "h", "i", "j", "k", "l", "m", "n", "o", "p", "q", "r", "s", "t"] {
         gateway.put(key, vec![0; 1 << 20]).await;
     }
-    let (all, before) =
-        (pb::RangeRequest { key: "a".into(), range_end: "z".into(), ..Default::default() }, gateway.store.executed());
-    assert_eq!(gateway.call::<pb::RangeResponse>("KV/Range", all).await.unwrap_err().code(), Code::ResourceExhausted);
-    assert!(gateway.store.executed() - before <= 4, "{} parts", gateway.store.executed() - before);
-
     let mut client = Grpc::new(connect(gateway.address).await);
     client.ready().await.unwrap();
     let all = Request::new(pb::RangeRequest { key: "a".into(), range_end: "z".into(), ..Default::default() });

@@ -2,18 +2,21 @@
 
 use crate::CallError;
 use bytes::Bytes;
-use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering};
-use synod_etcd::{Answer, EtcdStore, Request};
+use std::sync::{Arc, Mutex};
+use synod_etcd::{Answer, EtcdStore, Level, Levels, Request};
 use synod_kernel::request::{MAX_REQUEST_BYTES, MAX_RESULT_BYTES};
-use synod_kernel::{ClientId, Encode, Seq};
+use synod_kernel::{ClientId, Digest, Encode, Seq};
 use synod_state::map::MerkleMap;
 use synod_state::{Context, Space, StateMachine};
 
+pub(super) const CLIENT: ClientId = ClientId::new([1; 32]);
+
 pub(super) struct Memory {
     store: EtcdStore,
-    state: Mutex<(MerkleMap, u64)>,
+    state: Arc<Mutex<(MerkleMap, u64)>>,
     is_down: AtomicBool,
+    pub(super) client: ClientId,
 }
 
 impl Default for Memory {
@@ -22,14 +25,20 @@ impl Default for Memory {
     }
 }
 
-fn client() -> ClientId {
-    ClientId::new([1; 32])
-}
-
 impl Memory {
     pub(super) fn with_quota(bytes: u64) -> Self {
-        let store = EtcdStore::new([client()], 1, bytes);
-        Self { store, state: Mutex::default(), is_down: AtomicBool::default() }
+        let store = EtcdStore::new([ClientId::new([0; 32])], 1, bytes);
+        Self { store, state: Arc::default(), is_down: AtomicBool::default(), client: CLIENT }.at(Level::NEWEST)
+    }
+
+    /// The same store at another level.
+    pub(super) fn at(self, first: Level) -> Self {
+        Self { store: self.store.with_levels(Levels { cluster: Digest::ZERO, first, needed: 1 }), ..self }
+    }
+
+    /// Another way to the same store, with the key of this client.
+    pub(super) fn as_client(&self, client: ClientId) -> Self {
+        Self { store: self.store.clone(), state: self.state.clone(), is_down: AtomicBool::default(), client }
     }
 
     pub(super) fn execute(&self, request: &Request) -> Result<Answer, CallError> {
@@ -42,8 +51,13 @@ impl Memory {
         }
         let (map, seq) = &mut *self.state.lock().unwrap();
         *seq += 1;
-        let context = Context { client: client(), seq: Seq::new(*seq), index: 0, room: MAX_RESULT_BYTES };
-        let result = self.store.apply(&mut Space::new(map), &context, &operation);
+        let context = Context { client: self.client, seq: Seq::new(*seq), index: 0, room: MAX_RESULT_BYTES };
+        let before = map.clone();
+        let mut space = Space::new(map);
+        let result = self.store.apply(&mut space, &context, &operation);
+        if space.is_aborted() {
+            *map = before;
+        }
         Answer::parse(&result).map_err(|_| CallError::NotUnderstood)
     }
 

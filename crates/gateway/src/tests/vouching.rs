@@ -59,6 +59,10 @@ impl Backend for Troubled {
         1
     }
 
+    fn client(&self) -> synod_kernel::ClientId {
+        super::store::CLIENT
+    }
+
     fn secret(&self) -> [u8; 32] {
         [1; 32]
     }

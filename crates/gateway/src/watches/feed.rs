@@ -1,8 +1,10 @@
 //! Asks the store for the events of all watches.
 
 use crate::backend::{Answered, Backend, CallError, LONGEST_PAUSE};
+use crate::long::{Pool, SHORT_BYTES_MAX, Share};
 use bytes::Bytes;
 use std::collections::{BTreeMap, VecDeque};
+use std::ops::Range;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use synod_etcd::{Answer, Error, Event, EventsRequest, KeyRange, Operation, Place, Revision};
@@ -14,16 +16,18 @@ use tokio::time::{sleep, timeout};
 const BATCHES_MAX: usize = 1024;
 /// Bytes of events that it keeps, at most, besides the last answer.
 const KEPT_BYTES_MAX: usize = 16 << 20;
-/// Bytes of the events of one revision, at most. All of them are needed at once, and the store returns them in parts.
-const REVISION_BYTES_MAX: usize = 64 << 20;
+/// A batch with more events has an index of them.
+const UNINDEXED_MAX: usize = 64;
 /// How long one question may take.
 const TIMEOUT: Duration = Duration::from_secs(7);
 /// Watches of one gateway, at most.
-const WATCHES_MAX: usize = 100_000;
+pub(super) const WATCHES_MAX: usize = 100_000;
 
 /// The latest events of all watched keys.
 pub(crate) struct Feed {
     backend: Arc<dyn Backend>,
+    /// For a revision whose events take several answers. All of them are needed at once.
+    long_answers: Pool,
     state: Mutex<State>,
     head: watch::Sender<Head>,
     /// The number of the latest question that was answered.
@@ -56,7 +60,10 @@ pub(crate) struct Batch {
     from: Revision,
     /// The first revision after them.
     pub(super) next: Revision,
-    pub(super) events: Vec<Event>,
+    events: Vec<Event>,
+    /// The positions of the events in the order of their keys; empty if there are few.
+    by_key: Vec<usize>,
+    _share: Share,
 }
 
 /// Why there is no batch.
@@ -66,6 +73,8 @@ pub(super) enum NoBatch {
     Compacted(Revision),
     /// The events of one revision are larger than what the gateway takes.
     TooLarge,
+    /// Other long answers leave no room for them now.
+    NoRoom,
     /// The store did not answer.
     Unanswered(CallError),
 }
@@ -100,9 +109,9 @@ impl Drop for Registration {
 }
 
 impl Feed {
-    pub(crate) fn new(backend: Arc<dyn Backend>) -> Self {
+    pub(crate) fn new(backend: Arc<dyn Backend>, long_answers: Pool) -> Self {
         let (head, answered) = (watch::Sender::default(), watch::Sender::default());
-        Self { backend, state: Mutex::default(), head, answered, hurry: Notify::new() }
+        Self { backend, long_answers, state: Mutex::default(), head, answered, hurry: Notify::new() }
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
@@ -184,7 +193,7 @@ impl Feed {
                     }
                     self.backend.news(seq, quiet)
                 }
-                Err(NoBatch::Compacted(_) | NoBatch::TooLarge) => {
+                Err(NoBatch::Compacted(_) | NoBatch::TooLarge | NoBatch::NoRoom) => {
                     // The watches notice by themselves what they have missed.
                     next = None;
                     continue;
@@ -236,19 +245,25 @@ impl Feed {
     /// batch of the answer.
     pub(super) async fn fetch(&self, from: Revision, wanted: Wanted) -> Result<(Batch, Revision, Seq), NoBatch> {
         let (mut events, mut place, mut bytes) = (Vec::new(), Place::first(from), 0);
+        let mut share = Share::default();
         loop {
             let Wanted { range, prev_kv } = wanted.clone();
             let (answer, seq) = self.ask(Operation::Events(EventsRequest { range, from: place, prev_kv })).await?;
             match answer {
                 Answer::Events(response) => {
-                    bytes += response.events.iter().map(size).sum::<usize>();
+                    let more = response.events.iter().map(size).sum::<usize>();
+                    bytes += more;
+                    // The message for a client needs as much again.
+                    if !self.long_answers.could_hold(2 * bytes) && place.index > 0 {
+                        return Err(NoBatch::TooLarge);
+                    }
+                    if place.index > 0 && bytes > SHORT_BYTES_MAX {
+                        self.long_answers.add(&mut share, more).map_err(|_| NoBatch::NoRoom)?;
+                    }
                     events.extend(response.events);
                     place = response.next;
                     if place.index == 0 {
-                        return Ok((Batch { wanted, from, next: place.revision, events }, response.revision, seq));
-                    }
-                    if bytes > REVISION_BYTES_MAX {
-                        return Err(NoBatch::TooLarge);
+                        return Ok((Batch::new(wanted, from..place.revision, events, share), response.revision, seq));
                     }
                 }
                 Answer::EventsCompacted { compact_revision, .. } => return Err(NoBatch::Compacted(compact_revision)),
@@ -280,6 +295,25 @@ impl State {
 }
 
 impl Batch {
+    fn new(wanted: Wanted, revisions: Range<Revision>, events: Vec<Event>, share: Share) -> Self {
+        let mut by_key: Vec<usize> = (0..if events.len() > UNINDEXED_MAX { events.len() } else { 0 }).collect();
+        by_key.sort_by(|one, other| events[*one].kv.key.cmp(&events[*other].kv.key));
+        Self { wanted, from: revisions.start, next: revisions.end, events, by_key, _share: share }
+    }
+
+    /// The events of a range from a revision on, in order. Thousands of watches ask for theirs, and most have none.
+    pub(super) fn events_of(&self, range: &KeyRange, from: Revision) -> Vec<&Event> {
+        let is_new = |event: &&Event| event.kv.mod_revision >= from;
+        if self.by_key.is_empty() {
+            return self.events.iter().filter(|event| range.contains(&event.kv.key)).filter(is_new).collect();
+        }
+        let first = self.by_key.partition_point(|position| self.events[*position].kv.key < range.key);
+        let within = self.by_key[first..].iter().take_while(|position| range.contains(&self.events[**position].kv.key));
+        let mut positions: Vec<usize> = within.copied().collect();
+        positions.sort();
+        positions.into_iter().map(|position| &self.events[position]).filter(is_new).collect()
+    }
+
     /// Whether a watch that has come to `next` can continue in this batch.
     pub(super) fn serves(&self, next: Revision, wanted: &Wanted) -> bool {
         self.from <= next && next < self.next && self.wanted.covers(wanted)

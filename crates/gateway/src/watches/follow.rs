@@ -1,9 +1,9 @@
 //! Follows the changes of keys for the gateway's own purposes.
 
 use super::feed::{Feed, Head, NoBatch, Registration, Wanted};
-use crate::responses::{refused, unanswered};
+use crate::responses::unanswered;
 use std::sync::Arc;
-use synod_etcd::{Error, Event, KeyRange, Revision};
+use synod_etcd::{Event, KeyRange, Revision};
 use tokio::sync::watch;
 use tonic::Status;
 
@@ -20,7 +20,7 @@ impl Follower {
     /// One for the changes after this revision.
     pub(crate) fn new(feed: &Arc<Feed>, range: KeyRange, after: Revision) -> Result<Self, Status> {
         let wanted = Wanted { range, prev_kv: false };
-        let registration = feed.register(wanted.clone()).ok_or_else(|| refused(Error::TooManyRequests))?;
+        let registration = feed.register(wanted.clone()).ok_or_else(|| super::too_many())?;
         let (feed, heads) = (feed.clone(), feed.head());
         Ok(Self { feed, wanted, next: after.next(), heads, _registration: registration })
     }
@@ -34,13 +34,11 @@ impl Follower {
                     Some(batch) => batch,
                     None => match self.feed.fetch(self.next, self.wanted.clone()).await {
                         Ok((batch, ..)) => Arc::new(batch),
-                        Err(NoBatch::Compacted(_) | NoBatch::TooLarge) => return Ok(None),
+                        Err(NoBatch::Compacted(_) | NoBatch::TooLarge | NoBatch::NoRoom) => return Ok(None),
                         Err(NoBatch::Unanswered(error)) => return Err(unanswered(error)),
                     },
                 };
-                let is_new =
-                    |event: &&Event| event.kv.mod_revision >= self.next && self.wanted.range.contains(&event.kv.key);
-                let events: Vec<Event> = batch.events.iter().filter(is_new).cloned().collect();
+                let events: Vec<Event> = batch.events_of(&self.wanted.range, self.next).into_iter().cloned().collect();
                 self.next = batch.next;
                 if !events.is_empty() {
                     return Ok(Some(events));

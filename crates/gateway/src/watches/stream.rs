@@ -1,18 +1,20 @@
 //! The watches of one stream of a client.
 
+use super::delivery::Delivery;
 use super::feed::{Batch, Head, NoBatch, Registration, Wanted, hull};
-use crate::api::{etcdserverpb as pb, mvccpb};
+use crate::api::etcdserverpb as pb;
 use crate::backend::LONGEST_PAUSE;
+use crate::calls::framing::Encoded;
 use crate::gateway::Gateway;
-use crate::responses::{event, refused};
+use crate::limits::beyond;
+use crate::responses::refused;
 use bytes::Bytes;
 use pb::watch_request::RequestUnion;
-use prost::Message;
 use std::collections::BTreeMap;
 use std::future::ready;
 use std::sync::Arc;
 use std::time::Duration;
-use synod_etcd::{Caller, Error, Event, EventKind, KeyRange, MAX_TXN_OPERATIONS, Revision};
+use synod_etcd::{Caller, Error, EventKind, KeyRange, MAX_TXN_OPERATIONS, Revision};
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, MissedTickBehavior, interval_at, sleep};
@@ -33,7 +35,7 @@ const NO_WATCH: i64 = -1;
 pub(crate) fn watch(
     gateway: Arc<Gateway>,
     requests: Streaming<pb::WatchRequest>,
-) -> impl Stream<Item = Result<pb::WatchResponse, Status>> {
+) -> impl Stream<Item = Result<Encoded, Status>> {
     let (answers, stream) = mpsc::channel(ANSWERS_MAX);
     let watches = Watches {
         gateway,
@@ -57,7 +59,7 @@ pub(crate) fn watch(
 
 struct Watches {
     gateway: Arc<Gateway>,
-    answers: mpsc::Sender<Result<pb::WatchResponse, Status>>,
+    answers: mpsc::Sender<Result<Encoded, Status>>,
     watches: BTreeMap<i64, Watch>,
     next_id: i64,
     /// A watch that is to begin at the present, or later, once the present is known. Later requests wait for it.
@@ -126,8 +128,11 @@ impl Watches {
 
     async fn send(&self, revision: Revision, answer: pb::WatchResponse) -> Result<(), Status> {
         let header = Some(self.gateway.header(revision));
-        let sent = self.answers.send(Ok(pb::WatchResponse { header, ..answer })).await;
-        sent.map_err(|_| Status::cancelled("etcdserver: watch canceled"))
+        self.send_encoded(pb::WatchResponse { header, ..answer }.into()).await
+    }
+
+    async fn send_encoded(&self, answer: Encoded) -> Result<(), Status> {
+        self.answers.send(Ok(answer)).await.map_err(|_| Status::cancelled("etcdserver: watch canceled"))
     }
 
     async fn on_request(&mut self, request: pb::WatchRequest, head: Head) -> Result<(), Status> {
@@ -149,7 +154,8 @@ impl Watches {
 
     async fn on_create(&mut self, mut request: pb::WatchCreateRequest, head: Head) -> Result<(), Status> {
         if request.key.len() + request.range_end.len() > BOUNDS_BYTES_MAX {
-            return self.refuse(head, Error::RequestTooLarge.text()).await;
+            let limit = format!("the bounds of a watch have at most {BOUNDS_BYTES_MAX} bytes");
+            return self.refuse(head, beyond(Error::RequestTooLarge, &limit).message()).await;
         }
         if request.key.is_empty() {
             request.key = Bytes::from_static(b"\0");
@@ -169,7 +175,7 @@ impl Watches {
                 });
                 self.creating = Some(Creating { request, wanted, registration, right });
             }
-            None => self.refuse(head, Error::TooManyRequests.text()).await?,
+            None => self.refuse(head, super::too_many().message()).await?,
         }
         Ok(())
     }
@@ -329,17 +335,9 @@ impl Watches {
                     }
                 }
             }
-            Err(NoBatch::TooLarge) => {
-                let cancel_reason = refused(Error::AnswerTooLarge).message().to_owned();
-                self.cancel(
-                    id,
-                    Revision::default(),
-                    pb::WatchResponse { cancel_reason, ..pb::WatchResponse::default() },
-                )
-                .await?;
-            }
+            Err(NoBatch::TooLarge) => self.give_up(id, &self.gateway.long_answers.is_full()).await?,
             // The next attempt is soon enough.
-            Err(NoBatch::Unanswered(_)) => sleep(LONGEST_PAUSE).await,
+            Err(NoBatch::Unanswered(_) | NoBatch::NoRoom) => sleep(LONGEST_PAUSE).await,
         }
         Ok(())
     }
@@ -349,36 +347,35 @@ impl Watches {
         self.send(revision, pb::WatchResponse { watch_id, canceled: true, ..why }).await
     }
 
+    /// Cancels a watch whose next events are too many.
+    async fn give_up(&mut self, watch_id: i64, why: &Status) -> Result<(), Status> {
+        let why = pb::WatchResponse { cancel_reason: why.message().to_owned(), ..pb::WatchResponse::default() };
+        self.cancel(watch_id, Revision::default(), why).await
+    }
+
     /// Sends what a watch has not had of a batch.
     async fn deliver(&mut self, watch_id: i64, batch: &Batch) -> Result<(), Status> {
         let Some(watch) = self.watches.get_mut(&watch_id) else { return Ok(()) };
-        let events = batch.events.iter().filter(|event| watch.takes(event)).cloned().map(|it| {
-            let prev_kv = it.prev_kv.filter(|_| watch.wanted.prev_kv);
-            event(Event { prev_kv, ..it })
-        });
-        let events: Vec<mvccpb::Event> = events.collect();
+        let mut events = batch.events_of(&watch.wanted.range, watch.next);
+        events.retain(|event| !watch.without.contains(&event.kind));
         watch.next = batch.next;
         if events.is_empty() {
             return Ok(());
         }
         watch.is_quiet = false;
-        let parts =
-            if watch.fragment { fragments(events, self.gateway.options.request_bytes_max) } else { vec![events] };
-        let revision = Revision::new(batch.next.get() - 1);
-        let last = parts.len() - 1;
-        for (index, events) in parts.into_iter().enumerate() {
-            let answer = pb::WatchResponse { watch_id, events, fragment: index < last, ..pb::WatchResponse::default() };
-            self.send(revision, answer).await?;
+        let delivery = Delivery { events, prev_kv: watch.wanted.prev_kv };
+        let header = Some(self.gateway.header(Revision::new(batch.next.get() - 1)));
+        let answer = pb::WatchResponse { header, watch_id, ..pb::WatchResponse::default() };
+        if watch.fragment {
+            for fragment in delivery.fragments(answer, self.gateway.options.request_bytes_max) {
+                self.send_encoded(fragment.into()).await?;
+            }
+            return Ok(());
         }
-        Ok(())
-    }
-}
-
-impl Watch {
-    fn takes(&self, event: &Event) -> bool {
-        event.kv.mod_revision >= self.next
-            && self.wanted.range.contains(&event.kv.key)
-            && !self.without.contains(&event.kind)
+        match delivery.whole(answer, &self.gateway.long_answers).await {
+            Ok(answer) => self.send_encoded(answer).await,
+            Err(why) => self.give_up(watch_id, &why).await,
+        }
     }
 }
 
@@ -390,19 +387,4 @@ fn is_refusal(status: &Status) -> bool {
 /// A refusal as etcd words it in a watch. By the whole of it clients know that they have to log in again.
 fn reason(status: &Status) -> String {
     format!("rpc error: code = {:?} desc = {}", status.code(), status.message())
-}
-
-/// Parts of events that are no larger than a request can be, unless a single event is.
-fn fragments(events: Vec<mvccpb::Event>, bytes_max: usize) -> Vec<Vec<mvccpb::Event>> {
-    let (mut parts, mut bytes) = (vec![Vec::new()], 0);
-    for event in events {
-        let size = event.encoded_len();
-        if bytes + size > bytes_max && bytes > 0 {
-            parts.push(Vec::new());
-            bytes = 0;
-        }
-        bytes += size;
-        parts.last_mut().expect("there is one from the beginning").push(event);
-    }
-    parts
 }

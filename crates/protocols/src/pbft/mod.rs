@@ -55,6 +55,7 @@
 //! * A vote that differs from the proposal makes its sender be shown what the primary signed, so that a primary
 //!   that signs two proposals is convicted by its own signatures. Whoever holds such a proof shows it to all.
 //! * A backup also suspects a primary that leaves a prepared batch uncommitted, or behind a gap.
+//! * A backup does not blame the primary for a batch or checkpoint that takes its own service long: see `excuses`.
 //! * Reads that are not ordered wait for what was prepared, and not only for f+1 equal answers: see `reads`.
 //!
 //! # What this does not do

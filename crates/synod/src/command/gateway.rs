@@ -36,7 +36,7 @@ pub(crate) fn run(arguments: &Gateway) -> Result<(), Failure> {
         );
         return Err(Failure::new(Cause::Configuration, sentence));
     }
-    let (options, clients) = (arguments.options()?, arguments.client_urls()?);
+    let (options, clients) = (arguments.options(folder.cluster().descriptor())?, arguments.client_urls()?);
     check_environment(&clients, &options)?;
     options.check_urls(&clients, &arguments.listen_metrics_urls).map_err(|error| match error {
         ServeError::NotLoopback(_) => Failure::new(Cause::Usage, error).and("--shared says so"),

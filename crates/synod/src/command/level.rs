@@ -41,9 +41,13 @@ pub(crate) async fn ask(session: &Session) -> Option<u32> {
 /// A warning if the store is below the newest level.
 pub(crate) fn alarm(level: u32) -> Option<String> {
     (level < Level::NEWEST.number).then(|| {
+        let lack = match level < Level::REPLICAS_RESTRICTED.number {
+            true => "the key in each replica's folder can change all data",
+            false => "large deletions are refused and gateways do not list each other",
+        };
         format!(
-            "UPGRADE NOT FINISHED: the store is at level {level}, where the key in each replica's folder can change \
-             all data. Run this version of synod on all replicas; they raise the level by themselves"
+            "UPGRADE NOT FINISHED: the store is at level {level}, where {lack}. Run this version of synod on all \
+             replicas; they raise the level by themselves"
         )
     })
 }

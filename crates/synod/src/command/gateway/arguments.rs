@@ -11,6 +11,9 @@ use std::sync::Arc;
 use std::time::Duration;
 use synod_gateway::{Address, ClientCertificates, Compaction, CompactionMode, ListenUrl, Options, Tls, TlsFiles};
 use synod_gateway::{TlsProtocols, TlsVersion, Url, parse_duration};
+use synod_kernel::ClientId;
+use synod_kernel::descriptor::Descriptor;
+use synod_node::genesis::replica_clients;
 
 /// Serve etcd's clients
 ///
@@ -32,9 +35,12 @@ pub(crate) struct Gateway {
     /// Where to listen, as URLs separated by commas; only https:// and unixs:// speak TLS
     #[arg(long, value_name = "URLS", env = unless_empty("ETCD_LISTEN_CLIENT_URLS"), value_delimiter = ',')]
     listen_client_urls: Vec<ListenUrl>,
-    /// Where clients reach this gateway, for its list of members [default: the address that the client has used]
+    /// Where clients reach this gateway, for the lists of members [default: where it listens]
     #[arg(long, value_name = "URLS", env = unless_empty("ETCD_ADVERTISE_CLIENT_URLS"), value_delimiter = ',')]
     advertise_client_urls: Vec<Url>,
+    /// List the gateways of these clients as members, too, besides those with the same key; names from the descriptor
+    #[arg(long, value_name = "CLIENTS", value_delimiter = ',')]
+    list_gateways_of: Vec<String>,
     /// Where to serve only /health, /livez, /readyz and /metrics, for probes that have no certificate
     #[arg(long, value_name = "URLS", env = unless_empty("ETCD_LISTEN_METRICS_URLS"), value_delimiter = ',')]
     pub(super) listen_metrics_urls: Vec<ListenUrl>,
@@ -100,6 +106,16 @@ fn unless_empty(variable: &'static str) -> Option<&'static str> {
     env::var_os(variable).is_none_or(|value| !value.is_empty()).then_some(variable)
 }
 
+/// The client with this name, unless it is a replica's own.
+fn client(descriptor: &Descriptor, name: &str) -> Result<ClientId, Failure> {
+    let replicas = replica_clients(descriptor);
+    let clients = descriptor.clients.iter().filter(|client| !replicas.contains(&ClientId::new(client.key)));
+    clients.clone().find(|client| client.name == name).map(|client| ClientId::new(client.key)).ok_or_else(|| {
+        let names = clients.map(|client| client.name.as_str()).collect::<Vec<_>>().join(", ");
+        Failure::new(Cause::Usage, format_args!("--list-gateways-of names {name:?}, and the clients are {names}"))
+    })
+}
+
 impl Gateway {
     /// Where to listen for clients. `--listen` comes first, but it must not reach further than etcd's URLs would.
     pub(super) fn client_urls(&self) -> Result<Vec<ListenUrl>, Failure> {
@@ -122,7 +138,7 @@ impl Gateway {
         Ok(vec![own])
     }
 
-    pub(super) fn options(&self) -> Result<Options, Failure> {
+    pub(super) fn options(&self, descriptor: &Descriptor) -> Result<Options, Failure> {
         let authorities = self.trusted_ca_file.clone();
         if self.client_cert_auth && authorities.is_none() {
             let sentence = "--client-cert-auth needs to know whose certificates count: give --trusted-ca-file, too";
@@ -150,10 +166,16 @@ impl Gateway {
             token_lifetime: Duration::from_secs(self.auth_token_ttl),
             tls: tls.transpose().map_err(|error| Failure::new(Cause::Configuration, error))?,
             advertised_urls: self.advertise_client_urls.clone(),
+            listed_clients: self
+                .list_gateways_of
+                .iter()
+                .map(|name| client(descriptor, name))
+                .collect::<Result<_, _>>()?,
             compaction,
             progress_interval: self.progress_interval()?,
             txn_operations_max: self.max_txn_ops,
             request_bytes_max: self.max_request_bytes,
+            ..Options::default()
         })
     }
 

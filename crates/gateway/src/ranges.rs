@@ -1,0 +1,86 @@
+//! Reads a range in as many operations as it takes, all at one revision.
+//!
+//! Somebody may compact that revision meanwhile. A client that has named no revision must not hear of that. Its range
+//! is then read anew while the gateway [holds](crate::members) a revision, so that the second attempt is the last.
+
+use crate::gateway::{Gateway, unexpected};
+use crate::long::{self, ANSWER_BYTES_MAX, Share};
+use crate::memory;
+use crate::responses::is_refusal;
+use synod_etcd::{Answer, Error, Operation, Pieces, RangeRequest, RangeResponse};
+use tonic::Status;
+
+/// How often a range is read anew, at most. More than once is needed only where the store knows no holds.
+const REPETITIONS_MAX: usize = 3;
+
+/// How new the answer to a read has to be.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Consistency {
+    /// It has every write that was acknowledged before.
+    Linearizable,
+    /// The same if that can be had soon; otherwise anything that was true once.
+    Serializable,
+}
+
+impl Gateway {
+    /// Reads a few keys for the gateway's own purposes.
+    pub(crate) async fn range(&self, request: RangeRequest) -> Result<RangeResponse, Status> {
+        self.range_with(Consistency::Linearizable, request).await.map(|(response, _)| response)
+    }
+
+    /// Reads any range. One that has taken several pieces comes with the share of memory that it needs.
+    pub(crate) async fn range_with(
+        &self,
+        consistency: Consistency,
+        request: RangeRequest,
+    ) -> Result<(RangeResponse, Option<Share>), Status> {
+        let (mut hold, mut repetitions) = (None, 0);
+        loop {
+            let first = self.piece(consistency, Operation::Range(request.first())).await?;
+            if first.next.is_none() && request.first() == request {
+                return Ok((first, None));
+            }
+            let revision = first.revision;
+            let ask = if hold.is_some() { Operation::HeldRange } else { Operation::Range };
+            // Boxed, or every call would carry the room for it.
+            let whole = Box::pin(self.other_pieces(consistency, Pieces::new(&request, first), ask)).await;
+            let is_overtaken = whole.as_ref().is_err_and(|status| is_refusal(status, Error::Compacted));
+            if !is_overtaken || request.revision.get() > 0 || repetitions == REPETITIONS_MAX {
+                return whole.map(|(response, share)| (response, Some(share)));
+            }
+            (hold, repetitions) = (Box::pin(self.hold(revision)).await, repetitions + 1);
+        }
+    }
+
+    async fn other_pieces(
+        &self,
+        consistency: Consistency,
+        mut pieces: Pieces<'_>,
+        ask: fn(RangeRequest) -> Operation,
+    ) -> Result<(RangeResponse, Share), Status> {
+        let (mut share, (keys, bytes)) = (Share::default(), pieces.size());
+        self.long_answers.add(&mut share, memory::taken_by_keys(keys, bytes))?;
+        while let Some(rest) = pieces.rest() {
+            let piece = self.piece(consistency, ask(rest)).await?;
+            // Keys that are sorted out later count, too: those that stay keep their whole piece in memory.
+            self.long_answers.add(&mut share, memory::taken_by(&piece))?;
+            pieces.add(piece);
+            if pieces.size().1 > ANSWER_BYTES_MAX {
+                return Err(long::too_long());
+            }
+        }
+        Ok((pieces.finish(), share))
+    }
+
+    async fn piece(&self, consistency: Consistency, operation: Operation) -> Result<RangeResponse, Status> {
+        let answer = match consistency {
+            Consistency::Linearizable => self.call(operation).await?,
+            // Boxed, or every call would carry the room for it.
+            Consistency::Serializable => Box::pin(self.call_serializable(operation)).await?,
+        };
+        match answer {
+            Answer::Range(response) => Ok(response),
+            _ => Err(unexpected()),
+        }
+    }
+}

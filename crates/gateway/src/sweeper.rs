@@ -1,0 +1,66 @@
+//! Has the store remove what is compacted. By itself the store removes only a little with each write.
+
+use crate::gateway::{Gateway, unexpected};
+use crate::responses::{is_refusal, timed_out};
+use std::time::Duration;
+use synod_etcd::{Answer, Error, Operation, Revision};
+use tokio::time::{Instant, sleep, timeout};
+use tonic::Status;
+
+/// How often the gateway looks for what a compaction through another gateway has left.
+const ROUND: Duration = Duration::from_secs(60);
+/// How long it waits before it tries again, while a gateway holds a compacted revision.
+const HELD_PAUSE: Duration = Duration::from_millis(500);
+/// How long it goes on at a time.
+const PATIENCE: Duration = Duration::from_secs(600);
+
+impl Gateway {
+    /// Compacts with the rights of the caller. The room is freed soon after. Returns the revision of the store.
+    pub(crate) async fn compact(&self, revision: Revision) -> Result<Revision, Status> {
+        let Answer::Compact { revision } = self.call(Operation::Compact { revision }).await? else {
+            return Err(unexpected());
+        };
+        self.compactions.notify_one();
+        Ok(revision)
+    }
+
+    /// Returns when the room of all that is compacted now is free.
+    pub(crate) async fn sweep(&self) -> Result<(), Status> {
+        match timeout(PATIENCE, self.itself().sweep_in_steps()).await {
+            // The store is below level 2, and frees its room with later writes.
+            Ok(Err(status)) if is_refusal(&status, Error::Malformed) => Ok(()),
+            Ok(swept) => swept,
+            Err(_) => Err(timed_out()),
+        }
+    }
+
+    async fn sweep_in_steps(&self) -> Result<(), Status> {
+        let Answer::Status { compact_revision: end, unswept, .. } = self.call(Operation::Status).await? else {
+            return Err(unexpected());
+        };
+        if unswept == 0 {
+            return Ok(());
+        }
+        let mut reached = None;
+        loop {
+            let begun = Instant::now();
+            let Answer::Sweep { next, .. } = self.call(Operation::Sweep).await? else { return Err(unexpected()) };
+            if next.revision >= end {
+                return Ok(());
+            }
+            // Other clients have the replicas for at least half of the time.
+            sleep(if reached.replace(next) == Some(next) { HELD_PAUSE } else { begun.elapsed() }).await;
+        }
+    }
+
+    /// Sweeps after each compaction, as long as the gateway lives.
+    pub(crate) async fn follow_compactions(self) {
+        loop {
+            if let Err(status) = self.sweep().await {
+                tracing::debug!("what is compacted is not removed yet: {}", status.message());
+            }
+            // It is time to look in either case.
+            let _ = timeout(ROUND, self.compactions.notified()).await;
+        }
+    }
+}

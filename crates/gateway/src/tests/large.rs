@@ -1,0 +1,176 @@
+//! Calls that are larger than one operation of the store, and the limits that remain.
+
+use super::Served;
+use super::store::Memory;
+use super::watches::{Watching, prefix};
+use crate::api::etcdserverpb as pb;
+use crate::{Answered, Backend, CallError, Options};
+use bytes::Bytes;
+use std::sync::Arc;
+use synod_etcd::{Answer, LeaseId, Level, Operation, PutRequest, Request, Revision, USUAL_CHANGES};
+use synod_kernel::ClientId;
+use tonic::{Code, Status};
+
+const MIB: usize = 1 << 20;
+
+impl Memory {
+    fn run(&self, operation: Operation) -> Answer {
+        self.execute(&operation.into()).unwrap()
+    }
+
+    /// Writes so many keys that begin with `k`, with keys and values of these sizes.
+    fn fill(&self, count: usize, (key_bytes, value_bytes): (usize, usize), lease: i64) {
+        let value = Bytes::from(vec![7; value_bytes]);
+        for number in 0..count {
+            let (key, lease) = (format!("k{number:0key_bytes$}").into(), LeaseId::new(lease));
+            let answer =
+                self.run(Operation::Put(PutRequest { key, value: value.clone(), lease, ..Default::default() }));
+            assert!(matches!(answer, Answer::Put(_)), "{answer:?}");
+        }
+    }
+
+    /// The revision, and the bytes that the state takes.
+    fn status(&self) -> (Revision, u64) {
+        let Answer::Status { revision, bytes, .. } = self.run(Operation::Status) else { panic!() };
+        (revision, bytes)
+    }
+}
+
+async fn list(gateway: &Served<impl Backend>, revision: i64) -> Result<pb::RangeResponse, Status> {
+    let all = pb::RangeRequest { key: "k".into(), range_end: "l".into(), revision, ..Default::default() };
+    gateway.call("KV/Range", all).await
+}
+
+async fn delete_all(gateway: &Served, prev_kv: bool) -> Result<pb::DeleteRangeResponse, Status> {
+    gateway.call("KV/DeleteRange", pb::DeleteRangeRequest { key: "k".into(), range_end: "l".into(), prev_kv }).await
+}
+
+/// A store in which somebody overwrites the last key, compacts and sweeps after every piece of a range.
+struct Churning(Memory);
+
+impl Backend for Churning {
+    fn call(&self, request: Request) -> Answered<'_, Result<Answer, CallError>> {
+        let answer = self.0.execute(&request);
+        if matches!(request.operation, Operation::Range(_) | Operation::HeldRange(_)) {
+            let value = format!("after {}", self.0.status().0.get()).into();
+            self.0.run(Operation::Put(PutRequest { key: "kz".into(), value, ..PutRequest::default() }));
+            self.0.run(Operation::Compact { revision: self.0.status().0 });
+            self.0.run(Operation::Sweep);
+        }
+        Box::pin(async move { answer })
+    }
+
+    fn id(&self) -> u64 {
+        self.0.id()
+    }
+
+    fn client(&self) -> ClientId {
+        self.0.client
+    }
+
+    fn secret(&self) -> [u8; 32] {
+        self.0.secret()
+    }
+}
+
+#[tokio::test]
+async fn a_long_list_outlasts_compactions_unless_it_names_a_revision() {
+    let store = Memory::default();
+    store.fill(12, (2, MIB), 0);
+    let gateway = Served::with(Arc::new(Churning(store))).await;
+    let listed = list(&gateway, 0).await.unwrap();
+    let (revision, last) = (listed.header.unwrap().revision, listed.kvs.last().unwrap());
+    assert_eq!((listed.kvs.len(), listed.count), (13, 13));
+    assert_eq!(last.value, format!("after {}", revision - 1), "the value that the key had at that revision");
+    let refused = list(&gateway, gateway.store.0.status().0.get()).await.unwrap_err();
+    assert_eq!(refused.message(), "etcdserver: mvcc: required revision has been compacted");
+}
+
+#[tokio::test]
+async fn a_range_beyond_the_memory_for_long_answers_is_refused_early_and_gives_it_back() {
+    let options = Options { long_answers_bytes: 8 * MIB, ..Options::default() };
+    let gateway = Served::with_options(Arc::new(Memory::default()), options).await;
+    gateway.store.fill(6, (2, MIB), 0);
+    for _ in 0..3 {
+        assert_eq!(list(&gateway, 0).await.unwrap().kvs.len(), 6);
+    }
+    gateway.store.fill(60, (2, MIB), 0);
+    let before = gateway.store.executed();
+    let refused = list(&gateway, 0).await.unwrap_err();
+    assert!(refused.code() == Code::ResourceExhausted && refused.message().contains("8 MiB"), "{refused}");
+    assert!(gateway.store.executed() - before < 10, "it is not read to its end");
+    assert_eq!(list(&gateway, 7).await.unwrap().kvs.len(), 6);
+}
+
+#[tokio::test]
+async fn a_watch_gets_a_large_revision_in_one_message_or_in_fragments() {
+    let gateway = Served::start().await;
+    gateway.store.fill(12, (2, MIB), 0);
+    let (mut whole, mut fragmented) = (Watching::start(&gateway).await, Watching::start(&gateway).await);
+    whole.create(pb::WatchCreateRequest { prev_kv: true, ..prefix("k", "l") }).await;
+    fragmented.create(pb::WatchCreateRequest { prev_kv: true, fragment: true, ..prefix("k", "l") }).await;
+    assert_eq!(delete_all(&gateway, false).await.unwrap().deleted, 12);
+    let events = whole.next().await.events;
+    assert!(events.len() == 12 && events.iter().all(|event| event.prev_kv.as_ref().unwrap().value.len() == MIB));
+    for (index, event) in events.iter().enumerate() {
+        let fragment = fragmented.next().await;
+        assert!(fragment.events == [event.clone()] && fragment.fragment == (index < 11), "{index}");
+    }
+}
+
+#[tokio::test]
+async fn a_lease_with_more_keys_than_one_answer_holds_is_listed_and_revoked() {
+    let gateway = Served::start().await;
+    let grant = pb::LeaseGrantRequest { id: 5, ttl: 600 };
+    gateway.call::<pb::LeaseGrantResponse>("Lease/LeaseGrant", grant).await.unwrap();
+    gateway.store.fill(USUAL_CHANGES + 1, (8, 0), 5);
+    let ask = pb::LeaseTimeToLiveRequest { id: 5, keys: true };
+    let told: pb::LeaseTimeToLiveResponse = gateway.call("Lease/LeaseTimeToLive", ask).await.unwrap();
+    assert!(told.keys.len() == USUAL_CHANGES + 1 && told.keys.is_sorted_by(|a, b| a < b));
+    gateway.call::<pb::LeaseRevokeResponse>("Lease/LeaseRevoke", pb::LeaseRevokeRequest { id: 5 }).await.unwrap();
+    assert_eq!(list(&gateway, 0).await.unwrap().count, 0);
+}
+
+#[tokio::test]
+async fn a_refusal_names_its_limit() {
+    let gateway = Served::start().await;
+    let put = pb::PutRequest { key: vec![b'k'; 1001].into(), ..pb::PutRequest::default() };
+    let refused = gateway.call::<pb::PutResponse>("KV/Put", put).await.unwrap_err();
+    assert_eq!(refused.message(), "etcdserver: request is too large: a key has at most 1000 bytes");
+    gateway.store.fill(5, (2, MIB), 0);
+    let refused = delete_all(&gateway, true).await.unwrap_err();
+    assert!(refused.message().ends_with("a transaction or deletion returns at most 4 MiB"), "{refused}");
+    assert_eq!(list(&gateway, 0).await.unwrap().count, 5);
+}
+
+#[tokio::test]
+async fn a_compaction_frees_its_room_although_nobody_writes() {
+    for physical in [true, false] {
+        let gateway = Served::start().await;
+        let (_, empty) = gateway.store.status();
+        gateway.store.fill(3000, (8, 100), 0);
+        delete_all(&gateway, false).await.unwrap();
+        let compact = pb::CompactionRequest { revision: gateway.put("a", "").await, physical };
+        gateway.call::<pb::CompactionResponse>("KV/Compact", compact).await.unwrap();
+        let is_freed = || gateway.store.status().1 < empty + 2000;
+        assert!(!physical || is_freed(), "{:?}", gateway.store.status());
+        super::cluster::soon(async {
+            while !is_freed() {
+                tokio::task::yield_now().await;
+            }
+        })
+        .await;
+    }
+}
+
+#[tokio::test]
+async fn a_store_whose_upgrade_is_not_finished_is_served_within_its_own_limits() {
+    let gateway = Served::with(Arc::new(Memory::default().at(Level::REPLICAS_RESTRICTED))).await;
+    gateway.store.fill(6, (2, MIB), 0);
+    assert_eq!(list(&gateway, 0).await.unwrap().kvs.len(), 6);
+    let compact = pb::CompactionRequest { revision: gateway.put("k00", "").await, physical: true };
+    gateway.call::<pb::CompactionResponse>("KV/Compact", compact).await.unwrap();
+    let listed: pb::MemberListResponse =
+        gateway.call("Cluster/MemberList", pb::MemberListRequest::default()).await.unwrap();
+    assert_eq!(listed.members.len(), 1);
+}
