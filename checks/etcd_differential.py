@@ -56,7 +56,7 @@ def find_servers(run):
     return servers
 
 
-def start_etcd(cluster, server):
+def start_etcd(cluster, server, *options):
     """Starts one member of etcd, which need not survive a power cut, and returns its address."""
     port = free_ports(2)
     client, peer = f"127.0.0.1:{port}", f"http://127.0.0.1:{port + 1}"
@@ -72,7 +72,7 @@ def start_etcd(cluster, server):
     ]
     command += ["--listen-client-urls", f"http://{client}", "--advertise-client-urls", f"http://{client}"]
     command += ["--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer]
-    cluster.spawn("etcd", [*command, "--initial-cluster", f"default={peer}"])
+    cluster.spawn("etcd", [*command, "--initial-cluster", f"default={peer}", *options])
     wait_for(lambda: '"health":"true"' in (page(client, "/health") or ""), 60, "etcd was not healthy")
     say(f"{server} serves at {client}")
     return client
