@@ -58,12 +58,16 @@ class Relays:
         """Has the thread of the relays do something, and waits for it."""
         return asyncio.run_coroutine_threadsafe(work, self.loop).result()
 
+    def dialler(self, host, port):
+        """Who dials from this address: a replica, or "client"."""
+        replica = int(host.rpartition(".")[2]) - FIRST_ADDRESS
+        return replica if replica >= 0 else "client"
+
     async def listen(self, replica, known, hidden):
         """Passes on what comes for a replica to where it listens."""
 
         async def serve(near_reader, near):
-            dialler = int(near.get_extra_info("peername")[0].rpartition(".")[2]) - FIRST_ADDRESS
-            link, ends = self.links[dialler if dialler >= 0 else "client", replica], {near}
+            link, ends = self.links[self.dialler(*near.get_extra_info("peername")), replica], {near}
             link.connections.add(near)
             try:
                 if link.state != "severed":
