@@ -29,7 +29,7 @@ CALLS = (
 QUOTA_GIB = 8
 
 
-def etcd_sizes(run: Any, keys: int = 1_000_000, megabytes: int = 1024) -> None:
+def etcd_sizes(run: Any, keys: int = 1_000_000, mebibytes: int = 1024) -> None:
     """Make very large calls to etcd and to a gateway, compare the answers, and measure the time.
 
     One replica gives wrong results. No single call may cause a view change. The gateway is measured with a tenth of the
@@ -38,11 +38,11 @@ def etcd_sizes(run: Any, keys: int = 1_000_000, megabytes: int = 1024) -> None:
         raise CannotTry("there is no Go to build etcd and its client")
     client, server = target(run) / "sizes", build_etcd(run)
     go(run.root / "checks/etcd", "build", "-o", client, "./sizes")
-    tenth = measure_gateway(run, client, (keys // 10, megabytes // 10))
-    ours = measure_gateway(run, client, (keys, megabytes))
+    tenth = measure_gateway(run, client, (keys // 10, mebibytes // 10))
+    ours = measure_gateway(run, client, (keys, mebibytes))
     with Folder(run) as folder:
         address = start_etcd(folder, server, "--quota-backend-bytes", str(QUOTA_GIB << 30))
-        theirs = {call: measure([client, address, call, keys, megabytes], folder, "etcd") for call in CALLS}
+        theirs = {call: measure([client, address, call, keys, mebibytes], folder, "etcd") for call in CALLS}
     run.report["calls"] = []
     for call in CALLS:
         (answer, seconds, processor), (expected, etcd_seconds, etcd_processor) = ours[call], theirs[call]

@@ -1,6 +1,6 @@
 // Makes one large call to etcd or to a gateway, and prints a summary of the answer that is equal for both.
 //
-// Usage: sizes ADDRESS CALL KEYS MEGABYTES. Each call expects what the calls before it in checks/etcd_sizes.py have left.
+// Usage: sizes ADDRESS CALL KEYS MEBIBYTES. Each call expects what the calls before it in checks/etcd_sizes.py have left.
 package main
 
 import (
@@ -28,7 +28,7 @@ const (
 var (
 	ctx             context.Context
 	client          *etcd.Client
-	keys, megabytes int
+	keys, mebibytes int
 	small           = strings.Repeat("v", 100)
 )
 
@@ -51,12 +51,12 @@ var calls = map[string]func() string{
 	},
 	"fill":          func() string { return fill("k", keys, 125, small) },
 	"delete, watch": func() string { return watched(func() { must(client.Delete(ctx, "k", etcd.WithPrefix())) }) },
-	"fill values":   func() string { return fill("v", megabytes, 1, strings.Repeat("v", 1<<20)) },
+	"fill values":   func() string { return fill("v", mebibytes, 1, strings.Repeat("v", 1<<20)) },
 	"list values":   func() string { return list("v", etcd.WithPrefix()) },
 }
 
 func main() {
-	keys, megabytes = must(strconv.Atoi(os.Args[3])), must(strconv.Atoi(os.Args[4]))
+	keys, mebibytes = must(strconv.Atoi(os.Args[3])), must(strconv.Atoi(os.Args[4]))
 	client = must(etcd.New(etcd.Config{Endpoints: os.Args[1:2], MaxCallRecvMsgSize: math.MaxInt32}))
 	var cancel context.CancelFunc
 	ctx, cancel = context.WithTimeout(context.Background(), 20*time.Minute)
