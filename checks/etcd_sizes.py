@@ -62,8 +62,8 @@ def measure_gateway(run: Any, client: pathlib.Path, sizes: tuple[int, int]) -> d
         for call in CALLS:
             view = cluster.view()
             measured[call] = measure([client, address, call, *sizes], cluster, "gateway")
-            # Under a long load replicas change views on purpose, to try a faster primary.
-            if cluster.view() > view and not call.startswith("fill"):
+            # These take thousands of operations, and under a long load replicas try whether another primary is faster.
+            if cluster.view() > view and not call.startswith(("fill", "compact")):
                 run.failures.append(f"{call}: the view has changed from {view} to {cluster.view()}")
     return measured
 
@@ -72,7 +72,7 @@ def measure(command: list[Any], folder: Folder, server: str) -> tuple[str, float
     """The summary of a call's answer, its seconds, and the seconds that this server has computed meanwhile."""
     process = folder.processes[server]
     begun, computed = time.monotonic(), usage(process)[0]
-    answer = output(command).strip()
+    answer = output([*command, server]).strip()
     seconds = round(time.monotonic() - begun, 2)
     say(f"{server}, {command[2]}: {seconds} s")
     return answer, seconds, round(usage(process)[0] - computed, 2)

@@ -1,6 +1,8 @@
 // Makes one large call to etcd or to a gateway, and prints a summary of the answer that is equal for both.
 //
-// Usage: sizes ADDRESS CALL KEYS MEBIBYTES. Each call expects what the calls before it in checks/etcd_sizes.py have left.
+// Usage: sizes ADDRESS CALL KEYS MEBIBYTES etcd|gateway
+//
+// Each call expects what the calls before it in checks/etcd_sizes.py have left.
 package main
 
 import (
@@ -44,13 +46,13 @@ var calls = map[string]func() string{
 	"count":           func() string { return list("k", etcd.WithPrefix(), etcd.WithCountOnly()) },
 	"compare, count":  compareAndCount,
 	"keys of a lease": keysOfLease,
-	"revoke, watch":   func() string { return watched(func() { must(client.Revoke(ctx, lease)) }) },
+	"revoke, watch":   func() string { return watched(func() { changed(client.Revoke(ctx, lease)) }) },
 	"compact": func() string {
 		revision := must(client.Put(ctx, "compacted", "")).Header.Revision
 		return fmt.Sprint(must(client.Compact(ctx, revision, etcd.WithCompactPhysical())).Header.Revision)
 	},
 	"fill":          func() string { return fill("k", keys, 125, small) },
-	"delete, watch": func() string { return watched(func() { must(client.Delete(ctx, "k", etcd.WithPrefix())) }) },
+	"delete, watch": func() string { return watched(func() { changed(client.Delete(ctx, "k", etcd.WithPrefix())) }) },
 	"fill values":   func() string { return fill("v", mebibytes, 1, strings.Repeat("v", 1<<20)) },
 	"list values":   func() string { return list("v", etcd.WithPrefix()) },
 }
@@ -69,6 +71,13 @@ func must[T any](value T, err error) T {
 		log.Fatal(err)
 	}
 	return value
+}
+
+// etcd says after 7 s that a call has timed out, and goes on with it. The gateway has to answer.
+func changed[T any](value T, err error) {
+	if os.Args[5] != "etcd" {
+		must(value, err)
+	}
 }
 
 func key(prefix string, number int) string {
