@@ -32,6 +32,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 use synod_etcd::Caller;
 use tokio::io::AsyncReadExt;
+use tokio::sync::Notify;
 use tokio::time::timeout;
 use tonic::body::Body;
 
@@ -78,6 +79,18 @@ struct Conversation {
 
 /// Serves a connection until it ends, or until the gateway stops and its calls have finished.
 pub(crate) async fn converse(socket: Box<dyn Connection>, entrance: Entrance) {
+    let (eviction, peer) = (Arc::new(Notify::new()), entrance.peer.clone());
+    let long_answers = entrance.gateway.long_answers.for_connection(eviction.clone());
+    let gateway = Arc::new(Gateway { long_answers, ..entrance.gateway.itself() });
+    tokio::select! {
+        () = answer_requests(socket, Entrance { gateway, ..entrance }) => {}
+        () = eviction.notified() => {
+            tracing::warn!("{peer} is cut off: it does not read an answer whose memory other clients need");
+        }
+    }
+}
+
+async fn answer_requests(socket: Box<dyn Connection>, entrance: Entrance) {
     let opened = tokio::select! {
         opened = open(socket, &entrance) => opened,
         _ = entrance.gateway.stopping.begins() => return,

@@ -1,11 +1,13 @@
 //! Memory for long answers: ranges in several pieces, and the events of a revision that changes very many keys.
 //!
 //! These may take gigabytes, so they have a pool of their own, and never take the [room](crate::memory) of other calls.
+//! A client that does not read its answer keeps its share only until another client needs it.
 
-use std::sync::Arc;
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
-use tokio::sync::{OwnedSemaphorePermit, Semaphore};
-use tokio::time::timeout;
+use tokio::sync::Notify;
+use tokio::time::{Instant, sleep};
 use tonic::Status;
 
 /// Bytes of one answer, at most: gRPC's clients take no longer message.
@@ -14,42 +16,83 @@ pub(crate) const ANSWER_BYTES_MAX: usize = i32::MAX as usize;
 pub(crate) const SHORT_BYTES_MAX: usize = 4 << 20;
 /// How long an answer waits for room, if it can wait.
 const PATIENCE: Duration = Duration::from_secs(60);
-/// Bytes that one permit stands for.
-const UNIT: usize = 1 << 10;
+/// From one attempt to the next meanwhile. Who waits reserves nothing, so that shorter answers can pass.
+const PAUSE: Duration = Duration::from_millis(50);
+/// How long a client has to read an answer before its connection may be closed for the sake of others.
+pub(crate) const READING_TIME: Duration = Duration::from_secs(30);
 
-/// The memory that all long answers share.
+/// The memory that all long answers share, as one connection or the gateway itself draws on it.
 #[derive(Clone, Debug)]
 pub(crate) struct Pool {
-    permits: Arc<Semaphore>,
+    shares: Arc<Mutex<Shares>>,
     bytes: usize,
+    /// Tells the connection to close.
+    eviction: Option<Arc<Notify>>,
+}
+
+#[derive(Debug, Default)]
+struct Shares {
+    used: usize,
+    made: u64,
+    /// The shares of connections by their numbers: when each has grown last, and how its connection is closed.
+    evictable: BTreeMap<u64, (Instant, Arc<Notify>)>,
 }
 
 /// A part of the pool, until this is dropped.
 #[derive(Debug, Default)]
-pub(crate) struct Share(Option<OwnedSemaphorePermit>);
+pub(crate) struct Share {
+    /// The pool, and the number of this share there.
+    taken: Option<(Arc<Mutex<Shares>>, u64)>,
+    bytes: usize,
+}
+
+fn locked(shares: &Mutex<Shares>) -> MutexGuard<'_, Shares> {
+    shares.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+impl Drop for Share {
+    fn drop(&mut self) {
+        let Some((shares, number)) = &self.taken else { return };
+        let mut shares = locked(shares);
+        shares.used -= self.bytes;
+        shares.evictable.remove(number);
+    }
+}
 
 impl Pool {
     pub(crate) fn new(bytes: usize) -> Self {
-        Self { permits: Arc::new(Semaphore::new(bytes / UNIT)), bytes }
+        Self { shares: Arc::default(), bytes, eviction: None }
+    }
+
+    /// The same pool for a connection, which has to close when `eviction` is notified.
+    pub(crate) fn for_connection(&self, eviction: Arc<Notify>) -> Self {
+        Self { eviction: Some(eviction), ..self.clone() }
     }
 
     /// Adds bytes to a share, or fails at once. Answers that grow must not wait, or they could all wait for each other.
     pub(crate) fn add(&self, share: &mut Share, bytes: usize) -> Result<(), Status> {
-        let more = self.permits.clone().try_acquire_many_owned(permits(bytes)).map_err(|_| self.is_full())?;
-        match &mut share.0 {
-            Some(taken) => taken.merge(more),
-            None => share.0 = Some(more),
+        let mut shares = locked(&self.shares);
+        if shares.used + bytes > self.bytes {
+            let unread = shares.evictable.values().filter(|(grown, _)| grown.elapsed() > READING_TIME);
+            unread.for_each(|(_, eviction)| eviction.notify_one());
+            return Err(self.is_full());
         }
+        (shares.used, shares.made, share.bytes) = (shares.used + bytes, shares.made + 1, share.bytes + bytes);
+        let (_, number) = share.taken.get_or_insert_with(|| (self.shares.clone(), shares.made));
+        shares.evictable.extend(self.eviction.clone().map(|eviction| (*number, (Instant::now(), eviction))));
         Ok(())
     }
 
     /// Waits for a share whose size is known.
     pub(crate) async fn wait_for(&self, bytes: usize) -> Result<Share, Status> {
-        if bytes > self.bytes {
-            return Err(self.is_full());
+        let (mut share, begun) = (Share::default(), Instant::now());
+        while self.could_hold(bytes) && begun.elapsed() < PATIENCE {
+            if self.add(&mut share, bytes).is_ok() {
+                return Ok(share);
+            }
+            sleep(PAUSE).await;
         }
-        let taken = timeout(PATIENCE, self.permits.clone().acquire_many_owned(permits(bytes))).await;
-        taken.ok().and_then(Result::ok).map(|taken| Share(Some(taken))).ok_or_else(|| self.is_full())
+        Err(self.is_full())
     }
 
     /// Whether so many bytes fit once nobody else has a share.
@@ -64,10 +107,6 @@ impl Pool {
              or ask for fewer keys"
         ))
     }
-}
-
-fn permits(bytes: usize) -> u32 {
-    u32::try_from(bytes.div_ceil(UNIT)).unwrap_or(u32::MAX)
 }
 
 /// The refusal of an answer beyond [`ANSWER_BYTES_MAX`].

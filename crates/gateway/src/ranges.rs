@@ -4,7 +4,7 @@
 //! is then read anew while the gateway [holds](crate::members) a revision, so that the second attempt is the last.
 
 use crate::gateway::{Gateway, unexpected};
-use crate::long::{self, ANSWER_BYTES_MAX, Share};
+use crate::long::{self, ANSWER_BYTES_MAX, SHORT_BYTES_MAX, Share};
 use crate::memory;
 use crate::responses::is_refusal;
 use synod_etcd::{Answer, Error, Operation, Pieces, RangeRequest, RangeResponse};
@@ -28,7 +28,7 @@ impl Gateway {
         self.range_with(Consistency::Linearizable, request).await.map(|(response, _)| response)
     }
 
-    /// Reads any range. One that has taken several pieces comes with the share of memory that it needs.
+    /// Reads any range. A long one comes with the share of memory that it needs.
     pub(crate) async fn range_with(
         &self,
         consistency: Consistency,
@@ -46,7 +46,7 @@ impl Gateway {
             let whole = Box::pin(self.other_pieces(consistency, Pieces::new(&request, first), ask)).await;
             let is_overtaken = whole.as_ref().is_err_and(|status| is_refusal(status, Error::Compacted));
             if !is_overtaken || request.revision.get() > 0 || repetitions == REPETITIONS_MAX {
-                return whole.map(|(response, share)| (response, Some(share)));
+                return whole;
             }
             (hold, repetitions) = (Box::pin(self.hold(revision)).await, repetitions + 1);
         }
@@ -57,13 +57,16 @@ impl Gateway {
         consistency: Consistency,
         mut pieces: Pieces<'_>,
         ask: fn(RangeRequest) -> Operation,
-    ) -> Result<(RangeResponse, Share), Status> {
-        let (mut share, (keys, bytes)) = (Share::default(), pieces.size());
-        self.long_answers.add(&mut share, memory::taken_by_keys(keys, bytes))?;
+    ) -> Result<(RangeResponse, Option<Share>), Status> {
+        let (mut share, (keys, bytes)) = (None, pieces.size());
+        let mut uncounted = memory::taken_by_keys(keys, bytes);
         while let Some(rest) = pieces.rest() {
             let piece = self.piece(consistency, ask(rest)).await?;
             // Keys that are sorted out later count, too: those that stay keep their whole piece in memory.
-            self.long_answers.add(&mut share, memory::taken_by(&piece))?;
+            uncounted += memory::taken_by(&piece);
+            if share.is_some() || uncounted > SHORT_BYTES_MAX {
+                self.long_answers.add(share.get_or_insert_default(), std::mem::take(&mut uncounted))?;
+            }
             pieces.add(piece);
             if pieces.size().1 > ANSWER_BYTES_MAX {
                 return Err(long::too_long());
