@@ -130,8 +130,8 @@ pub enum Answer {
     Sweep {
         /// The revision of the store.
         revision: Revision,
-        /// The oldest revision that can be read. The removal is complete when `next` has reached it.
-        compact_revision: Revision,
+        /// The removal is complete when `next` has reached this revision.
+        end: Revision,
         /// What the changes before this place have replaced is gone.
         next: Place,
     },
@@ -351,7 +351,7 @@ wire!(enum Answer("answer") {
     34 => Alarms { revision, alarms: list("alarms", crate::MAX_ALARMS) },
     35 => Level(level),
     38 => LeaseKeys { revision, keys: with(write_keys, read_keys), more },
-    39 => Sweep { revision, compact_revision, next },
+    39 => Sweep { revision, end, next },
     40 => Gateways { revision, gateways: list("gateways", crate::MAX_GATEWAYS) },
 });
 

@@ -191,6 +191,8 @@ struct Store<'s, 'a> {
     allowance: Allowance,
     /// How many keys it may still count. To look at one costs [`allowance::VISIT`] of these.
     visits: usize,
+    /// Whether the operation is a transaction at a level with large operations.
+    may_visit_many: bool,
     /// Bytes that keys and values may still take in the answer.
     room: usize,
     quota: u64,
@@ -198,7 +200,15 @@ struct Store<'s, 'a> {
 
 impl<'s, 'a> Store<'s, 'a> {
     fn open(space: &'s mut Space<'a>, room: usize, quota: u64, allowance: Allowance) -> Self {
-        Self { tables: Tables::open(space), changed: 0, allowance, visits: MAX_COUNTED, room, quota }
+        Self {
+            tables: Tables::open(space),
+            changed: 0,
+            allowance,
+            visits: MAX_COUNTED,
+            may_visit_many: false,
+            room,
+            quota,
+        }
     }
 
     fn close(mut self) {
@@ -244,7 +254,7 @@ impl<'s, 'a> Store<'s, 'a> {
 
     fn status(&self) -> Answer {
         let totals = &self.tables.totals;
-        let unswept = totals.compacted.get().saturating_sub(totals.swept.revision.get());
+        let unswept = self.sweep_end().get().saturating_sub(totals.swept.revision.get());
         Answer::Status {
             revision: totals.revision,
             compact_revision: totals.compacted,

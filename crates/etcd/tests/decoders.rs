@@ -156,7 +156,7 @@ fn answers() -> Files {
         ("hash", Answer::Hash(hash)),
         ("level", Answer::Level(synod_etcd::Level::REPLICAS_RESTRICTED)),
         ("lease-keys", Answer::LeaseKeys { revision, keys: vec![text("k")], more: true }),
-        ("sweep", Answer::Sweep { revision, compact_revision, next: Place::first(revision) }),
+        ("sweep", Answer::Sweep { revision, end: compact_revision, next: Place::first(revision) }),
         ("gateways", Answer::Gateways { revision, gateways: vec![gateway] }),
         ("alarms", Answer::Alarms { revision, alarms: vec![Alarm { kind: AlarmKind::NoSpace, member: 7 }] }),
     ]);

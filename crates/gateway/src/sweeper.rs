@@ -35,7 +35,7 @@ impl Gateway {
     }
 
     async fn sweep_in_steps(&self) -> Result<(), Status> {
-        let Answer::Status { compact_revision: end, unswept, .. } = self.call(Operation::Status).await? else {
+        let Answer::Status { compact_revision, unswept, .. } = self.call(Operation::Status).await? else {
             return Err(unexpected());
         };
         if unswept == 0 {
@@ -44,8 +44,9 @@ impl Gateway {
         let mut reached = None;
         loop {
             let begun = Instant::now();
-            let Answer::Sweep { next, .. } = self.call(Operation::Sweep).await? else { return Err(unexpected()) };
-            if next.revision >= end {
+            let Answer::Sweep { next, end, .. } = self.call(Operation::Sweep).await? else { return Err(unexpected()) };
+            // What is compacted meanwhile is left to the next round.
+            if next.revision >= end.min(compact_revision.next()) {
                 return Ok(());
             }
             // Other clients have the replicas for at least half of the time.

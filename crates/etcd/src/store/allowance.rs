@@ -10,6 +10,8 @@ use crate::{MAX_CHANGES, MAX_COUNTED, MAX_TXN_VISITED, MAX_VISITED, USUAL_CHANGE
 
 /// The work to look at a key. The unit is the work to count a key.
 pub(super) const VISIT: usize = MAX_COUNTED / MAX_VISITED;
+/// To sort so many bytes of values is as much work as to look at a key.
+pub(super) const RANKED_BYTES: usize = 1 << 10;
 /// The work to change a key.
 pub(super) const CHANGE: usize = 5 * VISIT;
 /// The work for a client in a batch from which on its large operations are postponed.
@@ -22,6 +24,8 @@ pub(super) enum Allowance {
     Small,
     /// The client has had its share of this batch.
     Spent,
+    /// The operation was not ordered. It has no share, and whatever it writes is thrown away with its answer.
+    Unordered,
     /// The operation may be large.
     Large,
 }
@@ -31,6 +35,8 @@ impl Allowance {
     pub(super) fn of(level: Level, work: u64) -> Self {
         if level < Level::LARGE_OPERATIONS {
             Self::Small
+        } else if work == u64::MAX {
+            Self::Unordered
         } else if work >= SHARE {
             Self::Spent
         } else {
@@ -55,6 +61,6 @@ impl Allowance {
 
     /// The refusal of an operation that would do more.
     pub(super) fn exceeded(self) -> Error {
-        if self == Self::Spent { Error::Postponed } else { Error::RequestTooLarge }
+        if matches!(self, Self::Spent | Self::Unordered) { Error::Postponed } else { Error::RequestTooLarge }
     }
 }

@@ -6,14 +6,19 @@
 //! Where little is written, gateways have the rest removed by [`Operation::Sweep`](crate::Operation::Sweep).
 //!
 //! A change is gone through only if no gateway holds an earlier revision, which may need what the change has replaced.
+//!
+//! The changes of the oldest revision itself stay, for watches that begin there. But if that revision has deleted or
+//! overwritten much, a sweep goes through it, too. Otherwise a full store whose keys were all deleted would stay full,
+//! and no write could bring the later revision that a further compaction needs.
 
 use super::Store;
-use crate::USUAL_CHANGES;
+use super::allowance::Allowance;
 use crate::answer::{Answer, EventKind};
 use crate::error::Error;
 use crate::number::Revision;
 use crate::operation::Place;
 use crate::tables::{self, Change, DELETED, Replaced, Totals, entry};
+use crate::{MAX_VISITED, USUAL_CHANGES};
 use alloc::vec::Vec;
 
 /// Changes that an operation goes through, at least, and so many more for each that it makes.
@@ -23,6 +28,8 @@ const SWEPT_PER_CHANGE: usize = 2;
 const SWEPT_BEYOND_QUOTA: usize = 500;
 /// Changes that an operation goes through that does nothing else.
 const SWEPT_MUCH: usize = 5000;
+/// Bytes that the oldest revision has to have replaced, so that a sweep goes through its own changes.
+const REPLACED_MUCH: usize = 64 << 10;
 
 impl Store<'_, '_> {
     pub(super) fn compact(&mut self, revision: Revision) -> Result<Answer, Error> {
@@ -40,22 +47,46 @@ impl Store<'_, '_> {
     /// Removes some of what only revisions before the oldest one had.
     pub(super) fn sweep(&mut self) {
         let least = if self.check_quota().is_ok() { SWEPT } else { SWEPT_BEYOND_QUOTA };
-        self.sweep_changes(least + SWEPT_PER_CHANGE * USUAL_CHANGES.min(self.changed as usize));
+        let most = least + SWEPT_PER_CHANGE * USUAL_CHANGES.min(self.changed as usize);
+        self.sweep_changes(self.tables.totals.compacted, most);
     }
 
     /// Removes much more of it.
     pub(super) fn sweep_much(&mut self) -> Answer {
-        self.sweep_changes(SWEPT_MUCH);
-        let Totals { revision, compacted, swept, .. } = self.tables.totals;
-        Answer::Sweep { revision, compact_revision: compacted, next: swept }
+        let end = self.sweep_end();
+        self.sweep_changes(end, SWEPT_MUCH);
+        Answer::Sweep { revision: self.revision(), end, next: self.tables.totals.swept }
     }
 
-    fn sweep_changes(&mut self, most: usize) {
-        let Totals { swept: begin, compacted, .. } = self.tables.totals;
-        if begin >= Place::first(compacted) {
+    /// The revision before which [`Store::sweep_much`] goes through all changes.
+    pub(super) fn sweep_end(&self) -> Revision {
+        let compacted = self.tables.totals.compacted;
+        let is_included =
+            self.allowance != Allowance::Small && compacted.get() > 0 && self.has_replaced_much(compacted);
+        if is_included { compacted.next() } else { self.oldest_events() }
+    }
+
+    /// The oldest revision whose changes are all there.
+    pub(super) fn oldest_events(&self) -> Revision {
+        let Totals { compacted, swept, .. } = self.tables.totals;
+        if compacted.get() > 0 && swept > Place::first(compacted) { compacted.next() } else { compacted }
+    }
+
+    /// Whether the oldest revision has replaced much that is still there.
+    fn has_replaced_much(&self, oldest: Revision) -> bool {
+        let changes = self.changes_from(Place::first(oldest)).take_while(|(place, _)| place.revision == oldest);
+        let replaced =
+            changes.take(MAX_VISITED).filter_map(|(_, change)| self.tables.get(&tables::change(change.previous?)));
+        replaced.map(|change| change.len()).sum::<usize>() >= REPLACED_MUCH
+    }
+
+    /// Goes through so many changes before a revision.
+    fn sweep_changes(&mut self, before: Revision, most: usize) {
+        let begin = self.tables.totals.swept;
+        if begin >= Place::first(before) {
             return;
         }
-        let end = Place::first(self.held().filter(|held| *held < compacted).map_or(compacted, Revision::next));
+        let end = Place::first(self.held().filter(|held| *held < before).map_or(before, Revision::next));
         if begin >= end {
             return;
         }

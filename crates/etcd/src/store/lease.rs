@@ -1,6 +1,7 @@
 //! Leases.
 
 use super::Store;
+use super::allowance::Allowance;
 use super::write::DELETED_AT_ONCE;
 use crate::answer::{Answer, KeyValue, LeaseStatus, Vote};
 use crate::error::Error;
@@ -92,6 +93,10 @@ impl Store<'_, '_> {
     fn end(&mut self, id: LeaseId, lease: &Lease) {
         self.tables.remove(&tables::lease(id));
         self.tables.remove(&tables::renewal(lease.renewal));
+        // Otherwise a client could have all keys deleted again and again, for nothing.
+        if self.allowance == Allowance::Unordered {
+            return;
+        }
         for _ in 0..(lease.keys as usize).div_ceil(DELETED_AT_ONCE) {
             let keys = self.keys_of(id, &[]).map(|key| self.latest(key).expect("a key of a lease exists"));
             let first: Vec<(Place, KeyValue)> = keys.take(DELETED_AT_ONCE).collect();

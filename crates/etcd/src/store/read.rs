@@ -1,7 +1,7 @@
 //! Ranges and events.
 
 use super::Store;
-use super::allowance::VISIT;
+use super::allowance::{RANKED_BYTES, VISIT};
 use crate::answer::{Answer, Event, EventKind, EventsResponse, KeyValue, RangeResponse};
 use crate::error::Error;
 use crate::number::Revision;
@@ -53,20 +53,25 @@ impl<'s, 'a> Store<'s, 'a> {
         let room = self.room.saturating_sub(RANGE_BYTES);
         // The key to continue from needs some, too.
         let mut page = Page::new(request, room - (4 + MAX_KEY_BYTES).min(room / 4));
+        let pays_for_values = self.may_visit_many && request.sort_target == SortTarget::Value;
         let (mut visits, mut count, mut next) = (self.visits, 0, None);
         for (key, written) in self.keys(&request.range, at) {
             let is_counted = !page.is_open() && matches!(written, Some(Written::Latest(_)));
-            let left = visits.checked_sub(if is_counted { 1 } else { VISIT });
+            let (left, mut ranking) = (visits.checked_sub(if is_counted { 1 } else { VISIT }), 0);
             let has_room = left.is_some()
                 && match &written {
-                    Some(written) if page.is_open() => page.offer(self.change(written.place()).kv),
+                    Some(written) if page.is_open() => {
+                        let kv = self.change(written.place()).kv;
+                        ranking = if pays_for_values { kv.value.len() / RANKED_BYTES * VISIT } else { 0 };
+                        page.offer(kv)
+                    }
                     Some(_) | None => true,
                 };
             if !has_room {
                 next = Some(Bytes::copy_from_slice(key));
                 break;
             }
-            visits = left.unwrap_or(0);
+            visits = left.unwrap_or(0).saturating_sub(ranking);
             count += u64::from(written.is_some());
         }
         let has_not_begun = visits == self.visits;
@@ -163,7 +168,7 @@ impl<'s, 'a> Store<'s, 'a> {
 
     pub(super) fn events(&self, request: &EventsRequest) -> Result<Answer, Error> {
         let (revision, from) = (self.revision(), request.from);
-        let compact_revision = self.tables.totals.compacted;
+        let compact_revision = self.oldest_events();
         if from.revision < compact_revision {
             return Ok(Answer::EventsCompacted { revision, compact_revision });
         }

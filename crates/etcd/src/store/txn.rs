@@ -32,6 +32,7 @@ enum Step<'r> {
 impl Store<'_, '_> {
     pub(super) fn txn(&mut self, request: &TxnRequest) -> Result<TxnResponse, Error> {
         self.visits += self.allowance.visits() - MAX_COUNTED;
+        self.may_visit_many = self.allowance != Allowance::Small;
         let decided = self.decide(request)?;
         let response = self.carry_out(&decided)?;
         Ok(TxnResponse { revision: self.revision(), ..response })

@@ -9,6 +9,7 @@ use bytes::Bytes;
 use std::sync::Arc;
 use synod_etcd::{Answer, LeaseId, Level, Operation, PutRequest, Request, Revision, USUAL_CHANGES};
 use synod_kernel::ClientId;
+use tonic::client::Grpc;
 use tonic::{Code, Status};
 
 const MIB: usize = 1 << 20;
@@ -103,6 +104,26 @@ async fn a_range_beyond_the_memory_for_long_answers_is_refused_early_and_gives_i
 }
 
 #[tokio::test]
+async fn a_client_that_leaves_a_long_answer_unread_harms_no_short_one_and_is_cut_off_when_others_need_the_memory() {
+    let options = Options { long_answers_bytes: 40 * MIB, ..Options::default() };
+    let gateway = Served::with_options(Arc::new(Memory::default()), options).await;
+    gateway.store.fill(39, (2, MIB), 0);
+    let mut client = Grpc::new(super::connect(gateway.address).await).max_decoding_message_size(usize::MAX);
+    client.ready().await.unwrap();
+    let all = tonic::Request::new(pb::RangeRequest { key: "k".into(), range_end: "l".into(), ..Default::default() });
+    let codec = tonic_prost::ProstCodec::<_, pb::RangeResponse>::default();
+    let _unread = client.server_streaming(all, "/etcdserverpb.KV/Range".parse().unwrap(), codec).await.unwrap();
+    gateway.store.fill(3000, (8, 500), 0);
+    let short = pb::RangeRequest { key: "k000".into(), range_end: "k001".into(), ..Default::default() };
+    assert_eq!(gateway.call::<pb::RangeResponse>("KV/Range", short).await.unwrap().kvs.len(), 3000);
+    assert_eq!(list(&gateway, 10).await.unwrap_err().code(), Code::ResourceExhausted);
+    tokio::time::pause();
+    tokio::time::advance(crate::long::READING_TIME).await;
+    tokio::time::resume();
+    super::cluster::soon(async { while list(&gateway, 10).await.is_err() {} }).await;
+}
+
+#[tokio::test]
 async fn a_watch_gets_a_large_revision_in_one_message_or_in_fragments() {
     let gateway = Served::start().await;
     gateway.store.fill(12, (2, MIB), 0);
@@ -149,8 +170,8 @@ async fn a_compaction_frees_its_room_although_nobody_writes() {
         let gateway = Served::start().await;
         let (_, empty) = gateway.store.status();
         gateway.store.fill(3000, (8, 100), 0);
-        delete_all(&gateway, false).await.unwrap();
-        let compact = pb::CompactionRequest { revision: gateway.put("a", "").await, physical };
+        let revision = delete_all(&gateway, false).await.unwrap().header.unwrap().revision;
+        let compact = pb::CompactionRequest { revision, physical };
         gateway.call::<pb::CompactionResponse>("KV/Compact", compact).await.unwrap();
         let is_freed = || gateway.store.status().1 < empty + 2000;
         assert!(!physical || is_freed(), "{:?}", gateway.store.status());

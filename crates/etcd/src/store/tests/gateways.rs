@@ -95,3 +95,26 @@ fn a_held_revision_reads_as_it_did_whatever_is_compacted_and_written() {
     }
     assert!(compacted_and_read > 100 && refused > 100, "{compacted_and_read} {refused}");
 }
+
+#[test]
+fn a_compaction_at_a_large_deletion_frees_what_was_deleted_and_ends_watches_from_there() {
+    for (value_bytes, is_freed) in [(20_000, true), (20, false)] {
+        let mut world = World::default().at(Level::LARGE_OPERATIONS);
+        (0..9).for_each(|key| _ = world.put(&key.to_string(), &"v".repeat(value_bytes)));
+        let (_, deletion) = world.delete("0", "9");
+        world.run_as(BOB, &announce(1, Some(deletion - 1)));
+        world.compact(deletion);
+        assert!(sweep(&mut world).1 > 9 * value_bytes as u64, "a hold comes first");
+        world.run_as(BOB, &announce(1, None));
+        let (unswept, bytes) = sweep(&mut world);
+        assert_eq!((unswept, bytes == 0), (0, is_freed));
+        let from = Place::first(Revision::new(deletion));
+        match world.run(Operation::Events(EventsRequest { range: range("0", "9"), from, prev_kv: true })) {
+            Answer::EventsCompacted { compact_revision, .. } => assert!(is_freed && compact_revision > from.revision),
+            Answer::Events(response) => assert!(!is_freed && response.events.len() == 9),
+            other => panic!("{other:?}"),
+        }
+        assert_eq!(world.range(RangeRequest { revision: from.revision, ..read("0", "9") }).count, 0);
+        audit(&world.map);
+    }
+}

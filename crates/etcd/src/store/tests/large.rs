@@ -117,3 +117,27 @@ fn the_limits_of_large_operations_are_those_that_are_stated() {
     assert_eq!(world.refusal(Operation::DeleteRange(delete("0", "\0"))), Error::RequestTooLarge);
     assert_eq!(world.delete("0", "x").0, MAX_CHANGES as u64);
 }
+
+#[test]
+fn a_transaction_pays_for_the_bytes_of_the_values_that_it_sorts() {
+    let mut world = World::default().at(Level::LARGE_OPERATIONS);
+    (0..3).for_each(|key| _ = world.put(&key.to_string(), &"v".repeat(1 << 20)));
+    world.work = u64::MAX;
+    let least =
+        |sort_target| only(RequestOp::Range(RangeRequest { limit: 1, keys_only: true, sort_target, ..read("0", "9") }));
+    assert_eq!(world.refusal(least(SortTarget::Value)), Error::Postponed);
+    assert!(matches!(world.run(least(SortTarget::Mod)), Answer::Txn(_)));
+    world.work = 0;
+    assert!(matches!(world.run(least(SortTarget::Value)), Answer::Txn(_)));
+}
+
+#[test]
+fn a_revocation_that_is_not_ordered_deletes_no_keys_only_to_be_thrown_away() {
+    let (mut world, id) = (World::default().at(Level::LARGE_OPERATIONS), LeaseId::new(5));
+    world.run(Operation::LeaseGrant { id, ttl: Seconds::new(60) });
+    world.run(Operation::Put(PutRequest { key: text("k"), lease: id, ..PutRequest::default() }));
+    let before = world.map.clone();
+    world.work = u64::MAX;
+    assert_eq!(world.run(Operation::LeaseRevoke { id }), Answer::LeaseRevoke { revision: Revision::new(2) });
+    assert_ne!(world.map.len(), before.len(), "it has written, so its answer is not given");
+}
