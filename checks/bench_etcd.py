@@ -144,7 +144,7 @@ def bench_etcd(run, seconds=5, warmup=1, rounds=3, value_size=256, leader_only=F
     encrypted, and it survives one crash; synod survives one liar. What that costs is the point of the comparison."""
     if not shutil.which("etcd"):
         raise CannotTry("etcd is not installed; on Debian, `apt-get install etcd-server` installs it")
-    generator = run.program("synod-bench-etcd", run.root / "bench/etcd", ["synod-bench-etcd"])
+    generator = run.program("synod-bench-etcd", run.root / "checks/etcd/peer", ["synod-bench-etcd"])
     load = ["--seconds", seconds, "--warmup", warmup, "--value-size", value_size]
     run.report.update(machine(run.root))
     rounds_of = {"synod": [], "etcd": []}

@@ -30,7 +30,7 @@ def bench_gateway(run, seconds=5, warmup=2, rounds=3, keys=10_000, value_size=25
     machine; processor time includes theirs, the gateway's and the client's."""
     if not shutil.which("etcd") and only != "synod":
         raise CannotTry("etcd is not installed; on Debian, `apt-get install etcd-server` installs it")
-    generator = run.program("synod-bench-etcd", run.root / "bench/etcd", ["synod-bench-etcd"])
+    generator = run.program("synod-bench-etcd", run.root / "checks/etcd/peer", ["synod-bench-etcd"])
     load = ["--seconds", seconds, "--warmup", warmup, "--keys", keys, "--value-size", value_size]
     run.report.update(machine(run.root))
     rounds_of = {"synod": [], "etcd": []}

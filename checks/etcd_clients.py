@@ -35,7 +35,7 @@ def etcd_clients(run, only=None, quick=False, write=False):
         row = {"suite": suite.name, "version": suite.version, "passed": passed, "failed": len(failed)}
         run.report["suites"].append({**row, "left out": left_out})
         if write and not failed:
-            write_row(run.root / "docs/ETCD.md", suite, passed)
+            write_row(run.root / "docs/etcd/clients.md", suite, passed)
 
 
 def try_suite(run, suite):

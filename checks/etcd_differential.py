@@ -16,8 +16,8 @@ def etcd_differential(run, requests=100_000):
     They are compared with the etcd that is installed, and with the version that the gateway answers like if there is Go
     to build it. Differences that the manual has are counted; all others are failures."""
     servers = find_servers(run)
-    differential = run.program("synod-etcd-differential", run.root / "bench/etcd", ["synod-bench-etcd"])
-    manual = (run.root / "docs/ETCD.md").read_text(encoding="utf-8")
+    differential = run.program("synod-etcd-differential", run.root / "checks/etcd/peer", ["synod-bench-etcd"])
+    manual = (run.root / "docs/etcd/clients.md").read_text(encoding="utf-8")
     run.report["compared"], known = [], {}
     for server in servers:
         with Cluster(run, service="etcd") as cluster:
@@ -39,7 +39,7 @@ def etcd_differential(run, requests=100_000):
             known.update(report["known"])
             run.failures += [f"etcd {version} differs: {difference}" for difference in differences[:SHOWN]]
     run.report["known"] = list(known)
-    run.failures += [f"docs/ETCD.md does not say: {sentence}" for sentence in known if sentence not in manual]
+    run.failures += [f"docs/etcd/clients.md does not say: {sentence}" for sentence in known if sentence not in manual]
 
 
 def find_servers(run):

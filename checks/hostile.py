@@ -13,7 +13,7 @@ from load import Load, settle
 
 
 def try_document(cluster, attacker):
-    """The client that was made from docs/WIRE.md alone is served, and what it writes is what others read."""
+    """The client that was made from docs/reference/wire.md alone is served, and what it writes is what others read."""
 
     def stranger(command, *arguments):
         return output([attacker, command, "--dir", cluster.clients[1], *arguments]).strip()
@@ -22,7 +22,7 @@ def try_document(cluster, attacker):
     output(cluster.command("kv put", "hostile/product", "agrees"))
     read = output(cluster.command("kv get", "hostile/document")).strip(), stranger("get", "hostile/product")
     if read != ("suffices", "agrees"):
-        raise Bad(f"a client that was made from docs/WIRE.md and ours read {read}")
+        raise Bad(f"a client that was made from docs/reference/wire.md and ours read {read}")
     for replica in range(cluster.size):
         stranger("status", replica)
 
@@ -31,7 +31,7 @@ def hostile(run, seconds=10, only=None, attempts=3, outstanding=16, writes_per_s
     """Attack a real cluster from outside in every way there is, and look whether an honest client notices.
 
     An honest client keeps a few operations outstanding (`synod bench`) before, during and after each attack of
-    `crates/hostile`, and must keep the share of its rate that the attack names. Another one writes slowly all the time,
+    `checks/hostile`, and must keep the share of its rate that the attack names. Another one writes slowly all the time,
     and what was acknowledged to it is read back in the end. An attack during which the rate was too low, and nothing
     else was wrong, is tried again, because other processes disturb it, too; as another client, because what replicas
     hold against a client outlasts the attempt."""

@@ -1,4 +1,4 @@
-"""Kubernetes' control plane, started by the commands of docs/KUBERNETES.md, while its store suffers faults."""
+"""Kubernetes' control plane, started by the commands of docs/etcd/kubernetes.md, while its store suffers faults."""
 
 import base64
 import hashlib
@@ -27,7 +27,7 @@ class ControlPlane(Manual):
     """The processes of the page, and clients that write and watch all the time."""
 
     def __init__(self, run: Run) -> None:
-        super().__init__(run, "KUBERNETES.md")
+        super().__init__(run, "etcd/kubernetes.md")
         self.environment["KUBECACHEDIR"] = f"{self.path}/kubectl"
         self.pods = 3  # As many as the page asks for.
         self.may_end: tuple[str, ...] = ()
@@ -192,7 +192,7 @@ def kubernetes(
 ) -> None:
     """Run Kubernetes' control plane and its storage tests on a cluster in which one replica lies.
 
-    The part `control-plane` follows docs/KUBERNETES.md with the programs in PATH, and kills replicas, the gateway and
+    The part `control-plane` follows docs/etcd/kubernetes.md with the programs in PATH, and kills replicas, the gateway and
     the API server while clients write and watch. The part `storage` needs Go. --quick leaves out that part and most
     faults."""
     if only not in (None, *PARTS):
@@ -202,7 +202,7 @@ def kubernetes(
     parts = [only] if only else PARTS[:1] if quick else PARTS
     if "control-plane" in parts:
         for program in PROGRAMS:
-            need(program, "docs/KUBERNETES.md says how to install it")
+            need(program, "docs/etcd/kubernetes.md says how to install it")
         need("openssl", "on Debian, `apt-get install openssl` installs it")
     tests = kubernetes_storage.install(run) if "storage" in parts else None
     rows = {}

@@ -45,7 +45,7 @@ def commands(text: str, heading: str) -> list[str]:
 
 def write_program(run: Run, program: str, version: str, outcome: str) -> None:
     """Tells the manual's table of programs what has passed."""
-    path = run.root / "docs/ETCD.md"
+    path = run.root / "docs/etcd/clients.md"
     row = re.compile(rf"(?m)^(\| \[{re.escape(program)}\]\S+) \|.*$")
     text, count = row.subn(lambda found: f"{found[1]} | {version} | {outcome} |", path.read_text(encoding="utf-8"))
     if count != 1:

@@ -1,4 +1,4 @@
-"""Two PostgreSQL nodes under Patroni, started by the commands of docs/PATRONI.md, while their gateways fail."""
+"""Two PostgreSQL nodes under Patroni, started by the commands of docs/etcd/patroni.md, while their gateways fail."""
 
 import contextlib
 import glob
@@ -75,7 +75,7 @@ class Databases(Manual):
     """The processes of the page, and the rows that were acknowledged."""
 
     def __init__(self, run: Run) -> None:
-        super().__init__(run, "PATRONI.md")
+        super().__init__(run, "etcd/patroni.md")
         if user := as_user():
             shutil.chown(self.path, user["user"], user["group"])
         self.relays: GatewayRelays | None = None
@@ -232,7 +232,7 @@ def versions() -> str:
         debian = sorted(glob.glob("/usr/lib/postgresql/*/bin"), reverse=True)
         os.environ["PATH"] = os.pathsep.join([*debian, os.environ["PATH"]])
     for program in ("initdb", "pg_controldata", "pg_rewind", "psql", "patroni", "patronictl", "openssl"):
-        need(program, "docs/PATRONI.md says how to install it")
+        need(program, "docs/etcd/patroni.md says how to install it")
     try:
         own = fetch("bash", "-c", "patroni --version", cwd="/", **as_user()).split()[-1]
     except CannotTry as error:
@@ -243,7 +243,7 @@ def versions() -> str:
 def patroni(run: Run, quick: bool = False, write: bool = False) -> None:
     """Run two PostgreSQL nodes under Patroni on three gateways, while one replica lies.
 
-    It follows docs/PATRONI.md with the programs in PATH. The primary has to stay while its gateway is cut off, frozen
+    It follows docs/etcd/patroni.md with the programs in PATH. The primary has to stay while its gateway is cut off, frozen
     or dead, and to be replaced when it dies, without the loss of a row. --quick only cuts off and fails over."""
     if quick and write:
         raise CannotTry("--write tells of the whole check, so it does not go with --quick")

@@ -3,31 +3,31 @@
 //! Each is the one that the decoder tests run over the committed corpus; there is nothing here that a test could not
 //! do without a fuzzer.
 
-#[path = "../../crates/kernel/tests/decoders/checker.rs"]
+#[path = "../../crates/library/kernel/tests/decoders/checker.rs"]
 mod checker;
-#[path = "../../crates/storage/tests/decoders/edits.rs"]
+#[path = "../../crates/library/storage/tests/decoders/edits.rs"]
 #[allow(dead_code, reason = "the fuzzer writes scripts without help")]
 mod edits;
-#[path = "../../crates/etcd/tests/decoders/check.rs"]
+#[path = "../../crates/server/etcd/tests/decoders/check.rs"]
 mod etcd;
-#[path = "../../crates/node/tests/decoders/frames.rs"]
+#[path = "../../crates/library/node/tests/decoders/frames.rs"]
 mod frames;
-#[path = "../../crates/kernel/tests/decoders/check.rs"]
+#[path = "../../crates/library/kernel/tests/decoders/check.rs"]
 #[allow(dead_code, reason = "batches and frames are in the corpus already")]
 mod kernel;
-#[path = "../../crates/kv/tests/decoders/check.rs"]
+#[path = "../../crates/server/kv/tests/decoders/check.rs"]
 mod kv;
-#[path = "../../crates/node/tests/decoders/check.rs"]
+#[path = "../../crates/library/node/tests/decoders/check.rs"]
 mod node;
-#[path = "../../crates/protocols/tests/decoders/check.rs"]
+#[path = "../../crates/library/protocols/tests/decoders/check.rs"]
 mod protocols;
-#[path = "../../crates/storage/tests/decoders/seals.rs"]
+#[path = "../../crates/library/storage/tests/decoders/seals.rs"]
 mod seals;
-#[path = "../../crates/state/tests/decoders/check.rs"]
+#[path = "../../crates/library/state/tests/decoders/check.rs"]
 mod state;
-#[path = "../../crates/storage/tests/decoders/check.rs"]
+#[path = "../../crates/library/storage/tests/decoders/check.rs"]
 mod storage;
-#[path = "../../crates/kernel/tests/decoders/verdict.rs"]
+#[path = "../../crates/library/kernel/tests/decoders/verdict.rs"]
 mod verdict;
 
 macro_rules! checks {

@@ -44,7 +44,7 @@ enum Task {
     Fmt,
     /// Run the linter; warnings are errors.
     Clippy,
-    /// Check the house rules of docs/STYLE.md that a machine can check.
+    /// Check the house rules of docs/contributing/style.md that a machine can check.
     Tidy,
     /// Run all tests.
     Test {

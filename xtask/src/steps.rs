@@ -57,7 +57,7 @@ const PYTHON_TESTS: &str = "if command -v python3 >/dev/null; then python3 -B -m
                             else echo 'there is no python3: the tests of checks/ are skipped'; fi";
 
 /// What puts a load on etcd, and the fuzz targets: workspaces of their own.
-const BENCH: &str = "--manifest-path bench/etcd/Cargo.toml";
+const BENCH: &str = "--manifest-path checks/etcd/peer/Cargo.toml";
 const FUZZ: &str = "--manifest-path fuzz/Cargo.toml";
 
 /// Builds the command as the tests did, by building one of them. `cargo build` would build its dependencies anew, with

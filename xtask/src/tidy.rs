@@ -1,4 +1,4 @@
-//! The house rules of docs/STYLE.md that the compiler, its lints and the formatter do not check.
+//! The house rules of docs/contributing/style.md that the compiler, its lints and the formatter do not check.
 //!
 //! Rules read text, so they need no code that compiles. Most are rows of a table; the rest are functions from all files
 //! to complaints.
@@ -62,7 +62,7 @@ const FORBIDDEN: [Forbidden; 8] = [
         sentence: "exists on one machine only; name a path inside the repository",
     },
     Forbidden {
-        files: r"^(crates|xtask)/.*\.rs$",
+        files: r"^(crates|xtask|checks/hostile)/.*\.rs$",
         except: TESTS_AND_EXAMPLES,
         text: r"^\s*#\[(tokio::)?tes[t]\b",
         sentence: "tests live in files of their own; move it to a sibling tests.rs",
@@ -80,7 +80,7 @@ const FORBIDDEN: [Forbidden; 8] = [
         sentence: "tests wait for events, not for time",
     },
     Forbidden {
-        files: r"^crates/(kernel|protocols|attacks|state|kv|etcd)/src/",
+        files: r"^crates/\w+/(kernel|protocols|attacks|state|kv|etcd)/src/",
         except: TESTS,
         text: r"extern crate st[d]",
         sentence: "this crate has no clock, no I/O, no threads and no randomness",
@@ -151,6 +151,7 @@ fn sources(files: &Files) -> Vec<Complaint> {
     let mut complaints = Vec::new();
     let is_ours =
         |path: &str, text: &str| !path.starts_with("fuzz/") && !text.starts_with("// This file is @generated");
+    let is_pure = regex(r"^crates/\w+/(kernel|protocols|attacks|state|kv|etcd)/src/lib\.rs$");
     for (path, text) in files.iter().filter(|(path, text)| path.ends_with(".rs") && is_ours(path, text)) {
         let mut complain = |line, sentence: &str| complaints.push((path.clone(), line, sentence.to_owned()));
         if !text.starts_with("//!") {
@@ -159,9 +160,7 @@ fn sources(files: &Files) -> Vec<Complaint> {
         if text.lines().count() > FILE_LINES_MAX {
             complain(FILE_LINES_MAX, "the file is longer than 600 lines; part it by what it is about");
         }
-        let is_pure =
-            ["kernel", "protocols", "attacks", "state", "kv", "etcd"].map(|name| format!("crates/{name}/src/lib.rs"));
-        if is_pure.contains(path) && !text.contains("no_std)]") {
+        if is_pure.is_match(path) && !text.contains("no_std)]") {
             complain(1, "has to be deterministic; add `#![cfg_attr(not(test), no_std)]`");
         }
     }

@@ -1,6 +1,6 @@
-//! The test vectors in docs/WIRE.md are what the code computes from the values given there.
+//! The test vectors in docs/reference/wire.md are what the code computes from the values given there.
 //!
-//! `crates/hostile` computes the same vectors with code that was written from the document alone.
+//! `checks/hostile` computes the same vectors with code that was written from the document alone.
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -17,7 +17,7 @@ use synod::node::status::{Messages, NodeStatus, PeerLink, Queues, Signatures, Sy
 use synod::protocols::pbft::PROTOCOL;
 use synod::state::{ReplyBody, Resolution};
 
-const DOCUMENT: &str = include_str!("../../../docs/WIRE.md");
+const DOCUMENT: &str = include_str!("../../../docs/reference/wire.md");
 
 /// The content of the only code block in the document with this language.
 fn block(language: &str) -> &'static str {
@@ -154,7 +154,7 @@ fn the_documented_vectors_are_those_of_the_code() {
     let expected = render(&computed());
     assert!(
         block("vectors") == expected,
-        "the format has changed: docs/WIRE.md has to say so, and to have\n{expected}"
+        "the format has changed: docs/reference/wire.md has to say so, and to have\n{expected}"
     );
 }
 

@@ -16,7 +16,7 @@ use syn::{Block, Signature};
 use super::patch::Patch;
 
 /// The crate that says which mutant is active. All others ask it.
-const KERNEL: &str = "crates/kernel/src/lib.rs";
+const KERNEL: &str = "crates/library/kernel/src/lib.rs";
 const SWITCH: &str = r#"
 extern crate self as synod_kernel;
 /// Which mutant is active in this process.

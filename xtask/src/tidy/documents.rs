@@ -36,24 +36,24 @@ pub(super) fn links(files: &Files) -> Vec<Complaint> {
     complaints
 }
 
-/// Comments cite papers as `[PBFT-OSDI99 §4.4]`, by keys that docs/papers.md lists.
+/// Comments cite papers as `[PBFT-OSDI99 §4.4]`, by keys that docs/auditing/papers.md lists.
 pub(super) fn citations(files: &Files) -> Vec<Complaint> {
     let citation = regex(r"//.*?\[([A-Z][A-Z0-9]+-[A-Z0-9-]+)( §[^\]]*)?\]([^(]|$)");
-    let papers = files.get("docs/papers.md").map_or("", String::as_str);
+    let papers = files.get("docs/auditing/papers.md").map_or("", String::as_str);
     let mut complaints = Vec::new();
     for (path, text) in files.iter().filter(|(path, _)| path.ends_with(".rs")) {
         for found in citation.captures_iter(text).filter(|found| !papers.contains(&format!("[{}]", &found[1]))) {
             let line = line_at(text, found.get(1).map_or(0, |key| key.start()));
-            complaints.push((path.clone(), line, format!("[{}] is not in docs/papers.md", &found[1])));
+            complaints.push((path.clone(), line, format!("[{}] is not in docs/auditing/papers.md", &found[1])));
         }
     }
     complaints
 }
 
-/// The last column of docs/faults.md names tests that exist: `file::test`, and `::test` for another one in the same
+/// The last column of docs/auditing/faults.md names tests that exist: `file::test`, and `::test` for another one in the same
 /// file. The first has ids, of which none of a family is left out.
 pub(super) fn faults(files: &Files) -> Vec<Complaint> {
-    const FAULTS: &str = "docs/faults.md";
+    const FAULTS: &str = "docs/auditing/faults.md";
     let (id, test) = (regex(r"^([A-Z])-(\d\d)$"), regex(r"^([\w/.-]*)::(\w+)$"));
     let mut families: BTreeMap<String, Vec<usize>> = BTreeMap::new();
     let mut complaints = Vec::new();

@@ -60,7 +60,7 @@ const LAYERS: [(&str, &[&str], &[&str]); 18] = [
         &[],
     ),
     ("synod", ANY, ANY),
-    // Written from docs/WIRE.md alone: what it shared with the product could be wrong in both.
+    // Written from docs/reference/wire.md alone: what it shared with the product could be wrong in both.
     ("synod-hostile", &[], &[]),
     ("xtask", &[], &[]),
 ];
@@ -75,10 +75,7 @@ pub(super) fn check(files: &Files) -> Vec<Complaint> {
             Ok(manifest) if path == "Cargo.toml" => workspace(&manifest, text).into_iter().for_each(complain),
             // A workspace of its own, which nothing of ours is built with.
             Ok(manifest) if manifest.contains_key("workspace") => {}
-            Ok(manifest) if path.starts_with("crates/") || path.starts_with("xtask/") => {
-                package(&manifest).into_iter().for_each(complain);
-            }
-            Ok(_) => {}
+            Ok(manifest) => package(&manifest).into_iter().for_each(complain),
             Err(error) => complain(error.to_string()),
         }
     }

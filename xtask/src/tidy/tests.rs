@@ -7,9 +7,9 @@ const MANIFEST: &str = "[lints]\nworkspace = true\n[package]\nname = ";
 /// What is said about these files, beside some that are good.
 fn complaints(files: &[(&str, &str)]) -> Vec<Complaint> {
     let good = [
-        ("docs/papers.md", "### [PBFT-OSDI99]\n"),
-        ("crates/kv/tests/a.rs", "//! Tests.\n#[test]\nfn it_works() {}\n"),
-        ("crates/kv/tests/main.rs", "//! All tests.\nmod a;\n"),
+        ("docs/auditing/papers.md", "### [PBFT-OSDI99]\n"),
+        ("crates/server/kv/tests/a.rs", "//! Tests.\n#[test]\nfn it_works() {}\n"),
+        ("crates/server/kv/tests/main.rs", "//! All tests.\nmod a;\n"),
     ];
     check(&good.iter().chain(files).map(|(path, text)| ((*path).to_owned(), (*text).to_owned())).collect::<Files>())
 }
@@ -19,23 +19,23 @@ fn each_rule_finds_what_it_is_there_for() {
     let (wide, long) = (format!("//! A.\n// {}\n", "x".repeat(118)), "//! A.\n".repeat(601));
     let arrow = format!("{MANIFEST}\"synod-kv\"\n[dependencies]\nsynod-node.workspace = true\nblake3 = \"1\"\n");
     let cases = [
-        ("crates/kv/src/wide.rs", wide.as_str(), "120 columns"),
-        ("crates/kv/src/long.rs", &long, "600 lines"),
-        ("crates/kv/src/silent.rs", "fn a() {}\n", "start with `//!`"),
-        ("crates/kv/src/unfinished.rs", concat!("//! A.\n// TO", "DO: more\n"), "unfinished"),
-        ("crates/kv/src/later.rs", concat!("//! Good for", " now.\n"), "without saying when"),
-        ("crates/kv/src/inline.rs", "//! A.\n    #[test]\n", "files of their own"),
-        ("crates/kv/src/module.rs", "//! A.\nmod tests {\n", "files of their own"),
-        ("crates/kv/src/sleepy/tests.rs", concat!("//! A.\n    thread::sle", "ep(second);\n"), "wait for events"),
-        ("crates/kv/src/lib.rs", "//! A.\n", "no_std"),
-        ("crates/kv/tests/lost.rs", "//! Tests.\n", "add `mod lost;`"),
-        ("crates/kv/src/cites.rs", concat!("//! [NOBODY", "-99 §1]\n"), "not in docs/papers.md"),
-        ("crates/kv/Cargo.toml", &arrow, "synod-kv may not depend on synod-node"),
+        ("crates/server/kv/src/wide.rs", wide.as_str(), "120 columns"),
+        ("crates/server/kv/src/long.rs", &long, "600 lines"),
+        ("crates/server/kv/src/silent.rs", "fn a() {}\n", "start with `//!`"),
+        ("crates/server/kv/src/unfinished.rs", concat!("//! A.\n// TO", "DO: more\n"), "unfinished"),
+        ("crates/server/kv/src/later.rs", concat!("//! Good for", " now.\n"), "without saying when"),
+        ("crates/server/kv/src/inline.rs", "//! A.\n    #[test]\n", "files of their own"),
+        ("crates/server/kv/src/module.rs", "//! A.\nmod tests {\n", "files of their own"),
+        ("crates/server/kv/src/sleepy/tests.rs", concat!("//! A.\n    thread::sle", "ep(second);\n"), "wait for events"),
+        ("crates/server/kv/src/lib.rs", "//! A.\n", "no_std"),
+        ("crates/server/kv/tests/lost.rs", "//! Tests.\n", "add `mod lost;`"),
+        ("crates/server/kv/src/cites.rs", concat!("//! [NOBODY", "-99 §1]\n"), "not in docs/auditing/papers.md"),
+        ("crates/server/kv/Cargo.toml", &arrow, "synod-kv may not depend on synod-node"),
         ("crates/new/Cargo.toml", "[package]\nname = \"new\"\n", "LAYERS"),
         ("Cargo.toml", "[workspace.lints.rust]\nunsafe_code = \"warn\"\n[workspace.dependencies]\n", "not forbidden"),
         ("docs/foreign.md", concat!("see /wo", "rk/a\n"), "one machine"),
         ("docs/a.md", "[a](../b.md)", "`../b.md` leads nowhere"),
-        ("docs/faults.md", "| C-02 | a | b | kv/tests/a.rs::it_fails |\n", "no test it_fails"),
+        ("docs/auditing/faults.md", "| C-02 | a | b | server/kv/tests/a.rs::it_fails |\n", "no test it_fails"),
     ];
     let said = complaints(&cases.map(|(path, text, _)| (path, text)));
     for (path, _, expected) in cases {
@@ -51,11 +51,11 @@ fn what_is_written_as_it_should_be_is_good() {
     let links = "[a](papers.md#x \"title\") [b](https://example.org) `[c](d)`\n```\n[e](f)\n```\n[g](../crates)";
     let down = "[dependencies]\nsynod-kernel.workspace = true\n[dev-dependencies]\nsynod.workspace = true\n";
     let files = [
-        ("crates/kv/Cargo.toml", &*format!("{MANIFEST}\"synod-kv\"\n{down}")),
-        ("crates/kv/src/a.rs", "//! [PBFT-OSDI99 §4.4]\n#[cfg(test)]\nmod tests;\n"),
-        ("crates/kv/src/b/tests.rs", "//! B.\nthread::sleep(second); // sleep: the kernel reports nothing\n"),
+        ("crates/server/kv/Cargo.toml", &*format!("{MANIFEST}\"synod-kv\"\n{down}")),
+        ("crates/server/kv/src/a.rs", "//! [PBFT-OSDI99 §4.4]\n#[cfg(test)]\nmod tests;\n"),
+        ("crates/server/kv/src/b/tests.rs", "//! B.\nthread::sleep(second); // sleep: the kernel reports nothing\n"),
         ("docs/a.md", links),
-        ("docs/faults.md", "| C-01 | a | b | kv/tests/a.rs::it_works, ::it_works |\n| C-02 | a | waits | |\n"),
+        ("docs/auditing/faults.md", "| C-01 | a | b | server/kv/tests/a.rs::it_works, ::it_works |\n| C-02 | a | waits | |\n"),
     ];
     assert_eq!(complaints(&files), []);
 }

@@ -34,7 +34,7 @@ Examples:
 
 Other programs on the machine change the numbers: stop them, and measure more than once.
 cpu is the processor time, user and system, of all replicas and of this command; replicas report their own.
-docs/PERFORMANCE.md tells what to measure, and how.")]
+docs/reference/performance.md tells what to measure, and how.")]
 pub(crate) struct Bench {
     /// The client's folder
     #[arg(long, default_value = "cluster/client")]

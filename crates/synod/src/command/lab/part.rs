@@ -85,5 +85,5 @@ fn rest(part: &Part, broken: &Finding, paint: Paint) -> String {
     let model = broken.model(lesson.design.size);
     let without = format!("Without {} (lesson `{}`): {model}.\n\n", part.without, lesson.id);
     let text = fitted(&without, columns()) + &told(broken, paint) + &exercise(part.question, part.command);
-    text + &format!("\nTo direct the replicas yourself, change this script:\n    crates/lab/scripts/{}\n", part.script)
+    text + &format!("\nTo direct the replicas yourself, change this script:\n    crates/laboratory/lab/scripts/{}\n", part.script)
 }

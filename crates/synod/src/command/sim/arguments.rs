@@ -121,12 +121,12 @@ pub(super) struct Replay {
 ///
 /// A script defines the replicas, the clients' requests, which messages are delivered, delayed or lost, which timers
 /// expire, and which replicas crash. The expected events are written below each command, and the run must produce the
-/// same ones; where none are written yet, any are accepted. docs/SIMULATOR.md lists the commands, and
-/// crates/lab/scripts has examples that explain the protocol.
+/// same ones; where none are written yet, any are accepted. docs/learning/simulator.md lists the commands, and
+/// crates/laboratory/lab/scripts has examples that explain the protocol.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Example:
-  synod sim script crates/lab/scripts/pbft/equivocating_primary.txt
+  synod sim script crates/laboratory/lab/scripts/pbft/equivocating_primary.txt
 
 Exit codes:
   0   the events are the ones written in the script
@@ -179,7 +179,7 @@ pub(super) struct Merge {
     /// End with code 2 if some expected event never happened in any run
     #[arg(long)]
     pub(super) complete: bool,
-    /// Also list the known faults of a document like docs/faults.md, with what caused each in this campaign
+    /// Also list the known faults of a document like docs/auditing/faults.md, with what caused each in this campaign
     #[arg(long, value_name = "FILE", conflicts_with = "json")]
     pub(super) coverage: Option<PathBuf>,
     /// Also list how often each event happened and each rule of the protocol was applied

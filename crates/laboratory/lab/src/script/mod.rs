@@ -1,0 +1,260 @@
+//! Scripts: runs that their authors direct event by event, for people to read. A script consists of comments, commands,
+//! and below each group of commands the transcript, which the run has to reproduce line by line.
+//!
+//! ```text
+//! # One replica proposes, the others vote. [PBFT-OSDI99 §4.2]
+//!
+//! cluster pbft
+//! c0 put x = 1
+//! run
+//! ----
+//! c0          to r0     Request c0.1.1: put x = 1
+//! ...
+//! ```
+//!
+//! A script is another scheduler of the simulated world: it decides what happens next, where a seed would. It knows
+//! messages and timers only by the names that they print, and no protocol. [`Script::parse`] does not trust its input.
+//! docs/learning/simulator.md describes all commands.
+
+mod command;
+mod error;
+mod player;
+mod subject;
+
+pub use error::{Problem, ScriptError};
+
+use crate::setup::Setup;
+use crate::verdict::Verdict;
+use command::Command;
+use std::collections::BTreeSet;
+use synod_kernel::ReplicaId;
+use synod_sim::Rule;
+use synod_sim::transcript::BROKEN;
+
+/// PBFT without faults, as a script.
+pub const NORMAL_CASE: &str = include_str!("../../scripts/pbft/normal_case.txt");
+/// A view change of PBFT.
+pub const VIEW_CHANGE: &str = include_str!("../../scripts/pbft/prepared_batch_survives.txt");
+/// Checkpoints of PBFT, and a replica that fetches one.
+pub const CHECKPOINT: &str = include_str!("../../scripts/pbft/checkpoint_and_catch_up.txt");
+
+/// The line between commands and their transcript.
+const RULE: &str = "----";
+/// Bytes of a script, at most.
+pub const BYTES_MAX: usize = 1 << 20;
+
+/// A parsed script.
+#[derive(Clone, Debug)]
+pub struct Script {
+    setup: Setup,
+    scenes: Vec<Scene>,
+}
+
+/// A group of commands, and the expected transcript.
+#[derive(Clone, Debug, Default)]
+struct Scene {
+    /// The lines as they were written, including comments.
+    source: Vec<String>,
+    commands: Vec<(usize, Command)>,
+    /// The first line of the expected transcript, if there is one.
+    begins: Option<usize>,
+    expected: Vec<String>,
+}
+
+/// The result of a script.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Performance {
+    /// The transcript of each scene.
+    scenes: Vec<Vec<String>>,
+    /// The same with messages as the code prints them, as scripts of older versions have it.
+    of_code: Vec<Vec<String>>,
+    /// The state at the end.
+    pub ending: Ending,
+}
+
+impl Performance {
+    /// The transcript, line by line.
+    pub fn lines(&self) -> impl Iterator<Item = &str> {
+        self.scenes.iter().flatten().map(String::as_str)
+    }
+}
+
+/// The state at the end of a script.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Ending {
+    /// The rules that were broken.
+    pub broken: BTreeSet<Rule>,
+    /// The replicas that honest replicas can prove to be faulty.
+    pub accused: BTreeSet<ReplicaId>,
+    /// Whether `judge` was the last command that did something, so that unfinished requests count.
+    pub is_checked: bool,
+}
+
+impl Ending {
+    /// The verdict, if it is known: a broken promise is final at any time, but only the command `judge` can tell that
+    /// everything is finished.
+    pub fn verdict(&self) -> Option<Verdict> {
+        let verdict = Verdict::of(self.broken.iter().copied(), &self.accused);
+        (self.is_checked || verdict == Verdict::Violated).then_some(verdict)
+    }
+}
+
+/// The first line that differs from the expected transcript.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("line {line}: `{}` was expected, and `{}` came", shown(.expected), shown(.found))]
+pub struct Difference {
+    /// The number of the line in the script, from 1.
+    pub line: usize,
+    /// The expected line; none if the transcript should have ended.
+    pub expected: Option<String>,
+    /// The actual line; none if the transcript has ended.
+    pub found: Option<String>,
+}
+
+fn shown(line: &Option<String>) -> &str {
+    line.as_deref().unwrap_or("nothing more")
+}
+
+impl Script {
+    /// Parses a script.
+    ///
+    /// # Errors
+    /// The first line that is wrong, with a suggestion.
+    pub fn parse(text: &str) -> Result<Self, ScriptError> {
+        if text.len() > BYTES_MAX {
+            return Err(ScriptError { line: 1, problem: Problem::TooLarge(text.len()) });
+        }
+        let (mut scenes, mut scene, mut setup) = (Vec::new(), Scene::default(), None);
+        for (index, line) in text.lines().enumerate() {
+            let number = index + 1;
+            let at = |problem| ScriptError { line: number, problem };
+            match (scene.begins, line.trim_end()) {
+                (Some(_), "") => scenes.push(std::mem::take(&mut scene)),
+                (Some(_), output) => scene.expected.push(output.to_owned()),
+                (None, RULE) => scene.begins = Some(number + 1),
+                (None, source) => {
+                    scene.source.push(source.to_owned());
+                    let said = source.trim_start();
+                    if said.is_empty() || said.starts_with('#') {
+                        continue;
+                    }
+                    match &setup {
+                        None => setup = Some(command::cluster(said).map_err(at)?),
+                        Some(setup) => scene.commands.push((number, Command::parse(said, setup).map_err(at)?)),
+                    }
+                }
+            }
+        }
+        scenes.push(scene);
+        let setup = setup.ok_or(ScriptError { line: text.lines().count().max(1), problem: Problem::NoCluster })?;
+        Ok(Self { setup, scenes })
+    }
+
+    /// Performs the script.
+    ///
+    /// # Errors
+    /// The line that cannot be performed, and why.
+    pub fn play(&self) -> Result<Performance, ScriptError> {
+        let scenes = self.scenes.iter().map(|scene| scene.commands.clone()).collect();
+        player::play(&self.setup, player::Scenes(scenes))
+    }
+
+    /// The cluster of the script.
+    pub fn setup(&self) -> &Setup {
+        &self.setup
+    }
+
+    /// The first difference from the expected transcript. A scene without one may have any transcript, and a transcript
+    /// of an older version is compared in its own form.
+    pub fn difference(&self, performance: &Performance) -> Option<Difference> {
+        let scenes = self.scenes.iter().zip(performance.scenes.iter().zip(&performance.of_code));
+        let differs = |(scene, (found, of_code)): (&Scene, (&Vec<String>, &Vec<String>))| {
+            scene.difference(found).filter(|_| scene.difference(of_code).is_some())
+        };
+        scenes.filter_map(differs).next()
+    }
+
+    /// Whether the text ends in the middle of the last transcript.
+    pub fn is_cut_short(&self, performance: &Performance) -> bool {
+        self.ends_within(&performance.scenes) || self.ends_within(&performance.of_code)
+    }
+
+    fn ends_within(&self, scenes: &[Vec<String>]) -> bool {
+        let mut scenes = self.scenes.iter().zip(scenes).rev();
+        let Some((last, found)) = scenes.find(|(scene, _)| scene.begins.is_some() || !scene.commands.is_empty()) else {
+            return false;
+        };
+        let Some((end, whole)) = last.expected.split_last() else { return last.begins.is_some() && !found.is_empty() };
+        let is_begun = found.get(whole.len()).is_some_and(|line| line.starts_with(end));
+        last.expected != *found && found.starts_with(whole) && is_begun
+    }
+
+    /// The script with its actual transcript in place of the expected one.
+    pub fn with(&self, performance: &Performance) -> String {
+        let mut text = String::new();
+        for (scene, found) in self.scenes.iter().zip(&performance.scenes) {
+            scene.source.iter().for_each(|line| text += &format!("{line}\n"));
+            if !scene.commands.is_empty() || scene.begins.is_some() {
+                text += &format!("{RULE}\n");
+                found.iter().for_each(|line| text += &format!("{line}\n"));
+                text.push('\n');
+            }
+        }
+        text.truncate(text.trim_end().len());
+        text + "\n"
+    }
+
+    /// The transcript as a story: each comment becomes a paragraph on one line, and commands are left out.
+    pub fn told(&self, performance: &Performance) -> String {
+        let mut text = String::new();
+        for (scene, found) in self.scenes.iter().zip(&performance.scenes) {
+            let comments = scene.source.iter().filter_map(|line| line.trim_start().strip_prefix('#'));
+            let comments: Vec<&str> = comments.map(str::trim).collect();
+            if !comments.is_empty() {
+                text += &(comments.join(" ") + "\n\n");
+            }
+            found.iter().for_each(|line| text += &format!("{line}\n"));
+            text += if found.is_empty() { "" } else { "\n" };
+        }
+        text
+    }
+
+    /// Like [`with`](Self::with), for writing the script back to its file.
+    ///
+    /// # Errors
+    /// If other rules are broken than in the expected transcript: such a change has to be made by hand.
+    pub fn rewritten(&self, performance: &Performance) -> Result<String, Difference> {
+        let mut scenes = self.scenes.iter().zip(&performance.scenes);
+        scenes.try_for_each(|(scene, found)| scene.check_verdict(found)).map(|()| self.with(performance))
+    }
+}
+
+impl Scene {
+    fn difference(&self, found: &[String]) -> Option<Difference> {
+        let begins = self.begins?;
+        let longer = self.expected.len().max(found.len());
+        let place = (0..longer).find(|&place| self.expected.get(place) != found.get(place))?;
+        Some(Difference {
+            line: begins + place,
+            expected: self.expected.get(place).cloned(),
+            found: found.get(place).cloned(),
+        })
+    }
+
+    /// Compares which rules are broken, unless there is no expected transcript yet.
+    fn check_verdict(&self, found: &[String]) -> Result<(), Difference> {
+        let broken = |lines: &[String]| -> Vec<String> {
+            let lines = lines.iter().filter_map(|line| line.split_once(BROKEN));
+            lines.map(|(_, rule)| rule.split(':').next().unwrap_or_default().to_owned()).collect()
+        };
+        if self.expected.is_empty() || broken(&self.expected) == broken(found) {
+            return Ok(());
+        }
+        let first = |lines: &[String]| lines.iter().find(|line| line.contains(BROKEN)).cloned();
+        let line = self.begins.unwrap_or_default();
+        Err(Difference { line, expected: first(&self.expected), found: first(found) })
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,39 @@
+//! How much memory a replica of this protocol keeps, at worst.
+//!
+//! The parts are the bounds that the other modules state; docs/reference/limits.md explains them.
+
+use super::message::{CHUNK_MAX, WINDOWS};
+use crate::clients::{ANSWERED_BYTES, waiting_bytes_max};
+use crate::config::HISTORY_BYTES;
+use synod_kernel::Membership;
+use synod_kernel::descriptor::Parameters;
+use synod_kernel::request::{MAX_BATCH_REQUESTS, MAX_REQUEST_SIZE, REQUEST_MEMORY};
+
+/// The smallest request, in bytes: one operation of none.
+const REQUEST_MIN: usize = 122;
+/// Values that one place can have: what was accepted, and what is chosen.
+const OF_PLACE: usize = 2;
+/// Bytes of something that was reported as accepted, and perhaps asked for, in memory, about.
+const REPORT_BYTES: usize = 128;
+
+/// Bytes, at most, in a cluster of these members: requests that wait, answers that were given, values within two
+/// windows, what promises tell of and the values that were fetched because of it, pieces of state, and what is kept for
+/// replicas that lag.
+pub fn memory_max(parameters: &Parameters, members: &Membership) -> u64 {
+    let replicas = usize::from(members.size());
+    let window = usize::try_from(parameters.window).unwrap_or(usize::MAX);
+    let batch =
+        (parameters.batch_bytes as usize + MAX_BATCH_REQUESTS * REQUEST_MEMORY).max(MAX_REQUEST_SIZE + REQUEST_MEMORY);
+    let places = WINDOWS * window;
+    // A candidate fetches what the promises of others tell of.
+    let values = (places * (OF_PLACE + replicas - 1)).saturating_mul(batch);
+    let promises = (replicas + 1) * places * REPORT_BYTES;
+    // One that is read for each peer, and one that came.
+    let pieces = (replicas + 1) * CHUNK_MAX;
+    let history = HISTORY_BYTES + HISTORY_BYTES / REQUEST_MIN * REQUEST_MEMORY;
+    let parts = [waiting_bytes_max(replicas), ANSWERED_BYTES, values, promises, pieces, history];
+    parts.into_iter().fold(0_u64, |sum, part| sum.saturating_add(part as u64))
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,188 @@
+//! Runs the fuzz targets as a test: every file of the committed corpora, and random changes to each.
+
+#[path = "decoders/check.rs"]
+mod check;
+#[path = "../../../library/kernel/tests/decoders/harness.rs"]
+mod harness;
+#[path = "../../../library/kernel/tests/decoders/mutation.rs"]
+mod mutation;
+#[path = "../../../library/kernel/tests/decoders/verdict.rs"]
+mod verdict;
+
+use bytes::Bytes;
+use harness::{Decoder, Files, patched, with_damage};
+use synod_etcd::{
+    Alarm, AlarmKind, AlarmRequest, AnnouncedGateway, Announcement, Answer, AuthRequest, AuthResponse, AuthRevision,
+    Caller, Compare, CompareResult, CompareTarget, DeleteRangeRequest, DeleteRangeResponse, Error, Event, EventKind,
+    EventsRequest, EventsResponse, GatewayRequest, HashRequest, HashResponse, KeyRange, KeyValue, LeaseId, LeaseStatus,
+    Operation, Permission, PermissionKind, Place, PutRequest, PutResponse, RangeRequest, RangeResponse, Renewal,
+    Request, RequestOp, ResponseOp, Revision, Seconds, SortOrder, SortTarget, TxnRequest, TxnResponse, Version, Vote,
+};
+use synod_kernel::{ClientId, Encode};
+
+const OPERATION: Decoder =
+    Decoder { target: "etcd_operation", check: check::operation, written: operations, rounds: 200 };
+const ANSWER: Decoder = Decoder { target: "etcd_answer", check: check::answer, written: answers, rounds: 500 };
+
+fn honest<T: Encode>(samples: Vec<(&'static str, T)>) -> Files {
+    samples.into_iter().flat_map(|(name, value)| with_damage(name, &value.to_bytes())).collect()
+}
+
+fn text(text: &'static str) -> Bytes {
+    Bytes::from_static(text.as_bytes())
+}
+
+fn range() -> KeyRange {
+    KeyRange { key: text("a"), range_end: text("b") }
+}
+
+fn operations() -> Files {
+    let put = PutRequest { key: text("ab"), value: text("value"), lease: LeaseId::new(7), ..PutRequest::default() };
+    let read = RangeRequest { range: range(), limit: 1, revision: Revision::new(4), ..RangeRequest::default() };
+    let sorted = RangeRequest {
+        sort_order: SortOrder::Descend,
+        sort_target: SortTarget::Mod,
+        max_mod_revision: Revision::new(5),
+        ..read.clone()
+    };
+    let deletion = DeleteRangeRequest { range: KeyRange::one(text("a")), prev_kv: true };
+    let condition = |result, target| Compare { range: range(), result, target };
+    let compare = vec![
+        condition(CompareResult::Equal, CompareTarget::Version(Version::new(1))),
+        condition(CompareResult::Greater, CompareTarget::Create(Revision::new(0))),
+        condition(CompareResult::Less, CompareTarget::Mod(Revision::new(9))),
+        condition(CompareResult::NotEqual, CompareTarget::Value(text("x"))),
+        condition(CompareResult::Equal, CompareTarget::Lease(LeaseId::new(7))),
+    ];
+    let inner = TxnRequest { success: vec![RequestOp::DeleteRange(deletion.clone())], ..TxnRequest::default() };
+    let success = vec![RequestOp::Put(put.clone()), RequestOp::Range(read.clone()), RequestOp::Txn(inner)];
+    let txn = TxnRequest { compare, success, failure: vec![RequestOp::Range(sorted.clone())] };
+    let (id, renewal) = (LeaseId::new(7), Renewal::new(1));
+    let events = EventsRequest { range: range(), from: Place::first(Revision::new(3)), prev_kv: true };
+    let hash = HashRequest { revision: Revision::new(5), from: Place::first(Revision::new(3)), hash: 7 };
+    let mut files = honest(vec![
+        ("range", Operation::Range(read)),
+        ("sorted-range", Operation::Range(sorted)),
+        ("put", Operation::Put(put.clone())),
+        ("delete-range", Operation::DeleteRange(deletion)),
+        ("txn", Operation::Txn(txn)),
+        ("compact", Operation::Compact { revision: Revision::new(5) }),
+        ("lease-grant", Operation::LeaseGrant { id: LeaseId::NONE, ttl: Seconds::new(60) }),
+        ("lease-revoke", Operation::LeaseRevoke { id }),
+        ("lease-renew", Operation::LeaseRenew { ids: vec![id, LeaseId::new(8)] }),
+        ("lease-time-to-live", Operation::LeaseTimeToLive { id, keys: true }),
+        ("leases", Operation::Leases { after: Renewal::new(0) }),
+        ("lease-expired", Operation::LeaseExpired { id, renewal }),
+        ("events", Operation::Events(events)),
+        ("status", Operation::Status),
+        ("hash", Operation::Hash(hash)),
+        ("lease-keys", Operation::LeaseKeys { id, after: text("a") }),
+        ("sweep", Operation::Sweep),
+        ("announce", Operation::Gateways(GatewayRequest::Announce(announcement()))),
+        ("alarm", Operation::Alarm(AlarmRequest::Raise(Alarm { kind: AlarmKind::Corrupt, member: 7 }))),
+    ]);
+    let (name, role, login) = ("ann".to_owned(), "r".to_owned(), Some(AuthRevision::new(3)));
+    let for_caller = |caller| Request { caller: Some(caller), operation: Operation::Put(put.clone()) };
+    let permission = Permission { kind: PermissionKind::Write, range: range() };
+    files.extend(honest(vec![
+        ("for-user", for_caller(Caller::User { name: name.clone(), login })),
+        ("for-anonymous", for_caller(Caller::Anonymous)),
+        ("auth-enable", Operation::Auth(AuthRequest::Enable).into()),
+        ("auth-user-add", Operation::Auth(AuthRequest::UserAdd { name, password: Some(text("hash")) }).into()),
+        ("auth-role-grant", Operation::Auth(AuthRequest::RoleGrantPermission { role, permission }).into()),
+    ]));
+    let empty = TxnRequest { success: vec![RequestOp::Empty], ..TxnRequest::default() };
+    files.extend([
+        ("malformed-empty-key".to_owned(), Operation::Put(PutRequest::default()).to_bytes()),
+        ("malformed-empty-operation".to_owned(), Operation::Txn(empty).to_bytes()),
+        ("malformed-nesting".to_owned(), [&[19][..], &[0, 0, 0, 0, 1, 0, 0, 0, 4].repeat(40)].concat()),
+        ("malformed-tag".to_owned(), patched(&Operation::Put(put).to_bytes(), 0, &[29])),
+    ]);
+    files
+}
+
+fn announcement() -> Announcement {
+    Announcement { id: 5, about: text("about"), hold: Some(Revision::new(2)) }
+}
+
+fn answers() -> Files {
+    let (revision, id) = (Revision::new(9), LeaseId::new(7));
+    let kv = KeyValue {
+        key: text("k"),
+        create_revision: Revision::new(2),
+        mod_revision: Revision::new(5),
+        version: Version::new(3),
+        value: text("value"),
+        lease: id,
+    };
+    let read = RangeResponse { revision, kvs: vec![kv.clone(); 2], more: true, count: 5, next: Some(text("z")) };
+    let put = PutResponse { revision, prev_kv: Some(kv.clone()) };
+    let deletion = DeleteRangeResponse { revision, deleted: 1, prev_kvs: vec![kv.clone()] };
+    let inner = ResponseOp::Txn(TxnResponse::default());
+    let responses = vec![
+        ResponseOp::Range(read.clone()),
+        ResponseOp::Put(put.clone()),
+        ResponseOp::DeleteRange(deletion.clone()),
+        inner,
+    ];
+    let lease = LeaseStatus { id, ttl: Seconds::new(60), renewal: Renewal::new(3) };
+    let event = Event { kind: EventKind::Put, kv: kv.clone(), prev_kv: Some(kv) };
+    let deleted = Event { kind: EventKind::Delete, prev_kv: None, ..event.clone() };
+    let events = EventsResponse { revision, events: vec![event, deleted], next: Place::first(revision) };
+    let compact_revision = Revision::new(-1);
+    let next = Some(Place::first(revision));
+    let hash = HashResponse { revision, hash_revision: revision, compact_revision, hash: 7, next };
+    let gateway = AnnouncedGateway { client: ClientId::new([7; 32]), count: 2, announcement: announcement() };
+    let auth = |response| Answer::Auth { revision, response };
+    let permission = Permission { kind: PermissionKind::ReadWrite, range: range() };
+    let mut files = honest(vec![
+        ("auth-names", auth(AuthResponse::Names(vec!["ann".to_owned(), "bob".to_owned()]))),
+        ("auth-permissions", auth(AuthResponse::Permissions(vec![permission]))),
+        ("refused", Answer::Refused(Error::NoSpace)),
+        ("range", Answer::Range(read.clone())),
+        ("put", Answer::Put(put)),
+        ("delete-range", Answer::DeleteRange(deletion)),
+        ("txn", Answer::Txn(TxnResponse { revision, succeeded: true, responses })),
+        ("compact", Answer::Compact { revision }),
+        ("lease-grant", Answer::LeaseGrant { revision, id, ttl: Seconds::new(60) }),
+        ("lease-revoke", Answer::LeaseRevoke { revision }),
+        ("lease-renew", Answer::LeaseRenew { revision, leases: vec![lease] }),
+        ("lease-time-to-live", Answer::LeaseTimeToLive { revision, lease: Some(lease), keys: vec![text("k")] }),
+        ("leases", Answer::Leases { revision, leases: vec![lease; 2], more: false }),
+        ("lease-expired", Answer::LeaseExpired { revision, vote: Vote::Ended }),
+        ("events", Answer::Events(events)),
+        ("events-compacted", Answer::EventsCompacted { revision, compact_revision }),
+        ("status", Answer::Status { revision, compact_revision, bytes: 1000, quota: 2000, unswept: 0 }),
+        ("hash", Answer::Hash(hash)),
+        ("level", Answer::Level(synod_etcd::Level::REPLICAS_RESTRICTED)),
+        ("lease-keys", Answer::LeaseKeys { revision, keys: vec![text("k")], more: true }),
+        ("sweep", Answer::Sweep { revision, end: compact_revision, next: Place::first(revision) }),
+        ("gateways", Answer::Gateways { revision, gateways: vec![gateway] }),
+        ("alarms", Answer::Alarms { revision, alarms: vec![Alarm { kind: AlarmKind::NoSpace, member: 7 }] }),
+    ]);
+    files.extend([
+        ("malformed-tag".to_owned(), vec![31]),
+        ("malformed-count".to_owned(), patched(&Answer::Range(read).to_bytes(), 9, &200_000_u32.to_le_bytes())),
+        (
+            "malformed-nesting".to_owned(),
+            [&[19][..], &[[0; 9].as_slice(), &[1, 0, 0, 0, 4]].concat().repeat(40)].concat(),
+        ),
+    ]);
+    files
+}
+
+#[test]
+fn operations_are_refused_or_canonical_and_always_answered() {
+    OPERATION.test();
+}
+
+#[test]
+fn answers_are_refused_or_canonical() {
+    ANSWER.test();
+}
+
+#[test]
+#[ignore = "writes the corpora: run it after a change of a format, and look at what has changed"]
+fn write_the_corpora() {
+    [OPERATION, ANSWER].iter().for_each(Decoder::write);
+}
