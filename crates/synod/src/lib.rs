@@ -21,7 +21,6 @@ mod client;
 mod collections;
 mod error;
 mod replica;
-mod run;
 mod service;
 #[cfg(feature = "testing")]
 pub mod testing;
@@ -31,13 +30,13 @@ pub use client::{CallError, Client};
 pub use collections::{Counter, Item, Key, Map, OwnedKey};
 pub use error::Error;
 pub use replica::{Replica, create_cluster};
-pub use run::run_state_machine;
 pub use service::{Context, Failure, Service};
 pub use synod_kernel as kernel;
 #[cfg(feature = "command")]
 pub use synod_kv as kv;
 pub use synod_node as node;
 pub use synod_node::genesis::DevCluster;
+pub use synod_replica::run_state_machine;
 pub use synod_state as state;
 pub use synod_state::Space;
 pub use synod_storage as storage;

@@ -16,11 +16,10 @@
 //! ```
 
 mod cluster;
-mod role;
 mod simulation;
 mod subject;
 
 pub use cluster::Cluster;
-pub use role::{Role, run_role, run_role_knowing};
 pub use simulation::Simulation;
 pub use subject::Random;
+pub use synod_liars::{Role, run_role, run_role_knowing};

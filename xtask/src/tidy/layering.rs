@@ -13,7 +13,7 @@ const ANY: &[&str] = &["*"];
 const WORLD: &[&str] = &["synod-sim", "synod-state", "synod-kv", "synod-storage"];
 
 /// From the bottom up: a crate, the crates of ours that it may use, and those that its tests may use besides.
-const LAYERS: [(&str, &[&str], &[&str]); 18] = [
+const LAYERS: [(&str, &[&str], &[&str]); 23] = [
     ("synod-kernel", &[], ANY),
     ("synod-protocols", &["synod-kernel"], WORLD),
     ("synod-attacks", &["synod-kernel", "synod-protocols"], WORLD),
@@ -59,6 +59,32 @@ const LAYERS: [(&str, &[&str], &[&str]); 18] = [
         ],
         &[],
     ),
+    // Where protocols and the node meet.
+    ("synod-replica", &["synod-kernel", "synod-protocols", "synod-state", "synod-node"], &[]),
+    ("synod-stores", &["synod-kernel", "synod-state", "synod-kv", "synod-etcd", "synod-node", "synod-terminal"], &[]),
+    // The lean program: nothing of the laboratory, neither here nor in the crates that it names.
+    (
+        "synod-server",
+        &[
+            "synod-kernel",
+            "synod-state",
+            "synod-storage",
+            "synod-node",
+            "synod-replica",
+            "synod-kv",
+            "synod-etcd",
+            "synod-stores",
+            "synod-gateway",
+            "synod-terminal",
+        ],
+        &[],
+    ),
+    (
+        "synod-liars",
+        &["synod-kernel", "synod-protocols", "synod-attacks", "synod-state", "synod-node", "synod-replica"],
+        &[],
+    ),
+    ("synod-lab-commands", ANY, ANY),
     ("synod", ANY, ANY),
     // Written from docs/reference/wire.md alone: what it shared with the product could be wrong in both.
     ("synod-hostile", &[], &[]),

@@ -26,7 +26,11 @@ fn each_rule_finds_what_it_is_there_for() {
         ("crates/server/kv/src/later.rs", concat!("//! Good for", " now.\n"), "without saying when"),
         ("crates/server/kv/src/inline.rs", "//! A.\n    #[test]\n", "files of their own"),
         ("crates/server/kv/src/module.rs", "//! A.\nmod tests {\n", "files of their own"),
-        ("crates/server/kv/src/sleepy/tests.rs", concat!("//! A.\n    thread::sle", "ep(second);\n"), "wait for events"),
+        (
+            "crates/server/kv/src/sleepy/tests.rs",
+            concat!("//! A.\n    thread::sle", "ep(second);\n"),
+            "wait for events",
+        ),
         ("crates/server/kv/src/lib.rs", "//! A.\n", "no_std"),
         ("crates/server/kv/tests/lost.rs", "//! Tests.\n", "add `mod lost;`"),
         ("crates/server/kv/src/cites.rs", concat!("//! [NOBODY", "-99 §1]\n"), "not in docs/auditing/papers.md"),
@@ -48,14 +52,18 @@ fn each_rule_finds_what_it_is_there_for() {
 
 #[test]
 fn what_is_written_as_it_should_be_is_good() {
-    let links = "[a](papers.md#x \"title\") [b](https://example.org) `[c](d)`\n```\n[e](f)\n```\n[g](../crates)";
+    let links =
+        "[a](auditing/papers.md#x \"title\") [b](https://example.org) `[c](d)`\n```\n[e](f)\n```\n[g](../crates)";
     let down = "[dependencies]\nsynod-kernel.workspace = true\n[dev-dependencies]\nsynod.workspace = true\n";
     let files = [
         ("crates/server/kv/Cargo.toml", &*format!("{MANIFEST}\"synod-kv\"\n{down}")),
         ("crates/server/kv/src/a.rs", "//! [PBFT-OSDI99 §4.4]\n#[cfg(test)]\nmod tests;\n"),
         ("crates/server/kv/src/b/tests.rs", "//! B.\nthread::sleep(second); // sleep: the kernel reports nothing\n"),
         ("docs/a.md", links),
-        ("docs/auditing/faults.md", "| C-01 | a | b | server/kv/tests/a.rs::it_works, ::it_works |\n| C-02 | a | waits | |\n"),
+        (
+            "docs/auditing/faults.md",
+            "| C-01 | a | b | server/kv/tests/a.rs::it_works, ::it_works |\n| C-02 | a | waits | |\n",
+        ),
     ];
     assert_eq!(complaints(&files), []);
 }

@@ -1,6 +1,5 @@
 //! A real cluster on this machine, for tests.
 
-use super::role::{Role, run_role};
 use crate::replica::create;
 use crate::service::{Machine, Service};
 use crate::{Client, Error};
@@ -8,6 +7,7 @@ use std::fmt;
 use std::path::Path;
 use std::thread::{self, JoinHandle};
 use synod_kernel::Protocol;
+use synod_liars::{Role, run_role};
 use synod_node::genesis::{DevCluster, DevOptions};
 use synod_node::{ReplicaFolder, ReplicaOptions, RunError, ShutdownHandle, shutdown};
 use tempfile::TempDir;

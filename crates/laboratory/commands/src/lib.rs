@@ -1,0 +1,18 @@
+//! The commands of the laboratory. Each public module has one command: its arguments, and a function `run`.
+
+// `tell!` and `output` are used instead: `eprintln!` and `println!` panic without a reader, which must not end a
+// replica.
+#![warn(clippy::print_stderr, clippy::print_stdout)]
+
+pub mod attacks;
+pub mod bench;
+pub mod demo;
+pub mod lab;
+mod latencies;
+mod local;
+pub mod sim;
+pub mod start;
+#[cfg(test)]
+mod tests;
+
+use synod_terminal::{failure, interrupts, output, stderr};

@@ -1,0 +1,138 @@
+//! Replicas that lie: they run the protocol that their descriptor names, and an attacker decides what they send.
+
+use bytes::Bytes;
+use std::sync::Arc;
+use synod_attacks::paxos as on_paxos;
+use synod_attacks::pbft::gallery as pbft_attacks;
+use synod_attacks::{Attack, Attacker};
+use synod_kernel::adversary::{Corrupted, Puppets};
+use synod_kernel::descriptor::Cluster;
+use synod_kernel::{Process, Protocol, ReplicaId, Signer};
+use synod_node::genesis::REPLICA_CLIENT;
+use synod_node::{ClientFolder, ReplicaFolder, ReplicaOptions, RunError, Shutdown, run_replica};
+use synod_protocols::guard::Stance;
+use synod_replica as run;
+use synod_state::StateMachine;
+
+/// How a replica behaves.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Role {
+    /// The attack that it carries out, by its name in `synod attacks`; `None` for an honest replica.
+    pub attack: Option<String>,
+    /// Whether it checks the statements of others, if its protocol has a guard.
+    pub stance: Stance,
+}
+
+impl Role {
+    /// A replica that follows its protocol.
+    pub const HONEST: Self = Self { attack: None, stance: Stance::Guarding };
+
+    /// A replica that carries out the attack of this name.
+    pub fn of(attack: &str) -> Self {
+        Self { attack: Some(attack.to_owned()), ..Self::HONEST }
+    }
+
+    /// Whether the attack exists for this protocol.
+    pub fn suits(&self, protocol: Protocol) -> bool {
+        fn is_in<P: Process>(attacks: &[Attack<P>], name: &str) -> bool {
+            attacks.iter().any(|attack| attack.story().name == name)
+        }
+        self.attack.as_deref().is_none_or(|name| match protocol {
+            Protocol::Pbft | Protocol::ByzantinePaxos => is_in(&pbft_attacks(), name),
+            Protocol::Paxos => is_in(&on_trusting(), name),
+            Protocol::GuardedPaxos => is_in(&on_guarded(), name),
+        })
+    }
+}
+
+/// Like [`run_state_machine`](synod_replica::run_state_machine), for a replica that may lie. An attack that does not exist for
+/// the protocol is none: see [`Role::suits`].
+///
+/// # Errors
+/// As [`run_replica`].
+pub fn run_role(
+    folder: &ReplicaFolder,
+    role: &Role,
+    machine: Box<dyn StateMachine>,
+    options: ReplicaOptions,
+    shutdown: Shutdown,
+) -> Result<(), RunError> {
+    run_role_knowing(folder, role, Vec::new(), machine, options, shutdown)
+}
+
+/// The same for a replica that knows which operations of its service would do harm. A replica that lies has every key
+/// in its folder, and may sign these operations with them.
+///
+/// # Errors
+/// As [`run_replica`].
+pub fn run_role_knowing(
+    folder: &ReplicaFolder,
+    role: &Role,
+    harmful: Vec<Bytes>,
+    machine: Box<dyn StateMachine>,
+    options: ReplicaOptions,
+    shutdown: Shutdown,
+) -> Result<(), RunError> {
+    let Role { attack, stance } = role;
+    let Some(name) = attack.as_deref().filter(|_| role.suits(folder.cluster().descriptor().protocol)) else {
+        return run::run_with_stance(folder, *stance, machine, options, shutdown);
+    };
+    run::log_start(folder.cluster());
+    tracing::warn!("THIS REPLICA LIES ({name}): what it says is not to be believed");
+    let machine = Arc::new(machine);
+    let client = ClientFolder::open(&folder.path().join(REPLICA_CLIENT)).ok();
+    let loot = Loot { client: client.map(|client| client.signer().clone()), harmful };
+    match folder.cluster().descriptor().protocol {
+        Protocol::Pbft => {
+            let build = corrupted(run::pbft, pbft_attacks(), name, loot);
+            run_replica(folder, build, machine, options, shutdown)
+        }
+        Protocol::ByzantinePaxos => {
+            let build = corrupted(run::byzantine_paxos, pbft_attacks(), name, loot);
+            run_replica(folder, build, machine, options, shutdown)
+        }
+        Protocol::Paxos => {
+            let build = corrupted(run::paxos, on_trusting(), name, loot);
+            run_replica(folder, build, machine, options, shutdown)
+        }
+        Protocol::GuardedPaxos => {
+            // A replica that carries out an attack does not check others.
+            let make = |cluster: &Cluster, signer| run::guarded(cluster, signer, Stance::Trusting);
+            let build = corrupted(make, on_guarded(), name, loot);
+            run_replica(folder, build, machine, options, shutdown)
+        }
+    }
+}
+
+fn on_trusting() -> Vec<Attack<synod_protocols::paxos::Replica>> {
+    on_paxos::gallery().into_iter().chain(on_paxos::lies()).collect()
+}
+
+fn on_guarded() -> Vec<Attack<synod_protocols::guard::Guarded<synod_protocols::paxos::Replica>>> {
+    synod_attacks::like_crashes().into_iter().chain(on_paxos::lies_to_guarded()).collect()
+}
+
+/// What an attacker has besides the replica itself.
+struct Loot {
+    /// The key of the replica's own client, if it has one.
+    client: Option<Arc<dyn Signer>>,
+    harmful: Vec<Bytes>,
+}
+
+/// Builds a replica that the attacker of this name controls.
+fn corrupted<P: Process>(
+    make: impl FnOnce(&Cluster, Arc<dyn Signer>) -> P,
+    attacks: Vec<Attack<P>>,
+    name: &str,
+    loot: Loot,
+) -> impl FnOnce(&Cluster, ReplicaId, Arc<dyn Signer>) -> Corrupted<P, Attacker<P>> {
+    let attacker = attacks.into_iter().find(|attack| attack.story().name == name).map(|attack| attack.adversary());
+    let attacker = attacker.expect("the caller has checked that the attack exists");
+    move |cluster, id, signer| {
+        let scope = cluster.scope();
+        let mut puppets = Puppets::new(scope.domain, scope.membership);
+        puppets.teach(loot.harmful);
+        loot.client.into_iter().for_each(|client| puppets.give_client(id, client));
+        Corrupted::new(id, puppets, make(cluster, signer.clone()), signer, attacker)
+    }
+}

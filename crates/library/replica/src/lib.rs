@@ -1,0 +1,125 @@
+//! Puts a replica together: the protocol that its descriptor names, run by the node, with any state machine.
+//!
+//! The node knows no protocol and the protocols know no node, so this is where they meet.
+
+use std::sync::Arc;
+use synod_kernel::descriptor::Cluster;
+use synod_kernel::{Protocol, Signer};
+use synod_node::genesis::replica_clients;
+use synod_node::{
+    Limits, ReplicaFolder, ReplicaOptions, RunError, Shutdown, group_memory, machine_memory, run_replica,
+};
+use synod_protocols::guard::{self, Guarded, Stance};
+use synod_protocols::{byzantine_paxos, paxos, pbft};
+use synod_state::StateMachine;
+
+/// Runs a replica with a state machine on this thread, until `shutdown` is triggered or something fails.
+///
+/// This is what `synod::Replica` does for a `synod::Service`. Use it for a state machine that encodes its operations
+/// itself; nothing checks then that the cluster is one of that service.
+///
+/// # Errors
+/// As [`run_replica`].
+pub fn run_state_machine(
+    folder: &ReplicaFolder,
+    machine: Box<dyn StateMachine>,
+    options: ReplicaOptions,
+    shutdown: Shutdown,
+) -> Result<(), RunError> {
+    run_with_stance(folder, Stance::Guarding, machine, options, shutdown)
+}
+
+/// The same. With [`Stance::Trusting`] a replica of guarded Paxos does not check what others say.
+///
+/// # Errors
+/// As [`run_replica`].
+pub fn run_with_stance(
+    folder: &ReplicaFolder,
+    stance: Stance,
+    machine: Box<dyn StateMachine>,
+    options: ReplicaOptions,
+    shutdown: Shutdown,
+) -> Result<(), RunError> {
+    log_start(folder.cluster());
+    let machine = Arc::new(machine);
+    match folder.cluster().descriptor().protocol {
+        Protocol::Pbft => run_replica(folder, |cluster, _, signer| pbft(cluster, signer), machine, options, shutdown),
+        Protocol::ByzantinePaxos => {
+            run_replica(folder, |cluster, _, signer| byzantine_paxos(cluster, signer), machine, options, shutdown)
+        }
+        Protocol::Paxos => run_replica(folder, |cluster, _, signer| paxos(cluster, signer), machine, options, shutdown),
+        Protocol::GuardedPaxos => {
+            let build = |cluster: &Cluster, _, signer| guarded(cluster, signer, stance);
+            run_replica(folder, build, machine, options, shutdown)
+        }
+    }
+}
+
+/// An honest replica of PBFT in this cluster.
+pub fn pbft(cluster: &Cluster, signer: Arc<dyn Signer>) -> pbft::Replica {
+    let config = pbft::Config::new(*cluster.scope(), cluster.descriptor().parameters, signer);
+    pbft::Replica::new(config.with_replica_clients(&replica_clients(cluster.descriptor())))
+}
+
+/// An honest replica of Byzantine Paxos in this cluster.
+pub fn byzantine_paxos(cluster: &Cluster, signer: Arc<dyn Signer>) -> pbft::Replica {
+    let config = byzantine_paxos::config(*cluster.scope(), cluster.descriptor().parameters, signer);
+    pbft::Replica::new(config.with_replica_clients(&replica_clients(cluster.descriptor())))
+}
+
+/// An honest replica of Paxos in this cluster.
+pub fn paxos(cluster: &Cluster, signer: Arc<dyn Signer>) -> paxos::Replica {
+    paxos::Replica::new(paxos_config(cluster, signer))
+}
+
+/// An honest replica of Paxos behind its guard in this cluster.
+pub fn guarded(cluster: &Cluster, signer: Arc<dyn Signer>, stance: Stance) -> Guarded<paxos::Replica> {
+    let config = paxos_config(cluster, signer);
+    Guarded::new(paxos::Replica::new(config.clone()), config, stance)
+}
+
+fn paxos_config(cluster: &Cluster, signer: Arc<dyn Signer>) -> paxos::Config {
+    paxos::Config::new(*cluster.scope(), cluster.descriptor().parameters, signer)
+}
+
+/// Logs what the operator of a replica should know before it starts.
+pub fn log_start(cluster: &Cluster) {
+    if cluster.descriptor().dev {
+        tracing::warn!(
+            "DEVELOPMENT CLUSTER: all its keys were made on one machine; never keep anything of value in it"
+        );
+    }
+    let max = memory_max(cluster);
+    let needed = max.div_ceil(1 << 20);
+    tracing::info!("memory: at most {needed} MiB even under attack, in addition to the data of the service");
+    if let Some(less) = less_memory(max, machine_memory(), group_memory()) {
+        tracing::warn!("{less}; a smaller window or batch_bytes in the descriptor takes less");
+    }
+}
+
+/// Bytes of memory that a replica takes, at most, besides the state of the service.
+fn memory_max(cluster: &Cluster) -> u64 {
+    let (descriptor, members) = (cluster.descriptor(), &cluster.scope().membership);
+    let protocol = match descriptor.protocol {
+        Protocol::Pbft | Protocol::ByzantinePaxos => pbft::memory_max(&descriptor.parameters, members),
+        Protocol::Paxos => paxos::memory_max(&descriptor.parameters, members),
+        Protocol::GuardedPaxos => guard::memory_max(&descriptor.parameters, members),
+    };
+    let (limits, clients) = (Limits::default(), descriptor.clients.len());
+    synod_node::memory_max(&descriptor.parameters, &limits, members, clients, protocol).total()
+}
+
+/// Describes what limits the memory to less than `max`, if anything does: the machine, or the control group of this
+/// process, whose processes the system kills when they exceed their limit.
+fn less_memory(max: u64, machine: Option<u64>, group: Option<u64>) -> Option<String> {
+    let (machine, group) = (machine.unwrap_or(u64::MAX), group.unwrap_or(u64::MAX));
+    let mebibytes = machine.min(group) >> 20;
+    match machine.min(group) {
+        least if least >= max => None,
+        least if least == machine => Some(format!("this machine has {mebibytes} MiB of memory")),
+        _ => Some(format!("this container or service is allowed {mebibytes} MiB of memory")),
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,134 @@
+//! `synod gateway`: serves etcd's clients, beside them on their machine.
+
+mod arguments;
+
+pub use arguments::Gateway;
+
+use crate::failure::{Cause, Failure};
+use crate::interrupts::{INTERRUPTED, Interrupts};
+use crate::session::block_on;
+use crate::{logging, output, stderr};
+use clap::{Args, Command};
+use std::sync::Arc;
+use std::{env, process};
+use synod_gateway::{Cluster, Endpoint, Endpoints, ListenUrl, Options, ServeError, check_variable, serve_until};
+use synod_node::ClientFolder;
+use synod_node::genesis::replica_clients;
+use synod_stores::store::Store;
+use tokio::sync::oneshot;
+
+/// Serves until the process is told to end.
+pub fn run(arguments: &Gateway) -> Result<(), Failure> {
+    stderr::go_on_without_readers(arguments.log_format);
+    logging::start(arguments.log_format, "info")?;
+    let folder = ClientFolder::open(&arguments.dir)?;
+    if Store::of(folder.cluster())? != Store::Etcd {
+        let sentence = "this cluster runs synod's key-value store, which etcd's clients do not understand; make one \
+                        with `synod genesis dev --service etcd`, and move the keys with \
+                        `synod kv range '' --jsonl` and `synod kv import`";
+        return Err(Failure::new(Cause::Configuration, sentence));
+    }
+    if replica_clients(folder.cluster().descriptor()).contains(&folder.id()) {
+        let sentence = format!(
+            "{} has a replica's own key, which is for its votes and not for etcd's clients; give --dir the folder of a \
+             client, such as `client` beside the folders of the replicas",
+            arguments.dir.display()
+        );
+        return Err(Failure::new(Cause::Configuration, sentence));
+    }
+    let (options, clients) = (arguments.options(folder.cluster().descriptor())?, arguments.client_urls()?);
+    check_environment(&clients, &options)?;
+    options.check_urls(&clients, &arguments.listen_metrics_urls).map_err(|error| match error {
+        ServeError::NotLoopback(_) => Failure::new(Cause::Usage, error).and("--shared says so"),
+        _ => Failure::new(Cause::Configuration, error),
+    })?;
+    warn_of_urls(&clients, &options);
+    block_on(async {
+        let interrupts = Interrupts::new()?;
+        let clients = bind(&clients, "--listen or --listen-client-urls").await?;
+        let monitoring = bind(&arguments.listen_metrics_urls, "--listen-metrics-urls").await?;
+        let cluster = Cluster::connect(&folder).await.map_err(|behind| Failure::new(Cause::Unverified, behind))?;
+        let served = clients.iter().map(|it| format!("etcd's clients are served at {}\n", it.url()));
+        let watched = monitoring.iter().map(|it| format!("health and metrics are served at {}\n", it.url()));
+        output::print(&served.chain(watched).collect::<String>())?;
+        serve(Endpoints { clients, monitoring }, cluster, options, interrupts).await
+    })
+}
+
+/// The first signal lets calls finish, and the second ends the process at once.
+async fn serve(
+    endpoints: Endpoints,
+    cluster: Cluster,
+    options: Options,
+    mut interrupts: Interrupts,
+) -> Result<(), Failure> {
+    let (stop, told) = oneshot::channel::<()>();
+    let signals = async {
+        let signal = interrupts.next().await;
+        tracing::info!("{signal}: ending when the calls under way are answered; a second signal ends at once");
+        drop(stop);
+        // Closing a terminal can raise SIGHUP more than once; that does not mean that the user wants to end at once.
+        while interrupts.next().await == "SIGHUP" {}
+    };
+    tokio::select! {
+        ended = serve_until(endpoints, Arc::new(cluster), options, Box::pin(async { drop(told.await) })) => {
+            ended.map_err(|error| Failure::new(Cause::Disk, error))
+        }
+        () = signals => process::exit(INTERRUPTED),
+    }
+}
+
+/// Warns of each variable of etcd that has no effect, and refuses one that would have restricted access.
+fn check_environment(clients: &[ListenUrl], options: &Options) -> Result<(), Failure> {
+    let command = Gateway::augment_args(Command::new("gateway"));
+    for (variable, value) in env::vars_os() {
+        let option = command.get_arguments().find(|option| option.get_env() == Some(&variable));
+        let (variable, value) = (variable.to_string_lossy(), value.to_string_lossy());
+        let warning = match option.and_then(clap::Arg::get_long) {
+            Some(long) => {
+                let flag = format!("--{long}");
+                let is_given = env::args_os().any(|word| word.to_string_lossy().split('=').next() == Some(&flag));
+                is_given.then(|| format!("{variable} is ignored: {flag} takes its place"))
+            }
+            None => check_variable((&variable, &value), clients, options)
+                .map_err(|error| Failure::new(Cause::Configuration, error))?,
+        };
+        warning.inspect(|warning| tracing::warn!("{warning}"));
+    }
+    Ok(())
+}
+
+fn warn_of_urls(clients: &[ListenUrl], options: &Options) {
+    for url in clients.iter().filter(|url| !url.has_tls) {
+        if options.tls.is_some() {
+            tracing::warn!("{url} speaks no TLS and asks for no certificate; only https:// and unixs:// do");
+        } else if url.address.public().is_some() {
+            tracing::warn!(
+                "others can read and change on the way what clients on other machines send, passwords included; \
+                 --cert-file and --key-file let them speak TLS"
+            );
+        }
+    }
+    for url in options.advertised_urls.iter().filter(|url| url.is_unspecified()) {
+        tracing::warn!("clients on other machines cannot reach {url} of --advertise-client-urls: name this machine");
+    }
+}
+
+/// Listens at the URLs of an option.
+async fn bind(urls: &[ListenUrl], option: &str) -> Result<Vec<Endpoint>, Failure> {
+    let mut endpoints = Vec::new();
+    for url in urls {
+        // As in etcd, a URL that is given twice counts once.
+        if endpoints.iter().any(|endpoint: &Endpoint| endpoint.url() == url) {
+            continue;
+        }
+        let endpoint = Endpoint::bind(url).await.map_err(|error| {
+            let address = &url.address;
+            let sentence =
+                format!("cannot listen on {address}: {error}; {option} takes another address, and port 0 any");
+            Failure::new(Cause::Disk, sentence)
+        })?;
+        endpoints.push(endpoint);
+    }
+    Ok(endpoints)
+}

@@ -1,0 +1,143 @@
+//! `synod kv`: operations on the key-value store. A result counts only when f+1 replicas have signed it.
+
+mod arguments;
+mod import;
+mod json;
+mod range;
+mod report;
+mod text;
+
+pub use arguments::Kv;
+
+use crate::failure::{Cause, Failure};
+use crate::session::{self, Session};
+use arguments::{ExpectedArguments, KvCommand};
+use bytes::Bytes;
+use report::{Report, Verified};
+use std::ffi::OsStr;
+use std::fs::File;
+use std::io::{self, Read};
+use std::os::unix::ffi::OsStrExt;
+use std::path::Path;
+use synod_kernel::Encode;
+use synod_kv::{Answer, Expected, MAX_VALUE_BYTES, Operation, Revision};
+use synod_node::client::Settled;
+use synod_state::client::{Destination, Outcome};
+use synod_stores::store::refusal;
+
+/// Sends the operation and prints its result.
+pub fn run(arguments: &Kv) -> Result<(), Failure> {
+    let operation = match &arguments.command {
+        KvCommand::Import(form) => return import::run(arguments, form),
+        KvCommand::Range(wanted) => return range::run(arguments, wanted),
+        KvCommand::Put { key, value, file } => {
+            Operation::Put { key: bytes(key), value: content(value.as_deref(), file.as_deref())? }
+        }
+        KvCommand::Get { key } => Operation::Get { key: bytes(key) },
+        KvCommand::Del { key } => Operation::Delete { key: bytes(key) },
+        KvCommand::Cas { key, expected, new, file } => Operation::CompareAndSwap {
+            key: bytes(key),
+            expected: expectation(expected),
+            value: content(new.as_deref(), file.as_deref())?,
+        },
+    };
+    check(&operation)?;
+    let verified = session::block_on(async {
+        let session = Session::open(&arguments.dir, arguments.timeout).await?;
+        ask(&session, arguments, &operation).await
+    })?;
+    Report { arguments, operation: &operation }.verified(verified)
+}
+
+/// Rejects operations that the store would reject.
+fn check(operation: &Operation) -> Result<(), Failure> {
+    operation.check().map_err(|why| Failure::new(Cause::Usage, why))
+}
+
+/// Sends an operation and returns the result that f+1 replicas have signed.
+async fn ask(session: &Session, arguments: &Kv, operation: &Operation) -> Result<Verified, Failure> {
+    let encoded = Bytes::from(operation.to_bytes());
+    ask_in(session, Report { arguments, operation }, encoded, |result| Answer::parse(result).ok()).await
+}
+
+/// The same for an operation in another encoding, whose result is read by `parse`.
+async fn ask_in<T>(
+    session: &Session,
+    report: Report<'_>,
+    encoded: Bytes,
+    parse: impl Fn(&Bytes) -> Option<T>,
+) -> Result<Verified<T>, Failure> {
+    let destination = if report.arguments.all { Destination::All } else { Destination::Primary };
+    // Replicas keep no long results for a request that is repeated. A read can be made again.
+    let mut repeats = if matches!(report.operation, Operation::Get { .. } | Operation::Range { .. }) { 3 } else { 0 };
+    let outcome = loop {
+        let settled = session.client.submit(vec![encoded.clone()], destination).await;
+        let Settled { outcome, .. } = settled.map_err(|error| Failure::new(Cause::Failed, error))?;
+        match outcome {
+            Outcome::Rejected(synod_state::Refusal::ResultForgotten { .. }) if repeats > 0 => repeats -= 1,
+            outcome => break outcome,
+        }
+    };
+    match outcome {
+        Outcome::Committed { seq, results, certificate } => {
+            let [result] = &results[..] else { return Err(nonsense()) };
+            session.newest.vouched(seq.get())?;
+            let (seq, replicas) = (seq.get(), certificate.signers().map(synod_kernel::ReplicaId::get).collect());
+            if let Some(refusal) = refusal(result) {
+                return Err(report.refused(refusal, seq, replicas));
+            }
+            Ok(Verified { answer: parse(result).ok_or_else(nonsense)?, seq, replicas })
+        }
+        Outcome::Rejected(refusal) => Err(report.rejected(refusal)),
+        Outcome::Unavailable => Err(report.unavailable()),
+        Outcome::Unknown => {
+            let full = if report.operation.may_grow() { session.full_disks().await } else { None };
+            Err(report.unknown(full))
+        }
+    }
+}
+
+/// The failure for an answer that does not fit the operation.
+fn nonsense() -> Failure {
+    let sentence = "enough replicas vouch for an answer that no key-value store gives: this cluster runs another \
+                    service or version, or more replicas lie than it tolerates";
+    Failure::new(Cause::Unverified, sentence)
+}
+
+fn bytes(text: impl AsRef<OsStr>) -> Bytes {
+    Bytes::copy_from_slice(text.as_ref().as_bytes())
+}
+
+/// The value to write: from the command line or from a file. Exactly one of the two is given.
+fn content(value: Option<&OsStr>, file: Option<&Path>) -> Result<Bytes, Failure> {
+    match (value, file) {
+        (None, Some(file)) => read(file),
+        (value, _) => Ok(value.map(bytes).unwrap_or_default()),
+    }
+}
+
+/// Reads a file, or standard input for `-`. Stops reading where it is too long for a value.
+fn read(path: &Path) -> Result<Bytes, Failure> {
+    let file: io::Result<Box<dyn Read>> = if path == Path::new("-") {
+        Ok(Box::new(io::stdin()))
+    } else {
+        File::open(path).map(|file| Box::new(file) as _)
+    };
+    let mut content = Vec::new();
+    let read = file.and_then(|file| file.take(MAX_VALUE_BYTES as u64 + 1).read_to_end(&mut content));
+    let failure = |error| Failure::new(Cause::Usage, format_args!("{}: cannot read it: {error}", path.display()));
+    read.map_err(failure)?;
+    if content.len() > MAX_VALUE_BYTES {
+        let sentence = format_args!("{}: a value has at most {MAX_VALUE_BYTES} bytes", path.display());
+        return Err(Failure::new(Cause::Usage, sentence));
+    }
+    Ok(Bytes::from(content))
+}
+
+fn expectation(expected: &ExpectedArguments) -> Expected {
+    match (&expected.value, expected.mod_revision) {
+        (Some(value), _) => Expected::Value(bytes(value)),
+        (None, Some(revision)) => Expected::ModRevision(Revision::new(revision)),
+        (None, None) => Expected::Absent,
+    }
+}

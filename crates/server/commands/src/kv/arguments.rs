@@ -1,0 +1,154 @@
+//! The command-line arguments of `synod kv`.
+
+use crate::arguments::parse_duration;
+use clap::{Args, Subcommand};
+use std::ffi::OsString;
+use std::path::PathBuf;
+use std::time::Duration;
+
+/// Read and write keys; a result counts only when enough replicas have signed it
+///
+/// A read returns the newest value. A result is accepted when f+1 replicas give the same one: at least one of them is
+/// honest.
+#[derive(Args, Debug)]
+#[command(after_help = "\
+Examples:
+  synod kv --dir cluster/client put color blue
+  synod kv --dir cluster/client get color
+  synod kv --dir cluster/client range a z --limit 10 --json
+  synod kv --dir cluster/client cas color --value blue green
+  synod kv --dir cluster/client import < colors.tsv
+  synod kv --dir cluster/client range '' --jsonl > backup.jsonl
+  synod kv --dir cluster/client import < backup.jsonl
+
+A command that ends with code 3 says whether anything may have been written.")]
+pub struct Kv {
+    /// The client's folder
+    #[arg(long, global = true, default_value = "cluster/client")]
+    pub(crate) dir: PathBuf,
+    /// Report as JSON: the result, its revisions, its sequence number, and the replicas that signed it
+    #[arg(long, global = true)]
+    pub(crate) json: bool,
+    /// Write values unchanged, even to a terminal, which may interpret control characters in them
+    #[arg(long, global = true)]
+    pub(crate) raw: bool,
+    /// Send the request to all replicas at once, not to the primary first: avoids a delay if the primary is silent
+    #[arg(long, global = true)]
+    pub(crate) all: bool,
+    /// How long to wait for the result, e.g. 500ms or 30s
+    #[arg(long, global = true, value_name = "TIME", default_value = "15s", value_parser = parse_duration)]
+    pub(crate) timeout: Duration,
+    #[command(subcommand)]
+    pub(crate) command: KvCommand,
+}
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum KvCommand {
+    /// Write a key
+    Put {
+        /// The key
+        key: OsString,
+        /// The new value
+        #[arg(allow_negative_numbers = true, required_unless_present = "file", conflicts_with = "file")]
+        value: Option<OsString>,
+        /// Take the new value from this file, byte by byte; '-' for standard input
+        #[arg(long)]
+        file: Option<PathBuf>,
+    },
+    /// Write many keys, read from standard input in the format that `range` prints
+    ///
+    /// A line is KEY<TAB>VALUE, or JSON as `range --jsonl` writes it: {"key":"color","value":"blue"}, where bytes that
+    /// are not text are {"hex":"00ff"}. The first line decides which of the two, and the encoding: UTF-8, or the one
+    /// that a byte-order mark names. Blank lines are skipped. Lines that are wrong or ambiguous are refused with their
+    /// line number. If the input is a file, that happens before anything is written; if it is a pipe, when the line
+    /// arrives. A line without a value, with a third column, or with what looks like headings is written with a
+    /// warning.
+    ///
+    /// Many writes are in flight at once, and they may happen in any order. If a key occurs twice, its last line wins.
+    /// Each key is printed once its write is acknowledged; a key that contains the end of a line is shown escaped,
+    /// unless --json is given. Unanswered writes are sent again, until --timeout has passed since the first attempt;
+    /// each write still happens at most once.
+    Import(ImportArguments),
+    /// Read a key; end with code 1 if it is absent
+    ///
+    /// A line end is added if the value has none. `get KEY --raw > FILE` writes exactly the bytes that `put KEY --file
+    /// FILE` has stored. On a terminal, control characters in the value are shown escaped; --raw prints them unchanged.
+    Get {
+        /// The key
+        key: OsString,
+    },
+    /// Delete a key
+    #[command(visible_alias = "delete")]
+    Del {
+        /// The key
+        key: OsString,
+    },
+    /// Read the keys from FROM up to, but not including, TO, in order
+    ///
+    /// Prints one line KEY<TAB>VALUE for each key. A tab in a key, or the end of a line in a key or value, does not fit
+    /// this format: on a terminal it is shown escaped, elsewhere it is an error. --jsonl can represent all bytes.
+    ///
+    /// Many keys are read in several pages. If the store was written to in between, the pages may not fit together: the
+    /// command then says so after printing everything, and ends with code 1. With --json, the sequence number and the
+    /// replicas are those of the last page.
+    Range(RangeArguments),
+    /// Write a key if it is in the expected state; end with code 1 if it is not
+    Cas {
+        /// The key
+        key: OsString,
+        #[command(flatten)]
+        expected: ExpectedArguments,
+        /// The new value
+        #[arg(allow_negative_numbers = true, required_unless_present = "file", conflicts_with = "file")]
+        new: Option<OsString>,
+        /// Take the new value from this file, byte by byte; '-' for standard input
+        #[arg(long)]
+        file: Option<PathBuf>,
+    },
+}
+
+/// The format of the lines.
+#[derive(Args, Debug)]
+pub(crate) struct ImportArguments {
+    /// Every line is JSON, even if the first one could also be text
+    #[arg(long)]
+    pub(crate) jsonl: bool,
+    /// Every line is text, to be taken literally, even if it looks like a table heading, like JSON or like a quoted
+    /// spreadsheet cell; a carriage return at the end of a line still belongs to the line end
+    #[arg(long, conflicts_with = "jsonl")]
+    pub(crate) as_is: bool,
+}
+
+/// The range of keys to read.
+#[derive(Args, Debug)]
+pub(crate) struct RangeArguments {
+    /// The first key to read; '' for the first key in the store
+    pub(crate) from: OsString,
+    /// The key to stop before [default: read to the end]
+    pub(crate) to: Option<OsString>,
+    /// How many keys to read at most; 0 for all
+    #[arg(long, default_value_t = 0)]
+    pub(crate) limit: u32,
+    /// Print one line of JSON for each key, in the format that `import` reads: {"key":"color","value":"blue"}
+    ///
+    /// This format can represent all bytes: keys and values that are not text are written as {"hex":"00ff"}.
+    #[arg(long)]
+    pub(crate) jsonl: bool,
+}
+
+const CONDITION: &str = "What the key has to be like, one of these";
+
+/// The expected state of the key; exactly one of these is given.
+#[derive(Args, Debug)]
+#[group(required = true, multiple = false)]
+pub(crate) struct ExpectedArguments {
+    /// The key must be absent
+    #[arg(long, help_heading = CONDITION)]
+    pub(crate) absent: bool,
+    /// The key must have this value
+    #[arg(long, value_name = "OLD", allow_negative_numbers = true, help_heading = CONDITION)]
+    pub(crate) value: Option<OsString>,
+    /// The key must have been last written at this revision
+    #[arg(long, value_name = "REVISION", help_heading = CONDITION)]
+    pub(crate) mod_revision: Option<u64>,
+}

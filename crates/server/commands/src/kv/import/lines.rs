@@ -1,0 +1,217 @@
+//! Parses the lines of a file as operations: `KEY<TAB>VALUE`, or JSON.
+//!
+//! The first line decides the format and the encoding, because later lines of a pipe may arrive much later. The memory
+//! for a line is bounded, however long the line is.
+
+use super::tables::Table;
+use crate::failure::{Cause, Failure};
+use crate::kv::{json, text};
+use bytes::Bytes;
+use std::fmt;
+use std::io::{self, BufRead, Read};
+use synod_etcd::PutRequest;
+use synod_kernel::Encode;
+use synod_kernel::request::MAX_REQUEST_BYTES;
+use synod_kv::Operation;
+use synod_node::files::text::Encoding;
+use synod_stores::store::Store;
+
+/// Bytes of a line, at most: JSON may write each byte as `\u0000`, and adds the rest of the object. The key and the
+/// value are part of a request, whichever store they are for.
+const LINE_MAX: usize = 6 * MAX_REQUEST_BYTES + 1024;
+
+/// The hint where the first line looks like JSON but is not valid.
+const HINT: &str = "each line of JSON is an object of its own, as `range --jsonl` writes it";
+
+/// The format of the lines.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Form {
+    /// To be decided by the first line.
+    Unknown,
+    /// JSON.
+    Json,
+    /// Text, perhaps written by a spreadsheet: ambiguous lines are refused.
+    Text,
+    /// Text that is always taken literally.
+    AsIs,
+}
+
+/// One write.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Line {
+    /// The key.
+    pub(super) key: Vec<u8>,
+    /// The encoded operation.
+    pub(super) operation: Bytes,
+}
+
+/// Reads an input line by line.
+pub(super) struct Lines<R> {
+    input: R,
+    form: Form,
+    service: Store,
+    encoding: Encoding,
+    number: u64,
+    has_other_bytes: bool,
+    table: Table,
+    remarks: Vec<String>,
+}
+
+impl<R: BufRead> Lines<R> {
+    /// Starts at the beginning of the input. The writes are for a cluster with this service.
+    pub(super) fn new(input: R, form: Form, service: Store) -> Self {
+        let (encoding, table) = (Encoding::Utf8, Table::default());
+        Self { input, form, service, encoding, number: 0, has_other_bytes: false, table, remarks: Vec::new() }
+    }
+
+    /// The next line that is not blank; `None` at the end. Must not be called again after an error.
+    pub(super) fn next(&mut self) -> Result<Option<Line>, Failure> {
+        while let Some(line) = self.read()? {
+            // The key of such a line would be empty, which is not allowed, so it cannot be an entry.
+            let is_blank = [b' ', b'\t'].into_iter().any(|blank| line.iter().all(|byte| *byte == blank));
+            if !is_blank {
+                return self.parse(&line).map(Some).map_err(|why| self.refused(why));
+            }
+        }
+        Ok(None)
+    }
+
+    /// The warnings about the line that was read last; returned once.
+    pub(super) fn remarks(&mut self) -> Vec<String> {
+        std::mem::take(&mut self.remarks)
+    }
+
+    /// The next line without its line end, converted to UTF-8 if it has another known encoding.
+    fn read(&mut self) -> Result<Option<Vec<u8>>, Failure> {
+        self.number += 1;
+        self.remarks.clear();
+        let (mut line, mut is_begun) = (Vec::new(), self.number > 1);
+        loop {
+            let length = line.len();
+            let room = (LINE_MAX + 1 - length) as u64;
+            self.input.by_ref().take(room).read_until(b'\n', &mut line).map_err(unreadable)?;
+            let is_over = line.len() == length;
+            if !is_begun {
+                is_begun = true;
+                if let Some(encoding) = Encoding::marked(&line).map_err(|why| self.refused(why))? {
+                    self.encoding = encoding;
+                    line.drain(..encoding.mark().len());
+                }
+            }
+            if self.encoding == Encoding::Utf16LittleEndian && line.len() % 2 == 1 {
+                // In UTF-16 the line-end character has a second byte, which is still to be read.
+                self.input.by_ref().take(1).read_to_end(&mut line).map_err(unreadable)?;
+            }
+            if line.len() > LINE_MAX {
+                return Err(self.refused(format_args!("longer than {LINE_MAX} bytes, which no key and value are")));
+            }
+            if is_over || ends(&line, self.encoding) {
+                break;
+            }
+        }
+        if line.is_empty() {
+            return Ok(None);
+        }
+        if self.encoding != Encoding::Utf8 {
+            let damaged = "half a character of UTF-16: the input is damaged or cut short";
+            line = self.encoding.decode(&line).map_err(|_| self.refused(damaged))?.into_owned().into_bytes();
+        }
+        if line.pop_if(|last| *last == b'\n').is_some() {
+            line.pop_if(|last| *last == b'\r');
+        } else {
+            let number = self.number;
+            let cut = format!("line {number}, the last one, has no end: if the input was cut short, so was its value");
+            self.remarks.push(cut);
+        }
+        Ok(Some(line))
+    }
+
+    fn parse(&mut self, line: &[u8]) -> Result<Line, String> {
+        let is_first = self.form == Form::Unknown;
+        if is_first {
+            self.form = form(line)?;
+        }
+        let (key, value) = match self.form {
+            Form::Json => {
+                // A JSON object is complete by itself, so a missing line end needs no warning.
+                self.remarks.clear();
+                json::parse(line).map_err(|why| if is_first { format!("{why}; {HINT}") } else { why })?
+            }
+            Form::Unknown | Form::Text => {
+                let (key, value) = text::parse(line)?;
+                let opening = if is_first { text::opening_doubt(key, value) } else { None };
+                if let Some(doubt) = opening.or_else(|| text::doubt(key, value)) {
+                    return Err(format!("{doubt}; --as-is takes every line as it stands"));
+                }
+                self.look_at_encoding(line);
+                self.remarks.extend(self.table.warning(self.number, value));
+                (key.to_vec(), value.to_vec())
+            }
+            Form::AsIs => text::parse(line).map(|(key, value)| (key.to_vec(), value.to_vec()))?,
+        };
+        let operation = put(self.service, Bytes::from(key.clone()), Bytes::from(value))?;
+        Ok(Line { key, operation: Bytes::from(operation) })
+    }
+
+    /// Warns at the first line that is not UTF-8. It may have an older encoding, or hold binary data.
+    fn look_at_encoding(&mut self, line: &[u8]) {
+        if !self.has_other_bytes && std::str::from_utf8(line).is_err() {
+            self.has_other_bytes = true;
+            self.remarks.push(format!("line {} is not UTF-8, and is written byte by byte", self.number));
+        }
+    }
+
+    fn refused(&self, why: impl fmt::Display) -> Failure {
+        Failure::new(Cause::Usage, format_args!("line {}: {why}", self.number))
+    }
+}
+
+/// The encoded write of a key. etcd's data model has longer keys and values, which the key-value store's own operation
+/// does not allow.
+fn put(service: Store, key: Bytes, value: Bytes) -> Result<Vec<u8>, String> {
+    match service {
+        Store::KeyValue => {
+            let operation = Operation::Put { key, value };
+            operation.check().map_err(|why| why.to_string())?;
+            Ok(operation.to_bytes())
+        }
+        Store::Etcd => {
+            let operation = synod_etcd::Operation::Put(PutRequest { key, value, ..PutRequest::default() });
+            operation.check().map_err(|why| why.to_string())?;
+            let encoded = operation.to_bytes();
+            if encoded.len() > MAX_REQUEST_BYTES {
+                return Err(format!("key and value have more than the {MAX_REQUEST_BYTES} bytes of a request"));
+            }
+            Ok(encoded)
+        }
+    }
+}
+
+/// Decides the format by the first line. A line that begins with `{` and has no tab cannot be KEY<TAB>VALUE, so it is
+/// JSON.
+fn form(line: &[u8]) -> Result<Form, String> {
+    match (line.trim_ascii_start().first(), line.contains(&b'\t')) {
+        (Some(b'{'), false) => Ok(Form::Json),
+        (Some(b'{'), true) if json::parse(line).is_ok() => {
+            Err("this may be JSON, or text with a tab in it; say --jsonl or --as-is".to_owned())
+        }
+        _ => Ok(Form::Text),
+    }
+}
+
+/// Whether the last character is a line end.
+fn ends(line: &[u8], encoding: Encoding) -> bool {
+    match encoding {
+        Encoding::Utf8 => line.ends_with(b"\n"),
+        Encoding::Utf16LittleEndian => line.ends_with(b"\n\0") && line.len().is_multiple_of(2),
+        Encoding::Utf16BigEndian => line.ends_with(b"\0\n") && line.len().is_multiple_of(2),
+    }
+}
+
+/// The failure if standard input cannot be read.
+pub(super) fn unreadable(error: io::Error) -> Failure {
+    Failure::new(Cause::Disk, format_args!("cannot read standard input: {error}"))
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,223 @@
+//! Lines are parsed to the right operations in every encoding and format, and invalid ones are reported with their
+//! number.
+#![allow(clippy::unwrap_used)]
+
+use super::*;
+use synod_kernel::chooser::{Chooser, Seeded};
+use synod_kv::{MAX_KEY_BYTES, MAX_VALUE_BYTES};
+
+/// All lines before the first error, and that error if there is one.
+fn read(input: &[u8], form: Form) -> (Vec<Line>, Option<String>) {
+    let (mut lines, mut read) = (Lines::new(input, form, Store::KeyValue), Vec::new());
+    loop {
+        match lines.next() {
+            Ok(Some(line)) => read.push(line),
+            Ok(None) => return (read, None),
+            Err(why) => {
+                assert_eq!(why.cause(), Cause::Usage);
+                return (read, why.message().map(str::to_owned));
+            }
+        }
+    }
+}
+
+#[track_caller]
+fn good(input: &[u8]) -> Vec<Line> {
+    let (lines, why) = read(input, Form::Unknown);
+    assert_eq!(why, None, "{input:?}");
+    lines
+}
+
+/// How many lines are valid before the first invalid one, and its error message.
+#[track_caller]
+fn complaint(input: &[u8]) -> (usize, String) {
+    let (lines, why) = read(input, Form::Unknown);
+    (lines.len(), why.expect("something is wrong with it"))
+}
+
+fn put(key: &[u8], value: &[u8]) -> Line {
+    let operation = Operation::Put { key: Bytes::copy_from_slice(key), value: Bytes::copy_from_slice(value) };
+    Line { key: key.to_vec(), operation: Bytes::from(operation.to_bytes()) }
+}
+
+fn in_utf16(text: &str, bytes: fn(u16) -> [u8; 2]) -> Vec<u8> {
+    format!("\u{feff}{text}").encode_utf16().flat_map(bytes).collect()
+}
+
+#[test]
+fn a_line_is_a_key_a_tab_and_whatever_follows() {
+    assert_eq!(good(b"a\tb\nkey\t\nc\td\te\xff"), [put(b"a", b"b"), put(b"key", b""), put(b"c", b"d\te\xff")]);
+    assert!(good(b"").is_empty());
+}
+
+#[test]
+fn a_file_is_the_same_however_it_was_saved() {
+    // U+0A0A and U+010A contain bytes that look like a line end.
+    let text = "gr\u{fc}n\tblue\nsize\t\u{a0a}\u{10a}\u{1f642}\n";
+    let json = text.replace('\t', "\",\"value\":\"").replace('\n', "\"}\n");
+    let json = json.replace("gr\u{fc}n", "{\"key\":\"gr\u{fc}n").replace("size", "{\"key\":\"size");
+    let expected = [put("gr\u{fc}n".as_bytes(), b"blue"), put(b"size", "\u{a0a}\u{10a}\u{1f642}".as_bytes())];
+    for text in [text, &json] {
+        let forms = [text.to_owned(), text.replace('\n', "\r\n"), text.replace('\n', "\n\n \r\n\t\t\n")];
+        for text in forms {
+            let saved = [
+                text.as_bytes().to_vec(),
+                format!("\u{feff}{text}").into_bytes(),
+                in_utf16(&text, u16::to_le_bytes),
+                in_utf16(&text, u16::to_be_bytes),
+            ];
+            saved.iter().for_each(|saved| assert_eq!(good(saved), expected, "{saved:?}"));
+        }
+    }
+    assert!(good("\u{feff}".as_bytes()).is_empty());
+}
+
+#[test]
+fn the_first_line_that_is_not_right_is_the_last_and_is_named() {
+    assert_eq!(complaint(b"a\tb\nkey\nc\td\n"), (1, "line 2: no tab between a key and a value".to_owned()));
+    assert_eq!(complaint(b"\tvalue\n").1, "line 1: the key is empty");
+    assert_eq!(complaint(b"a\tb\n\n\nkey\n").1, "line 4: no tab between a key and a value");
+    let refused: [(&[u8], &str); 14] = [
+        (b"color;blue\n", "line 1: no tab between a key and a value; semicolons"),
+        (b"color,blue\n", "line 1: no tab between a key and a value; commas"),
+        (b"Key\tValue\r\n", "line 1: this looks like the title of a table; --as-is"),
+        (b"a\tb\r\nc\t\"d, e\"\r\n", "line 2: a cell in quotes"),
+        (b"a\tb\rc\td\r", "line 1: a carriage return"),
+        (b"c\0o\0\t\0b\0\n\0", "line 1: this looks like UTF-16"),
+        (b"PK\x03\x04\n", "line 1: no tab between a key and a value; this is a packed file"),
+        (b"\xff\xfe\0\0a\0\0\0", "line 1: it is saved as UTF-32"),
+        (b"\xff\xfea\0\t\0b\0\n\0c", "line 2: half a character"),
+        (b"{\n \"key\": \"a\"\n}\n", "line 1: EOF while parsing an object"),
+        (b"{\"key\":\"a\",\"value\":\"b\"}\n{\"key\":\"c\",\"val", "line 2: EOF while parsing a string"),
+        (b"{\"key\":\"a\",\"value\":\"b\"}\nc\td\n", "line 2: expected value"),
+        (b"{\"key\":\"a\",\t\"value\":\"b\"}\n", "line 1: this may be JSON, or text"),
+        (b"[{\"key\":\"a\",\"value\":\"b\"}]\n", "line 1: no tab between a key and a value; JSON is read if"),
+    ];
+    for (input, why) in refused {
+        let said = complaint(input).1;
+        assert!(said.starts_with(why), "{said}");
+    }
+}
+
+#[test]
+fn the_form_can_be_said_where_it_could_be_another() {
+    let doubtful = b"{\"key\":\"a\",\t\"value\":\"b\"}\n";
+    assert_eq!(read(doubtful, Form::Json).0, [put(b"a", b"b")]);
+    assert_eq!(read(doubtful, Form::AsIs).0, [put(b"{\"key\":\"a\",", b"\"value\":\"b\"}")]);
+    let table = b"key\tvalue\n\"a\"\t\"b, c\"\r\n";
+    assert_eq!(read(table, Form::AsIs).0, [put(b"key", b"value"), put(b"\"a\"", b"\"b, c\"")]);
+    assert!(read(b"a\tb\n", Form::Json).1.is_some());
+}
+
+/// All warnings about an input that is valid.
+fn warnings(input: &[u8], form: Form) -> Vec<String> {
+    let (mut lines, mut told) = (Lines::new(input, form, Store::KeyValue), Vec::new());
+    while lines.next().unwrap().is_some() {
+        told.extend(lines.remarks());
+    }
+    told
+}
+
+#[test]
+fn titles_headings_and_further_columns_are_written_with_a_warning_that_names_the_line() {
+    let table = b"Settings of March\t\n\nName\tValue\ncolor\tblue\nsize\t5\tin cm\nkind\tvalue\nOthers\t\n";
+    let told = warnings(table, Form::Unknown);
+    let expected =
+        ["line 1 has no value", "line 3 looks like the headings", "line 5 has a third", "line 7 has no value"];
+    assert!(told.len() == 4 && told.iter().zip(expected).all(|(told, start)| told.starts_with(start)), "{told:?}");
+    assert_eq!(good(table), read(table, Form::AsIs).0);
+    assert!(warnings(table, Form::AsIs).is_empty());
+    assert!(warnings(b"{\"key\":\"a\",\"value\":\"\"}\n", Form::Unknown).is_empty());
+    assert_eq!(warnings(b"a\tb\tc", Form::Unknown).len(), 2, "one warning does not hide another");
+}
+
+#[test]
+fn many_lines_of_one_kind_do_not_drown_the_warning_about_another() {
+    let told = warnings(("key\t\n".repeat(1000) + "a\tb\tc\n").as_bytes(), Form::Unknown);
+    let [.., last_title, wide] = &told[..] else { panic!("{told:?}") };
+    assert_eq!(told.len() as u64, super::super::tables::NAMED_MAX + 1);
+    assert!(last_title.ends_with("are not named") && wide.starts_with("line 1001 has a third column"), "{told:?}");
+}
+
+#[test]
+fn what_may_be_cut_short_or_in_another_encoding_is_told() {
+    let told = |input: &[u8]| warnings(input, Form::Unknown).join("; ");
+    assert!(told(b"a\tb\nc\tblu").starts_with("line 2, the last one, has no end"));
+    assert_eq!(told(b"a\tb\nc\tgr\xfcn\nd\t\xff\n"), "line 2 is not UTF-8, and is written byte by byte");
+    assert_eq!(told("a\tb\nc\tgr\u{fc}n\n".as_bytes()), "");
+    assert_eq!(told(b"{\"key\":\"a\",\"value\":\"b\"}"), "", "JSON has an end of its own");
+}
+
+#[test]
+fn a_line_without_end_is_not_read_to_its_end() {
+    let long = [b"k\t".to_vec(), vec![b'v'; 2 * LINE_MAX]].concat();
+    assert!(complaint(&long).1.contains("longer than"));
+    assert!(complaint(&[b"\xff\xfe".to_vec(), vec![b'v'; 2 * LINE_MAX]].concat()).1.contains("longer than"));
+    let longest = [b"k\t".to_vec(), vec![b'v'; MAX_VALUE_BYTES]].concat();
+    assert_eq!(good(&longest).len(), 1);
+    // The longest line: a key and a value of the largest size, in which every byte is escaped.
+    let (key, value) = ([1; MAX_KEY_BYTES], vec![1; MAX_VALUE_BYTES]);
+    assert_eq!(good(json::line(&key, &value).as_bytes()), [put(&key, &value)]);
+}
+
+#[test]
+fn a_store_with_etcds_data_model_takes_longer_keys_and_values() {
+    let read = |key: usize, value: usize| {
+        let line = [&vec![b'k'; key][..], b"\t", &vec![b'v'; value], b"\n"].concat();
+        Lines::new(&line[..], Form::Unknown, Store::Etcd).next().map(|line| line.unwrap().key.len())
+    };
+    assert_eq!(read(1000, MAX_VALUE_BYTES + 1), Ok(1000));
+    for (key, value, why) in [(1001, 1, "request is too large"), (1, MAX_REQUEST_BYTES, "bytes of a request")] {
+        assert!(read(key, value).unwrap_err().message().unwrap().contains(why), "{key} {value}");
+    }
+}
+
+/// Random entries whose keys and values are easily mistaken for another format.
+fn draw(chooser: &mut Seeded) -> Vec<(Vec<u8>, Vec<u8>)> {
+    const PIECES: [&[u8]; 14] = [
+        b"a",
+        b"\"",
+        b"\t",
+        b"\n",
+        b"\r",
+        b"\0",
+        b" ",
+        b",",
+        b"{",
+        b"}",
+        b"\xff",
+        b"\xfe",
+        b"\xef\xbb\xbf",
+        b"{\"key\":\"a\",\"value\":\"b\"}",
+    ];
+    let mut bytes = |least| {
+        let length = least + chooser.choose("length", 4);
+        (0..length).flat_map(|_| PIECES[chooser.choose("piece", PIECES.len())]).copied().collect::<Vec<u8>>()
+    };
+    (0..3).map(|_| (bytes(1), bytes(0))).collect()
+}
+
+#[test]
+fn what_a_range_prints_is_read_as_it_was_or_refused() {
+    let (mut carried, mut refused) = (0, 0);
+    for seed in 0..5000 {
+        let entries = draw(&mut Seeded::new(seed));
+        let expected: Vec<Line> = entries.iter().map(|(key, value)| put(key, value)).collect();
+        let written: String = entries.iter().map(|(key, value)| json::line(key, value)).collect();
+        assert_eq!(good(written.as_bytes()), expected, "seed {seed}");
+        if entries.iter().any(|(key, value)| text::obstacle(key, value).is_some()) {
+            continue;
+        }
+        let written: Vec<u8> =
+            entries.iter().flat_map(|(key, value)| [key, &b"\t"[..], value, b"\n"].concat()).collect();
+        assert_eq!(read(&written, Form::AsIs), (expected.clone(), None), "seed {seed}");
+        match read(&written, Form::Unknown) {
+            (lines, None) => {
+                assert_eq!(lines, expected, "seed {seed}");
+                carried += 1;
+            }
+            (_, Some(_)) => refused += 1,
+        }
+    }
+    assert!(carried > 100 && refused > 100, "{carried} {refused}");
+}

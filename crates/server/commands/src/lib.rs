@@ -1,0 +1,20 @@
+//! The commands of the server. Each module has one command: its arguments, and a function `run`.
+//!
+//! Nothing here depends on the laboratory, whose commands build on these.
+
+// `tell!` and `output` are used instead: `eprintln!` and `println!` panic without a reader, which must not end a
+// replica.
+#![warn(clippy::print_stderr, clippy::print_stdout)]
+
+pub mod arguments;
+pub mod gateway;
+pub mod genesis;
+pub mod kv;
+pub mod program;
+pub mod recover;
+pub mod requests;
+pub mod session;
+pub mod start;
+pub mod status;
+
+use synod_terminal::{failure, interrupts, logging, output, stderr};

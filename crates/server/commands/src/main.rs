@@ -1,0 +1,54 @@
+//! The command `synod-server`, which operators deploy. It has no simulator, no lessons and no means to lie.
+
+use clap::{Parser, Subcommand};
+use std::process::ExitCode;
+use synod_server::program::{self, quietly};
+use synod_server::{gateway, genesis, kv, recover, start, status};
+
+/// Replicas and clients make many small allocations that are freed on another thread.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
+const EXAMPLES: &str = "\
+Examples:
+  Make a cluster, and start its four replicas, each in a terminal of its own:
+      synod-server genesis dev --service etcd --dir cluster
+      synod-server start --dir cluster/replica-0
+
+  Check the status of the cluster, and serve etcd's clients:
+      synod-server status --dir cluster/client
+      synod-server gateway --dir cluster/client";
+
+/// Byzantine fault-tolerant replication: synod's server, without its laboratory
+///
+/// A cluster of n replicas keeps one state. Up to f of them, with n at least 3f+1, may be hacked, broken or corrupted,
+/// and clients still get correct results. Any number may crash, and no acknowledged write is lost.
+#[derive(Debug, Parser)]
+#[command(name = "synod-server", version, after_help = program::after_help(EXAMPLES))]
+#[command(subcommand_required = true, arg_required_else_help = false)]
+struct Cli {
+    #[command(subcommand)]
+    command: Command,
+}
+
+#[derive(Debug, Subcommand)]
+enum Command {
+    #[command(subcommand)]
+    Genesis(genesis::GenesisCommand),
+    Start(start::Start),
+    Recover(recover::Recover),
+    Kv(kv::Kv),
+    Gateway(gateway::Gateway),
+    Status(status::StatusArguments),
+}
+
+fn main() -> ExitCode {
+    program::main(|Cli { command }| match command {
+        Command::Genesis(arguments) => quietly(genesis::run, &arguments),
+        Command::Start(arguments) => start::run(&arguments),
+        Command::Recover(arguments) => quietly(recover::run, &arguments),
+        Command::Kv(arguments) => quietly(kv::run, &arguments),
+        Command::Gateway(arguments) => gateway::run(&arguments),
+        Command::Status(arguments) => quietly(status::run, &arguments),
+    })
+}

@@ -1,0 +1,81 @@
+//! What `main` does in both programs, the lean and the full one.
+//!
+//! Results go to standard output, everything else to standard error. The process ends with one of the exit codes of
+//! [`Cause`], also for an invalid command line and for a panic.
+
+use crate::failure::{Cause, Failure};
+use crate::logging::{self, LogFormat};
+use crate::output::{self, Layout};
+use crate::stderr::tell;
+use clap::Parser;
+use std::backtrace::{Backtrace, BacktraceStatus};
+use std::process::{self, ExitCode};
+use std::{panic, thread};
+
+/// The end of a program's help.
+const EXIT_CODES: &str = "\
+Exit codes:
+  0   done
+  1   failed, or the answer is no, for instance because a key is absent
+  2   inconclusive: a simulation ended before it reached a verdict
+  3   too few replicas answered; a write may or may not have happened
+  4   replicas sent something that does not verify
+  64  the command line is not valid
+  70  a bug in synod
+  74  an error of the disk, or of another part of the system
+  78  keys, descriptor, settings or folders cannot be used
+  130 ended at once by a second signal
+
+SYNOD_LOG=debug makes every command log to standard error what it does.";
+
+/// What a program's help says after its commands.
+pub fn after_help(examples: &str) -> String {
+    format!("{examples}\n\n{EXIT_CODES}")
+}
+
+/// Reads the command line, runs the command, and reports how it has ended.
+pub fn main<Cli: Parser>(run: impl FnOnce(Cli) -> Result<(), Failure>) -> ExitCode {
+    end_on_panic();
+    let cli = match Cli::try_parse() {
+        Ok(cli) => cli,
+        Err(error) => {
+            let code = if error.use_stderr() { Cause::Usage.code() } else { 0 };
+            // If printing fails, there is nobody to report it to.
+            let _ = error.print();
+            return ExitCode::from(code);
+        }
+    };
+    let Err(failure) = run(cli) else { return ExitCode::SUCCESS };
+    if let Some(message) = failure.message() {
+        tell!("error: {message}");
+    }
+    ExitCode::from(failure.cause().code())
+}
+
+/// Runs a command that logs nothing unless `SYNOD_LOG` asks for that. Servers start their logs themselves.
+pub fn quietly<Arguments>(run: fn(&Arguments) -> Result<(), Failure>, arguments: &Arguments) -> Result<(), Failure> {
+    logging::start(LogFormat::Text, "off")?;
+    run(arguments)
+}
+
+/// Makes every panic end the whole process with the exit code for a bug, even if nothing can be printed. Panics of the
+/// replicated service are the exception: the replica survives them and logs them.
+fn end_on_panic() {
+    panic::set_hook(Box::new(|panic| {
+        if synod_storage::is_service_panic(panic) {
+            return;
+        }
+        let backtrace = Backtrace::capture();
+        let backtrace = match backtrace.status() {
+            BacktraceStatus::Captured => backtrace.to_string(),
+            _ => "set RUST_BACKTRACE=1 in the environment to see a backtrace".to_owned(),
+        };
+        let thread = thread::current().name().unwrap_or("without a name").to_owned();
+        let report = format!("thread {thread} {panic}\n{backtrace}");
+        tell!(
+            "{}\nerror: this is a defect of synod, please report it together with the lines above",
+            output::escaped(report.as_bytes(), Layout::Lines)
+        );
+        process::exit(i32::from(Cause::Internal.code()));
+    }));
+}

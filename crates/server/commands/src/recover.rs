@@ -1,0 +1,57 @@
+//! `synod recover`: lets a replica start whose data was lost, or is an older copy.
+
+use crate::failure::{Cause, Failure};
+use crate::output::{self, program, typed};
+use clap::Args;
+use std::path::PathBuf;
+use synod_kernel::{Membership, Protocol};
+use synod_node::ReplicaFolder;
+
+/// Let a replica start whose data was lost, or restored from a copy
+///
+/// A replica must never contradict what it has signed, so it does not start without its log. This command notes that it
+/// may have forgotten votes. From the next start on it fetches what is missing from the others, and votes again by
+/// itself once it cannot contradict itself any more. Its keys and its descriptor must be in the folder.
+#[derive(Args, Debug)]
+#[command(after_help = "Example:\n  synod recover --dir cluster/replica-2\n  synod start --dir cluster/replica-2")]
+pub struct Recover {
+    /// The replica's folder
+    #[arg(long)]
+    dir: PathBuf,
+}
+
+/// Marks the replica as one that has forgotten its votes.
+pub fn run(arguments: &Recover) -> Result<(), Failure> {
+    let folder = ReplicaFolder::open(&arguments.dir)?;
+    let start = format!("{} start --dir {}", program(), typed(&arguments.dir));
+    let (protocol, members) = (folder.cluster().descriptor().protocol, folder.cluster().scope().membership);
+    if !can_recover(protocol, &members) {
+        let sentence = format!(
+            "a replica of this cluster ({protocol}, {} replicas) cannot vote again once it has lost its log: put its \
+             own data back, never an older copy, or leave it off",
+            members.size()
+        );
+        return Err(Failure::new(Cause::Configuration, sentence));
+    }
+    if folder.is_running() {
+        let sentence = "this replica is running, and `recover` is for one whose data is lost or an older copy: it \
+                        gives up the votes in its log. If that is meant, stop the replica first";
+        return Err(Failure::new(Cause::Configuration, sentence));
+    }
+    folder.begin_recovery()?;
+    output::print(&format!(
+        "Replica {} will recover. Start it as always:\n  {start}\nWhile {} others run, it fetches what it lacks and \
+         votes again by itself. Until then it counts as faulty: never do this to more than {} at a time.\n\
+         If its data has all its votes after all, remove this file before you start it:\n  {}\n",
+        folder.id(),
+        if protocol == Protocol::Paxos { usize::from(members.size()) - 1 } else { members.strong() },
+        members.tolerated(),
+        typed(arguments.dir.join("recovering"))
+    ))
+}
+
+/// Whether the protocol has rules for a replica without its log, and the others can be a strong quorum.
+pub(crate) fn can_recover(protocol: Protocol, members: &Membership) -> bool {
+    matches!(protocol, Protocol::Pbft | Protocol::ByzantinePaxos | Protocol::Paxos)
+        && usize::from(members.size()) > members.strong()
+}

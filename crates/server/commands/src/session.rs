@@ -1,0 +1,95 @@
+//! Opens the client's folder and connects to the cluster, for all commands that need one.
+
+mod newest;
+mod turn;
+
+use crate::failure::Failure;
+use crate::stderr::tell;
+pub(crate) use newest::Newest;
+use std::path::Path;
+use std::time::Duration;
+use synod_kernel::ReplicaId;
+use synod_kernel::descriptor::Cluster;
+use synod_node::{Client, ClientFolder, ClientOptions};
+use synod_stores::store::Store;
+pub use synod_terminal::runtime::block_on;
+use tokio::time::Instant;
+use turn::Turn;
+
+/// How long to wait for connections, at most, before sending the request to the replicas that are connected.
+const CONNECT_MAX: Duration = Duration::from_secs(2);
+/// How long to wait for the status of a replica, at most, to explain why a request got no answer.
+const STATUS_MAX: Duration = Duration::from_secs(1);
+
+/// A connected client and its folder.
+pub struct Session {
+    /// The client that sends requests.
+    pub client: Client,
+    folder: ClientFolder,
+    /// How long to wait for the answer to one request.
+    pub patience: Duration,
+    /// The newest place that was proved to this folder's commands.
+    pub(crate) newest: Newest,
+    _turn: Option<Turn>,
+}
+
+impl Session {
+    /// Connects with the keys in `dir`. Connecting and one request take at most `timeout` together.
+    pub async fn open(dir: &Path, timeout: Duration) -> Result<Self, Failure> {
+        Self::open_for(dir, timeout, timeout).await
+    }
+
+    /// The same for a caller that repeats its request until `in_all` has passed; connecting and the first attempt take
+    /// at most `attempt` together.
+    pub async fn open_for(dir: &Path, attempt: Duration, in_all: Duration) -> Result<Self, Failure> {
+        let folder = ClientFolder::open(dir)?;
+        Store::of(folder.cluster())?;
+        let begun = Instant::now();
+        let turn = Turn::take(dir, attempt / 2).await;
+        let attempt = attempt.saturating_sub(begun.elapsed()).max(attempt / 4);
+        Newest::read(&folder).check()?;
+        let session = Self::connect(folder, attempt, Some(turn)).await;
+        let (connected, membership) = (session.client.connected().len(), session.cluster().scope().membership);
+        if connected < membership.strong() {
+            let (size, needed) = (membership.size(), membership.strong());
+            tell!(
+                "connected to {connected} of {size} replicas so far, {needed} are needed; trying for {in_all:?} in all"
+            );
+        }
+        Ok(session)
+    }
+
+    /// Connects to query the status of the replicas only: does not wait for a turn, and prints nothing if replicas are
+    /// missing, because the status report shows that.
+    pub async fn observe(dir: &Path, timeout: Duration) -> Result<Self, Failure> {
+        Ok(Self::connect(ClientFolder::open(dir)?, timeout, None).await)
+    }
+
+    async fn connect(folder: ClientFolder, attempt: Duration, turn: Option<Turn>) -> Self {
+        let mut options = ClientOptions::new(folder.cluster().descriptor().protocol.number());
+        options.connect_timeout = CONNECT_MAX.min(attempt / 4);
+        let patience = attempt - options.connect_timeout;
+        let newest = Newest::read(&folder);
+        (options.patience.deadline, options.status_timeout) = (patience, patience);
+        Self { client: Client::connect(&folder, options).await, folder, patience, newest, _turn: turn }
+    }
+
+    /// Says which replicas take no writes because their disks are full, if that is why a write got no answer.
+    pub async fn full_disks(&self) -> Option<String> {
+        let full = self.client.full_disks(STATUS_MAX).await;
+        // Fewer do not keep the others from writing, or may lie.
+        let is_cause = full.len() > usize::from(self.cluster().scope().membership.tolerated());
+        let full = full.iter().map(ReplicaId::to_string).collect::<Vec<_>>().join(", ");
+        is_cause.then(|| {
+            format!(
+                "THE DISKS ARE FULL of replicas {full}: they take no writes, only reads and deletions, until keys are \
+                 deleted or the disks enlarged"
+            )
+        })
+    }
+
+    /// The cluster described by the descriptor.
+    pub fn cluster(&self) -> &Cluster {
+        self.folder.cluster()
+    }
+}

@@ -1,0 +1,89 @@
+//! `synod start`: runs one replica until it is told to end.
+
+use crate::failure::{Cause, Failure};
+use crate::interrupts::end_on_signals;
+use crate::logging::{self, LogFormat};
+use crate::output::{program, typed};
+use crate::recover::can_recover;
+use crate::stderr;
+use clap::Args;
+use std::io::{self, Read};
+use std::path::PathBuf;
+use std::thread;
+use synod_node::{ReplicaFolder, ReplicaOptions, RunError, Shutdown, ShutdownHandle, shutdown};
+use synod_state::StateMachine;
+use synod_stores::store::Store;
+
+/// Run one replica until it is told to end
+///
+/// Ctrl-C and SIGTERM end it in an orderly way. It logs to standard error; the variable SYNOD_LOG sets the level, e.g.
+/// SYNOD_LOG=debug. The admin address in the descriptor serves /healthz, /readyz and /metrics.
+#[derive(Args, Debug)]
+#[command(after_help = "Example:\n  synod start --dir cluster/replica-0")]
+pub struct Start {
+    /// The replica's folder
+    #[arg(long)]
+    dir: PathBuf,
+    /// The format of the log
+    #[arg(long, value_name = "FORMAT", default_value_t = LogFormat::Text)]
+    log_format: LogFormat,
+    /// End also when standard input is closed
+    #[arg(long, hide = true)]
+    until_stdin_closes: bool,
+}
+
+/// Runs an honest replica.
+pub fn run(arguments: &Start) -> Result<(), Failure> {
+    arguments.run_by(&arguments.open()?, synod_replica::run_state_machine)
+}
+
+impl Start {
+    /// Starts the log, and opens the replica's folder.
+    pub fn open(&self) -> Result<ReplicaFolder, Failure> {
+        stderr::go_on_without_readers(self.log_format);
+        logging::start(self.log_format, "info")?;
+        Ok(ReplicaFolder::open(&self.dir)?)
+    }
+
+    /// Starts the store of this folder, and has `run` replicate it until the process is told to end.
+    pub fn run_by(
+        &self,
+        folder: &ReplicaFolder,
+        run: impl FnOnce(&ReplicaFolder, Box<dyn StateMachine>, ReplicaOptions, Shutdown) -> Result<(), RunError>,
+    ) -> Result<(), Failure> {
+        let store = Store::of(folder.cluster())?;
+        let (handle, shutdown) = shutdown();
+        end_on_signals(handle.clone())?;
+        if self.until_stdin_closes {
+            end_with_stdin(handle)?;
+        }
+        let (protocol, members) = (folder.cluster().descriptor().protocol, folder.cluster().scope().membership);
+        let mut options = ReplicaOptions::new(protocol.number());
+        let machine = store.start(folder, &mut options)?;
+        run(folder, machine, options, shutdown).map_err(|error| {
+            let cause = match error.exit_code() {
+                74 => Cause::Disk,
+                78 => Cause::Configuration,
+                _ => Cause::Internal,
+            };
+            if matches!(error, RunError::VotesLost { .. }) && can_recover(protocol, &members) {
+                let recover = format!("{} recover --dir {}", program(), typed(&self.dir));
+                return Failure::new(cause, format_args!("{error}. If it is lost, `{recover}` lets it come back"));
+            }
+            Failure::new(cause, error)
+        })
+    }
+}
+
+/// Shuts the replica down when the process at the other end of standard input ends, in whatever way.
+fn end_with_stdin(handle: ShutdownHandle) -> Result<(), Failure> {
+    let wait = move || {
+        let mut ignored = [0; 64];
+        while matches!(io::stdin().read(&mut ignored), Ok(count) if count > 0) {}
+        tracing::info!("standard input is closed: ending");
+        handle.trigger();
+    };
+    let spawned = thread::Builder::new().name("stdin".to_owned()).spawn(wait);
+    spawned.map_err(|error| Failure::new(Cause::Disk, format_args!("cannot watch standard input: {error}")))?;
+    Ok(())
+}

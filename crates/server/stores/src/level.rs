@@ -1,0 +1,136 @@
+//! The [`Level`] of a store with etcd's data model: how replicas raise it, and how a replica stops that does not know
+//! it.
+
+use bytes::Bytes;
+use std::collections::BTreeMap;
+use std::time::Duration;
+use std::{process, thread};
+use synod_etcd::{Consent, Level, LevelRequest, Levels, Question};
+use synod_kernel::descriptor::Cluster;
+use synod_kernel::{ClientId, Encode};
+use synod_node::files::fence_off_earlier_programs;
+use synod_node::genesis::{REPLICA_CLIENT, replica_clients};
+use synod_node::{Client, ClientFolder, ClientOptions, ReplicaFolder};
+use synod_state::client::Outcome;
+use synod_state::{Context, Space, StateMachine, plain};
+use synod_terminal::failure::{Cause, Failure};
+
+/// How long replicas have to give their consent, and how long to wait before they are asked again.
+const PATIENCE: Duration = Duration::from_secs(1);
+
+/// The levels of a cluster whose store starts at `first`.
+pub(crate) fn levels(cluster: &Cluster, first: Level) -> Levels {
+    let scope = cluster.scope();
+    let needed = usize::from(scope.membership.size() - scope.membership.tolerated());
+    Levels { cluster: scope.domain.cluster, first, needed }
+}
+
+/// Why this program cannot run a store at this level.
+pub(crate) fn needs_upgrade(level: Level) -> String {
+    let newest = Level::NEWEST;
+    format!("the store is at level {level}, and this program knows levels up to {newest}: it needs an upgrade")
+}
+
+/// What f+1 replicas say the level is, if they answer without ordering the question.
+pub async fn ask(client: &Client) -> Option<u32> {
+    let found = client.query(LevelRequest::Read.to_bytes().into()).await?;
+    Level::told(&found.result).map(|level| level.number)
+}
+
+/// A warning if the store is below the newest level.
+pub fn alarm(level: u32) -> Option<String> {
+    (level < Level::NEWEST.number).then(|| {
+        let lack = match level < Level::REPLICAS_RESTRICTED.number {
+            true => "the key in each replica's folder can change all data",
+            false => "large deletions are refused and gateways do not list each other",
+        };
+        format!(
+            "UPGRADE NOT FINISHED: the store is at level {level}, where {lack}. Run this version of synod on all \
+             replicas; they raise the level by themselves"
+        )
+    })
+}
+
+/// Makes a replica take part in levels: it consents to those that it knows, stops at others, and raises an old store.
+pub(crate) fn attend(
+    folder: &ReplicaFolder,
+    levels: Levels,
+    store: Box<dyn StateMachine>,
+) -> Result<Box<dyn StateMachine>, Failure> {
+    // Earlier programs refuse a descriptor that names a level anyway.
+    if levels.first == Level::default() {
+        fence_off_earlier_programs(folder)?;
+    }
+    let folder = ClientFolder::open(&folder.path().join(REPLICA_CLIENT))?;
+    let known = (1..=Level::NEWEST.number).map(|number| Level { number });
+    let sign = |level| Some((level, Consent::sign(level, &levels.cluster, &**folder.signer())?));
+    let consents = known.filter_map(sign).collect();
+    if levels.first < Level::NEWEST {
+        let refused = |error| Failure::new(Cause::Disk, format_args!("cannot start a thread: {error}"));
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(refused)?;
+        let run = move || runtime.block_on(raise(&folder, &levels));
+        thread::Builder::new().name("level".to_owned()).spawn(run).map_err(refused)?;
+    }
+    Ok(Box::new(Levelled { store, levels, consents }))
+}
+
+/// Tries until the store is at the newest level.
+async fn raise(folder: &ClientFolder, levels: &Levels) {
+    let descriptor = folder.cluster().descriptor();
+    let client = Client::connect_without_proofs(folder, ClientOptions::new(descriptor.protocol.number())).await;
+    let is_newest = |result: &Bytes| Level::told(result).is_some_and(|level| level >= Level::NEWEST);
+    while !client.query(LevelRequest::Read.to_bytes().into()).await.is_some_and(|found| is_newest(&found.result)) {
+        let consents = gather(&client, levels, &replica_clients(descriptor)).await;
+        if consents.len() >= levels.needed {
+            let request = LevelRequest::Raise { level: Level::NEWEST, consents };
+            if let Ok(Outcome::Committed { results, .. }) = client.call(vec![request.to_bytes().into()]).await
+                && results.iter().any(is_newest)
+            {
+                break;
+            }
+        }
+        tokio::time::sleep(PATIENCE).await;
+    }
+    tracing::info!("the store is at level {}", Level::NEWEST);
+}
+
+/// The consents to the newest level that replicas give now. Each counts only from its own replica, and if it is valid.
+async fn gather(client: &Client, levels: &Levels, replicas: &[ClientId]) -> Vec<Consent> {
+    let answers = client.ask_each(Question::Consent { level: Level::NEWEST }.to_bytes().into(), PATIENCE).await;
+    let valid = answers.into_iter().filter_map(|(from, answer)| {
+        let consent: Consent = plain::decode(answer).ok()?;
+        let is_own = replicas.get(from.index()) == Some(&consent.by);
+        (is_own && consent.is_for(Level::NEWEST, &levels.cluster)).then_some(consent)
+    });
+    valid.collect()
+}
+
+/// A store that gives the consent of its replica, and ends the process at a level that it does not know.
+struct Levelled {
+    store: Box<dyn StateMachine>,
+    levels: Levels,
+    consents: BTreeMap<Level, Consent>,
+}
+
+impl StateMachine for Levelled {
+    fn apply(&self, space: &mut Space<'_>, context: &Context, operation: &Bytes) -> Bytes {
+        let level = self.levels.of(space);
+        if level > Level::NEWEST {
+            // Any result could be wrong. The log has everything, as after a crash.
+            tracing::error!("{}", needs_upgrade(level));
+            process::exit(Cause::Configuration.code().into());
+        }
+        self.store.apply(space, context, operation)
+    }
+
+    fn may_grow(&self, operation: &Bytes) -> bool {
+        self.store.may_grow(operation)
+    }
+
+    fn answer_locally(&self, question: &Bytes) -> Option<Bytes> {
+        let Some(Question::Consent { level }) = Question::parse(question) else {
+            return self.store.answer_locally(question);
+        };
+        self.consents.get(&level).map(|consent| consent.to_bytes().into())
+    }
+}

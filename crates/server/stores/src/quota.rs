@@ -1,0 +1,125 @@
+//! A limit on the state of a store, at which all replicas refuse writes together.
+//!
+//! Replicas with different limits would compute different states. So the limit is a part of the service's name in the
+//! descriptor, such as `etcd/quota-8GiB`, and a program that does not know it refuses to start.
+
+use crate::store::Store;
+use bytes::Bytes;
+use serde::Serialize;
+use std::fmt;
+use std::str::FromStr;
+use synod_etcd::{Answer, Error, Request, Revision};
+use synod_kernel::Encode;
+use synod_kernel::descriptor::Cluster;
+use synod_kv::{KeyValueStore, Operation};
+use synod_node::Client;
+use synod_state::{Context, Space, StateMachine, plain};
+
+/// Bytes that the state of a store may take in memory: a whole number of mebibytes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Quota(u32);
+
+impl Quota {
+    /// What the name `etcd` stands for.
+    pub const OF_ETCD: Self = Self(2 << 10);
+
+    pub(crate) fn bytes(self) -> u64 {
+        u64::from(self.0) << 20
+    }
+}
+
+impl FromStr for Quota {
+    type Err = &'static str;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        let read = |unit, mebibytes| text.strip_suffix(unit)?.trim().parse::<u32>().ok()?.checked_mul(mebibytes);
+        let mebibytes = read("MiB", 1).or_else(|| read("GiB", 1 << 10)).filter(|mebibytes| *mebibytes > 0);
+        mebibytes.map(Self).ok_or("write a whole number above 0 and MiB or GiB, such as 512MiB")
+    }
+}
+
+impl fmt::Display for Quota {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if self.0.is_multiple_of(1 << 10) { write!(f, "{}GiB", self.0 >> 10) } else { write!(f, "{}MiB", self.0) }
+    }
+}
+
+/// How much of its quota a store has used.
+#[derive(Clone, Copy, Debug, Serialize)]
+pub struct QuotaUsage {
+    used_bytes: u64,
+    bytes: u64,
+}
+
+impl QuotaUsage {
+    /// What f+1 replicas say, if the store has a quota and they answer without ordering the question.
+    pub async fn ask(client: &Client, cluster: &Cluster) -> Option<Self> {
+        Store::quota(cluster)?;
+        match Answer::parse(&client.query(status_question()).await?.result) {
+            Ok(Answer::Status { bytes, quota, .. }) => Some(Self { used_bytes: bytes, bytes: quota }),
+            _ => None,
+        }
+    }
+
+    /// Whether the store takes no more keys.
+    pub fn is_full(self) -> bool {
+        self.used_bytes >= self.bytes
+    }
+
+    /// A warning, from four fifths on.
+    pub fn alarm(self) -> Option<String> {
+        let percent = self.used_bytes.saturating_mul(100).checked_div(self.bytes).filter(|percent| *percent >= 80)?;
+        let (how, mebibytes) = (if percent >= 100 { "FULL" } else { "NEARLY FULL" }, self.bytes >> 20);
+        Some(format!("STORE {how}: it has used {percent}% of its quota of {mebibytes} MiB. {ADVICE}"))
+    }
+}
+
+/// What to do about a full store.
+pub(crate) const ADVICE: &str = "A full store serves reads and deletions. Delete keys; a store for etcd's clients also \
+                                 needs `etcdctl compact REVISION` at a gateway to forget their history";
+
+fn status_question() -> Bytes {
+    Request::from(synod_etcd::Operation::Status).to_bytes().into()
+}
+
+/// The key-value store with a quota. It tells its size, and refuses, in the words of etcd's data model: the answers of
+/// the key-value store have none for that.
+pub(crate) struct LimitedStore(pub(crate) Quota);
+
+/// Where it counts its bytes: behind all entries of the store.
+const USED: &[u8] = &[u8::MAX];
+/// Bytes that a key takes in memory besides itself and its value, roughly.
+const ENTRY_BYTES: u64 = 200;
+
+impl StateMachine for LimitedStore {
+    fn apply(&self, space: &mut Space<'_>, context: &Context, operation: &Bytes) -> Bytes {
+        let used: u64 = space.get(USED).map_or(0, |used| plain::decode(used.clone()).expect("written below"));
+        let key = match Operation::parse(operation) {
+            Ok(parsed) if parsed.may_grow() && used >= self.0.bytes() => {
+                return Answer::Refused(Error::NoSpace).to_bytes().into();
+            }
+            Ok(Operation::Put { key, .. } | Operation::CompareAndSwap { key, .. } | Operation::Delete { key }) => key,
+            Err(_) if *operation == status_question() => {
+                let (revision, quota) = (Revision::default(), self.0.bytes());
+                let status = Answer::Status { revision, compact_revision: revision, bytes: used, quota, unswept: 0 };
+                let status = Some(status.to_bytes()).filter(|status| status.len() <= context.room);
+                return status.unwrap_or_else(|| Answer::Refused(Error::AnswerTooLarge).to_bytes()).into();
+            }
+            Ok(Operation::Get { .. } | Operation::Range { .. }) | Err(_) => {
+                return KeyValueStore.apply(space, context, operation);
+            }
+        };
+        let size = |space: &Space<'_>| KeyValueStore::size_of(space, &key).map_or(0, |size| size as u64 + ENTRY_BYTES);
+        let before = size(space);
+        let answer = KeyValueStore.apply(space, context, operation);
+        let after = size(space);
+        if after != before {
+            space.set(USED, &(used + after - before).to_bytes());
+        }
+        answer
+    }
+
+    fn may_grow(&self, operation: &Bytes) -> bool {
+        KeyValueStore.may_grow(operation)
+    }
+}

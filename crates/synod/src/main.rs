@@ -1,0 +1,80 @@
+//! The command `synod`: the commands of the server and those of the laboratory in one program.
+
+use clap::{Parser, Subcommand};
+use std::process::ExitCode;
+use synod_lab_commands::{attacks, bench, demo, lab, sim, start};
+use synod_server::program::{self, quietly};
+use synod_server::{gateway, genesis, kv, recover, status};
+
+/// Replicas and clients make many small allocations that are freed on another thread.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
+const EXAMPLES: &str = "\
+Examples:
+  See a cluster of four replicas survive a lying primary, in a few seconds:
+      synod demo --attack equivocate --exit
+
+  Make a cluster, and start its four replicas, each in a terminal of its own:
+      synod genesis dev --replicas 4 --dir cluster
+      synod start --dir cluster/replica-0
+
+  Write and read a key, check the status of the cluster, and measure it:
+      synod kv --dir cluster/client put hello world
+      synod kv --dir cluster/client get hello
+      synod status --dir cluster/client
+      synod bench --dir cluster/client --clients 16
+
+  Simulate a thousand clusters under faults and attacks, and check every run:
+      synod sim --attack any
+
+  See why PBFT needs each of its parts, by breaking simpler protocols:
+      synod lab lessons";
+
+/// Byzantine fault-tolerant replication
+///
+/// A cluster of n replicas keeps one state. Up to f of them, with n at least 3f+1, may be hacked, broken or corrupted,
+/// and clients still get correct results. Any number may crash, and no acknowledged write is lost.
+#[derive(Debug, Parser)]
+#[command(name = "synod", version, after_help = program::after_help(EXAMPLES))]
+#[command(subcommand_required = true, arg_required_else_help = false)]
+struct Cli {
+    #[command(subcommand)]
+    command: Command,
+}
+
+#[derive(Debug, Subcommand)]
+enum Command {
+    Demo(demo::Demo),
+    #[command(subcommand)]
+    Genesis(genesis::GenesisCommand),
+    Start(start::Start),
+    Recover(recover::Recover),
+    Kv(kv::Kv),
+    Gateway(gateway::Gateway),
+    Status(status::StatusArguments),
+    Bench(bench::Bench),
+    Lab(lab::Lab),
+    Sim(sim::Sim),
+    Attacks(attacks::Attacks),
+}
+
+fn main() -> ExitCode {
+    program::main(|Cli { command }| match command {
+        Command::Lab(arguments) if arguments.is_node() => lab::run(&arguments),
+        Command::Demo(arguments) => quietly(demo::run, &arguments),
+        Command::Genesis(arguments) => quietly(genesis::run, &arguments),
+        Command::Start(arguments) => start::run(&arguments),
+        Command::Recover(arguments) => quietly(recover::run, &arguments),
+        Command::Kv(arguments) => quietly(kv::run, &arguments),
+        Command::Gateway(arguments) => gateway::run(&arguments),
+        Command::Status(arguments) => quietly(status::run, &arguments),
+        Command::Bench(arguments) => quietly(bench::run, &arguments),
+        Command::Lab(arguments) => quietly(lab::run, &arguments),
+        Command::Sim(arguments) => quietly(sim::run, &arguments),
+        Command::Attacks(arguments) => quietly(attacks::run, &arguments),
+    })
+}
+
+#[cfg(test)]
+mod tests;
