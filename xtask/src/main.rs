@@ -2,6 +2,7 @@
 //!
 //! It depends on no crate of ours: it must be able to judge them when they do not compile.
 
+mod api;
 mod mutants;
 mod steps;
 mod tidy;
@@ -59,6 +60,8 @@ enum Task {
     Campaign,
     /// Build the documentation; warnings are errors.
     Doc,
+    /// Compare what the crate `synod` exports with its record.
+    Api(api::Options),
     /// Check the licences, bans and sources of dependencies with cargo-deny.
     Deny,
     /// Fuzz the decoders with cargo-fuzz.
@@ -118,6 +121,7 @@ fn run(task: Task) -> io::Result<bool> {
         Task::Test { quick: false, runner } => one("test", runner),
         Task::Campaign => one("campaign", Runner::Cargo),
         Task::Doc => one("doc", Runner::Cargo),
+        Task::Api(options) => api::run(&root, &options, &mut io::stdout()),
         Task::Deny => one("deny", Runner::Cargo),
         Task::Fuzz { seconds, target } => {
             steps::run_one(&root, &steps::fuzz(&root, seconds, target.as_deref())?, &mut io::stdout())

@@ -106,6 +106,7 @@ pub(crate) fn all(root: &Path, runner: Runner) -> io::Result<Vec<Step>> {
             [BUILD_SYNOD.to_owned(), format!("checks/run etcd-clients --quick --bin \"$(dirname {SYNOD})\"")],
         ),
         step("doc", None, ["RUSTDOCFLAGS='-D warnings' cargo doc --workspace --no-deps --locked"]),
+        step("api", None, ["cargo xtask api"]),
         // Advisories change from day to day without a change here, and need the network: they are not CI's.
         step("deny", Some(CARGO_DENY), ["cargo deny --locked check licenses bans sources"]),
         // Long enough to see that each target works, not to find anything new.
