@@ -68,7 +68,7 @@ impl<S: Service> Client<S> {
     /// Outside a tokio runtime with I/O and time enabled.
     pub async fn connect(dir: impl AsRef<Path>) -> Result<Self, Error> {
         let folder = ClientFolder::open(dir.as_ref())?;
-        let mut options = ClientOptions::new(folder.cluster().descriptor().protocol.number());
+        let mut options = ClientOptions::new(folder.cluster().contents().protocol.number());
         options.patience.deadline = PATIENCE;
         Self::connect_with(&folder, options).await
     }

@@ -5,20 +5,19 @@
 //!
 //! # Modules
 //!
-//! * [`testing`]: simulated and real clusters for tests, whose replicas crash and lie.
-//! * [`kernel`]: ids, membership, signatures, certificates, and the contract between protocols and drivers.
-//! * [`protocols`]: PBFT and the other protocols.
-//! * [`state`]: the replicated state and the verifying client, without I/O. [`kv`]: a key-value service.
-//! * [`storage`] and [`node`]: the log, the checkpoints, and the process that runs a replica.
-//! * [`attacks`]: attacks by faulty replicas.
+//! * [`testing`]: simulated and real clusters for tests, whose replicas crash and lie. It needs the feature `testing`.
+//! * [`cluster`]: descriptors and folders, for clusters that [`create_cluster`] does not make.
+//! * [`machine`]: replicas of a state machine that encodes its operations itself.
 //!
-//! `testing` and `attacks` need the feature `testing`. The default feature `command` builds the command `synod`.
+//! The default feature `command` builds the command `synod`. The modules that release 0.2.0 had besides these, such as
+//! `kernel` and `node`, keep working, but are not documented and gain nothing.
 
 // The guide shows a test as it stands in a program.
 #![allow(clippy::test_attr_in_doctest)]
 
 mod client;
 mod collections;
+mod compat;
 mod error;
 mod replica;
 mod service;
@@ -31,37 +30,34 @@ pub use collections::{Counter, Item, Key, Map, OwnedKey};
 pub use error::Error;
 pub use replica::{Replica, create_cluster};
 pub use service::{Context, Failure, Service};
-pub use synod_kernel as kernel;
-#[cfg(feature = "command")]
-pub use synod_kv as kv;
-pub use synod_node as node;
 pub use synod_node::genesis::DevCluster;
 pub use synod_replica::run_state_machine;
-pub use synod_state as state;
 pub use synod_state::Space;
-pub use synod_storage as storage;
 
-/// Faulty replicas and clients, to see that they do no harm.
 #[cfg(feature = "testing")]
-pub mod attacks {
-    pub use synod_attacks::*;
+#[doc(hidden)]
+pub use compat::attacks;
+#[cfg(feature = "command")]
+#[doc(hidden)]
+pub use compat::kv;
+#[doc(hidden)]
+pub use compat::{kernel, node, protocols, state, storage};
 
-    /// The lies of acceptors in [`protocols::ladder`](crate::protocols::ladder).
-    #[cfg(feature = "command")]
-    #[deprecated(note = "this moved to the crate `synod-lessons`, as `models::paxos::lies`")]
-    pub mod ladder {
-        pub use synod_lessons::models::paxos::lies::AcceptorLie;
-    }
+/// Descriptors and folders of clusters, and the names of their members.
+pub mod cluster {
+    pub use crate::compat::genesis::{DevOptions, dev_for_service};
+    pub use synod_kernel::descriptor::{ClientEntry, Cluster, OperatorEntry, ReplicaEntry, ServiceName};
+    pub use synod_kernel::frozen::{Descriptor, Parameters, Protocol};
+    pub use synod_kernel::{ClientId, ReplicaId};
+    pub use synod_node::files::ReplicaSettings;
+    pub use synod_node::genesis::{Endpoints, GenesisError};
+    pub use synod_node::{ClientFolder, ClientOptions, FileError, ReplicaFolder};
 }
 
-/// Consensus protocols as state machines without I/O.
-pub mod protocols {
-    pub use synod_protocols::*;
-
-    /// Models of simpler designs, most of them wrong.
-    #[cfg(feature = "command")]
-    #[deprecated(note = "this moved to the crate `synod-lessons`, as `models`")]
-    pub mod ladder {
-        pub use synod_lessons::models::*;
-    }
+/// Replicas of a state machine whose operations and answers are bytes. A [`Service`] is simpler.
+pub mod machine {
+    pub use synod_kernel::Seq;
+    pub use synod_node::{ReplicaOptions, RunError, Shutdown, ShutdownHandle, shutdown};
+    pub use synod_replica::run_state_machine;
+    pub use synod_state::{Context, StateMachine};
 }

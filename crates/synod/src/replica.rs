@@ -70,7 +70,7 @@ impl Replica {
     fn run_until<S: Service>(self, service: S, shutdown: Shutdown) -> Result<(), Error> {
         let cluster = self.folder.cluster();
         expect_service::<S>(cluster)?;
-        let options = ReplicaOptions::new(cluster.descriptor().protocol.number());
+        let options = ReplicaOptions::new(cluster.contents().protocol.number());
         Ok(run_state_machine(&self.folder, Box::new(Machine(service)), options, shutdown)?)
     }
 }
@@ -88,7 +88,7 @@ pub(crate) fn expect_service<S: Service>(cluster: &Cluster) -> Result<(), Error>
 /// so on, and `client`. It tolerates as many faulty replicas as its size allows: one of four, two of seven.
 ///
 /// The replicas use the ports from 7600 on. For other ports, several machines or another protocol see
-/// [`dev_for_service`](genesis::dev_for_service), or run `synod genesis dev --service NAME`.
+/// [`dev_for_service`](crate::cluster::dev_for_service), or run `synod genesis dev --service NAME`.
 ///
 /// # Errors
 /// If the folder exists and is not empty, or the system refuses.

@@ -22,4 +22,5 @@ mod subject;
 pub use cluster::Cluster;
 pub use simulation::Simulation;
 pub use subject::Random;
-pub use synod_liars::{Role, run_role, run_role_knowing};
+pub use synod_liars::{Role, run_role};
+pub use synod_protocols::guard::Stance;

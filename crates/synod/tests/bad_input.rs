@@ -8,7 +8,7 @@ use std::net::TcpStream;
 use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
-use synod_node::files::DescriptorFile;
+use synod::node::files::DescriptorFile;
 
 const ALONE: &str = "waiting: 1 of 3 needed";
 

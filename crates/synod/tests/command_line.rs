@@ -82,7 +82,7 @@ fn genesis_makes_folders_for_machines_of_their_own_and_says_what_to_do_with_them
     for word in ["of 4 replicas", "replica-3\" '[fd00::4]:'\n", "start --dir replica-2    # on beta, where port 7700"] {
         assert!(said.contains(word), "no {word:?} in {said}");
     }
-    let file = synod_node::files::DescriptorFile::read(&dir.join("client").join("descriptor.toml")).unwrap();
+    let file = synod::node::files::DescriptorFile::read(&dir.join("client").join("descriptor.toml")).unwrap();
     let addresses: Vec<_> = file.descriptor.replicas.iter().map(|replica| replica.address.as_str()).collect();
     assert_eq!(addresses, ["alpha:7600", "10.0.0.2:7600", "beta:7700", "[fd00::4]:7600"]);
     let listens = |position: usize| {
@@ -99,7 +99,7 @@ fn genesis_writes_the_parameters_that_were_asked_for() {
     let parameters = |name: &str, more: &[&str]| {
         let dir = folder.path().join(name);
         synod(&[&["genesis", "dev", "--dir", text(&dir)], more].concat()).expect(0, &[]);
-        let file = synod_node::files::DescriptorFile::read(&dir.join("client").join("descriptor.toml")).unwrap();
+        let file = synod::node::files::DescriptorFile::read(&dir.join("client").join("descriptor.toml")).unwrap();
         let parameters = file.descriptor.parameters;
         (parameters.window, parameters.checkpoint_interval, parameters.pipeline, parameters.batch_bytes)
     };

@@ -3,8 +3,8 @@
 use crate::support::{Cluster, Running, command, synod, text};
 use std::process::Stdio;
 use std::time::{Duration, Instant};
+use synod::kernel::Encode;
 use synod_etcd::{Consent, Level, LevelRequest};
-use synod_kernel::Encode;
 use synod_node::{Client, ClientFolder, ClientOptions};
 
 #[test]

@@ -90,3 +90,33 @@ impl Encode for Box<Note> {
 fn programs_may_implement_encode_for_their_boxes() {
     assert_eq!(Box::new(Note(7)).to_bytes(), [7]);
 }
+
+#[test]
+fn a_program_may_drive_a_protocol_with_the_effects_and_tasks_that_it_knows() {
+    use synod::kernel::gate::{Admitted, Gate};
+    use synod::kernel::{Effect, Outbox, Seq, Task};
+    let seal = Task::Seal { seq: Seq::new(1) };
+    let mut out = Outbox::<synod::protocols::pbft::Replica>::default();
+    out.ask(seal.clone());
+    out.extend([Effect::Ask(Task::EndTransfer)]);
+    let effects = out.drain();
+    assert_eq!(effects, [Effect::Ask(seal), Effect::Ask(Task::EndTransfer)]);
+    assert_eq!(out.drain(), []);
+    assert!(matches!(Gate::new(&[]).admit(effects[0].clone()), Admitted::Now(effect) if effect == effects[0]));
+}
+
+#[test]
+fn options_and_descriptors_keep_every_field_on_their_way_through_their_successors() {
+    use synod::kernel::Protocol;
+    use synod::node::files::DescriptorFile;
+    use synod::node::genesis::{DevOptions, dev};
+    let folder = tempfile::tempdir().unwrap();
+    let mut options = DevOptions::local_with(Protocol::GuardedPaxos, 3, 1, 7000, 7100).unwrap();
+    (options.parameters.pipeline, options.clients) = (3, 2);
+    let made = dev(&folder.path().join("cluster"), &options).unwrap();
+    let file = DescriptorFile::read(&made.client.join("descriptor.toml")).unwrap();
+    let descriptor = made.cluster.descriptor();
+    assert_eq!((descriptor.protocol, descriptor.parameters), (options.protocol, options.parameters));
+    assert_eq!((&file.descriptor, descriptor.clients.len()), (descriptor, 2));
+    assert_eq!(file.descriptor.digest(), made.cluster.scope().domain.cluster);
+}

@@ -7,7 +7,8 @@ use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Traits that the compiler implements and that no program of a user asks for.
-const INCIDENTAL: [&str; 6] = ["Freeze", "RefUnwindSafe", "StructuralPartialEq", "Unpin", "UnsafeUnpin", "UnwindSafe"];
+const INCIDENTAL: [&str; 7] =
+    ["Freeze", "RefUnwindSafe", "StructuralPartialEq", "TrivialClone", "Unpin", "UnsafeUnpin", "UnwindSafe"];
 
 /// Writes the items of one crate.
 pub(super) struct Names<'a> {
@@ -58,7 +59,10 @@ impl Names<'_> {
         let impls: Vec<&Value> = list(&inner["impls"]).map(|id| &self.crates.item(&of(id))["inner"]["impl"]).collect();
         let methods = impls.iter().filter(|it| it["trait"].is_null()).flat_map(|it| list(&it["items"]));
         for id in list(fields).chain(list(&inner["variants"])).chain(list(&inner["items"])).chain(methods) {
-            if let Some(name) = self.crates.item(&of(id))["name"].as_str() {
+            // A hidden member is for our own crates, and no promise.
+            let member = self.crates.item(&of(id));
+            if let Some(name) = member["name"].as_str().filter(|_| !member["attrs"].to_string().contains("doc(hidden)"))
+            {
                 lines.extend(self.item(&of(id)).iter().map(|line| format!("::{name}{line}")));
             }
         }

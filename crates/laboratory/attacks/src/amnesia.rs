@@ -101,14 +101,14 @@ impl<P: Process> Adversary<P> for Amnesia<P> {
 impl<P: Process> Seat<P> {
     /// Performs the effects of the core, and what follows from reports of the service that are already known.
     fn perform(&mut self, puppets: &mut Puppets<P>, at: ReplicaId, mut inner: Outbox<P>, out: &mut Outbox<P>) {
-        let mut effects = VecDeque::from(inner.drain());
+        let mut effects = VecDeque::from(inner.take());
         while let Some(effect) = effects.pop_front() {
             match effect {
                 Effect::Ask(task) => match self.service.ask(self.life, task) {
                     Asked::Pass(task) => out.ask(task),
                     Asked::Known(report) => {
                         puppets.behave(at, Input::Done(report), &mut inner);
-                        effects.extend(inner.drain());
+                        effects.extend(inner.take());
                     }
                     Asked::Nothing => {}
                 },

@@ -9,7 +9,7 @@ use synod_kernel::{Effect, Input, Message, Outbox, Process, ReplicaId, Target};
 pub(crate) fn wishes<P: Process>(puppets: &mut Puppets<P>, at: ReplicaId, input: Input<P>) -> Vec<Effect<P>> {
     let mut honest = Outbox::default();
     puppets.behave(at, input, &mut honest);
-    honest.drain()
+    honest.take()
 }
 
 /// The replicas that a message of a corrupted replica reaches.

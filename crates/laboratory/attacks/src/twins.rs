@@ -186,7 +186,7 @@ impl<P: Process> Twins<P> {
         while let Some(input) = inputs.pop_front() {
             let core = if copy == 0 { puppets.core(at) } else { &mut pair.twin };
             core.step(input, &mut inner);
-            for effect in inner.drain() {
+            for effect in inner.take() {
                 match effect {
                     Effect::Ask(task) => match pair.service.ask(copy, task) {
                         Asked::Pass(task) => out.ask(task),

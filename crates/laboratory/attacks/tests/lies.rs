@@ -40,7 +40,7 @@ impl<A: Adversary<Replica>> Coalition<A> {
         let mut puppets = Puppets::new(domain, membership);
         for id in (0..corrupt).map(ReplicaId::new) {
             let signer = Arc::new(referee.signer(Author::Replica(id)));
-            let core = Replica::new(Config::new(scope, Parameters::default(), signer.clone()));
+            let core = Replica::new(Config::of(scope, Parameters::default(), signer.clone()));
             puppets.corrupt(id, core, signer);
         }
         let (chooser, said, vows) = (Seeded::new(seed), Vec::new(), Vec::new());
@@ -70,7 +70,7 @@ impl<A: Adversary<Replica>> Coalition<A> {
         while let Some((at, input)) = inputs.pop_front() {
             let mut out = Outbox::default();
             self.adversary.step(&mut self.puppets, at, input, &mut self.chooser, &mut out);
-            for effect in out.drain() {
+            for effect in out.take() {
                 self.said.push(effect.clone());
                 let Effect::Send { to, message } = effect else { continue };
                 for to in self.receivers(at, to) {

@@ -10,7 +10,7 @@ use synod_kernel::descriptor::{ClientEntry, Descriptor, OperatorEntry, Parameter
 use synod_kernel::ed25519::SecretKey;
 use synod_kernel::{Membership, Protocol};
 use synod_node::channel::{Channel, Identity, Knock, Listener, PeerKey, Receiver, Sender};
-use synod_node::files::{DescriptorFile, OperatorSignature};
+use synod_node::files::{ClusterFile, OperatorSignature};
 use synod_node::genesis::new_seed;
 use synod_terminal::failure::{Cause, Failure};
 use tokio::sync::mpsc;
@@ -159,7 +159,7 @@ impl Gathering {
             clients: members.iter().map(client).collect(),
         };
         let signature = descriptor.sign(&key);
-        let file = DescriptorFile { descriptor, signatures: vec![OperatorSignature { operator: 0, signature }] };
+        let file = ClusterFile::new(descriptor, None, vec![OperatorSignature { operator: 0, signature }]);
         let checked = file.clone().verify();
         checked.map_err(|error| Failure::new(Cause::Failed, format_args!("these nodes make no cluster: {error}")))?;
         file.render().map_err(|error| Failure::new(Cause::Internal, format_args!("the descriptor is no text: {error}")))

@@ -15,7 +15,7 @@ use synod_kernel::{Protocol, ReplicaId};
 use synod_lab::positions::{Decision, Positions, Proposal};
 use synod_lab::protocol;
 use synod_node::channel::{self, ChannelError, Identity, PeerKey, Receiver, Sender};
-use synod_node::files::{self, DescriptorFile, ReplicaSettings, SecretSeed};
+use synod_node::files::{self, ClusterFile, ReplicaSettings, SecretSeed};
 use synod_node::genesis::new_seed;
 use synod_node::{
     Client, ClientFolder, ClientOptions, ReplicaFolder, ReplicaOptions, RunError, Shutdown, ShutdownHandle, shutdown,
@@ -131,7 +131,7 @@ async fn live(
     let home = TempDir::with_prefix("synod-node-");
     let home = home.map_err(|error| Failure::new(Cause::Disk, format_args!("cannot make a folder: {error}")))?;
     let (folder, client) = settle(home.path(), position, &descriptor, &keys, address)?;
-    if folder.cluster().descriptor().protocol != protocol {
+    if folder.cluster().contents().protocol != protocol {
         return Err(Failure::new(Cause::Unverified, "the coordinator tells of a cluster with another protocol"));
     }
     let options = ReplicaOptions {
@@ -207,8 +207,8 @@ fn settle(
     let refused = |why: &dyn std::fmt::Display| {
         Failure::new(Cause::Unverified, format_args!("the coordinator tells of no cluster for this node: {why}"))
     };
-    let file = DescriptorFile::parse(descriptor).map_err(|error| refused(&error))?;
-    let entry = file.descriptor.replicas.get(usize::from(position)).filter(|_| file.descriptor.dev);
+    let file = ClusterFile::parse(descriptor).map_err(|error| refused(&error))?;
+    let entry = file.contents().replicas.get(usize::from(position)).filter(|_| file.contents().dev);
     if entry.is_none_or(|entry| entry.address != address.to_string()) {
         return Err(refused(&format_args!("replica {position} is not at {address}")));
     }

@@ -27,7 +27,7 @@ pub struct Start {
 pub fn run(Start { server, lie }: &Start) -> Result<(), Failure> {
     let Some(lie) = lie else { return start::run(server) };
     let folder = server.open()?;
-    let (store, descriptor) = (Store::of(folder.cluster())?, folder.cluster().descriptor());
+    let (store, descriptor) = (Store::of(folder.cluster())?, folder.cluster().contents());
     if !descriptor.dev {
         let sentence = format!(
             "--lie {lie}: {} is not a development cluster's, and a replica of a real cluster must not lie; make a \

@@ -7,7 +7,7 @@ use synod_attacks::pbft::gallery as pbft_attacks;
 use synod_attacks::{Attack, Attacker};
 use synod_kernel::adversary::{Corrupted, Puppets};
 use synod_kernel::descriptor::Cluster;
-use synod_kernel::{Process, Protocol, ReplicaId, Signer};
+use synod_kernel::{Process, Protocol, ReplicaId, Signer, frozen};
 use synod_node::genesis::REPLICA_CLIENT;
 use synod_node::{ClientFolder, ReplicaFolder, ReplicaOptions, RunError, Shutdown, run_replica};
 use synod_protocols::guard::Stance;
@@ -33,7 +33,11 @@ impl Role {
     }
 
     /// Whether the attack exists for this protocol.
-    pub fn suits(&self, protocol: Protocol) -> bool {
+    pub fn suits(&self, protocol: frozen::Protocol) -> bool {
+        self.exists_for(protocol.into())
+    }
+
+    fn exists_for(&self, protocol: Protocol) -> bool {
         fn is_in<P: Process>(attacks: &[Attack<P>], name: &str) -> bool {
             attacks.iter().any(|attack| attack.story().name == name)
         }
@@ -74,7 +78,7 @@ pub fn run_role_knowing(
     shutdown: Shutdown,
 ) -> Result<(), RunError> {
     let Role { attack, stance } = role;
-    let Some(name) = attack.as_deref().filter(|_| role.suits(folder.cluster().descriptor().protocol)) else {
+    let Some(name) = attack.as_deref().filter(|_| role.exists_for(folder.cluster().contents().protocol)) else {
         return run::run_with_stance(folder, *stance, machine, options, shutdown);
     };
     run::log_start(folder.cluster());
@@ -82,7 +86,7 @@ pub fn run_role_knowing(
     let machine = Arc::new(machine);
     let client = ClientFolder::open(&folder.path().join(REPLICA_CLIENT)).ok();
     let loot = Loot { client: client.map(|client| client.signer().clone()), harmful };
-    match folder.cluster().descriptor().protocol {
+    match folder.cluster().contents().protocol {
         Protocol::Pbft => {
             let build = corrupted(run::pbft, pbft_attacks(), name, loot);
             run_replica(folder, build, machine, options, shutdown)

@@ -177,21 +177,25 @@ impl<P: Process> Puppets<P> {
     }
 
     /// Gives the adversary the key of the client that a faulty replica has in its folder.
+    #[doc(hidden)]
     pub fn give_client(&mut self, id: ReplicaId, signer: Arc<dyn Signer>) {
         self.clients.insert(id, signer);
     }
 
     /// The key of the client that a faulty replica has in its folder, if it has one.
+    #[doc(hidden)]
     pub fn client(&self, at: ReplicaId) -> Option<&dyn Signer> {
         self.clients.get(&at).map(|signer| &**signer)
     }
 
     /// Tells the adversary which operations of the service would do harm.
+    #[doc(hidden)]
     pub fn teach(&mut self, operations: Vec<Bytes>) {
         self.operations = operations.into();
     }
 
     /// The operations of the service that would do harm, as far as the adversary was told.
+    #[doc(hidden)]
     pub fn operations(&self) -> &[Bytes] {
         &self.operations
     }
@@ -311,7 +315,7 @@ impl<P: Process, A: Adversary<P>> Process for Corrupted<P, A> {
     fn step(&mut self, input: Input<Self>, out: &mut Outbox<Self>) {
         let mut inner = Outbox::default();
         self.adversary.step(&mut self.puppets, self.id, input.cast(), &mut self.chooser, &mut inner);
-        out.extend(inner.drain().into_iter().map(|effect| effect.cast()));
+        out.extend(inner.take().into_iter().map(|effect| effect.cast()));
     }
 
     fn rule_names() -> Vec<&'static str> {

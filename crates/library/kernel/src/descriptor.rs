@@ -125,6 +125,7 @@ pub struct Descriptor {
 #[derive(Clone, Debug)]
 pub struct Cluster {
     descriptor: Descriptor,
+    pub(crate) frozen: crate::frozen::Descriptor,
     service: Option<ServiceName>,
     scope: Scope,
     verifier: Ed25519Verifier,
@@ -270,7 +271,7 @@ impl Descriptor {
         let domain = Domain { cluster: digest, epoch: Epoch::new(self.epoch) };
         let scope = Scope { domain, membership, window: self.parameters.window };
         let verifier = Ed25519Verifier::new(keys.replicas, keys.clients);
-        Ok(Cluster { descriptor: self, service, scope, verifier })
+        Ok(Cluster { frozen: self.clone().into(), descriptor: self, service, scope, verifier })
     }
 
     fn parse_keys(&self) -> Result<Keys, DescriptorError> {
@@ -366,8 +367,9 @@ impl Parameters {
 }
 
 impl Cluster {
-    /// What it says.
-    pub fn descriptor(&self) -> &Descriptor {
+    /// What the descriptor says.
+    #[doc(hidden)]
+    pub fn contents(&self) -> &Descriptor {
         &self.descriptor
     }
 

@@ -86,7 +86,7 @@ pub(crate) struct Setting {
 impl Setting {
     /// The setting of a cluster.
     pub(crate) fn of(cluster: &Cluster) -> Self {
-        let Parameters { window, batch_bytes, .. } = cluster.descriptor().parameters;
+        let Parameters { window, batch_bytes, .. } = cluster.contents().parameters;
         Self {
             witnesses: usize::from(cluster.scope().membership.tolerated()) + 1,
             // Two windows of batches, and one more while it is written anew.

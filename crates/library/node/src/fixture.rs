@@ -223,5 +223,5 @@ fn run(
 }
 
 pub(crate) fn build(cluster: &Cluster, _: ReplicaId, signer: Arc<dyn Signer>) -> Replica {
-    Replica::new(Config::new(*cluster.scope(), cluster.descriptor().parameters, signer))
+    Replica::new(Config::of(*cluster.scope(), cluster.contents().parameters, signer))
 }

@@ -45,7 +45,7 @@ fn world() -> World {
 impl World {
     /// A replica that has started, with nothing behind it.
     fn replica(&self, signer: Arc<dyn Signer>) -> Replica {
-        let mut replica = Replica::new(Config::new(self.scope, Parameters::default(), signer));
+        let mut replica = Replica::new(Config::of(self.scope, Parameters::default(), signer));
         let mut out = Outbox::default();
         let state = Digest::of("bench", b"empty");
         replica.step(Input::Start { records: Vec::new(), executed: Seq::default(), state }, &mut out);
@@ -84,7 +84,7 @@ fn drive(mut replica: Replica, inputs: Vec<Input<Replica>>) -> Replica {
     let (mut out, mut is_decided) = (Outbox::default(), false);
     for input in inputs {
         replica.step(input, &mut out);
-        is_decided |= out.drain().iter().any(|effect| matches!(effect, Effect::Ask(Task::Execute { .. })));
+        is_decided |= out.take().iter().any(|effect| matches!(effect, Effect::Ask(Task::Execute { .. })));
     }
     assert!(is_decided, "the inputs make a decision");
     replica
@@ -123,7 +123,7 @@ fn propose(mut replica: Replica, inputs: Vec<Input<Replica>>) -> Replica {
         replica.step(input, &mut out);
         let is_proposal =
             |effect: &Effect<Replica>| matches!(effect, Effect::Send { message: Message::Vow(Vow::PrePrepare(_)), .. });
-        proposals += out.drain().iter().filter(|effect| is_proposal(effect)).count();
+        proposals += out.take().iter().filter(|effect| is_proposal(effect)).count();
     }
     assert!(proposals > 0, "a primary proposes what it is asked");
     replica

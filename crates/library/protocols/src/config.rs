@@ -28,7 +28,8 @@ impl Config {
     ///
     /// # Panics
     /// If the key is not a member's voting key: handing over another is our own mistake.
-    pub fn new(scope: Scope, parameters: Parameters, signer: Arc<dyn Signer>) -> Self {
+    #[doc(hidden)]
+    pub fn of(scope: Scope, parameters: Parameters, signer: Arc<dyn Signer>) -> Self {
         let Author::Replica(id) = signer.author() else { panic!("a replica signs with its voting key") };
         assert!(scope.membership.contains(id), "a replica is a member");
         Self { id, scope, parameters, signer, history_bytes: HISTORY_BYTES }

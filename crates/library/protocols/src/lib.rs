@@ -11,6 +11,7 @@ pub mod byzantine_paxos;
 mod clients;
 mod config;
 mod decisions;
+mod frozen;
 pub mod guard;
 pub mod paxos;
 pub mod pbft;

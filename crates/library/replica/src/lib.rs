@@ -42,7 +42,7 @@ pub fn run_with_stance(
 ) -> Result<(), RunError> {
     log_start(folder.cluster());
     let machine = Arc::new(machine);
-    match folder.cluster().descriptor().protocol {
+    match folder.cluster().contents().protocol {
         Protocol::Pbft => run_replica(folder, |cluster, _, signer| pbft(cluster, signer), machine, options, shutdown),
         Protocol::ByzantinePaxos => {
             run_replica(folder, |cluster, _, signer| byzantine_paxos(cluster, signer), machine, options, shutdown)
@@ -57,14 +57,14 @@ pub fn run_with_stance(
 
 /// An honest replica of PBFT in this cluster.
 pub fn pbft(cluster: &Cluster, signer: Arc<dyn Signer>) -> pbft::Replica {
-    let config = pbft::Config::new(*cluster.scope(), cluster.descriptor().parameters, signer);
-    pbft::Replica::new(config.with_replica_clients(&replica_clients(cluster.descriptor())))
+    let config = pbft::Config::of(*cluster.scope(), cluster.contents().parameters, signer);
+    pbft::Replica::new(config.with_replica_clients(&replica_clients(cluster.contents())))
 }
 
 /// An honest replica of Byzantine Paxos in this cluster.
 pub fn byzantine_paxos(cluster: &Cluster, signer: Arc<dyn Signer>) -> pbft::Replica {
-    let config = byzantine_paxos::config(*cluster.scope(), cluster.descriptor().parameters, signer);
-    pbft::Replica::new(config.with_replica_clients(&replica_clients(cluster.descriptor())))
+    let config = byzantine_paxos::config(*cluster.scope(), cluster.contents().parameters, signer);
+    pbft::Replica::new(config.with_replica_clients(&replica_clients(cluster.contents())))
 }
 
 /// An honest replica of Paxos in this cluster.
@@ -79,12 +79,12 @@ pub fn guarded(cluster: &Cluster, signer: Arc<dyn Signer>, stance: Stance) -> Gu
 }
 
 fn paxos_config(cluster: &Cluster, signer: Arc<dyn Signer>) -> paxos::Config {
-    paxos::Config::new(*cluster.scope(), cluster.descriptor().parameters, signer)
+    paxos::Config::of(*cluster.scope(), cluster.contents().parameters, signer)
 }
 
 /// Logs what the operator of a replica should know before it starts.
 pub fn log_start(cluster: &Cluster) {
-    if cluster.descriptor().dev {
+    if cluster.contents().dev {
         tracing::warn!(
             "DEVELOPMENT CLUSTER: all its keys were made on one machine; never keep anything of value in it"
         );
@@ -99,7 +99,7 @@ pub fn log_start(cluster: &Cluster) {
 
 /// Bytes of memory that a replica takes, at most, besides the state of the service.
 fn memory_max(cluster: &Cluster) -> u64 {
-    let (descriptor, members) = (cluster.descriptor(), &cluster.scope().membership);
+    let (descriptor, members) = (cluster.contents(), &cluster.scope().membership);
     let protocol = match descriptor.protocol {
         Protocol::Pbft | Protocol::ByzantinePaxos => pbft::memory_max(&descriptor.parameters, members),
         Protocol::Paxos => paxos::memory_max(&descriptor.parameters, members),

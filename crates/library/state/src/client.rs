@@ -192,6 +192,7 @@ impl Client {
 
     /// Tells the client that a connection to a replica has come up. That replica gets the requests in flight at once,
     /// and the pauses between repetitions begin again with the shortest: the cluster may be back after an outage.
+    #[doc(hidden)]
     pub fn reconnected(&mut self, to: ReplicaId, out: &mut Vec<ClientEffect>) {
         for (&ticket, pending) in self.pending.iter_mut().filter(|(_, pending)| pending.phase == Phase::Active) {
             pending.in_doubt += 1;

@@ -44,12 +44,14 @@ impl<'a> Space<'a> {
 
     /// The same for an operation whose client has had another one executed in this batch.
     #[must_use]
+    #[doc(hidden)]
     pub fn for_further_operation(self) -> Self {
         Self { is_further: true, ..self }
     }
 
     /// Whether the client has had another operation executed in this batch. By this a service can bound what a client
     /// costs in each batch, whoever has proposed it.
+    #[doc(hidden)]
     pub fn is_further_operation(&self) -> bool {
         self.is_further
     }
@@ -57,11 +59,13 @@ impl<'a> Space<'a> {
     /// The work that the service has [counted](Space::count_work) for this client in this batch. By this a service can
     /// allow a client an expensive operation, and postpone the next to another batch. For a read that is not ordered
     /// this is `u64::MAX`, because batches would have to wait for an expensive read.
+    #[doc(hidden)]
     pub fn work(&self) -> u64 {
         self.work
     }
 
     /// Adds to [`Space::work`], in units of the service's choice. The work counts even if the operation is aborted.
+    #[doc(hidden)]
     pub fn count_work(&mut self, work: u64) {
         self.work = self.work.saturating_add(work);
     }

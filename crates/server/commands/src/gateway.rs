@@ -28,7 +28,7 @@ pub fn run(arguments: &Gateway) -> Result<(), Failure> {
                         `synod kv range '' --jsonl` and `synod kv import`";
         return Err(Failure::new(Cause::Configuration, sentence));
     }
-    if replica_clients(folder.cluster().descriptor()).contains(&folder.id()) {
+    if replica_clients(folder.cluster().contents()).contains(&folder.id()) {
         let sentence = format!(
             "{} has a replica's own key, which is for its votes and not for etcd's clients; give --dir the folder of a \
              client, such as `client` beside the folders of the replicas",
@@ -36,7 +36,7 @@ pub fn run(arguments: &Gateway) -> Result<(), Failure> {
         );
         return Err(Failure::new(Cause::Configuration, sentence));
     }
-    let (options, clients) = (arguments.options(folder.cluster().descriptor())?, arguments.client_urls()?);
+    let (options, clients) = (arguments.options(folder.cluster().contents())?, arguments.client_urls()?);
     check_environment(&clients, &options)?;
     options.check_urls(&clients, &arguments.listen_metrics_urls).map_err(|error| match error {
         ServeError::NotLoopback(_) => Failure::new(Cause::Usage, error).and("--shared says so"),

@@ -179,7 +179,7 @@ struct ReplicaReport {
 
 impl Report {
     fn new(made: &DevCluster) -> Self {
-        let descriptor = made.cluster.descriptor();
+        let descriptor = made.cluster.contents();
         let replica = |(dir, entry): (&PathBuf, &synod_kernel::descriptor::ReplicaEntry)| ReplicaReport {
             dir: dir.clone(),
             address: entry.address.clone(),

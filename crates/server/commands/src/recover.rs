@@ -24,7 +24,7 @@ pub struct Recover {
 pub fn run(arguments: &Recover) -> Result<(), Failure> {
     let folder = ReplicaFolder::open(&arguments.dir)?;
     let start = format!("{} start --dir {}", program(), typed(&arguments.dir));
-    let (protocol, members) = (folder.cluster().descriptor().protocol, folder.cluster().scope().membership);
+    let (protocol, members) = (folder.cluster().contents().protocol, folder.cluster().scope().membership);
     if !can_recover(protocol, &members) {
         let sentence = format!(
             "a replica of this cluster ({protocol}, {} replicas) cannot vote again once it has lost its log: put its \

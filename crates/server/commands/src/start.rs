@@ -57,7 +57,7 @@ impl Start {
         if self.until_stdin_closes {
             end_with_stdin(handle)?;
         }
-        let (protocol, members) = (folder.cluster().descriptor().protocol, folder.cluster().scope().membership);
+        let (protocol, members) = (folder.cluster().contents().protocol, folder.cluster().scope().membership);
         let mut options = ReplicaOptions::new(protocol.number());
         let machine = store.start(folder, &mut options)?;
         run(folder, machine, options, shutdown).map_err(|error| {

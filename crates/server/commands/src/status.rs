@@ -91,7 +91,7 @@ struct Watch<'a> {
 impl<'a> Watch<'a> {
     async fn open(arguments: &'a StatusArguments) -> Result<Self, Failure> {
         let session = Session::observe(&arguments.dir, arguments.timeout).await?;
-        let replicas = &session.cluster().descriptor().replicas;
+        let replicas = &session.cluster().contents().replicas;
         let addresses: Vec<String> = replicas.iter().map(|entry| entry.address.clone()).collect();
         let last = addresses.iter().map(|_| Err("not asked yet".to_owned())).collect();
         Ok(Self { arguments, session, addresses, last, is_behind: false })

@@ -75,7 +75,7 @@ impl Cluster {
     pub async fn connect(folder: &ClientFolder) -> Result<Self, FallenBehind> {
         let history = Arc::new(History::new(NewestFile::of(folder)));
         history.check()?;
-        let mut options = ClientOptions::new(folder.cluster().descriptor().protocol.number());
+        let mut options = ClientOptions::new(folder.cluster().contents().protocol.number());
         (options.patience.deadline, options.patience.widest) = (PATIENCE, REPEAT_MAX);
         (options.status_timeout, options.limits.backoff_max) = (presence::SILENCE_MAX, REDIAL_MAX);
         let (members, domain) = (folder.cluster().scope().membership, folder.cluster().scope().domain);

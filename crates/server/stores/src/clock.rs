@@ -42,7 +42,7 @@ impl Clock {
             runtime.block_on(async {
                 // The client connects to this replica, too, which answers once it listens.
                 let _ = waiting.keys().await;
-                let mut options = ClientOptions::new(folder.cluster().descriptor().protocol.number());
+                let mut options = ClientOptions::new(folder.cluster().contents().protocol.number());
                 options.patience.widest = REPEAT_MAX;
                 self.measure(&Client::connect_without_proofs(&folder, options).await, &waiting).await
             })

@@ -76,7 +76,7 @@ pub(crate) fn attend(
 
 /// Tries until the store is at the newest level.
 async fn raise(folder: &ClientFolder, levels: &Levels) {
-    let descriptor = folder.cluster().descriptor();
+    let descriptor = folder.cluster().contents();
     let client = Client::connect_without_proofs(folder, ClientOptions::new(descriptor.protocol.number())).await;
     let is_newest = |result: &Bytes| Level::told(result).is_some_and(|level| level >= Level::NEWEST);
     while !client.query(LevelRequest::Read.to_bytes().into()).await.is_some_and(|found| is_newest(&found.result)) {

@@ -39,7 +39,7 @@ impl Store {
     pub fn of(cluster: &Cluster) -> Result<Self, Failure> {
         let refuse = |sentence| Err(Failure::new(Cause::Configuration, sentence));
         let Some(service) = cluster.service() else { return Ok(Self::KeyValue) };
-        let has_clocks = replica_clients(cluster.descriptor()).len() == cluster.descriptor().replicas.len();
+        let has_clocks = replica_clients(cluster.contents()).len() == cluster.contents().replicas.len();
         match Self::named(service) {
             Some((Self::Etcd, _)) if !has_clocks => refuse(
                 "the descriptor names the service `etcd`, but no client for each replica, which it needs to end \
@@ -90,7 +90,7 @@ impl Store {
         let (clock, (waiting, questions)) = (Arc::new(Clock::default()), waiting_requests());
         options.questions = questions;
         clock.clone().start(folder, waiting)?;
-        let (clocks, votes) = (replica_clients(cluster.descriptor()), cluster.scope().membership.weak());
+        let (clocks, votes) = (replica_clients(cluster.contents()), cluster.scope().membership.weak());
         let store = EtcdStore::new(clocks, votes, quota).with_levels(levels(cluster));
         level::attend(folder, levels(cluster), Box::new(Clocked { store, tags: tags(), clock }))
     }

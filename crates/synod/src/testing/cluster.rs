@@ -6,7 +6,7 @@ use crate::{Client, Error};
 use std::fmt;
 use std::path::Path;
 use std::thread::{self, JoinHandle};
-use synod_kernel::Protocol;
+use synod_kernel::frozen::Protocol;
 use synod_liars::{Role, run_role};
 use synod_node::genesis::{DevCluster, DevOptions};
 use synod_node::{ReplicaFolder, ReplicaOptions, RunError, ShutdownHandle, shutdown};
@@ -65,7 +65,7 @@ impl<S: Service> Cluster<S> {
     /// If the system refuses what the cluster needs.
     pub fn start_with(protocol: Protocol, replicas: u16, service: impl Fn() -> S + 'static) -> Self {
         let folder = tempfile::tempdir().expect("the system gives no temporary folder");
-        let options = DevOptions::on_free_ports(protocol, replicas, protocol.most_faults(replicas));
+        let options = DevOptions::on_free_ports(protocol.into(), replicas, protocol.most_faults(replicas));
         let options = options.unwrap_or_else(|error| panic!("{error}")).expect("no free ports in a row were found");
         let made = create::<S>(&folder.path().join("cluster"), &options).unwrap_or_else(|error| panic!("{error}"));
         let mut cluster = Self { service: Box::new(service), made, replicas: Vec::new(), _folder: folder };
@@ -115,7 +115,7 @@ impl<S: Service> Cluster<S> {
     /// # Panics
     /// If there is no such replica or no such attack on this protocol, or if the replica failed before.
     pub fn corrupt(&mut self, replica: u16, attack: &str) {
-        let (role, protocol) = (Role::of(attack), self.made.cluster.descriptor().protocol);
+        let (role, protocol) = (Role::of(attack), self.made.cluster.contents().protocol);
         assert!(role.suits(protocol), "there is no attack `{attack}` on {protocol}; `synod attacks` lists them");
         self.crash(replica);
         self.replicas[usize::from(replica)] = Some(self.launch(replica, role));
@@ -125,7 +125,7 @@ impl<S: Service> Cluster<S> {
         let folder = &self.made.replicas[usize::from(replica)];
         let folder = ReplicaFolder::open(folder).unwrap_or_else(|error| panic!("{error}"));
         let machine = Box::new(Machine((self.service)()));
-        let options = ReplicaOptions::new(folder.cluster().descriptor().protocol.number());
+        let options = ReplicaOptions::new(folder.cluster().contents().protocol.number());
         let (handle, shutdown) = shutdown();
         let run = move || run_role(&folder, &role, machine, options, shutdown);
         let thread = thread::Builder::new().name(format!("replica {replica}")).spawn(run);

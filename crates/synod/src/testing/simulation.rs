@@ -10,9 +10,10 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 use std::{env, thread};
-use synod_clusters::{Attack, Protocol, Report, Rule, ServiceUnderTest, Setup, Story};
+use synod_clusters::{Attack, Report, Rule, ServiceUnderTest, Setup, Story};
 use synod_kernel::Membership;
 use synod_kernel::chooser::Seeded;
+use synod_kernel::frozen::Protocol;
 
 /// Clusters that are simulated unless a test asks for another number.
 const SEEDS: u64 = 20;
@@ -61,7 +62,7 @@ pub struct Simulation<S: Service> {
 /// Everything about a simulation but its service.
 #[derive(Clone, Copy)]
 struct Plan {
-    protocol: Protocol,
+    protocol: synod_kernel::Protocol,
     replicas: u16,
     attack: Attack,
     has_power_cuts: bool,
@@ -74,7 +75,8 @@ impl<S: Service<Operation: Debug>> Simulation<S> {
         service: impl Fn() -> S + Send + Sync + 'static,
         operation: impl Fn(&mut Random<'_>) -> S::Operation + Send + Sync + 'static,
     ) -> Self {
-        let plan = Plan { protocol: Protocol::Pbft, replicas: 4, attack: Attack::NONE, has_power_cuts: false };
+        let plan =
+            Plan { protocol: synod_kernel::Protocol::Pbft, replicas: 4, attack: Attack::NONE, has_power_cuts: false };
         Self { subject: Subject::new(service, operation), plan, seeds: SEEDS }
     }
 
@@ -87,7 +89,7 @@ impl<S: Service<Operation: Debug>> Simulation<S> {
     /// Another protocol: with [`Protocol::Paxos`], replicas crash and none lies. Call this before
     /// [`Simulation::traitor`].
     pub fn protocol(mut self, protocol: Protocol) -> Self {
-        self.plan.protocol = protocol;
+        self.plan.protocol = protocol.into();
         self
     }
 

@@ -6,9 +6,9 @@ use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{TcpListener, TcpStream};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
-use synod_kernel::descriptor::Descriptor;
-use synod_kernel::ed25519::SecretKey;
-use synod_node::files::{DescriptorFile, OperatorSignature};
+use synod::kernel::descriptor::Descriptor;
+use synod::kernel::ed25519::SecretKey;
+use synod::node::files::{DescriptorFile, OperatorSignature};
 use tempfile::TempDir;
 
 /// The result of a run.
@@ -128,7 +128,7 @@ pub(crate) fn free_ports(count: u16) -> u16 {
 
 /// Changes the descriptor in one replica's folder, and signs it with the operator's key.
 pub(crate) fn sign_again(cluster: &Cluster, name: &str, change: impl FnOnce(&mut Descriptor)) {
-    let key = synod_node::files::read_key(&cluster.path("operator").join("operator.key")).unwrap();
+    let key = synod::node::files::read_key(&cluster.path("operator").join("operator.key")).unwrap();
     let path = cluster.path(name).join("descriptor.toml");
     let mut file = DescriptorFile::read(&path).unwrap();
     change(&mut file.descriptor);

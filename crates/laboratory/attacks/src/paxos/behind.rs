@@ -43,7 +43,7 @@ impl<A: Adversary<Replica>> Adversary<Guarded<Replica>> for Behind<A> {
         let cores = cores.get_or_insert_with(|| puppets.map(|guarded| guarded.core().clone()));
         let mut said = Outbox::default();
         puppets.core(at).step_by(input, &mut said, &mut |_, input, out| adversary.step(cores, at, input, choose, out));
-        out.extend(said.drain().into_iter().filter(|effect| !is_evidence(effect)));
+        out.extend(said.take().into_iter().filter(|effect| !is_evidence(effect)));
     }
 }
 

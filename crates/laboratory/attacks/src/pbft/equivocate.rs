@@ -77,7 +77,7 @@ impl Adversary<Replica> for Equivocate {
         self.material.note(&input);
         let mut honest = Outbox::default();
         puppets.behave(at, input, &mut honest);
-        for effect in honest.drain() {
+        for effect in honest.take() {
             match effect {
                 Effect::Send { message: Message::Vow(Vow::PrePrepare(proposal)), .. } => {
                     self.propose_twice(puppets, at, &proposal, choose, out);

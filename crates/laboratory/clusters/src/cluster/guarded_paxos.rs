@@ -58,7 +58,7 @@ impl Subject for GuardedPaxos {
     }
 
     fn replica(&self, setting: &Setting, sizes: &Sizes, signer: Arc<dyn Signer>) -> Self::Process {
-        let config = Config::new(setting.scope, sizes.parameters, signer).with_history(sizes.history_bytes);
+        let config = Config::of(setting.scope, sizes.parameters, signer).with_history(sizes.history_bytes);
         Guarded::new(Replica::new(config.clone()), config, Stance::Guarding)
     }
 

@@ -49,7 +49,7 @@ impl Subject for Pbft {
 
     fn replica(&self, setting: &Setting, sizes: &Sizes, signer: Arc<dyn Signer>) -> Replica {
         let config = match self {
-            Self::Pbft => Config::new(setting.scope, sizes.parameters, signer),
+            Self::Pbft => Config::of(setting.scope, sizes.parameters, signer),
             Self::ByzantinePaxos => byzantine_paxos::config(setting.scope, sizes.parameters, signer),
         };
         let of_replicas: Vec<_> = setting.hosted.iter().map(|(client, _)| *client).collect();

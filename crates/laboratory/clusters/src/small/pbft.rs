@@ -49,7 +49,7 @@ pub struct SmallPbft {
 impl SmallPbft {
     /// The plan of a world with PBFT.
     pub fn new(world: &SmallWorld) -> Self {
-        Self::of(world, Config::new)
+        Self::of(world, Config::of)
     }
 
     /// The same for a variant of PBFT.

@@ -128,7 +128,7 @@ impl Narrator {
     pub(crate) fn invite(&self, made: &DevCluster, place: &Place, gateway: &Gateway) {
         let client = output::typed(&made.client);
         let program = output::program();
-        let admin = &made.cluster.descriptor().replicas[made.replicas.len() - 1].admin;
+        let admin = &made.cluster.contents().replicas[made.replicas.len() - 1].admin;
         let replica = place.path().join(format!("replica-{}.log", made.replicas.len() - 1));
         self.tell(&format!(
             "\nThe cluster stays up until Ctrl-C. From another terminal:\n  \

@@ -24,7 +24,7 @@ struct Readiness {
 /// Waits until all replicas are connected to each other.
 pub(crate) async fn wait_until_connected(replicas: &mut Replicas, made: &DevCluster) -> Result<(), Failure> {
     let until = Instant::now() + PATIENCE;
-    for (position, entry) in made.cluster.descriptor().replicas.iter().enumerate() {
+    for (position, entry) in made.cluster.contents().replicas.iter().enumerate() {
         loop {
             replicas.check()?;
             let missing = timeout(PAGE_PATIENCE, ask(&entry.admin)).await.ok().flatten();

@@ -92,7 +92,7 @@ impl<P: Process> Local<P> {
                 return stepped;
             }
             let mut reports = Vec::new();
-            for effect in outbox.drain() {
+            for effect in outbox.take() {
                 if matches!(effect, Effect::Persist(_) | Effect::Send { .. }) {
                     if stepped.effects == dies_before {
                         return stepped;

@@ -70,7 +70,7 @@ impl<S: Scenario> World<S> {
         for (from, message) in &heard.told {
             copy.step(Input::Deliver { from: *from, message: (**message).clone() }, &mut said);
         }
-        for effect in said.drain() {
+        for effect in said.take() {
             if let Effect::Send { message: Message::Vow(vow), .. } = effect {
                 let record = Record::<S::Process>::Vow(vow.clone()).to_bytes();
                 let finding = self.checkers.vows.heeded(to, &vow, &record);

@@ -81,7 +81,7 @@ impl<S: Scenario> World<S> {
             }
             Seat::Puppet(_) => {
                 self.adversary.step(&mut self.puppets, at, input, choose, &mut self.outbox);
-                for effect in self.outbox.drain() {
+                for effect in self.outbox.take() {
                     self.act(at, effect, choose)?;
                 }
             }
@@ -91,7 +91,7 @@ impl<S: Scenario> World<S> {
 
     /// Performs the effects of an honest replica's step, until it crashes.
     fn follow(&mut self, at: ReplicaId, choose: &mut dyn Chooser) -> Result<(), Violation> {
-        for effect in self.outbox.drain() {
+        for effect in self.outbox.take() {
             if !self.burn(at, choose)? {
                 return Ok(());
             }

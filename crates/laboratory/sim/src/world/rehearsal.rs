@@ -54,7 +54,7 @@ impl<S: Scenario> World<S> {
         for (from, message) in self.recent.iter().filter(|(from, _)| *from != at) {
             copy.step(Input::Deliver { from: *from, message: (**message).clone() }, &mut said);
         }
-        for effect in said.drain() {
+        for effect in said.take() {
             if let Effect::Send { message: Message::Vow(vow), .. } = effect {
                 let finding = self.checkers.vows.rehearsed(at, &vow);
                 self.violations.record(finding)?;

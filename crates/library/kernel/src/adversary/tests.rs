@@ -48,8 +48,8 @@ fn an_honest_adversary_is_its_core() {
         for _ in 0..40 {
             core.step(input(&mut for_core), &mut expected);
             wrapped.step(input(&mut for_wrapped), &mut out);
-            let effects: Vec<Effect<Tiny>> = out.drain().into_iter().map(Effect::cast).collect();
-            assert_eq!(effects, expected.drain());
+            let effects: Vec<Effect<Tiny>> = out.take().into_iter().map(Effect::cast).collect();
+            assert_eq!(effects, expected.take());
             assert_eq!(wrapped.puppets.core(US), &core);
         }
         assert_eq!(wrapped.status(), status());
@@ -85,7 +85,7 @@ fn a_lying_adversary_speaks_in_the_name_of_its_puppet() {
     let mut out = Outbox::default();
     liar.step(Input::Deliver { from: ReplicaId::new(0), message: Message::Vow(vote(1, 1)) }, &mut out);
     let told: Vec<(Target, u8)> = out
-        .drain()
+        .take()
         .into_iter()
         .filter_map(|effect| match effect {
             Effect::Send { to, message: Message::Vow(vote) } => Some((to, vote.choice)),
@@ -132,7 +132,7 @@ fn effects_of_the_service_pass_through_unchanged() {
     let mut out = Outbox::<Tiny>::default();
     let task = Effect::Ask(Task::Checkpoint { seq: Seq::new(1) });
     out.extend([task.clone()]);
-    assert_eq!(out.drain(), [task]);
+    assert_eq!(out.take(), [task]);
 }
 
 #[test]

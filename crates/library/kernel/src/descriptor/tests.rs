@@ -67,7 +67,7 @@ fn legal_changes() -> Vec<Change> {
 fn a_good_descriptor_is_a_cluster() {
     let written = descriptor();
     let cluster = written.clone().verify(&operator_signatures(&written)).unwrap();
-    assert_eq!(cluster.descriptor(), &written);
+    assert_eq!(cluster.contents(), &written);
     assert_eq!(cluster.scope().domain, Domain { cluster: written.digest(), epoch: Epoch::new(0) });
     assert_eq!((cluster.scope().membership.size(), cluster.scope().membership.strong()), (4, 3));
     let key = cluster.verifier().key(Author::Replica(ReplicaId::new(2))).unwrap();

@@ -56,8 +56,8 @@ impl<P: Process> Outbox<P> {
         self.effects.push(Effect::Disarm(timer));
     }
     /// Has the service do something.
-    pub fn ask(&mut self, task: Task) {
-        self.effects.push(Effect::Ask(task));
+    pub fn ask(&mut self, task: impl Into<Task>) {
+        self.effects.push(Effect::Ask(task.into()));
     }
     /// Replaces the log by what is still needed.
     pub fn compact(&mut self, keep: Vec<Record<P>>) {
@@ -72,15 +72,17 @@ impl<P: Process> Outbox<P> {
         self.effects.push(Effect::Note(note));
     }
     /// The effects so far.
+    #[doc(hidden)]
     pub fn effects(&self) -> &[Effect<P>] {
         &self.effects
     }
     /// Takes the effects out.
-    pub fn drain(&mut self) -> Vec<Effect<P>> {
+    #[doc(hidden)]
+    pub fn take(&mut self) -> Vec<Effect<P>> {
         core::mem::take(&mut self.effects)
     }
     /// Puts effects back in: for whoever stands between a process and its driver, as an adversary does.
-    pub fn extend(&mut self, effects: impl IntoIterator<Item = Effect<P>>) {
-        self.effects.extend(effects);
+    pub fn extend(&mut self, effects: impl IntoIterator<Item = impl Into<Effect<P>>>) {
+        self.effects.extend(effects.into_iter().map(Into::into));
     }
 }

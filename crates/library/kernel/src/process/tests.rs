@@ -8,8 +8,8 @@ use crate::fixture::{Tiny, certificate, read, read_verified, reply, request, sco
 fn effects(write: impl FnOnce(&mut Outbox<Tiny>)) -> Vec<Effect<Tiny>> {
     let mut out = Outbox::default();
     write(&mut out);
-    let effects = out.drain();
-    assert!(out.drain().is_empty(), "taken out once");
+    let effects = out.take();
+    assert!(out.take().is_empty(), "taken out once");
     effects
 }
 
@@ -127,12 +127,12 @@ fn a_step_is_a_function_of_state_and_input() {
     let deliver = |choice| Input::Deliver { from: ReplicaId::new(1), message: Message::Vow(vote(1, choice)) };
     let mut out = Outbox::default();
     one.step(deliver(1), &mut out);
-    let first = out.drain();
+    let first = out.take();
     let mut other = one.clone();
     one.step(deliver(2), &mut out);
-    let second = out.drain();
+    let second = out.take();
     other.step(deliver(2), &mut out);
-    assert_eq!((second.clone(), &one), (out.drain(), &other));
+    assert_eq!((second.clone(), &one), (out.take(), &other));
     assert_eq!(second, first, "the first number stands, so the vow is repeated");
     assert_eq!(one.status(), crate::fixture::status());
 }

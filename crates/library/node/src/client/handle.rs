@@ -220,12 +220,14 @@ impl Client {
     ///
     /// Replicas are missing that are late, are of an earlier release, or whose service does not know the question. All
     /// are if it is longer than [`MAX_LOCAL_BYTES`].
+    #[doc(hidden)]
     pub async fn ask_each(&self, question: Bytes, patience: Duration) -> BTreeMap<ReplicaId, Bytes> {
         self.ask_locally(question, patience, usize::MAX).await
     }
 
     /// The same, but it returns 100 ms after a strong quorum has answered, so that a silent replica delays nobody. A
     /// liar's quick answer can then take the place of a distant replica's.
+    #[doc(hidden)]
     pub async fn ask_quorum(&self, question: Bytes, patience: Duration) -> BTreeMap<ReplicaId, Bytes> {
         self.ask_locally(question, patience, self.quorum).await
     }

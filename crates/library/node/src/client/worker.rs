@@ -366,7 +366,7 @@ fn dial_all(
 ) -> (JoinSet<()>, Vec<Arc<Origin>>) {
     let identity = TlsIdentity::new(folder.transport());
     let (mut dialers, mut origins) = (JoinSet::new(), Vec::new());
-    for (id, entry) in (0..).map(ReplicaId::new).zip(&folder.cluster().descriptor().replicas) {
+    for (id, entry) in (0..).map(ReplicaId::new).zip(&folder.cluster().contents().replicas) {
         let origin = Arc::new(Origin::new(
             Address::Replica(id),
             Arc::new(SendQueue::dropping(limits.client_queue_bytes, limits.client_queue_frames)),

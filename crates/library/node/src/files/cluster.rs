@@ -4,7 +4,6 @@
 //! content of the file; only [`ClusterFile::verify`] checks it. The signatures are over the kernel's encoding, not
 //! over this text, so comments and layout may differ between copies.
 
-use super::descriptor::{DescriptorFile, OperatorSignature};
 use super::error::{FileError, FileProblem};
 use super::{durable, hex};
 use serde::{Deserialize, Serialize};
@@ -27,10 +26,13 @@ pub struct ClusterFile {
     signatures: Vec<OperatorSignature>,
 }
 
-impl From<DescriptorFile> for ClusterFile {
-    fn from(DescriptorFile { descriptor, signatures }: DescriptorFile) -> Self {
-        Self { descriptor, service: None, signatures }
-    }
+/// The signature of one operator under a descriptor.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct OperatorSignature {
+    /// The operator's position in the descriptor.
+    pub operator: u16,
+    /// Made with the operator's key over the descriptor's digest.
+    pub signature: Signature,
 }
 
 impl ClusterFile {
@@ -41,7 +43,7 @@ impl ClusterFile {
     }
 
     /// The descriptor.
-    pub fn descriptor(&self) -> &Descriptor {
+    pub fn contents(&self) -> &Descriptor {
         &self.descriptor
     }
 
@@ -303,3 +305,6 @@ impl ParametersTable {
         Parameters { checkpoint_interval, window, pipeline, batch_bytes, view_timeout_ms, status_interval_ms }
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -1,7 +1,8 @@
 //! The folder of a replica and the folder of a client.
 //!
 //! ```text
-//! replica:  descriptor.toml  replica.toml  voting.key  transport.key  data/  (and `voted`, once it has)
+//! replica:  descriptor.toml  replica.toml  voting.key  transport.key  data/
+//!           voted (once it has voted)  recovering (while it recovers)  client/ (with etcd's data model)
 //! client:   descriptor.toml  client.key  transport.key
 //! ```
 //! Opening a folder verifies the descriptor, and checks that the keys are those in the descriptor.
@@ -80,7 +81,7 @@ impl ReplicaFolder {
     pub fn open(path: &Path) -> Result<Self, FileError> {
         let cluster = Arc::new(ClusterFile::open(&path.join(DESCRIPTOR_FILE))?);
         let settings = read_settings(&path.join(SETTINGS_FILE))?;
-        let replicas = &cluster.descriptor().replicas;
+        let replicas = &cluster.contents().replicas;
         let Some(entry) = replicas.get(usize::from(settings.position)) else {
             let problem = FileProblem::NoSuchReplica { position: settings.position, replicas: replicas.len() };
             return Err(FileError::new(&path.join(SETTINGS_FILE), problem));
@@ -141,13 +142,13 @@ impl ReplicaFolder {
 
     /// The `host:port` to listen on for replicas and clients.
     pub fn listen_address(&self) -> &str {
-        let advertised = &self.cluster.descriptor().replicas[self.id.index()].address;
+        let advertised = &self.cluster.contents().replicas[self.id.index()].address;
         self.settings.listen.as_deref().unwrap_or(advertised)
     }
 
     /// The `host:port` of the admin pages.
     pub fn admin_address(&self) -> &str {
-        let advertised = &self.cluster.descriptor().replicas[self.id.index()].admin;
+        let advertised = &self.cluster.contents().replicas[self.id.index()].admin;
         self.settings.admin.as_deref().unwrap_or(advertised)
     }
 
@@ -168,7 +169,7 @@ impl ClientFolder {
         let (seed, label) = read_labelled_key(&key_path)?;
         let key = SecretKey::from_seed(&seed);
         let public = key.public().to_bytes();
-        let Some(entry) = cluster.descriptor().clients.iter().find(|entry| entry.key == public) else {
+        let Some(entry) = cluster.contents().clients.iter().find(|entry| entry.key == public) else {
             return Err(FileError::new(&key_path, unexpected(public, label, "key of any client".to_owned())));
         };
         let whose = format!("transport key of client {}", entry.name);
@@ -209,7 +210,7 @@ impl ClientFolder {
 /// If the folder exists and is not empty, or the system refuses.
 pub fn write_replica_folder(
     path: &Path,
-    descriptor: &(impl Clone + Into<ClusterFile>),
+    descriptor: &ClusterFile,
     settings: &ReplicaSettings,
     voting: &SecretSeed,
     transport: &SecretSeed,
@@ -223,7 +224,7 @@ pub fn write_replica_folder(
     let text =
         format!("# The settings of this replica alone; those of the whole cluster are in {DESCRIPTOR_FILE}.\n{body}");
     durable::write_new(&settings_path, 0o644, &text)?;
-    descriptor.clone().into().write(&path.join(DESCRIPTOR_FILE))
+    descriptor.write(&path.join(DESCRIPTOR_FILE))
 }
 
 /// Writes a new client folder. Does not check that the keys are those in the descriptor; opening the folder does.
@@ -232,14 +233,14 @@ pub fn write_replica_folder(
 /// If the folder exists and is not empty, or the system refuses.
 pub fn write_client_folder(
     path: &Path,
-    descriptor: &(impl Clone + Into<ClusterFile>),
+    descriptor: &ClusterFile,
     key: &SecretSeed,
     transport: &SecretSeed,
 ) -> Result<(), FileError> {
     create_folder(path)?;
     write_key(&path.join(CLIENT_KEY), "key of a client", key)?;
     write_key(&path.join(TRANSPORT_KEY), "transport key of a client", transport)?;
-    descriptor.clone().into().write(&path.join(DESCRIPTOR_FILE))
+    descriptor.write(&path.join(DESCRIPTOR_FILE))
 }
 
 fn read_settings(path: &Path) -> Result<ReplicaSettings, FileError> {

@@ -35,7 +35,7 @@ impl Mark {
         Self {
             cluster: *cluster.scope().domain.cluster.as_bytes(),
             replica: id.to_string(),
-            key: cluster.descriptor().replicas[id.index()].voting_key,
+            key: cluster.contents().replicas[id.index()].voting_key,
             is_fenced: false,
         }
     }

@@ -5,7 +5,6 @@
 //! checkpoints belong to the storage crate.
 
 mod cluster;
-mod descriptor;
 mod durable;
 mod error;
 mod folder;
@@ -17,8 +16,7 @@ mod recovering;
 mod signer;
 pub mod text;
 
-pub use cluster::ClusterFile;
-pub use descriptor::{DescriptorFile, OperatorSignature};
+pub use cluster::{ClusterFile, OperatorSignature};
 pub(crate) use durable::create_folder;
 pub use error::{FileError, FileProblem};
 pub use folder::{

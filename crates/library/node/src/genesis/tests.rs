@@ -12,7 +12,7 @@ fn every_folder_opens() {
     let folder = TempDir::new().unwrap();
     let options = DevOptions::local(5, 1, 7000, 7100).unwrap();
     let made = dev(&folder.path().join("cluster"), &options).unwrap();
-    assert!(made.cluster.descriptor().dev);
+    assert!(made.cluster.contents().dev);
     let name = made.cluster.scope().domain.cluster;
     assert_eq!(made.replicas.len(), 5);
     for (position, path) in made.replicas.iter().enumerate() {
@@ -26,7 +26,7 @@ fn every_folder_opens() {
     assert_eq!(ClientFolder::open(&made.client).unwrap().cluster().scope().domain.cluster, name);
     let operator = read_key(&made.operator.join("operator.key")).unwrap();
     let key = SecretKey::from_seed(&operator).public().to_bytes();
-    assert_eq!(made.cluster.descriptor().operators[0].key, key);
+    assert_eq!(made.cluster.contents().operators[0].key, key);
 }
 
 #[test]
@@ -70,7 +70,7 @@ fn as_many_clients_as_are_wanted_have_keys_and_folders_of_their_own() {
     let made = dev(&folder, &options).unwrap();
     assert_eq!(made.clients, ["client", "client-2", "client-3"].map(|name| folder.join(name)));
     assert_eq!(made.clients[0], made.client);
-    let registered = &made.cluster.descriptor().clients;
+    let registered = &made.cluster.contents().clients;
     for (path, entry) in made.clients.iter().zip(registered) {
         assert_eq!(ClientFolder::open(path).unwrap().id().as_bytes(), &entry.key);
     }

@@ -28,7 +28,7 @@ fn tell(cluster: &Cluster, connected: &[ReplicaId], before: usize) {
     let count = connected.len();
     if count < needed {
         let missing = cluster.scope().membership.replicas().filter(|id| !connected.contains(id));
-        let address = |id: ReplicaId| &cluster.descriptor().replicas[id.index()].address;
+        let address = |id: ReplicaId| &cluster.contents().replicas[id.index()].address;
         let missing = missing.map(|id| format!("replica {id} at {}", address(id))).collect::<Vec<_>>().join(", ");
         tracing::info!(
             "waiting: {count} of {needed} needed replicas are connected, this one included; missing {missing}"

@@ -247,7 +247,7 @@ impl<P: Process> Driver<P> {
     }
 
     fn admit(&mut self, mut out: Outbox<P>) {
-        for effect in out.drain() {
+        for effect in out.take() {
             match self.gate.admit(effect) {
                 Admitted::Now(effect) => self.perform(effect, self.gate.commanded()),
                 Admitted::Log(command) => self.log.command(command),

@@ -127,10 +127,10 @@ impl<'a> Base<'a> {
         tracing::info!(
             "replica {id} of {} runs: {} cluster {}, of which {} may {}",
             cluster.scope().membership.size(),
-            if cluster.descriptor().dev { "development" } else { "production" },
+            if cluster.contents().dev { "development" } else { "production" },
             cluster.scope().domain.cluster,
             cluster.scope().membership.tolerated(),
-            cluster.descriptor().protocol.harm(),
+            cluster.contents().protocol.harm(),
         );
         Ok(started)
     }
@@ -269,7 +269,7 @@ fn acceptor(
         roster: roster.clone(),
         metrics: metrics.clone(),
         members,
-        replica_frame_max: cluster.descriptor().parameters.frame_max(&cluster.scope().membership),
+        replica_frame_max: cluster.contents().parameters.frame_max(&cluster.scope().membership),
         for_replicas: main.clone(),
         sink,
     }
@@ -277,13 +277,13 @@ fn acceptor(
 
 /// The id and the address of every replica.
 fn members_named(cluster: &Cluster) -> Vec<(ReplicaId, String)> {
-    let entries = (0..).map(ReplicaId::new).zip(&cluster.descriptor().replicas);
+    let entries = (0..).map(ReplicaId::new).zip(&cluster.contents().replicas);
     entries.map(|(id, entry)| (id, entry.address.clone())).collect()
 }
 
 /// Replicas may send nothing but a status now and then, so a connection may be idle for several status intervals.
 fn patient(mut limits: Limits, cluster: &Cluster) -> Limits {
-    let interval = Duration::from_millis(cluster.descriptor().parameters.status_interval_ms.into());
+    let interval = Duration::from_millis(cluster.contents().parameters.status_interval_ms.into());
     limits.replica_idle = limits.replica_idle.max(3 * interval);
     limits
 }
@@ -321,7 +321,7 @@ fn dial_others(
 ) -> (JoinSet<()>, BTreeMap<ReplicaId, Arc<Origin>>) {
     let (mut dialers, mut origins) = (JoinSet::new(), BTreeMap::new());
     let process = Bytes::from(header.frame_of(PROCESS, &reporter.twins().own()));
-    let entries = (0..).map(ReplicaId::new).zip(&folder.cluster().descriptor().replicas);
+    let entries = (0..).map(ReplicaId::new).zip(&folder.cluster().contents().replicas);
     for (id, entry) in entries.filter(|(id, _)| *id != folder.id()) {
         let origin = Arc::new(Origin::new(
             Address::Replica(id),

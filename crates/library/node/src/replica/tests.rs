@@ -335,8 +335,8 @@ fn an_address_that_is_taken_says_so() {
     let folder = crate::ReplicaFolder::open(site.folder(0)).unwrap();
     let (_handle, shutdown) = shutdown();
     let build = |cluster: &synod_kernel::descriptor::Cluster, _, signer| {
-        let parameters = cluster.descriptor().parameters;
-        pbft::Replica::new(pbft::Config::new(*cluster.scope(), parameters, signer))
+        let parameters = cluster.contents().parameters;
+        pbft::Replica::new(pbft::Config::of(*cluster.scope(), parameters, signer))
     };
     let options = ReplicaOptions::new(pbft::PROTOCOL);
     let machine = std::sync::Arc::new(crate::fixture::Counter);

@@ -13,7 +13,7 @@ pub(crate) struct PeerDirectory {
 impl PeerDirectory {
     /// The keys of all peers, without that of replica `own`, which never connects to itself.
     pub(crate) fn new(cluster: &Cluster, own: ReplicaId) -> Self {
-        let descriptor = cluster.descriptor();
+        let descriptor = cluster.contents();
         let replicas = (0..).map(ReplicaId::new).zip(&descriptor.replicas);
         let replicas = replicas.filter(|(id, _)| *id != own);
         let replicas = replicas.map(|(id, entry)| (entry.transport_key, Address::Replica(id)));

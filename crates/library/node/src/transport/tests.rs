@@ -30,7 +30,7 @@ async fn a_peer_is_the_key_it_proves() {
     assert!(body.ends_with(b"from a replica"));
     let mut client = site.dial(&site.key_of_client(), 0).await.unwrap();
     send(&mut client, &frame(b"from a client")).await;
-    let id = ClientId::new(site.made.cluster.descriptor().clients[0].key);
+    let id = ClientId::new(site.made.cluster.contents().clients[0].key);
     assert_eq!(site.next().await.0, Address::Client(id));
 }
 
@@ -96,7 +96,7 @@ async fn the_newest_connection_of_a_replica_replaces_the_oldest() {
 #[tokio::test]
 async fn a_client_has_so_many_connections_and_replies_come_on_the_newest_if_none_is_for_them() {
     let mut site = site(Limits { connections_per_client: 2, ..Limits::default() }).await;
-    let id = ClientId::new(site.made.cluster.descriptor().clients[0].key);
+    let id = ClientId::new(site.made.cluster.contents().clients[0].key);
     let key = site.key_of_client();
     let mut streams = Vec::new();
     for _ in 0..3 {
@@ -126,7 +126,7 @@ async fn receive(stream: &mut (impl tokio::io::AsyncRead + Unpin), bytes: usize)
 #[tokio::test]
 async fn replies_of_a_session_come_on_the_connections_that_are_for_it() {
     let mut site = site(Limits::default()).await;
-    let id = ClientId::new(site.made.cluster.descriptor().clients[0].key);
+    let id = ClientId::new(site.made.cluster.contents().clients[0].key);
     let key = site.key_of_client();
     let mut streams = Vec::new();
     for session in 1..=2_u8 {
@@ -237,7 +237,7 @@ async fn a_frame_that_never_ends_is_cut_off() {
 async fn a_client_that_does_not_read_is_cut_off() {
     let limits = Limits { client_queue_bytes: 100_000, ..Limits::default() };
     let mut site = site(limits).await;
-    let id = ClientId::new(site.made.cluster.descriptor().clients[0].key);
+    let id = ClientId::new(site.made.cluster.contents().clients[0].key);
     let mut client = site.dial(&site.key_of_client(), 0).await.unwrap();
     send(&mut client, &frame(b"hello")).await;
     site.next().await;
@@ -264,7 +264,7 @@ async fn a_dialler_reconnects_and_sends_what_is_queued() {
         id: ReplicaId::new(0),
         address: site.address.clone(),
         source: None,
-        tls: TlsIdentity::new(&site.key_of_replica(1)).client(site.made.cluster.descriptor().replicas[0].transport_key),
+        tls: TlsIdentity::new(&site.key_of_replica(1)).client(site.made.cluster.contents().replicas[0].transport_key),
         limits: Limits { backoff_min: Duration::from_millis(1), ..Limits::default() },
         origin: origin.clone(),
         backlog_max: usize::MAX,
@@ -301,7 +301,7 @@ async fn a_replica_that_dials_us_is_dialled_at_once() {
         id: peer,
         address: away.local_addr().unwrap().to_string(),
         source: None,
-        tls: TlsIdentity::new(&site.key_of_replica(1)).client(site.made.cluster.descriptor().replicas[0].transport_key),
+        tls: TlsIdentity::new(&site.key_of_replica(1)).client(site.made.cluster.contents().replicas[0].transport_key),
         limits: Limits { backoff_min: long, backoff_max: long, ..Limits::default() },
         origin: Arc::new(Origin::new(Address::Replica(peer), queue.clone(), Arc::new(Semaphore::new(0)), counters)),
         backlog_max: usize::MAX,
@@ -338,7 +338,7 @@ impl Sink for Nothing {
 #[tokio::test]
 async fn stopping_sends_what_is_queued_first() {
     let mut site = site(Limits::default()).await;
-    let id = ClientId::new(site.made.cluster.descriptor().clients[0].key);
+    let id = ClientId::new(site.made.cluster.contents().clients[0].key);
     let mut client = site.dial(&site.key_of_client(), 0).await.unwrap();
     send(&mut client, &frame(b"hello")).await;
     site.next().await;

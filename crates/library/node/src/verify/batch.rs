@@ -41,7 +41,7 @@ impl BatchVerifier {
     /// 645 KiB. A single check then takes about half the time.
     pub fn with_tables(cluster: &Cluster) -> Self {
         let replicas = cluster.scope().membership.replicas().map(Author::Replica);
-        let clients = cluster.descriptor().clients.iter().map(|client| Author::Client(ClientId::new(client.key)));
+        let clients = cluster.contents().clients.iter().map(|client| Author::Client(ClientId::new(client.key)));
         let tabled = |author| Some((author, TabledKey::new(*cluster.verifier().key(author)?)));
         let tables = replicas.chain(clients).take(TABLES_MAX).filter_map(tabled).collect();
         Self { tables: Arc::new(tables), ..Self::new(cluster) }

@@ -5,7 +5,7 @@ use std::sync::LazyLock;
 use synod_kernel::descriptor::{ClientEntry, Descriptor, OperatorEntry, Parameters, ReplicaEntry};
 use synod_kernel::ed25519::SecretKey;
 use synod_kernel::{Protocol, Signature};
-use synod_node::files::{DescriptorFile, OperatorSignature, SecretSeed, read_key, write_key};
+use synod_node::files::{ClusterFile, OperatorSignature, SecretSeed, read_key, write_key};
 use tempfile::TempDir;
 
 /// A known seed, for tests only.
@@ -14,7 +14,7 @@ fn seed(number: u8) -> SecretSeed {
 }
 
 /// The only descriptor that the test's operator has signed.
-pub(crate) static SIGNED: LazyLock<DescriptorFile> = LazyLock::new(|| {
+pub(crate) static SIGNED: LazyLock<ClusterFile> = LazyLock::new(|| {
     let public = |number| SecretKey::from_seed(&seed(number)).public().to_bytes();
     let replica = |number: u8| ReplicaEntry {
         operator: 0,
@@ -34,20 +34,20 @@ pub(crate) static SIGNED: LazyLock<DescriptorFile> = LazyLock::new(|| {
         clients: vec![ClientEntry { name: "dev".to_owned(), key: public(30), transport_key: public(31) }],
     };
     let signature: Signature = descriptor.sign(&SecretKey::from_seed(&seed(1)));
-    DescriptorFile { descriptor, signatures: vec![OperatorSignature { operator: 0, signature }] }
+    ClusterFile::new(descriptor, None, vec![OperatorSignature { operator: 0, signature }])
 });
 
 /// Checks the text of a descriptor: what is read can be written and read again, and what verifies is the signed
 /// descriptor.
 pub(crate) fn descriptor(input: &[u8]) -> Verdict {
-    let Some(file) = str::from_utf8(input).ok().and_then(|text| DescriptorFile::parse(text).ok()) else {
+    let Some(file) = str::from_utf8(input).ok().and_then(|text| ClusterFile::parse(text).ok()) else {
         return Verdict::Malformed;
     };
     let text = file.render().expect("numbers that TOML said, it can say");
-    assert_eq!(DescriptorFile::parse(&text).ok().as_ref(), Some(&file), "what is written is read");
+    assert_eq!(ClusterFile::parse(&text).ok().as_ref(), Some(&file), "what is written is read");
     match file.verify() {
         Ok(cluster) => {
-            assert_eq!(*cluster.descriptor(), SIGNED.descriptor, "nobody signed this");
+            assert_eq!(*cluster.contents(), *SIGNED.contents(), "nobody signed this");
             Verdict::Valid
         }
         Err(_) => Verdict::Forged,

@@ -54,7 +54,7 @@ pub const PROTOCOL: u8 = synod_kernel::Protocol::ByzantinePaxos.number();
 /// # Panics
 /// As [`Config::new`] does.
 pub fn config(scope: Scope, parameters: Parameters, signer: Arc<dyn Signer>) -> Config {
-    Config::new(scope, parameters, signer).with_succession(&Asked)
+    Config::of(scope, parameters, signer).with_succession(&Asked)
 }
 
 /// The leader of the next ballot asks for it, and is answered.

@@ -116,7 +116,7 @@ impl<P: PaxosLike> Guarded<P> {
         for input in core::mem::take(&mut self.due) {
             let mut inner = Outbox::default();
             drive(&mut self.core, input, &mut inner);
-            inner.drain().into_iter().for_each(|effect| self.utter(effect, out));
+            inner.take().into_iter().for_each(|effect| self.utter(effect, out));
         }
     }
 
@@ -410,7 +410,7 @@ impl<P: PaxosLike> Process for Guarded<P> {
     fn hand_over(&mut self, out: &mut Outbox<Self>) -> bool {
         let mut inner = Outbox::default();
         let is_done = self.core.hand_over(&mut inner);
-        inner.drain().into_iter().for_each(|effect| self.utter(effect, out));
+        inner.take().into_iter().for_each(|effect| self.utter(effect, out));
         is_done
     }
 

@@ -20,8 +20,9 @@ impl Config {
     ///
     /// # Panics
     /// If the key is not a member's voting key: handing over another is our own mistake.
-    pub fn new(scope: Scope, parameters: Parameters, signer: Arc<dyn Signer>) -> Self {
-        let common = config::Config::new(scope, parameters, signer);
+    #[doc(hidden)]
+    pub fn of(scope: Scope, parameters: Parameters, signer: Arc<dyn Signer>) -> Self {
+        let common = config::Config::of(scope, parameters, signer);
         Self { common, succession: &Spontaneous, replica_clients: Arc::default() }
     }
 
@@ -34,6 +35,7 @@ impl Config {
     /// Names the clients whose keys belong to replicas. What a primary does for them does not count as work: a faulty
     /// one could keep itself busy.
     #[must_use]
+    #[doc(hidden)]
     pub fn with_replica_clients(self, clients: &[ClientId]) -> Self {
         Self { replica_clients: clients.into(), ..self }
     }

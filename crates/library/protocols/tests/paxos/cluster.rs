@@ -117,7 +117,7 @@ impl Cluster {
 
     fn config(&self, position: u16) -> Config {
         let signer = Arc::new(self.referee.signer(Author::Replica(id(position))));
-        Config::new(self.scope, self.parameters, signer).with_history(self.history_bytes)
+        Config::of(self.scope, self.parameters, signer).with_history(self.history_bytes)
     }
 
     pub fn positions(&self) -> std::ops::Range<u16> {
@@ -152,7 +152,7 @@ impl Cluster {
     pub fn hand_over(&mut self, at: u16) -> bool {
         let mut out = Outbox::default();
         let is_done = self.node(at).core.hand_over(&mut out);
-        self.perform(at, out.drain());
+        self.perform(at, out.take());
         is_done
     }
 
@@ -160,7 +160,7 @@ impl Cluster {
     pub fn effects_of(&mut self, at: u16, input: Input<Replica>) -> Vec<Effect<Replica>> {
         let mut out = Outbox::default();
         self.node(at).core.step(input, &mut out);
-        out.drain()
+        out.take()
     }
 
     /// Lets effects happen, and returns what the service reports.

@@ -121,7 +121,7 @@ impl Cluster {
     }
 
     pub fn with_history(n: u16, f: u16, parameters: Parameters, history_bytes: usize) -> Self {
-        Self::of(Config::new, n, f, parameters, history_bytes)
+        Self::of(Config::of, n, f, parameters, history_bytes)
     }
 
     /// The same replicas, and leaders ask for their ballots: Byzantine Paxos.
@@ -229,7 +229,7 @@ impl Cluster {
     pub fn hand_over(&mut self, at: u16) -> bool {
         let mut out = Outbox::default();
         let is_done = self.node(at).core.hand_over(&mut out);
-        let reports = self.perform(at, out.drain());
+        let reports = self.perform(at, out.take());
         assert!(reports.is_empty(), "handing over asks the service for nothing");
         is_done
     }
@@ -238,7 +238,7 @@ impl Cluster {
     pub fn effects_of(&mut self, at: u16, input: Input<Replica>) -> Vec<Effect<Replica>> {
         let mut out = Outbox::default();
         self.node(at).core.step(input, &mut out);
-        out.drain()
+        out.take()
     }
 
     /// Lets effects happen, and returns what the service reports.

@@ -140,7 +140,7 @@ impl Cluster {
             let message = Message::Hint(Hint::Progress(progress));
             let mut out = Outbox::default();
             self.nodes[usize::from(at)].core.clone().step(Input::Deliver { from: peer, message }, &mut out);
-            said.extend(out.drain().into_iter().filter_map(|effect| match effect {
+            said.extend(out.take().into_iter().filter_map(|effect| match effect {
                 Effect::Send { message: message @ (Message::Vow(_) | Message::Hint(Hint::NewView(_))), .. } => {
                     Some(message)
                 }

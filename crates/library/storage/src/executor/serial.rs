@@ -27,7 +27,7 @@ impl<M: StateMachine, D: Disk> SerialExecutor<M, D> {
     ///
     /// # Panics
     /// As [`Executor::perform`], except that every task can be performed at any time.
-    pub fn perform(&mut self, task: Task) -> Result<Option<Report>, ExecutorError> {
+    pub fn perform(&mut self, task: impl Into<Task>) -> Result<Option<Report>, ExecutorError> {
         match self.executor.perform(task)? {
             Performed::Done(report) => Ok(report),
             Performed::Save(save) => {

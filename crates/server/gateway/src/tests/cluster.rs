@@ -37,7 +37,7 @@ fn start(folder: &Path) -> Running {
         let store = EtcdStore::new([ClientId::new([1; 32])], 1, 1 << 30);
         let options = ReplicaOptions::new(pbft::PROTOCOL);
         let build = |cluster: &synod_kernel::descriptor::Cluster, _, signer| {
-            Replica::new(Config::new(*cluster.scope(), cluster.descriptor().parameters, signer))
+            Replica::new(Config::of(*cluster.scope(), cluster.contents().parameters, signer))
         };
         run_replica(&folder, build, Arc::new(store), options, shutdown)
     });
@@ -253,7 +253,7 @@ async fn an_event_takes_less_than_twice_the_time_of_its_put() {
 async fn replicas_speak_no_tls_1_2() {
     let site = Site::start();
     let _connected = site.connect().await;
-    let address = site.client().cluster().descriptor().replicas[0].address.clone();
+    let address = site.client().cluster().contents().replicas[0].address.clone();
     let socket = tokio::net::TcpStream::connect(address).await.unwrap();
     let client = super::tls::client(&rustls::version::TLS12, None);
     let refused = client.connect("127.0.0.1".try_into().unwrap(), socket).await.unwrap_err();

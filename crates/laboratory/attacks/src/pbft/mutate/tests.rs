@@ -28,7 +28,7 @@ impl Bench {
         let referee = Referee::new(0, membership, []);
         let signer = Arc::new(referee.signer(Author::Replica(LIAR)));
         let mut puppets = Puppets::new(domain, membership);
-        puppets.corrupt(LIAR, Replica::new(Config::new(scope, Parameters::default(), signer.clone())), signer);
+        puppets.corrupt(LIAR, Replica::new(Config::of(scope, Parameters::default(), signer.clone())), signer);
         Self { referee, puppets }
     }
 

@@ -17,7 +17,7 @@ fn whoever_makes_it_speak_hears_no_more_than_others() {
     let scope = Scope { domain, membership, window: Parameters::default().window };
     let signer = Arc::new(Referee::new(0, membership, []).signer(Author::Replica(at)));
     let mut puppets = Puppets::new(domain, membership);
-    puppets.corrupt(at, Replica::new(Config::new(scope, Parameters::default(), signer.clone())), signer);
+    puppets.corrupt(at, Replica::new(Config::of(scope, Parameters::default(), signer.clone())), signer);
 
     let batches = BTreeMap::from([(Seq::new(1), Batch::new(vec![]))]);
     let lies = BTreeMap::from([(View::new(0), Lies { batches, times: 0 })]);
@@ -28,7 +28,7 @@ fn whoever_makes_it_speak_hears_no_more_than_others() {
         liar.step(&mut puppets, at, Input::Timeout(Timer::Status), &mut choose, &mut out);
         let is_lie =
             |effect: &Effect<Replica>| matches!(effect, Effect::Send { message: Message::Vow(Vow::PrePrepare(_)), .. });
-        proposals += out.drain().into_iter().filter(is_lie).count();
+        proposals += out.take().into_iter().filter(is_lie).count();
     }
     assert_eq!(proposals, 3 * TIMES_MAX as usize, "each of three victims is told so many times");
 }

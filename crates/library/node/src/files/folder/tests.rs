@@ -138,7 +138,7 @@ fn a_descriptor_that_does_not_verify_is_refused() {
 fn a_client_needs_its_own_keys() {
     let (_folder, made) = made();
     let folder = ClientFolder::open(&made.client).unwrap();
-    assert_eq!(folder.id().as_bytes(), &made.cluster.descriptor().clients[0].key);
+    assert_eq!(folder.id().as_bytes(), &made.cluster.contents().clients[0].key);
     fs::copy(made.replicas[0].join(VOTING_KEY), made.client.join(CLIENT_KEY)).unwrap();
     let Err(error) = ClientFolder::open(&made.client) else { panic!("opened with a replica's key") };
     assert!(matches!(error.problem, FileProblem::ForeignKey { .. }), "{error}");

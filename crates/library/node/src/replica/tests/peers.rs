@@ -18,7 +18,7 @@ use zeroize::Zeroizing;
 type Stream = TlsStream<TcpStream>;
 
 async fn dial(site: &Site, key: std::path::PathBuf) -> Stream {
-    let expected = site.made.cluster.descriptor().replicas[0].transport_key;
+    let expected = site.made.cluster.contents().replicas[0].transport_key;
     let tls = TlsIdentity::new(&read_key(&key).unwrap()).client(expected);
     let socket = TcpStream::connect(site.address(0)).await.unwrap();
     let name = IpAddr::V4(Ipv4Addr::UNSPECIFIED).into();
@@ -178,7 +178,7 @@ async fn who_asks_in_anothers_name_pays_for_it_and_the_other_does_not() {
     let ours = header(&site, FrameKind::Request);
     let own = request(&ours.domain, read_key(&liar_folder.join("client.key")).unwrap());
     // The same request, signed by the faulty client, but with the id of the other client.
-    let [liar_key, named_key] = [0, 1].map(|number| site.made.cluster.descriptor().clients[number].key);
+    let [liar_key, named_key] = [0, 1].map(|number| site.made.cluster.contents().clients[number].key);
     let mut body = own.to_bytes();
     let place = body.windows(32).position(|bytes| bytes == liar_key).unwrap();
     body[place..place + 32].copy_from_slice(&named_key);

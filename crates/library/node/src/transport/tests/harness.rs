@@ -143,7 +143,7 @@ impl Site {
     }
 
     fn public_key(&self, replica: usize) -> [u8; 32] {
-        self.made.cluster.descriptor().replicas[replica].transport_key
+        self.made.cluster.contents().replicas[replica].transport_key
     }
 
     /// Connects to the site with a key, expecting the key of `replica` there.

@@ -118,7 +118,7 @@ async fn strangers_who_come_too_fast_are_turned_away_and_members_are_not() {
 #[tokio::test]
 async fn connections_of_one_client_share_one_budget() {
     let mut site = site(Limits::default()).await;
-    let id = Address::Client(ClientId::new(site.made.cluster.descriptor().clients[0].key));
+    let id = Address::Client(ClientId::new(site.made.cluster.contents().clients[0].key));
     let mut streams = Vec::new();
     for _ in 0..2 {
         let mut stream = site.dial(&site.key_of_client(), 0).await.unwrap();

@@ -71,7 +71,7 @@ impl World {
     }
 
     fn client(&self) -> Address {
-        Address::Client(ClientId::new(self.site.made.cluster.descriptor().clients[0].key))
+        Address::Client(ClientId::new(self.site.made.cluster.contents().clients[0].key))
     }
 
     fn domain(&self) -> Domain {
@@ -269,8 +269,7 @@ fn prepare(world: &World, from: u16, batch: &Batch) -> Signed<Prepare> {
 fn settled_by(world: &World, batch: &Batch) -> <Replica as Process>::Settled {
     let folder = ReplicaFolder::open(world.site.folder(1)).unwrap();
     let cluster = folder.cluster();
-    let mut core =
-        Replica::new(Config::new(*cluster.scope(), cluster.descriptor().parameters, folder.signer().clone()));
+    let mut core = Replica::new(Config::of(*cluster.scope(), cluster.contents().parameters, folder.signer().clone()));
     let proposal = Vow::PrePrepare(PrePrepare::new(prepare(world, 0, batch), batch.clone()));
     for (from, vow) in [(0, proposal), (2, Vow::Prepare(prepare(world, 2, batch)))] {
         core.step(Input::Deliver { from: ReplicaId::new(from), message: Message::Vow(vow) }, &mut Outbox::default());

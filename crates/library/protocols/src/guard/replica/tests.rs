@@ -31,7 +31,7 @@ impl Bench {
         let parameters = Parameters { checkpoint_interval: 4, window: 8, pipeline: 4, ..Parameters::default() };
         let scope = Scope { domain, membership, window: parameters.window };
         let referee = Referee::new(1, membership, []);
-        let config = Config::new(scope, parameters, Arc::new(referee.signer(Author::Replica(OWN))));
+        let config = Config::of(scope, parameters, Arc::new(referee.signer(Author::Replica(OWN))));
         let guard = Guarded::new(paxos::Replica::new(config.clone()), config, Stance::Guarding);
         Self { scope, referee, guard }
     }
@@ -49,7 +49,7 @@ impl Bench {
     fn step(&mut self, input: Input<Guard>) -> Vec<Effect<Guard>> {
         let mut out = Outbox::default();
         self.guard.step(input, &mut out);
-        out.drain()
+        out.take()
     }
 
     fn sign<S: Statement>(&self, by: ReplicaId, statement: S) -> Signed<S> {

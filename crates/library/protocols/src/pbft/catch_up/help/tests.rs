@@ -26,7 +26,7 @@ fn replica(size: u16) -> (Replica, Referee, Domain) {
     let parameters = Parameters { checkpoint_interval: 4, window: 8, pipeline: 4, ..Parameters::default() };
     let referee = Referee::new(1, membership, [CLIENT]);
     let signer = Arc::new(referee.signer(Author::Replica(ReplicaId::new(0))));
-    let mut replica = Replica::new(Config::new(Scope { domain, membership, window: 8 }, parameters, signer));
+    let mut replica = Replica::new(Config::of(Scope { domain, membership, window: 8 }, parameters, signer));
     replica.execution.restart_after(SEQ);
     (replica, referee, domain)
 }
@@ -39,7 +39,7 @@ fn reads(replica: &mut Replica, does: impl Fn(&mut Replica, &mut Out)) -> Vec<By
         Effect::Ask(Task::ReadChunk { range, .. }) => Some(range.from().clone()),
         _ => None,
     };
-    out.drain().into_iter().filter_map(reads).collect()
+    out.take().into_iter().filter_map(reads).collect()
 }
 
 fn later() -> KeyRange {
@@ -73,7 +73,7 @@ fn answered(replica: &mut Replica) -> (Vec<usize>, usize) {
         _ => None,
     };
     let counted = replica.help.spent.get(&PEER).copied().unwrap_or_default();
-    (out.drain().into_iter().filter_map(size).collect(), counted)
+    (out.take().into_iter().filter_map(size).collect(), counted)
 }
 
 #[test]
@@ -124,7 +124,7 @@ fn who_has_used_up_its_share_gets_its_piece_in_the_next_interval() {
     assert_eq!(reads(&mut replica, |it, out| it.on_fetch_chunk(PEER, SEQ, later(), out)), [] as [Bytes; 0]);
     let mut out = Out::default();
     replica.on_progress(PEER, report(), &mut out);
-    assert_eq!(out.drain(), [Effect::Applied(Rule::DeferHelp)]);
+    assert_eq!(out.take(), [Effect::Applied(Rule::DeferHelp)]);
     assert_eq!(reads(&mut replica, Replica::renew_shares), [Bytes::from_static(b"later")]);
 }
 
@@ -135,7 +135,7 @@ fn nothing_is_read_where_no_checkpoint_is() {
         let mut out = Out::default();
         replica.on_fetch_chunk(PEER, Seq::new(seq), later(), &mut out);
         let answer = Hint::Chunk { seq: Seq::new(seq), range: later(), chunk: None };
-        assert_eq!(out.drain(), [Effect::Send { to: Target::One(PEER), message: Message::Hint(answer) }]);
+        assert_eq!(out.take(), [Effect::Send { to: Target::One(PEER), message: Message::Hint(answer) }]);
     }
 }
 

@@ -25,7 +25,7 @@ fn many_small_requests_are_as_much_work_as_a_few_large_ones_unless_replicas_have
         |id| Request::sign(SessionId::new(1), RequestId::new(id), vec![Bytes::new()], &domain, &signer).unwrap();
     let scope = Scope { domain, membership, window: 256 };
     let parameters = Parameters { batch_bytes: 1 << 30, ..Parameters::default() };
-    let config = Config::new(scope, parameters, Arc::new(referee.signer(Author::Replica(ReplicaId::new(0)))));
+    let config = Config::of(scope, parameters, Arc::new(referee.signer(Author::Replica(ReplicaId::new(0)))));
     let half = MAX_BATCH_REQUESTS / 2;
     for (count, of_replicas, full) in [(half, &[][..], 1), (half - 1, &[], 0), (half, &[client], 0)] {
         let batch = Batch::new((0..count as u64).map(request).collect());

@@ -11,23 +11,23 @@ use synod_kernel::ed25519::SecretKey;
 use tempfile::TempDir;
 use zeroize::Zeroizing;
 
-fn fresh() -> DescriptorFile {
+fn fresh() -> ClusterFile {
     let folder = TempDir::new().unwrap();
     let options = DevOptions::local(4, 1, 7000, 7100).unwrap();
     let made = genesis::dev(&folder.path().join("cluster"), &options).unwrap();
-    DescriptorFile::read(&made.operator.join("descriptor.toml")).unwrap()
+    ClusterFile::read(&made.operator.join("descriptor.toml")).unwrap()
 }
 
 #[test]
 fn what_is_written_is_read() {
     let file = fresh();
     let text = file.render().unwrap();
-    assert_eq!(DescriptorFile::parse(&text).unwrap(), file);
+    assert_eq!(ClusterFile::parse(&text).unwrap(), file);
     let folder = TempDir::new().unwrap();
     let path = folder.path().join("descriptor.toml");
     file.write(&path).unwrap();
-    assert_eq!(DescriptorFile::read(&path).unwrap(), file);
-    assert_eq!(DescriptorFile::open(&path).unwrap().descriptor(), &file.descriptor);
+    assert_eq!(ClusterFile::read(&path).unwrap(), file);
+    assert_eq!(ClusterFile::open(&path).unwrap().contents(), &file.descriptor);
     assert!(matches!(file.write(&path).unwrap_err().problem, FileProblem::Occupied));
 }
 
@@ -36,16 +36,16 @@ fn a_descriptor_names_its_protocol_and_the_first_one_goes_without_saying() {
     let pbft = fresh();
     assert!(!pbft.render().unwrap().contains("protocol"));
     let said = pbft.render().unwrap().replacen("dev = true", "dev = true\nprotocol = \"pbft\"", 1);
-    assert_eq!(DescriptorFile::parse(&said).unwrap(), pbft);
+    assert_eq!(ClusterFile::parse(&said).unwrap(), pbft);
 
     let folder = TempDir::new().unwrap();
     let options = DevOptions::local_with(Protocol::Paxos, 3, 1, 7000, 7100).unwrap();
     let made = genesis::dev(&folder.path().join("cluster"), &options).unwrap();
-    let text = DescriptorFile::read(&made.operator.join("descriptor.toml")).unwrap().render().unwrap();
-    assert_eq!(DescriptorFile::parse(&text).unwrap().verify().unwrap().scope().membership.strong(), 2);
-    let other = DescriptorFile::parse(&text.replace("paxos", "pbft"));
+    let text = ClusterFile::read(&made.operator.join("descriptor.toml")).unwrap().render().unwrap();
+    assert_eq!(ClusterFile::parse(&text).unwrap().verify().unwrap().scope().membership.strong(), 2);
+    let other = ClusterFile::parse(&text.replace("paxos", "pbft"));
     assert!(other.unwrap().verify().is_err(), "the protocol is signed");
-    let unknown = DescriptorFile::parse(&text.replace("paxos", "raft")).unwrap_err();
+    let unknown = ClusterFile::parse(&text.replace("paxos", "raft")).unwrap_err();
     assert!(matches!(&unknown, FileProblem::Protocol { name } if name == "raft"), "{unknown}");
 }
 
@@ -61,13 +61,13 @@ fn a_descriptor_names_the_service_that_its_cluster_runs() {
     let path = made.operator.join("descriptor.toml");
     let (file, text) = (ClusterFile::read(&path).unwrap(), std::fs::read_to_string(&path).unwrap());
     assert_eq!(ClusterFile::parse(&file.render().unwrap()).unwrap(), file);
-    assert_eq!(DescriptorFile::open(&path).unwrap().service(), Some(&locks));
+    assert_eq!(ClusterFile::open(&path).unwrap().service(), Some(&locks));
     let other = ClusterFile::parse(&text.replace("locks/1", "locks/2")).unwrap().verify();
     assert!(matches!(other.unwrap_err(), DescriptorError::BadSignature(_)), "the service is signed");
     let bad = ClusterFile::parse(&text.replace("locks/1", "two words")).unwrap_err();
     assert!(bad.to_string().contains("service = \"two words\""), "{bad}");
     // A type without a place for the service must not drop it.
-    let refused = DescriptorFile::read(&path).unwrap_err();
+    let refused = ClusterFile::read(&path).unwrap_err();
     assert!(refused.to_string().contains("locks/1"), "{refused}");
     assert_eq!(fresh().verify().unwrap().service(), None);
 }
@@ -76,7 +76,7 @@ fn a_descriptor_names_the_service_that_its_cluster_runs() {
 fn comments_and_layout_are_not_signed() {
     let file = fresh();
     let text = format!("# ours\n\n{}\n\n# the end\n", file.render().unwrap().replace(" = ", "   =   "));
-    assert!(DescriptorFile::parse(&text).unwrap().verify().is_ok());
+    assert!(ClusterFile::parse(&text).unwrap().verify().is_ok());
 }
 
 #[test]
@@ -103,7 +103,7 @@ fn damaged_text_is_refused() {
         "not toml at all".to_owned(),
     ];
     for text in syntax {
-        let problem = DescriptorFile::parse(&text).unwrap_err();
+        let problem = ClusterFile::parse(&text).unwrap_err();
         assert!(matches!(problem, FileProblem::Syntax { .. }), "{problem}\n{text}");
     }
 }
@@ -125,7 +125,7 @@ fn values_of_the_wrong_shape_are_refused_by_name() {
         (nobody, "signature of operator 1"),
     ];
     for (text, expected) in cases {
-        let problem = DescriptorFile::parse(&text).unwrap_err();
+        let problem = ClusterFile::parse(&text).unwrap_err();
         assert!(matches!(&problem, FileProblem::Value { place, .. } if place == expected), "{problem}");
     }
 }
@@ -144,7 +144,7 @@ fn every_change_after_signing_is_noticed() {
     for (before, after) in changes {
         let changed = text.replacen(before, after, 1);
         assert_ne!(changed, text, "{before}");
-        let error = DescriptorFile::parse(&changed).unwrap().verify().unwrap_err();
+        let error = ClusterFile::parse(&changed).unwrap().verify().unwrap_err();
         assert!(matches!(error, DescriptorError::BadSignature(_)), "{before}: {error}");
     }
 }
@@ -152,7 +152,7 @@ fn every_change_after_signing_is_noticed() {
 #[test]
 fn what_does_not_make_a_cluster_is_refused() {
     let file = fresh();
-    let unsigned = DescriptorFile { signatures: Vec::new(), ..file.clone() };
+    let unsigned = ClusterFile { signatures: Vec::new(), ..file.clone() };
     assert!(matches!(unsigned.verify().unwrap_err(), DescriptorError::MissingSignature(_)));
 
     let mut foreign = file.clone();
@@ -177,12 +177,12 @@ fn what_does_not_make_a_cluster_is_refused() {
 fn a_file_that_is_no_text_or_too_large_is_refused() {
     let folder = TempDir::new().unwrap();
     let path = folder.path().join("descriptor.toml");
-    let missing = DescriptorFile::read(&path).unwrap_err();
+    let missing = ClusterFile::read(&path).unwrap_err();
     assert!(matches!(missing.problem, FileProblem::Missing { .. }));
     std::fs::write(&path, [0xC0; 100]).unwrap();
-    assert!(matches!(DescriptorFile::read(&path).unwrap_err().problem, FileProblem::Syntax { .. }));
+    assert!(matches!(ClusterFile::read(&path).unwrap_err().problem, FileProblem::Syntax { .. }));
     std::fs::File::create(&path).unwrap().set_len(MAX_BYTES + 1).unwrap();
-    let large = DescriptorFile::read(&path).unwrap_err();
+    let large = ClusterFile::read(&path).unwrap_err();
     assert!(matches!(large.problem, FileProblem::TooLarge { .. }));
     assert!(large.to_string().contains("descriptor.toml"), "{large}");
 }
