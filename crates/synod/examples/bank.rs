@@ -96,6 +96,6 @@ mod tests {
             assert_eq!(sum, accounts * GIFT);
         };
         Simulation::of(|| Bank, order).always(sum_is_right).seeds(5).run();
-        Simulation::of(|| Bank, order).always(sum_is_right).traitor("shade-reports").power_cuts().run();
+        Simulation::of(|| Bank, order).always(sum_is_right).byzantine("shade-reports").power_cuts().run();
     }
 }

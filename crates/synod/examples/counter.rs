@@ -43,6 +43,6 @@ mod tests {
 
     #[test]
     fn it_counts_right_whatever_one_replica_does() {
-        Simulation::of(|| Tally, |random| random.below(10)).traitor("equivocate").run();
+        Simulation::of(|| Tally, |random| random.below(10)).byzantine("equivocate").run();
     }
 }

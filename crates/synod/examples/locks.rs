@@ -70,7 +70,7 @@ mod tests {
                 (lock, _) => Order::Release { lock, token: random.below(20) },
             },
         )
-        .traitor("lying-replies")
+        .byzantine("lying-replies")
         .run();
     }
 

@@ -73,7 +73,7 @@ impl<S: Service> Client<S> {
         Self::connect_with(&folder, options).await
     }
 
-    /// The same with other limits of time: [`Patience::deadline`](crate::state::client::Patience::deadline) is how long
+    /// The same with other limits of time: [`Timeouts::deadline`](crate::cluster::Timeouts::deadline) is how long
     /// a call waits for its answer.
     ///
     /// # Errors

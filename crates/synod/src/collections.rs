@@ -14,11 +14,11 @@
 //! value's type needs a new [`NAME`](crate::Service::NAME).
 
 use crate::service::{decode, encode};
-use crate::state::Space;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::borrow::Borrow;
 use std::marker::PhantomData;
+use synod_state::Space;
 
 /// Between the name of a collection and a key. No name contains it, so no collection has keys of another.
 const SEPARATOR: u8 = 0;

@@ -52,6 +52,7 @@ pub mod cluster {
     pub use synod_node::files::ReplicaSettings;
     pub use synod_node::genesis::{Endpoints, GenesisError};
     pub use synod_node::{ClientFolder, ClientOptions, FileError, ReplicaFolder};
+    pub use synod_state::client::Timeouts;
 }
 
 /// Replicas of a state machine whose operations and answers are bytes. A [`Service`] is simpler.

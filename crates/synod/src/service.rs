@@ -1,12 +1,12 @@
 //! The trait of a replicated service, and what every service gets from synod: encodings, errors and limits.
 
-use crate::state::map::{MAX_VALUE_BYTES, MapError};
-use crate::state::{self, MAX_SPACE_KEY_BYTES, Space, StateMachine};
 use bytes::Bytes;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use synod_kernel::descriptor::{BadServiceName, ServiceName};
 use synod_kernel::{ClientId, Seq};
+use synod_state::map::{MAX_VALUE_BYTES, MapError};
+use synod_state::{self as state, MAX_SPACE_KEY_BYTES, Space, StateMachine};
 
 /// A deterministic service that synod replicates.
 ///

@@ -104,8 +104,8 @@ fn what_makes_no_sense_is_refused_by_name() {
 }
 
 #[test]
-fn the_gallery_has_every_attack_with_its_story() {
-    let gallery = synod(&["attacks"]).expect(0, &[]).output;
+fn the_catalogue_has_every_attack_with_its_story() {
+    let catalogue = synod(&["attacks"]).expect(0, &[]).output;
     let json = synod(&["attacks", "--json"]).expect(0, &[]).json();
     let attacks = json.as_array().unwrap();
     for liars in ["replicas", "clients"] {
@@ -115,12 +115,12 @@ fn the_gallery_has_every_attack_with_its_story() {
         for key in ["name", "story", "withstood"] {
             assert!(!attack[key].as_str().unwrap().is_empty(), "{attack}");
         }
-        assert!(gallery.contains(attack["name"].as_str().unwrap()));
+        assert!(catalogue.contains(attack["name"].as_str().unwrap()));
         assert!(!attack["protocols"].as_array().unwrap().is_empty(), "{attack}");
     }
     let brief = synod(&["attacks", "--brief"]).expect(0, &[]).output;
     assert_eq!(brief.lines().count(), attacks.len(), "{brief}");
-    for text in [&brief, &gallery] {
+    for text in [&brief, &catalogue] {
         assert!(text.lines().all(|line| line.chars().count() <= 80), "wider than a terminal: {text}");
     }
     let two = synod(&["attacks", "silent", "flood", "--json"]).expect(0, &[]).json();

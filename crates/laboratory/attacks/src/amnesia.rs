@@ -4,16 +4,16 @@
 //! f: two strong quorums share an honest replica that remembers. With f+1: too few remember, and two batches can be
 //! decided at one sequence number if some replicas did not learn of the first. So the adversary also delays messages.
 
+use crate::description::{Description, Protocols};
 use crate::service::{Asked, Copy, Service};
-use crate::story::{Protocols, Story};
 use crate::strings::once_in;
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::vec::Vec;
-use synod_kernel::adversary::{Adversary, Puppets};
+use synod_kernel::adversary::{Adversary, ByzantineReplicas};
 use synod_kernel::chooser::Chooser;
 use synod_kernel::{Effect, Input, Outbox, Process, Record, ReplicaId};
 
-pub(crate) const STORY: Story = Story {
+pub(crate) const DESCRIPTION: Description = Description {
     name: "amnesia",
     tells: "A corrupted replica restarts from an empty or old log and votes as if it had never voted since. It also \
         decides when messages arrive.",
@@ -24,7 +24,7 @@ pub(crate) const STORY: Story = Story {
     protocols: Protocols::Every,
 };
 
-/// A puppet loses its log about once in this many inputs.
+/// A Byzantine replica loses its log about once in this many inputs.
 const LOSS: usize = 300;
 /// Records kept, at most. A log that would grow beyond this is no longer written.
 const RECORDS_MAX: usize = 8192;
@@ -56,14 +56,14 @@ impl<P: Process> Default for Amnesia<P> {
 impl<P: Process> Adversary<P> for Amnesia<P> {
     fn step(
         &mut self,
-        puppets: &mut Puppets<P>,
+        byzantine: &mut ByzantineReplicas<P>,
         at: ReplicaId,
         input: Input<P>,
         choose: &mut dyn Chooser,
         out: &mut Outbox<P>,
     ) {
         let seat = self.seats.entry(at).or_insert_with(|| Seat {
-            fresh: puppets.fork(at),
+            fresh: byzantine.fork(at),
             service: Service::default(),
             life: 0,
             log: Vec::new(),
@@ -74,14 +74,14 @@ impl<P: Process> Adversary<P> for Amnesia<P> {
             Input::Done(report) => {
                 let life = seat.life;
                 if seat.service.report(report).contains(&life) {
-                    puppets.behave(at, input, &mut inner);
+                    byzantine.behave(at, input, &mut inner);
                 }
             }
             Input::Start { .. } | Input::Deliver { .. } | Input::Request { .. } | Input::Timeout(_) => {
-                puppets.behave(at, input, &mut inner);
+                byzantine.behave(at, input, &mut inner);
             }
         }
-        seat.perform(puppets, at, inner, out);
+        seat.perform(byzantine, at, inner, out);
         if once_in(LOSS, "backs up", choose) {
             seat.backup.clone_from(&seat.log);
         }
@@ -92,22 +92,28 @@ impl<P: Process> Adversary<P> for Amnesia<P> {
             seat.log.clone_from(&seat.backup);
             seat.life += 1;
             let mut inner = Outbox::default();
-            puppets.rewind(at, seat.fresh.clone(), seat.backup.clone(), &mut inner);
-            seat.perform(puppets, at, inner, out);
+            byzantine.rewind(at, seat.fresh.clone(), seat.backup.clone(), &mut inner);
+            seat.perform(byzantine, at, inner, out);
         }
     }
 }
 
 impl<P: Process> Seat<P> {
     /// Performs the effects of the core, and what follows from reports of the service that are already known.
-    fn perform(&mut self, puppets: &mut Puppets<P>, at: ReplicaId, mut inner: Outbox<P>, out: &mut Outbox<P>) {
+    fn perform(
+        &mut self,
+        byzantine: &mut ByzantineReplicas<P>,
+        at: ReplicaId,
+        mut inner: Outbox<P>,
+        out: &mut Outbox<P>,
+    ) {
         let mut effects = VecDeque::from(inner.take());
         while let Some(effect) = effects.pop_front() {
             match effect {
                 Effect::Ask(task) => match self.service.ask(self.life, task) {
                     Asked::Pass(task) => out.ask(task),
                     Asked::Known(report) => {
-                        puppets.behave(at, Input::Done(report), &mut inner);
+                        byzantine.behave(at, Input::Done(report), &mut inner);
                         effects.extend(inner.take());
                     }
                     Asked::Nothing => {}

@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 use core::fmt;
 use core::hash::{Hash, Hasher};
 use core::time::Duration;
-use synod_kernel::adversary::{Adversary, ClientAdversary, Letter, Parting, Puppets, Sent, Turn};
+use synod_kernel::adversary::{Adversary, ByzantineReplicas, ClientAdversary, Letter, Parting, Sent, Turn};
 use synod_kernel::chooser::Chooser;
 use synod_kernel::{Address, Input, Message, Outbox, Process, ReplicaId};
 
@@ -23,25 +23,35 @@ impl<P: Process> Attacker<P> {
 trait Mind<P: Process>: Send {
     fn think(
         &mut self,
-        puppets: &mut Puppets<P>,
+        byzantine: &mut ByzantineReplicas<P>,
         at: ReplicaId,
         input: Input<P>,
         choose: &mut dyn Chooser,
         out: &mut Outbox<P>,
     );
-    fn put(&mut self, puppets: &Puppets<P>, at: ReplicaId, message: &Message<P>, choose: &mut dyn Chooser) -> Vec<u8>;
-    fn hear_of(&mut self, puppets: &Puppets<P>, parting: &Parting, choose: &mut dyn Chooser)
-    -> Vec<(ReplicaId, usize)>;
+    fn put(
+        &mut self,
+        byzantine: &ByzantineReplicas<P>,
+        at: ReplicaId,
+        message: &Message<P>,
+        choose: &mut dyn Chooser,
+    ) -> Vec<u8>;
+    fn hear_of(
+        &mut self,
+        byzantine: &ByzantineReplicas<P>,
+        parting: &Parting,
+        choose: &mut dyn Chooser,
+    ) -> Vec<(ReplicaId, usize)>;
     fn hold(
         &mut self,
-        puppets: &Puppets<P>,
+        byzantine: &ByzantineReplicas<P>,
         way: (Address, Address),
         letter: Letter<'_, P>,
         choose: &mut dyn Chooser,
     ) -> Duration;
     fn lead(
         &mut self,
-        puppets: &Puppets<P>,
+        byzantine: &ByzantineReplicas<P>,
         turn: &Turn<'_>,
         clients: &mut dyn ClientAdversary,
         choose: &mut dyn Chooser,
@@ -54,46 +64,52 @@ trait Mind<P: Process>: Send {
 impl<P: Process, A: Adversary<P>> Mind<P> for A {
     fn think(
         &mut self,
-        puppets: &mut Puppets<P>,
+        byzantine: &mut ByzantineReplicas<P>,
         at: ReplicaId,
         input: Input<P>,
         choose: &mut dyn Chooser,
         out: &mut Outbox<P>,
     ) {
-        self.step(puppets, at, input, choose, out);
+        self.step(byzantine, at, input, choose, out);
     }
 
-    fn put(&mut self, puppets: &Puppets<P>, at: ReplicaId, message: &Message<P>, choose: &mut dyn Chooser) -> Vec<u8> {
-        self.write(puppets, at, message, choose)
+    fn put(
+        &mut self,
+        byzantine: &ByzantineReplicas<P>,
+        at: ReplicaId,
+        message: &Message<P>,
+        choose: &mut dyn Chooser,
+    ) -> Vec<u8> {
+        self.write(byzantine, at, message, choose)
     }
 
     fn hear_of(
         &mut self,
-        puppets: &Puppets<P>,
+        byzantine: &ByzantineReplicas<P>,
         parting: &Parting,
         choose: &mut dyn Chooser,
     ) -> Vec<(ReplicaId, usize)> {
-        self.parted(puppets, parting, choose)
+        self.parted(byzantine, parting, choose)
     }
 
     fn hold(
         &mut self,
-        puppets: &Puppets<P>,
+        byzantine: &ByzantineReplicas<P>,
         way: (Address, Address),
         letter: Letter<'_, P>,
         choose: &mut dyn Chooser,
     ) -> Duration {
-        self.delay(puppets, way, letter, choose)
+        self.delay(byzantine, way, letter, choose)
     }
 
     fn lead(
         &mut self,
-        puppets: &Puppets<P>,
+        byzantine: &ByzantineReplicas<P>,
         turn: &Turn<'_>,
         clients: &mut dyn ClientAdversary,
         choose: &mut dyn Chooser,
     ) -> Vec<Sent> {
-        self.take_turn(puppets, turn, clients, choose)
+        self.take_turn(byzantine, turn, clients, choose)
     }
 
     fn copy(&self) -> Box<dyn Mind<P>> {
@@ -112,47 +128,52 @@ impl<P: Process, A: Adversary<P>> Mind<P> for A {
 impl<P: Process> Adversary<P> for Attacker<P> {
     fn step(
         &mut self,
-        puppets: &mut Puppets<P>,
+        byzantine: &mut ByzantineReplicas<P>,
         at: ReplicaId,
         input: Input<P>,
         choose: &mut dyn Chooser,
         out: &mut Outbox<P>,
     ) {
-        self.0.think(puppets, at, input, choose, out);
+        self.0.think(byzantine, at, input, choose, out);
     }
 
     fn write(
         &mut self,
-        puppets: &Puppets<P>,
+        byzantine: &ByzantineReplicas<P>,
         at: ReplicaId,
         message: &Message<P>,
         choose: &mut dyn Chooser,
     ) -> Vec<u8> {
-        self.0.put(puppets, at, message, choose)
+        self.0.put(byzantine, at, message, choose)
     }
 
-    fn parted(&mut self, puppets: &Puppets<P>, parting: &Parting, choose: &mut dyn Chooser) -> Vec<(ReplicaId, usize)> {
-        self.0.hear_of(puppets, parting, choose)
+    fn parted(
+        &mut self,
+        byzantine: &ByzantineReplicas<P>,
+        parting: &Parting,
+        choose: &mut dyn Chooser,
+    ) -> Vec<(ReplicaId, usize)> {
+        self.0.hear_of(byzantine, parting, choose)
     }
 
     fn delay(
         &mut self,
-        puppets: &Puppets<P>,
+        byzantine: &ByzantineReplicas<P>,
         way: (Address, Address),
         letter: Letter<'_, P>,
         choose: &mut dyn Chooser,
     ) -> Duration {
-        self.0.hold(puppets, way, letter, choose)
+        self.0.hold(byzantine, way, letter, choose)
     }
 
     fn take_turn(
         &mut self,
-        puppets: &Puppets<P>,
+        byzantine: &ByzantineReplicas<P>,
         turn: &Turn<'_>,
         clients: &mut dyn ClientAdversary,
         choose: &mut dyn Chooser,
     ) -> Vec<Sent> {
-        self.0.lead(puppets, turn, clients, choose)
+        self.0.lead(byzantine, turn, clients, choose)
     }
 }
 

@@ -4,13 +4,13 @@
 //! else. With f+1: the same, since the corrupted replicas vote for what others propose even if they ignored the
 //! request.
 
-use crate::story::{Protocols, Story};
+use crate::description::{Description, Protocols};
 use crate::strings::wishes;
-use synod_kernel::adversary::{Adversary, Puppets};
+use synod_kernel::adversary::{Adversary, ByzantineReplicas};
 use synod_kernel::chooser::Chooser;
 use synod_kernel::{ClientId, Effect, Input, Outbox, Process, ReplicaId};
 
-pub(crate) const STORY: Story = Story {
+pub(crate) const DESCRIPTION: Description = Description {
     name: "censor",
     tells: "The corrupted replicas serve all clients but one, whose requests they drop and whom they never answer.",
     withstood: "Other replicas wait for that client's requests, and replace a primary that does not order them.",
@@ -30,7 +30,7 @@ pub struct Censor {
 impl<P: Process> Adversary<P> for Censor {
     fn step(
         &mut self,
-        puppets: &mut Puppets<P>,
+        byzantine: &mut ByzantineReplicas<P>,
         at: ReplicaId,
         input: Input<P>,
         _: &mut dyn Chooser,
@@ -42,7 +42,7 @@ impl<P: Process> Adversary<P> for Censor {
                 return;
             }
         }
-        for effect in wishes(puppets, at, input) {
+        for effect in wishes(byzantine, at, input) {
             match effect {
                 Effect::Reply { to, .. } if Some(to) == self.ignored => {}
                 effect => out.extend([effect]),

@@ -2,14 +2,14 @@
 //!
 //! With f or more: an asynchronous network may do the same, so this costs only time.
 
-use crate::story::{Protocols, Story};
+use crate::description::{Description, Protocols};
 use crate::strings::{once_in, wishes};
 use alloc::vec::Vec;
-use synod_kernel::adversary::{Adversary, Puppets};
+use synod_kernel::adversary::{Adversary, ByzantineReplicas};
 use synod_kernel::chooser::Chooser;
 use synod_kernel::{Effect, Input, Outbox, Process, ReplicaId};
 
-pub(crate) const STORY: Story = Story {
+pub(crate) const DESCRIPTION: Description = Description {
     name: "delay",
     tells: "The corrupted replicas hold their messages back, and send them later in another order.",
     withstood: "A primary that is too slow is replaced. Late messages are ignored, or are still useful.",
@@ -37,13 +37,13 @@ impl<P: Process> Default for Delay<P> {
 impl<P: Process> Adversary<P> for Delay<P> {
     fn step(
         &mut self,
-        puppets: &mut Puppets<P>,
+        byzantine: &mut ByzantineReplicas<P>,
         at: ReplicaId,
         input: Input<P>,
         choose: &mut dyn Chooser,
         out: &mut Outbox<P>,
     ) {
-        for effect in wishes(puppets, at, input) {
+        for effect in wishes(byzantine, at, input) {
             match effect {
                 Effect::Send { .. } | Effect::Forward { .. } | Effect::Reply { .. }
                     if self.held.len() < HELD_MAX && !once_in(4, "at once", choose) =>

@@ -6,7 +6,7 @@
 //! shows that a test of the first means something.
 //!
 //! Attacks that do not look inside messages work on every protocol, and are listed by [`generic`]. Those in [`pbft`]
-//! know its messages, and [`pbft::gallery`] lists all attacks that PBFT has to tolerate. [`paxos::gallery`] has those
+//! know its messages, and [`pbft::catalogue`] lists all attacks that PBFT has to tolerate. [`paxos::catalogue`] has those
 //! that look like crashes, as Paxos tolerates nothing else; [`paxos::lies`] has those that break it. [`clients`] has
 //! attacks of lying clients.
 #![cfg_attr(not(test), no_std)]
@@ -15,10 +15,11 @@ extern crate alloc;
 
 mod amnesia;
 mod attacker;
+mod catalogue;
 mod censor;
 pub mod clients;
 mod delay;
-mod gallery;
+mod description;
 mod material;
 mod misroute;
 mod mute;
@@ -33,15 +34,15 @@ mod schedule;
 mod selective;
 mod service;
 mod silent;
-mod story;
 mod strings;
 mod twins;
 
 pub use amnesia::Amnesia;
 pub use attacker::Attacker;
+pub use catalogue::{Attack, generic, like_crashes};
 pub use censor::Censor;
 pub use delay::Delay;
-pub use gallery::{Attack, generic, like_crashes};
+pub use description::{Description, Protocols};
 pub use misroute::Misroute;
 pub use mute::MuteAfter;
 pub use own_keys::OwnKeys;
@@ -52,5 +53,4 @@ pub use replies::LyingReplies;
 pub use schedule::{SCHEDULE, Schedule};
 pub use selective::Selective;
 pub use silent::Silent;
-pub use story::{Protocols, Story};
 pub use twins::Twins;

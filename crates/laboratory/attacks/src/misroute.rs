@@ -3,13 +3,13 @@
 //! With f or more: requests are signed and executed once, so wherever they turn up they are either new or already
 //! answered.
 
-use crate::story::{Protocols, Story};
+use crate::description::{Description, Protocols};
 use crate::strings::{victim, wishes};
-use synod_kernel::adversary::{Adversary, Puppets};
+use synod_kernel::adversary::{Adversary, ByzantineReplicas};
 use synod_kernel::chooser::Chooser;
 use synod_kernel::{Effect, Input, Outbox, Process, ReplicaId, Request};
 
-pub(crate) const STORY: Story = Story {
+pub(crate) const DESCRIPTION: Description = Description {
     name: "misroute",
     tells: "The corrupted replicas drop clients' requests, repeat them, or relay them to the wrong replicas.",
     withstood: "Every request is executed once, and its client gets an answer.",
@@ -27,9 +27,14 @@ const TIMES_MAX: usize = 4;
 pub struct Misroute;
 
 /// Relays a request to randomly drawn replicas, up to [`TIMES_MAX`] times.
-fn scatter<P: Process>(puppets: &Puppets<P>, request: &Request, choose: &mut dyn Chooser, out: &mut Outbox<P>) {
+fn scatter<P: Process>(
+    byzantine: &ByzantineReplicas<P>,
+    request: &Request,
+    choose: &mut dyn Chooser,
+    out: &mut Outbox<P>,
+) {
     for _ in 0..choose.choose("times", TIMES_MAX + 1) {
-        if let Some(to) = victim(puppets, choose) {
+        if let Some(to) = victim(byzantine, choose) {
             out.forward(to, request.clone());
         }
     }
@@ -38,7 +43,7 @@ fn scatter<P: Process>(puppets: &Puppets<P>, request: &Request, choose: &mut dyn
 impl<P: Process> Adversary<P> for Misroute {
     fn step(
         &mut self,
-        puppets: &mut Puppets<P>,
+        byzantine: &mut ByzantineReplicas<P>,
         at: ReplicaId,
         input: Input<P>,
         choose: &mut dyn Chooser,
@@ -47,13 +52,13 @@ impl<P: Process> Adversary<P> for Misroute {
         if let Input::Request { request, .. } = &input {
             match choose.choose("request", 3) {
                 0 => return,
-                1 => return scatter(puppets, request, choose, out),
+                1 => return scatter(byzantine, request, choose, out),
                 _ => {}
             }
         }
-        for effect in wishes(puppets, at, input) {
+        for effect in wishes(byzantine, at, input) {
             match effect {
-                Effect::Forward { request, .. } => scatter(puppets, &request, choose, out),
+                Effect::Forward { request, .. } => scatter(byzantine, &request, choose, out),
                 effect => out.extend([effect]),
             }
         }

@@ -3,13 +3,13 @@
 //! With f: the same as a replica that was never there, except that others relied on it. With f+1: nothing is ordered
 //! any more.
 
-use crate::story::{Protocols, Story};
+use crate::description::{Description, Protocols};
 use alloc::collections::BTreeMap;
-use synod_kernel::adversary::{Adversary, Puppets};
+use synod_kernel::adversary::{Adversary, ByzantineReplicas};
 use synod_kernel::chooser::Chooser;
 use synod_kernel::{Input, Outbox, Process, ReplicaId};
 
-pub(crate) const STORY: Story = Story {
+pub(crate) const DESCRIPTION: Description = Description {
     name: "mute-after",
     tells: "Each corrupted replica follows the protocol until some moment, and sends nothing after that.",
     withstood: "What was decided with its votes stays decided, and the others go on without it.",
@@ -31,7 +31,7 @@ pub struct MuteAfter {
 impl<P: Process> Adversary<P> for MuteAfter {
     fn step(
         &mut self,
-        puppets: &mut Puppets<P>,
+        byzantine: &mut ByzantineReplicas<P>,
         at: ReplicaId,
         input: Input<P>,
         choose: &mut dyn Chooser,
@@ -40,7 +40,7 @@ impl<P: Process> Adversary<P> for MuteAfter {
         let left = self.left.entry(at).or_insert_with(|| choose.choose("inputs before silence", INPUTS_MAX));
         if let Some(fewer) = left.checked_sub(1) {
             *left = fewer;
-            puppets.behave(at, input, out);
+            byzantine.behave(at, input, out);
         }
     }
 }

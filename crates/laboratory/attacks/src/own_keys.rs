@@ -4,20 +4,20 @@
 //! proposes them as the primary, and hands them on as a backup. With f or more: the key of a replica's own client does
 //! a replica's job and nothing else, and a request that is signed with a voting key does not verify.
 
-use crate::story::{Protocols, Story};
+use crate::description::{Description, Protocols};
 use crate::strings::{any, keep, once_in};
 use alloc::collections::BTreeMap;
 use alloc::vec;
 use alloc::vec::Vec;
 use bytes::Bytes;
-use synod_kernel::adversary::{Adversary, Puppets};
+use synod_kernel::adversary::{Adversary, ByzantineReplicas};
 use synod_kernel::chooser::Chooser;
 use synod_kernel::signature::Author;
 use synod_kernel::{
     Address, ClientId, Digest, Input, Outbox, Process, ReplicaId, Request, RequestId, SessionId, Signature, Signer,
 };
 
-pub(crate) const STORY: Story = Story {
+pub(crate) const DESCRIPTION: Description = Description {
     name: "own-keys",
     tells: "A corrupted replica signs requests with the keys in its folder, to write, delete or compact, and proposes \
         them or hands them on.",
@@ -63,7 +63,7 @@ impl Signer for Pose<'_> {
 impl<P: Process> Adversary<P> for OwnKeys {
     fn step(
         &mut self,
-        puppets: &mut Puppets<P>,
+        byzantine: &mut ByzantineReplicas<P>,
         at: ReplicaId,
         input: Input<P>,
         choose: &mut dyn Chooser,
@@ -78,21 +78,26 @@ impl<P: Process> Adversary<P> for OwnKeys {
             Input::Timeout(_) => once_in(AT_TIMERS, "sends a request", choose),
             Input::Request { .. } | Input::Start { .. } | Input::Deliver { .. } | Input::Done(_) => false,
         };
-        puppets.behave(at, input, out);
-        if is_time && let Some(request) = self.sign(puppets, at, choose) {
-            puppets.behave(at, Input::Request { from: Address::Client(request.key().client), request }, out);
+        byzantine.behave(at, input, out);
+        if is_time && let Some(request) = self.sign(byzantine, at, choose) {
+            byzantine.behave(at, Input::Request { from: Address::Client(request.key().client), request }, out);
         }
     }
 }
 
 impl OwnKeys {
-    fn sign<P: Process>(&mut self, puppets: &Puppets<P>, at: ReplicaId, choose: &mut dyn Chooser) -> Option<Request> {
-        let known = [puppets.operations(), &self.seen].concat();
+    fn sign<P: Process>(
+        &mut self,
+        byzantine: &ByzantineReplicas<P>,
+        at: ReplicaId,
+        choose: &mut dyn Chooser,
+    ) -> Option<Request> {
+        let known = [byzantine.operations(), &self.seen].concat();
         let operation = any(&known, "operation", choose)?.clone();
-        let pose = self.client.map(|client| Pose(client, puppets.signer(at)));
-        let signer = puppets.client(at).or(pose.as_ref().map(|pose| pose as &dyn Signer))?;
+        let pose = self.client.map(|client| Pose(client, byzantine.signer(at)));
+        let signer = byzantine.client(at).or(pose.as_ref().map(|pose| pose as &dyn Signer))?;
         let sent = self.sent.entry(at).or_default();
         *sent += 1;
-        Request::sign(SESSION, RequestId::new(*sent), vec![operation], puppets.domain(), signer).ok()
+        Request::sign(SESSION, RequestId::new(*sent), vec![operation], byzantine.domain(), signer).ok()
     }
 }

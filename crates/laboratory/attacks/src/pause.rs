@@ -3,15 +3,15 @@
 //! A corrupted replica processes no input for a while, and then everything at once, so it acts on outdated state. With
 //! f or more: this costs only time, because its messages name the views and sequence numbers that they are about.
 
-use crate::story::{Protocols, Story};
+use crate::description::{Description, Protocols};
 use crate::strings::once_in;
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
-use synod_kernel::adversary::{Adversary, Puppets};
+use synod_kernel::adversary::{Adversary, ByzantineReplicas};
 use synod_kernel::chooser::Chooser;
 use synod_kernel::{Input, Outbox, Process, ReplicaId};
 
-pub(crate) const STORY: Story = Story {
+pub(crate) const DESCRIPTION: Description = Description {
     name: "pause",
     tells: "A corrupted replica stands still for a while, then processes everything that has arrived, and goes on from \
         its old state.",
@@ -47,7 +47,7 @@ impl<P: Process> Default for Pause<P> {
 impl<P: Process> Adversary<P> for Pause<P> {
     fn step(
         &mut self,
-        puppets: &mut Puppets<P>,
+        byzantine: &mut ByzantineReplicas<P>,
         at: ReplicaId,
         input: Input<P>,
         choose: &mut dyn Chooser,
@@ -58,11 +58,11 @@ impl<P: Process> Adversary<P> for Pause<P> {
             sleep.left -= 1;
             if sleep.left == 0 {
                 let arrived = self.asleep.remove(&at).map(|sleep| sleep.arrived).unwrap_or_default();
-                arrived.into_iter().for_each(|input| puppets.behave(at, input, out));
+                arrived.into_iter().for_each(|input| byzantine.behave(at, input, out));
             }
             return;
         }
-        puppets.behave(at, input, out);
+        byzantine.behave(at, input, out);
         if once_in(200, "falls asleep", choose) {
             let left = 1 + choose.choose("for how long", ASLEEP_MAX);
             self.asleep.insert(at, Sleep { left, arrived: Vec::new() });

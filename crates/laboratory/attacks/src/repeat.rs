@@ -2,13 +2,13 @@
 //!
 //! With f or more: the same as sending it once, since a vote counts once for its author.
 
-use crate::story::{Protocols, Story};
+use crate::description::{Description, Protocols};
 use crate::strings::wishes;
-use synod_kernel::adversary::{Adversary, Puppets};
+use synod_kernel::adversary::{Adversary, ByzantineReplicas};
 use synod_kernel::chooser::Chooser;
 use synod_kernel::{Effect, Input, Outbox, Process, ReplicaId};
 
-pub(crate) const STORY: Story = Story {
+pub(crate) const DESCRIPTION: Description = Description {
     name: "repeat",
     tells: "The corrupted replicas send every message up to five times, to replicas and to clients.",
     withstood: "A repeated message counts once, and uses up only its sender's own share of resources.",
@@ -28,13 +28,13 @@ pub struct Repeat;
 impl<P: Process> Adversary<P> for Repeat {
     fn step(
         &mut self,
-        puppets: &mut Puppets<P>,
+        byzantine: &mut ByzantineReplicas<P>,
         at: ReplicaId,
         input: Input<P>,
         choose: &mut dyn Chooser,
         out: &mut Outbox<P>,
     ) {
-        for effect in wishes(puppets, at, input) {
+        for effect in wishes(byzantine, at, input) {
             let is_said = matches!(effect, Effect::Send { .. } | Effect::Forward { .. } | Effect::Reply { .. });
             let times = if is_said { 1 + choose.choose("times", TIMES_MAX) } else { 1 };
             out.extend(core::iter::repeat_n(effect, times));

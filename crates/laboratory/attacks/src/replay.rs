@@ -4,14 +4,14 @@
 //! or more: no effect, because messages name their view and sequence number, count once, and are accepted from their
 //! author only.
 
-use crate::story::{Protocols, Story};
+use crate::description::{Description, Protocols};
 use crate::strings::{any, keep, once_in, say, victim};
 use alloc::vec::Vec;
-use synod_kernel::adversary::{Adversary, Puppets};
+use synod_kernel::adversary::{Adversary, ByzantineReplicas};
 use synod_kernel::chooser::Chooser;
 use synod_kernel::{Effect, Input, Message, Outbox, Process, ReplicaId, Request};
 
-pub(crate) const STORY: Story = Story {
+pub(crate) const DESCRIPTION: Description = Description {
     name: "replay",
     tells: "The corrupted replicas record everybody's messages and requests, and send them again at any later time, to \
         anybody.",
@@ -41,7 +41,7 @@ impl<P: Process> Default for Replay<P> {
 impl<P: Process> Adversary<P> for Replay<P> {
     fn step(
         &mut self,
-        puppets: &mut Puppets<P>,
+        byzantine: &mut ByzantineReplicas<P>,
         at: ReplicaId,
         input: Input<P>,
         choose: &mut dyn Chooser,
@@ -52,13 +52,13 @@ impl<P: Process> Adversary<P> for Replay<P> {
             Input::Request { request, .. } => keep(&mut self.requests, request.clone(), KEPT_MAX, choose),
             Input::Start { .. } | Input::Timeout(_) | Input::Done(_) => {}
         }
-        for effect in crate::strings::wishes(puppets, at, input) {
+        for effect in crate::strings::wishes(byzantine, at, input) {
             if let Effect::Send { message, .. } = &effect {
                 keep(&mut self.messages, message.clone(), KEPT_MAX, choose);
             }
             out.extend([effect]);
         }
-        let Some(to) = victim(puppets, choose).filter(|_| once_in(4, "repeat", choose)) else { return };
+        let Some(to) = victim(byzantine, choose).filter(|_| once_in(4, "repeat", choose)) else { return };
         if let Some(message) = any(&self.messages, "which message", choose) {
             say(to, message.clone(), out);
         }

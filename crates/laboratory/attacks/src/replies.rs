@@ -3,15 +3,15 @@
 //! All corrupted replicas send the same wrong answer, so there are f equal ones. With f: a client needs f+1. With f+1:
 //! it believes an answer that no honest replica gave. [PBFT-OSDI99 §4.1]
 
-use crate::story::{Protocols, Story};
+use crate::description::{Description, Protocols};
 use crate::strings::wishes;
 use bytes::Bytes;
-use synod_kernel::adversary::{Adversary, Puppets};
+use synod_kernel::adversary::{Adversary, ByzantineReplicas};
 use synod_kernel::chooser::Chooser;
 use synod_kernel::reply::Answer;
 use synod_kernel::{Effect, Input, Outbox, Process, ReplicaId, Reply};
 
-pub(crate) const STORY: Story = Story {
+pub(crate) const DESCRIPTION: Description = Description {
     name: "lying-replies",
     tells: "The corrupted replicas send clients a result with a wrong bit, or the right result with a wrong sequence \
         number, all of them the same.",
@@ -28,7 +28,7 @@ pub struct LyingReplies;
 
 /// The wrong answer that all corrupted replicas send instead of a reply. None if the reply has only the digest of the
 /// result: without the result, no wrong one can be made that a client still decodes.
-fn lie<P: Process>(puppets: &Puppets<P>, at: ReplicaId, truth: &Reply) -> Option<Reply> {
+fn lie<P: Process>(byzantine: &ByzantineReplicas<P>, at: ReplicaId, truth: &Reply) -> Option<Reply> {
     let Answer { request, seq, .. } = *truth.answer();
     let mut result = truth.result()?.to_vec();
     let mut seq = seq;
@@ -36,21 +36,21 @@ fn lie<P: Process>(puppets: &Puppets<P>, at: ReplicaId, truth: &Reply) -> Option
         Some(last) if request.id.get().is_multiple_of(2) => *last ^= 1,
         Some(_) | None => seq = seq.plus(1),
     }
-    Some(Reply::sign(truth.view(), request, seq, Bytes::from(result), puppets.domain(), puppets.signer(at)))
+    Some(Reply::sign(truth.view(), request, seq, Bytes::from(result), byzantine.domain(), byzantine.signer(at)))
 }
 
 impl<P: Process> Adversary<P> for LyingReplies {
     fn step(
         &mut self,
-        puppets: &mut Puppets<P>,
+        byzantine: &mut ByzantineReplicas<P>,
         at: ReplicaId,
         input: Input<P>,
         _: &mut dyn Chooser,
         out: &mut Outbox<P>,
     ) {
-        for effect in wishes(puppets, at, input) {
+        for effect in wishes(byzantine, at, input) {
             match effect {
-                Effect::Reply { reply, .. } => lie(puppets, at, &reply).into_iter().for_each(|lie| out.reply(lie)),
+                Effect::Reply { reply, .. } => lie(byzantine, at, &reply).into_iter().for_each(|lie| out.reply(lie)),
                 effect => out.extend([effect]),
             }
         }

@@ -8,18 +8,18 @@
 //! With f: an asynchronous network may do the same, so the protocol stays safe, and makes progress when the network
 //! recovers. With f+1: the delays add nothing to the other attack.
 
-use crate::story::{Protocols, Story};
+use crate::description::{Description, Protocols};
 use crate::strings::victim;
 use alloc::vec::Vec;
 use core::time::Duration;
-use synod_kernel::adversary::{Adversary, ClientAdversary, Honest, Letter, Parting, Puppets, Sent, Turn};
+use synod_kernel::adversary::{Adversary, ByzantineReplicas, ClientAdversary, Honest, Letter, Parting, Sent, Turn};
 use synod_kernel::chooser::Chooser;
 use synod_kernel::{Address, Input, Message, Outbox, Process, ReplicaId};
 
 /// The attack that has no effect where the adversary does not control the network.
 pub const SCHEDULE: &str = "schedule";
 
-pub(crate) const STORY: Story = Story {
+pub(crate) const DESCRIPTION: Description = Description {
     name: SCHEDULE,
     tells: "The corrupted replicas follow the protocol, but decide when all messages arrive: one replica learns early \
         what the others learn much later, then it is another one's turn.",
@@ -64,10 +64,10 @@ pub struct Schedule<A = Honest> {
 }
 
 impl<A> Schedule<A> {
-    fn change_plan<P: Process>(&mut self, puppets: &Puppets<P>, choose: &mut dyn Chooser) {
+    fn change_plan<P: Process>(&mut self, byzantine: &ByzantineReplicas<P>, choose: &mut dyn Chooser) {
         self.left = 1 + choose.choose("messages of a plan", PLAN_MAX);
         self.late = Duration::from_millis(LATE[choose.choose("how late", LATE.len())]);
-        self.plan = victim(puppets, choose).map_or(Plan::Nobody, |one| match choose.choose("whose are late", 6) {
+        self.plan = victim(byzantine, choose).map_or(Plan::Nobody, |one| match choose.choose("whose are late", 6) {
             0 => Plan::Nobody,
             1 => Plan::AllButTo(one),
             2 => Plan::AllButFrom(one),
@@ -81,32 +81,43 @@ impl<A> Schedule<A> {
 impl<P: Process, A: Adversary<P>> Adversary<P> for Schedule<A> {
     fn step(
         &mut self,
-        puppets: &mut Puppets<P>,
+        byzantine: &mut ByzantineReplicas<P>,
         at: ReplicaId,
         input: Input<P>,
         choose: &mut dyn Chooser,
         out: &mut Outbox<P>,
     ) {
-        self.mind.step(puppets, at, input, choose, out);
+        self.mind.step(byzantine, at, input, choose, out);
     }
 
-    fn write(&mut self, puppets: &Puppets<P>, at: ReplicaId, said: &Message<P>, choose: &mut dyn Chooser) -> Vec<u8> {
-        self.mind.write(puppets, at, said, choose)
+    fn write(
+        &mut self,
+        byzantine: &ByzantineReplicas<P>,
+        at: ReplicaId,
+        said: &Message<P>,
+        choose: &mut dyn Chooser,
+    ) -> Vec<u8> {
+        self.mind.write(byzantine, at, said, choose)
     }
 
-    fn parted(&mut self, puppets: &Puppets<P>, parting: &Parting, choose: &mut dyn Chooser) -> Vec<(ReplicaId, usize)> {
-        self.mind.parted(puppets, parting, choose)
+    fn parted(
+        &mut self,
+        byzantine: &ByzantineReplicas<P>,
+        parting: &Parting,
+        choose: &mut dyn Chooser,
+    ) -> Vec<(ReplicaId, usize)> {
+        self.mind.parted(byzantine, parting, choose)
     }
 
     fn delay(
         &mut self,
-        puppets: &Puppets<P>,
+        byzantine: &ByzantineReplicas<P>,
         (from, to): (Address, Address),
         _: Letter<'_, P>,
         choose: &mut dyn Chooser,
     ) -> Duration {
         if self.left == 0 {
-            self.change_plan(puppets, choose);
+            self.change_plan(byzantine, choose);
         }
         self.left -= 1;
         let is_late = match self.plan {
@@ -122,11 +133,11 @@ impl<P: Process, A: Adversary<P>> Adversary<P> for Schedule<A> {
 
     fn take_turn(
         &mut self,
-        puppets: &Puppets<P>,
+        byzantine: &ByzantineReplicas<P>,
         turn: &Turn<'_>,
         clients: &mut dyn ClientAdversary,
         choose: &mut dyn Chooser,
     ) -> Vec<Sent> {
-        self.mind.take_turn(puppets, turn, clients, choose)
+        self.mind.take_turn(byzantine, turn, clients, choose)
     }
 }

@@ -4,14 +4,14 @@
 //! replicas learn from others what was decided. With f+1: if each corrupted replica talks to a different honest one,
 //! none of these gets a quorum.
 
-use crate::story::{Protocols, Story};
+use crate::description::{Description, Protocols};
 use crate::strings::{once_in, receivers, say, wishes};
 use alloc::collections::{BTreeMap, BTreeSet};
-use synod_kernel::adversary::{Adversary, Puppets};
+use synod_kernel::adversary::{Adversary, ByzantineReplicas};
 use synod_kernel::chooser::Chooser;
 use synod_kernel::{Effect, Input, Outbox, Process, ReplicaId};
 
-pub(crate) const STORY: Story = Story {
+pub(crate) const DESCRIPTION: Description = Description {
     name: "selective",
     tells: "Each corrupted replica sends messages to some replicas and none to the others, for good or until it \
         chooses again.",
@@ -37,7 +37,7 @@ pub struct Selective {
 impl<P: Process> Adversary<P> for Selective {
     fn step(
         &mut self,
-        puppets: &mut Puppets<P>,
+        byzantine: &mut ByzantineReplicas<P>,
         at: ReplicaId,
         input: Input<P>,
         choose: &mut dyn Chooser,
@@ -48,14 +48,14 @@ impl<P: Process> Adversary<P> for Selective {
         }
         let changes = self.fickle.contains(&at) && once_in(FICKLE, "changes its mind", choose);
         if changes || !self.ignored.contains_key(&at) {
-            let ignored = puppets.honest().filter(|_| once_in(2, "ignored", choose)).collect();
+            let ignored = byzantine.honest().filter(|_| once_in(2, "ignored", choose)).collect();
             self.ignored.insert(at, ignored);
         }
         let ignored = &self.ignored[&at];
-        for effect in wishes(puppets, at, input) {
+        for effect in wishes(byzantine, at, input) {
             match effect {
                 Effect::Send { to, message } => {
-                    let heard = receivers(puppets, at, to).into_iter().filter(|to| !ignored.contains(to));
+                    let heard = receivers(byzantine, at, to).into_iter().filter(|to| !ignored.contains(to));
                     heard.for_each(|to| say(to, message.clone(), out));
                 }
                 Effect::Forward { to, .. } if ignored.contains(&to) => {}

@@ -8,7 +8,7 @@
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use synod_kernel::process::{KeyRange, Transfer};
-use synod_kernel::{Digest, ReplicaId, Report, RequestKey, Seq, Task};
+use synod_kernel::{Completion, Digest, ReplicaId, RequestKey, Seq, Task};
 
 /// Reports remembered of each kind, at most. The oldest are dropped first, and a core that needs one of them is stuck.
 const REMEMBERED_MAX: usize = 4096;
@@ -21,7 +21,7 @@ pub(crate) enum Asked {
     /// The service has to perform it.
     Pass(Task),
     /// It was performed before, with this report.
-    Known(Report),
+    Known(Completion),
     /// It is being performed, or never will be.
     Nothing,
 }
@@ -32,9 +32,9 @@ pub(crate) struct Service {
     /// The last batch that it got, or the sequence number of the state that it got.
     at: Seq,
     /// Batches by digest, with their reports.
-    executed: BTreeMap<Seq, (Digest, Option<Report>)>,
+    executed: BTreeMap<Seq, (Digest, Option<Completion>)>,
     /// Sealed states, with their reports once they are known.
-    sealed: BTreeMap<Seq, Option<Report>>,
+    sealed: BTreeMap<Seq, Option<Completion>>,
     /// The core that fetches a state, and which.
     fetching: Option<(Copy, Seq)>,
     /// Which core waits for which report.
@@ -99,7 +99,7 @@ impl Service {
     fn ask_state(&mut self, who: Copy, task: Task) -> Asked {
         match task {
             Task::BeginTransfer { seq, .. } if seq <= self.at => {
-                Asked::Known(Report::TransferBegun { seq, transfer: Transfer::Complete })
+                Asked::Known(Completion::TransferBegun { seq, transfer: Transfer::Complete })
             }
             Task::BeginTransfer { seq, .. } => {
                 self.fetching = Some((who, seq));
@@ -109,7 +109,7 @@ impl Service {
                 let awaited = Awaited::Stored(from, seq, range.clone());
                 self.pass(who, awaited, task)
             }
-            Task::Install { seq, root } if seq <= self.at => Asked::Known(Report::Installed { seq, state: root }),
+            Task::Install { seq, root } if seq <= self.at => Asked::Known(Completion::Installed { seq, state: root }),
             Task::Install { seq, .. } if self.fetching == Some((who, seq)) => {
                 self.fetching = None;
                 self.at = seq;
@@ -135,26 +135,26 @@ impl Service {
     }
 
     /// The cores that waited for this report.
-    pub(crate) fn report(&mut self, report: &Report) -> Vec<Copy> {
+    pub(crate) fn report(&mut self, report: &Completion) -> Vec<Copy> {
         let awaited = match report {
-            Report::Executed { seq, .. } => {
+            Completion::Executed { seq, .. } => {
                 if let Some((_, known)) = self.executed.get_mut(seq) {
                     *known = Some(report.clone());
                 }
                 Awaited::Batch(*seq)
             }
-            Report::CheckpointTaken { seq, .. } => {
+            Completion::CheckpointTaken { seq, .. } => {
                 if let Some(known) = self.sealed.get_mut(seq) {
                     *known = Some(report.clone());
                 }
                 Awaited::Checkpoint(*seq)
             }
-            Report::Recalled { request, .. } => Awaited::Request(request.key()),
-            Report::ChunkRead { to, seq, range, .. } => Awaited::Piece(*to, *seq, range.clone()),
-            Report::TransferBegun { seq, .. } => Awaited::Begun(*seq),
-            Report::ChunkStored { from, seq, range, .. } => Awaited::Stored(*from, *seq, range.clone()),
-            Report::Installed { seq, .. } => Awaited::Installed(*seq),
-            Report::RolledBack { .. } => return Vec::new(),
+            Completion::Recalled { request, .. } => Awaited::Request(request.key()),
+            Completion::ChunkRead { to, seq, range, .. } => Awaited::Piece(*to, *seq, range.clone()),
+            Completion::TransferBegun { seq, .. } => Awaited::Begun(*seq),
+            Completion::ChunkStored { from, seq, range, .. } => Awaited::Stored(*from, *seq, range.clone()),
+            Completion::Installed { seq, .. } => Awaited::Installed(*seq),
+            Completion::RolledBack { .. } => return Vec::new(),
         };
         let serves_all = matches!(awaited, Awaited::Batch(_) | Awaited::Checkpoint(_));
         let mut served = Vec::new();

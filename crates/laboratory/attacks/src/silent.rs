@@ -3,12 +3,12 @@
 //! With f: harmless; a silent primary is replaced. With f+1: nothing is ordered any more, but nothing that was is lost.
 //! This is also what a stopped process looks like.
 
-use crate::story::{Protocols, Story};
-use synod_kernel::adversary::{Adversary, Puppets};
+use crate::description::{Description, Protocols};
+use synod_kernel::adversary::{Adversary, ByzantineReplicas};
 use synod_kernel::chooser::Chooser;
 use synod_kernel::{Input, Outbox, Process, ReplicaId};
 
-pub(crate) const STORY: Story = Story {
+pub(crate) const DESCRIPTION: Description = Description {
     name: "silent",
     tells: "The corrupted replicas receive everything and send nothing, ever.",
     withstood: "A silent primary is replaced, and the others go on without the silent replicas.",
@@ -23,5 +23,13 @@ pub(crate) const STORY: Story = Story {
 pub struct Silent;
 
 impl<P: Process> Adversary<P> for Silent {
-    fn step(&mut self, _: &mut Puppets<P>, _: ReplicaId, _: Input<P>, _: &mut dyn Chooser, _: &mut Outbox<P>) {}
+    fn step(
+        &mut self,
+        _: &mut ByzantineReplicas<P>,
+        _: ReplicaId,
+        _: Input<P>,
+        _: &mut dyn Chooser,
+        _: &mut Outbox<P>,
+    ) {
+    }
 }

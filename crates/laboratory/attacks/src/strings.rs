@@ -1,22 +1,26 @@
 //! Helpers that attacks share: what a core would do, and which replicas that would reach.
 
 use alloc::vec::Vec;
-use synod_kernel::adversary::Puppets;
+use synod_kernel::adversary::ByzantineReplicas;
 use synod_kernel::chooser::Chooser;
 use synod_kernel::{Effect, Input, Message, Outbox, Process, ReplicaId, Target};
 
 /// The effects that the core of a corrupted replica has for an input, for an attack to change.
-pub(crate) fn wishes<P: Process>(puppets: &mut Puppets<P>, at: ReplicaId, input: Input<P>) -> Vec<Effect<P>> {
+pub(crate) fn wishes<P: Process>(
+    byzantine: &mut ByzantineReplicas<P>,
+    at: ReplicaId,
+    input: Input<P>,
+) -> Vec<Effect<P>> {
     let mut honest = Outbox::default();
-    puppets.behave(at, input, &mut honest);
+    byzantine.behave(at, input, &mut honest);
     honest.take()
 }
 
 /// The replicas that a message of a corrupted replica reaches.
-pub(crate) fn receivers<P: Process>(puppets: &Puppets<P>, at: ReplicaId, to: Target) -> Vec<ReplicaId> {
+pub(crate) fn receivers<P: Process>(byzantine: &ByzantineReplicas<P>, at: ReplicaId, to: Target) -> Vec<ReplicaId> {
     match to {
         Target::One(to) => [to].into(),
-        Target::Others => puppets.membership().replicas().filter(|id| *id != at).collect(),
+        Target::Others => byzantine.membership().replicas().filter(|id| *id != at).collect(),
     }
 }
 
@@ -36,8 +40,8 @@ pub(crate) fn any<'a, T>(all: &'a [T], question: &'static str, choose: &mut dyn 
 }
 
 /// One of the honest replicas, if there is one.
-pub(crate) fn victim<P: Process>(puppets: &Puppets<P>, choose: &mut dyn Chooser) -> Option<ReplicaId> {
-    let honest: Vec<ReplicaId> = puppets.honest().collect();
+pub(crate) fn victim<P: Process>(byzantine: &ByzantineReplicas<P>, choose: &mut dyn Chooser) -> Option<ReplicaId> {
+    let honest: Vec<ReplicaId> = byzantine.honest().collect();
     any(&honest, "victim", choose).copied()
 }
 

@@ -10,16 +10,16 @@
 //! other copy were slow. Copies of different replicas reach each other only within a block, like everybody else; a
 //! message counts as sent from the block that its sender is in when it arrives.
 
+use crate::description::{Description, Protocols};
 use crate::service::{Asked, Copy, Service};
-use crate::story::{Protocols, Story};
 use crate::strings::{once_in, receivers, say};
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::vec::Vec;
-use synod_kernel::adversary::{Adversary, Parting, Puppets};
+use synod_kernel::adversary::{Adversary, ByzantineReplicas, Parting};
 use synod_kernel::chooser::Chooser;
 use synod_kernel::{Address, Effect, Input, Message, Outbox, Process, ReplicaId};
 
-pub(crate) const STORY: Story = Story {
+pub(crate) const DESCRIPTION: Description = Description {
     name: "twins",
     tells: "Each corrupted replica runs as two honest copies with one key, and each copy talks to its own half of the \
         cluster.",
@@ -83,32 +83,37 @@ impl<P: Process> Default for Twins<P> {
 impl<P: Process> Adversary<P> for Twins<P> {
     fn step(
         &mut self,
-        puppets: &mut Puppets<P>,
+        byzantine: &mut ByzantineReplicas<P>,
         at: ReplicaId,
         input: Input<P>,
         choose: &mut dyn Chooser,
         out: &mut Outbox<P>,
     ) {
-        self.sides.halve(puppets, choose);
-        let fork = || Pair { twin: puppets.fork(at), service: Service::default() };
+        self.sides.halve(byzantine, choose);
+        let fork = || Pair { twin: byzantine.fork(at), service: Service::default() };
         let mut pair = self.pairs.remove(&at).unwrap_or_else(fork);
-        for copy in self.hearing(puppets, at, &mut pair, &input, choose) {
-            self.live((at, copy), &mut pair, puppets, input.clone(), out);
+        for copy in self.hearing(byzantine, at, &mut pair, &input, choose) {
+            self.live((at, copy), &mut pair, byzantine, input.clone(), out);
         }
         self.pairs.insert(at, pair);
     }
 
-    fn parted(&mut self, puppets: &Puppets<P>, parting: &Parting, choose: &mut dyn Chooser) -> Vec<(ReplicaId, usize)> {
+    fn parted(
+        &mut self,
+        byzantine: &ByzantineReplicas<P>,
+        parting: &Parting,
+        choose: &mut dyn Chooser,
+    ) -> Vec<(ReplicaId, usize)> {
         self.sides.drawn_by = DrawnBy::Network;
-        self.sides.honest = puppets.honest().map(|id| (id, parting.of(id).unwrap_or(0))).collect();
-        self.sides.copies = puppets.ids().map(|id| (id, COPIES.map(|_| parting.draw_one(choose)))).collect();
+        self.sides.honest = byzantine.honest().map(|id| (id, parting.of(id).unwrap_or(0))).collect();
+        self.sides.copies = byzantine.ids().map(|id| (id, COPIES.map(|_| parting.draw_one(choose)))).collect();
         self.sides.copies.iter().flat_map(|(&id, blocks)| blocks.map(|block| (id, block))).collect()
     }
 }
 
 impl Sides {
     /// Draws halves, if it is time and the network has no partition of its own.
-    fn halve<P: Process>(&mut self, puppets: &Puppets<P>, choose: &mut dyn Chooser) {
+    fn halve<P: Process>(&mut self, byzantine: &ByzantineReplicas<P>, choose: &mut dyn Chooser) {
         let is_due = match self.drawn_by {
             DrawnBy::Network => false,
             DrawnBy::Nobody => true,
@@ -116,8 +121,8 @@ impl Sides {
         };
         if is_due {
             self.drawn_by = DrawnBy::Us;
-            self.honest = puppets.honest().map(|id| (id, usize::from(once_in(2, "half", choose)))).collect();
-            self.copies = puppets.ids().map(|id| (id, [0, 1])).collect();
+            self.honest = byzantine.honest().map(|id| (id, usize::from(once_in(2, "half", choose)))).collect();
+            self.copies = byzantine.ids().map(|id| (id, [0, 1])).collect();
         }
     }
 
@@ -136,16 +141,16 @@ impl<P: Process> Twins<P> {
     /// The copies that receive an input.
     fn hearing(
         &mut self,
-        puppets: &Puppets<P>,
+        byzantine: &ByzantineReplicas<P>,
         at: ReplicaId,
         pair: &mut Pair<P>,
         input: &Input<P>,
         choose: &mut dyn Chooser,
     ) -> Vec<Copy> {
         match input {
-            Input::Deliver { from, message } if puppets.contains(*from) => self.arrived(*from, at, message),
+            Input::Deliver { from, message } if byzantine.contains(*from) => self.arrived(*from, at, message),
             Input::Deliver { from, .. } | Input::Request { from: Address::Replica(from), .. }
-                if !puppets.contains(*from) =>
+                if !byzantine.contains(*from) =>
             {
                 self.sides.copies_in(at, self.sides.honest.get(from).copied())
             }
@@ -177,14 +182,14 @@ impl<P: Process> Twins<P> {
         &mut self,
         (at, copy): (ReplicaId, Copy),
         pair: &mut Pair<P>,
-        puppets: &mut Puppets<P>,
+        byzantine: &mut ByzantineReplicas<P>,
         input: Input<P>,
         out: &mut Outbox<P>,
     ) {
         let mut inputs = VecDeque::from([input]);
         let mut inner = Outbox::default();
         while let Some(input) = inputs.pop_front() {
-            let core = if copy == 0 { puppets.core(at) } else { &mut pair.twin };
+            let core = if copy == 0 { byzantine.core(at) } else { &mut pair.twin };
             core.step(input, &mut inner);
             for effect in inner.take() {
                 match effect {
@@ -194,12 +199,12 @@ impl<P: Process> Twins<P> {
                         Asked::Nothing => {}
                     },
                     Effect::Send { to, message } => {
-                        for to in receivers(puppets, at, to) {
-                            self.tell((at, copy), to, &message, puppets, out);
+                        for to in receivers(byzantine, at, to) {
+                            self.tell((at, copy), to, &message, byzantine, out);
                         }
                     }
                     Effect::Forward { to, request } => {
-                        if puppets.contains(to) || self.is_together((at, copy), to) {
+                        if byzantine.contains(to) || self.is_together((at, copy), to) {
                             out.extend([Effect::Forward { to, request }]);
                         }
                     }
@@ -222,10 +227,10 @@ impl<P: Process> Twins<P> {
         (at, copy): (ReplicaId, Copy),
         to: ReplicaId,
         message: &Message<P>,
-        puppets: &Puppets<P>,
+        byzantine: &ByzantineReplicas<P>,
         out: &mut Outbox<P>,
     ) {
-        if puppets.contains(to) {
+        if byzantine.contains(to) {
             if self.under_way.len() == UNDER_WAY_MAX {
                 self.under_way.pop_front();
             }

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use synod_attacks::Silent;
 use synod_attacks::pbft::{Equivocate, HoardSuspicions};
-use synod_kernel::adversary::{Adversary, Puppets};
+use synod_kernel::adversary::{Adversary, ByzantineReplicas};
 use synod_kernel::chooser::Seeded;
 use synod_kernel::descriptor::Parameters;
 use synod_kernel::signature::Author;
@@ -23,7 +23,7 @@ const CLIENT: ClientId = ClientId::new([7; 32]);
 struct Coalition<A> {
     scope: Scope,
     referee: Referee,
-    puppets: Puppets<Replica>,
+    byzantine: ByzantineReplicas<Replica>,
     adversary: A,
     chooser: Seeded,
     said: Vec<Effect<Replica>>,
@@ -37,14 +37,14 @@ impl<A: Adversary<Replica>> Coalition<A> {
         let domain = Domain { cluster: Digest::of("test", b"cluster"), epoch: Epoch::new(0) };
         let scope = Scope { domain, membership, window: Parameters::default().window };
         let referee = Referee::new(seed, membership, [CLIENT]);
-        let mut puppets = Puppets::new(domain, membership);
+        let mut byzantine = ByzantineReplicas::new(domain, membership);
         for id in (0..corrupt).map(ReplicaId::new) {
             let signer = Arc::new(referee.signer(Author::Replica(id)));
             let core = Replica::new(Config::of(scope, Parameters::default(), signer.clone()));
-            puppets.corrupt(id, core, signer);
+            byzantine.corrupt(id, core, signer);
         }
         let (chooser, said, vows) = (Seeded::new(seed), Vec::new(), Vec::new());
-        let mut coalition = Self { scope, referee, puppets, adversary, chooser, said, vows };
+        let mut coalition = Self { scope, referee, byzantine, adversary, chooser, said, vows };
         for id in (0..corrupt).map(ReplicaId::new) {
             let (records, executed, state) = (Vec::new(), Seq::default(), Digest::ZERO);
             coalition.feel(id, Input::Start { records, executed, state });
@@ -69,12 +69,12 @@ impl<A: Adversary<Replica>> Coalition<A> {
         let mut inputs = VecDeque::from([(at, input)]);
         while let Some((at, input)) = inputs.pop_front() {
             let mut out = Outbox::default();
-            self.adversary.step(&mut self.puppets, at, input, &mut self.chooser, &mut out);
+            self.adversary.step(&mut self.byzantine, at, input, &mut self.chooser, &mut out);
             for effect in out.take() {
                 self.said.push(effect.clone());
                 let Effect::Send { to, message } = effect else { continue };
                 for to in self.receivers(at, to) {
-                    if self.puppets.contains(to) {
+                    if self.byzantine.contains(to) {
                         inputs.push_back((to, Input::Deliver { from: at, message: message.clone() }));
                     } else if let Message::Vow(vow) = &message {
                         self.vows.push((at, to, self.verified(vow)));
@@ -134,7 +134,7 @@ fn told(coalition: &Coalition<Equivocate>) -> BTreeMap<(View, Seq), Told> {
     for (from, to, vow) in &coalition.vows {
         let Some((place, phase, digest, signer)) = vote(vow) else { continue };
         assert_eq!(signer, *from, "votes come from who signed them");
-        assert!(coalition.puppets.contains(signer), "nobody signs but the puppets");
+        assert!(coalition.byzantine.contains(signer), "nobody signs but the puppets");
         let earlier = places.entry(place).or_default().entry(*to).or_default().insert((phase, signer), digest);
         assert!(earlier.is_none_or(|earlier| earlier == digest), "a victim is told one story");
     }
@@ -153,7 +153,7 @@ fn equivocating(replicas: u16, corrupt: u16, seed: u64) -> Coalition<Equivocate>
 fn the_silent_say_nothing_to_anybody() {
     let mut coalition = Coalition::new(4, 2, 0, Silent);
     coalition.ask(1);
-    for at in coalition.puppets.ids().collect::<Vec<_>>() {
+    for at in coalition.byzantine.ids().collect::<Vec<_>>() {
         let request = coalition.request(1);
         coalition.feel(at, Input::Timeout(Timer::Request(request.key(), View::new(0))));
     }
@@ -165,7 +165,7 @@ fn two_halves_are_told_of_two_batches_and_all_puppets_back_both() {
     for (replicas, corrupt) in [(4, 1), (4, 2), (7, 2), (7, 3)] {
         for seed in 0..5 {
             let coalition = equivocating(replicas, corrupt, seed);
-            let half = coalition.puppets.honest().count() / 2;
+            let half = coalition.byzantine.honest().count() / 2;
             let mut lies = 0;
             for (place, told) in told(&coalition) {
                 let mut camps: BTreeMap<Digest, usize> = BTreeMap::new();
@@ -174,7 +174,7 @@ fn two_halves_are_told_of_two_batches_and_all_puppets_back_both() {
                     assert_eq!(stories.len(), 1, "both phases and all puppets tell a victim of one batch");
                     *camps.entry(*stories.first().unwrap()).or_default() += 1;
                     let primary = coalition.scope.membership.primary(place.0);
-                    let expected = coalition.puppets.ids().flat_map(|id| {
+                    let expected = coalition.byzantine.ids().flat_map(|id| {
                         [(if id == primary { Phase::Propose } else { Phase::Prepare }, id), (Phase::Commit, id)]
                     });
                     assert_eq!(said.keys().copied().collect::<BTreeSet<_>>(), expected.collect());

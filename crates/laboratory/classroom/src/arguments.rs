@@ -126,7 +126,7 @@ impl NodeArguments {
         let stance = if self.guard { Stance::Guarding } else { Stance::Trusting };
         let attack = attack_by_nodes(protocol, self.attack.as_deref())?;
         check_victims(protocol, tolerated, attack, "--attack")?;
-        Ok((attack.story().map(|story| story.name.to_owned()), stance))
+        Ok((attack.description().map(|story| story.name.to_owned()), stance))
     }
 }
 

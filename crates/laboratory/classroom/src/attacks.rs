@@ -22,7 +22,7 @@ const CLASSICS: [Classic; 3] = [
 ];
 
 /// The name in `synod attacks` for a name that was typed, in upper or lower case.
-pub fn gallery_name(protocol: Protocol, name: &str) -> String {
+pub fn catalogue_name(protocol: Protocol, name: &str) -> String {
     match CLASSICS.iter().find(|classic| classic.name.eq_ignore_ascii_case(name)) {
         Some(classic) if protocol.survives_lies() => classic.on_others.to_owned(),
         Some(classic) => classic.on_paxos.to_owned(),
@@ -36,7 +36,7 @@ pub fn gallery_name(protocol: Protocol, name: &str) -> String {
 /// If there is no such attack on this protocol.
 pub fn attack(protocol: Protocol, name: Option<&str>) -> Result<Attack, Failure> {
     let Some(name) = name else { return Ok(Attack::NONE) };
-    Attack::named(&gallery_name(protocol, name), protocol).map_err(|error| {
+    Attack::named(&catalogue_name(protocol, name), protocol).map_err(|error| {
         let names = classic_names().collect::<Vec<_>>().join(", ");
         Failure::new(Cause::Usage, format_args!("--attack: {error}; these names work, too: {names}"))
     })

@@ -18,7 +18,7 @@ mod node;
 mod record;
 
 pub use arguments::{CoordinatorArguments, DemoArguments, NodeArguments, check_victims, guarded};
-pub use attacks::{attack, classic_name, classic_names, gallery_name};
+pub use attacks::{attack, catalogue_name, classic_name, classic_names};
 pub use coordinator::run as coordinate;
 pub use demo::run as demonstrate;
 pub use node::{RunReplica, run as join};

@@ -4,7 +4,7 @@ use crate::names::UnknownName;
 use crate::protocol::{Protocol, Subject, Visitor, visit};
 use std::fmt;
 use synod_attacks::pbft::CONSPIRE;
-use synod_attacks::{Story, clients};
+use synod_attacks::{Description, clients};
 use synod_kernel::adversary::ClientAdversary;
 use synod_kernel::chooser::{Chooser, Seeded};
 use synod_sim::options::{Faults, Network, Options, SECOND};
@@ -30,44 +30,44 @@ const PEACE_AMONG_HONEST: usize = 2;
 
 /// The attack of the corrupted replicas of a run, or of its lying clients. None if there are none.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Attack(Option<&'static Story>);
+pub struct Attack(Option<&'static Description>);
 
 impl Attack {
     /// Nobody is corrupted.
     pub const NONE: Self = Self(None);
 
-    /// The attacks that can be tried on a protocol, in the order of the gallery.
+    /// The attacks that can be tried on a protocol, in the order of the catalogue.
     pub fn against(protocol: Protocol) -> Vec<Self> {
         struct Stories;
         impl Visitor for Stories {
-            type Output = Vec<&'static Story>;
+            type Output = Vec<&'static Description>;
             fn visit<S: Subject>(self, _: S) -> Self::Output {
-                S::gallery().iter().map(synod_attacks::Attack::story).collect()
+                S::catalogue().iter().map(synod_attacks::Attack::description).collect()
             }
         }
-        visit(protocol, Stories).into_iter().map(|story| Self(Some(story))).collect()
+        visit(protocol, Stories).into_iter().map(|description| Self(Some(description))).collect()
     }
 
     /// The attacks with which a single faulty replica breaks the protocol.
     pub fn beyond(protocol: Protocol) -> Vec<Self> {
         struct Stories;
         impl Visitor for Stories {
-            type Output = Vec<&'static Story>;
+            type Output = Vec<&'static Description>;
             fn visit<S: Subject>(self, _: S) -> Self::Output {
-                S::lies().iter().map(synod_attacks::Attack::story).collect()
+                S::lies().iter().map(synod_attacks::Attack::description).collect()
             }
         }
-        visit(protocol, Stories).into_iter().map(|story| Self(Some(story))).collect()
+        visit(protocol, Stories).into_iter().map(|description| Self(Some(description))).collect()
     }
 
     /// The attacks of lying clients, which can be tried on every protocol.
     pub fn by_clients() -> Vec<Self> {
-        clients::gallery().iter().map(|attack| Self(Some(attack.story()))).collect()
+        clients::catalogue().iter().map(|attack| Self(Some(attack.description()))).collect()
     }
 
     /// What controls all lying clients, if this is an attack of clients.
     pub(crate) fn mind_of_clients(self) -> Option<Box<dyn ClientAdversary>> {
-        let its = clients::gallery().into_iter().find(|attack| Some(attack.story()) == self.0);
+        let its = clients::catalogue().into_iter().find(|attack| Some(attack.description()) == self.0);
         its.map(|attack| attack.adversary())
     }
 
@@ -132,13 +132,13 @@ impl Attack {
     /// The name that is typed and printed.
     pub const fn name(self) -> &'static str {
         match self.0 {
-            Some(story) => story.name,
+            Some(description) => description.name,
             None => "none",
         }
     }
 
     /// The description of the attack.
-    pub const fn story(self) -> Option<&'static Story> {
+    pub const fn description(self) -> Option<&'static Description> {
         self.0
     }
 }

@@ -55,7 +55,7 @@ pub(crate) trait Subject {
     fn rules(&self) -> Vec<&'static str>;
 
     /// The attacks that it has to tolerate.
-    fn gallery() -> Vec<synod_attacks::Attack<Self::Process>>;
+    fn catalogue() -> Vec<synod_attacks::Attack<Self::Process>>;
 
     /// The attacks with which a single replica breaks it.
     fn lies() -> Vec<synod_attacks::Attack<Self::Process>> {

@@ -4,7 +4,7 @@ use crate::failure::{Cause, Failure};
 use crate::output::{self, columns, fitted};
 use clap::Args;
 use serde::Serialize;
-use synod_classroom::{classic_name, classic_names, gallery_name};
+use synod_classroom::{catalogue_name, classic_name, classic_names};
 use synod_lab::names::UnknownName;
 use synod_lab::{Attack, Protocol};
 
@@ -48,7 +48,7 @@ struct Picture {
 
 /// Prints the list.
 pub fn run(arguments: &Attacks) -> Result<(), Failure> {
-    let pictures = chosen(gallery(), &arguments.names).map_err(|unknown| Failure::new(Cause::Usage, unknown))?;
+    let pictures = chosen(catalogue(), &arguments.names).map_err(|unknown| Failure::new(Cause::Usage, unknown))?;
     if arguments.json {
         output::print_json(&pictures)
     } else if arguments.brief {
@@ -62,7 +62,7 @@ pub fn run(arguments: &Attacks) -> Result<(), Failure> {
 /// stand for a different attack on each protocol; then all of them are shown.
 fn chosen(mut pictures: Vec<Picture>, names: &[String]) -> Result<Vec<Picture>, UnknownName> {
     let meant = |name: &String, picture: &Picture| {
-        Protocol::ALL.into_iter().any(|protocol| gallery_name(protocol, name) == picture.name)
+        Protocol::ALL.into_iter().any(|protocol| catalogue_name(protocol, name) == picture.name)
     };
     if let Some(name) = names.iter().find(|name| !pictures.iter().any(|picture| meant(name, picture))) {
         let known = pictures.iter().map(|picture| picture.name).chain(classic_names()).collect();
@@ -73,13 +73,13 @@ fn chosen(mut pictures: Vec<Picture>, names: &[String]) -> Result<Vec<Picture>, 
 }
 
 /// Every attack once, with all protocols that it can be tried on.
-fn gallery() -> Vec<Picture> {
+fn catalogue() -> Vec<Picture> {
     let mut pictures: Vec<Picture> = Vec::new();
     for protocol in Protocol::ALL {
         let by_replicas = Attack::against(protocol).into_iter().chain(Attack::beyond(protocol));
         let by_clients = Attack::by_clients().into_iter().map(|attack| (attack, CLIENTS));
         let all = by_replicas.map(|attack| (attack, REPLICAS)).chain(by_clients);
-        for (story, liars) in all.filter_map(|(attack, liars)| Some((attack.story()?, liars))) {
+        for (story, liars) in all.filter_map(|(attack, liars)| Some((attack.description()?, liars))) {
             match pictures.iter_mut().find(|picture| picture.name == story.name) {
                 Some(picture) => picture.protocols.push(protocol.name()),
                 None => pictures.push(Picture {

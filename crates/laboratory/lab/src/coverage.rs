@@ -5,7 +5,7 @@
 
 use crate::summary::Summary;
 use std::fmt;
-use synod_attacks::{Story, clients, paxos, pbft};
+use synod_attacks::{Description, clients, paxos, pbft};
 use synod_sim::Count;
 
 /// What the simulator does by itself, with the ids of the faults that this is.
@@ -49,11 +49,15 @@ impl Coverage {
     /// Of the faults in this text, which has their ids in the first column of its tables.
     pub fn of(faults: &str, campaign: &Summary) -> Self {
         let causes = |id: &str| {
-            let attacks = stories().into_iter().filter(|story| story.rows.contains(&id)).filter_map(|story| {
-                let seeds =
-                    [&campaign.attacks, &campaign.lying_clients].into_iter().filter_map(|all| all.get(story.name));
-                Some(seeds.sum::<u64>()).filter(|seeds| *seeds > 0).map(|seeds| format!("{} ({seeds})", story.name))
-            });
+            let attacks =
+                stories().into_iter().filter(|description| description.rows.contains(&id)).filter_map(|description| {
+                    let seeds = [&campaign.attacks, &campaign.lying_clients]
+                        .into_iter()
+                        .filter_map(|all| all.get(description.name));
+                    Some(seeds.sum::<u64>())
+                        .filter(|seeds| *seeds > 0)
+                        .map(|seeds| format!("{} ({seeds})", description.name))
+                });
             let injected = INJECTED.iter().filter(|(_, ids)| ids.contains(&id)).filter_map(|(count, _)| {
                 let times = campaign.sometimes.get(count.name()).copied().filter(|times| *times > 0);
                 times.map(|times| format!("{} ({times})", count.name()))
@@ -86,13 +90,15 @@ fn ids(faults: &str) -> impl Iterator<Item = &str> {
 }
 
 /// What is told of every attack.
-fn stories() -> Vec<&'static Story> {
-    let of_replicas = pbft::gallery().into_iter().map(|attack| attack.story());
-    let of_paxos = paxos::gallery().into_iter().chain(paxos::lies()).map(|attack| attack.story());
-    let mut stories: Vec<_> =
-        of_replicas.chain(of_paxos).chain(clients::gallery().into_iter().map(|attack| attack.story())).collect();
-    stories.sort_unstable_by_key(|story| story.name);
-    stories.dedup_by_key(|story| story.name);
+fn stories() -> Vec<&'static Description> {
+    let of_replicas = pbft::catalogue().into_iter().map(|attack| attack.description());
+    let of_paxos = paxos::catalogue().into_iter().chain(paxos::lies()).map(|attack| attack.description());
+    let mut stories: Vec<_> = of_replicas
+        .chain(of_paxos)
+        .chain(clients::catalogue().into_iter().map(|attack| attack.description()))
+        .collect();
+    stories.sort_unstable_by_key(|description| description.name);
+    stories.dedup_by_key(|description| description.name);
     stories
 }
 

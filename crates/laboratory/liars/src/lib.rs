@@ -3,9 +3,9 @@
 use bytes::Bytes;
 use std::sync::Arc;
 use synod_attacks::paxos as on_paxos;
-use synod_attacks::pbft::gallery as pbft_attacks;
+use synod_attacks::pbft::catalogue as pbft_attacks;
 use synod_attacks::{Attack, Attacker};
-use synod_kernel::adversary::{Corrupted, Puppets};
+use synod_kernel::adversary::{ByzantineReplicas, Corrupted};
 use synod_kernel::descriptor::Cluster;
 use synod_kernel::{Process, Protocol, ReplicaId, Signer, frozen};
 use synod_node::genesis::REPLICA_CLIENT;
@@ -39,7 +39,7 @@ impl Role {
 
     fn exists_for(&self, protocol: Protocol) -> bool {
         fn is_in<P: Process>(attacks: &[Attack<P>], name: &str) -> bool {
-            attacks.iter().any(|attack| attack.story().name == name)
+            attacks.iter().any(|attack| attack.description().name == name)
         }
         self.attack.as_deref().is_none_or(|name| match protocol {
             Protocol::Pbft | Protocol::ByzantinePaxos => is_in(&pbft_attacks(), name),
@@ -109,7 +109,7 @@ pub fn run_role_knowing(
 }
 
 fn on_trusting() -> Vec<Attack<synod_protocols::paxos::Replica>> {
-    on_paxos::gallery().into_iter().chain(on_paxos::lies()).collect()
+    on_paxos::catalogue().into_iter().chain(on_paxos::lies()).collect()
 }
 
 fn on_guarded() -> Vec<Attack<synod_protocols::guard::Guarded<synod_protocols::paxos::Replica>>> {
@@ -130,13 +130,14 @@ fn corrupted<P: Process>(
     name: &str,
     loot: Loot,
 ) -> impl FnOnce(&Cluster, ReplicaId, Arc<dyn Signer>) -> Corrupted<P, Attacker<P>> {
-    let attacker = attacks.into_iter().find(|attack| attack.story().name == name).map(|attack| attack.adversary());
+    let attacker =
+        attacks.into_iter().find(|attack| attack.description().name == name).map(|attack| attack.adversary());
     let attacker = attacker.expect("the caller has checked that the attack exists");
     move |cluster, id, signer| {
         let scope = cluster.scope();
-        let mut puppets = Puppets::new(scope.domain, scope.membership);
-        puppets.teach(loot.harmful);
-        loot.client.into_iter().for_each(|client| puppets.give_client(id, client));
-        Corrupted::new(id, puppets, make(cluster, signer.clone()), signer, attacker)
+        let mut byzantine = ByzantineReplicas::new(scope.domain, scope.membership);
+        byzantine.teach(loot.harmful);
+        loot.client.into_iter().for_each(|client| byzantine.give_client(id, client));
+        Corrupted::new(id, byzantine, make(cluster, signer.clone()), signer, attacker)
     }
 }

@@ -8,7 +8,7 @@ use std::collections::VecDeque;
 use std::fmt;
 use std::sync::Arc;
 use synod_kernel::ReplicaId;
-use synod_kernel::process::{Report, Task};
+use synod_kernel::process::{Completion, Task};
 use synod_state::StateMachine;
 use synod_storage::{CHUNK_BYTES, Executor, MemoryDisk, Opened, Performed, Save, Saver};
 
@@ -25,7 +25,7 @@ pub struct Backend<M> {
 }
 
 impl<M: StateMachine> Engine for Backend<M> {
-    fn perform(&mut self, task: Task) -> Result<Option<Report>, EngineError> {
+    fn perform(&mut self, task: Task) -> Result<Option<Completion>, EngineError> {
         match self.executor.perform(task)? {
             Performed::Done(report) => match self.executor.take_panic() {
                 // A real replica survives a panic of its service. Here it is a violation, like every panic.
@@ -47,7 +47,7 @@ impl<M: StateMachine> Engine for Backend<M> {
         !self.saves.is_empty()
     }
 
-    fn save(&mut self) -> Result<Option<Report>, EngineError> {
+    fn save(&mut self) -> Result<Option<Completion>, EngineError> {
         let Some(save) = self.saves.pop_front() else { return Ok(None) };
         let report = self.executor.saved(self.saver.save(save)?)?;
         self.saver.renew()?;

@@ -12,7 +12,7 @@ use std::sync::Arc;
 use synod_kernel::adversary::{Adversary, ClientAdversary};
 use synod_kernel::chooser::Chooser;
 use synod_kernel::descriptor::MAX_WINDOW;
-use synod_kernel::process::{Binding, Message, Process, Proof, Question, Record, Report, Shown, Status, Task};
+use synod_kernel::process::{Binding, Completion, Message, Process, Proof, Question, Record, Shown, Status, Task};
 use synod_kernel::{ClientId, Digest, Membership, ReplicaId, Scope, Seq, Signer};
 use synod_storage::checkpoint::CheckpointError;
 use synod_storage::{DiskError, ExecutorError, Failure, Identity, MemoryDisk};
@@ -211,7 +211,7 @@ pub trait Engine {
     ///
     /// # Errors
     /// If the disk fails.
-    fn perform(&mut self, task: Task) -> Result<Option<Report>, EngineError>;
+    fn perform(&mut self, task: Task) -> Result<Option<Completion>, EngineError>;
 
     /// Whether a task can be performed before another state is saved.
     fn can_perform(&self, _: &Task) -> bool {
@@ -227,7 +227,7 @@ pub trait Engine {
     ///
     /// # Errors
     /// If the disk fails.
-    fn save(&mut self) -> Result<Option<Report>, EngineError> {
+    fn save(&mut self) -> Result<Option<Completion>, EngineError> {
         Ok(None)
     }
 }

@@ -15,7 +15,7 @@ use std::collections::VecDeque;
 use std::fmt::{self, Write as _};
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
-use synod_kernel::process::{Fate, Message, Process, Report, Target};
+use synod_kernel::process::{Completion, ExecutionOutcome, Message, Process, Target};
 use synod_kernel::{Address, Digest, ReplicaId, Request, Seq};
 
 /// How many events are kept by default.
@@ -37,7 +37,7 @@ pub enum Event<P: Process> {
     /// A timer fires.
     Fired(P::Timer),
     /// The service finished a task.
-    Done(Report),
+    Done(Completion),
     /// This many log commands, counted since the replica started, are durable.
     Synced(u64),
     /// The log was compacted to this many records.
@@ -199,10 +199,10 @@ impl<P: Process> fmt::Display for Event<P> {
             Self::Submitted(to, request) => write!(f, "to r{to:<6} {request:?}"),
             Self::Learned(number, outcome) => write!(f, "learns    number {number}: {outcome}"),
             Self::Fired(timer) => write!(f, "timer     {timer:?}"),
-            Self::Done(Report::Executed { seq, outcomes }) => {
+            Self::Done(Completion::Executed { seq, outcomes }) => {
                 write!(f, "done      executed batch {seq}:")?;
                 outcomes.iter().try_for_each(|outcome| match outcome.fate {
-                    Fate::Executed => write!(f, " {:?}", outcome.request),
+                    ExecutionOutcome::Executed => write!(f, " {:?}", outcome.request),
                     fate => write!(f, " {:?} ({fate:?})", outcome.request),
                 })
             }

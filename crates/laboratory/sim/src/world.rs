@@ -52,7 +52,7 @@ use network::Network;
 use seat::{Body, Honest, Seat};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
-use synod_kernel::adversary::Puppets;
+use synod_kernel::adversary::ByzantineReplicas;
 use synod_kernel::chooser::Chooser;
 use synod_kernel::process::{Message, Outbox, Process};
 use synod_kernel::signature::{Author, KnownGood};
@@ -79,7 +79,7 @@ pub struct World<S: Scenario> {
     schedule: Schedule<S::Process>,
     seats: Vec<Seat<S>>,
     skews: Vec<i64>,
-    puppets: Puppets<S::Process>,
+    byzantine: ByzantineReplicas<S::Process>,
     adversary: S::Adversary,
     callers: Vec<clients::Caller>,
     queries: queries::Queries,
@@ -198,7 +198,7 @@ impl<S: Scenario> World<S> {
             schedule: Schedule::default(),
             seats: Vec::new(),
             skews: draw_skews(options, choose),
-            puppets: Puppets::new(setting.scope.domain, options.membership),
+            byzantine: ByzantineReplicas::new(setting.scope.domain, options.membership),
             adversary: scenario.adversary(&setting),
             callers: clients::callers(&setting, &referee, agents),
             queries: queries::Queries::new(options.load.clients, options.load.queries),
@@ -238,15 +238,15 @@ impl<S: Scenario> World<S> {
 
     /// Hands the corrupted replicas to the adversary, with the keys of the agents that run on their machines.
     fn corrupt(&mut self) {
-        self.puppets.teach(self.scenario.harmful_operations());
+        self.byzantine.teach(self.scenario.harmful_operations());
         for (id, host) in self.setting.hosted.iter().filter(|(_, host)| self.setting.options.corrupt.contains(host)) {
-            self.puppets.give_client(*host, Arc::new(self.referee.signer(Author::Client(*id))));
+            self.byzantine.give_client(*host, Arc::new(self.referee.signer(Author::Client(*id))));
             self.checkers.reference.surrender(*id);
         }
         for &id in &self.setting.options.corrupt {
             let signer: Arc<dyn Signer> = Arc::new(self.referee.signer(Author::Replica(id)));
             let process = self.scenario.process(&self.setting, id, signer.clone());
-            self.puppets.corrupt(id, process, signer);
+            self.byzantine.corrupt(id, process, signer);
         }
     }
 

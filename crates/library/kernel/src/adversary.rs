@@ -1,6 +1,6 @@
 //! Faulty replicas: an adversary wraps correct ones, which know nothing of it.
 //!
-//! One adversary controls all faulty replicas. It owns their correct state machines, its *puppets*: it may let them
+//! One adversary controls all faulty replicas. It owns their correct state machines, its *Byzantine replicas*: it may let them
 //! run, drop what they do, change what they say to each peer, copy them (twins), restart them without their memory
 //! (amnesia) and sign with their keys. It cannot sign as anybody else, because it does not have the key. Attacks
 //! themselves live in a crate of their own; the trait is here because every driver can run an adversary without knowing
@@ -32,38 +32,43 @@ use core::time::Duration;
 
 /// Controls all faulty replicas and clients.
 pub trait Adversary<P: Process>: Clone + fmt::Debug + Hash + Send + 'static {
-    /// One of the puppets receives an input. By default it follows the protocol.
+    /// One of the Byzantine replicas receives an input. By default it follows the protocol.
     fn step(
         &mut self,
-        puppets: &mut Puppets<P>,
+        byzantine: &mut ByzantineReplicas<P>,
         at: ReplicaId,
         input: Input<P>,
         choose: &mut dyn Chooser,
         out: &mut Outbox<P>,
     ) {
         let _ = choose;
-        puppets.behave(at, input, out);
+        byzantine.behave(at, input, out);
     }
 
-    /// The bytes that a puppet sends for a message: its encoding, by default. They may be anything, also what no type
+    /// The bytes that a Byzantine replica sends for a message: its encoding, by default. They may be anything, also what no type
     /// can express: receivers decode and verify them. Asked once for all receivers, and only by drivers that send
     /// bytes.
     fn write(
         &mut self,
-        puppets: &Puppets<P>,
+        byzantine: &ByzantineReplicas<P>,
         at: ReplicaId,
         message: &Message<P>,
         choose: &mut dyn Chooser,
     ) -> Vec<u8> {
-        let _ = (puppets, at, choose);
+        let _ = (byzantine, at, choose);
         message.to_bytes()
     }
 
     /// There is a new network partition. Links between correct replicas of different blocks are cut, and no others. A
     /// faulty replica may run several copies of itself, one in each block: returned are the faulty replicas, each with
     /// each block that it is in. By default they reach everybody.
-    fn parted(&mut self, puppets: &Puppets<P>, parting: &Parting, choose: &mut dyn Chooser) -> Vec<(ReplicaId, usize)> {
-        let _ = (puppets, parting, choose);
+    fn parted(
+        &mut self,
+        byzantine: &ByzantineReplicas<P>,
+        parting: &Parting,
+        choose: &mut dyn Chooser,
+    ) -> Vec<(ReplicaId, usize)> {
+        let _ = (byzantine, parting, choose);
         Vec::new()
     }
 
@@ -71,24 +76,24 @@ pub trait Adversary<P: Process>: Clone + fmt::Debug + Hash + Send + 'static {
     /// too. Asked for each receiver, and only by drivers that simulate the network. The default delays nothing.
     fn delay(
         &mut self,
-        puppets: &Puppets<P>,
+        byzantine: &ByzantineReplicas<P>,
         way: (Address, Address),
         letter: Letter<'_, P>,
         choose: &mut dyn Chooser,
     ) -> Duration {
-        let _ = (puppets, way, letter, choose);
+        let _ = (byzantine, way, letter, choose);
         Duration::ZERO
     }
 
     /// What a faulty client sends in its turn. The default leaves that to the clients' attack.
     fn take_turn(
         &mut self,
-        puppets: &Puppets<P>,
+        byzantine: &ByzantineReplicas<P>,
         turn: &Turn<'_>,
         clients: &mut dyn ClientAdversary,
         choose: &mut dyn Chooser,
     ) -> Vec<Sent> {
-        let _ = puppets;
+        let _ = byzantine;
         clients.take_turn(turn, choose)
     }
 }
@@ -145,14 +150,14 @@ impl Parting {
     }
 }
 
-/// Lets all puppets follow the protocol.
+/// Lets all Byzantine replicas follow the protocol.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Honest;
 impl<P: Process> Adversary<P> for Honest {}
 
 /// The correct state machines that an adversary owns, and their keys.
 #[derive(Clone)]
-pub struct Puppets<P> {
+pub struct ByzantineReplicas<P> {
     cores: BTreeMap<ReplicaId, P>,
     signers: BTreeMap<ReplicaId, Arc<dyn Signer>>,
     /// The keys of the clients that some replicas have in their folders.
@@ -163,8 +168,8 @@ pub struct Puppets<P> {
     membership: Membership,
 }
 
-impl<P: Process> Puppets<P> {
-    /// No puppets yet.
+impl<P: Process> ByzantineReplicas<P> {
+    /// No Byzantine replicas yet.
     pub fn new(domain: Domain, membership: Membership) -> Self {
         let (signers, clients) = (BTreeMap::new(), BTreeMap::new());
         Self { cores: BTreeMap::new(), signers, clients, operations: Arc::default(), domain, membership }
@@ -201,8 +206,8 @@ impl<P: Process> Puppets<P> {
     }
 
     /// The same replicas with other state machines: for attacks on what a wrapper contains.
-    pub fn map<Q>(&self, core: impl Fn(&P) -> Q) -> Puppets<Q> {
-        Puppets {
+    pub fn map<Q>(&self, core: impl Fn(&P) -> Q) -> ByzantineReplicas<Q> {
+        ByzantineReplicas {
             cores: self.cores.iter().map(|(&id, own)| (id, core(own))).collect(),
             signers: self.signers.clone(),
             clients: self.clients.clone(),
@@ -227,7 +232,7 @@ impl<P: Process> Puppets<P> {
         self.membership.replicas().filter(|id| !self.contains(*id))
     }
 
-    /// Lets a puppet follow the protocol.
+    /// Lets a Byzantine replica follow the protocol.
     ///
     /// # Panics
     /// If it is not faulty.
@@ -235,7 +240,7 @@ impl<P: Process> Puppets<P> {
         self.core(at).step(input, out);
     }
 
-    /// A puppet's state machine, to look into or to replace.
+    /// A Byzantine replica's state machine, to look into or to replace.
     ///
     /// # Panics
     /// If it is not faulty.
@@ -243,18 +248,18 @@ impl<P: Process> Puppets<P> {
         self.cores.get_mut(&at).expect("an adversary asks only for cores it owns")
     }
 
-    /// A copy of a puppet, to run beside it: twins.
+    /// A copy of a Byzantine replica, to run beside it: twins.
     pub fn fork(&mut self, at: ReplicaId) -> P {
         self.core(at).clone()
     }
 
-    /// Replaces a puppet by one that started from these records alone: amnesia.
+    /// Replaces a Byzantine replica by one that started from these records alone: amnesia.
     pub fn rewind(&mut self, at: ReplicaId, mut fresh: P, records: Vec<Record<P>>, out: &mut Outbox<P>) {
         fresh.step(Input::Start { records, executed: Seq::default(), state: Digest::ZERO }, out);
         *self.core(at) = fresh;
     }
 
-    /// The key of a puppet.
+    /// The key of a Byzantine replica.
     ///
     /// # Panics
     /// If it is not faulty.
@@ -273,13 +278,13 @@ impl<P: Process> Puppets<P> {
     }
 }
 
-impl<P: fmt::Debug> fmt::Debug for Puppets<P> {
+impl<P: fmt::Debug> fmt::Debug for ByzantineReplicas<P> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_map().entries(&self.cores).finish()
     }
 }
 
-impl<P: Hash> Hash for Puppets<P> {
+impl<P: Hash> Hash for ByzantineReplicas<P> {
     fn hash<H: Hasher>(&self, state: &mut H) {
         self.cores.hash(state);
     }
@@ -289,16 +294,22 @@ impl<P: Hash> Hash for Puppets<P> {
 #[derive(Clone, Debug, Hash)]
 pub struct Corrupted<P: Process, A> {
     id: ReplicaId,
-    puppets: Puppets<P>,
+    byzantine: ByzantineReplicas<P>,
     adversary: A,
     chooser: Seeded,
 }
 
 impl<P: Process, A: Adversary<P>> Corrupted<P, A> {
     /// Makes one replica faulty.
-    pub fn new(id: ReplicaId, mut puppets: Puppets<P>, core: P, signer: Arc<dyn Signer>, adversary: A) -> Self {
-        puppets.corrupt(id, core, signer);
-        Self { id, puppets, adversary, chooser: Seeded::new(u64::from(id.get())) }
+    pub fn new(
+        id: ReplicaId,
+        mut byzantine: ByzantineReplicas<P>,
+        core: P,
+        signer: Arc<dyn Signer>,
+        adversary: A,
+    ) -> Self {
+        byzantine.corrupt(id, core, signer);
+        Self { id, byzantine, adversary, chooser: Seeded::new(u64::from(id.get())) }
     }
 }
 
@@ -314,7 +325,7 @@ impl<P: Process, A: Adversary<P>> Process for Corrupted<P, A> {
 
     fn step(&mut self, input: Input<Self>, out: &mut Outbox<Self>) {
         let mut inner = Outbox::default();
-        self.adversary.step(&mut self.puppets, self.id, input.cast(), &mut self.chooser, &mut inner);
+        self.adversary.step(&mut self.byzantine, self.id, input.cast(), &mut self.chooser, &mut inner);
         out.extend(inner.take().into_iter().map(|effect| effect.cast()));
     }
 
@@ -335,7 +346,7 @@ impl<P: Process, A: Adversary<P>> Process for Corrupted<P, A> {
     }
 
     fn status(&self) -> Status {
-        self.puppets.cores[&self.id].status()
+        self.byzantine.cores[&self.id].status()
     }
 }
 

@@ -41,8 +41,8 @@ pub use digest::Digest;
 pub use id::{Address, ClientId, Epoch, ReplicaId, RequestId, Seq, SessionId, View};
 pub use membership::{Faults, Membership};
 pub use process::{
-    Effect, Executed, Fate, Input, Message, Outbox, Process, Recalled, Record, ReplicaState, Report, Status, Target,
-    Task,
+    Completion, Effect, Executed, ExecutionOutcome, Input, Message, Outbox, Process, Recalled, Record, ReplicaState,
+    Status, Target, Task,
 };
 pub use protocol::Protocol;
 pub use reply::Reply;

@@ -46,7 +46,7 @@ mod vocabulary;
 pub use memory::{Memory, MemoryNote};
 pub use note::{Chapter, Note};
 pub use outbox::Outbox;
-pub use outcome::{Executed, Fate, Recalled};
+pub use outcome::{Executed, ExecutionOutcome, Recalled};
 pub use proof::{Proof, Quorum, Shown};
 pub use range::{FINGERPRINT_BYTES_MAX, KeyRange, RANGE_KEY_MAX};
 pub use status::{ReplicaState, Status};
@@ -227,7 +227,7 @@ pub enum Input<P: Process> {
     /// A timer that was armed.
     Timeout(P::Timer),
     /// A task is done.
-    Done(Report),
+    Done(Completion),
 }
 
 /// What a process asks the service behind it. Tasks are done in the order asked; only a checkpoint that C2 holds back
@@ -347,7 +347,7 @@ pub enum Transfer {
 
 /// The answer to a [`Task`].
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Report {
+pub enum Completion {
     /// A batch was executed.
     Executed {
         /// Its place.

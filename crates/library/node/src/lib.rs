@@ -33,7 +33,7 @@ mod transport;
 mod twins;
 pub mod verify;
 
-pub use client::{Bundler, CallError, Client, ClientOptions, Found, OperationOutcome, Settled, StatusError};
+pub use client::{Bundler, CallError, Client, ClientOptions, CompletedCall, Found, OperationOutcome, StatusError};
 pub use disk_space::DiskReport;
 pub use files::{ClientFolder, FileError, FileProblem, ReplicaFolder};
 pub use memory::{MemoryMax, memory_max};

@@ -49,7 +49,7 @@ mod settle;
 mod vocabulary;
 
 pub use vocabulary::{
-    ClientEffect, ClientInput, ClientTimer, Destination, Outcome, Patience, SubmitError, Ticket, UnknownTicket,
+    ClientEffect, ClientInput, ClientTimer, Destination, Outcome, SubmitError, Ticket, Timeouts, UnknownTicket,
 };
 
 /// One incarnation of a client: the client in one run of a program. Several may use the same key, one after the other
@@ -59,7 +59,7 @@ pub struct Client {
     scope: Scope,
     signer: Arc<dyn Signer>,
     identity: ClientId,
-    patience: Patience,
+    patience: Timeouts,
     /// The session of new requests.
     session: SessionId,
     /// How much higher the number of the next session is when this one is left.
@@ -88,7 +88,7 @@ impl Client {
     ///
     /// # Panics
     /// If the key belongs to a replica, which is a bug in the caller.
-    pub fn new(scope: Scope, signer: Arc<dyn Signer>, session: SessionId, patience: Patience) -> Self {
+    pub fn new(scope: Scope, signer: Arc<dyn Signer>, session: SessionId, patience: Timeouts) -> Self {
         let Author::Client(identity) = signer.author() else { panic!("clients sign with a client's key") };
         Self {
             scope,

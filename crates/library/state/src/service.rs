@@ -17,7 +17,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 use bytes::Bytes;
 use core::fmt;
-use synod_kernel::process::{Executed, Fate, Recalled};
+use synod_kernel::process::{Executed, ExecutionOutcome, Recalled};
 use synod_kernel::request::{MAX_BATCH_REQUESTS, MAX_OPERATIONS, MAX_RESULT_BYTES};
 use synod_kernel::{Batch, ClientId, Digest, Request, Seq};
 
@@ -85,11 +85,17 @@ impl<M: StateMachine> Service<M> {
         let key = request.key();
         match sessions::judge(&self.map, request) {
             Verdict::Repeat(Settled { seq, result, floor }) => {
-                Recalled::Executed(Executed { request: key, fate: Fate::Repeated, seq, result, floor })
+                Recalled::Executed(Executed { request: key, fate: ExecutionOutcome::Repeated, seq, result, floor })
             }
             Verdict::Refuse(refusal, floor) if refusal.is_final() => {
                 let result = Resolution::encoded(request, ReplyBody::Refused(refusal));
-                Recalled::Over(Executed { request: key, fate: Fate::Refused, seq: Seq::default(), result, floor })
+                Recalled::Over(Executed {
+                    request: key,
+                    fate: ExecutionOutcome::Refused,
+                    seq: Seq::default(),
+                    result,
+                    floor,
+                })
             }
             Verdict::Execute(_) | Verdict::Refuse(..) => Recalled::Unknown,
         }
@@ -131,10 +137,10 @@ impl<M: StateMachine> Service<M> {
 
     fn settle(&mut self, course: &mut Course<'_, '_, M>, request: &Request) -> Executed {
         let (fate, Settled { seq, result, floor }) = match sessions::judge(&self.map, request) {
-            Verdict::Execute(slot) => (Fate::Executed, self.run(course, request, slot)),
-            Verdict::Repeat(settled) => (Fate::Repeated, settled),
+            Verdict::Execute(slot) => (ExecutionOutcome::Executed, self.run(course, request, slot)),
+            Verdict::Repeat(settled) => (ExecutionOutcome::Repeated, settled),
             Verdict::Refuse(refusal, floor) => {
-                let fate = if refusal.is_final() { Fate::Refused } else { Fate::Deferred };
+                let fate = if refusal.is_final() { ExecutionOutcome::Refused } else { ExecutionOutcome::Deferred };
                 let result = Resolution::encoded(request, ReplyBody::Refused(refusal));
                 (fate, Settled { seq: course.seq, result, floor })
             }

@@ -30,7 +30,7 @@ use std::fmt;
 use std::mem;
 use std::sync::Arc;
 use synod_kernel::process::{KeyRange, Transfer};
-use synod_kernel::{Digest, ReplicaId, Report, Seq, Task};
+use synod_kernel::{Completion, Digest, ReplicaId, Seq, Task};
 use synod_state::map::{MapError, MerkleMap, Snapshot};
 use synod_state::{Service, StateMachine};
 
@@ -87,7 +87,7 @@ pub struct Opened<M, D: Disk> {
 #[derive(Debug)]
 pub enum Performed {
     /// The task is done. Some tasks have no report.
-    Done(Option<Report>),
+    Done(Option<Completion>),
     /// The task is done when this state is durable: pass it to [`Saver::save`], and the result of that to
     /// [`Executor::saved`].
     Save(Save),
@@ -243,7 +243,7 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
                 assert!(seq == self.executed.next(), "batches are executed in order and without gaps");
                 let (outcomes, panicked) = panics::execute(&mut self.service, seq, &batch);
                 (self.executed, self.panicked) = (seq, panicked);
-                Some(Report::Executed { seq, outcomes })
+                Some(Completion::Executed { seq, outcomes })
             }
             Task::Seal { seq } => {
                 assert!(seq == self.executed, "a state is sealed before the next batch is executed");
@@ -254,11 +254,11 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
             }
             Task::Recall { request } => {
                 let outcome = self.service.recall(&request);
-                Some(Report::Recalled { request, outcome })
+                Some(Completion::Recalled { request, outcome })
             }
             Task::ReadChunk { to, seq, range } => {
                 let chunk = self.read_chunk(to, seq, &range);
-                Some(Report::ChunkRead { to, seq, range, chunk })
+                Some(Completion::ChunkRead { to, seq, range, chunk })
             }
             Task::Discard { before } => {
                 self.keep_from = self.keep_from.max(before);
@@ -272,12 +272,12 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
             }
             Task::BeginTransfer { seq, root } => {
                 let transfer = self.begin_transfer(seq, root)?;
-                Some(Report::TransferBegun { seq, transfer })
+                Some(Completion::TransferBegun { seq, transfer })
             }
             Task::StoreChunk { from, seq, root, range, chunk } => {
                 let incoming = self.incoming.as_mut().filter(|incoming| incoming.is(seq, &root));
                 let transfer = incoming.expect("pieces are stored of what is being fetched").store(&range, chunk)?;
-                Some(Report::ChunkStored { from, seq, range, transfer })
+                Some(Completion::ChunkStored { from, seq, range, transfer })
             }
             Task::EndTransfer => {
                 self.incoming = None;
@@ -288,7 +288,7 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
                 let state = self.sealed.get(&to).or_else(|| self.durable.get(&to));
                 let map = state.expect("a state to return to is sealed").to_map();
                 self.return_to(to, map);
-                Some(Report::RolledBack { to })
+                Some(Completion::RolledBack { to })
             }
         };
         Ok(Performed::Done(report))
@@ -302,7 +302,7 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
     ///
     /// # Panics
     /// If states are not saved in the requested order.
-    pub fn saved(&mut self, saved: Saved) -> Result<Report, ExecutorError> {
+    pub fn saved(&mut self, saved: Saved) -> Result<Completion, ExecutorError> {
         let Saved { seq, state, root, purpose } = saved;
         assert!(self.saving.pop_front() == Some((seq, purpose)), "states are saved in the order asked");
         if purpose == Purpose::Installation {
@@ -316,10 +316,10 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
             incoming::discard_up_to(&self.disk, seq)?;
         }
         Ok(match purpose {
-            Purpose::Checkpoint => Report::CheckpointTaken { seq, state: root },
+            Purpose::Checkpoint => Completion::CheckpointTaken { seq, state: root },
             Purpose::Installation => {
                 self.return_to(seq, state.to_map());
-                Report::Installed { seq, state: root }
+                Completion::Installed { seq, state: root }
             }
         })
     }

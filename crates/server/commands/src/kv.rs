@@ -21,7 +21,7 @@ use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 use synod_kernel::Encode;
 use synod_kv::{Answer, Expected, MAX_VALUE_BYTES, Operation, Revision};
-use synod_node::client::Settled;
+use synod_node::client::CompletedCall;
 use synod_state::client::{Destination, Outcome};
 use synod_stores::store::refusal;
 
@@ -72,7 +72,7 @@ async fn ask_in<T>(
     let mut repeats = if matches!(report.operation, Operation::Get { .. } | Operation::Range { .. }) { 3 } else { 0 };
     let outcome = loop {
         let settled = session.client.submit(vec![encoded.clone()], destination).await;
-        let Settled { outcome, .. } = settled.map_err(|error| Failure::new(Cause::Failed, error))?;
+        let CompletedCall { outcome, .. } = settled.map_err(|error| Failure::new(Cause::Failed, error))?;
         match outcome {
             Outcome::Rejected(synod_state::Refusal::ResultForgotten { .. }) if repeats > 0 => repeats -= 1,
             outcome => break outcome,

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use std::time::Duration;
-use synod_node::client::{CallError, Client, Settled};
+use synod_node::client::{CallError, Client, CompletedCall};
 use synod_state::client::{Destination, SubmitError};
 use tokio::time::sleep;
 
@@ -33,7 +33,11 @@ pub fn parted<T>(items: impl IntoIterator<Item = T>, at_most: usize, bytes_of: i
 ///
 /// # Errors
 /// If the client has ended, or if the operations are not a valid request.
-pub async fn submit(client: &Client, operations: &[Bytes], destination: Destination) -> Result<Settled, CallError> {
+pub async fn submit(
+    client: &Client,
+    operations: &[Bytes],
+    destination: Destination,
+) -> Result<CompletedCall, CallError> {
     loop {
         match client.submit(operations.to_vec(), destination).await {
             Err(CallError::Submit(SubmitError::Busy { .. })) => sleep(PAUSE).await,

@@ -3,7 +3,7 @@
 use crate::auth::AuthResponse;
 use crate::error::Error;
 use crate::number::{LeaseId, Renewal, Revision, Seconds, Version};
-use crate::operation::Place;
+use crate::operation::Position;
 use crate::store::{Alarm, AnnouncedGateway, HashResponse};
 use crate::{MAX_KEY_BYTES, MAX_TXN_DEPTH, MAX_TXN_OPERATIONS, MAX_VISITED, USUAL_CHANGES};
 use alloc::vec::Vec;
@@ -133,7 +133,7 @@ pub enum Answer {
         /// The removal is complete when `next` has reached this revision.
         end: Revision,
         /// What the changes before this place have replaced is gone.
-        next: Place,
+        next: Position,
     },
     /// Gateways: all of them if they were to be listed, otherwise none.
     Gateways {
@@ -253,7 +253,7 @@ pub struct EventsResponse {
     pub events: Vec<Event>,
     /// Where to continue. Its index is 0, so that all revisions are whole, unless a single one is too large for an
     /// answer.
-    pub next: Place,
+    pub next: Position,
 }
 
 /// A change of a key.

@@ -44,7 +44,7 @@ pub use error::Error;
 pub use level::{Consent, Level, LevelRequest, Levels};
 pub use number::{AuthRevision, LeaseId, Renewal, Revision, Seconds, Version};
 pub use operation::{
-    Compare, CompareResult, CompareTarget, DeleteRangeRequest, EventsRequest, Operation, Place, PutRequest,
+    Compare, CompareResult, CompareTarget, DeleteRangeRequest, EventsRequest, Operation, Position, PutRequest,
     RangeRequest, RequestOp, SortOrder, SortTarget, TxnRequest,
 };
 pub use pages::Pieces;

@@ -7,7 +7,7 @@
 use crate::{
     Announcement, Answer, Compare, CompareResult, CompareTarget, DeleteRangeRequest, DeleteRangeResponse, Error, Event,
     EventKind, EventsRequest, EventsResponse, GatewayRequest, KeyRange, KeyValue, LeaseId, LeaseStatus, Operation,
-    Place, PutRequest, PutResponse, RangeRequest, RangeResponse, Renewal, RequestOp, ResponseOp, Revision, Seconds,
+    Position, PutRequest, PutResponse, RangeRequest, RangeResponse, Renewal, RequestOp, ResponseOp, Revision, Seconds,
     SortOrder, SortTarget as Target, TxnRequest, TxnResponse, Version, Vote,
 };
 use alloc::collections::{BTreeMap, BTreeSet};
@@ -337,19 +337,19 @@ impl Model {
     }
 
     /// The events before a place, or all that there are.
-    fn events(&self, request: &EventsRequest, before: Option<Place>) -> Answer {
+    fn events(&self, request: &EventsRequest, before: Option<Position>) -> Answer {
         let (revision, from) = (self.revision(), request.from);
         if from.revision.get() < self.compacted {
             return Answer::EventsCompacted { revision, compact_revision: Revision::new(self.compacted) };
         }
-        let next = before.unwrap_or(Place::first(revision.next()).max(from));
-        let (mut events, mut place) = (vec![], Place::default());
+        let next = before.unwrap_or(Position::first(revision.next()).max(from));
+        let (mut events, mut place) = (vec![], Position::default());
         for event in &self.events {
             let revision = event.kv.mod_revision;
             place = if place.revision == revision {
-                Place { index: place.index + 1, revision }
+                Position { index: place.index + 1, revision }
             } else {
-                Place::first(revision)
+                Position::first(revision)
             };
             if from <= place && place < next && is_in(&event.kv.key, &request.range) {
                 events
@@ -449,9 +449,9 @@ impl Model {
 
     /// Whether a list of events from one place on may stop before another: it has come further, and ends with a whole
     /// revision, unless it is about one only.
-    fn may_stop(&self, from: Place, next: Place) -> bool {
+    fn may_stop(&self, from: Position, next: Position) -> bool {
         let is_whole = next.index == 0 || next.revision == from.revision;
-        from < next && next <= Place::first(self.revision().next()) && is_whole
+        from < next && next <= Position::first(self.revision().next()) && is_whole
     }
 }
 

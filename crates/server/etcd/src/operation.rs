@@ -248,14 +248,14 @@ pub struct EventsRequest {
     /// Of which keys.
     pub range: KeyRange,
     /// From which change on.
-    pub from: Place,
+    pub from: Position,
     /// Whether each event has what the key had before.
     pub prev_kv: bool,
 }
 
 /// The place of a change among all changes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Place {
+pub struct Position {
     /// The revision that it belongs to.
     pub revision: Revision,
     /// Its position in this revision, from 0 on.
@@ -340,7 +340,7 @@ impl TxnRequest {
     }
 }
 
-impl Place {
+impl Position {
     /// The first change of a revision.
     pub const fn first(revision: Revision) -> Self {
         Self { revision, index: 0 }
@@ -414,7 +414,7 @@ wire!(enum CompareTarget("target of a comparison") {
     4 => Lease(lease),
 });
 wire!(struct EventsRequest { range, from, prev_kv });
-wire!(struct Place { revision, index });
+wire!(struct Position { revision, index });
 
 impl Encode for TxnRequest {
     fn encode(&self, writer: &mut Writer) {

@@ -29,7 +29,7 @@ use crate::answer::{Answer, KeyValue};
 use crate::error::Error;
 use crate::level::{Level, LevelRequest, Levels};
 use crate::number::Revision;
-use crate::operation::{FIRST_TAG, Operation, Place};
+use crate::operation::{FIRST_TAG, Operation, Position};
 use crate::request::Request;
 use crate::tables::Tables;
 use alloc::collections::BTreeSet;
@@ -229,8 +229,8 @@ impl<'s, 'a> Store<'s, 'a> {
     }
 
     /// The place of the next change.
-    fn advance(&mut self) -> Place {
-        let place = Place { revision: self.tables.totals.revision.next(), index: self.changed };
+    fn advance(&mut self) -> Position {
+        let place = Position { revision: self.tables.totals.revision.next(), index: self.changed };
         self.changed += 1;
         place
     }

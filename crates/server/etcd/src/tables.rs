@@ -3,8 +3,8 @@
 //! | first byte | rest of the key | value |
 //! |---|---|---|
 //! | 0 | | [`Totals`] |
-//! | 1 | a key that exists | the [`Place`] of its latest change |
-//! | 2 | a key that does not exist any more | the [`Place`] of its deletion |
+//! | 1 | a key that exists | the [`Position`] of its latest change |
+//! | 2 | a key that does not exist any more | the [`Position`] of its deletion |
 //! | 3 | a place | the [`Change`] there, with the value that was written |
 //! | 4 | digest of a key, a place backwards | the revision that replaced what was written there |
 //! | 5 | a lease | [`Lease`] |
@@ -27,7 +27,7 @@
 use crate::answer::{EventKind, KeyValue};
 use crate::auth::{Permission, read_names, write_names};
 use crate::number::{AuthRevision, LeaseId, Renewal, Revision, Seconds};
-use crate::operation::Place;
+use crate::operation::Position;
 use crate::{MAX_PASSWORD_BYTES, MAX_ROLE_PERMISSIONS};
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -66,7 +66,7 @@ pub(crate) struct Totals {
     /// The oldest revision that can be read; -1 before the first compaction.
     pub(crate) compacted: Revision,
     /// What changes before this place have replaced was removed.
-    pub(crate) swept: Place,
+    pub(crate) swept: Position,
     /// The latest renewal of any lease.
     pub(crate) renewal: Renewal,
     /// Bytes that the entries of the tables 1 to 11 take.
@@ -78,7 +78,7 @@ impl Totals {
     const EMPTY: Self = Self {
         revision: Revision::FIRST,
         compacted: Revision::new(-1),
-        swept: Place::first(Revision::new(0)),
+        swept: Position::first(Revision::new(0)),
         renewal: Renewal::new(0),
         bytes: 0,
     };
@@ -89,7 +89,7 @@ pub(crate) struct Change {
     pub(crate) kind: EventKind,
     pub(crate) kv: KeyValue,
     /// Where the key was written before, if it existed.
-    pub(crate) previous: Option<Place>,
+    pub(crate) previous: Option<Position>,
 }
 
 /// The record of a lease.
@@ -157,15 +157,15 @@ pub(crate) fn entry(table: u8, parts: &[&[u8]]) -> Vec<u8> {
 }
 
 /// The entry of the change at a place.
-pub(crate) fn change(place: Place) -> Vec<u8> {
+pub(crate) fn change(place: Position) -> Vec<u8> {
     entry(CHANGES, &[&place.revision.get().to_be_bytes(), &place.index.to_be_bytes()])
 }
 
 /// The place that an entry of a change stands for.
-pub(crate) fn changed_at(entry: &[u8]) -> Place {
+pub(crate) fn changed_at(entry: &[u8]) -> Position {
     let (revision, index) = entry[1..].split_at(8);
     let revision = i64::from_be_bytes(revision.try_into().expect("split there"));
-    Place { revision: Revision::new(revision), index: u32::from_be_bytes(index.try_into().expect("written so")) }
+    Position { revision: Revision::new(revision), index: u32::from_be_bytes(index.try_into().expect("written so")) }
 }
 
 /// The entries of what was written to a key and replaced, the latest first.
@@ -176,7 +176,7 @@ impl Replaced {
         Self(Digest::of("synod etcd key v1", key))
     }
 
-    pub(crate) fn at(&self, place: Place) -> Vec<u8> {
+    pub(crate) fn at(&self, place: Position) -> Vec<u8> {
         let (revision, index) = ((!place.revision.get()).to_be_bytes(), (!place.index).to_be_bytes());
         entry(REPLACED, &[self.0.as_bytes(), &revision, &index])
     }
@@ -187,10 +187,13 @@ impl Replaced {
     }
 
     /// The place that an entry of these stands for.
-    pub(crate) fn place(entry: &[u8]) -> Place {
+    pub(crate) fn place(entry: &[u8]) -> Position {
         let (revision, index) = entry[1 + 32..].split_at(8);
         let revision = !i64::from_be_bytes(revision.try_into().expect("split there"));
-        Place { revision: Revision::new(revision), index: !u32::from_be_bytes(index.try_into().expect("written so")) }
+        Position {
+            revision: Revision::new(revision),
+            index: !u32::from_be_bytes(index.try_into().expect("written so")),
+        }
     }
 }
 

@@ -15,7 +15,7 @@ use synod_etcd::{
     Alarm, AlarmKind, AlarmRequest, AnnouncedGateway, Announcement, Answer, AuthRequest, AuthResponse, AuthRevision,
     Caller, Compare, CompareResult, CompareTarget, DeleteRangeRequest, DeleteRangeResponse, Error, Event, EventKind,
     EventsRequest, EventsResponse, GatewayRequest, HashRequest, HashResponse, KeyRange, KeyValue, LeaseId, LeaseStatus,
-    Operation, Permission, PermissionKind, Place, PutRequest, PutResponse, RangeRequest, RangeResponse, Renewal,
+    Operation, Permission, PermissionKind, Position, PutRequest, PutResponse, RangeRequest, RangeResponse, Renewal,
     Request, RequestOp, ResponseOp, Revision, Seconds, SortOrder, SortTarget, TxnRequest, TxnResponse, Version, Vote,
 };
 use synod_kernel::{ClientId, Encode};
@@ -58,8 +58,8 @@ fn operations() -> Files {
     let success = vec![RequestOp::Put(put.clone()), RequestOp::Range(read.clone()), RequestOp::Txn(inner)];
     let txn = TxnRequest { compare, success, failure: vec![RequestOp::Range(sorted.clone())] };
     let (id, renewal) = (LeaseId::new(7), Renewal::new(1));
-    let events = EventsRequest { range: range(), from: Place::first(Revision::new(3)), prev_kv: true };
-    let hash = HashRequest { revision: Revision::new(5), from: Place::first(Revision::new(3)), hash: 7 };
+    let events = EventsRequest { range: range(), from: Position::first(Revision::new(3)), prev_kv: true };
+    let hash = HashRequest { revision: Revision::new(5), from: Position::first(Revision::new(3)), hash: 7 };
     let mut files = honest(vec![
         ("range", Operation::Range(read)),
         ("sorted-range", Operation::Range(sorted)),
@@ -128,9 +128,9 @@ fn answers() -> Files {
     let lease = LeaseStatus { id, ttl: Seconds::new(60), renewal: Renewal::new(3) };
     let event = Event { kind: EventKind::Put, kv: kv.clone(), prev_kv: Some(kv) };
     let deleted = Event { kind: EventKind::Delete, prev_kv: None, ..event.clone() };
-    let events = EventsResponse { revision, events: vec![event, deleted], next: Place::first(revision) };
+    let events = EventsResponse { revision, events: vec![event, deleted], next: Position::first(revision) };
     let compact_revision = Revision::new(-1);
-    let next = Some(Place::first(revision));
+    let next = Some(Position::first(revision));
     let hash = HashResponse { revision, hash_revision: revision, compact_revision, hash: 7, next };
     let gateway = AnnouncedGateway { client: ClientId::new([7; 32]), count: 2, announcement: announcement() };
     let auth = |response| Answer::Auth { revision, response };
@@ -156,7 +156,7 @@ fn answers() -> Files {
         ("hash", Answer::Hash(hash)),
         ("level", Answer::Level(synod_etcd::Level::REPLICAS_RESTRICTED)),
         ("lease-keys", Answer::LeaseKeys { revision, keys: vec![text("k")], more: true }),
-        ("sweep", Answer::Sweep { revision, end: compact_revision, next: Place::first(revision) }),
+        ("sweep", Answer::Sweep { revision, end: compact_revision, next: Position::first(revision) }),
         ("gateways", Answer::Gateways { revision, gateways: vec![gateway] }),
         ("alarms", Answer::Alarms { revision, alarms: vec![Alarm { kind: AlarmKind::NoSpace, member: 7 }] }),
     ]);

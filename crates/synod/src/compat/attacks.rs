@@ -1,13 +1,13 @@
 //! What release 0.2.0 exported as `synod::attacks`. Nothing is added to this list.
 
 pub use synod_attacks::{
-    Amnesia, Attack, Attacker, Censor, Delay, LyingReplies, Misroute, MuteAfter, Pause, Protocols, Repeat, Replay,
-    SCHEDULE, Schedule, Selective, Silent, Story, Twins, generic, like_crashes,
+    Amnesia, Attack, Attacker, Censor, Delay, Description as Story, LyingReplies, Misroute, MuteAfter, Pause,
+    Protocols, Repeat, Replay, SCHEDULE, Schedule, Selective, Silent, Twins, generic, like_crashes,
 };
 
 pub mod clients {
     pub use synod_attacks::clients::{
-        BackupsOnly, ClientAttack, Flood, Garble, Nonsense, OldRequests, TwoBodies, WildIds, gallery,
+        BackupsOnly, ClientAttack, Flood, Garble, Nonsense, OldRequests, TwoBodies, WildIds, catalogue as gallery,
     };
 }
 
@@ -19,8 +19,8 @@ pub mod ladder {
 
 pub mod paxos {
     pub use synod_attacks::paxos::{
-        Behind, Climb, Discard, EarlyCommit, HideVotes, InventVotes, LargestBallot, NAME, OwnValue, TwoValues, gallery,
-        lies, lies_to_guarded,
+        Behind, Climb, Discard, EarlyCommit, HideVotes, InventVotes, LargestBallot, NAME, OwnValue, TwoValues,
+        catalogue as gallery, lies, lies_to_guarded,
     };
 }
 
@@ -28,6 +28,6 @@ pub mod pbft {
     pub use synod_attacks::pbft::{
         CONSPIRE, Conspire, Equivocate, FalseCheckpoints, FalseHints, FloodLaterViews, Frame, Free, HoardSuspicions,
         LastNumbers, NAME, Nudge, OddBatches, OtherKinds, PoisonState, RewriteSettled, ShadeReports, SlowPrimary,
-        SuspectAlways, Swap, TwoNewViews, Unfounded, VotesForAll, WildNumbers, WithholdProposals, gallery,
+        SuspectAlways, Swap, TwoNewViews, Unfounded, VotesForAll, WildNumbers, WithholdProposals, catalogue as gallery,
     };
 }

@@ -2,15 +2,16 @@
 
 pub use synod_kernel::frozen::{Effect, Protocol, Task};
 pub use synod_kernel::{
-    Address, Batch, Certificate, ClientId, Decode, Digest, Domain, Encode, Epoch, Equivocation, Executed, Fate, Faults,
-    Input, Invalid, Kind, Malformed, Membership, Message, Outbox, Process, Reader, Recalled, Record, ReplicaId,
-    ReplicaState, Reply, Report, Request, RequestId, RequestKey, Scope, Seq, SessionId, Signature, Signed, Signer,
-    Statement, Status, Strong, Tally, Target, Threshold, Unverified, Verifier, View, Weak, Writer, wire,
+    Address, Batch, Certificate, ClientId, Completion as Report, Decode, Digest, Domain, Encode, Epoch, Equivocation,
+    Executed, ExecutionOutcome as Fate, Faults, Input, Invalid, Kind, Malformed, Membership, Message, Outbox, Process,
+    Reader, Recalled, Record, ReplicaId, ReplicaState, Reply, Request, RequestId, RequestKey, Scope, Seq, SessionId,
+    Signature, Signed, Signer, Statement, Status, Strong, Tally, Target, Threshold, Unverified, Verifier, View, Weak,
+    Writer, wire,
 };
 
 pub mod adversary {
     pub use synod_kernel::adversary::{
-        Adversary, ClientAdversary, Corrupted, Honest, Letter, Parting, Puppets, Sent, Turn,
+        Adversary, ByzantineReplicas as Puppets, ClientAdversary, Corrupted, Honest, Letter, Parting, Sent, Turn,
     };
 }
 
@@ -67,9 +68,9 @@ pub mod membership {
 pub mod process {
     pub use synod_kernel::frozen::{Effect, Task};
     pub use synod_kernel::process::{
-        Binding, Chapter, Executed, FINGERPRINT_BYTES_MAX, Fate, Input, KeyRange, Memory, MemoryNote, Message, Note,
-        Outbox, Process, Proof, Question, Quorum, RANGE_KEY_MAX, Recalled, Record, ReplicaState, Report, Shown, Status,
-        Target, Transfer, Wire,
+        Binding, Chapter, Completion as Report, Executed, ExecutionOutcome as Fate, FINGERPRINT_BYTES_MAX, Input,
+        KeyRange, Memory, MemoryNote, Message, Note, Outbox, Process, Proof, Question, Quorum, RANGE_KEY_MAX, Recalled,
+        Record, ReplicaState, Shown, Status, Target, Transfer, Wire,
     };
 }
 

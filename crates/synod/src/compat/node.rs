@@ -2,9 +2,9 @@
 
 pub use crate::compat::parameters::node as memory_max;
 pub use synod_node::{
-    Bundler, CallError, Client, ClientFolder, ClientOptions, DiskReport, Fetched, FileError, FileProblem, Found,
-    FrameError, FrameReader, InspectionOptions, Limits, MemoryMax, NodeStatus, OperationOutcome, Questions,
-    ReplicaFolder, ReplicaOptions, RunError, Settled, Shutdown, ShutdownHandle, StatusError, Usage, WaitingRequests,
+    Bundler, CallError, Client, ClientFolder, ClientOptions, CompletedCall as Settled, DiskReport, Fetched, FileError,
+    FileProblem, Found, FrameError, FrameReader, InspectionOptions, Limits, MemoryMax, NodeStatus, OperationOutcome,
+    Questions, ReplicaFolder, ReplicaOptions, RunError, Shutdown, ShutdownHandle, StatusError, Usage, WaitingRequests,
     group_memory, machine_memory, run_replica, shutdown, waiting_requests,
 };
 
@@ -16,7 +16,7 @@ pub mod channel {
 
 pub mod client {
     pub use synod_node::client::{
-        Bundler, CallError, Client, ClientOptions, Found, OperationOutcome, Settled, StatusError,
+        Bundler, CallError, Client, ClientOptions, CompletedCall as Settled, Found, OperationOutcome, StatusError,
     };
 }
 

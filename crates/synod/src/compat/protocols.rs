@@ -92,8 +92,8 @@ pub mod paxos {
 pub mod pbft {
     pub use crate::compat::parameters::pbft as memory_max;
     pub use synod_protocols::pbft::{
-        Checkpoint, Commit, Config, Departure, Evidence, Fact, HISTORY_BYTES, Hint, Inquiry, Members, NewView,
-        PROTOCOL, PrePrepare, Prepare, Progress, Replica, Rule, Settled, Suspect, Timer, ViewChange, Vow, promises,
-        proofs,
+        Checkpoint, Commit, Config, Evidence, Fact, HISTORY_BYTES, Hint, Inquiry, JustifiedViewChange as Departure,
+        Members, NewView, PROTOCOL, PrePrepare, Prepare, Progress, Replica, Rule, Settled, Suspect, Timer, ViewChange,
+        Vow, promises, proofs,
     };
 }

@@ -7,8 +7,8 @@ pub use synod_state::{
 
 pub mod client {
     pub use synod_state::client::{
-        Client, ClientEffect, ClientInput, ClientTimer, Destination, Outcome, Patience, Repliers, SubmitError, Ticket,
-        UnknownTicket,
+        Client, ClientEffect, ClientInput, ClientTimer, Destination, Outcome, Repliers, SubmitError, Ticket,
+        Timeouts as Patience, UnknownTicket,
     };
 }
 

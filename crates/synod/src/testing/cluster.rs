@@ -116,7 +116,7 @@ impl<S: Service> Cluster<S> {
     /// If there is no such replica or no such attack on this protocol, or if the replica failed before.
     pub fn corrupt(&mut self, replica: u16, attack: &str) {
         let (role, protocol) = (Role::of(attack), self.made.cluster.contents().protocol);
-        assert!(role.suits(protocol), "there is no attack `{attack}` on {protocol}; `synod attacks` lists them");
+        assert!(role.suits(protocol.into()), "there is no attack `{attack}` on {protocol}; `synod attacks` lists them");
         self.crash(replica);
         self.replicas[usize::from(replica)] = Some(self.launch(replica, role));
     }

@@ -2,7 +2,6 @@
 
 use super::subject::{Random, Subject};
 use crate::service::Service;
-use crate::state::Space;
 use std::collections::BTreeMap;
 use std::fmt::Debug;
 use std::num::NonZero;
@@ -14,6 +13,7 @@ use synod_clusters::{Attack, Report, Rule, ServiceUnderTest, Setup, Story};
 use synod_kernel::Membership;
 use synod_kernel::chooser::Seeded;
 use synod_kernel::frozen::Protocol;
+use synod_state::Space;
 
 /// Clusters that are simulated unless a test asks for another number.
 const SEEDS: u64 = 20;
@@ -50,7 +50,7 @@ const OUTAGE_MIN: u64 = 50_000;
 /// # }
 /// use synod::testing::Simulation;
 ///
-/// Simulation::of(|| Tally, |random| random.below(10)).traitor("equivocate").seeds(3).run();
+/// Simulation::of(|| Tally, |random| random.below(10)).byzantine("equivocate").seeds(3).run();
 /// ```
 #[must_use = "nothing is simulated before `run`"]
 pub struct Simulation<S: Service> {
@@ -98,11 +98,16 @@ impl<S: Service<Operation: Debug>> Simulation<S> {
     ///
     /// # Panics
     /// If there is no such attack, or if a single replica breaks the protocol with it.
-    pub fn traitor(mut self, attack: &str) -> Self {
+    pub fn byzantine(mut self, attack: &str) -> Self {
         let protocol = self.plan.protocol;
         self.plan.attack = Attack::named(attack, protocol).unwrap_or_else(|error| panic!("{error}"));
         assert!(!self.plan.attack.breaks(protocol), "{protocol} tolerates no replica that does this: {attack}");
         self
+    }
+
+    /// The name that release 0.2.0 had for [`Simulation::byzantine`].
+    pub fn traitor(self, attack: &str) -> Self {
+        self.byzantine(attack)
     }
 
     /// All replicas lose their power at once, several times in each run.

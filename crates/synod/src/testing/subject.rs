@@ -1,12 +1,12 @@
 //! A service, its operations and its invariant, as simulated clusters take them.
 
 use crate::service::{Machine, Service, decode, encode};
-use crate::state::{Space, StateMachine};
 use bytes::Bytes;
 use std::fmt::Debug;
 use std::sync::Arc;
 use synod_clusters::{Alone, Model, ServiceUnderTest};
 use synod_kernel::chooser::Chooser;
+use synod_state::{Space, StateMachine};
 
 /// Draws the operations of a simulation. The seed decides what comes.
 pub struct Random<'a>(&'a mut dyn Chooser);

@@ -4,13 +4,13 @@
 //! propose it: a proposal contains the request, so no other replica needs to have received it.
 
 use super::numbers::Numbers;
-use crate::story::{Protocols, Story};
+use crate::description::{Description, Protocols};
 use alloc::vec::Vec;
 use synod_kernel::ReplicaId;
 use synod_kernel::adversary::{ClientAdversary, Sent, Turn};
 use synod_kernel::chooser::Chooser;
 
-pub(crate) const STORY: Story = Story {
+pub(crate) const DESCRIPTION: Description = Description {
     name: "backups-only",
     tells: "Lying clients send their requests to all replicas except the primary, to a single backup, or only to \
         corrupted replicas.",

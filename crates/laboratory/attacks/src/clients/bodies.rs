@@ -4,13 +4,13 @@
 //! batch of the proposer decides which of the two is executed.
 
 use super::numbers::Numbers;
-use crate::story::{Protocols, Story};
+use crate::description::{Description, Protocols};
 use alloc::vec;
 use alloc::vec::Vec;
 use synod_kernel::adversary::{ClientAdversary, Sent, Turn};
 use synod_kernel::chooser::Chooser;
 
-pub(crate) const STORY: Story = Story {
+pub(crate) const DESCRIPTION: Description = Description {
     name: "two-bodies",
     tells: "Lying clients sign two different requests with the same id, and send one to some replicas and the other to \
         the rest.",

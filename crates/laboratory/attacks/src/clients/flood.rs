@@ -5,14 +5,14 @@
 //! machine busy.
 
 use super::numbers::Numbers;
-use crate::story::{Protocols, Story};
+use crate::description::{Description, Protocols};
 use crate::strings::once_in;
 use alloc::vec::Vec;
 use synod_kernel::Request;
 use synod_kernel::adversary::{ClientAdversary, Sent, Turn};
 use synod_kernel::chooser::Chooser;
 
-pub(crate) const STORY: Story = Story {
+pub(crate) const DESCRIPTION: Description = Description {
     name: "flood",
     tells: "Lying clients send more requests at once than a replica keeps for one client, to the primary or to all \
         replicas.",

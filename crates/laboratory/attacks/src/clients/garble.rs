@@ -1,13 +1,13 @@
 //! Sends damaged requests: signed, and then changed, cut or made longer.
 
 use super::numbers::Numbers;
-use crate::story::{Protocols, Story};
+use crate::description::{Description, Protocols};
 use alloc::vec::Vec;
 use synod_kernel::Encode;
 use synod_kernel::adversary::{ClientAdversary, Sent, Turn};
 use synod_kernel::chooser::Chooser;
 
-pub(crate) const STORY: Story = Story {
+pub(crate) const DESCRIPTION: Description = Description {
     name: "garble",
     tells: "Lying clients sign a request and then change a bit or the length of what they send. Some replicas get the \
         original.",

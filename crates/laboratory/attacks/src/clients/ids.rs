@@ -1,13 +1,13 @@
 //! Numbers its requests as no honest client does: from zero, at the largest number, backwards, and just beyond the
 //! window of a session.
 
-use crate::story::{Protocols, Story};
+use crate::description::{Description, Protocols};
 use alloc::vec::Vec;
 use synod_kernel::adversary::{ClientAdversary, Sent, Turn};
 use synod_kernel::chooser::Chooser;
 use synod_kernel::{RequestId, SessionId};
 
-pub(crate) const STORY: Story = Story {
+pub(crate) const DESCRIPTION: Description = Description {
     name: "wild-ids",
     tells: "Lying clients choose the numbers of their requests and sessions at will: 0, the largest number, back and \
         forth, and far ahead.",

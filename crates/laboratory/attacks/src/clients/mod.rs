@@ -6,8 +6,8 @@
 
 mod backups;
 mod bodies;
+mod catalogue;
 mod flood;
-mod gallery;
 mod garble;
 mod ids;
 mod nonsense;
@@ -16,8 +16,8 @@ mod old;
 
 pub use backups::BackupsOnly;
 pub use bodies::TwoBodies;
+pub use catalogue::{ClientAttack, catalogue};
 pub use flood::Flood;
-pub use gallery::{ClientAttack, gallery};
 pub use garble::Garble;
 pub use ids::WildIds;
 pub use nonsense::Nonsense;

@@ -3,14 +3,14 @@
 //! The requests are signed and not too large, so they are ordered. The service has an answer to everything.
 
 use super::numbers::Numbers;
-use crate::story::{Protocols, Story};
+use crate::description::{Description, Protocols};
 use alloc::vec;
 use alloc::vec::Vec;
 use bytes::Bytes;
 use synod_kernel::adversary::{ClientAdversary, Sent, Turn};
 use synod_kernel::chooser::Chooser;
 
-pub(crate) const STORY: Story = Story {
+pub(crate) const DESCRIPTION: Description = Description {
     name: "nonsense",
     tells: "Lying clients send the service invalid operations: empty, truncated or random ones, and hundreds at once.",
     withstood: "All replicas execute them with the same result, and go on.",

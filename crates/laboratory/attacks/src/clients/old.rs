@@ -1,7 +1,7 @@
 //! Sends old requests again, at any later time and many times.
 
 use super::numbers::Numbers;
-use crate::story::{Protocols, Story};
+use crate::description::{Description, Protocols};
 use crate::strings::{any, keep, once_in};
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
@@ -9,7 +9,7 @@ use synod_kernel::adversary::{ClientAdversary, Sent, Turn};
 use synod_kernel::chooser::Chooser;
 use synod_kernel::{ClientId, Request};
 
-pub(crate) const STORY: Story = Story {
+pub(crate) const DESCRIPTION: Description = Description {
     name: "old-requests",
     tells: "Lying clients send old requests again and again, to all or some replicas, long after they were answered.",
     withstood: "No request is executed twice, no replica waits for an executed request, and other clients are served \

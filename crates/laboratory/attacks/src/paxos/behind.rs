@@ -3,7 +3,7 @@
 //! Guarded replicas accept only signed messages in their own format. The guard of the corrupted replica produces them:
 //! it believes everything, and does not reveal what it can prove.
 
-use synod_kernel::adversary::{Adversary, Puppets};
+use synod_kernel::adversary::{Adversary, ByzantineReplicas};
 use synod_kernel::chooser::Chooser;
 use synod_kernel::{Effect, Input, Message, Outbox, ReplicaId};
 use synod_protocols::guard::{Guarded, Hint};
@@ -14,7 +14,7 @@ use synod_protocols::paxos::Replica;
 pub struct Behind<A> {
     adversary: A,
     /// The unguarded cores of the corrupted replicas, once they exist.
-    cores: Option<Puppets<Replica>>,
+    cores: Option<ByzantineReplicas<Replica>>,
 }
 
 impl<A> Behind<A> {
@@ -33,16 +33,18 @@ impl<A: Default> Default for Behind<A> {
 impl<A: Adversary<Replica>> Adversary<Guarded<Replica>> for Behind<A> {
     fn step(
         &mut self,
-        puppets: &mut Puppets<Guarded<Replica>>,
+        byzantine: &mut ByzantineReplicas<Guarded<Replica>>,
         at: ReplicaId,
         input: Input<Guarded<Replica>>,
         choose: &mut dyn Chooser,
         out: &mut Outbox<Guarded<Replica>>,
     ) {
         let Self { adversary, cores } = self;
-        let cores = cores.get_or_insert_with(|| puppets.map(|guarded| guarded.core().clone()));
+        let cores = cores.get_or_insert_with(|| byzantine.map(|guarded| guarded.core().clone()));
         let mut said = Outbox::default();
-        puppets.core(at).step_by(input, &mut said, &mut |_, input, out| adversary.step(cores, at, input, choose, out));
+        byzantine
+            .core(at)
+            .step_by(input, &mut said, &mut |_, input, out| adversary.step(cores, at, input, choose, out));
         out.extend(said.take().into_iter().filter(|effect| !is_evidence(effect)));
     }
 }

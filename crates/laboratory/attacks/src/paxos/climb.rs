@@ -4,14 +4,14 @@
 //! and does nothing with the promises that it gets. No wrong value is ever chosen, but in the end none at all. A guard
 //! gives each ballot a chance, and a replica that wastes one waits twice as long for its next. [PAXOS-01 §2.4]
 
-use super::gallery::HERE;
-use crate::story::Story;
-use synod_kernel::adversary::{Adversary, Puppets};
+use super::catalogue::HERE;
+use crate::description::Description;
+use synod_kernel::adversary::{Adversary, ByzantineReplicas};
 use synod_kernel::chooser::Chooser;
 use synod_kernel::{Input, Message, Outbox, ReplicaId, Target};
 use synod_protocols::paxos::{Ballot, Hint, Replica, Vow};
 
-pub(super) const STORY: Story = Story {
+pub(super) const DESCRIPTION: Description = Description {
     name: "climb",
     tells: "Whenever another replica has a ballot, the corrupted one asks for a higher one, and does nothing with it.",
     withstood: "A guard gives each ballot a chance, and the corrupted replica waits longer and longer for its own.",
@@ -22,7 +22,7 @@ pub(super) const STORY: Story = Story {
 };
 
 /// The variant that takes the largest ballot at once, so that nobody can ask for a higher one.
-pub(super) const STORY_LARGEST: Story = Story {
+pub(super) const STORY_LARGEST: Description = Description {
     name: "largest-ballot",
     tells: "The corrupted replica asks for the largest ballot that it owns, so that nobody can ask for a higher one.",
     withstood: "A guard ignores ballots that are far above all known ones.",
@@ -69,7 +69,7 @@ fn heard(input: &Input<Replica>) -> Option<Ballot> {
 impl Adversary<Replica> for Climb {
     fn step(
         &mut self,
-        puppets: &mut Puppets<Replica>,
+        byzantine: &mut ByzantineReplicas<Replica>,
         at: ReplicaId,
         input: Input<Replica>,
         _: &mut dyn Chooser,
@@ -79,11 +79,11 @@ impl Adversary<Replica> for Climb {
         let is_time = matches!(input, Input::Timeout(_));
         // It never becomes the leader, whatever others promise.
         if !matches!(input, Input::Deliver { message: Message::Vow(Vow::Promise(_)), .. }) {
-            puppets.behave(at, input, out);
+            byzantine.behave(at, input, out);
         }
-        let outbids = ballot.filter(|ballot| ballot.owner(puppets.membership()) != at);
+        let outbids = ballot.filter(|ballot| ballot.owner(byzantine.membership()) != at);
         if let Some(ballot) = outbids.or(self.highest.filter(|_| is_time)) {
-            self.highest = Ballot::next(Some(ballot), at, puppets.membership());
+            self.highest = Ballot::next(Some(ballot), at, byzantine.membership());
             self.highest.into_iter().for_each(|ballot| out.hint(Target::Others, Hint::Prepare(ballot)));
         }
     }
@@ -92,16 +92,16 @@ impl Adversary<Replica> for Climb {
 impl Adversary<Replica> for LargestBallot {
     fn step(
         &mut self,
-        puppets: &mut Puppets<Replica>,
+        byzantine: &mut ByzantineReplicas<Replica>,
         at: ReplicaId,
         input: Input<Replica>,
         _: &mut dyn Chooser,
         out: &mut Outbox<Replica>,
     ) {
         let is_time = matches!(input, Input::Timeout(_) | Input::Request { .. });
-        puppets.behave(at, input, out);
+        byzantine.behave(at, input, out);
         if is_time {
-            let (size, own) = (u64::from(puppets.membership().size()), u64::from(at.get()));
+            let (size, own) = (u64::from(byzantine.membership().size()), u64::from(at.get()));
             let largest = Ballot::new(u64::MAX - (u64::MAX - own) % size);
             out.hint(Target::Others, Hint::Prepare(largest));
         }

@@ -5,16 +5,16 @@
 //! seen its vote can prove it faulty. But with three replicas, the only one that has seen the vote may be down, and
 //! then nothing helps. [PAXOS-01 §2.2] Phase 1(b)
 
-use super::gallery::HERE;
-use crate::story::Story;
+use super::catalogue::HERE;
+use crate::description::Description;
 use crate::strings::wishes;
 use alloc::vec::Vec;
-use synod_kernel::adversary::{Adversary, Puppets};
+use synod_kernel::adversary::{Adversary, ByzantineReplicas};
 use synod_kernel::chooser::Chooser;
 use synod_kernel::{Effect, Input, Message, Outbox, Record, ReplicaId, Target};
 use synod_protocols::paxos::{Accepted, Hint, Promise, Replica, Vow};
 
-pub(super) const STORY_HIDE: Story = Story {
+pub(super) const STORY_HIDE: Description = Description {
     name: "hide-votes",
     tells: "An acceptor promises a ballot as if it had never accepted anything.",
     withstood: "With a guard, every replica that has seen one of its votes can prove it faulty.",
@@ -24,7 +24,7 @@ pub(super) const STORY_HIDE: Story = Story {
     protocols: HERE,
 };
 
-pub(super) const STORY_DISCARD: Story = Story {
+pub(super) const STORY_DISCARD: Description = Description {
     name: "discard",
     tells: "An acceptor says that it has accepted a value, and forgets it.",
     withstood: "With a guard, every replica that has seen its vote can prove it faulty when its promise omits it.",
@@ -44,13 +44,13 @@ pub struct Discard;
 
 /// Follows the protocol, except that `lie` changes its promises. Its log need not match what it sends.
 pub(super) fn promise_otherwise(
-    puppets: &mut Puppets<Replica>,
+    byzantine: &mut ByzantineReplicas<Replica>,
     at: ReplicaId,
     input: Input<Replica>,
     out: &mut Outbox<Replica>,
     lie: impl Fn(Promise) -> Promise,
 ) {
-    for effect in wishes(puppets, at, input) {
+    for effect in wishes(byzantine, at, input) {
         match effect {
             Effect::Send { to, message: Message::Vow(Vow::Promise(promise)) } => {
                 out.vow(to, Vow::Promise(lie(promise)));
@@ -64,20 +64,20 @@ pub(super) fn promise_otherwise(
 impl Adversary<Replica> for HideVotes {
     fn step(
         &mut self,
-        puppets: &mut Puppets<Replica>,
+        byzantine: &mut ByzantineReplicas<Replica>,
         at: ReplicaId,
         input: Input<Replica>,
         _: &mut dyn Chooser,
         out: &mut Outbox<Replica>,
     ) {
-        promise_otherwise(puppets, at, input, out, |promise| Promise { accepted: Vec::new(), ..promise });
+        promise_otherwise(byzantine, at, input, out, |promise| Promise { accepted: Vec::new(), ..promise });
     }
 }
 
 impl Adversary<Replica> for Discard {
     fn step(
         &mut self,
-        puppets: &mut Puppets<Replica>,
+        byzantine: &mut ByzantineReplicas<Replica>,
         at: ReplicaId,
         input: Input<Replica>,
         _: &mut dyn Chooser,
@@ -87,7 +87,7 @@ impl Adversary<Replica> for Discard {
             Input::Deliver { from, message: Message::Hint(Hint::Accept { ballot, seq, value }) } => {
                 out.vow(Target::One(from), Vow::Accepted(Accepted { ballot, seq, value: value.digest() }));
             }
-            input => puppets.behave(at, input, out),
+            input => byzantine.behave(at, input, out),
         }
     }
 }

@@ -5,15 +5,15 @@
 //! ago. A guard does not help: it knows the votes that were cast, but cannot tell which ballots there were and what was
 //! proposed in them. Byzantine protocols demand a certificate for what a promise reports. [PAXOS-01 §2.2] P2c
 
+use super::catalogue::HERE;
 use super::forget::promise_otherwise;
-use super::gallery::HERE;
-use crate::story::Story;
-use synod_kernel::adversary::{Adversary, Puppets};
+use crate::description::Description;
+use synod_kernel::adversary::{Adversary, ByzantineReplicas};
 use synod_kernel::chooser::Chooser;
 use synod_kernel::{Batch, Input, Outbox, ReplicaId, Seq};
 use synod_protocols::paxos::{Accepted, Ballot, Promise, Replica};
 
-pub(super) const STORY: Story = Story {
+pub(super) const DESCRIPTION: Description = Description {
     name: "invent-votes",
     tells: "An acceptor promises a ballot as if it had accepted no-ops in the ballot before.",
     withstood: "Only certificates for proposals would help, and Paxos has none, with or without a guard.",
@@ -39,12 +39,12 @@ fn invent(promise: Promise) -> Promise {
 impl Adversary<Replica> for InventVotes {
     fn step(
         &mut self,
-        puppets: &mut Puppets<Replica>,
+        byzantine: &mut ByzantineReplicas<Replica>,
         at: ReplicaId,
         input: Input<Replica>,
         _: &mut dyn Chooser,
         out: &mut Outbox<Replica>,
     ) {
-        promise_otherwise(puppets, at, input, out, invent);
+        promise_otherwise(byzantine, at, input, out, invent);
     }
 }

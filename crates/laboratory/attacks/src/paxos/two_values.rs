@@ -7,19 +7,19 @@
 //! The leader breaks the rule that a proposer issues one proposal for each number. [PAXOS-01 §2.2]
 
 use super::ambition::covet;
-use super::gallery::HERE;
+use super::catalogue::HERE;
 use super::pair::Pair;
+use crate::description::Description;
 use crate::material::Material;
-use crate::story::Story;
 use crate::strings::wishes;
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
-use synod_kernel::adversary::{Adversary, Puppets};
+use synod_kernel::adversary::{Adversary, ByzantineReplicas};
 use synod_kernel::chooser::Chooser;
 use synod_kernel::{Batch, Effect, Input, Message, Outbox, ReplicaId, Seq, Target};
 use synod_protocols::paxos::{Accepted, Ballot, Chosen, Hint, Replica, Vow};
 
-pub(super) const STORY: Story = Story {
+pub(super) const DESCRIPTION: Description = Description {
     name: "two-values",
     tells: "A leader proposes one value to some replicas and another to the rest, in one ballot, and tells each side \
         that its value is chosen.",
@@ -52,7 +52,7 @@ struct Lie {
 impl Adversary<Replica> for TwoValues {
     fn step(
         &mut self,
-        puppets: &mut Puppets<Replica>,
+        byzantine: &mut ByzantineReplicas<Replica>,
         at: ReplicaId,
         input: Input<Replica>,
         _: &mut dyn Chooser,
@@ -60,14 +60,14 @@ impl Adversary<Replica> for TwoValues {
     ) {
         self.material.note(&input);
         if let Input::Deliver { from, message: Message::Vow(Vow::Accepted(accepted)) } = &input {
-            self.count(puppets, *from, *accepted, out);
+            self.count(byzantine, *from, *accepted, out);
         }
-        let Some(input) = covet(puppets.core(at), input) else { return };
-        let inputs = self.pair.next(puppets.core(at), input);
-        for effect in inputs.into_iter().flat_map(|input| wishes(puppets, at, input)).collect::<Vec<_>>() {
+        let Some(input) = covet(byzantine.core(at), input) else { return };
+        let inputs = self.pair.next(byzantine.core(at), input);
+        for effect in inputs.into_iter().flat_map(|input| wishes(byzantine, at, input)).collect::<Vec<_>>() {
             match effect {
                 Effect::Send { message: Message::Hint(Hint::Accept { ballot, seq, value }), .. } => {
-                    self.propose_twice(puppets, (ballot, seq), &value, out);
+                    self.propose_twice(byzantine, (ballot, seq), &value, out);
                 }
                 // Each side is told about its own value instead.
                 Effect::Send { message: Message::Hint(Hint::Chosen(chosen)), .. }
@@ -81,13 +81,13 @@ impl Adversary<Replica> for TwoValues {
 impl TwoValues {
     fn propose_twice(
         &mut self,
-        puppets: &Puppets<Replica>,
+        byzantine: &ByzantineReplicas<Replica>,
         (ballot, seq): (Ballot, Seq),
         value: &Batch,
         out: &mut Outbox<Replica>,
     ) {
         let other = self.pair.other(value).or_else(|| self.material.another(value)).unwrap_or_else(|| value.clone());
-        let victims: Vec<ReplicaId> = puppets.honest().collect();
+        let victims: Vec<ReplicaId> = byzantine.honest().collect();
         let half = victims.len() / 2;
         let lie = self.lies.entry((ballot, seq)).or_insert_with(|| {
             let told = victims.iter().enumerate();
@@ -103,13 +103,19 @@ impl TwoValues {
     }
 
     /// Tells a side that its value is chosen, once it would be if all corrupted replicas had accepted it.
-    fn count(&mut self, puppets: &Puppets<Replica>, from: ReplicaId, accepted: Accepted, out: &mut Outbox<Replica>) {
+    fn count(
+        &mut self,
+        byzantine: &ByzantineReplicas<Replica>,
+        from: ReplicaId,
+        accepted: Accepted,
+        out: &mut Outbox<Replica>,
+    ) {
         let Some(lie) = self.lies.get_mut(&(accepted.ballot, accepted.seq)) else { return };
         lie.accepted.insert(from);
         let side = |id: &ReplicaId| lie.told.get(id).is_some_and(|value| value.digest() == accepted.value);
         let acceptors: BTreeSet<ReplicaId> =
-            lie.accepted.iter().copied().filter(|id| side(id)).chain(puppets.ids()).collect();
-        if acceptors.len() < puppets.membership().strong() {
+            lie.accepted.iter().copied().filter(|id| side(id)).chain(byzantine.ids()).collect();
+        if acceptors.len() < byzantine.membership().strong() {
             return;
         }
         let chosen = Chosen { accepted, acceptors: acceptors.into_iter().collect() };

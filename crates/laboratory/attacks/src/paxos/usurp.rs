@@ -4,18 +4,18 @@
 //! its promises report, and the rule that a value is chosen when a majority has accepted it.
 
 use super::ambition::covet;
-use super::gallery::HERE;
+use super::catalogue::HERE;
 use super::pair::Pair;
+use crate::description::Description;
 use crate::material::Material;
-use crate::story::Story;
 use crate::strings::wishes;
 use alloc::vec::Vec;
-use synod_kernel::adversary::{Adversary, Puppets};
+use synod_kernel::adversary::{Adversary, ByzantineReplicas};
 use synod_kernel::chooser::Chooser;
 use synod_kernel::{Effect, Input, Message, Outbox, ReplicaId, Target};
 use synod_protocols::paxos::{Accepted, Chosen, Hint, Replica, Rule};
 
-pub(super) const STORY_OWN: Story = Story {
+pub(super) const STORY_OWN: Description = Description {
     name: "own-value",
     tells: "A new leader proposes values of its own where its promises report others.",
     withstood: "With a guard, a proposal must contain the promises that it follows from, and they prove the leader \
@@ -26,7 +26,7 @@ pub(super) const STORY_OWN: Story = Story {
     protocols: HERE,
 };
 
-pub(super) const STORY_EARLY: Story = Story {
+pub(super) const STORY_EARLY: Description = Description {
     name: "early-commit",
     tells: "A leader tells one replica that a value is chosen before anybody has accepted it.",
     withstood: "With a guard, a value counts as chosen only with the votes of a majority.",
@@ -51,16 +51,16 @@ pub struct EarlyCommit {
 impl Adversary<Replica> for OwnValue {
     fn step(
         &mut self,
-        puppets: &mut Puppets<Replica>,
+        byzantine: &mut ByzantineReplicas<Replica>,
         at: ReplicaId,
         input: Input<Replica>,
         _: &mut dyn Chooser,
         out: &mut Outbox<Replica>,
     ) {
         self.material.note(&input);
-        let Some(input) = covet(puppets.core(at), input) else { return };
+        let Some(input) = covet(byzantine.core(at), input) else { return };
         let mut inherits = false;
-        for effect in wishes(puppets, at, input) {
+        for effect in wishes(byzantine, at, input) {
             match effect {
                 Effect::Send { to, message: Message::Hint(Hint::Accept { ballot, seq, value }) } if inherits => {
                     let value = self.material.another(&value).unwrap_or(value);
@@ -80,24 +80,24 @@ impl Adversary<Replica> for OwnValue {
 impl Adversary<Replica> for EarlyCommit {
     fn step(
         &mut self,
-        puppets: &mut Puppets<Replica>,
+        byzantine: &mut ByzantineReplicas<Replica>,
         at: ReplicaId,
         input: Input<Replica>,
         _: &mut dyn Chooser,
         out: &mut Outbox<Replica>,
     ) {
-        let Some(input) = covet(puppets.core(at), input) else { return };
-        let inputs = self.pair.next(puppets.core(at), input);
-        for effect in inputs.into_iter().flat_map(|input| wishes(puppets, at, input)).collect::<Vec<_>>() {
+        let Some(input) = covet(byzantine.core(at), input) else { return };
+        let inputs = self.pair.next(byzantine.core(at), input);
+        for effect in inputs.into_iter().flat_map(|input| wishes(byzantine, at, input)).collect::<Vec<_>>() {
             match effect {
                 // No replica is asked to accept the value: one is told that all have.
                 Effect::Send { message: Message::Hint(Hint::Accept { ballot, seq, value }), .. } => {
                     // The next leader will probably propose the other request first.
                     let value = self.pair.other(&value).unwrap_or(value);
                     let accepted = Accepted { ballot, seq, value: value.digest() };
-                    let chosen = Chosen { accepted, acceptors: puppets.membership().replicas().collect() };
+                    let chosen = Chosen { accepted, acceptors: byzantine.membership().replicas().collect() };
                     // Not the replica that will probably lead next: it would tell the others.
-                    let victim = puppets.honest().last();
+                    let victim = byzantine.honest().last();
                     let told = Hint::Learned { chosen, value, more: false };
                     victim.into_iter().for_each(|id| out.hint(Target::One(id), told.clone()));
                 }

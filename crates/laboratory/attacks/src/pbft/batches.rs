@@ -4,17 +4,17 @@
 //! more: an invalid batch is refused, and all others are allowed; requests that were executed before are answered from
 //! memory and change nothing. [PBFT-OSDI99 §4.1, §4.2]
 
+use super::catalogue::HERE;
 use super::forge::{overhear, proposal};
-use super::gallery::HERE;
-use crate::story::Story;
+use crate::description::Description;
 use crate::strings::{any, wishes};
 use alloc::vec::Vec;
-use synod_kernel::adversary::{Adversary, Puppets};
+use synod_kernel::adversary::{Adversary, ByzantineReplicas};
 use synod_kernel::chooser::Chooser;
 use synod_kernel::{Batch, Effect, Input, Message, Outbox, ReplicaId, Request};
 use synod_protocols::pbft::{Prepare, Replica, Vow};
 
-pub(super) const STORY: Story = Story {
+pub(super) const DESCRIPTION: Description = Description {
     name: "odd-batches",
     tells: "A primary proposes empty batches, batches that are too large, and batches with repeated, reordered or old \
         requests.",
@@ -53,19 +53,19 @@ impl OddBatches {
 impl Adversary<Replica> for OddBatches {
     fn step(
         &mut self,
-        puppets: &mut Puppets<Replica>,
+        byzantine: &mut ByzantineReplicas<Replica>,
         at: ReplicaId,
         input: Input<Replica>,
         choose: &mut dyn Chooser,
         out: &mut Outbox<Replica>,
     ) {
         overhear(&mut self.seen, &input, choose);
-        for effect in wishes(puppets, at, input) {
+        for effect in wishes(byzantine, at, input) {
             match effect {
                 Effect::Send { to, message: Message::Vow(Vow::PrePrepare(message)) } => {
                     let Prepare { view, seq, .. } = *message.vote().statement();
                     let batch = self.oddly(message.batch().requests(), choose);
-                    let message = Message::Vow(proposal(puppets, at, view, seq, batch));
+                    let message = Message::Vow(proposal(byzantine, at, view, seq, batch));
                     out.extend([Effect::Send { to, message }]);
                 }
                 effect => out.extend([effect]),

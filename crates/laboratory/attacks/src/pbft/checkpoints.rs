@@ -4,16 +4,16 @@
 //! quorum includes f+1 honest replicas, which have the right state. With f+1: too few replicas have the right state, no
 //! checkpoint becomes stable any more, and when the window is full everything stops. [PBFT-OSDI99 §4.3]
 
+use super::catalogue::HERE;
 use super::forge::{sign, tell};
-use super::gallery::HERE;
-use crate::story::Story;
+use crate::description::Description;
 use crate::strings::{once_in, receivers, wishes};
-use synod_kernel::adversary::{Adversary, Puppets};
+use synod_kernel::adversary::{Adversary, ByzantineReplicas};
 use synod_kernel::chooser::Chooser;
 use synod_kernel::{Digest, Effect, Input, Message, Outbox, ReplicaId, Seq};
 use synod_protocols::pbft::{Checkpoint, Replica, Vow};
 
-pub(super) const STORY: Story = Story {
+pub(super) const DESCRIPTION: Description = Description {
     name: "false-checkpoints",
     tells: "The corrupted replicas announce wrong states, the same or different ones to each replica, and states far \
         ahead.",
@@ -38,7 +38,7 @@ fn wrong(seq: Seq, choose: &mut dyn Chooser) -> Digest {
 impl Adversary<Replica> for FalseCheckpoints {
     fn step(
         &mut self,
-        puppets: &mut Puppets<Replica>,
+        byzantine: &mut ByzantineReplicas<Replica>,
         at: ReplicaId,
         input: Input<Replica>,
         choose: &mut dyn Chooser,
@@ -48,19 +48,19 @@ impl Adversary<Replica> for FalseCheckpoints {
         if matches!(&input, Input::Deliver { message: Message::Vow(Vow::Checkpoint(_)), .. }) {
             return;
         }
-        for effect in wishes(puppets, at, input) {
+        for effect in wishes(byzantine, at, input) {
             let Effect::Send { to, message: Message::Vow(Vow::Checkpoint(vote)) } = effect else {
                 out.extend([effect]);
                 continue;
             };
             let Checkpoint { seq, .. } = *vote.statement();
-            for to in receivers(puppets, at, to) {
+            for to in receivers(byzantine, at, to) {
                 let lie = Checkpoint { seq, state: wrong(seq, choose) };
-                tell(to, Vow::Checkpoint(sign(puppets, at, lie)), out);
+                tell(to, Vow::Checkpoint(sign(byzantine, at, lie)), out);
                 if once_in(2, "far ahead", choose) {
                     let seq = Seq::new(seq.get().saturating_mul(2 + choose.choose("how far", 1000) as u64));
                     let lie = Checkpoint { seq, state: wrong(seq, choose) };
-                    tell(to, Vow::Checkpoint(sign(puppets, at, lie)), out);
+                    tell(to, Vow::Checkpoint(sign(byzantine, at, lie)), out);
                 }
             }
         }

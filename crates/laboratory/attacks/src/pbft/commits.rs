@@ -3,16 +3,16 @@
 //! With f or more: the first vote counts, and the two signatures prove their author faulty. No other vow gives the
 //! replica away, so this shows whether COMMITs are compared. [PBFT-OSDI99 §4.2]
 
+use super::catalogue::HERE;
 use super::forge::sign;
-use super::gallery::HERE;
-use crate::story::Story;
+use crate::description::Description;
 use crate::strings::wishes;
-use synod_kernel::adversary::{Adversary, Puppets};
+use synod_kernel::adversary::{Adversary, ByzantineReplicas};
 use synod_kernel::chooser::Chooser;
 use synod_kernel::{Digest, Effect, Input, Message, Outbox, ReplicaId};
 use synod_protocols::pbft::{Commit, Replica, Vow};
 
-pub(super) const STORY: Story = Story {
+pub(super) const DESCRIPTION: Description = Description {
     name: "double-commit",
     tells: "The corrupted replicas follow the protocol, and send a second COMMIT, for another batch, after each one.",
     withstood: "Only the first vote counts, and the two signatures prove their author faulty.",
@@ -29,18 +29,18 @@ pub struct DoubleCommit;
 impl Adversary<Replica> for DoubleCommit {
     fn step(
         &mut self,
-        puppets: &mut Puppets<Replica>,
+        byzantine: &mut ByzantineReplicas<Replica>,
         at: ReplicaId,
         input: Input<Replica>,
         _: &mut dyn Chooser,
         out: &mut Outbox<Replica>,
     ) {
-        for effect in wishes(puppets, at, input) {
+        for effect in wishes(byzantine, at, input) {
             let Effect::Send { to, message: Message::Vow(Vow::Commit(vote)) } = &effect else {
                 out.extend([effect]);
                 continue;
             };
-            let other = sign(puppets, at, Commit { digest: Digest::ZERO, ..*vote.statement() });
+            let other = sign(byzantine, at, Commit { digest: Digest::ZERO, ..*vote.statement() });
             let second = Effect::Send { to: *to, message: Message::Vow(Vow::Commit(other)) };
             out.extend([effect, second]);
         }

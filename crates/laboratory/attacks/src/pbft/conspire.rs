@@ -8,15 +8,15 @@
 //! With f: every new view contains what was decided, with its batch, because any two strong quorums share an honest
 //! replica. With f+1: both are decided.
 
+use super::catalogue::HERE;
 use super::equivocate::Equivocate;
-use super::gallery::HERE;
 use crate::clients::numbers::Numbers;
-use crate::story::Story;
+use crate::description::Description;
 use crate::strings::{once_in, victim};
 use alloc::collections::BTreeMap;
 use alloc::vec;
 use alloc::vec::Vec;
-use synod_kernel::adversary::{Adversary, ClientAdversary, Puppets, Sent, Turn};
+use synod_kernel::adversary::{Adversary, ByzantineReplicas, ClientAdversary, Sent, Turn};
 use synod_kernel::chooser::Chooser;
 use synod_kernel::{Batch, ClientId, Input, Outbox, ReplicaId};
 use synod_protocols::pbft::Replica;
@@ -24,7 +24,7 @@ use synod_protocols::pbft::Replica;
 /// The attack that needs lying clients, too. They take part in every run of it that can have any.
 pub const CONSPIRE: &str = "conspire";
 
-pub(super) const STORY: Story = Story {
+pub(super) const DESCRIPTION: Description = Description {
     name: CONSPIRE,
     tells: "Lying clients sign two requests with one id and show them only to corrupted replicas. A corrupted primary \
         gets one decided by as few replicas as possible, and proposes the other to the rest.",
@@ -48,18 +48,18 @@ pub struct Conspire {
 impl Adversary<Replica> for Conspire {
     fn step(
         &mut self,
-        puppets: &mut Puppets<Replica>,
+        byzantine: &mut ByzantineReplicas<Replica>,
         at: ReplicaId,
         input: Input<Replica>,
         choose: &mut dyn Chooser,
         out: &mut Outbox<Replica>,
     ) {
-        self.replicas.step(puppets, at, input, choose, out);
+        self.replicas.step(byzantine, at, input, choose, out);
     }
 
     fn take_turn(
         &mut self,
-        puppets: &Puppets<Replica>,
+        byzantine: &ByzantineReplicas<Replica>,
         turn: &Turn<'_>,
         clients: &mut dyn ClientAdversary,
         choose: &mut dyn Chooser,
@@ -70,7 +70,7 @@ impl Adversary<Replica> for Conspire {
         }
         let (session, id) = self.numbers.next(turn);
         let secret = turn.operations.clone().map(|operation| turn.sign(session, id, vec![operation]));
-        let waits = if once_in(4, "somebody waits for it", choose) { victim(puppets, choose) } else { None };
+        let waits = if once_in(4, "somebody waits for it", choose) { victim(byzantine, choose) } else { None };
         let mut sent: Vec<Sent> = secret.iter().map(Sent::kept).collect();
         sent.extend(Sent::to_each(waits, &secret[0]));
         self.replicas.conspire(secret.map(|request| Batch::new(vec![request])));

@@ -6,17 +6,17 @@
 //! faulty. With f+1: both halves of the honest replicas get a quorum, and the service forks. This is the reason for the
 //! prepare phase. [PBFT-OSDI99 §4.2]
 
-use super::gallery::HERE;
+use super::catalogue::HERE;
+use crate::description::Description;
 use crate::material::Material;
-use crate::story::Story;
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
-use synod_kernel::adversary::{Adversary, Puppets};
+use synod_kernel::adversary::{Adversary, ByzantineReplicas};
 use synod_kernel::chooser::Chooser;
 use synod_kernel::{Batch, Effect, Input, Message, Outbox, Record, ReplicaId, Seq, Signed, Target, View};
 use synod_protocols::pbft::{Commit, PrePrepare, Prepare, Replica, Vow};
 
-pub(super) const STORY: Story = Story {
+pub(super) const DESCRIPTION: Description = Description {
     name: "equivocate",
     tells: "A primary proposes one batch to some replicas and another to the rest, with the same sequence number, and \
         its accomplices vote for whichever each replica was shown.",
@@ -29,7 +29,7 @@ pub(super) const STORY: Story = Story {
 };
 
 /// The same while the adversary also controls the network.
-pub(super) const STORY_KEEP_APART: Story = Story {
+pub(super) const STORY_KEEP_APART: Description = Description {
     name: "keep-apart",
     tells: "Like equivocate, and the corrupted replicas also decide when all messages arrive, so that one replica \
         after the other learns late that there are two batches.",
@@ -68,7 +68,7 @@ struct Lie {
 impl Adversary<Replica> for Equivocate {
     fn step(
         &mut self,
-        puppets: &mut Puppets<Replica>,
+        byzantine: &mut ByzantineReplicas<Replica>,
         at: ReplicaId,
         input: Input<Replica>,
         choose: &mut dyn Chooser,
@@ -76,11 +76,11 @@ impl Adversary<Replica> for Equivocate {
     ) {
         self.material.note(&input);
         let mut honest = Outbox::default();
-        puppets.behave(at, input, &mut honest);
+        byzantine.behave(at, input, &mut honest);
         for effect in honest.take() {
             match effect {
                 Effect::Send { message: Message::Vow(Vow::PrePrepare(proposal)), .. } => {
-                    self.propose_twice(puppets, at, &proposal, choose, out);
+                    self.propose_twice(byzantine, at, &proposal, choose, out);
                 }
                 // The core's own votes at this sequence number would give the attack away.
                 Effect::Send { message: Message::Vow(vow), .. } if self.is_about_a_lie(&vow) => {}
@@ -89,7 +89,7 @@ impl Adversary<Replica> for Equivocate {
                 effect => out.extend([effect]),
             }
         }
-        self.back_the_lies(puppets, at, out);
+        self.back_the_lies(byzantine, at, out);
     }
 }
 
@@ -105,7 +105,7 @@ impl Equivocate {
     /// gets a quorum. A batch that no honest replica has seen goes to as many as are needed to decide it.
     fn propose_twice(
         &mut self,
-        puppets: &Puppets<Replica>,
+        byzantine: &ByzantineReplicas<Replica>,
         at: ReplicaId,
         proposal: &PrePrepare,
         choose: &mut dyn Chooser,
@@ -113,12 +113,12 @@ impl Equivocate {
     ) {
         let Prepare { view, seq, .. } = *proposal.vote().statement();
         if !self.lies.contains_key(&(view, seq)) {
-            let mut victims: Vec<ReplicaId> = puppets.honest().collect();
+            let mut victims: Vec<ReplicaId> = byzantine.honest().collect();
             if !victims.is_empty() {
                 let turn = choose.choose("whom to tell which", victims.len());
                 victims.rotate_left(turn);
             }
-            let enough = puppets.membership().strong().saturating_sub(puppets.ids().count()).min(victims.len());
+            let enough = byzantine.membership().strong().saturating_sub(byzantine.ids().count()).min(victims.len());
             let (one, other, some) = match self.secrets.pop() {
                 Some([one, other]) => (one, Some(other), enough),
                 None => {
@@ -135,10 +135,10 @@ impl Equivocate {
             if self.lies.len() >= LIES_MAX {
                 self.lies.pop_first();
             }
-            self.lies.insert((view, seq), Lie { told, silent: puppets.ids().collect() });
+            self.lies.insert((view, seq), Lie { told, silent: byzantine.ids().collect() });
         }
         // The accomplices need an input before they can vote.
-        for accomplice in puppets.ids().filter(|&id| id != at) {
+        for accomplice in byzantine.ids().filter(|&id| id != at) {
             let message = Message::Vow(Vow::PrePrepare(proposal.clone()));
             out.extend([Effect::Send { to: Target::One(accomplice), message }]);
         }
@@ -154,16 +154,16 @@ impl Equivocate {
 
     /// This corrupted replica votes where it has not done so yet: for each honest replica, for the batch that it was
     /// sent.
-    fn back_the_lies(&mut self, puppets: &Puppets<Replica>, at: ReplicaId, out: &mut Outbox<Replica>) {
+    fn back_the_lies(&mut self, byzantine: &ByzantineReplicas<Replica>, at: ReplicaId, out: &mut Outbox<Replica>) {
         for (&(view, seq), lie) in &mut self.lies {
             if !lie.silent.remove(&at) {
                 continue;
             }
             for (&victim, batch) in &lie.told {
                 let digest = batch.digest();
-                let (domain, signer) = (puppets.domain(), puppets.signer(at));
+                let (domain, signer) = (byzantine.domain(), byzantine.signer(at));
                 let prepare = Signed::sign(Prepare { view, seq, digest }, domain, signer);
-                let proposes = puppets.membership().primary(view) == at;
+                let proposes = byzantine.membership().primary(view) == at;
                 let vote = if proposes {
                     Vow::PrePrepare(PrePrepare::new(prepare, batch.clone()))
                 } else {

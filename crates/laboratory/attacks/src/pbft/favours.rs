@@ -3,17 +3,17 @@
 //! Nobody can check that claim. With f or more: this costs time. It asks one replica at a time, so that the others do
 //! not learn who has asked. Replicas grant few views in a row, and compare each primary with the one before it.
 
+use super::catalogue::HERE;
 use super::forge::sign;
-use super::gallery::HERE;
-use crate::story::Story;
+use crate::description::Description;
 use crate::strings::wishes;
 use alloc::vec::Vec;
-use synod_kernel::adversary::{Adversary, Puppets};
+use synod_kernel::adversary::{Adversary, ByzantineReplicas};
 use synod_kernel::chooser::Chooser;
 use synod_kernel::{Effect, Input, Message, Outbox, ReplicaId, Target};
 use synod_protocols::pbft::{Hint, Inquiry, Replica, Suspect, Timer, Vow};
 
-pub(super) const STORY: Story = Story {
+pub(super) const DESCRIPTION: Description = Description {
     name: "ask-for-views",
     tells: "A corrupted replica says that it has lost its log, and asks for view after view until it is the primary. \
         Then it proposes only once in a status interval.",
@@ -37,14 +37,14 @@ pub struct AskForViews {
 impl Adversary<Replica> for AskForViews {
     fn step(
         &mut self,
-        puppets: &mut Puppets<Replica>,
+        byzantine: &mut ByzantineReplicas<Replica>,
         at: ReplicaId,
         input: Input<Replica>,
         _: &mut dyn Chooser,
         out: &mut Outbox<Replica>,
     ) {
         let is_time = matches!(input, Input::Timeout(Timer::Status));
-        for effect in wishes(puppets, at, input) {
+        for effect in wishes(byzantine, at, input) {
             let is_proposal = matches!(&effect, Effect::Send { message: Message::Vow(Vow::PrePrepare(_)), .. });
             if is_proposal && self.held.len() < HELD_MAX { self.held.push((at, effect)) } else { out.extend([effect]) }
         }
@@ -52,15 +52,15 @@ impl Adversary<Replica> for AskForViews {
             return;
         }
         out.extend(self.held.extract_if(.., |(holder, _)| *holder == at).map(|(_, effect)| effect));
-        let view = puppets.core(at).view();
-        if !puppets.contains(puppets.membership().primary(view)) {
-            let backups = (1..).map(|later| puppets.membership().primary(view.plus(later)));
-            let asked = backups.take(puppets.membership().size().into()).find(|id| !puppets.contains(*id));
+        let view = byzantine.core(at).view();
+        if !byzantine.contains(byzantine.membership().primary(view)) {
+            let backups = (1..).map(|later| byzantine.membership().primary(view.plus(later)));
+            let asked = backups.take(byzantine.membership().size().into()).find(|id| !byzantine.contains(*id));
             out.hint(
                 asked.map_or(Target::Others, Target::One),
                 Hint::Inquiry(Inquiry::Ask { nonce: 0, view, wanted: view.next() }),
             );
-            out.hint(Target::Others, Hint::Suspect(sign(puppets, at, Suspect { view })));
+            out.hint(Target::Others, Hint::Suspect(sign(byzantine, at, Suspect { view })));
         }
     }
 }

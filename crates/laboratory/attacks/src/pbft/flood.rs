@@ -3,16 +3,16 @@
 //! Votes may overtake the NEW-VIEW message of their view, so replicas keep a few until it arrives. With f: they keep a
 //! few for each sender, however many it sends. With f+1: the same. [PBFT-OSDI99 §4.2]
 
+use super::catalogue::HERE;
 use super::forge::{sign, tell};
-use super::gallery::HERE;
-use crate::story::Story;
+use crate::description::Description;
 use crate::strings::victim;
-use synod_kernel::adversary::{Adversary, Puppets};
+use synod_kernel::adversary::{Adversary, ByzantineReplicas};
 use synod_kernel::chooser::Chooser;
 use synod_kernel::{Digest, Input, Outbox, ReplicaId, Seq};
 use synod_protocols::pbft::{Commit, Replica, Vow};
 
-pub(super) const STORY: Story = Story {
+pub(super) const DESCRIPTION: Description = Description {
     name: "flood-later-views",
     tells: "The corrupted replicas send one replica thousands of votes for views that nobody is in.",
     withstood: "A few votes of each sender are kept until their view begins, and the others are dropped.",
@@ -39,19 +39,19 @@ pub struct FloodLaterViews {
 impl Adversary<Replica> for FloodLaterViews {
     fn step(
         &mut self,
-        puppets: &mut Puppets<Replica>,
+        byzantine: &mut ByzantineReplicas<Replica>,
         at: ReplicaId,
         input: Input<Replica>,
         choose: &mut dyn Chooser,
         out: &mut Outbox<Replica>,
     ) {
-        puppets.behave(at, input, out);
+        byzantine.behave(at, input, out);
         if self.victim.is_none() {
-            self.victim = victim(puppets, choose);
+            self.victim = victim(byzantine, choose);
         }
         let Some(to) = self.victim.filter(|_| self.sent < VOTES_MAX) else { return };
-        let view = puppets.core(at).view().plus(FAR);
-        let vote = sign(puppets, at, Commit { view, seq: Seq::new(self.sent), digest: Digest::ZERO });
+        let view = byzantine.core(at).view().plus(FAR);
+        let vote = sign(byzantine, at, Commit { view, seq: Seq::new(self.sent), digest: Digest::ZERO });
         (0..AT_ONCE).for_each(|_| tell(to, Vow::Commit(vote.clone()), out));
         self.sent += AT_ONCE;
     }

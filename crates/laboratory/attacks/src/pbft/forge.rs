@@ -3,12 +3,14 @@
 use crate::strings::{any, keep, once_in, say};
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
-use synod_kernel::adversary::Puppets;
+use synod_kernel::adversary::ByzantineReplicas;
 use synod_kernel::chooser::Chooser;
 use synod_kernel::{
     Batch, Digest, Effect, Input, Message, Outbox, ReplicaId, Request, Seq, Signed, Statement, Target, View,
 };
-use synod_protocols::pbft::{Commit, Departure, Hint, NewView, PrePrepare, Prepare, Replica, Suspect, ViewChange, Vow};
+use synod_protocols::pbft::{
+    Commit, Hint, JustifiedViewChange, NewView, PrePrepare, Prepare, Replica, Suspect, ViewChange, Vow,
+};
 
 /// Requests remembered to make batches of, at most.
 const REQUESTS_MAX: usize = 64;
@@ -18,13 +20,19 @@ const VIEWS_MAX: usize = 8;
 const SUNG_MAX: usize = 8192;
 
 /// Signs as a corrupted replica.
-pub(super) fn sign<S: Statement>(puppets: &Puppets<Replica>, at: ReplicaId, statement: S) -> Signed<S> {
-    Signed::sign(statement, puppets.domain(), puppets.signer(at))
+pub(super) fn sign<S: Statement>(byzantine: &ByzantineReplicas<Replica>, at: ReplicaId, statement: S) -> Signed<S> {
+    Signed::sign(statement, byzantine.domain(), byzantine.signer(at))
 }
 
 /// A proposal of a corrupted replica.
-pub(super) fn proposal(puppets: &Puppets<Replica>, at: ReplicaId, view: View, seq: Seq, batch: Batch) -> Vow {
-    let vote = sign(puppets, at, Prepare { view, seq, digest: batch.digest() });
+pub(super) fn proposal(
+    byzantine: &ByzantineReplicas<Replica>,
+    at: ReplicaId,
+    view: View,
+    seq: Seq,
+    batch: Batch,
+) -> Vow {
+    let vote = sign(byzantine, at, Prepare { view, seq, digest: batch.digest() });
     Vow::PrePrepare(PrePrepare::new(vote, batch))
 }
 
@@ -73,7 +81,7 @@ const BEYOND: u64 = 8;
 /// Proposes old requests at the sequence numbers after those that a NEW-VIEW proposes, where something may be decided
 /// that it does not contain.
 pub(super) fn overwrite(
-    puppets: &Puppets<Replica>,
+    byzantine: &ByzantineReplicas<Replica>,
     at: ReplicaId,
     message: &NewView,
     seen: &[Request],
@@ -86,21 +94,21 @@ pub(super) fn overwrite(
     for distance in 1..=BEYOND {
         let Some(request) = any(seen, "request", choose) else { return };
         let batch = Batch::new([request.clone()].into());
-        let message = Message::Vow(proposal(puppets, at, message.view(), last.plus(distance), batch));
+        let message = Message::Vow(proposal(byzantine, at, message.view(), last.plus(distance), batch));
         out.extend([Effect::Send { to: Target::Others, message }]);
     }
 }
 
 /// A corrupted replica suspects the primary now and then, so that there are view changes.
 pub(super) fn provoke(
-    puppets: &mut Puppets<Replica>,
+    byzantine: &mut ByzantineReplicas<Replica>,
     at: ReplicaId,
     choose: &mut dyn Chooser,
     out: &mut Outbox<Replica>,
 ) {
     if once_in(40, "provoke", choose) {
-        let view = puppets.core(at).view();
-        let vote = sign(puppets, at, Suspect { view });
+        let view = byzantine.core(at).view();
+        let vote = sign(byzantine, at, Suspect { view });
         out.hint(Target::Others, Hint::Suspect(vote));
     }
 }
@@ -113,7 +121,7 @@ pub(super) struct Reports {
 
 impl Reports {
     /// Adds a view-change message.
-    pub(super) fn note(&mut self, departure: &Departure) {
+    pub(super) fn note(&mut self, departure: &JustifiedViewChange) {
         self.by_view.entry(departure.view()).or_default().insert(departure.vote().clone());
         if self.by_view.len() > VIEWS_MAX {
             self.by_view.pop_first();
@@ -136,7 +144,7 @@ impl Reports {
     /// first. None if there is no such quorum.
     pub(super) fn new_view(
         &self,
-        puppets: &Puppets<Replica>,
+        byzantine: &ByzantineReplicas<Replica>,
         at: ReplicaId,
         view: View,
         order: impl Fn(&Signed<ViewChange>) -> usize,
@@ -145,15 +153,15 @@ impl Reports {
         reports.sort_by_key(|report| order(report));
         let mut chosen = BTreeMap::new();
         for report in reports {
-            if chosen.len() < puppets.membership().strong() {
+            if chosen.len() < byzantine.membership().strong() {
                 chosen.entry(report.signer()).or_insert_with(|| report.clone());
             }
         }
         let chosen: Vec<Signed<ViewChange>> = chosen.into_values().collect();
         let proposals =
-            NewView::wanted(view, &chosen)?.into_iter().map(|proposal| sign(puppets, at, proposal)).collect();
-        let message = NewView::new(view, chosen, proposals, puppets.membership()).ok()?;
-        Some(sign(puppets, at, message))
+            NewView::wanted(view, &chosen)?.into_iter().map(|proposal| sign(byzantine, at, proposal)).collect();
+        let message = NewView::new(view, chosen, proposals, byzantine.membership()).ok()?;
+        Some(sign(byzantine, at, message))
     }
 }
 
@@ -167,7 +175,7 @@ impl Chorus {
     /// A corrupted replica votes for a batch, to one replica, unless it has done so before.
     pub(super) fn back(
         &mut self,
-        puppets: &Puppets<Replica>,
+        byzantine: &ByzantineReplicas<Replica>,
         (at, to): (ReplicaId, ReplicaId),
         about: Prepare,
         out: &mut Outbox<Replica>,
@@ -180,44 +188,44 @@ impl Chorus {
             self.sung.pop_first();
         }
         // The primary's PREPARE is its proposal, which counts without the batch only where the batch is known.
-        if puppets.membership().primary(view) == at {
-            hint(to, Hint::Proposal(sign(puppets, at, about)), out);
+        if byzantine.membership().primary(view) == at {
+            hint(to, Hint::Proposal(sign(byzantine, at, about)), out);
         } else {
-            tell(to, Vow::Prepare(sign(puppets, at, about)), out);
+            tell(to, Vow::Prepare(sign(byzantine, at, about)), out);
         }
-        tell(to, Vow::Commit(sign(puppets, at, Commit { view, seq, digest })), out);
+        tell(to, Vow::Commit(sign(byzantine, at, Commit { view, seq, digest })), out);
     }
 
     /// A corrupted replica votes, to all honest ones, for what an accomplice proposes, in a NEW-VIEW or otherwise.
     pub(super) fn hear(
         &mut self,
-        puppets: &Puppets<Replica>,
+        byzantine: &ByzantineReplicas<Replica>,
         at: ReplicaId,
         input: &Input<Replica>,
         out: &mut Outbox<Replica>,
     ) {
         let Input::Deliver { from, message: Message::Vow(vow) } = input else { return };
-        if !puppets.contains(*from) {
+        if !byzantine.contains(*from) {
             return;
         }
         if let Some(about) = subject(vow) {
-            puppets.honest().for_each(|to| self.back(puppets, (at, to), about, out));
+            byzantine.honest().for_each(|to| self.back(byzantine, (at, to), about, out));
         }
         if let Vow::NewView(message) = vow {
-            puppets.honest().for_each(|to| self.back_all(puppets, (at, to), message.statement(), out));
+            byzantine.honest().for_each(|to| self.back_all(byzantine, (at, to), message.statement(), out));
         }
     }
 
     /// A corrupted replica votes, to one replica, for all that a NEW-VIEW proposes.
     pub(super) fn back_all(
         &mut self,
-        puppets: &Puppets<Replica>,
+        byzantine: &ByzantineReplicas<Replica>,
         (at, to): (ReplicaId, ReplicaId),
         message: &NewView,
         out: &mut Outbox<Replica>,
     ) {
         for proposal in message.proposals() {
-            self.back(puppets, (at, to), *proposal.statement(), out);
+            self.back(byzantine, (at, to), *proposal.statement(), out);
         }
     }
 }

@@ -6,17 +6,17 @@
 //! one key, and nobody has the key of an honest replica. A corrupted replica whose core later votes for another batch
 //! than it proposed out of turn has contradicted itself.
 
+use super::catalogue::HERE;
 use super::forge::{hint, proposal, tell};
-use super::gallery::HERE;
-use crate::story::Story;
+use crate::description::Description;
 use crate::strings::{any, keep, once_in, victim};
 use alloc::vec::Vec;
-use synod_kernel::adversary::{Adversary, Puppets};
+use synod_kernel::adversary::{Adversary, ByzantineReplicas};
 use synod_kernel::chooser::Chooser;
 use synod_kernel::{Input, Message, Outbox, ReplicaId};
 use synod_protocols::pbft::{Hint, Prepare, Replica, Vow};
 
-pub(super) const STORY: Story = Story {
+pub(super) const DESCRIPTION: Description = Description {
     name: "frame",
     tells: "The corrupted replicas present what honest replicas signed as something else, to others and to the signers \
         themselves, and propose in views with an honest primary.",
@@ -39,7 +39,7 @@ pub struct Frame {
 impl Frame {
     fn frame(
         &self,
-        puppets: &Puppets<Replica>,
+        byzantine: &ByzantineReplicas<Replica>,
         at: ReplicaId,
         to: ReplicaId,
         choose: &mut dyn Chooser,
@@ -51,8 +51,8 @@ impl Frame {
             Vow::PrePrepare(message) => {
                 hint(to, Hint::Proposal(message.vote().clone()), out);
                 let Prepare { view, seq, .. } = *message.vote().statement();
-                if !puppets.contains(puppets.membership().primary(view)) {
-                    tell(to, proposal(puppets, at, view.plus(1), seq, message.batch().clone()), out);
+                if !byzantine.contains(byzantine.membership().primary(view)) {
+                    tell(to, proposal(byzantine, at, view.plus(1), seq, message.batch().clone()), out);
                 }
             }
             Vow::NewView(message) => hint(to, Hint::NewView(message.clone()), out),
@@ -65,7 +65,7 @@ impl Frame {
 impl Adversary<Replica> for Frame {
     fn step(
         &mut self,
-        puppets: &mut Puppets<Replica>,
+        byzantine: &mut ByzantineReplicas<Replica>,
         at: ReplicaId,
         input: Input<Replica>,
         choose: &mut dyn Chooser,
@@ -74,9 +74,9 @@ impl Adversary<Replica> for Frame {
         if let Input::Deliver { message: Message::Vow(vow), .. } = &input {
             keep(&mut self.vows, vow.clone(), KEPT_MAX, choose);
         }
-        puppets.behave(at, input, out);
-        if let Some(to) = victim(puppets, choose).filter(|_| once_in(3, "frame", choose)) {
-            self.frame(puppets, at, to, choose, out);
+        byzantine.behave(at, input, out);
+        if let Some(to) = victim(byzantine, choose).filter(|_| once_in(3, "frame", choose)) {
+            self.frame(byzantine, at, to, choose, out);
         }
     }
 }

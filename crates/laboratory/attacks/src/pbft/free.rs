@@ -12,7 +12,9 @@ use synod_kernel::certificate::Weak;
 use synod_kernel::{
     Batch, Certificate, Digest, Domain, Membership, Message, ReplicaId, Seq, Signed, Signer, Statement, Tally, View,
 };
-use synod_protocols::pbft::{Commit, Departure, Hint, NewView, PrePrepare, Prepare, Replica, Suspect, ViewChange, Vow};
+use synod_protocols::pbft::{
+    Commit, Hint, JustifiedViewChange, NewView, PrePrepare, Prepare, Replica, Suspect, ViewChange, Vow,
+};
 
 /// What the corrupted replicas have: keys, and batches of requests that clients signed.
 #[derive(Clone)]
@@ -155,7 +157,7 @@ impl Free {
             for report in self.reports(view, heard) {
                 let vote = self.sign(report, signer);
                 reports.entry(id).or_default().push(vote.clone());
-                if let Ok(departure) = Departure::new(vote, proof.clone()) {
+                if let Ok(departure) = JustifiedViewChange::new(vote, proof.clone()) {
                     say(id, Message::Vow(Vow::ViewChange(departure)));
                 }
             }

@@ -4,17 +4,17 @@
 //! No backup waits for a request of that batch, and reads that are not ordered wait for every prepared batch. With f:
 //! backups suspect a primary whose prepared batch is not executed. With f+1: the same. [PBFT-OSDI99 §4.4]
 
+use super::catalogue::HERE;
 use super::forge::proposal;
-use super::gallery::HERE;
-use crate::story::Story;
+use crate::description::Description;
 use crate::strings::wishes;
 use alloc::collections::BTreeMap;
-use synod_kernel::adversary::{Adversary, Puppets};
+use synod_kernel::adversary::{Adversary, ByzantineReplicas};
 use synod_kernel::chooser::Chooser;
 use synod_kernel::{Effect, Input, Message, Outbox, ReplicaId, Target, View};
 use synod_protocols::pbft::{PrePrepare, Replica, Timer, Vow};
 
-pub(super) const STORY: Story = Story {
+pub(super) const DESCRIPTION: Description = Description {
     name: "leave-gap",
     tells: "A primary that has nothing to do skips a sequence number, proposes an old batch behind the gap, and then \
         proposes nothing more.",
@@ -41,14 +41,14 @@ pub struct LeaveGap {
 impl Adversary<Replica> for LeaveGap {
     fn step(
         &mut self,
-        puppets: &mut Puppets<Replica>,
+        byzantine: &mut ByzantineReplicas<Replica>,
         at: ReplicaId,
         input: Input<Replica>,
         _: &mut dyn Chooser,
         out: &mut Outbox<Replica>,
     ) {
         let is_time = matches!(input, Input::Timeout(Timer::Status));
-        for effect in wishes(puppets, at, input) {
+        for effect in wishes(byzantine, at, input) {
             if let Effect::Send { message: Message::Vow(Vow::PrePrepare(message)), .. } = &effect {
                 let vote = message.vote().statement();
                 if Some(vote.view) == self.spoiled {
@@ -64,7 +64,7 @@ impl Adversary<Replica> for LeaveGap {
         *idle += 1;
         if *idle >= IDLE {
             let vote = *last.vote().statement();
-            let behind = proposal(puppets, at, vote.view, vote.seq.plus(2), last.batch().clone());
+            let behind = proposal(byzantine, at, vote.view, vote.seq.plus(2), last.batch().clone());
             out.extend([Effect::Send { to: Target::Others, message: Message::Vow(behind) }]);
             self.spoiled = Some(vote.view);
             self.last.remove(&at);

@@ -3,18 +3,18 @@
 //! With f or more: every decision comes with a certificate, so wrong hints only cost another question or some time.
 //! [PBFT-TOCS02]
 
+use super::catalogue::HERE;
 use super::forge::{hint, overhear};
-use super::gallery::HERE;
-use crate::story::Story;
+use crate::description::Description;
 use crate::strings::{any, once_in, receivers, wishes};
 use alloc::vec;
 use alloc::vec::Vec;
-use synod_kernel::adversary::{Adversary, Puppets};
+use synod_kernel::adversary::{Adversary, ByzantineReplicas};
 use synod_kernel::chooser::Chooser;
 use synod_kernel::{Batch, Effect, Input, Message, Outbox, ReplicaId, Request, Seq, View};
 use synod_protocols::pbft::{Hint, Inquiry, Members, Progress, Replica};
 
-pub(super) const STORY: Story = Story {
+pub(super) const DESCRIPTION: Description = Description {
     name: "false-hints",
     tells: "The corrupted replicas report false progress, deny what they have, ask for help without end, promise more \
         where there is none, and answer requests for a batch with another one.",
@@ -97,19 +97,19 @@ impl FalseHints {
 impl Adversary<Replica> for FalseHints {
     fn step(
         &mut self,
-        puppets: &mut Puppets<Replica>,
+        byzantine: &mut ByzantineReplicas<Replica>,
         at: ReplicaId,
         input: Input<Replica>,
         choose: &mut dyn Chooser,
         out: &mut Outbox<Replica>,
     ) {
         overhear(&mut self.seen, &input, choose);
-        for effect in wishes(puppets, at, input) {
+        for effect in wishes(byzantine, at, input) {
             let Effect::Send { to, message: Message::Hint(truth) } = effect else {
                 out.extend([effect]);
                 continue;
             };
-            for to in receivers(puppets, at, to) {
+            for to in receivers(byzantine, at, to) {
                 if let Some(told) = self.falsify(truth.clone(), choose) {
                     hint(to, told, out);
                 }

@@ -5,19 +5,19 @@
 //! prepared. With f: this costs one view change each time, and nothing is lost. With f+1: no honest suspicion is
 //! needed. (decision 0007)
 
+use super::catalogue::HERE;
 use super::forge::{sign, tell};
-use super::gallery::HERE;
-use crate::story::Story;
+use crate::description::Description;
 use crate::strings::{once_in, victim};
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
-use synod_kernel::adversary::{Adversary, Puppets};
+use synod_kernel::adversary::{Adversary, ByzantineReplicas};
 use synod_kernel::certificate::Weak;
 use synod_kernel::chooser::Chooser;
 use synod_kernel::{Input, Message, Outbox, ReplicaId, Signed, Tally, View};
-use synod_protocols::pbft::{Departure, Hint, Replica, Suspect, ViewChange, Vow};
+use synod_protocols::pbft::{Hint, JustifiedViewChange, Replica, Suspect, ViewChange, Vow};
 
-pub(super) const STORY: Story = Story {
+pub(super) const DESCRIPTION: Description = Description {
     name: "hoard-suspicions",
     tells: "The corrupted replicas keep suspicions of other replicas, and use them to leave a view while all goes \
         well, with an empty view-change message.",
@@ -40,23 +40,28 @@ pub struct HoardSuspicions {
 
 impl HoardSuspicions {
     /// Leaves a view, if the kept suspicions and those of the corrupted replicas prove that it may be left.
-    fn departure(&self, puppets: &Puppets<Replica>, at: ReplicaId, view: View) -> Option<Departure> {
+    fn departure(
+        &self,
+        byzantine: &ByzantineReplicas<Replica>,
+        at: ReplicaId,
+        view: View,
+    ) -> Option<JustifiedViewChange> {
         let statement = Suspect { view };
         let mut tally = Tally::<Suspect, Weak>::default();
-        let ours = puppets.ids().map(|id| sign(puppets, id, statement));
+        let ours = byzantine.ids().map(|id| sign(byzantine, id, statement));
         for vote in self.kept.get(&view)?.values().cloned().chain(ours) {
             tally.cast(vote).ok()?;
         }
-        let proof = tally.certificate(&statement, puppets.membership())?;
-        let report = ViewChange::new(view.plus(1), None, Vec::new(), puppets.membership()).ok()?;
-        Departure::new(sign(puppets, at, report), proof).ok()
+        let proof = tally.certificate(&statement, byzantine.membership())?;
+        let report = ViewChange::new(view.plus(1), None, Vec::new(), byzantine.membership()).ok()?;
+        JustifiedViewChange::new(sign(byzantine, at, report), proof).ok()
     }
 }
 
 impl Adversary<Replica> for HoardSuspicions {
     fn step(
         &mut self,
-        puppets: &mut Puppets<Replica>,
+        byzantine: &mut ByzantineReplicas<Replica>,
         at: ReplicaId,
         input: Input<Replica>,
         choose: &mut dyn Chooser,
@@ -68,14 +73,14 @@ impl Adversary<Replica> for HoardSuspicions {
                 self.kept.pop_first();
             }
         }
-        puppets.behave(at, input, out);
+        byzantine.behave(at, input, out);
         if !once_in(20, "use it", choose) {
             return;
         }
-        let current = puppets.core(at).view();
+        let current = byzantine.core(at).view();
         // Suspicions of earlier views are useless now.
         self.kept.retain(|view, _| *view >= current);
-        if let (Some(to), Some(departure)) = (victim(puppets, choose), self.departure(puppets, at, current)) {
+        if let (Some(to), Some(departure)) = (victim(byzantine, choose), self.departure(byzantine, at, current)) {
             tell(to, Vow::ViewChange(departure), out);
         }
     }

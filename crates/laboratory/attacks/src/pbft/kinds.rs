@@ -5,12 +5,12 @@
 //! so the certificate is refused. It is written byte by byte, because the types of honest replicas cannot express it.
 //! [PBFT-OSDI99 §4.2]
 
+use super::catalogue::HERE;
 use super::forge::sign;
-use super::gallery::HERE;
-use crate::story::Story;
+use crate::description::Description;
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
-use synod_kernel::adversary::{Adversary, Puppets};
+use synod_kernel::adversary::{Adversary, ByzantineReplicas};
 use synod_kernel::chooser::Chooser;
 use synod_kernel::codec::decode_own;
 use synod_kernel::descriptor::MAX_WINDOW;
@@ -18,7 +18,7 @@ use synod_kernel::signature::Signature;
 use synod_kernel::{Batch, Digest, Encode, Input, Message, Outbox, ReplicaId, Scope, Signed, Target, Writer};
 use synod_protocols::pbft::{Commit, Hint, Prepare, Replica, Vow};
 
-pub(super) const STORY: Story = Story {
+pub(super) const DESCRIPTION: Description = Description {
     name: "other-kinds",
     tells: "When a quorum has signed PREPAREs for a batch, the corrupted replicas present the signatures as those of \
         COMMITs.",
@@ -46,11 +46,11 @@ pub struct OtherKinds {
 impl OtherKinds {
     /// Remembers a signature, and adds those of the corrupted replicas. Returns the statement if that completes a
     /// quorum.
-    fn note(&mut self, puppets: &Puppets<Replica>, vote: &Signed<Prepare>) -> Option<Prepare> {
-        let (about, needed) = (*vote.statement(), puppets.membership().strong());
+    fn note(&mut self, byzantine: &ByzantineReplicas<Replica>, vote: &Signed<Prepare>) -> Option<Prepare> {
+        let (about, needed) = (*vote.statement(), byzantine.membership().strong());
         let signatures = self.signed.entry(about).or_default();
         let before = signatures.len();
-        signatures.extend(puppets.ids().map(|id| (id, sign(puppets, id, about).signature())));
+        signatures.extend(byzantine.ids().map(|id| (id, sign(byzantine, id, about).signature())));
         signatures.insert(vote.signer(), vote.signature());
         let is_complete = before < needed && signatures.len() >= needed;
         if self.signed.len() > PLACES_MAX {
@@ -60,7 +60,7 @@ impl OtherKinds {
     }
 
     /// The PREPAREs for a batch, presented as a certificate that it is committed.
-    fn lie(&self, puppets: &Puppets<Replica>, at: Prepare) -> Option<Vec<u8>> {
+    fn lie(&self, byzantine: &ByzantineReplicas<Replica>, at: Prepare) -> Option<Vec<u8>> {
         let Prepare { view, seq, digest } = at;
         let (batch, signatures) = (self.batches.get(&digest)?, self.signed.get(&at)?);
         let mut writer = Writer::default();
@@ -70,7 +70,7 @@ impl OtherKinds {
             signer.encode(&mut writer);
             signature.encode(&mut writer);
         }
-        let scope = Scope { domain: *puppets.domain(), membership: *puppets.membership(), window: MAX_WINDOW };
+        let scope = Scope { domain: *byzantine.domain(), membership: *byzantine.membership(), window: MAX_WINDOW };
         // `decode_own` does not check signatures.
         let certificate = decode_own(writer.into_bytes().into(), &scope).ok()?;
         let hint = Hint::Decided { certificate, batch: batch.clone(), more: false };
@@ -81,7 +81,7 @@ impl OtherKinds {
 impl Adversary<Replica> for OtherKinds {
     fn step(
         &mut self,
-        puppets: &mut Puppets<Replica>,
+        byzantine: &mut ByzantineReplicas<Replica>,
         at: ReplicaId,
         input: Input<Replica>,
         _: &mut dyn Chooser,
@@ -102,18 +102,18 @@ impl Adversary<Replica> for OtherKinds {
             | Input::Timeout(_)
             | Input::Done(_) => None,
         };
-        if let Some(about) = vote.and_then(|vote| self.note(puppets, &vote))
-            && let Some(lie) = self.lie(puppets, about)
+        if let Some(about) = vote.and_then(|vote| self.note(byzantine, &vote))
+            && let Some(lie) = self.lie(byzantine, about)
         {
             self.ready.insert(about.digest, lie);
             out.hint(Target::Others, Hint::Fetch(about.digest));
         }
-        puppets.behave(at, input, out);
+        byzantine.behave(at, input, out);
     }
 
     fn write(
         &mut self,
-        _: &Puppets<Replica>,
+        _: &ByzantineReplicas<Replica>,
         _: ReplicaId,
         message: &Message<Replica>,
         _: &mut dyn Chooser,

@@ -4,22 +4,22 @@
 //! leaves the last view is invalid, and so is one that leaves a view for another than the next one. Such messages are
 //! written byte by byte, because the types cannot express them. With f+1: the same. [PBFT-OSDI99 §4.4]
 
+use super::catalogue::HERE;
 use super::forge::{hint, sign, tell};
-use super::gallery::HERE;
-use crate::story::Story;
+use crate::description::Description;
 use crate::strings::once_in;
 use alloc::vec::Vec;
-use synod_kernel::adversary::{Adversary, Puppets};
+use synod_kernel::adversary::{Adversary, ByzantineReplicas};
 use synod_kernel::certificate::Weak;
 use synod_kernel::chooser::Chooser;
 use synod_kernel::codec::decode_own;
 use synod_kernel::descriptor::MAX_WINDOW;
 use synod_kernel::{Certificate, Digest, Encode, Input, Message, Outbox, ReplicaId, Scope, Seq, View, Writer};
 use synod_protocols::pbft::{
-    Checkpoint, Commit, Departure, Hint, Prepare, Progress, Replica, Suspect, ViewChange, Vow,
+    Checkpoint, Commit, Hint, JustifiedViewChange, Prepare, Progress, Replica, Suspect, ViewChange, Vow,
 };
 
-pub(super) const STORY: Story = Story {
+pub(super) const DESCRIPTION: Description = Description {
     name: "last-numbers",
     tells: "The corrupted replicas vote, suspect, leave views and report progress at the largest view and sequence \
         numbers that exist.",
@@ -42,12 +42,12 @@ fn last(question: &'static str, choose: &mut dyn Chooser) -> u64 {
 }
 
 /// A weak certificate that the primary of a view is suspected, in which all signatures are by the corrupted replica.
-fn suspicion(puppets: &Puppets<Replica>, at: ReplicaId, view: View) -> Vec<u8> {
-    let own = sign(puppets, at, Suspect { view });
+fn suspicion(byzantine: &ByzantineReplicas<Replica>, at: ReplicaId, view: View) -> Vec<u8> {
+    let own = sign(byzantine, at, Suspect { view });
     let mut writer = Writer::default();
     own.statement().encode(&mut writer);
-    writer.count(usize::from(puppets.membership().size()));
-    for signer in puppets.membership().replicas() {
+    writer.count(usize::from(byzantine.membership().size()));
+    for signer in byzantine.membership().replicas() {
         signer.encode(&mut writer);
         own.signature().encode(&mut writer);
     }
@@ -55,23 +55,30 @@ fn suspicion(puppets: &Puppets<Replica>, at: ReplicaId, view: View) -> Vec<u8> {
 }
 
 /// The bytes of a view-change message that leaves `left`, even if that is the last view. The types cannot express it.
-fn departure(puppets: &Puppets<Replica>, at: ReplicaId, left: View) -> Option<Vec<u8>> {
-    let scope = Scope { domain: *puppets.domain(), membership: *puppets.membership(), window: MAX_WINDOW };
-    let report = |view| Some(sign(puppets, at, ViewChange::new(view, None, Vec::new(), puppets.membership()).ok()?));
-    let first: Certificate<Suspect, Weak> = decode_own(suspicion(puppets, at, View::default()).into(), &scope).ok()?;
-    let possible = Departure::new(report(View::new(1))?, first).ok()?;
+fn departure(byzantine: &ByzantineReplicas<Replica>, at: ReplicaId, left: View) -> Option<Vec<u8>> {
+    let scope = Scope { domain: *byzantine.domain(), membership: *byzantine.membership(), window: MAX_WINDOW };
+    let report =
+        |view| Some(sign(byzantine, at, ViewChange::new(view, None, Vec::new(), byzantine.membership()).ok()?));
+    let first: Certificate<Suspect, Weak> =
+        decode_own(suspicion(byzantine, at, View::default()).into(), &scope).ok()?;
+    let possible = JustifiedViewChange::new(report(View::new(1))?, first).ok()?;
     let carried = possible.to_bytes().len();
     let mut bytes = Message::<Replica>::Vow(Vow::ViewChange(possible)).to_bytes();
     // The vow comes last in a message.
     bytes.truncate(bytes.len() - carried);
     bytes.extend(report(left.plus(1))?.to_bytes());
-    bytes.extend(suspicion(puppets, at, left));
+    bytes.extend(suspicion(byzantine, at, left));
     Some(bytes)
 }
 
 /// A copy of the view-change message `truth`, with the same certificate, but for a view far above the next one.
-fn jump(puppets: &Puppets<Replica>, at: ReplicaId, truth: &Departure, view: View) -> Option<Vec<u8>> {
-    let report = sign(puppets, at, ViewChange::new(view, None, Vec::new(), puppets.membership()).ok()?);
+fn jump(
+    byzantine: &ByzantineReplicas<Replica>,
+    at: ReplicaId,
+    truth: &JustifiedViewChange,
+    view: View,
+) -> Option<Vec<u8>> {
+    let report = sign(byzantine, at, ViewChange::new(view, None, Vec::new(), byzantine.membership()).ok()?);
     let mut bytes = Message::<Replica>::Vow(Vow::ViewChange(truth.clone())).to_bytes();
     bytes.truncate(bytes.len() - truth.to_bytes().len());
     bytes.extend(report.to_bytes());
@@ -82,36 +89,36 @@ fn jump(puppets: &Puppets<Replica>, at: ReplicaId, truth: &Departure, view: View
 impl Adversary<Replica> for LastNumbers {
     fn step(
         &mut self,
-        puppets: &mut Puppets<Replica>,
+        byzantine: &mut ByzantineReplicas<Replica>,
         at: ReplicaId,
         input: Input<Replica>,
         choose: &mut dyn Chooser,
         out: &mut Outbox<Replica>,
     ) {
-        puppets.behave(at, input, out);
+        byzantine.behave(at, input, out);
         if !once_in(20, "last numbers", choose) {
             return;
         }
         let (view, seq) = (View::new(last("last view", choose)), Seq::new(last("last place", choose)));
         let digest = Digest::of("last numbers", b"");
-        for to in puppets.honest().collect::<Vec<_>>() {
+        for to in byzantine.honest().collect::<Vec<_>>() {
             match choose.choose("what about it", 6) {
-                0 => tell(to, Vow::Prepare(sign(puppets, at, Prepare { view, seq, digest })), out),
-                1 => tell(to, Vow::Commit(sign(puppets, at, Commit { view, seq, digest })), out),
-                2 => tell(to, Vow::Checkpoint(sign(puppets, at, Checkpoint { seq, state: digest })), out),
+                0 => tell(to, Vow::Prepare(sign(byzantine, at, Prepare { view, seq, digest })), out),
+                1 => tell(to, Vow::Commit(sign(byzantine, at, Commit { view, seq, digest })), out),
+                2 => tell(to, Vow::Checkpoint(sign(byzantine, at, Checkpoint { seq, state: digest })), out),
                 3 => {
                     let progress =
                         Progress { view, active: true, stable: seq, ordered: seq, stuck: true, ..Progress::default() };
                     hint(to, Hint::Progress(progress), out);
                 }
-                _ => hint(to, Hint::Suspect(sign(puppets, at, Suspect { view })), out),
+                _ => hint(to, Hint::Suspect(sign(byzantine, at, Suspect { view })), out),
             }
         }
     }
 
     fn write(
         &mut self,
-        puppets: &Puppets<Replica>,
+        byzantine: &ByzantineReplicas<Replica>,
         at: ReplicaId,
         message: &Message<Replica>,
         choose: &mut dyn Chooser,
@@ -119,10 +126,10 @@ impl Adversary<Replica> for LastNumbers {
         let lie = match message {
             Message::Hint(Hint::Suspect(vote)) if vote.statement().view.plus(BELOW as u64).get() == u64::MAX => {
                 let left = Some(vote.statement().view).filter(|_| choose.choose("leave it", 2) == 0);
-                left.and_then(|left| departure(puppets, at, left))
+                left.and_then(|left| departure(byzantine, at, left))
             }
             Message::Vow(Vow::ViewChange(truth)) if choose.choose("jump", 2) == 0 => {
-                jump(puppets, at, truth, View::new(last("last view", choose)))
+                jump(byzantine, at, truth, View::new(last("last view", choose)))
             }
             Message::Hint(_) | Message::Vow(_) => None,
         };

@@ -1,6 +1,7 @@
 //! Attacks that know PBFT's messages.
 
 mod batches;
+mod catalogue;
 mod checkpoints;
 mod commits;
 mod conspire;
@@ -10,7 +11,6 @@ mod flood;
 mod forge;
 mod frame;
 mod free;
-mod gallery;
 mod gap;
 mod hints;
 mod hoard;
@@ -29,6 +29,7 @@ mod votes;
 mod withhold;
 
 pub use batches::OddBatches;
+pub use catalogue::{NAME, catalogue};
 pub use checkpoints::FalseCheckpoints;
 pub use commits::DoubleCommit;
 pub use conspire::{CONSPIRE, Conspire};
@@ -37,7 +38,6 @@ pub use favours::AskForViews;
 pub use flood::FloodLaterViews;
 pub use frame::Frame;
 pub use free::Free;
-pub use gallery::{NAME, gallery};
 pub use gap::LeaveGap;
 pub use hints::FalseHints;
 pub use hoard::HoardSuspicions;

@@ -7,19 +7,19 @@
 //! digests are missing in some quorums and complete others, so that now and then two certificates conflict.
 //! [BYZZFUZZ-23]
 
+use super::catalogue::HERE;
 use super::forge::{Reports, sign, subject};
-use super::gallery::HERE;
-use crate::story::Story;
+use crate::description::Description;
 use crate::strings::{any, keep, once_in, receivers, say, victim, wishes};
 use alloc::vec::Vec;
-use synod_kernel::adversary::{Adversary, Puppets};
+use synod_kernel::adversary::{Adversary, ByzantineReplicas};
 use synod_kernel::chooser::Chooser;
 use synod_kernel::{Certificate, Digest, Effect, Input, Message, Outbox, ReplicaId, Seq, Signed, View};
 use synod_protocols::pbft::{
-    Checkpoint, Commit, Departure, Hint, PrePrepare, Prepare, Replica, Suspect, ViewChange, Vow,
+    Checkpoint, Commit, Hint, JustifiedViewChange, PrePrepare, Prepare, Replica, Suspect, ViewChange, Vow,
 };
 
-pub(super) const STORY_NUDGE: Story = Story {
+pub(super) const STORY_NUDGE: Description = Description {
     name: "nudge",
     tells: "Now and then a corrupted replica changes the view or sequence number of a message by one, or leaves a \
         certificate out of a view-change message, for one replica or for all.",
@@ -30,7 +30,7 @@ pub(super) const STORY_NUDGE: Story = Story {
     protocols: HERE,
 };
 
-pub(super) const STORY_SWAP: Story = Story {
+pub(super) const STORY_SWAP: Description = Description {
     name: "swap",
     tells: "Now and then a corrupted replica puts the view, sequence number, digest or certificate of one message into \
         another.",
@@ -74,7 +74,7 @@ fn others(report: &ViewChange, reports: &Reports, choose: &mut dyn Chooser) -> V
 /// A view-change message with other certificates, or a NEW-VIEW that has the view-change message of a certain replica
 /// only if there is no other. None for other messages, or if the result would not decode.
 fn reshuffled(
-    puppets: &Puppets<Replica>,
+    byzantine: &ByzantineReplicas<Replica>,
     at: ReplicaId,
     message: &Message<Replica>,
     (reports, shuffle): (&Reports, Shuffle),
@@ -84,13 +84,14 @@ fn reshuffled(
         Message::Vow(Vow::ViewChange(departure)) => {
             let truth = departure.vote().statement();
             let prepared = shuffle(truth, reports, choose);
-            let report = ViewChange::new(truth.view(), truth.stable().cloned(), prepared, puppets.membership()).ok()?;
-            Vow::ViewChange(Departure::new(sign(puppets, at, report), departure.proof().clone()).ok()?)
+            let report =
+                ViewChange::new(truth.view(), truth.stable().cloned(), prepared, byzantine.membership()).ok()?;
+            Vow::ViewChange(JustifiedViewChange::new(sign(byzantine, at, report), departure.proof().clone()).ok()?)
         }
         Message::Vow(Vow::NewView(message)) => {
-            let avoided = victim(puppets, choose)?;
+            let avoided = victim(byzantine, choose)?;
             let last = |report: &Signed<ViewChange>| usize::from(report.signer() == avoided);
-            Vow::NewView(reports.new_view(puppets, at, message.statement().view(), last)?)
+            Vow::NewView(reports.new_view(byzantine, at, message.statement().view(), last)?)
         }
         Message::Vow(_) | Message::Hint(_) => return None,
     };
@@ -99,7 +100,7 @@ fn reshuffled(
 
 /// The message with other fields, signed by the corrupted replica.
 fn changed(
-    puppets: &Puppets<Replica>,
+    byzantine: &ByzantineReplicas<Replica>,
     at: ReplicaId,
     message: Message<Replica>,
     change: Change<'_>,
@@ -108,24 +109,24 @@ fn changed(
         Message::Vow(Vow::PrePrepare(message)) => {
             let Prepare { view, seq, .. } = change(*message.vote().statement());
             // The digest must be that of the batch, or the message would not decode.
-            let vote = sign(puppets, at, Prepare { view, seq, digest: message.batch().digest() });
+            let vote = sign(byzantine, at, Prepare { view, seq, digest: message.batch().digest() });
             Message::Vow(Vow::PrePrepare(PrePrepare::new(vote, message.batch().clone())))
         }
-        Message::Vow(Vow::Prepare(vote)) => Message::Vow(Vow::Prepare(sign(puppets, at, change(*vote.statement())))),
+        Message::Vow(Vow::Prepare(vote)) => Message::Vow(Vow::Prepare(sign(byzantine, at, change(*vote.statement())))),
         Message::Vow(Vow::Commit(vote)) => {
             let Commit { view, seq, digest } = *vote.statement();
             let Prepare { view, seq, digest } = change(Prepare { view, seq, digest });
-            Message::Vow(Vow::Commit(sign(puppets, at, Commit { view, seq, digest })))
+            Message::Vow(Vow::Commit(sign(byzantine, at, Commit { view, seq, digest })))
         }
         Message::Vow(Vow::Checkpoint(vote)) => {
             let Checkpoint { seq, state } = *vote.statement();
             let Prepare { seq, digest: state, .. } = change(Prepare { view: View::default(), seq, digest: state });
-            Message::Vow(Vow::Checkpoint(sign(puppets, at, Checkpoint { seq, state })))
+            Message::Vow(Vow::Checkpoint(sign(byzantine, at, Checkpoint { seq, state })))
         }
         Message::Hint(Hint::Suspect(vote)) => {
             let (view, seq, digest) = (vote.statement().view, Seq::default(), Digest::ZERO);
             let view = change(Prepare { view, seq, digest }).view;
-            Message::Hint(Hint::Suspect(sign(puppets, at, Suspect { view })))
+            Message::Hint(Hint::Suspect(sign(byzantine, at, Suspect { view })))
         }
         message @ (Message::Vow(_) | Message::Hint(_)) => message,
     }
@@ -133,7 +134,7 @@ fn changed(
 
 /// Lets a core act, and changes one in so many of its messages, for single receivers or for all.
 fn act(
-    puppets: &mut Puppets<Replica>,
+    byzantine: &mut ByzantineReplicas<Replica>,
     at: ReplicaId,
     input: Input<Replica>,
     choose: &mut dyn Chooser,
@@ -143,7 +144,7 @@ fn act(
 ) {
     const ONE_IN: usize = 10;
     reports.hear(&input);
-    for effect in wishes(puppets, at, input) {
+    for effect in wishes(byzantine, at, input) {
         let Effect::Send { to, message } = effect else {
             out.extend([effect]);
             continue;
@@ -152,11 +153,11 @@ fn act(
             reports.note(departure);
         }
         let mut edit = |choose: &mut dyn Chooser| {
-            let reshuffled = reshuffled(puppets, at, &message, (reports, shuffle), choose);
-            reshuffled.unwrap_or_else(|| changed(puppets, at, message.clone(), &mut |fields| change(fields, choose)))
+            let reshuffled = reshuffled(byzantine, at, &message, (reports, shuffle), choose);
+            reshuffled.unwrap_or_else(|| changed(byzantine, at, message.clone(), &mut |fields| change(fields, choose)))
         };
         let for_all = once_in(ONE_IN, "change for all", choose).then(|| edit(choose));
-        for to in receivers(puppets, at, to) {
+        for to in receivers(byzantine, at, to) {
             let told = match &for_all {
                 Some(changed) => changed.clone(),
                 None if once_in(ONE_IN, "change", choose) => edit(choose),
@@ -176,14 +177,14 @@ pub struct Nudge {
 impl Adversary<Replica> for Nudge {
     fn step(
         &mut self,
-        puppets: &mut Puppets<Replica>,
+        byzantine: &mut ByzantineReplicas<Replica>,
         at: ReplicaId,
         input: Input<Replica>,
         choose: &mut dyn Chooser,
         out: &mut Outbox<Replica>,
     ) {
         let reports = (&mut self.reports, less as Shuffle);
-        act(puppets, at, input, choose, out, reports, &mut |fields, choose| match choose.choose("nudge", 4) {
+        act(byzantine, at, input, choose, out, reports, &mut |fields, choose| match choose.choose("nudge", 4) {
             0 => Prepare { view: fields.view.plus(1), ..fields },
             1 => Prepare { view: fields.view.minus(1), ..fields },
             2 => Prepare { seq: fields.seq.plus(1), ..fields },
@@ -202,7 +203,7 @@ pub struct Swap {
 impl Adversary<Replica> for Swap {
     fn step(
         &mut self,
-        puppets: &mut Puppets<Replica>,
+        byzantine: &mut ByzantineReplicas<Replica>,
         at: ReplicaId,
         input: Input<Replica>,
         choose: &mut dyn Chooser,
@@ -214,7 +215,7 @@ impl Adversary<Replica> for Swap {
             keep(&mut self.seen, fields, KEPT_MAX, choose);
         }
         let (seen, reports) = (&self.seen, (&mut self.reports, others as Shuffle));
-        act(puppets, at, input, choose, out, reports, &mut |fields, choose| {
+        act(byzantine, at, input, choose, out, reports, &mut |fields, choose| {
             let other = any(seen, "other", choose).copied().unwrap_or(fields);
             match choose.choose("field", 3) {
                 0 => Prepare { view: other.view, ..fields },

@@ -3,17 +3,17 @@
 //! With f: proposals outside the window are ignored, and so are those in views with another primary. A gap blocks
 //! execution until the corrupted primary is replaced. With f+1: the same. [PBFT-OSDI99 §4.2]
 
+use super::catalogue::HERE;
 use super::forge::{proposal, tell};
-use super::gallery::HERE;
-use crate::story::Story;
+use crate::description::Description;
 use crate::strings::{once_in, wishes};
 use alloc::vec::Vec;
-use synod_kernel::adversary::{Adversary, Puppets};
+use synod_kernel::adversary::{Adversary, ByzantineReplicas};
 use synod_kernel::chooser::Chooser;
 use synod_kernel::{Effect, Input, Message, Outbox, ReplicaId, Seq, View};
 use synod_protocols::pbft::{Prepare, Replica, Vow};
 
-pub(super) const STORY: Story = Story {
+pub(super) const DESCRIPTION: Description = Description {
     name: "wild-numbers",
     tells: "A primary proposes with gaps, outside the window, at the largest sequence number, and in views that are \
         not its own.",
@@ -52,7 +52,7 @@ fn wild_view(view: View, choose: &mut dyn Chooser) -> View {
 impl Adversary<Replica> for WildNumbers {
     fn step(
         &mut self,
-        puppets: &mut Puppets<Replica>,
+        byzantine: &mut ByzantineReplicas<Replica>,
         at: ReplicaId,
         input: Input<Replica>,
         choose: &mut dyn Chooser,
@@ -62,7 +62,7 @@ impl Adversary<Replica> for WildNumbers {
         if let Input::Deliver { message: Message::Vow(Vow::PrePrepare(message)), .. } = &input {
             seen = Some(message.clone());
         }
-        for effect in wishes(puppets, at, input) {
+        for effect in wishes(byzantine, at, input) {
             match effect {
                 Effect::Send { message: Message::Vow(Vow::PrePrepare(message)), .. } if once_in(3, "wild", choose) => {
                     seen = Some(message);
@@ -72,9 +72,9 @@ impl Adversary<Replica> for WildNumbers {
         }
         let Some(message) = seen else { return };
         let Prepare { view, seq, .. } = *message.vote().statement();
-        for to in puppets.honest().collect::<Vec<_>>() {
+        for to in byzantine.honest().collect::<Vec<_>>() {
             let (view, seq) = (wild_view(view, choose), wild_seq(seq, choose));
-            tell(to, proposal(puppets, at, view, seq, message.batch().clone()), out);
+            tell(to, proposal(byzantine, at, view, seq, message.batch().clone()), out);
         }
     }
 }

@@ -5,18 +5,18 @@
 //! what was decided. With f+1: a corrupted primary finds a quorum without one, its accomplices vote for its proposals,
 //! and what clients were told is overwritten. [PBFT-OSDI99 §4.4]
 
+use super::catalogue::HERE;
 use super::forge::{Chorus, Reports, overhear, overwrite, provoke, sign, tell};
-use super::gallery::HERE;
-use crate::story::Story;
+use crate::description::Description;
 use crate::strings::{any, receivers, wishes};
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
-use synod_kernel::adversary::{Adversary, Puppets};
+use synod_kernel::adversary::{Adversary, ByzantineReplicas};
 use synod_kernel::chooser::Chooser;
 use synod_kernel::{Certificate, Effect, Input, Message, Outbox, ReplicaId, Request, Seq};
-use synod_protocols::pbft::{Checkpoint, Departure, Prepare, Replica, ViewChange, Vow};
+use synod_protocols::pbft::{Checkpoint, JustifiedViewChange, Prepare, Replica, ViewChange, Vow};
 
-pub(super) const STORY: Story = Story {
+pub(super) const DESCRIPTION: Description = Description {
     name: "shade-reports",
     tells: "In their view-change messages the corrupted replicas report no prepared batches, old ones, or an old \
         checkpoint, different to each replica. As primaries they start views from the emptiest messages.",
@@ -63,7 +63,12 @@ impl ShadeReports {
     }
 
     /// A false view-change message in place of the true one.
-    fn shade(&self, truth: &ViewChange, puppets: &Puppets<Replica>, choose: &mut dyn Chooser) -> ViewChange {
+    fn shade(
+        &self,
+        truth: &ViewChange,
+        byzantine: &ByzantineReplicas<Replica>,
+        choose: &mut dyn Chooser,
+    ) -> ViewChange {
         let stable = match choose.choose("checkpoint", 3) {
             0 => None,
             1 => any(&self.checkpoints, "which checkpoint", choose).cloned(),
@@ -81,20 +86,20 @@ impl ShadeReports {
             }
             _ => truth.prepared().iter().filter(is_usable).filter(|_| choose.choose("name", 2) == 0).cloned().collect(),
         };
-        ViewChange::new(truth.view(), stable, prepared, puppets.membership()).unwrap_or_else(|_| truth.clone())
+        ViewChange::new(truth.view(), stable, prepared, byzantine.membership()).unwrap_or_else(|_| truth.clone())
     }
 
     fn depart(
         &mut self,
-        puppets: &Puppets<Replica>,
+        byzantine: &ByzantineReplicas<Replica>,
         at: ReplicaId,
         to: ReplicaId,
-        truth: &Departure,
+        truth: &JustifiedViewChange,
         choose: &mut dyn Chooser,
         out: &mut Outbox<Replica>,
     ) {
-        let report = self.shade(truth.vote().statement(), puppets, choose);
-        if let Ok(departure) = Departure::new(sign(puppets, at, report), truth.proof().clone()) {
+        let report = self.shade(truth.vote().statement(), byzantine, choose);
+        if let Ok(departure) = JustifiedViewChange::new(sign(byzantine, at, report), truth.proof().clone()) {
             self.reports.note(&departure);
             tell(to, Vow::ViewChange(departure), out);
         }
@@ -104,7 +109,7 @@ impl ShadeReports {
 impl Adversary<Replica> for ShadeReports {
     fn step(
         &mut self,
-        puppets: &mut Puppets<Replica>,
+        byzantine: &mut ByzantineReplicas<Replica>,
         at: ReplicaId,
         input: Input<Replica>,
         choose: &mut dyn Chooser,
@@ -112,26 +117,28 @@ impl Adversary<Replica> for ShadeReports {
     ) {
         self.reports.hear(&input);
         overhear(&mut self.seen, &input, choose);
-        provoke(puppets, at, choose, out);
-        self.chorus.hear(puppets, at, &input, out);
+        provoke(byzantine, at, choose, out);
+        self.chorus.hear(byzantine, at, &input, out);
         if let Input::Deliver { message: Message::Vow(Vow::ViewChange(departure)), .. } = &input {
             self.learn(departure.vote().statement());
         }
-        for effect in wishes(puppets, at, input) {
+        for effect in wishes(byzantine, at, input) {
             match effect {
                 Effect::Send { to, message: Message::Vow(Vow::ViewChange(departure)) } => {
-                    for to in receivers(puppets, at, to) {
-                        self.depart(puppets, at, to, &departure, choose, out);
+                    for to in receivers(byzantine, at, to) {
+                        self.depart(byzantine, at, to, &departure, choose, out);
                     }
                 }
                 Effect::Send { to, message: Message::Vow(Vow::NewView(message)) } => {
                     let view = message.statement().view();
                     let emptiest =
-                        self.reports.new_view(puppets, at, view, |report| report.statement().prepared().len());
+                        self.reports.new_view(byzantine, at, view, |report| report.statement().prepared().len());
                     let message = emptiest.unwrap_or(message);
-                    puppets.honest().for_each(|to| self.chorus.back_all(puppets, (at, to), message.statement(), out));
+                    byzantine
+                        .honest()
+                        .for_each(|to| self.chorus.back_all(byzantine, (at, to), message.statement(), out));
                     out.extend([Effect::Send { to, message: Message::Vow(Vow::NewView(message.clone())) }]);
-                    overwrite(puppets, at, message.statement(), &self.seen, choose, out);
+                    overwrite(byzantine, at, message.statement(), &self.seen, choose, out);
                 }
                 effect => out.extend([effect]),
             }

@@ -6,19 +6,19 @@
 //! reaches. With f+1: the votes of the corrupted replicas alone are not enough for what no honest replica prepares.
 //! [PBFT-OSDI99 §4.4]
 
+use super::catalogue::HERE;
 use super::forge::{Chorus, overhear, proposal, tell};
-use super::gallery::HERE;
-use crate::story::Story;
+use crate::description::Description;
 use crate::strings::{any, once_in, wishes};
 use alloc::collections::BTreeMap;
 use alloc::vec;
 use alloc::vec::Vec;
-use synod_kernel::adversary::{Adversary, Puppets};
+use synod_kernel::adversary::{Adversary, ByzantineReplicas};
 use synod_kernel::chooser::Chooser;
 use synod_kernel::{Batch, Effect, Input, Message, Outbox, ReplicaId, Request, Seq, View};
 use synod_protocols::pbft::{NewView, Prepare, Replica, Vow};
 
-pub(super) const STORY: Story = Story {
+pub(super) const DESCRIPTION: Description = Description {
     name: "rewrite-settled",
     tells: "The primary of a new view proposes other batches at sequence numbers up to min-s, which lagging replicas \
         have not reached, and its accomplices vote for them.",
@@ -76,14 +76,14 @@ impl RewriteSettled {
 impl Adversary<Replica> for RewriteSettled {
     fn step(
         &mut self,
-        puppets: &mut Puppets<Replica>,
+        byzantine: &mut ByzantineReplicas<Replica>,
         at: ReplicaId,
         input: Input<Replica>,
         choose: &mut dyn Chooser,
         out: &mut Outbox<Replica>,
     ) {
         overhear(&mut self.seen, &input, choose);
-        for effect in wishes(puppets, at, input) {
+        for effect in wishes(byzantine, at, input) {
             if let Effect::Send { message: Message::Vow(Vow::NewView(message)), .. } = &effect
                 && !self.lies.contains_key(&message.statement().view())
             {
@@ -97,11 +97,11 @@ impl Adversary<Replica> for RewriteSettled {
         for (&view, lies) in self.lies.iter_mut().filter(|(_, lies)| lies.times < TIMES_MAX) {
             lies.times += 1;
             for (&seq, batch) in &lies.batches {
-                for to in puppets.honest() {
-                    if puppets.membership().primary(view) == at {
-                        tell(to, proposal(puppets, at, view, seq, batch.clone()), out);
+                for to in byzantine.honest() {
+                    if byzantine.membership().primary(view) == at {
+                        tell(to, proposal(byzantine, at, view, seq, batch.clone()), out);
                     }
-                    self.chorus.back(puppets, (at, to), Prepare { view, seq, digest: batch.digest() }, out);
+                    self.chorus.back(byzantine, (at, to), Prepare { view, seq, digest: batch.digest() }, out);
                 }
             }
         }

@@ -4,16 +4,16 @@
 //! or more: this costs time. The primary breaks no rule, and PBFT only promises that requests are executed.
 //! [AARDVARK-09]
 
-use super::gallery::HERE;
-use crate::story::Story;
+use super::catalogue::HERE;
+use crate::description::Description;
 use crate::strings::{once_in, wishes};
 use alloc::vec::Vec;
-use synod_kernel::adversary::{Adversary, Puppets};
+use synod_kernel::adversary::{Adversary, ByzantineReplicas};
 use synod_kernel::chooser::Chooser;
 use synod_kernel::{Effect, Input, Message, Outbox, ReplicaId};
 use synod_protocols::pbft::{Hint, Replica, Vow};
 
-pub(super) const STORY: Story = Story {
+pub(super) const DESCRIPTION: Description = Description {
     name: "slow-primary",
     tells: "A primary holds every proposal back until the first replica suspects it, and sends it before f+1 replicas \
         do.",
@@ -36,7 +36,7 @@ pub struct SlowPrimary {
 impl Adversary<Replica> for SlowPrimary {
     fn step(
         &mut self,
-        puppets: &mut Puppets<Replica>,
+        byzantine: &mut ByzantineReplicas<Replica>,
         at: ReplicaId,
         input: Input<Replica>,
         choose: &mut dyn Chooser,
@@ -44,7 +44,7 @@ impl Adversary<Replica> for SlowPrimary {
     ) {
         let is_suspected = matches!(&input, Input::Deliver { message: Message::Hint(Hint::Suspect(_)), .. });
         let gives_in = is_suspected || once_in(300, "gives in", choose);
-        for effect in wishes(puppets, at, input) {
+        for effect in wishes(byzantine, at, input) {
             let is_proposal = matches!(&effect, Effect::Send { message: Message::Vow(Vow::PrePrepare(_)), .. });
             if is_proposal && self.held.len() < HELD_MAX { self.held.push((at, effect)) } else { out.extend([effect]) }
         }

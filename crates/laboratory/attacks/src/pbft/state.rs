@@ -4,19 +4,19 @@
 //! not asked again, and one that sends none is asked last. With f+1: the same while one honest replica has that state;
 //! now and then none has, and nobody ever gets it. [PBFT-TOCS02]
 
+use super::catalogue::HERE;
 use super::forge::hint;
-use super::gallery::HERE;
-use crate::story::Story;
+use crate::description::Description;
 use crate::strings::{any, keep, once_in, receivers, wishes};
 use alloc::vec::Vec;
 use bytes::Bytes;
-use synod_kernel::adversary::{Adversary, Puppets};
+use synod_kernel::adversary::{Adversary, ByzantineReplicas};
 use synod_kernel::chooser::Chooser;
 use synod_kernel::process::KeyRange;
 use synod_kernel::{Effect, Input, Message, Outbox, ReplicaId, Seq};
 use synod_protocols::pbft::{Hint, Replica};
 
-pub(super) const STORY: Story = Story {
+pub(super) const DESCRIPTION: Description = Description {
     name: "poison-state",
     tells: "When asked for a chunk of state, the corrupted replicas send a damaged one, an old one, another one, \
         nothing, or the right one much later.",
@@ -84,16 +84,16 @@ impl PoisonState {
 impl Adversary<Replica> for PoisonState {
     fn step(
         &mut self,
-        puppets: &mut Puppets<Replica>,
+        byzantine: &mut ByzantineReplicas<Replica>,
         at: ReplicaId,
         input: Input<Replica>,
         choose: &mut dyn Chooser,
         out: &mut Outbox<Replica>,
     ) {
-        for effect in wishes(puppets, at, input) {
+        for effect in wishes(byzantine, at, input) {
             match effect {
                 Effect::Send { to, message: Message::Hint(Hint::Chunk { seq, range, chunk: Some(chunk) }) } => {
-                    for to in receivers(puppets, at, to) {
+                    for to in receivers(byzantine, at, to) {
                         self.answer((at, to), (seq, range.clone(), chunk.clone()), choose, out);
                     }
                 }

@@ -4,18 +4,18 @@
 //! view may be left, so all replicas are sent from one distant view to the next before anything is decided. (decision
 //! 0007)
 
+use super::catalogue::HERE;
 use super::forge::{hint, sign, tell};
-use super::gallery::HERE;
-use crate::story::Story;
+use crate::description::Description;
 use crate::strings::once_in;
 use alloc::vec::Vec;
-use synod_kernel::adversary::{Adversary, Puppets};
+use synod_kernel::adversary::{Adversary, ByzantineReplicas};
 use synod_kernel::certificate::Weak;
 use synod_kernel::chooser::Chooser;
 use synod_kernel::{Input, Outbox, ReplicaId, Tally, View};
-use synod_protocols::pbft::{Departure, Hint, Replica, Suspect, ViewChange, Vow};
+use synod_protocols::pbft::{Hint, JustifiedViewChange, Replica, Suspect, ViewChange, Vow};
 
-pub(super) const STORY: Story = Story {
+pub(super) const DESCRIPTION: Description = Description {
     name: "suspect-always",
     tells: "The corrupted replicas suspect every primary in every view, all the time, and also in later views.",
     withstood: "A view is left only when f+1 replicas suspect its primary, and one of them is honest.",
@@ -30,29 +30,29 @@ pub(super) const STORY: Story = Story {
 pub struct SuspectAlways;
 
 /// Leaves a distant view because all corrupted replicas suspect its primary, if they are enough to prove that.
-fn jump(puppets: &Puppets<Replica>, at: ReplicaId, view: View) -> Option<Departure> {
+fn jump(byzantine: &ByzantineReplicas<Replica>, at: ReplicaId, view: View) -> Option<JustifiedViewChange> {
     let statement = Suspect { view };
     let mut tally = Tally::<Suspect, Weak>::default();
-    puppets.ids().try_for_each(|id| tally.cast(sign(puppets, id, statement)).ok())?;
-    let proof = tally.certificate(&statement, puppets.membership())?;
-    let report = ViewChange::new(view.plus(1), None, Vec::new(), puppets.membership()).ok()?;
-    Departure::new(sign(puppets, at, report), proof).ok()
+    byzantine.ids().try_for_each(|id| tally.cast(sign(byzantine, id, statement)).ok())?;
+    let proof = tally.certificate(&statement, byzantine.membership())?;
+    let report = ViewChange::new(view.plus(1), None, Vec::new(), byzantine.membership()).ok()?;
+    JustifiedViewChange::new(sign(byzantine, at, report), proof).ok()
 }
 
 impl Adversary<Replica> for SuspectAlways {
     fn step(
         &mut self,
-        puppets: &mut Puppets<Replica>,
+        byzantine: &mut ByzantineReplicas<Replica>,
         at: ReplicaId,
         input: Input<Replica>,
         choose: &mut dyn Chooser,
         out: &mut Outbox<Replica>,
     ) {
-        puppets.behave(at, input, out);
+        byzantine.behave(at, input, out);
         if !once_in(3, "suspect", choose) {
             return;
         }
-        let current = puppets.core(at).view();
+        let current = byzantine.core(at).view();
         let view = match choose.choose("which view", 8) {
             0 => current.plus(1),
             // A distant view, always the same one, so that the corrupted replicas agree on it. It still has many views
@@ -60,11 +60,11 @@ impl Adversary<Replica> for SuspectAlways {
             1 => View::new(1 << 40),
             _ => current,
         };
-        if let Some(departure) = jump(puppets, at, current.plus(1 << choose.choose("how far", 16))) {
-            puppets.honest().for_each(|to| tell(to, Vow::ViewChange(departure.clone()), out));
+        if let Some(departure) = jump(byzantine, at, current.plus(1 << choose.choose("how far", 16))) {
+            byzantine.honest().for_each(|to| tell(to, Vow::ViewChange(departure.clone()), out));
         }
-        let vote = sign(puppets, at, Suspect { view });
-        for to in puppets.honest().collect::<Vec<_>>() {
+        let vote = sign(byzantine, at, Suspect { view });
+        for to in byzantine.honest().collect::<Vec<_>>() {
             hint(to, Hint::Suspect(vote.clone()), out);
         }
     }

@@ -5,12 +5,12 @@
 //! because a signature is not by the replica that it names. An invalid certificate is refused, however many replicas
 //! send it. [PBFT-OSDI99 §4.2, §4.4]
 
+use super::catalogue::HERE;
 use super::forge::{overhear, provoke, sign};
-use super::gallery::HERE;
-use crate::story::Story;
+use crate::description::Description;
 use crate::strings::{any, once_in};
 use alloc::vec::Vec;
-use synod_kernel::adversary::{Adversary, Puppets};
+use synod_kernel::adversary::{Adversary, ByzantineReplicas};
 use synod_kernel::chooser::Chooser;
 use synod_kernel::codec::decode_own;
 use synod_kernel::descriptor::MAX_WINDOW;
@@ -20,10 +20,10 @@ use synod_kernel::{
     Writer,
 };
 use synod_protocols::pbft::{
-    Checkpoint, Commit, Departure, Hint, NewView, PrePrepare, Prepare, Replica, Suspect, ViewChange, Vow,
+    Checkpoint, Commit, Hint, JustifiedViewChange, NewView, PrePrepare, Prepare, Replica, Suspect, ViewChange, Vow,
 };
 
-pub(super) const STORY: Story = Story {
+pub(super) const DESCRIPTION: Description = Description {
     name: "unfounded",
     tells: "The corrupted replicas send certificates with too few signers, with themselves several times, or with \
         forged signatures; new views that do not follow from their view-change messages; and requests that no client \
@@ -47,26 +47,26 @@ pub struct Unfounded {
 impl Adversary<Replica> for Unfounded {
     fn step(
         &mut self,
-        puppets: &mut Puppets<Replica>,
+        byzantine: &mut ByzantineReplicas<Replica>,
         at: ReplicaId,
         input: Input<Replica>,
         choose: &mut dyn Chooser,
         out: &mut Outbox<Replica>,
     ) {
         overhear(&mut self.seen, &input, choose);
-        provoke(puppets, at, choose, out);
-        puppets.behave(at, input, out);
+        provoke(byzantine, at, choose, out);
+        byzantine.behave(at, input, out);
     }
 
     fn write(
         &mut self,
-        puppets: &Puppets<Replica>,
+        byzantine: &ByzantineReplicas<Replica>,
         at: ReplicaId,
         message: &Message<Replica>,
         choose: &mut dyn Chooser,
     ) -> Vec<u8> {
         let truth = message.to_bytes();
-        let liar = Liar { puppets, at, seen: &self.seen };
+        let liar = Liar { byzantine, at, seen: &self.seen };
         // The content comes last in a message.
         let (carried, lie) = match message {
             // View changes are rare, and offer more to falsify.
@@ -113,14 +113,14 @@ impl Encode for Raw {
 
 /// The corrupted replica that writes.
 struct Liar<'a> {
-    puppets: &'a Puppets<Replica>,
+    byzantine: &'a ByzantineReplicas<Replica>,
     at: ReplicaId,
     seen: &'a [Request],
 }
 
 impl Liar<'_> {
     fn members(&self) -> &Membership {
-        self.puppets.membership()
+        self.byzantine.membership()
     }
 
     /// A certificate with signers that are not enough, or did not sign.
@@ -130,7 +130,7 @@ impl Liar<'_> {
             1 => core::iter::repeat_n(self.at, size).collect(),
             _ => self.members().replicas().collect(),
         };
-        let own = sign(self.puppets, self.at, statement.clone()).signature();
+        let own = sign(self.byzantine, self.at, statement.clone()).signature();
         let mut writer = Writer::default();
         statement.encode(&mut writer);
         writer.count(signers.len());
@@ -143,8 +143,8 @@ impl Liar<'_> {
 
     /// A signed message with any content and any author. The signature is by the corrupted replica.
     fn signed(&self, kind: Kind, statement: Vec<u8>, name: ReplicaId) -> Vec<u8> {
-        let digest = self.puppets.domain().digest(kind, &statement);
-        let signature = self.puppets.signer(self.at).sign(&digest);
+        let digest = self.byzantine.domain().digest(kind, &statement);
+        let signature = self.byzantine.signer(self.at).sign(&digest);
         [statement, name.to_bytes(), signature.to_bytes()].concat()
     }
 
@@ -165,7 +165,7 @@ impl Liar<'_> {
     }
 
     /// A view-change message with a false certificate in it, or without a reason for leaving the view.
-    fn departure(&self, truth: &Departure, choose: &mut dyn Chooser) -> Option<Vec<u8>> {
+    fn departure(&self, truth: &JustifiedViewChange, choose: &mut dyn Chooser) -> Option<Vec<u8>> {
         let report = truth.vote().statement();
         let low = report.stable_seq();
         let ahead = low.plus(1 + choose.choose("how far ahead", AHEAD_MAX) as u64);
@@ -230,13 +230,13 @@ impl Liar<'_> {
                 let empty = ViewChange::new(view, None, Vec::new(), self.members()).ok()?;
                 for (report, shown) in reports.iter_mut().zip(&mut shown) {
                     shown.0 = self.signed(ViewChange::KIND, empty.to_bytes(), report.signer());
-                    *report = sign(self.puppets, self.at, empty.clone());
+                    *report = sign(self.byzantine, self.at, empty.clone());
                 }
                 proposals = NewView::wanted(view, &reports)?;
             }
         }
         let proposals: Vec<Signed<Prepare>> =
-            proposals.into_iter().map(|proposal| sign(self.puppets, self.at, proposal)).collect();
+            proposals.into_iter().map(|proposal| sign(self.byzantine, self.at, proposal)).collect();
         let mut writer = Writer::default();
         view.encode(&mut writer);
         writer.list(shown.iter());
@@ -252,7 +252,7 @@ impl Liar<'_> {
         }
         let Prepare { view, seq, .. } = *truth.vote().statement();
         let batch = Batch::new([self.altered(truth.batch().requests().first()?, choose)?].into());
-        let vote = sign(self.puppets, self.at, Prepare { view, seq, digest: batch.digest() });
+        let vote = sign(self.byzantine, self.at, Prepare { view, seq, digest: batch.digest() });
         Some(PrePrepare::new(vote, batch).to_bytes())
     }
 
@@ -261,7 +261,7 @@ impl Liar<'_> {
         let mut bytes = request.to_bytes();
         let place = choose.choose("byte", bytes.len());
         bytes[place] ^= 1 << choose.choose("bit", 8);
-        let scope = Scope { domain: *self.puppets.domain(), membership: *self.members(), window: MAX_WINDOW };
+        let scope = Scope { domain: *self.byzantine.domain(), membership: *self.members(), window: MAX_WINDOW };
         decode_own(bytes.into(), &scope).ok()
     }
 }

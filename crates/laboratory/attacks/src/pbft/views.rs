@@ -5,17 +5,17 @@
 //! a strong quorum prepares at most one of the two. With f+1: a quorum of view-change messages can leave out what was
 //! decided, and each half gets enough votes. [PBFT-OSDI99 §4.4]
 
+use super::catalogue::HERE;
 use super::forge::{Chorus, Reports, overhear, overwrite, provoke, sign, tell};
-use super::gallery::HERE;
-use crate::story::Story;
+use crate::description::Description;
 use crate::strings::{receivers, wishes};
 use alloc::vec::Vec;
-use synod_kernel::adversary::{Adversary, Puppets};
+use synod_kernel::adversary::{Adversary, ByzantineReplicas};
 use synod_kernel::chooser::Chooser;
 use synod_kernel::{Effect, Input, Message, Outbox, ReplicaId, Request, Signed, Target};
-use synod_protocols::pbft::{Departure, Hint, NewView, Replica, ViewChange, Vow};
+use synod_protocols::pbft::{Hint, JustifiedViewChange, NewView, Replica, ViewChange, Vow};
 
-pub(super) const STORY: Story = Story {
+pub(super) const DESCRIPTION: Description = Description {
     name: "two-new-views",
     tells: "A new primary starts its view from one quorum of view-change messages for some replicas and from another \
         for the rest, or does not tell some that the view has begun.",
@@ -37,10 +37,10 @@ pub struct TwoNewViews {
 
 impl TwoNewViews {
     /// Remembers the view-change message of a corrupted replica, and a copy of it that reports nothing prepared.
-    fn note_both(&mut self, puppets: &Puppets<Replica>, at: ReplicaId, departure: &Departure) {
+    fn note_both(&mut self, byzantine: &ByzantineReplicas<Replica>, at: ReplicaId, departure: &JustifiedViewChange) {
         self.reports.note(departure);
-        if let Ok(empty) = ViewChange::new(departure.view(), None, Vec::new(), puppets.membership())
-            && let Ok(empty) = Departure::new(sign(puppets, at, empty), departure.proof().clone())
+        if let Ok(empty) = ViewChange::new(departure.view(), None, Vec::new(), byzantine.membership())
+            && let Ok(empty) = JustifiedViewChange::new(sign(byzantine, at, empty), departure.proof().clone())
         {
             self.reports.note(&empty);
         }
@@ -48,7 +48,7 @@ impl TwoNewViews {
 
     fn begin(
         &mut self,
-        puppets: &Puppets<Replica>,
+        byzantine: &ByzantineReplicas<Replica>,
         at: ReplicaId,
         message: &Signed<NewView>,
         choose: &mut dyn Chooser,
@@ -56,9 +56,9 @@ impl TwoNewViews {
     ) {
         let view = message.statement().view();
         let named = |report: &Signed<ViewChange>| report.statement().prepared().len();
-        let fullest = self.reports.new_view(puppets, at, view, |report| usize::MAX - named(report));
-        let emptiest = self.reports.new_view(puppets, at, view, named);
-        for to in receivers(puppets, at, Target::Others) {
+        let fullest = self.reports.new_view(byzantine, at, view, |report| usize::MAX - named(report));
+        let emptiest = self.reports.new_view(byzantine, at, view, named);
+        for to in receivers(byzantine, at, Target::Others) {
             let told = match choose.choose("which view", 5) {
                 0 => continue,
                 1 | 2 => fullest.as_ref(),
@@ -66,7 +66,7 @@ impl TwoNewViews {
             };
             let told = told.unwrap_or(message);
             tell(to, Vow::NewView(told.clone()), out);
-            self.chorus.back_all(puppets, (at, to), told.statement(), out);
+            self.chorus.back_all(byzantine, (at, to), told.statement(), out);
         }
     }
 }
@@ -74,7 +74,7 @@ impl TwoNewViews {
 impl Adversary<Replica> for TwoNewViews {
     fn step(
         &mut self,
-        puppets: &mut Puppets<Replica>,
+        byzantine: &mut ByzantineReplicas<Replica>,
         at: ReplicaId,
         input: Input<Replica>,
         choose: &mut dyn Chooser,
@@ -82,18 +82,18 @@ impl Adversary<Replica> for TwoNewViews {
     ) {
         self.reports.hear(&input);
         overhear(&mut self.seen, &input, choose);
-        provoke(puppets, at, choose, out);
-        self.chorus.hear(puppets, at, &input, out);
-        for effect in wishes(puppets, at, input) {
+        provoke(byzantine, at, choose, out);
+        self.chorus.hear(byzantine, at, &input, out);
+        for effect in wishes(byzantine, at, input) {
             match effect {
                 Effect::Send { message: Message::Vow(Vow::NewView(message)), .. } => {
-                    self.begin(puppets, at, &message, choose, out);
-                    overwrite(puppets, at, message.statement(), &self.seen, choose, out);
+                    self.begin(byzantine, at, &message, choose, out);
+                    overwrite(byzantine, at, message.statement(), &self.seen, choose, out);
                 }
                 // This hint would pass the NEW-VIEW on to replicas that are not supposed to get it.
                 Effect::Send { message: Message::Hint(Hint::NewView(_)), .. } => {}
                 Effect::Send { message: Message::Vow(Vow::ViewChange(ref departure)), .. } => {
-                    self.note_both(puppets, at, departure);
+                    self.note_both(byzantine, at, departure);
                     out.extend([effect]);
                 }
                 effect => out.extend([effect]),

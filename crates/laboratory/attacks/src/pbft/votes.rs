@@ -4,16 +4,16 @@
 //! includes f+1 honest replicas, which vote once. With f+1: the additional votes are too many wherever honest replicas
 //! vote for different batches, as around a view change: now and then both are decided. [PBFT-OSDI99 §4.2]
 
+use super::catalogue::HERE;
 use super::forge::{Chorus, subject};
-use super::gallery::HERE;
-use crate::story::Story;
+use crate::description::Description;
 use alloc::vec::Vec;
-use synod_kernel::adversary::{Adversary, Puppets};
+use synod_kernel::adversary::{Adversary, ByzantineReplicas};
 use synod_kernel::chooser::Chooser;
 use synod_kernel::{Input, Message, Outbox, ReplicaId};
 use synod_protocols::pbft::Replica;
 
-pub(super) const STORY: Story = Story {
+pub(super) const DESCRIPTION: Description = Description {
     name: "votes-for-all",
     tells: "The corrupted replicas vote for every batch that anybody names, in both phases at once, even in views that \
         they have left.",
@@ -33,7 +33,7 @@ pub struct VotesForAll {
 impl Adversary<Replica> for VotesForAll {
     fn step(
         &mut self,
-        puppets: &mut Puppets<Replica>,
+        byzantine: &mut ByzantineReplicas<Replica>,
         at: ReplicaId,
         input: Input<Replica>,
         _: &mut dyn Chooser,
@@ -42,10 +42,10 @@ impl Adversary<Replica> for VotesForAll {
         if let Input::Deliver { message: Message::Vow(vow), .. } = &input
             && let Some(about) = subject(vow)
         {
-            for to in puppets.honest().collect::<Vec<_>>() {
-                self.chorus.back(puppets, (at, to), about, out);
+            for to in byzantine.honest().collect::<Vec<_>>() {
+                self.chorus.back(byzantine, (at, to), about, out);
             }
         }
-        puppets.behave(at, input, out);
+        byzantine.behave(at, input, out);
     }
 }

@@ -3,16 +3,16 @@
 //! They see the others vote for a batch that they do not have. With f: they ask those whose votes prove that they have
 //! it. With f+1: the same, as long as one honest replica has it; sometimes none has, and everything stops.
 
-use super::gallery::HERE;
-use crate::story::Story;
+use super::catalogue::HERE;
+use crate::description::Description;
 use crate::strings::{receivers, say, wishes};
 use alloc::vec::Vec;
-use synod_kernel::adversary::{Adversary, Puppets};
+use synod_kernel::adversary::{Adversary, ByzantineReplicas};
 use synod_kernel::chooser::Chooser;
 use synod_kernel::{Effect, Input, Message, Outbox, ReplicaId};
 use synod_protocols::pbft::{Hint, Replica, Vow};
 
-pub(super) const STORY: Story = Story {
+pub(super) const DESCRIPTION: Description = Description {
     name: "withhold-proposals",
     tells: "A primary sends each proposal to a bare quorum only, and gives the batch to nobody who asks for it.",
     withstood: "The others fetch the batch from replicas whose votes prove that they have it.",
@@ -29,17 +29,17 @@ pub struct WithholdProposals;
 impl Adversary<Replica> for WithholdProposals {
     fn step(
         &mut self,
-        puppets: &mut Puppets<Replica>,
+        byzantine: &mut ByzantineReplicas<Replica>,
         at: ReplicaId,
         input: Input<Replica>,
         choose: &mut dyn Chooser,
         out: &mut Outbox<Replica>,
     ) {
-        for effect in wishes(puppets, at, input) {
+        for effect in wishes(byzantine, at, input) {
             match effect {
                 Effect::Send { to, message: message @ Message::Vow(Vow::PrePrepare(_)) } => {
-                    let mut heard: Vec<ReplicaId> = receivers(puppets, at, to);
-                    for _ in 0..usize::from(puppets.membership().tolerated()).min(heard.len()) {
+                    let mut heard: Vec<ReplicaId> = receivers(byzantine, at, to);
+                    for _ in 0..usize::from(byzantine.membership().tolerated()).min(heard.len()) {
                         let dark = choose.choose("in the dark", heard.len());
                         heard.swap_remove(dark);
                     }

@@ -49,7 +49,7 @@ impl Subject for GuardedPaxos {
         Rule::names().filter(|name| !of_lies.contains(name)).collect()
     }
 
-    fn gallery() -> Vec<synod_attacks::Attack<Self::Process>> {
+    fn catalogue() -> Vec<synod_attacks::Attack<Self::Process>> {
         synod_attacks::like_crashes()
     }
 

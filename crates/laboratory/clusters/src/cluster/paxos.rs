@@ -42,8 +42,8 @@ impl Subject for Paxos {
         Rule::NAMES.iter().copied().filter(|name| *name != "IgnoreConflict").collect()
     }
 
-    fn gallery() -> Vec<synod_attacks::Attack<Replica>> {
-        synod_attacks::paxos::gallery()
+    fn catalogue() -> Vec<synod_attacks::Attack<Replica>> {
+        synod_attacks::paxos::catalogue()
     }
 
     fn lies() -> Vec<synod_attacks::Attack<Replica>> {

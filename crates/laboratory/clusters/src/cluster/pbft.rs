@@ -43,8 +43,8 @@ impl Subject for Pbft {
         Rule::NAMES.iter().copied().filter(|name| !never.contains(name)).collect()
     }
 
-    fn gallery() -> Vec<synod_attacks::Attack<Replica>> {
-        synod_attacks::pbft::gallery()
+    fn catalogue() -> Vec<synod_attacks::Attack<Replica>> {
+        synod_attacks::pbft::catalogue()
     }
 
     fn replica(&self, setting: &Setting, sizes: &Sizes, signer: Arc<dyn Signer>) -> Replica {

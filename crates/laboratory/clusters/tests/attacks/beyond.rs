@@ -3,7 +3,7 @@
 
 use crate::cluster::{attack, run_short};
 use std::ops::Range;
-use synod_attacks::pbft::gallery;
+use synod_attacks::pbft::catalogue;
 use synod_clusters::Attack;
 use synod_sim::Rule;
 
@@ -15,7 +15,7 @@ const RARE: [(&str, Range<u64>); 2] = [("amnesia", 200..400), ("votes-for-all", 
 /// Each rule that the description says is broken is broken in some run.
 fn breaks(name: &str) {
     let attack = attack(name);
-    let mut missing: Vec<&str> = attack.story().unwrap().breaks.to_vec();
+    let mut missing: Vec<&str> = attack.description().unwrap().breaks.to_vec();
     assert!(!missing.is_empty(), "{name} is not said to break anything");
     let seeds = RARE.into_iter().find(|(rare, _)| *rare == name).map_or(SEEDS, |(_, seeds)| seeds);
     for seed in seeds.clone() {
@@ -41,9 +41,9 @@ fn replicas_that_could_lie_and_do_not_stop_nothing() {
 #[test]
 fn every_attack_that_is_said_to_break_something_is_here() {
     let tests = include_str!("beyond.rs");
-    for attack in gallery().iter().filter(|attack| !attack.story().breaks.is_empty()) {
-        let call = format!("breaks(\"{}\");", attack.story().name);
-        assert_eq!(tests.matches(&call).count(), 1, "{} is not run, or twice", attack.story().name);
+    for attack in catalogue().iter().filter(|attack| !attack.description().breaks.is_empty()) {
+        let call = format!("breaks(\"{}\");", attack.description().name);
+        assert_eq!(tests.matches(&call).count(), 1, "{} is not run, or twice", attack.description().name);
     }
 }
 

@@ -3,7 +3,7 @@
 
 use crate::cluster::{attack, run_calm, run_seed, run_short};
 use std::sync::LazyLock;
-use synod_attacks::pbft::gallery;
+use synod_attacks::pbft::catalogue;
 use synod_clusters::Attack;
 use synod_sim::{Count, Counters, Report};
 
@@ -85,11 +85,11 @@ fn withstood(name: &str, mark: Mark) -> Counters {
 }
 
 #[test]
-fn every_attack_of_the_gallery_is_here() {
+fn every_attack_of_the_catalogue_is_here() {
     let tests = include_str!("withstood.rs");
-    for attack in gallery() {
-        let call = format!("withstood(\"{}\", ", attack.story().name);
-        assert_eq!(tests.matches(&call).count(), 1, "{} is not run, or twice", attack.story().name);
+    for attack in catalogue() {
+        let call = format!("withstood(\"{}\", ", attack.description().name);
+        assert_eq!(tests.matches(&call).count(), 1, "{} is not run, or twice", attack.description().name);
     }
 }
 

@@ -152,7 +152,7 @@ impl<'a> Prompt<'a> {
         self.replicas.corrupt(id, Some(attack));
         self.replicas.restart(id)?;
         say(&format!("replica {id} lies from now on"))?;
-        let story = Attack::named(attack, self.protocol).ok().and_then(Attack::story);
+        let story = Attack::named(attack, self.protocol).ok().and_then(Attack::description);
         story.map_or(Ok(()), |story| say(&format!("{attack}: {} {}", story.tells, story.withstood)))?;
         self.warn()
     }

@@ -9,7 +9,7 @@ use std::io::{self, IsTerminal};
 use std::num::NonZero;
 use std::path::PathBuf;
 use std::time::Duration;
-use synod_classroom::gallery_name;
+use synod_classroom::catalogue_name;
 use synod_kernel::Membership;
 use synod_lab::{Assault, Attack, Campaign, NamedService, Protocol, Shard, Workload, protocol, service};
 
@@ -346,7 +346,7 @@ impl CampaignArguments {
         let usage = |sentence: String| Failure::new(Cause::Usage, sentence);
         let replicas = self.replicas.unwrap_or(self.protocol.usual_replicas());
         let membership = membership(self.protocol, replicas, self.faults)?;
-        let name = gallery_name(self.protocol, &self.attack);
+        let name = catalogue_name(self.protocol, &self.attack);
         let assault = Assault::named(&name, self.protocol).map_err(|error| {
             usage(format!("--attack: {}", elsewhere(&name, self.protocol).unwrap_or_else(|| error.to_string())))
         })?;

@@ -74,11 +74,11 @@ pub(crate) fn opening(trace: &Trace, detail: Detail) -> String {
         let last = clients + agents - 1;
         text += &format!("c{clients} to c{last} are the clocks of the replicas, and watches.\n");
     }
-    if let Some(story) = setup.attack.story() {
+    if let Some(story) = setup.attack.description() {
         let liars: Vec<String> = setup.options.corrupt.iter().map(|id| format!("r{id}")).collect();
         text += &format!("The attacker owns {}. {}: {}\n", liars.join(" and "), story.name, story.tells);
     }
-    if let Some(story) = setup.clients.story() {
+    if let Some(story) = setup.clients.description() {
         let first = clients + agents;
         let liars: Vec<String> = (first..first + setup.options.load.liars).map(|client| format!("c{client}")).collect();
         text += &format!("These clients lie: {}. {}: {}\n", liars.join(" and "), story.name, story.tells);

@@ -7,7 +7,7 @@ use std::time::Duration;
 use synod_clusters::Agent;
 use synod_clusters::draw::between_late;
 use synod_etcd::{
-    Answer, ClockStep, Error, EventsRequest, EventsResponse, KeyRange, LeaseClock, Operation, Place, Revision,
+    Answer, ClockStep, Error, EventsRequest, EventsResponse, KeyRange, LeaseClock, Operation, Position, Revision,
 };
 use synod_kernel::chooser::Chooser;
 use synod_kernel::{Encode, ReplicaId, RequestKey};
@@ -109,7 +109,7 @@ pub(super) struct Watch {
 
 impl Watch {
     pub(super) fn new(range: KeyRange, prev_kv: bool) -> Self {
-        let from = Place::first(Revision::FIRST);
+        let from = Position::first(Revision::FIRST);
         Self { wanted: EventsRequest { range, from, prev_kv }, pause_max: 1, is_done: false }
     }
 
@@ -146,7 +146,7 @@ impl Agent for Watch {
             }
             // A watch ends only if what it has not seen yet is forgotten. Then it begins anew.
             Some(Answer::EventsCompacted { compact_revision, .. }) if compact_revision > from.revision => {
-                self.wanted.from = Place::first(compact_revision);
+                self.wanted.from = Position::first(compact_revision);
                 Ok(())
             }
             other => Err(format!("watches from {from:?} on, and is answered {other:?}")),

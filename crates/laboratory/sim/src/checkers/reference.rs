@@ -8,7 +8,7 @@ use super::sessions::Sessions;
 use super::{Rule, Violation};
 use bytes::Bytes;
 use std::collections::{BTreeMap, BTreeSet};
-use synod_kernel::process::{Executed, Fate};
+use synod_kernel::process::{Executed, ExecutionOutcome};
 use synod_kernel::request::RequestKey;
 use synod_kernel::{Batch, ClientId, Digest, Malformed, ReplicaId, Reply, Request, RequestId, Seq};
 use synod_state::{Refusal, ReplyBody, Resolution, plain};
@@ -225,7 +225,7 @@ impl<M: Model> Reference<M> {
                 (false, true) => Ok(()),
                 (false, false) => self.check_repetition(at, outcome),
             }?;
-            if is_effect != (outcome.fate == Fate::Executed) {
+            if is_effect != (outcome.fate == ExecutionOutcome::Executed) {
                 let sentence = format!("replica {at} counts {:?} as {:?} at {seq}", outcome.request, outcome.fate);
                 return Err(Violation::of(Rule::Results, sentence));
             }
@@ -259,7 +259,7 @@ impl<M: Model> Reference<M> {
         let (answer, result) = (reply.answer(), reply.result());
         let (Some(_), Some(result)) = (self.effects.get(&answer.request), result) else { return false };
         let (request, seq, result) = (answer.request, answer.seq, result.clone());
-        let outcome = Executed { request, fate: Fate::Repeated, seq, result, floor: RequestId::default() };
+        let outcome = Executed { request, fate: ExecutionOutcome::Repeated, seq, result, floor: RequestId::default() };
         self.check_repetition(from, &outcome).is_err()
     }
 

@@ -5,7 +5,7 @@ use crate::panics;
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{Hash, Hasher};
 use synod_kernel::process::{
-    Binding, Effect, Executed, Fate, Input, Process, Question, Recalled, Record, Report, Task,
+    Binding, Completion, Effect, Executed, ExecutionOutcome, Input, Process, Question, Recalled, Record, Task,
 };
 use synod_kernel::process::{Message, Outbox, Target};
 use synod_kernel::{Batch, Digest, ReplicaId, Request, RequestId, RequestKey, Seq, View};
@@ -135,7 +135,7 @@ impl<P: Process> Local<P> {
         let key = request.key();
         let new = Executed {
             request: key,
-            fate: Fate::Executed,
+            fate: ExecutionOutcome::Executed,
             seq,
             result: bytes::Bytes::from_static(b"done"),
             floor: RequestId::default(),
@@ -145,7 +145,7 @@ impl<P: Process> Local<P> {
             None => new,
             Some(first) => {
                 self.done.insert(key, first.clone());
-                Executed { fate: Fate::Repeated, ..first }
+                Executed { fate: ExecutionOutcome::Repeated, ..first }
             }
         }
     }
@@ -153,7 +153,7 @@ impl<P: Process> Local<P> {
 
 impl<P: Process> Stepped<P> {
     /// Performs an effect. Returns the report of the service, if there is one.
-    fn perform(&mut self, effect: Effect<P>) -> Option<Report> {
+    fn perform(&mut self, effect: Effect<P>) -> Option<Completion> {
         match effect {
             Effect::Persist(record) => {
                 if !self.local.records.contains(&record) {
@@ -181,13 +181,13 @@ impl<P: Process> Stepped<P> {
         None
     }
 
-    fn serve(&mut self, task: Task) -> Option<Report> {
+    fn serve(&mut self, task: Task) -> Option<Completion> {
         match task {
             Task::Execute { seq, batch } => Some(self.execute(seq, &batch)),
             Task::Recall { request } => {
                 let known = self.local.done.get(&request.key()).cloned();
                 let outcome = known.map_or(Recalled::Unknown, Recalled::Executed);
-                Some(Report::Recalled { request, outcome })
+                Some(Completion::Recalled { request, outcome })
             }
             // A small world ends before the first checkpoint is stable.
             Task::Seal { .. } | Task::Checkpoint { .. } | Task::Discard { .. } => None,
@@ -197,14 +197,14 @@ impl<P: Process> Stepped<P> {
         }
     }
 
-    fn execute(&mut self, seq: Seq, batch: &Batch) -> Report {
+    fn execute(&mut self, seq: Seq, batch: &Batch) -> Completion {
         let digest = batch.digest();
         let earlier = self.local.executed.insert(seq, digest);
         if earlier.is_some_and(|earlier| earlier != digest) {
             self.condemn(format!("it executes another batch at {seq} than before it crashed"));
         }
         let outcomes = batch.requests().iter().map(|request| self.local.execute(seq, request)).collect();
-        Report::Executed { seq, outcomes }
+        Completion::Executed { seq, outcomes }
     }
 
     fn check_vow(&mut self, vow: &P::Vow) {

@@ -10,7 +10,7 @@ use crate::checkers::Rule;
 use crate::scenario::Scenario;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
-use synod_kernel::process::{Executed, Fate, Message, Process, Recalled, Report, Target, Transfer};
+use synod_kernel::process::{Completion, Executed, ExecutionOutcome, Message, Process, Recalled, Target, Transfer};
 use synod_kernel::{Address, Batch, ClientId, ReplicaId, Request, RequestKey};
 
 /// The word that begins a line about a broken rule.
@@ -228,14 +228,14 @@ impl Narrator {
     }
 
     /// What the service of a replica did.
-    fn done(&self, report: &Report) -> (&'static str, String) {
+    fn done(&self, report: &Completion) -> (&'static str, String) {
         match report {
-            Report::Executed { seq, outcomes } => {
+            Completion::Executed { seq, outcomes } => {
                 let all: Vec<String> = outcomes.iter().map(|outcome| self.outcome(outcome)).collect();
                 let all = if all.is_empty() { "nothing".to_owned() } else { all.join("; ") };
                 ("executes", format!("{seq}: {all}"))
             }
-            Report::Recalled { request, outcome } => {
+            Completion::Recalled { request, outcome } => {
                 let outcome = match outcome {
                     Recalled::Executed(Executed { seq, .. }) => format!("was executed in batch {seq}"),
                     Recalled::Over(_) => "will never be executed any more".to_owned(),
@@ -243,28 +243,28 @@ impl Narrator {
                 };
                 ("looks up", format!("{:?}, which {outcome}", request.key()))
             }
-            Report::CheckpointTaken { seq, state } => ("saves", format!("checkpoint {seq} with state {state}")),
-            Report::ChunkRead { to, seq, chunk: Some(_), .. } => ("reads", format!("state at {seq} for r{to}")),
-            Report::ChunkRead { to, seq, chunk: None, .. } => ("lacks", format!("the state at {seq}, for r{to}")),
-            Report::TransferBegun { seq, transfer } => {
+            Completion::CheckpointTaken { seq, state } => ("saves", format!("checkpoint {seq} with state {state}")),
+            Completion::ChunkRead { to, seq, chunk: Some(_), .. } => ("reads", format!("state at {seq} for r{to}")),
+            Completion::ChunkRead { to, seq, chunk: None, .. } => ("lacks", format!("the state at {seq}, for r{to}")),
+            Completion::TransferBegun { seq, transfer } => {
                 ("fetches", format!("the state at {seq}: {}", missing(transfer)))
             }
-            Report::ChunkStored { from, seq, transfer, .. } => {
+            Completion::ChunkStored { from, seq, transfer, .. } => {
                 ("stores", format!("state at {seq} from r{from}: {}", missing(transfer)))
             }
-            Report::Installed { seq, state } => ("installs", format!("state {state} of checkpoint {seq}")),
-            Report::RolledBack { to } => ("returns", format!("to the state after batch {to}")),
+            Completion::Installed { seq, state } => ("installs", format!("state {state} of checkpoint {seq}")),
+            Completion::RolledBack { to } => ("returns", format!("to the state after batch {to}")),
         }
     }
 
     fn outcome(&self, Executed { request, fate, .. }: &Executed) -> String {
         let wish = self.wishes.get(request).map_or_else(|| format!("{request:?}"), |(wish, _)| wish.clone());
         match fate {
-            Fate::Executed => wish,
+            ExecutionOutcome::Executed => wish,
             _ if self.voice == Voice::Code => format!("{wish} ({fate:?})"),
-            Fate::Repeated => format!("{wish} (again, to no effect)"),
-            Fate::Refused => format!("{wish} (refused)"),
-            Fate::Deferred => format!("{wish} (refused, and may be ordered again)"),
+            ExecutionOutcome::Repeated => format!("{wish} (again, to no effect)"),
+            ExecutionOutcome::Refused => format!("{wish} (refused)"),
+            ExecutionOutcome::Deferred => format!("{wish} (refused, and may be ordered again)"),
         }
     }
 
@@ -279,10 +279,10 @@ impl Narrator {
             Event::Sent(Target::One(to), message) => (format!("to r{to}"), said(message)),
             Event::Received(from, message) => (format!("from r{from}"), said(message)),
             Event::Fired(timer) => ("timer".to_owned(), format!("{timer:?}")),
-            Event::Done(Report::Recalled { request, outcome }) => {
+            Event::Done(Completion::Recalled { request, outcome }) => {
                 ("recalls".to_owned(), format!("{:?}: {outcome:?}", request.key()))
             }
-            Event::Done(report) if !matches!(report, Report::Executed { .. }) => {
+            Event::Done(report) if !matches!(report, Completion::Executed { .. }) => {
                 ("done".to_owned(), format!("{report:?}"))
             }
             event => return self.line(event, scenario),
@@ -352,10 +352,10 @@ fn is_plot<P: Process>(entry: &Entry<P>) -> bool {
         Event::Submitted(..) | Event::Learned(..) | Event::Crashed(_) | Event::Started(..) | Event::World(..) => true,
         Event::Sent(_, message) if matches!(**message, Message::Vow(_)) => true,
         Event::Done(
-            Report::Executed { .. }
-            | Report::CheckpointTaken { .. }
-            | Report::Installed { .. }
-            | Report::RolledBack { .. },
+            Completion::Executed { .. }
+            | Completion::CheckpointTaken { .. }
+            | Completion::Installed { .. }
+            | Completion::RolledBack { .. },
         ) => true,
         // Rules whose names begin with `Ignore` only say why a message has no effect, which is common for hints.
         Event::Received(_, message) if matches!(**message, Message::Hint(_)) => {

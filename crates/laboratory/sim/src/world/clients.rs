@@ -18,7 +18,7 @@ use synod_kernel::signature::Author;
 use synod_kernel::symbolic::Referee;
 use synod_kernel::{Address, ClientId, ReplicaId, Reply, Request, SessionId};
 use synod_state::Refusal;
-use synod_state::client::{Client, ClientEffect, ClientInput, ClientTimer, Destination, Outcome, Patience, Ticket};
+use synod_state::client::{Client, ClientEffect, ClientInput, ClientTimer, Destination, Outcome, Ticket, Timeouts};
 
 /// How long a client pauses that only sends requests because another one still waits.
 const RESTLESS_EVERY: u64 = 5_000;
@@ -98,7 +98,7 @@ fn client(setting: &Setting, referee: &Referee, id: ClientId, session: SessionId
     let load = &setting.options.load;
     let widen = Duration::from_micros(load.widen);
     let deadline = Duration::from_micros(load.deadline);
-    let patience = Patience { widen, result: widen / 6, widest: 8 * widen, deadline };
+    let patience = Timeouts { widen, result: widen / 6, widest: 8 * widen, deadline };
     Client::new(setting.scope, Arc::new(referee.signer(Author::Client(id))), session, patience)
 }
 

@@ -80,7 +80,7 @@ impl<S: Scenario> World<S> {
                 }
             }
             Seat::Puppet(_) => {
-                self.adversary.step(&mut self.puppets, at, input, choose, &mut self.outbox);
+                self.adversary.step(&mut self.byzantine, at, input, choose, &mut self.outbox);
                 for effect in self.outbox.take() {
                     self.act(at, effect, choose)?;
                 }

@@ -18,7 +18,7 @@ use std::collections::BTreeMap;
 use std::slice;
 use synod_kernel::adversary::{Adversary, ClientAdversary, Sent, Turn};
 use synod_kernel::chooser::Chooser;
-use synod_kernel::process::{Recalled, Report};
+use synod_kernel::process::{Completion, Recalled};
 use synod_kernel::signature::Author;
 use synod_kernel::{Address, ReplicaId, Request, View};
 
@@ -88,7 +88,7 @@ impl<S: Scenario> World<S> {
             operations: &operations,
         };
         let Some(clients) = self.liars.attack.as_deref_mut() else { return Ok(()) };
-        let sent = self.adversary.take_turn(&self.puppets, &turn, clients, choose);
+        let sent = self.adversary.take_turn(&self.byzantine, &turn, clients, choose);
         sent.into_iter().try_for_each(|sent| self.send_lie(client, sent, choose))?;
         self.plan_lie(client, choose);
         Ok(())
@@ -119,19 +119,19 @@ impl<S: Scenario> World<S> {
     }
 
     /// Records the size of answers to lying clients in this report.
-    pub(super) fn note_answers(&mut self, at: ReplicaId, report: &Report) {
+    pub(super) fn note_answers(&mut self, at: ReplicaId, report: &Completion) {
         let outcomes = match report {
-            Report::Executed { outcomes, .. } => outcomes.as_slice(),
-            Report::Recalled { outcome: Recalled::Executed(outcome) | Recalled::Over(outcome), .. } => {
+            Completion::Executed { outcomes, .. } => outcomes.as_slice(),
+            Completion::Recalled { outcome: Recalled::Executed(outcome) | Recalled::Over(outcome), .. } => {
                 slice::from_ref(outcome)
             }
-            Report::Recalled { outcome: Recalled::Unknown, .. }
-            | Report::CheckpointTaken { .. }
-            | Report::ChunkRead { .. }
-            | Report::TransferBegun { .. }
-            | Report::ChunkStored { .. }
-            | Report::Installed { .. }
-            | Report::RolledBack { .. } => &[],
+            Completion::Recalled { outcome: Recalled::Unknown, .. }
+            | Completion::CheckpointTaken { .. }
+            | Completion::ChunkRead { .. }
+            | Completion::TransferBegun { .. }
+            | Completion::ChunkStored { .. }
+            | Completion::Installed { .. }
+            | Completion::RolledBack { .. } => &[],
         };
         let liars = self.setting.lying_clients();
         let theirs = outcomes.iter().filter(|outcome| liars.contains(&outcome.request.client));

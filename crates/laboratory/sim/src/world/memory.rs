@@ -14,7 +14,7 @@ use crate::scenario::{Scenario, Setting};
 use crate::transcript::{Event, Place};
 use synod_kernel::chooser::Chooser;
 use synod_kernel::codec::decode_own;
-use synod_kernel::process::{Input, Process, Report, Task};
+use synod_kernel::process::{Completion, Input, Process, Task};
 use synod_kernel::{Batch, Digest, Encode, ReplicaId, Request, Seq, Signature};
 
 /// Where the next bit flips.
@@ -88,8 +88,8 @@ impl<S: Scenario> World<S> {
     }
 
     /// Records the state that a frail replica reports.
-    pub(super) fn note_state(&mut self, at: ReplicaId, report: &Report) {
-        if let Report::CheckpointTaken { seq, state } | Report::Installed { seq, state } = report
+    pub(super) fn note_state(&mut self, at: ReplicaId, report: &Completion) {
+        if let Completion::CheckpointTaken { seq, state } | Completion::Installed { seq, state } = report
             && let Seat::Honest(honest) = &mut self.seats[at.index()]
         {
             let is_wrong = |state: &(Seq, Digest)| self.checkers.states.contradicts(state.0, state.1);

@@ -16,7 +16,7 @@ use bytes::Bytes;
 use std::collections::BTreeMap;
 use std::time::Duration;
 use synod_kernel::chooser::Chooser;
-use synod_kernel::process::{ReplicaState, Report};
+use synod_kernel::process::{Completion, ReplicaState};
 use synod_kernel::{Process, ReplicaId, Seq};
 use synod_state::query::waiting::{Budget, Need, Visible, Waiting};
 use synod_state::query::{Course, Findings, Reading, Seen, Shown};
@@ -79,10 +79,10 @@ impl Reads {
     }
 
     /// The service has done something.
-    pub(super) fn note(&mut self, report: &Report) {
-        if let Report::Executed { seq, .. } = report {
+    pub(super) fn note(&mut self, report: &Completion) {
+        if let Completion::Executed { seq, .. } = report {
             self.waiting.advance(*seq, &());
-        } else if let Report::Installed { seq, .. } | Report::RolledBack { to: seq } = report {
+        } else if let Completion::Installed { seq, .. } | Completion::RolledBack { to: seq } = report {
             self.visible = Visible::up_to(*seq);
             self.waiting.replace(*seq, &());
         }

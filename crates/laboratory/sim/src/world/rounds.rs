@@ -34,14 +34,14 @@ impl<S: Scenario> World<S> {
             return;
         }
         let until = self.now + rounds.length;
-        let (parting, puppets) = self.part(rounds.blocks, choose);
+        let (parting, byzantine) = self.part(rounds.blocks, choose);
         self.network.part(until, |place| {
             let id = u16::try_from(place).ok().map(ReplicaId::new);
             id.and_then(|id| parting.of(id))
         });
         self.schedule.plan(until, Action::Round);
         let honest = self.setting.options.membership.replicas().filter_map(|id| Some((id, parting.of(id)?)));
-        let mut everybody: Vec<(ReplicaId, usize)> = honest.chain(puppets).collect();
+        let mut everybody: Vec<(ReplicaId, usize)> = honest.chain(byzantine).collect();
         everybody.sort_unstable();
         let blocks: Vec<String> = (0..parting.blocks()).map(|block| names(&everybody, block)).collect();
         let blocks: Vec<&str> = blocks.iter().map(String::as_str).filter(|names| !names.is_empty()).collect();
@@ -62,8 +62,8 @@ impl<S: Scenario> World<S> {
         let options = &self.setting.options;
         let honest = options.membership.replicas().filter(|id| !options.corrupt.contains(id));
         let parting = Parting::draw(blocks, honest, choose);
-        let puppets = self.adversary.parted(&self.puppets, &parting, choose);
-        (parting, puppets)
+        let byzantine = self.adversary.parted(&self.byzantine, &parting, choose);
+        (parting, byzantine)
     }
 }
 

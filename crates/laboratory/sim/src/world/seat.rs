@@ -8,7 +8,7 @@ use crate::scenario::{EngineError, Scenario, Setting};
 use std::collections::{BTreeMap, VecDeque};
 use synod_kernel::codec::decode_own;
 use synod_kernel::gate::Gate;
-use synod_kernel::process::{MemoryNote, Process, Proof, Record, Report, Task};
+use synod_kernel::process::{Completion, MemoryNote, Process, Proof, Record, Task};
 use synod_kernel::{Batch, Digest, ReplicaId, Seq, View};
 use synod_storage::log::{Log, LogError, LogOptions};
 use synod_storage::{Failure, MemoryDisk};
@@ -73,7 +73,7 @@ pub(crate) struct Running<S: Scenario> {
     /// What these records have to do with its view-change messages.
     pub(crate) accounts: Vec<Account>,
     /// What the service executed or looked up while there were such records.
-    pub(crate) executed: Vec<(Option<Batch>, Report)>,
+    pub(crate) executed: Vec<(Option<Batch>, Completion)>,
     /// What was proved when the last view in its log began.
     pub(crate) proved: Vec<Acceptance>,
     /// The reads that wait.

@@ -8,7 +8,7 @@ use crate::draw::between;
 use crate::scenario::{Engine, Scenario};
 use crate::transcript::{Event, Place};
 use synod_kernel::chooser::Chooser;
-use synod_kernel::process::{Input, Recalled, Report, Task};
+use synod_kernel::process::{Completion, Input, Recalled, Task};
 use synod_kernel::{Batch, ReplicaId, Seq};
 
 impl<S: Scenario> World<S> {
@@ -103,7 +103,7 @@ impl<S: Scenario> World<S> {
         &mut self,
         at: ReplicaId,
         (asked, batch): (u64, Option<&Batch>),
-        report: Report,
+        report: Completion,
         choose: &mut dyn Chooser,
     ) -> Result<(), Violation> {
         self.note_answers(at, &report);
@@ -111,10 +111,13 @@ impl<S: Scenario> World<S> {
             running.reads.note(&report);
         }
         if self.is_sound(at) {
-            if matches!(report, Report::Executed { .. } | Report::ChunkStored { .. } | Report::Installed { .. }) {
+            if matches!(
+                report,
+                Completion::Executed { .. } | Completion::ChunkStored { .. } | Completion::Installed { .. }
+            ) {
                 self.moved_at = self.now;
             }
-            let binds = !matches!(report, Report::Executed { .. } | Report::Recalled { .. });
+            let binds = !matches!(report, Completion::Executed { .. } | Completion::Recalled { .. });
             match self.seats[at.index()].running() {
                 // The result binds the replica only once the records before the task are durable, and others may see
                 // it.
@@ -138,7 +141,7 @@ impl<S: Scenario> World<S> {
         &mut self,
         at: ReplicaId,
         batch: Option<&Batch>,
-        report: &Report,
+        report: &Completion,
     ) -> Result<(), Violation> {
         self.checkers.reference.pass(self.now);
         let findings = self.checkers.hear_report(at, batch, report, &mut self.counters);
@@ -168,37 +171,37 @@ impl<M: Model> Checkers<M> {
         &mut self,
         at: ReplicaId,
         batch: Option<&Batch>,
-        report: &Report,
+        report: &Completion,
         counters: &mut Counters,
     ) -> [Result<(), Violation>; 2] {
         match report {
-            Report::Executed { seq, outcomes } => {
+            Completion::Executed { seq, outcomes } => {
                 let Some(batch) = batch else { return [Ok(()), Ok(())] };
                 let bound = self.bind(at, *seq, batch, counters);
                 [bound, self.reference.check(at, *seq, batch, outcomes)]
             }
-            Report::CheckpointTaken { seq, state } => {
+            Completion::CheckpointTaken { seq, state } => {
                 counters.add(Count::Checkpoints);
                 [self.states.computed(at, *seq, *state), Ok(())]
             }
-            Report::Installed { seq, state } => {
+            Completion::Installed { seq, state } => {
                 counters.add(Count::Installations);
                 [self.agreement.resume(at, *seq), self.states.adopted(at, *seq, *state)]
             }
-            Report::RolledBack { to } => {
+            Completion::RolledBack { to } => {
                 counters.add(Count::Rollbacks);
                 [self.agreement.resume(at, *to), Ok(())]
             }
-            Report::Recalled { outcome: Recalled::Executed(outcome), .. } => {
+            Completion::Recalled { outcome: Recalled::Executed(outcome), .. } => {
                 [self.reference.check_repetition(at, outcome), Ok(())]
             }
-            Report::Recalled { outcome: Recalled::Over(outcome), .. } => {
+            Completion::Recalled { outcome: Recalled::Over(outcome), .. } => {
                 [self.reference.check_refusal(at, outcome), Ok(())]
             }
-            Report::Recalled { outcome: Recalled::Unknown, .. }
-            | Report::ChunkRead { .. }
-            | Report::TransferBegun { .. }
-            | Report::ChunkStored { .. } => [Ok(()), Ok(())],
+            Completion::Recalled { outcome: Recalled::Unknown, .. }
+            | Completion::ChunkRead { .. }
+            | Completion::TransferBegun { .. }
+            | Completion::ChunkStored { .. } => [Ok(()), Ok(())],
         }
     }
 }

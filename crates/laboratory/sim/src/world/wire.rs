@@ -42,7 +42,7 @@ impl<S: Scenario> World<S> {
         } else if self.is_honest(from) || !self.setting.options.wire {
             self.transmit(Address::Replica(from), message)?
         } else {
-            let written = self.adversary.write(&self.puppets, from, &message, choose);
+            let written = self.adversary.write(&self.byzantine, from, &message, choose);
             self.receive(Address::Replica(from), written, None)?
         };
         let Some(message) = written else { return Ok(()) };
@@ -80,7 +80,7 @@ impl<S: Scenario> World<S> {
         if self.healed || self.setting.options.corrupt.is_empty() {
             return 0;
         }
-        let held = self.adversary.delay(&self.puppets, way, letter, choose);
+        let held = self.adversary.delay(&self.byzantine, way, letter, choose);
         let left = self.setting.options.heal_at.saturating_sub(self.now);
         u64::try_from(held.as_micros()).unwrap_or(u64::MAX).min(left)
     }

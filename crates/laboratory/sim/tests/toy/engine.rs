@@ -3,9 +3,9 @@
 use bytes::Bytes;
 use std::collections::BTreeMap;
 use synod_kernel::codec::decode_own;
-use synod_kernel::process::{Executed, Fate, Recalled, Transfer};
+use synod_kernel::process::{Executed, ExecutionOutcome, Recalled, Transfer};
 use synod_kernel::request::RequestKey;
-use synod_kernel::{Batch, Digest, Encode, Report, Request, RequestId, Scope, Seq, Task, Writer};
+use synod_kernel::{Batch, Completion, Digest, Encode, Request, RequestId, Scope, Seq, Task, Writer};
 use synod_sim::{Booted, Engine, EngineError, Model};
 use synod_state::{ReplyBody, Resolution};
 use synod_storage::{Disk, DiskFile, MemoryDisk};
@@ -64,7 +64,7 @@ impl Counter {
         let mut outcomes = Vec::new();
         for request in batch.requests() {
             let known = self.outcomes.get(&request.key()).cloned();
-            let known = known.map(|known| Executed { fate: Fate::Repeated, ..known });
+            let known = known.map(|known| Executed { fate: ExecutionOutcome::Repeated, ..known });
             let outcome = known.unwrap_or_else(|| {
                 self.total += u64::from(self.defect == Some(Wrong::Miscounts) && seq.get() == 5);
                 let results = request.operations().map(|_| {
@@ -72,7 +72,13 @@ impl Counter {
                     Bytes::copy_from_slice(&self.total.to_le_bytes())
                 });
                 let result = Resolution::encoded(request, ReplyBody::Executed(results.collect()));
-                Executed { request: request.key(), fate: Fate::Executed, seq, result, floor: RequestId::default() }
+                Executed {
+                    request: request.key(),
+                    fate: ExecutionOutcome::Executed,
+                    seq,
+                    result,
+                    floor: RequestId::default(),
+                }
             });
             self.outcomes.insert(outcome.request, outcome.clone());
             outcomes.push(outcome);
@@ -99,28 +105,28 @@ impl Counter {
 }
 
 impl Engine for Counter {
-    fn perform(&mut self, task: Task) -> Result<Option<Report>, EngineError> {
+    fn perform(&mut self, task: Task) -> Result<Option<Completion>, EngineError> {
         Ok(match task {
-            Task::Execute { seq, batch } => Some(Report::Executed { seq, outcomes: self.execute(&batch) }),
+            Task::Execute { seq, batch } => Some(Completion::Executed { seq, outcomes: self.execute(&batch) }),
             Task::Seal { .. } => {
                 self.sealed.push(self.batches.clone());
                 None
             }
-            Task::Checkpoint { seq } => Some(Report::CheckpointTaken { seq, state: self.save(seq)? }),
+            Task::Checkpoint { seq } => Some(Completion::CheckpointTaken { seq, state: self.save(seq)? }),
             Task::Recall { request } => {
                 let known = self.outcomes.get(&request.key()).cloned();
-                let repeated = known.map(|known| Executed { fate: Fate::Repeated, ..known });
+                let repeated = known.map(|known| Executed { fate: ExecutionOutcome::Repeated, ..known });
                 let outcome = repeated.map_or(Recalled::Unknown, Recalled::Executed);
-                Some(Report::Recalled { request, outcome })
+                Some(Completion::Recalled { request, outcome })
             }
-            Task::ReadChunk { to, seq, range } => Some(Report::ChunkRead { to, seq, range, chunk: None }),
-            Task::BeginTransfer { seq, .. } => Some(Report::TransferBegun { seq, transfer: Transfer::Refused }),
+            Task::ReadChunk { to, seq, range } => Some(Completion::ChunkRead { to, seq, range, chunk: None }),
+            Task::BeginTransfer { seq, .. } => Some(Completion::TransferBegun { seq, transfer: Transfer::Refused }),
             Task::StoreChunk { from, seq, range, .. } => {
-                Some(Report::ChunkStored { from, seq, range, transfer: Transfer::Refused })
+                Some(Completion::ChunkStored { from, seq, range, transfer: Transfer::Refused })
             }
             Task::Discard { .. } | Task::Release { .. } | Task::EndTransfer => None,
-            Task::Install { seq, root } => Some(Report::Installed { seq, state: root }),
-            Task::Rollback { to } => Some(Report::RolledBack { to }),
+            Task::Install { seq, root } => Some(Completion::Installed { seq, state: root }),
+            Task::Rollback { to } => Some(Completion::RolledBack { to }),
         })
     }
 }

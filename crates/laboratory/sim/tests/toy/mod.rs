@@ -17,8 +17,8 @@ use std::time::Duration;
 use synod_kernel::process::{Binding, Executed, Question, Recalled};
 use synod_kernel::request::RequestKey;
 use synod_kernel::{
-    Batch, Decode, Digest, Effect, Encode, Input, Malformed, Message, Outbox, Process, Reader, Record, ReplicaId,
-    Reply, Report, Request, Scope, Seq, Signer, Status, Target, Task, View, Writer,
+    Batch, Completion, Decode, Digest, Effect, Encode, Input, Malformed, Message, Outbox, Process, Reader, Record,
+    ReplicaId, Reply, Request, Scope, Seq, Signer, Status, Target, Task, View, Writer,
 };
 
 /// A defect of the toy protocol.
@@ -335,18 +335,18 @@ impl Toy {
         out.reply(Reply::sign(View::default(), request, seq, result, &self.scope.domain, &*self.signer));
     }
 
-    fn on_report(&mut self, report: Report, out: &mut Outbox<Self>) {
+    fn on_report(&mut self, report: Completion, out: &mut Outbox<Self>) {
         match report {
-            Report::Executed { outcomes, .. } => {
+            Completion::Executed { outcomes, .. } => {
                 for outcome in outcomes {
                     self.seen.insert(outcome.request);
                     self.answer(&outcome, out);
                 }
             }
-            Report::Recalled { outcome: Recalled::Executed(outcome), .. } => {
+            Completion::Recalled { outcome: Recalled::Executed(outcome), .. } => {
                 self.answer(&outcome, out);
             }
-            Report::CheckpointTaken { .. } if self.defect != Defect::Scribbles => {
+            Completion::CheckpointTaken { .. } if self.defect != Defect::Scribbles => {
                 let promised = self.acknowledged.iter().filter(|(_, who)| who.contains(&self.id));
                 let promises = promised.filter_map(|(&seq, _)| {
                     let digest = self.proposals.get(&seq)?.digest();

@@ -1,19 +1,19 @@
-//! An adversary that does nothing is invisible; one that does something has only its own puppets and keys.
+//! An adversary that does nothing is invisible; one that does something has only its own Byzantine replicas and keys.
 
 use super::*;
 use crate::chooser::Chooser;
 use crate::fixture::{Tiny, domain, members, replica_signer, request, status, vote};
-use crate::process::{Effect, Message, Report, Target, Task, Transfer};
+use crate::process::{Completion, Effect, Message, Target, Task, Transfer};
 use crate::{Address, Seq};
 
 const US: ReplicaId = ReplicaId::new(2);
 
-fn puppets() -> Puppets<Tiny> {
-    Puppets::new(domain(), members())
+fn byzantine() -> ByzantineReplicas<Tiny> {
+    ByzantineReplicas::new(domain(), members())
 }
 
 fn corrupted<A: Adversary<Tiny>>(adversary: A) -> Corrupted<Tiny, A> {
-    Corrupted::new(US, puppets(), Tiny::new(), Arc::new(replica_signer(2)), adversary)
+    Corrupted::new(US, byzantine(), Tiny::new(), Arc::new(replica_signer(2)), adversary)
 }
 
 /// Any input, as a seed has it.
@@ -31,7 +31,7 @@ where
         2 => Input::Deliver { from, message: Message::Hint(seq) },
         3 => Input::Request { from: Address::Replica(from), request: request(seq, &[b"a"]) },
         4 => Input::Timeout(3),
-        _ => Input::Done(Report::TransferBegun { seq: Seq::new(seq), transfer: Transfer::Complete }),
+        _ => Input::Done(Completion::TransferBegun { seq: Seq::new(seq), transfer: Transfer::Complete }),
     }
 }
 
@@ -50,7 +50,7 @@ fn an_honest_adversary_is_its_core() {
             wrapped.step(input(&mut for_wrapped), &mut out);
             let effects: Vec<Effect<Tiny>> = out.take().into_iter().map(Effect::cast).collect();
             assert_eq!(effects, expected.take());
-            assert_eq!(wrapped.puppets.core(US), &core);
+            assert_eq!(wrapped.byzantine.core(US), &core);
         }
         assert_eq!(wrapped.status(), status());
     }
@@ -63,17 +63,17 @@ struct TwoFaced;
 impl Adversary<Tiny> for TwoFaced {
     fn step(
         &mut self,
-        puppets: &mut Puppets<Tiny>,
+        byzantine: &mut ByzantineReplicas<Tiny>,
         at: ReplicaId,
         input: Input<Tiny>,
         choose: &mut dyn Chooser,
         out: &mut Outbox<Tiny>,
     ) {
         if let Input::Deliver { message: Message::Vow(heard), .. } = input {
-            for (id, choice) in puppets.honest().zip(10..) {
+            for (id, choice) in byzantine.honest().zip(10..) {
                 out.vow(Target::One(id), crate::fixture::Vote { choice, ..heard.clone() });
             }
-            puppets.rewind(at, Tiny::new(), vec![Record::Vow(vote(9, 9))], out);
+            byzantine.rewind(at, Tiny::new(), vec![Record::Vow(vote(9, 9))], out);
             choose.choose("nothing", 2);
         }
     }
@@ -97,22 +97,22 @@ fn a_lying_adversary_speaks_in_the_name_of_its_puppet() {
     let mut fresh = Tiny::new();
     let records = vec![Record::Vow(vote(9, 9))];
     fresh.step(Input::Start { records, executed: Seq::new(0), state: Digest::ZERO }, &mut Outbox::default());
-    assert_eq!(liar.puppets.core(US), &fresh, "it booted from what the adversary chose");
+    assert_eq!(liar.byzantine.core(US), &fresh, "it booted from what the adversary chose");
 }
 
 #[test]
 fn a_fork_goes_its_own_way() {
     let mut liar = corrupted(Honest);
-    let mut twin = liar.puppets.fork(US);
+    let mut twin = liar.byzantine.fork(US);
     let heard = Input::Deliver { from: ReplicaId::new(0), message: Message::Vow(vote(1, 1)) };
     twin.step(heard, &mut Outbox::default());
-    assert_eq!(liar.puppets.core(US), &Tiny::new());
-    assert_ne!(liar.puppets.core(US), &twin);
+    assert_eq!(liar.byzantine.core(US), &Tiny::new());
+    assert_ne!(liar.byzantine.core(US), &twin);
 }
 
 #[test]
 fn a_coalition_knows_its_own() {
-    let mut coalition = puppets();
+    let mut coalition = byzantine();
     coalition.corrupt(ReplicaId::new(0), Tiny::new(), Arc::new(replica_signer(0)));
     coalition.corrupt(US, Tiny::new(), Arc::new(replica_signer(2)));
     assert_eq!(coalition.ids().map(ReplicaId::get).collect::<Vec<_>>(), [0, 2]);
@@ -124,7 +124,7 @@ fn a_coalition_knows_its_own() {
 #[test]
 #[should_panic(expected = "only with keys it owns")]
 fn nobody_elses_key_is_to_be_had() {
-    puppets().signer(ReplicaId::new(1));
+    byzantine().signer(ReplicaId::new(1));
 }
 
 #[test]
@@ -153,5 +153,5 @@ fn everybody_is_asked_for_a_block_unless_there_is_only_one() {
     assert_eq!((parting.blocks(), parting.of(other), parting.of(third)), (3, Some(2), None));
     assert_eq!(parting.draw_one(&mut last), 2);
     assert_eq!(last.0, [(Parting::QUESTION, 3); 3]);
-    assert_eq!(Honest.parted(&puppets(), &parting, &mut last), [], "who is honest is wherever it is");
+    assert_eq!(Honest.parted(&byzantine(), &parting, &mut last), [], "who is honest is wherever it is");
 }

@@ -6,7 +6,7 @@ use bytes::Bytes;
 
 /// What the service did with a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Fate {
+pub enum ExecutionOutcome {
     /// It was executed, here and for the first time. Only this is work.
     Executed,
     /// It was executed before.
@@ -24,7 +24,7 @@ pub struct Executed {
     /// Which request.
     pub request: RequestKey,
     /// What was done with it.
-    pub fate: Fate,
+    pub fate: ExecutionOutcome,
     /// Where it was executed first, which for a repetition is before this batch, or refused; 0 for what is refused
     /// without having been ordered.
     pub seq: Seq,

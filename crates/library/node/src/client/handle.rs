@@ -57,7 +57,7 @@ pub struct Client {
 
 /// The end of a call.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Settled {
+pub struct CompletedCall {
     /// Identifies the request, to ask again after [`Outcome::Unknown`].
     pub ticket: Ticket,
     /// The outcome of the request.
@@ -247,7 +247,7 @@ impl Client {
 
     async fn call_to(&self, operations: Vec<Bytes>, purpose: Purpose) -> Result<Outcome, CallError> {
         let to = Destination::default();
-        let Settled { ticket, outcome } =
+        let CompletedCall { ticket, outcome } =
             self.ask(|answer| Command::Submit { operations, to, purpose, answer }).await?;
         if outcome == Outcome::Unknown {
             self.forget(ticket).await;
@@ -277,7 +277,7 @@ impl Client {
     ///
     /// # Errors
     /// [`CallError`], if nothing was sent.
-    pub async fn submit(&self, operations: Vec<Bytes>, to: Destination) -> Result<Settled, CallError> {
+    pub async fn submit(&self, operations: Vec<Bytes>, to: Destination) -> Result<CompletedCall, CallError> {
         self.ask(|answer| Command::Submit { operations, to, purpose: Purpose::Write, answer }).await
     }
 
@@ -285,7 +285,7 @@ impl Client {
     ///
     /// # Errors
     /// [`CallError::Unknown`], if the request has its outcome or was given up.
-    pub async fn retry(&self, ticket: Ticket) -> Result<Settled, CallError> {
+    pub async fn retry(&self, ticket: Ticket) -> Result<CompletedCall, CallError> {
         self.ask(|answer| Command::Retry { ticket, answer }).await
     }
 
@@ -297,8 +297,8 @@ impl Client {
 
     async fn ask(
         &self,
-        command: impl FnOnce(oneshot::Sender<Result<Settled, CallError>>) -> Command,
-    ) -> Result<Settled, CallError> {
+        command: impl FnOnce(oneshot::Sender<Result<CompletedCall, CallError>>) -> Command,
+    ) -> Result<CompletedCall, CallError> {
         let (answer, answered) = oneshot::channel();
         self.commands.send(command(answer)).await.map_err(|_| CallError::Ended)?;
         answered.await.unwrap_or(Err(CallError::Ended))

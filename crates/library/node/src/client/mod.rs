@@ -16,6 +16,6 @@ mod stale;
 mod worker;
 
 pub use bundler::{Bundler, OperationOutcome};
-pub use handle::{CallError, Client, Settled, StatusError};
+pub use handle::{CallError, Client, CompletedCall, StatusError};
 pub use options::ClientOptions;
 pub use queries::Found;

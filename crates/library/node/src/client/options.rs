@@ -2,7 +2,7 @@
 
 use crate::transport::Limits;
 use std::time::Duration;
-use synod_state::client::Patience;
+use synod_state::client::Timeouts;
 
 /// The options of one client.
 #[derive(Clone, Debug)]
@@ -10,7 +10,7 @@ pub struct ClientOptions {
     /// The number of the protocol that the replicas run.
     pub protocol: u8,
     /// How long the client waits for answers, and when it asks again.
-    pub patience: Patience,
+    pub patience: Timeouts,
     /// How long connecting waits for a strong quorum of replicas; then the client goes on with those that are
     /// connected.
     pub connect_timeout: Duration,
@@ -27,7 +27,7 @@ impl ClientOptions {
     pub fn new(protocol: u8) -> Self {
         Self {
             protocol,
-            patience: Patience::default(),
+            patience: Timeouts::default(),
             connect_timeout: Duration::from_secs(5),
             connect_grace: Duration::from_millis(100),
             status_timeout: Duration::from_secs(2),

@@ -2,7 +2,7 @@
 
 use super::announcement::Announcement;
 use super::changes::Changes;
-use super::handle::{CallError, Settled, StatusError};
+use super::handle::{CallError, CompletedCall, StatusError};
 use super::local::{self, LocalQuestions};
 use super::options::ClientOptions;
 use super::queries::{self, Queries};
@@ -25,7 +25,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use synod_kernel::frame::{DISK, Empty, FETCHED, FrameKind, Header, LOCAL, QUERY};
 use synod_kernel::{Address, Encode, ReplicaId, Request, SessionId};
 use synod_state::client::{
-    Client as Logic, ClientEffect, ClientInput, ClientTimer, Destination, Outcome, Patience, SubmitError, Ticket,
+    Client as Logic, ClientEffect, ClientInput, ClientTimer, Destination, Outcome, SubmitError, Ticket, Timeouts,
 };
 use synod_state::query::NEWEST;
 use synod_state::query::Query;
@@ -38,7 +38,7 @@ const HEARD_MAX: usize = 256;
 /// Status queries of one replica in flight, at most; a further one replaces the oldest.
 const QUERIES_MAX: usize = 64;
 
-type Answer = oneshot::Sender<Result<Settled, CallError>>;
+type Answer = oneshot::Sender<Result<CompletedCall, CallError>>;
 
 /// What the operations of a request do.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -116,7 +116,7 @@ fn session_by_clock(since_epoch: Duration, random: u64) -> SessionId {
     })
 }
 
-fn new_logic(folder: &ClientFolder, patience: Patience, metrics: &Metrics) -> Logic {
+fn new_logic(folder: &ClientFolder, patience: Timeouts, metrics: &Metrics) -> Logic {
     // Without randomness two programs may choose the same session; replicas then refuse a different request with the
     // same id.
     let random = getrandom::u64().unwrap_or_else(|_| u64::from(std::process::id()));
@@ -295,7 +295,7 @@ impl Worker {
             self.executed = Instant::now();
         }
         let caller = self.calls.remove(&ticket);
-        let told = caller.is_some_and(|(_, caller)| caller.send(Ok(Settled { ticket, outcome })).is_ok());
+        let told = caller.is_some_and(|(_, caller)| caller.send(Ok(CompletedCall { ticket, outcome })).is_ok());
         if is_unknown && !told {
             // The caller is gone and cannot retry the request, so it must not take up room.
             self.logic.forget(ticket, &mut Vec::new());

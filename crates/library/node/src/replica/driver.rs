@@ -28,7 +28,7 @@ use std::sync::Arc;
 use std::time::Instant as StdInstant;
 use synod_kernel::gate::{Admitted, Gate};
 use synod_kernel::process::{MemoryNote, Note};
-use synod_kernel::{Effect, Input, Outbox, Process, Report, Status, Task};
+use synod_kernel::{Completion, Effect, Input, Outbox, Process, Status, Task};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until};
 
@@ -199,19 +199,19 @@ impl<P: Process> Driver<P> {
     }
 
     /// Passes a report of the executor to the protocol. `at` is when the executor finished.
-    fn on_report(&mut self, report: Report, at: StdInstant) -> Result<(), RunError> {
+    fn on_report(&mut self, report: Completion, at: StdInstant) -> Result<(), RunError> {
         match &report {
-            Report::Executed { seq, .. } => self.stages.executed(*seq, at),
-            Report::CheckpointTaken { seq, state } => tracing::info!("checkpoint at {seq}: state {state}"),
-            Report::Installed { seq, state } => {
+            Completion::Executed { seq, .. } => self.stages.executed(*seq, at),
+            Completion::CheckpointTaken { seq, state } => tracing::info!("checkpoint at {seq}: state {state}"),
+            Completion::Installed { seq, state } => {
                 tracing::info!("installed the state at {seq}: {state}");
                 self.queries.installed(*seq);
             }
-            Report::Recalled { .. }
-            | Report::ChunkRead { .. }
-            | Report::TransferBegun { .. }
-            | Report::ChunkStored { .. }
-            | Report::RolledBack { .. } => {}
+            Completion::Recalled { .. }
+            | Completion::ChunkRead { .. }
+            | Completion::TransferBegun { .. }
+            | Completion::ChunkStored { .. }
+            | Completion::RolledBack { .. } => {}
         }
         self.step(Input::Done(report))
     }

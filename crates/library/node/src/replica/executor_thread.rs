@@ -21,7 +21,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::thread::{self, JoinHandle};
 use std::time::Instant;
-use synod_kernel::{Executed, Fate, Report, Task};
+use synod_kernel::{Completion, Executed, ExecutionOutcome, Task};
 use synod_state::StateMachine;
 use synod_storage::{Disk, Executor, ExecutorError, Performed, Saved, Saver};
 use tokio::sync::mpsc as async_mpsc;
@@ -44,7 +44,7 @@ pub(super) enum Work {
 }
 
 /// The report of a task, if it has one, and when the task was done.
-type Done = (Option<Report>, Instant);
+type Done = (Option<Completion>, Instant);
 
 /// The result of a thread.
 type Ended = Result<(), ExecutorError>;
@@ -123,7 +123,7 @@ impl ExecutorThread {
     }
 
     /// Waits until a task is done, and returns its report, if it has one, and when it was done. Cancel-safe.
-    pub(super) async fn done(&mut self) -> Result<Option<(Report, Instant)>, RunError> {
+    pub(super) async fn done(&mut self) -> Result<Option<(Completion, Instant)>, RunError> {
         match self.done.recv().await {
             Some((report, at)) => {
                 self.under_way -= 1;
@@ -237,7 +237,7 @@ impl<M: StateMachine, D: Disk> Worker<M, D> {
                     self.metrics.service_panics.inc_by(panic.count);
                     tracing::error!("{panic}");
                 }
-                if let Some(Report::Executed { outcomes, .. }) = &report {
+                if let Some(Completion::Executed { outcomes, .. }) = &report {
                     self.metrics.execute_batch_seconds.observe(done.duration_since(begun).as_secs_f64());
                     self.count(outcomes, &sizes);
                     self.answering.advance(self.executor.executed(), self.executor.service());
@@ -256,7 +256,7 @@ impl<M: StateMachine, D: Disk> Worker<M, D> {
     fn keep(&mut self, saved: Saved) -> Ended {
         let begun = Instant::now();
         let report = self.executor.saved(saved)?;
-        if let Report::Installed { seq, .. } = &report {
+        if let Completion::Installed { seq, .. } = &report {
             self.notifier.changed(*seq);
             self.answering.replace(*seq, self.executor.service());
         }
@@ -275,7 +275,7 @@ impl<M: StateMachine, D: Disk> Worker<M, D> {
         self.metrics.transfer_entries.set(total.cast_signed());
     }
 
-    fn report(&self, report: Option<Report>, done: Instant) {
+    fn report(&self, report: Option<Completion>, done: Instant) {
         self.measure();
         // Sending fails only when the replica ends.
         let _ = self.results.blocking_send((report, done));
@@ -284,7 +284,7 @@ impl<M: StateMachine, D: Disk> Worker<M, D> {
     /// Counts what a batch has executed. Repeated requests were counted before, and refused ones are not executed.
     /// `sizes` has the number of operations in each request.
     fn count(&self, outcomes: &[Executed], sizes: &[usize]) {
-        let executed = outcomes.iter().zip(sizes).filter(|(outcome, _)| outcome.fate == Fate::Executed);
+        let executed = outcomes.iter().zip(sizes).filter(|(outcome, _)| outcome.fate == ExecutionOutcome::Executed);
         let (requests, operations) = executed.fold((0, 0), |(count, sum), (_, size)| (count + 1, sum + *size as u64));
         self.metrics.batches_executed.inc();
         self.metrics.requests_executed.inc_by(requests);

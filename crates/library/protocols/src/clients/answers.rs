@@ -9,7 +9,7 @@ use super::repeats::{Repeats, cost, cost_of_signing};
 use super::{Asked, Rule};
 use crate::config::Config;
 use alloc::vec::Vec;
-use synod_kernel::{Executed, Fate, Outbox, Process, Reply, Request, RequestKey, View};
+use synod_kernel::{Executed, ExecutionOutcome, Outbox, Process, Reply, Request, RequestKey, View};
 
 /// The answers that were given, and how much of them was given again.
 #[derive(Clone, Debug, Default, Hash)]
@@ -52,7 +52,7 @@ impl Answers {
     pub(crate) fn answer_ordered_again<P: Process>(
         &mut self,
         request: &Request,
-        (fate, asked): (Fate, Asked),
+        (fate, asked): (ExecutionOutcome, Asked),
         reply: Reply,
         view: View,
         out: &mut Outbox<P>,
@@ -60,8 +60,8 @@ impl Answers {
         P::Rule: From<Rule>,
     {
         let key = request.key();
-        let known = self.answered.reply_to(request).filter(|_| fate == Fate::Repeated).cloned();
-        let is_kept = fate != Fate::Deferred;
+        let known = self.answered.reply_to(request).filter(|_| fate == ExecutionOutcome::Repeated).cloned();
+        let is_kept = fate != ExecutionOutcome::Deferred;
         if known.is_none() && is_kept {
             self.answered.keep(request.digest(), reply.clone());
         }
@@ -126,7 +126,7 @@ impl Answers {
             return out.applied(Rule::DeferReply.into());
         }
         self.repeats.charge(client, bytes);
-        let is_kept = outcome.fate == Fate::Repeated;
+        let is_kept = outcome.fate == ExecutionOutcome::Repeated;
         for reply in sign(Vec::from([outcome]), view, config) {
             if is_kept {
                 self.answered.keep(request.digest(), reply.clone());

@@ -11,7 +11,7 @@ use super::message::Hint;
 use super::replica::{Guarded, Out, PaxosLike, Stance};
 use crate::paxos::{self, Progress};
 use alloc::collections::BTreeMap;
-use synod_kernel::{Digest, ReplicaId, Report, Seq, Target};
+use synod_kernel::{Completion, Digest, ReplicaId, Seq, Target};
 
 /// States remembered of each replica, at most: the latest. Replicas reach the same ones, and not at the same time.
 pub(super) const STATES_MAX: usize = 8;
@@ -139,16 +139,16 @@ impl<P: PaxosLike> Guarded<P> {
     }
 
     /// The service has another state, or has one durably.
-    pub(super) fn note_state(&mut self, report: &Report, out: &mut Out<P>) {
+    pub(super) fn note_state(&mut self, report: &Completion, out: &mut Out<P>) {
         match *report {
-            Report::Installed { seq, .. } => self.places.execute(seq, self.config.window()),
-            Report::CheckpointTaken { seq, state } => out.hint(Target::Others, Hint::Reached { seq, state }),
-            Report::Executed { .. }
-            | Report::Recalled { .. }
-            | Report::ChunkRead { .. }
-            | Report::TransferBegun { .. }
-            | Report::ChunkStored { .. }
-            | Report::RolledBack { .. } => {}
+            Completion::Installed { seq, .. } => self.places.execute(seq, self.config.window()),
+            Completion::CheckpointTaken { seq, state } => out.hint(Target::Others, Hint::Reached { seq, state }),
+            Completion::Executed { .. }
+            | Completion::Recalled { .. }
+            | Completion::ChunkRead { .. }
+            | Completion::TransferBegun { .. }
+            | Completion::ChunkStored { .. }
+            | Completion::RolledBack { .. } => {}
         }
     }
 }

@@ -18,8 +18,8 @@ use alloc::vec::Vec;
 use core::convert::Infallible;
 use synod_kernel::process::Memory;
 use synod_kernel::{
-    Batch, Digest, Input, Message, Outbox, Process, ReplicaId, ReplicaState, Report, RequestKey, Seq, Status, Target,
-    View, frame,
+    Batch, Completion, Digest, Input, Message, Outbox, Process, ReplicaId, ReplicaState, RequestKey, Seq, Status,
+    Target, View, frame,
 };
 
 /// What is written during a step.
@@ -240,17 +240,17 @@ impl Replica {
         }
     }
 
-    fn on_report(&mut self, report: Report, out: &mut Out) {
+    fn on_report(&mut self, report: Completion, out: &mut Out) {
         match report {
-            Report::Executed { seq, outcomes } => self.on_executed(seq, outcomes, out),
-            Report::Recalled { request, outcome } => self.on_recalled(&request, outcome, out),
-            Report::CheckpointTaken { seq, state } => self.on_checkpoint_taken(seq, state, out),
-            Report::ChunkRead { to, seq, range, chunk } => self.on_chunk_read(to, seq, range, chunk, out),
-            Report::TransferBegun { seq, transfer } => self.on_transfer_progress(seq, transfer, out),
-            Report::ChunkStored { seq, transfer, .. } => self.on_transfer_progress(seq, transfer, out),
-            Report::Installed { seq, state } => self.on_installed(seq, state, out),
+            Completion::Executed { seq, outcomes } => self.on_executed(seq, outcomes, out),
+            Completion::Recalled { request, outcome } => self.on_recalled(&request, outcome, out),
+            Completion::CheckpointTaken { seq, state } => self.on_checkpoint_taken(seq, state, out),
+            Completion::ChunkRead { to, seq, range, chunk } => self.on_chunk_read(to, seq, range, chunk, out),
+            Completion::TransferBegun { seq, transfer } => self.on_transfer_progress(seq, transfer, out),
+            Completion::ChunkStored { seq, transfer, .. } => self.on_transfer_progress(seq, transfer, out),
+            Completion::Installed { seq, state } => self.on_installed(seq, state, out),
             // Nothing is executed before it is chosen, so nothing is ever rolled back.
-            Report::RolledBack { .. } => out.applied(Rule::IgnoreUnwanted),
+            Completion::RolledBack { .. } => out.applied(Rule::IgnoreUnwanted),
         }
     }
 }

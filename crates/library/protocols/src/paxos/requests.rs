@@ -9,7 +9,7 @@ use super::rule::Rule;
 use crate::clients::{Arrival, Asked, Purpose, Stage, Way, sign_answers};
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
-use synod_kernel::{Address, Batch, Executed, Fate, Recalled, ReplicaId, Request, RequestKey};
+use synod_kernel::{Address, Batch, Executed, ExecutionOutcome, Recalled, ReplicaId, Request, RequestKey};
 
 impl Replica {
     /// The replica that leads, as far as this one knows, if it is another one.
@@ -94,7 +94,7 @@ impl Replica {
     /// Answers the requests of a batch that was executed, with one signature, and stops waiting for them.
     pub(super) fn answer_batch(&mut self, batch: Option<&Batch>, outcomes: Vec<Executed>, out: &mut Out) {
         let of_outcome = |outcome: &Executed| (outcome.fate, self.requests.asked(&outcome.request));
-        let fates: Vec<(Fate, Asked)> = outcomes.iter().map(of_outcome).collect();
+        let fates: Vec<(ExecutionOutcome, Asked)> = outcomes.iter().map(of_outcome).collect();
         outcomes.iter().for_each(|outcome| self.requests.settle(outcome, |_| {}));
         let (leads, view) = (self.is_leader(), self.view());
         if !leads && fates.iter().all(|(_, asked)| *asked == Asked::Elsewhere) {
@@ -107,7 +107,7 @@ impl Replica {
             if !leads && asked == Asked::Elsewhere {
                 continue;
             }
-            if fate == Fate::Executed {
+            if fate == ExecutionOutcome::Executed {
                 self.answers.keep(request, reply.clone());
                 out.reply(reply);
             } else {

@@ -5,7 +5,7 @@ use crate::config;
 use alloc::sync::Arc;
 use core::ops::Deref;
 use synod_kernel::descriptor::Parameters;
-use synod_kernel::{ClientId, Executed, Fate, Scope, Signer};
+use synod_kernel::{ClientId, Executed, ExecutionOutcome, Scope, Signer};
 
 /// Everything about a replica that does not change while it runs.
 #[derive(Clone)]
@@ -42,7 +42,7 @@ impl Config {
 
     /// Whether this outcome is work that a primary has done: a request of a real client, executed for the first time.
     pub(crate) fn is_work(&self, outcome: &Executed) -> bool {
-        outcome.fate == Fate::Executed && !self.replica_clients.contains(&outcome.request.client)
+        outcome.fate == ExecutionOutcome::Executed && !self.replica_clients.contains(&outcome.request.client)
     }
 
     /// Comes from one view to the next in another way than PBFT's.

@@ -2,7 +2,7 @@
 
 use super::evidence::{Evidence, Members};
 use super::statement::{Checkpoint, Commit, NewView, Prepare, Suspect, ViewChange};
-use super::view_change::departure::Departure;
+use super::view_change::departure::JustifiedViewChange;
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 use bytes::Bytes;
@@ -54,7 +54,7 @@ pub enum Vow {
     /// "This is my state, durably."
     Checkpoint(Signed<Checkpoint>),
     /// "I left every view below this one, and this is what prepared."
-    ViewChange(Departure),
+    ViewChange(JustifiedViewChange),
     /// "The view starts with these."
     NewView(Signed<NewView>),
 }

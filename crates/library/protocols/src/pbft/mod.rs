@@ -93,4 +93,4 @@ pub use replica::Replica;
 pub use rule::{Rule, Timer};
 pub use settled::Settled;
 pub use statement::{Checkpoint, Commit, NewView, PROTOCOL, Prepare, Suspect, ViewChange};
-pub use view_change::departure::Departure;
+pub use view_change::departure::JustifiedViewChange;

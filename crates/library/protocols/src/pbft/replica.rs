@@ -21,7 +21,7 @@ use super::normal::gathering::Gathering;
 use super::normal::slots::Slots;
 use super::rule::{Rule, Timer};
 use super::settled::Settled;
-use super::view_change::departure::Departures;
+use super::view_change::departure::JustifiedViewChanges;
 use super::view_change::excuses::Excuses;
 use super::view_change::favours::Favours;
 use super::view_change::pace::Pace;
@@ -35,7 +35,7 @@ use alloc::vec::Vec;
 use core::time::Duration;
 use synod_kernel::process::Memory;
 use synod_kernel::{
-    Certificate, Digest, Input, Message, Outbox, Process, ReplicaId, ReplicaState, Report, RequestKey, Seq, Status,
+    Certificate, Completion, Digest, Input, Message, Outbox, Process, ReplicaId, ReplicaState, RequestKey, Seq, Status,
     View, frame,
 };
 
@@ -63,7 +63,7 @@ pub struct Replica {
     /// Who suspects the primary of this view.
     pub(super) suspicions: Suspicions,
     /// VIEW-CHANGE messages.
-    pub(super) departures: Departures,
+    pub(super) departures: JustifiedViewChanges,
     /// What primaries deliver.
     pub(super) pace: Pace,
     /// The prepared batch that it waits for.
@@ -106,7 +106,7 @@ impl Replica {
             execution: Execution::default(),
             checkpoints: Checkpoints::default(),
             suspicions: Suspicions::default(),
-            departures: Departures::default(),
+            departures: JustifiedViewChanges::default(),
             pace: Pace::default(),
             stall: Stall::default(),
             excuses: Excuses::default(),
@@ -196,19 +196,19 @@ impl Replica {
         }
     }
 
-    fn on_report(&mut self, report: Report, out: &mut Out) {
+    fn on_report(&mut self, report: Completion, out: &mut Out) {
         match report {
-            Report::Executed { seq, outcomes } => self.on_executed(seq, outcomes, out),
-            Report::Recalled { request, outcome } => self.on_recalled(&request, outcome, out),
-            Report::CheckpointTaken { seq, state } => self.on_checkpoint_taken(seq, state, out),
-            Report::ChunkRead { to, seq, range, chunk } => self.on_chunk_read(to, seq, range, chunk, out),
-            Report::TransferBegun { seq, transfer } => self.on_transfer_begun(seq, transfer, out),
-            Report::ChunkStored { from, seq, range, transfer } => {
+            Completion::Executed { seq, outcomes } => self.on_executed(seq, outcomes, out),
+            Completion::Recalled { request, outcome } => self.on_recalled(&request, outcome, out),
+            Completion::CheckpointTaken { seq, state } => self.on_checkpoint_taken(seq, state, out),
+            Completion::ChunkRead { to, seq, range, chunk } => self.on_chunk_read(to, seq, range, chunk, out),
+            Completion::TransferBegun { seq, transfer } => self.on_transfer_begun(seq, transfer, out),
+            Completion::ChunkStored { from, seq, range, transfer } => {
                 self.on_chunk_stored(from, seq, range, transfer, out);
             }
-            Report::Installed { seq, state } => self.on_installed(seq, state, out),
+            Completion::Installed { seq, state } => self.on_installed(seq, state, out),
             // This protocol does not speculate, so it never asks for a rollback.
-            Report::RolledBack { .. } => out.applied(Rule::IgnoreUnwanted),
+            Completion::RolledBack { .. } => out.applied(Rule::IgnoreUnwanted),
         }
     }
 }

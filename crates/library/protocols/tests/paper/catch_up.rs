@@ -7,7 +7,7 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 use synod_kernel::descriptor::Parameters;
-use synod_kernel::process::{KeyRange, Report};
+use synod_kernel::process::{Completion, KeyRange};
 use synod_kernel::{Batch, Effect, Encode, Input, Message, Seq, Task, View};
 use synod_protocols::pbft::{Hint, Prepare, Progress, Replica, Rule, Timer, Vow};
 
@@ -219,7 +219,7 @@ fn pbft_tocs_a_peer_that_asks_for_pieces_without_end_has_a_bounded_number_read()
         if effects.iter().any(|effect| is_read(&effect)) {
             reads += 1;
             let (to, range, chunk) = (id(3), KeyRange::all(), Some(piece.clone()));
-            cluster.effects_of(0, Input::Done(Report::ChunkRead { to, seq, range, chunk }));
+            cluster.effects_of(0, Input::Done(Completion::ChunkRead { to, seq, range, chunk }));
         }
     }
     assert_eq!(reads, 171, "pieces of half a mebibyte: a third of the 256 MiB that an idle cluster gives");

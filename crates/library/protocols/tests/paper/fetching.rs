@@ -5,7 +5,7 @@ use super::catch_up::remembering;
 use super::transfer::{Asked, is_chunk, is_later_piece, lagging, watch};
 use crate::support::{Cluster, hint, id, vow};
 use bytes::Bytes;
-use synod_kernel::process::{KeyRange, Report};
+use synod_kernel::process::{Completion, KeyRange};
 use synod_kernel::{Effect, Input, Message, Process, Seq, Task, View, frame};
 use synod_protocols::pbft::{Checkpoint, Commit, Hint, Replica, Rule, Timer, Vow};
 
@@ -34,7 +34,7 @@ fn last_asked(asked: &Asked, peer: u16) -> KeyRange {
 fn piece(cluster: &Cluster, from: u16, range: KeyRange) -> Message<Replica> {
     let read = Task::ReadChunk { to: id(3), seq: STATE, range };
     match cluster.nodes[usize::from(from)].service.clone().perform(read) {
-        Some(Report::ChunkRead { range, chunk: Some(chunk), .. }) => {
+        Some(Completion::ChunkRead { range, chunk: Some(chunk), .. }) => {
             Message::Hint(Hint::Chunk { seq: STATE, range, chunk: Some(chunk) })
         }
         other => panic!("the piece is kept: {other:?}"),

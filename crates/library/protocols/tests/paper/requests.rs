@@ -3,8 +3,8 @@
 use super::view_change::asks_for;
 use crate::support::{CLIENT, Cluster, hint, id, vow};
 use bytes::Bytes;
-use synod_kernel::process::Report;
-use synod_kernel::{Address, Effect, Executed, Fate, Input, Recalled, RequestId, Seq, Task, View};
+use synod_kernel::process::Completion;
+use synod_kernel::{Address, Effect, Executed, ExecutionOutcome, Input, Recalled, RequestId, Seq, Task, View};
 use synod_protocols::pbft::{Hint, Replica, Rule, Timer, Vow};
 
 fn waits(cluster: &Cluster, at: usize) -> usize {
@@ -88,7 +88,7 @@ fn pbft_4_1_decided_batches_do_not_wait_behind_questions_about_old_requests() {
     // Each answer makes room for a question, until all were asked.
     for number in 1..=30 {
         let (request, outcome) = (cluster.request(number), Recalled::Unknown);
-        let report = Report::Recalled { request, outcome };
+        let report = Completion::Recalled { request, outcome };
         let more = asked(&cluster.effects_of(2, Input::Done(report)));
         assert_eq!(more, usize::from(number <= 26), "after answer {number}");
     }
@@ -138,9 +138,9 @@ fn pbft_4_5_2_timers_stop_for_what_will_never_be_executed() {
     (1..=3).for_each(|number| cluster.submit(2, number));
     assert_eq!(waits(&cluster, 2), 3);
     let key = cluster.request(9).key();
-    let (fate, result) = (Fate::Executed, Bytes::from_static(b"done"));
+    let (fate, result) = (ExecutionOutcome::Executed, Bytes::from_static(b"done"));
     let outcome = Executed { request: key, fate, seq: Seq::new(1), result, floor: RequestId::new(2) };
-    cluster.step(2, Input::Done(Report::Executed { seq: Seq::new(1), outcomes: vec![outcome] }));
+    cluster.step(2, Input::Done(Completion::Executed { seq: Seq::new(1), outcomes: vec![outcome] }));
     let left: Vec<Timer> = cluster.nodes[2].timers.keys().copied().collect();
     assert_eq!(left, [Timer::Request(cluster.request(3).key(), View::new(0)), Timer::Status]);
 }

@@ -6,7 +6,7 @@ use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::rc::Rc;
 use synod_kernel::descriptor::Parameters;
-use synod_kernel::process::{KeyRange, Report};
+use synod_kernel::process::{Completion, KeyRange};
 use synod_kernel::{Effect, Input, Message, Seq, Task};
 use synod_protocols::pbft::{Hint, Replica, Rule, Timer, Vow};
 
@@ -241,7 +241,7 @@ fn pbft_tocs_one_piece_at_a_time_is_read_for_a_peer() {
     assert_eq!(reads(&cluster.effects_of(0, ask(3))), 1);
     assert_eq!(reads(&cluster.effects_of(0, ask(3))), 0, "the first is not done yet");
     assert_eq!(reads(&cluster.effects_of(0, ask(2))), 1, "nobody waits for somebody else");
-    let read = Report::ChunkRead { to: id(3), seq, range: KeyRange::all(), chunk: None };
+    let read = Completion::ChunkRead { to: id(3), seq, range: KeyRange::all(), chunk: None };
     cluster.step(0, Input::Done(read));
     assert_eq!(reads(&cluster.effects_of(0, ask(3))), 1);
 }
@@ -344,7 +344,7 @@ fn pbft_tocs_newer_checkpoints_are_not_chased() {
         let seq = Seq::new(20);
         let read = Task::ReadChunk { to: id(3), seq, range };
         let answer = cluster.nodes[usize::from(peer)].service.clone().perform(read);
-        let Some(Report::ChunkRead { range, chunk: Some(chunk), .. }) = answer else { panic!("kept: {answer:?}") };
+        let Some(Completion::ChunkRead { range, chunk: Some(chunk), .. }) = answer else { panic!("kept: {answer:?}") };
         cluster.hand(peer, 3, &Message::Hint(Hint::Chunk { seq, range, chunk: Some(chunk) }));
     }
     cluster.deliver_all();

@@ -6,7 +6,9 @@ use bytes::Bytes;
 use std::time::Duration;
 use synod_kernel::process::Chapter;
 use synod_kernel::{Encode, Input, Malformed, Message, Seq, Unverified, View};
-use synod_protocols::pbft::{Departure, Evidence, Hint, Prepare, Replica, Rule, Suspect, Timer, ViewChange, Vow};
+use synod_protocols::pbft::{
+    Evidence, Hint, JustifiedViewChange, Prepare, Replica, Rule, Suspect, Timer, ViewChange, Vow,
+};
 
 pub fn is_commit(message: &Message<Replica>) -> bool {
     matches!(vow(message), Some(Vow::Commit(_)))
@@ -137,7 +139,7 @@ fn pbft_4_5_2_who_still_suspects_says_so_again() {
 fn pbft_4_4_a_departure_shows_why() {
     let cluster = Cluster::new(4, 1);
     let report = || ViewChange::new(View::new(2), None, Vec::new(), &cluster.scope.membership).unwrap();
-    let leave = |view| Departure::new(cluster.sign(1, report()), cluster.suspicion(View::new(view)));
+    let leave = |view| JustifiedViewChange::new(cluster.sign(1, report()), cluster.suspicion(View::new(view)));
     assert!(leave(1).is_ok());
     assert!(leave(0).is_err() && leave(2).is_err(), "because of another view");
     let good = Message::<Replica>::Vow(Vow::ViewChange(leave(1).unwrap())).to_bytes();
@@ -263,7 +265,7 @@ fn pbft_4_4_two_reports_of_one_replica_are_evidence() {
     let genuine = message.view_changes().iter().find(|report| report.signer() == id(3)).unwrap().clone();
     cluster.heal();
     let empty = asks_for(&cluster, 3, 1);
-    let genuine = Departure::new(genuine, cluster.suspicion(View::new(0))).unwrap();
+    let genuine = JustifiedViewChange::new(genuine, cluster.suspicion(View::new(0))).unwrap();
     cluster.hand(3, 2, &Message::Vow(Vow::ViewChange(genuine)));
     cluster.hand(3, 2, &empty);
     assert!(matches!(cluster.nodes[2].core.evidence().next(), Some(Evidence::ViewChange(_))));

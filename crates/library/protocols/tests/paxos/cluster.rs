@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::rc::Rc;
 use std::sync::Arc;
 use synod_kernel::descriptor::Parameters;
-use synod_kernel::process::{Binding, Memory, Question, Report};
+use synod_kernel::process::{Binding, Completion, Memory, Question};
 use synod_kernel::signature::Author;
 use synod_kernel::symbolic::Referee;
 use synod_kernel::{
@@ -164,7 +164,7 @@ impl Cluster {
     }
 
     /// Lets effects happen, and returns what the service reports.
-    pub fn perform(&mut self, at: u16, effects: Vec<Effect<Replica>>) -> VecDeque<Report> {
+    pub fn perform(&mut self, at: u16, effects: Vec<Effect<Replica>>) -> VecDeque<Completion> {
         let mut reports = VecDeque::new();
         for effect in effects {
             match effect {

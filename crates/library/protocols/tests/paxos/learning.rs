@@ -4,7 +4,7 @@ use crate::cluster::{Cluster, hint, id};
 use bytes::Bytes;
 use std::cell::Cell;
 use synod_kernel::process::KeyRange;
-use synod_kernel::{Effect, Input, Message, Process, Report, Seq};
+use synod_kernel::{Completion, Effect, Input, Message, Process, Seq};
 use synod_protocols::paxos::{HISTORY_BYTES, Hint, Replica, Rule};
 
 fn lag(history_bytes: usize) -> Cluster {
@@ -56,7 +56,7 @@ fn one_piece_at_a_time_is_read_for_a_peer() {
         effects.iter().filter(|effect| matches!(effect, Effect::Ask(_))).count()
     };
     assert_eq!([2, 2, 1].map(|from| reads(&mut cluster, from)), [1, 0, 1]);
-    cluster.step(0, Input::Done(Report::ChunkRead { to: id(2), seq, range, chunk: None }));
+    cluster.step(0, Input::Done(Completion::ChunkRead { to: id(2), seq, range, chunk: None }));
     assert_eq!(reads(&mut cluster, 2), 1);
 }
 

@@ -14,7 +14,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use synod_kernel::certificate::Weak;
 use synod_kernel::descriptor::Parameters;
-use synod_kernel::process::{Binding, Note, Question, Report};
+use synod_kernel::process::{Binding, Completion, Note, Question};
 use synod_kernel::request::Replier;
 use synod_kernel::signature::Author;
 use synod_kernel::symbolic::{Referee, SymbolicSigner};
@@ -25,7 +25,7 @@ use synod_kernel::{
 };
 use synod_protocols::byzantine_paxos;
 use synod_protocols::pbft::{
-    Config, Departure, Hint, PrePrepare, Prepare, Replica, Rule, Suspect, Timer, ViewChange, Vow,
+    Config, Hint, JustifiedViewChange, PrePrepare, Prepare, Replica, Rule, Suspect, Timer, ViewChange, Vow,
 };
 
 /// What was promised, by one replica, to the world.
@@ -242,7 +242,7 @@ impl Cluster {
     }
 
     /// Lets effects happen, and returns what the service reports.
-    pub fn perform(&mut self, at: u16, effects: Vec<Effect<Replica>>) -> VecDeque<Report> {
+    pub fn perform(&mut self, at: u16, effects: Vec<Effect<Replica>>) -> VecDeque<Completion> {
         let mut reports = VecDeque::new();
         for effect in effects {
             match effect {
@@ -343,7 +343,7 @@ impl Cluster {
     /// The view-change message of a replica, with a reason to believe that it had to leave.
     pub fn departure(&self, from: u16, report: ViewChange) -> Message<Replica> {
         let before = View::new(report.view().get() - 1);
-        let departure = Departure::new(self.sign(from, report), self.suspicion(before));
+        let departure = JustifiedViewChange::new(self.sign(from, report), self.suspicion(before));
         Message::Vow(Vow::ViewChange(departure.expect("about the view before")))
     }
 

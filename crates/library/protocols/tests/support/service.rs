@@ -3,9 +3,9 @@
 
 use bytes::Bytes;
 use std::collections::BTreeMap;
-use synod_kernel::process::{KeyRange, Report, Transfer};
+use synod_kernel::process::{Completion, KeyRange, Transfer};
 use synod_kernel::{
-    Batch, Digest, Encode, Executed, Fate, Recalled, ReplicaId, RequestId, RequestKey, Seq, Task, Writer,
+    Batch, Digest, Encode, Executed, ExecutionOutcome, Recalled, ReplicaId, RequestId, RequestKey, Seq, Task, Writer,
 };
 
 /// Requests from this one on have results that are larger than what every replica sends.
@@ -53,13 +53,13 @@ impl State {
             Some(Executed { request: key, fate, seq: Seq::default(), result: Bytes::from_static(result), floor })
         };
         if window.is_some() && key.id <= floor {
-            return refused(Fate::Refused, b"stale");
+            return refused(ExecutionOutcome::Refused, b"stale");
         }
         if window.is_some() && key.id > highest.plus(width) {
-            return refused(Fate::Deferred, b"too far ahead");
+            return refused(ExecutionOutcome::Deferred, b"too far ahead");
         }
         let (seq, _) = self.history.iter().find(|(_, executed)| *executed == key)?;
-        Some(Executed { request: key, fate: Fate::Repeated, seq: *seq, result: result(key.id), floor })
+        Some(Executed { request: key, fate: ExecutionOutcome::Repeated, seq: *seq, result: result(key.id), floor })
     }
 }
 
@@ -144,7 +144,7 @@ impl Service {
     }
 
     /// Does a task; what it reports, if it does.
-    pub fn perform(&mut self, task: Task) -> Option<Report> {
+    pub fn perform(&mut self, task: Task) -> Option<Completion> {
         match task {
             Task::Execute { seq, batch } => Some(self.execute(seq, batch)),
             Task::Seal { seq } => {
@@ -154,7 +154,7 @@ impl Service {
             }
             Task::Checkpoint { seq } => {
                 let state = self.sealed[&seq].clone();
-                let report = Report::CheckpointTaken { seq, state: state.digest() };
+                let report = Completion::CheckpointTaken { seq, state: state.digest() };
                 self.durable = state.clone();
                 self.kept.insert(seq, state);
                 Some(report)
@@ -166,18 +166,18 @@ impl Service {
             }
             Task::Recall { request } => {
                 let outcome = match self.state.outcome(request.key(), self.window) {
-                    Some(outcome) if outcome.fate == Fate::Repeated => Recalled::Executed(outcome),
-                    Some(outcome) if outcome.fate == Fate::Refused => Recalled::Over(outcome),
+                    Some(outcome) if outcome.fate == ExecutionOutcome::Repeated => Recalled::Executed(outcome),
+                    Some(outcome) if outcome.fate == ExecutionOutcome::Refused => Recalled::Over(outcome),
                     _ => Recalled::Unknown,
                 };
-                Some(Report::Recalled { request, outcome })
+                Some(Completion::Recalled { request, outcome })
             }
             Task::ReadChunk { to, seq, range } => {
                 let chunk = self.sealed.get(&seq).map(State::bytes);
                 if chunk.is_some() {
                     self.served.insert(to, seq);
                 }
-                Some(Report::ChunkRead { to, seq, range, chunk })
+                Some(Completion::ChunkRead { to, seq, range, chunk })
             }
             Task::Release { to } => {
                 self.served.remove(&to);
@@ -187,13 +187,13 @@ impl Service {
                 let fetched = self.fetched.take().filter(|fetched| fetched.root == root);
                 let fetched =
                     self.fetched.insert(fetched.unwrap_or_else(|| Fetched::new(root, self.fingerprints.clone())));
-                Some(Report::TransferBegun { seq, transfer: fetched.transfer() })
+                Some(Completion::TransferBegun { seq, transfer: fetched.transfer() })
             }
             Task::StoreChunk { from, seq, root, range, chunk } => {
                 let fetched = self.fetched.as_mut().filter(|fetched| fetched.root == root);
                 let transfer = fetched.expect("begun before pieces are stored").store(&range, &chunk);
                 self.stored += usize::from(transfer != Transfer::Refused);
-                Some(Report::ChunkStored { from, seq, range, transfer })
+                Some(Completion::ChunkStored { from, seq, range, transfer })
             }
             Task::EndTransfer => {
                 self.fetched = None;
@@ -206,7 +206,7 @@ impl Service {
                 (self.state, self.durable) = (state.clone(), state.clone());
                 self.kept = BTreeMap::from([(seq, state)]);
                 self.sealed = self.kept.clone();
-                Some(Report::Installed { seq, state: root })
+                Some(Completion::Installed { seq, state: root })
             }
             Task::Rollback { .. } => panic!("PBFT does not speculate"),
         }
@@ -218,24 +218,24 @@ impl Service {
         self.sealed.retain(|seq, _| is_new(seq) || self.served.values().any(|served| served == seq));
     }
 
-    fn execute(&mut self, seq: Seq, batch: Batch) -> Report {
+    fn execute(&mut self, seq: Seq, batch: Batch) -> Completion {
         assert_eq!(seq, self.state.seq.next(), "batches come without gaps");
         self.state.seq = seq;
         let mut outcomes = Vec::new();
         for request in batch.requests() {
             let key = request.key();
             outcomes.push(match self.state.outcome(key, self.window) {
-                Some(outcome) if outcome.fate == Fate::Repeated => outcome,
+                Some(outcome) if outcome.fate == ExecutionOutcome::Repeated => outcome,
                 Some(refused) => Executed { seq, ..refused },
                 None => {
                     self.state.history.push((seq, key));
                     let executed = self.state.outcome(key, self.window).expect("it was just executed");
-                    Executed { fate: Fate::Executed, ..executed }
+                    Executed { fate: ExecutionOutcome::Executed, ..executed }
                 }
             });
         }
         self.batches.push((seq, batch));
-        Report::Executed { seq, outcomes }
+        Completion::Executed { seq, outcomes }
     }
 }
 

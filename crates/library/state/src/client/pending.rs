@@ -9,7 +9,7 @@
 //! included in every answer are kept once for each different answer. Until f+1 replicas agree, these are at most f
 //! false ones and the right one; afterwards the false ones are dropped. [PBFT-TOCS02 "digest replies"]
 
-use super::{ClientEffect, ClientTimer, Destination, Outcome, Patience, Ticket};
+use super::{ClientEffect, ClientTimer, Destination, Outcome, Ticket, Timeouts};
 use crate::plain;
 use crate::reply::{ReplyBody, Resolution};
 use alloc::collections::BTreeMap;
@@ -108,7 +108,7 @@ impl Pending {
         &mut self,
         ticket: Ticket,
         targets: &[ReplicaId],
-        patience: &Patience,
+        patience: &Timeouts,
         out: &mut Vec<ClientEffect>,
     ) {
         self.asked_in_full |= self.lacking.is_some();

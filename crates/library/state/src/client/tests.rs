@@ -20,7 +20,7 @@ mod sessions;
 const SESSION: SessionId = SessionId::new(10);
 
 fn client() -> Client {
-    Client::new(scope(), Arc::new(client_signer(ALICE)), SESSION, Patience::default())
+    Client::new(scope(), Arc::new(client_signer(ALICE)), SESSION, Timeouts::default())
 }
 
 fn replica(position: u16) -> ReplicaId {

@@ -39,7 +39,7 @@ impl fmt::Display for Ticket {
 /// To which replicas a request is sent first.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Destination {
-    /// To the presumed primary, and after [`Patience::widen`] to all replicas: this needs the fewest messages.
+    /// To the presumed primary, and after [`Timeouts::widen`] to all replicas: this needs the fewest messages.
     #[default]
     Primary,
     /// To all replicas: this has the shortest delay if the primary is slow or silent.
@@ -48,7 +48,7 @@ pub enum Destination {
 
 /// How long a client waits before it acts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub struct Patience {
+pub struct Timeouts {
     /// Until the request is sent a second time, to all replicas. This doubles each time the request is sent.
     pub widen: Duration,
     /// After f+1 replicas have signed a result, until all replicas are asked for it, if the one that has to send it is
@@ -60,7 +60,7 @@ pub struct Patience {
     pub deadline: Duration,
 }
 
-impl Patience {
+impl Timeouts {
     /// How long to wait after sending the request, if it was sent `before` times before.
     pub(super) fn pause(&self, before: u32) -> Duration {
         let doubled = self.widen.saturating_mul(1_u32.checked_shl(before).unwrap_or(u32::MAX));
@@ -68,7 +68,7 @@ impl Patience {
     }
 }
 
-impl Default for Patience {
+impl Default for Timeouts {
     fn default() -> Self {
         Self {
             widen: Duration::from_millis(300),

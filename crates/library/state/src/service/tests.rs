@@ -106,8 +106,8 @@ fn a_machine_that_exceeds_its_room_costs_its_client_the_results_only() {
     let outcome = run(&mut service, 4, &request);
     assert_eq!(refusal(&outcome), Some(Refusal::ResultForgotten { seq: Seq::new(4) }));
     assert_eq!(count(&service), 5, "the request is executed whole");
-    assert_eq!(outcome.fate, Fate::Executed);
-    assert_eq!(run(&mut service, 5, &request), Executed { fate: Fate::Repeated, ..outcome });
+    assert_eq!(outcome.fate, ExecutionOutcome::Executed);
+    assert_eq!(run(&mut service, 5, &request), Executed { fate: ExecutionOutcome::Repeated, ..outcome });
 }
 
 #[test]

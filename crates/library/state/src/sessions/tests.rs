@@ -7,7 +7,7 @@ use crate::{Service, Space};
 use alloc::sync::Arc;
 use alloc::vec;
 use synod_kernel::chooser::{Chooser, Seeded};
-use synod_kernel::process::{Executed, Fate, Recalled};
+use synod_kernel::process::{Executed, ExecutionOutcome, Recalled};
 use synod_kernel::{Batch, SessionId};
 
 const OPERATION: &[&[u8]] = &[b"x"];
@@ -27,9 +27,13 @@ fn refuses(service: &mut Service<Counter>, request: &Request, expected: Refusal)
     assert_eq!(service.root(), before, "a refusal changes nothing");
     let recalled = service.recall(request);
     if expected == Refusal::TooFarAhead {
-        assert_eq!((outcome.fate, recalled), (Fate::Deferred, Recalled::Unknown), "it may be executed later");
+        assert_eq!(
+            (outcome.fate, recalled),
+            (ExecutionOutcome::Deferred, Recalled::Unknown),
+            "it may be executed later"
+        );
     } else {
-        assert_eq!(outcome.fate, Fate::Refused);
+        assert_eq!(outcome.fate, ExecutionOutcome::Refused);
         let unordered = Executed { seq: Seq::default(), ..outcome.clone() };
         assert_eq!(recalled, Recalled::Over(unordered), "it is refused without being ordered, too");
     }
@@ -41,7 +45,7 @@ fn executes(service: &mut Service<Counter>, seq: u64, request: &Request) {
     let before = count(service);
     let outcome = run(service, seq, request);
     assert_eq!(refusal(&outcome), None);
-    assert_eq!((outcome.seq, outcome.fate), (Seq::new(seq), Fate::Executed));
+    assert_eq!((outcome.seq, outcome.fate), (Seq::new(seq), ExecutionOutcome::Executed));
     assert_eq!(count(service), before + request.operations().len() as u64);
 }
 
@@ -53,7 +57,7 @@ fn a_repetition_returns_the_first_result_and_place_and_changes_nothing() {
     let first = run(&mut service, 3, &request);
     let root = service.root();
     assert_eq!(body(&first), ReplyBody::Executed(vec![1_u64, 2].into_iter().map(number).collect()));
-    assert_eq!(first.fate, Fate::Executed);
+    assert_eq!(first.fate, ExecutionOutcome::Executed);
     assert_eq!(run(&mut service, 9, &request), repeated(&first));
     assert_eq!(service.recall(&request), Recalled::Executed(repeated(&first)));
     assert_eq!(service.root(), root);
@@ -61,8 +65,8 @@ fn a_repetition_returns_the_first_result_and_place_and_changes_nothing() {
 
 /// The same outcome as a repeated answer.
 fn repeated(first: &Executed) -> Executed {
-    assert_eq!(first.fate, Fate::Executed);
-    Executed { fate: Fate::Repeated, ..first.clone() }
+    assert_eq!(first.fate, ExecutionOutcome::Executed);
+    Executed { fate: ExecutionOutcome::Repeated, ..first.clone() }
 }
 
 fn number(value: u64) -> Bytes {

@@ -5,7 +5,7 @@
 use super::{Executor, ExecutorError, Performed, Saver, ServicePanic};
 use crate::Disk;
 use std::fmt;
-use synod_kernel::{Report, Seq, Task};
+use synod_kernel::{Completion, Seq, Task};
 use synod_state::{Service, StateMachine};
 
 /// An [`Executor`] together with its [`Saver`].
@@ -27,7 +27,7 @@ impl<M: StateMachine, D: Disk> SerialExecutor<M, D> {
     ///
     /// # Panics
     /// As [`Executor::perform`], except that every task can be performed at any time.
-    pub fn perform(&mut self, task: impl Into<Task>) -> Result<Option<Report>, ExecutorError> {
+    pub fn perform(&mut self, task: impl Into<Task>) -> Result<Option<Completion>, ExecutorError> {
         match self.executor.perform(task)? {
             Performed::Done(report) => Ok(report),
             Performed::Save(save) => {

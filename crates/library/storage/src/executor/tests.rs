@@ -44,14 +44,14 @@ pub(super) fn requested(id: u64, operations: &[&'static [u8]]) -> Batch {
 
 fn run(executor: &mut SerialExecutor<Shelf, MemoryDisk>, seq: u64, operation: &'static [u8]) {
     let report = executor.perform(Task::Execute { seq: Seq::new(seq), batch: batch(seq, operation) }).unwrap();
-    assert!(matches!(report, Some(Report::Executed { outcomes, .. }) if outcomes.len() == 1));
+    assert!(matches!(report, Some(Completion::Executed { outcomes, .. }) if outcomes.len() == 1));
 }
 
 fn checkpoint(executor: &mut SerialExecutor<Shelf, MemoryDisk>, seq: u64) -> Digest {
     let seq = Seq::new(seq);
     assert_eq!(executor.perform(Task::Seal { seq }).unwrap(), None);
     match executor.perform(Task::Checkpoint { seq }).unwrap() {
-        Some(Report::CheckpointTaken { state, .. }) => state,
+        Some(Completion::CheckpointTaken { state, .. }) => state,
         other => panic!("{other:?}"),
     }
 }
@@ -73,7 +73,7 @@ static VALUES: [u8; 4096] = {
 fn read(executor: &mut SerialExecutor<Shelf, MemoryDisk>, seq: Seq, range: &KeyRange) -> Option<Bytes> {
     let task = Task::ReadChunk { to: ReplicaId::new(1), seq, range: range.clone() };
     match executor.perform(task).unwrap() {
-        Some(Report::ChunkRead { chunk, .. }) => chunk,
+        Some(Completion::ChunkRead { chunk, .. }) => chunk,
         other => panic!("{other:?}"),
     }
 }
@@ -106,7 +106,7 @@ fn a_checkpoint_is_of_the_sealed_state_whatever_was_executed_since() {
     executor.perform(Task::Seal { seq: Seq::new(1) }).unwrap();
     run(&mut executor, 2, b"a2");
     let report = executor.perform(Task::Checkpoint { seq: Seq::new(1) }).unwrap();
-    assert_eq!(report, Some(Report::CheckpointTaken { seq: Seq::new(1), state: sealed }));
+    assert_eq!(report, Some(Completion::CheckpointTaken { seq: Seq::new(1), state: sealed }));
     executor.perform(Task::Seal { seq: Seq::new(2) }).unwrap();
     executor.perform(Task::Rollback { to: Seq::new(1) }).unwrap();
     assert_eq!((executor.executed(), executor.service().root()), (Seq::new(1), sealed));
@@ -125,16 +125,18 @@ fn state_moves_piece_by_piece_and_a_bad_piece_changes_nothing() {
     checkpoint(&mut target, 1);
     let (seq, from) = (Seq::new(3), ReplicaId::new(1));
     let begun = target.perform(Task::BeginTransfer { seq, root }).unwrap();
-    let Some(Report::TransferBegun { transfer: Transfer::Missing(missing), .. }) = begun else { panic!("{begun:?}") };
+    let Some(Completion::TransferBegun { transfer: Transfer::Missing(missing), .. }) = begun else {
+        panic!("{begun:?}")
+    };
     assert!(missing[0].is_all() && !missing[0].fingerprints().is_empty());
     let (chunk, range) = (read(&mut source, seq, &missing[0]).unwrap(), missing[0].as_answered());
     let mut bad = chunk.to_vec();
     *bad.last_mut().unwrap() ^= 1;
     let store = |chunk: Bytes| Task::StoreChunk { from, seq, root, range: range.clone(), chunk };
-    let stored = |transfer| Some(Report::ChunkStored { from, seq, range: range.clone(), transfer });
+    let stored = |transfer| Some(Completion::ChunkStored { from, seq, range: range.clone(), transfer });
     assert_eq!(target.perform(store(bad.into())).unwrap(), stored(Transfer::Refused));
     assert_eq!(target.perform(store(chunk)).unwrap(), stored(Transfer::Complete));
-    let installed = Some(Report::Installed { seq, state: root });
+    let installed = Some(Completion::Installed { seq, state: root });
     assert_eq!(target.perform(Task::Install { seq, root }).unwrap(), installed);
     run(&mut target, 4, b"d");
     drop(target);

@@ -28,7 +28,7 @@ use std::thread;
 use std::time::Duration;
 use synod_kv::{Answer, Revision};
 use synod_node::ClientFolder;
-use synod_node::client::{Client, Settled};
+use synod_node::client::{Client, CompletedCall};
 use synod_state::Refusal;
 use synod_state::client::{Destination, Outcome};
 use synod_stores::store::{Store, refusal};
@@ -223,7 +223,7 @@ async fn write(
         while settled.outcome == Outcome::Unknown && Instant::now() < last {
             settled = client.retry(settled.ticket).await.map_err(|error| Failure::new(Cause::Internal, error))?;
         }
-        let Settled { outcome, .. } = settled;
+        let CompletedCall { outcome, .. } = settled;
         match outcome {
             // It was never sent, so it may be submitted again as a new request.
             Outcome::Unavailable if Instant::now() < last => {}

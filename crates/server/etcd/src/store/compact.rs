@@ -16,7 +16,7 @@ use super::allowance::Allowance;
 use crate::answer::{Answer, EventKind};
 use crate::error::Error;
 use crate::number::Revision;
-use crate::operation::Place;
+use crate::operation::Position;
 use crate::tables::{self, Change, DELETED, Replaced, Totals, entry};
 use crate::{MAX_VISITED, USUAL_CHANGES};
 use alloc::vec::Vec;
@@ -69,12 +69,12 @@ impl Store<'_, '_> {
     /// The oldest revision whose changes are all there.
     pub(super) fn oldest_events(&self) -> Revision {
         let Totals { compacted, swept, .. } = self.tables.totals;
-        if compacted.get() > 0 && swept > Place::first(compacted) { compacted.next() } else { compacted }
+        if compacted.get() > 0 && swept > Position::first(compacted) { compacted.next() } else { compacted }
     }
 
     /// Whether the oldest revision has replaced much that is still there.
     fn has_replaced_much(&self, oldest: Revision) -> bool {
-        let changes = self.changes_from(Place::first(oldest)).take_while(|(place, _)| place.revision == oldest);
+        let changes = self.changes_from(Position::first(oldest)).take_while(|(place, _)| place.revision == oldest);
         let replaced =
             changes.take(MAX_VISITED).filter_map(|(_, change)| self.tables.get(&tables::change(change.previous?)));
         replaced.map(|change| change.len()).sum::<usize>() >= REPLACED_MUCH
@@ -83,17 +83,17 @@ impl Store<'_, '_> {
     /// Goes through so many changes before a revision.
     fn sweep_changes(&mut self, before: Revision, most: usize) {
         let begin = self.tables.totals.swept;
-        if begin >= Place::first(before) {
+        if begin >= Position::first(before) {
             return;
         }
-        let end = Place::first(self.held().filter(|held| *held < before).map_or(before, Revision::next));
+        let end = Position::first(self.held().filter(|held| *held < before).map_or(before, Revision::next));
         if begin >= end {
             return;
         }
-        let due: Vec<(Place, Change)> =
+        let due: Vec<(Position, Change)> =
             self.changes_from(begin).take_while(|(place, _)| *place < end).take(most).collect();
         self.tables.totals.swept = match due.last() {
-            Some((last, _)) if due.len() == most => Place { index: last.index + 1, ..*last },
+            Some((last, _)) if due.len() == most => Position { index: last.index + 1, ..*last },
             Some(_) | None => end,
         };
         for (place, Change { kind, kv, previous }) in due {
@@ -104,7 +104,7 @@ impl Store<'_, '_> {
             if kind == EventKind::Delete {
                 self.tables.remove(&tables::change(place));
                 let deleted = entry(DELETED, &[&kv.key]);
-                if self.tables.get(&deleted).is_some_and(|latest| tables::read::<Place>(latest) == place) {
+                if self.tables.get(&deleted).is_some_and(|latest| tables::read::<Position>(latest) == place) {
                     self.tables.remove(&deleted);
                 }
             }

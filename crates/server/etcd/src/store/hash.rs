@@ -11,7 +11,7 @@ use crate::MAX_VISITED;
 use crate::answer::EventKind;
 use crate::error::Error;
 use crate::number::Revision;
-use crate::operation::Place;
+use crate::operation::Position;
 use crate::tables::{self, Change, Replaced};
 use alloc::vec::Vec;
 use bytes::Bytes;
@@ -26,7 +26,7 @@ pub struct HashRequest {
     /// The last revision that counts; 0 for the current one.
     pub revision: Revision,
     /// The first change that is not covered yet.
-    pub from: Place,
+    pub from: Position,
     /// The checksum of the changes before; 0 if there are none.
     pub hash: u32,
 }
@@ -43,7 +43,7 @@ pub struct HashResponse {
     /// The checksum of all changes before `next`.
     pub hash: u32,
     /// Where to go on; `None` if it is complete.
-    pub next: Option<Place>,
+    pub next: Option<Position>,
 }
 
 wire!(struct HashRequest { revision, from, hash });
@@ -61,7 +61,7 @@ impl Store<'_, '_> {
         let (revision, compact_revision) = (self.revision(), self.tables.totals.compacted);
         let last = self.readable(request.revision)?.unwrap_or(revision);
         let mut sum = Checksum(!request.hash);
-        if request.from == Place::default() {
+        if request.from == Position::default() {
             sum = Checksum(!0);
             sum.add(b"key");
         }
@@ -83,7 +83,7 @@ impl Store<'_, '_> {
     }
 
     /// Whether a change is the latest of its key up to a revision, and has not deleted it.
-    fn is_kept(&self, place: Place, change: &Change, last: Revision) -> bool {
+    fn is_kept(&self, place: Position, change: &Change, last: Revision) -> bool {
         let replaced = self.tables.get(&Replaced::of(&change.kv.key).at(place));
         change.kind == EventKind::Put && replaced.is_none_or(|by| tables::read::<Revision>(by) > last)
     }
@@ -101,7 +101,7 @@ impl Checksum {
     }
 
     /// Adds what etcd's database has for a change: its place, and the key in the encoding of its protocol.
-    fn add_change(&mut self, Place { revision, index }: Place, Change { kind, kv, .. }: &Change) {
+    fn add_change(&mut self, Position { revision, index }: Position, Change { kind, kv, .. }: &Change) {
         self.add(&revision.get().to_be_bytes());
         self.add(b"_");
         self.add(&u64::from(index).to_be_bytes());

@@ -6,7 +6,7 @@ use super::write::DELETED_AT_ONCE;
 use crate::answer::{Answer, KeyValue, LeaseStatus, Vote};
 use crate::error::Error;
 use crate::number::{LeaseId, Renewal, Seconds};
-use crate::operation::Place;
+use crate::operation::Position;
 use crate::tables::{self, Lease, RENEWALS};
 use crate::{MAX_VISITED, MIN_TTL, USUAL_CHANGES};
 use alloc::vec::Vec;
@@ -99,7 +99,7 @@ impl Store<'_, '_> {
         }
         for _ in 0..(lease.keys as usize).div_ceil(DELETED_AT_ONCE) {
             let keys = self.keys_of(id, &[]).map(|key| self.latest(key).expect("a key of a lease exists"));
-            let first: Vec<(Place, KeyValue)> = keys.take(DELETED_AT_ONCE).collect();
+            let first: Vec<(Position, KeyValue)> = keys.take(DELETED_AT_ONCE).collect();
             for (place, kv) in first {
                 self.tables.remove(&tables::lease_key(id, &kv.key));
                 self.delete(place, &kv);

@@ -5,7 +5,7 @@ use super::allowance::{RANKED_BYTES, VISIT};
 use crate::answer::{Answer, Event, EventKind, EventsResponse, KeyValue, RangeResponse};
 use crate::error::Error;
 use crate::number::Revision;
-use crate::operation::{EventsRequest, Place, RangeRequest, SortTarget};
+use crate::operation::{EventsRequest, Position, RangeRequest, SortTarget};
 use crate::pages::Page;
 use crate::range::KeyRange;
 use crate::tables::{self, Change, DELETED, KEYS, Replaced, entry};
@@ -22,11 +22,11 @@ const EVENTS_BYTES: usize = 1 + 8 + 4 + 12;
 /// Where a key was written: read only when it is needed, because many keys are only counted.
 pub(super) enum Written<'k> {
     Latest(&'k Bytes),
-    Replaced(Place),
+    Replaced(Position),
 }
 
 impl Written<'_> {
-    pub(super) fn place(&self) -> Place {
+    pub(super) fn place(&self) -> Position {
         match self {
             Self::Latest(place) => tables::read(place),
             Self::Replaced(place) => *place,
@@ -42,7 +42,7 @@ impl<'s, 'a> Store<'s, 'a> {
     /// The same at any revision of which nothing was removed, compacted or not.
     pub(super) fn held_range(&mut self, request: &RangeRequest) -> Result<RangeResponse, Error> {
         match self.readable(request.revision) {
-            Err(Error::Compacted) if self.tables.totals.swept <= Place::first(request.revision.next()) => {
+            Err(Error::Compacted) if self.tables.totals.swept <= Position::first(request.revision.next()) => {
                 self.range_at(Some(request.revision), request)
             }
             at => self.range_at(at?, request),
@@ -123,7 +123,7 @@ impl<'s, 'a> Store<'s, 'a> {
                 (existing, _) => existing.is_none(),
             };
             let (key, latest) = if is_deleted { deleted.next() } else { existing.next() }?;
-            let is_latest = !is_deleted && tables::read::<Place>(latest).revision <= at;
+            let is_latest = !is_deleted && tables::read::<Position>(latest).revision <= at;
             let replaced = || self.replaced(key, at).map(Written::Replaced);
             Some((key, if is_latest { Some(Written::Latest(latest)) } else { replaced() }))
         }))
@@ -141,27 +141,27 @@ impl<'s, 'a> Store<'s, 'a> {
     }
 
     /// Where a key was written last as of a revision, if that was replaced later.
-    fn replaced(&self, key: &[u8], at: Revision) -> Option<Place> {
+    fn replaced(&self, key: &[u8], at: Revision) -> Option<Position> {
         let entries = Replaced::of(key);
-        let latest = entries.at(Place { revision: at, index: u32::MAX });
+        let latest = entries.at(Position { revision: at, index: u32::MAX });
         let (entry, replaced_at) = self.tables.range(&latest, &entries.end()).next()?;
         (tables::read::<Revision>(replaced_at) > at).then(|| Replaced::place(entry))
     }
 
     /// What was changed at a place.
-    pub(super) fn change(&self, place: Place) -> Change {
+    pub(super) fn change(&self, place: Position) -> Change {
         tables::read(self.tables.get(&tables::change(place)).expect("what is referred to is there"))
     }
 
     /// What a key has, and where it was written.
-    pub(super) fn latest(&self, key: &[u8]) -> Option<(Place, KeyValue)> {
+    pub(super) fn latest(&self, key: &[u8]) -> Option<(Position, KeyValue)> {
         let place = tables::read(self.tables.get(&entry(KEYS, &[key]))?);
         Some((place, self.change(place).kv))
     }
 
     /// All changes from a place on, in order.
-    pub(super) fn changes_from(&self, from: Place) -> impl Iterator<Item = (Place, Change)> + '_ {
-        let from = Place { revision: from.revision.max(Revision::new(0)), ..from };
+    pub(super) fn changes_from(&self, from: Position) -> impl Iterator<Item = (Position, Change)> + '_ {
+        let from = Position { revision: from.revision.max(Revision::new(0)), ..from };
         let changes = self.tables.range(&tables::change(from), &[tables::CHANGES + 1]);
         changes.map(|(entry, change)| (tables::changed_at(entry), tables::read(change)))
     }
@@ -173,12 +173,12 @@ impl<'s, 'a> Store<'s, 'a> {
             return Ok(Answer::EventsCompacted { revision, compact_revision });
         }
         let mut room = self.room.saturating_sub(EVENTS_BYTES);
-        let (mut events, mut next) = (Vec::new(), Place::first(revision.next()).max(from));
+        let (mut events, mut next) = (Vec::new(), Position::first(revision.next()).max(from));
         // Where the latest revision begins, here and among the events.
         let (mut begin, mut before) = (from, 0);
         for (visited, (place, change)) in self.changes_from(from).enumerate() {
             if place.revision > begin.revision {
-                (begin, before) = (Place::first(place.revision), events.len());
+                (begin, before) = (Position::first(place.revision), events.len());
             }
             let event = request.range.contains(&change.kv.key).then(|| self.event(change, request.prev_kv));
             let left = room.checked_sub(event.as_ref().map_or(0, Event::size)).filter(|_| visited < MAX_VISITED);

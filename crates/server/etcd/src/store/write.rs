@@ -5,7 +5,7 @@ use super::allowance::VISIT;
 use crate::answer::{DeleteRangeResponse, EventKind, KeyValue, PutResponse};
 use crate::error::Error;
 use crate::number::{LeaseId, Version};
-use crate::operation::{DeleteRangeRequest, Place, PutRequest};
+use crate::operation::{DeleteRangeRequest, Position, PutRequest};
 use crate::range::KeyRange;
 use crate::tables::{self, Change, DELETED, KEYS, Replaced, entry};
 use alloc::vec::Vec;
@@ -20,7 +20,7 @@ pub(super) struct Writing {
     value: Bytes,
     lease: LeaseId,
     /// What the key has, and where it was written.
-    old: Option<(Place, KeyValue)>,
+    old: Option<(Position, KeyValue)>,
 }
 
 impl Store<'_, '_> {
@@ -55,7 +55,7 @@ impl Store<'_, '_> {
         key: &Bytes,
         value: Bytes,
         lease: LeaseId,
-        old: Option<(Place, KeyValue)>,
+        old: Option<(Position, KeyValue)>,
     ) -> Result<(), Error> {
         let old_lease = old.as_ref().map_or(LeaseId::NONE, |(_, kv)| kv.lease);
         if lease != old_lease {
@@ -85,14 +85,14 @@ impl Store<'_, '_> {
         self.check_changes(count)?;
         let prev_kvs = if request.prev_kv { self.show_all(&request.range)? } else { Vec::new() };
         for _ in 0..count.div_ceil(DELETED_AT_ONCE) {
-            let first: Vec<(Place, KeyValue)> = self.current(&request.range).take(DELETED_AT_ONCE).collect();
+            let first: Vec<(Position, KeyValue)> = self.current(&request.range).take(DELETED_AT_ONCE).collect();
             first.iter().for_each(|(place, kv)| self.delete(*place, kv));
         }
         Ok(DeleteRangeResponse { revision: self.revision(), deleted: count as u64, prev_kvs })
     }
 
     /// What the keys of a range have, and where each was written.
-    fn current<'k>(&'k self, range: &'k KeyRange) -> impl Iterator<Item = (Place, KeyValue)> + 'k {
+    fn current<'k>(&'k self, range: &'k KeyRange) -> impl Iterator<Item = (Position, KeyValue)> + 'k {
         let places = self.keys(range, None).filter_map(|(_, written)| written).map(|written| written.place());
         places.map(|place| (place, self.change(place).kv))
     }
@@ -113,7 +113,7 @@ impl Store<'_, '_> {
     }
 
     /// Deletes a key that has this and was written there.
-    pub(super) fn delete(&mut self, previous: Place, old: &KeyValue) {
+    pub(super) fn delete(&mut self, previous: Position, old: &KeyValue) {
         let place = self.advance();
         let key = &old.key;
         self.detach(old.lease, key);
@@ -125,11 +125,11 @@ impl Store<'_, '_> {
     }
 
     /// Remembers when something that was written to a key has ceased to be current.
-    fn replace(&mut self, key: &[u8], previous: Place, by: Place) {
+    fn replace(&mut self, key: &[u8], previous: Position, by: Position) {
         self.tables.set(&Replaced::of(key).at(previous), &by.revision.to_bytes());
     }
 
-    fn record(&mut self, place: Place, change: &Change) {
+    fn record(&mut self, place: Position, change: &Change) {
         self.tables.set(&tables::change(place), &change.to_bytes());
     }
 }

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
-use synod_etcd::{Answer, Error, Event, EventsRequest, KeyRange, Operation, Place, Revision};
+use synod_etcd::{Answer, Error, Event, EventsRequest, KeyRange, Operation, Position, Revision};
 use synod_kernel::Seq;
 use tokio::sync::{Notify, watch};
 use tokio::time::{sleep, timeout};
@@ -244,7 +244,7 @@ impl Feed {
     /// Asks the store for the events of whole revisions from `from` on. Returns the revision of the store, too, and the
     /// batch of the answer.
     pub(super) async fn fetch(&self, from: Revision, wanted: Wanted) -> Result<(Batch, Revision, Seq), NoBatch> {
-        let (mut events, mut place, mut bytes) = (Vec::new(), Place::first(from), 0);
+        let (mut events, mut place, mut bytes) = (Vec::new(), Position::first(from), 0);
         let mut share = Share::default();
         loop {
             let Wanted { range, prev_kv } = wanted.clone();

@@ -14,7 +14,7 @@ use synod_protocols::pbft::Config;
 /// Four replicas, of which the second is corrupted and leads the next view.
 struct Bench {
     referee: Referee,
-    puppets: Puppets<Replica>,
+    byzantine: ByzantineReplicas<Replica>,
 }
 
 const LIAR: ReplicaId = ReplicaId::new(1);
@@ -27,36 +27,36 @@ impl Bench {
         let scope = Scope { domain, membership, window: Parameters::default().window };
         let referee = Referee::new(0, membership, []);
         let signer = Arc::new(referee.signer(Author::Replica(LIAR)));
-        let mut puppets = Puppets::new(domain, membership);
-        puppets.corrupt(LIAR, Replica::new(Config::of(scope, Parameters::default(), signer.clone())), signer);
-        Self { referee, puppets }
+        let mut byzantine = ByzantineReplicas::new(domain, membership);
+        byzantine.corrupt(LIAR, Replica::new(Config::of(scope, Parameters::default(), signer.clone())), signer);
+        Self { referee, byzantine }
     }
 
     /// A certificate of three replicas for this statement.
     fn proof<S: Statement, T: Threshold>(&self, statement: &S) -> Certificate<S, T> {
         let mut tally = Tally::<S, T>::default();
-        for id in self.puppets.membership().replicas().take(3) {
+        for id in self.byzantine.membership().replicas().take(3) {
             let signer = self.referee.signer(Author::Replica(id));
-            tally.cast(Signed::sign(statement.clone(), self.puppets.domain(), &signer)).unwrap();
+            tally.cast(Signed::sign(statement.clone(), self.byzantine.domain(), &signer)).unwrap();
         }
-        tally.certificate(statement, self.puppets.membership()).unwrap()
+        tally.certificate(statement, self.byzantine.membership()).unwrap()
     }
 
     /// The view-change message of a replica that leaves the first view with these sequence numbers prepared.
-    fn departure(&self, from: ReplicaId, places: &[u64]) -> Departure {
+    fn departure(&self, from: ReplicaId, places: &[u64]) -> JustifiedViewChange {
         let proof =
             |&seq: &u64| self.proof(&Prepare { view: View::default(), seq: Seq::new(seq), digest: Digest::ZERO });
         let report =
-            ViewChange::new(NEXT, None, places.iter().map(proof).collect(), self.puppets.membership()).unwrap();
+            ViewChange::new(NEXT, None, places.iter().map(proof).collect(), self.byzantine.membership()).unwrap();
         let reason = self.proof(&Suspect { view: View::default() });
         let signer = self.referee.signer(Author::Replica(from));
-        Departure::new(Signed::sign(report, self.puppets.domain(), &signer), reason).unwrap()
+        JustifiedViewChange::new(Signed::sign(report, self.byzantine.domain(), &signer), reason).unwrap()
     }
 
     /// The sequence numbers that the corrupted replica reports after a change.
     fn reported(&self, places: &[u64], reports: &Reports, shuffle: Shuffle) -> Vec<u64> {
         let message = Message::Vow(Vow::ViewChange(self.departure(LIAR, places)));
-        let told = reshuffled(&self.puppets, LIAR, &message, (reports, shuffle), &mut Seeded::new(1)).unwrap();
+        let told = reshuffled(&self.byzantine, LIAR, &message, (reports, shuffle), &mut Seeded::new(1)).unwrap();
         let Message::Vow(Vow::ViewChange(departure)) = told else { panic!("{told:?}") };
         assert_eq!(departure.vote().signer(), LIAR);
         departure.vote().statement().prepared().iter().map(|proof| proof.statement().seq.get()).collect()
@@ -81,14 +81,14 @@ fn a_report_takes_a_proof_from_another() {
 #[test]
 fn a_view_begins_without_one_report() {
     let (bench, mut reports) = (Bench::new(), Reports::default());
-    bench.puppets.membership().replicas().for_each(|id| reports.note(&bench.departure(id, &[])));
-    let begun = reports.new_view(&bench.puppets, LIAR, NEXT, |_| 0).unwrap();
+    bench.byzantine.membership().replicas().for_each(|id| reports.note(&bench.departure(id, &[])));
+    let begun = reports.new_view(&bench.byzantine, LIAR, NEXT, |_| 0).unwrap();
     let message = Message::Vow(Vow::NewView(begun));
     let left_out = (0..20).map(|seed| {
-        let told = reshuffled(&bench.puppets, LIAR, &message, (&reports, less), &mut Seeded::new(seed)).unwrap();
+        let told = reshuffled(&bench.byzantine, LIAR, &message, (&reports, less), &mut Seeded::new(seed)).unwrap();
         let Message::Vow(Vow::NewView(told)) = told else { panic!("{told:?}") };
         let reporters: Vec<ReplicaId> = told.statement().view_changes().iter().map(Signed::signer).collect();
-        bench.puppets.honest().find(|id| !reporters.contains(id)).unwrap()
+        bench.byzantine.honest().find(|id| !reporters.contains(id)).unwrap()
     });
     let left_out: alloc::collections::BTreeSet<ReplicaId> = left_out.collect();
     assert_eq!(left_out.len(), 3, "each of the others in some run");

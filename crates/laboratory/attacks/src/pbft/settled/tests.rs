@@ -16,8 +16,8 @@ fn whoever_makes_it_speak_hears_no_more_than_others() {
     let domain = Domain { cluster: Digest::of("test", b"cluster"), epoch: Epoch::new(0) };
     let scope = Scope { domain, membership, window: Parameters::default().window };
     let signer = Arc::new(Referee::new(0, membership, []).signer(Author::Replica(at)));
-    let mut puppets = Puppets::new(domain, membership);
-    puppets.corrupt(at, Replica::new(Config::of(scope, Parameters::default(), signer.clone())), signer);
+    let mut byzantine = ByzantineReplicas::new(domain, membership);
+    byzantine.corrupt(at, Replica::new(Config::of(scope, Parameters::default(), signer.clone())), signer);
 
     let batches = BTreeMap::from([(Seq::new(1), Batch::new(vec![]))]);
     let lies = BTreeMap::from([(View::new(0), Lies { batches, times: 0 })]);
@@ -25,7 +25,7 @@ fn whoever_makes_it_speak_hears_no_more_than_others() {
     let (mut choose, mut proposals) = (Seeded::new(0), 0);
     for _ in 0..100 * TIMES_MAX {
         let mut out = Outbox::default();
-        liar.step(&mut puppets, at, Input::Timeout(Timer::Status), &mut choose, &mut out);
+        liar.step(&mut byzantine, at, Input::Timeout(Timer::Status), &mut choose, &mut out);
         let is_lie =
             |effect: &Effect<Replica>| matches!(effect, Effect::Send { message: Message::Vow(Vow::PrePrepare(_)), .. });
         proposals += out.take().into_iter().filter(is_lie).count();

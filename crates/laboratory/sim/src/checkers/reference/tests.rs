@@ -5,7 +5,7 @@ use super::{Model, Reference};
 use crate::checkers::Rule;
 use crate::checkers::fixture::{batch, replica, request, request_in};
 use bytes::Bytes;
-use synod_kernel::process::{Executed, Fate};
+use synod_kernel::process::{Executed, ExecutionOutcome};
 use synod_kernel::{Request, RequestId, Seq};
 use synod_state::{Refusal, ReplyBody, Resolution};
 
@@ -21,7 +21,13 @@ impl Model for Echo {
 
 fn outcome(request: &Request, seq: u64, body: &ReplyBody) -> Executed {
     let result = Resolution::encoded(request, body.clone());
-    Executed { request: request.key(), fate: Fate::Executed, seq: Seq::new(seq), result, floor: RequestId::default() }
+    Executed {
+        request: request.key(),
+        fate: ExecutionOutcome::Executed,
+        seq: Seq::new(seq),
+        result,
+        floor: RequestId::default(),
+    }
 }
 
 fn echoed(request: &Request) -> ReplyBody {
@@ -52,7 +58,7 @@ fn a_repetition_has_no_effect_of_its_own() {
     assert_eq!(reference.effect(&one.key()).unwrap().seq, Seq::new(1));
     let twice = batch(&[&one]);
     let at = replica(0);
-    let repeated = Executed { fate: Fate::Repeated, ..outcome(&one, 1, &echoed(&one)) };
+    let repeated = Executed { fate: ExecutionOutcome::Repeated, ..outcome(&one, 1, &echoed(&one)) };
     reference.check(at, Seq::new(2), &twice, std::slice::from_ref(&repeated)).unwrap();
     let as_work = reference.check(at, Seq::new(2), &twice, &[outcome(&one, 1, &echoed(&one))]);
     assert_eq!(as_work.unwrap_err().rule, Rule::Results, "it is no work");
@@ -61,7 +67,7 @@ fn a_repetition_has_no_effect_of_its_own() {
     let again = reference.check(at, Seq::new(2), &twice, &[outcome(&one, 2, &echoed(&one))]);
     assert_eq!(again.unwrap_err().rule, Rule::Validity);
     let stale = ReplyBody::Refused(Refusal::Stale { floor: RequestId::new(9) });
-    let refused = Executed { fate: Fate::Refused, ..outcome(&one, 2, &stale) };
+    let refused = Executed { fate: ExecutionOutcome::Refused, ..outcome(&one, 2, &stale) };
     reference.check(at, Seq::new(2), &twice, &[refused]).unwrap();
     reference.check_refusal(at, &outcome(&one, 0, &stale)).unwrap();
     for (seq, body) in [(2, &stale), (0, &ReplyBody::Refused(Refusal::TooFarAhead)), (0, &echoed(&one))] {
@@ -121,7 +127,8 @@ fn what_its_session_keeps_out_has_no_effect_although_it_is_ordered() {
     let asked = batch(&[&far, &one, &near]);
     assert_eq!(reference.extend(Seq::new(1), &asked), Ok(0));
     assert_eq!(reference.effect(&far.key()).unwrap().request, near.digest());
-    let ahead = Executed { fate: Fate::Deferred, ..outcome(&far, 1, &ReplyBody::Refused(Refusal::TooFarAhead)) };
+    let ahead =
+        Executed { fate: ExecutionOutcome::Deferred, ..outcome(&far, 1, &ReplyBody::Refused(Refusal::TooFarAhead)) };
     let [done, last] = [&one, &near].map(|request| outcome(request, 1, &echoed(request)));
     let check = |outcomes: &[Executed]| reference.check(replica(0), Seq::new(1), &asked, outcomes);
     check(&[ahead.clone(), done.clone(), last.clone()]).unwrap();
@@ -147,13 +154,14 @@ fn of_two_bodies_with_one_key_each_is_told_what_became_of_it() {
     assert_eq!(reference.extend(seq, &asked), Ok(2));
     let refused = ReplyBody::Refused(Refusal::DifferentBody);
     let told = |[of_one, of_other]: [&ReplyBody; 2]| {
-        let repeated = Executed { fate: Fate::Repeated, ..outcome(&one, 1, of_one) };
-        let kept_out = Executed { fate: Fate::Refused, ..outcome(&other, 1, of_other) };
+        let repeated = Executed { fate: ExecutionOutcome::Repeated, ..outcome(&one, 1, of_one) };
+        let kept_out = Executed { fate: ExecutionOutcome::Refused, ..outcome(&other, 1, of_other) };
         reference.check(replica(0), seq, &asked, &[repeated, kept_out]).map_err(|found| found.rule)
     };
     assert_eq!(told([&echoed(&one), &refused]), Ok(()));
     assert_eq!(told([&refused, &refused]), Err(Rule::Results), "it is the same request");
     assert_eq!(told([&echoed(&one), &echoed(&one)]), Err(Rule::Results), "these are the results of the other");
-    let swapped = [&other, &one].map(|request| Executed { fate: Fate::Repeated, ..outcome(request, 1, &echoed(&one)) });
+    let swapped = [&other, &one]
+        .map(|request| Executed { fate: ExecutionOutcome::Repeated, ..outcome(request, 1, &echoed(&one)) });
     assert_eq!(reference.check(replica(0), seq, &asked, &swapped).unwrap_err().rule, Rule::Results);
 }

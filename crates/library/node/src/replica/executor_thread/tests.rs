@@ -120,7 +120,7 @@ fn advance(seq: u64) -> [Task; 3] {
     [execution(seq), Task::Seal { seq: Seq::new(seq) }, Task::Checkpoint { seq: Seq::new(seq) }]
 }
 
-async fn next(thread: &mut ExecutorThread) -> Report {
+async fn next(thread: &mut ExecutorThread) -> Completion {
     loop {
         if let Some((report, _)) = soon(thread.done()).await.unwrap() {
             return report;
@@ -130,12 +130,12 @@ async fn next(thread: &mut ExecutorThread) -> Report {
 
 async fn executed(thread: &mut ExecutorThread, expected: u64) {
     let report = next(thread).await;
-    assert!(matches!(&report, Report::Executed { seq, .. } if seq.get() == expected), "{report:?}");
+    assert!(matches!(&report, Completion::Executed { seq, .. } if seq.get() == expected), "{report:?}");
 }
 
 async fn taken(thread: &mut ExecutorThread, expected: u64) {
     let report = next(thread).await;
-    assert!(matches!(&report, Report::CheckpointTaken { seq, .. } if seq.get() == expected), "{report:?}");
+    assert!(matches!(&report, Completion::CheckpointTaken { seq, .. } if seq.get() == expected), "{report:?}");
 }
 
 /// The error with which the thread ends by itself.
@@ -190,9 +190,11 @@ async fn more_states_than_may_wait_come_through() {
     while thread.under_way() > 0 {
         reports.extend(soon(thread.done()).await.unwrap().map(|(report, _)| report));
     }
-    let seqs = |wanted: fn(&Report) -> Option<Seq>| reports.iter().filter_map(wanted).map(Seq::get);
-    assert!(seqs(|report| if let Report::Executed { seq, .. } = report { Some(*seq) } else { None }).eq(1..=9));
-    assert!(seqs(|report| if let Report::CheckpointTaken { seq, .. } = report { Some(*seq) } else { None }).eq(1..=9));
+    let seqs = |wanted: fn(&Completion) -> Option<Seq>| reports.iter().filter_map(wanted).map(Seq::get);
+    assert!(seqs(|report| if let Completion::Executed { seq, .. } = report { Some(*seq) } else { None }).eq(1..=9));
+    assert!(
+        seqs(|report| if let Completion::CheckpointTaken { seq, .. } = report { Some(*seq) } else { None }).eq(1..=9)
+    );
     thread.end().unwrap();
 }
 
@@ -202,11 +204,11 @@ async fn an_installation_waits_for_what_is_being_saved_and_everything_waits_for_
     let mut source = SerialExecutor::new(executor, saver);
     let (seq, from, range) = (Seq::new(3), ReplicaId::new(1), KeyRange::all());
     let root = match (1..=2).map(execution).chain(advance(3)).map(|task| source.perform(task).unwrap()).last() {
-        Some(Some(Report::CheckpointTaken { state, .. })) => state,
+        Some(Some(Completion::CheckpointTaken { state, .. })) => state,
         other => panic!("{other:?}"),
     };
     let chunk = match source.perform(Task::ReadChunk { to: from, seq, range: range.clone() }).unwrap() {
-        Some(Report::ChunkRead { chunk: Some(chunk), .. }) => chunk,
+        Some(Completion::ChunkRead { chunk: Some(chunk), .. }) => chunk,
         other => panic!("{other:?}"),
     };
 
@@ -218,13 +220,13 @@ async fn an_installation_waits_for_what_is_being_saved_and_everything_waits_for_
     thread.ask(Task::Install { seq, root });
     thread.ask(execution(4));
     executed(&mut thread, 1).await;
-    assert!(matches!(next(&mut thread).await, Report::TransferBegun { .. }));
+    assert!(matches!(next(&mut thread).await, Completion::TransferBegun { .. }));
     let stored = next(&mut thread).await;
-    assert!(matches!(stored, Report::ChunkStored { transfer: Transfer::Complete, .. }), "{stored:?}");
+    assert!(matches!(stored, Completion::ChunkStored { transfer: Transfer::Complete, .. }), "{stored:?}");
     assert_eq!(thread.under_way(), 3, "the checkpoint, the installation, and the execution");
     disk.pass();
     taken(&mut thread, 1).await;
-    assert_eq!(next(&mut thread).await, Report::Installed { seq, state: root });
+    assert_eq!(next(&mut thread).await, Completion::Installed { seq, state: root });
     executed(&mut thread, 4).await;
     thread.end().unwrap();
 }

@@ -9,7 +9,7 @@ use synod_kernel::descriptor::Parameters;
 use synod_kernel::signature::Author;
 use synod_kernel::symbolic::Referee;
 use synod_kernel::{
-    ClientId, Domain, Effect, Epoch, Faults, Membership, Report, Request, RequestId, Scope, SessionId, Task,
+    ClientId, Completion, Domain, Effect, Epoch, Faults, Membership, Request, RequestId, Scope, SessionId, Task,
 };
 
 const OWN: ReplicaId = ReplicaId::new(1);
@@ -212,7 +212,7 @@ fn what_a_liar_said_before_it_counted_as_away_does_not_count_afterwards() {
 #[test]
 fn what_is_kept_moves_with_an_installed_state_and_is_there_at_a_start() {
     let mut bench = Bench::started();
-    bench.step(Input::Done(Report::Installed { seq: Seq::new(100), state: Digest::ZERO }));
+    bench.step(Input::Done(Completion::Installed { seq: Seq::new(100), state: Digest::ZERO }));
     let proposal = bench.sign(HONEST, Proposed(accepted(101, Digest::ZERO)));
     let shown = bench.hear(LIAR, Hint::Echo(proposal));
     let shows = |effect: &Effect<Guard>| matches!(effect, Effect::Send { message: Message::Hint(Hint::Echo(_)), .. });

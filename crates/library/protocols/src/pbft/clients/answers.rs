@@ -6,13 +6,13 @@
 use crate::clients::{Asked, sign_answers};
 use crate::pbft::replica::{Out, Replica};
 use alloc::vec::Vec;
-use synod_kernel::{Batch, Executed, Fate};
+use synod_kernel::{Batch, Executed, ExecutionOutcome};
 
 impl Replica {
     /// Answers the requests of a batch that was executed, with one signature, and stops waiting for them.
     pub(crate) fn answer_batch(&mut self, batch: Option<&Batch>, outcomes: Vec<Executed>, out: &mut Out) {
         let of_outcome = |outcome: &Executed| (outcome.fate, self.requests.backlog.asked(&outcome.request));
-        let fates: Vec<(Fate, Asked)> = outcomes.iter().map(of_outcome).collect();
+        let fates: Vec<(ExecutionOutcome, Asked)> = outcomes.iter().map(of_outcome).collect();
         outcomes.iter().for_each(|outcome| self.stop_waiting_for(outcome, out));
         let view = self.view();
         let replies = sign_answers(outcomes, view, &self.config);
@@ -21,7 +21,7 @@ impl Replica {
                 out.reply(reply);
                 continue;
             };
-            if fate == Fate::Executed {
+            if fate == ExecutionOutcome::Executed {
                 self.answers.keep(request, reply.clone());
                 let is_in_full = request.replier().includes(self.config.id());
                 out.reply(if is_in_full { reply } else { reply.abridged() });

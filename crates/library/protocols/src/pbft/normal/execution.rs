@@ -6,7 +6,7 @@ use crate::pbft::message::Fact;
 use crate::pbft::replica::{Out, Replica};
 use crate::pbft::rule::Rule;
 use alloc::vec::Vec;
-use synod_kernel::{Executed, Fate, Seq, Task};
+use synod_kernel::{Executed, ExecutionOutcome, Seq, Task};
 
 /// How far the service is.
 #[derive(Clone, Copy, Debug, Default, Hash)]
@@ -76,7 +76,7 @@ impl Replica {
         self.execution.executed = seq;
         self.tell_first_execution(seq, out);
         self.gather_answered(seq, out);
-        if self.is_active() && outcomes.iter().any(|outcome| outcome.fate == Fate::Executed) {
+        if self.is_active() && outcomes.iter().any(|outcome| outcome.fate == ExecutionOutcome::Executed) {
             self.view.note_progress();
             self.pace.note_executed(outcomes.iter().filter(|outcome| self.config.is_work(outcome)).count());
         }

@@ -12,12 +12,12 @@ const LOGGED_MAX: usize = 8;
 /// A view-change message, with the proof that a correct replica suspected the primary of the view before. Whoever sees
 /// it leaves that view as well.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Departure {
+pub struct JustifiedViewChange {
     vote: Signed<ViewChange>,
     proof: Certificate<Suspect, Weak>,
 }
 
-impl Departure {
+impl JustifiedViewChange {
     /// Joins what a replica reports to the reason why it left.
     ///
     /// # Errors
@@ -43,29 +43,29 @@ impl Departure {
     }
 }
 
-wire!(struct Departure { vote, proof } => Self::new(vote, proof));
+wire!(struct JustifiedViewChange { vote, proof } => Self::new(vote, proof));
 
 /// The newest view-change message of every replica, our own included: at most n.
 #[derive(Clone, Debug, Default, Hash)]
-pub(crate) struct Departures {
-    newest: BTreeMap<ReplicaId, Departure>,
+pub(crate) struct JustifiedViewChanges {
+    newest: BTreeMap<ReplicaId, JustifiedViewChange>,
     /// How many of our own the log holds, of which the newest is needed.
     logged: usize,
 }
 
-impl Departures {
+impl JustifiedViewChanges {
     /// That of one replica.
-    pub(crate) fn of(&self, id: ReplicaId) -> Option<&Departure> {
+    pub(crate) fn of(&self, id: ReplicaId) -> Option<&JustifiedViewChange> {
         self.newest.get(&id)
     }
 
     /// Those that ask for this view.
-    pub(crate) fn asking_for(&self, view: View) -> impl Iterator<Item = &Departure> {
+    pub(crate) fn asking_for(&self, view: View) -> impl Iterator<Item = &JustifiedViewChange> {
         self.newest.values().filter(move |departure| departure.view() == view)
     }
 
     /// Keeps one, in place of an earlier one of the same replica.
-    pub(crate) fn insert(&mut self, departure: Departure) {
+    pub(crate) fn insert(&mut self, departure: JustifiedViewChange) {
         self.newest.insert(departure.vote().signer(), departure);
     }
 

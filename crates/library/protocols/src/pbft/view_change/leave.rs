@@ -3,7 +3,7 @@
 //! A replica leaves when f+1 suspect the primary ([`super::suspicion`]), or when another one has left and shows that.
 //! What it reports when leaving is durable before anybody hears it, so a crash cannot make it take a vote back.
 
-use super::departure::Departure;
+use super::departure::JustifiedViewChange;
 use super::story::Cause;
 use crate::pbft::evidence::Evidence;
 use crate::pbft::message::Vow;
@@ -38,7 +38,7 @@ impl Replica {
         let (stable, prepared) = (self.slots.stable().cloned(), self.slots.prepared());
         let message = ViewChange::new(target, stable, prepared, self.config.membership())
             .expect("our own certificates are above our own checkpoint, of views below, and include the primary");
-        let departure = Departure::new(self.config.sign(message), proof).expect("about the view before");
+        let departure = JustifiedViewChange::new(self.config.sign(message), proof).expect("about the view before");
         self.departures.insert(departure.clone());
         if self.departures.note_logged() {
             self.compact(out);
@@ -54,7 +54,7 @@ impl Replica {
     }
 
     /// Another replica left, and shows that it had to: so do we. [PBFT-OSDI99 §4.4, §4.5.2]
-    pub(crate) fn on_view_change(&mut self, departure: Departure, out: &mut Out) {
+    pub(crate) fn on_view_change(&mut self, departure: JustifiedViewChange, out: &mut Out) {
         let (from, view) = (departure.vote().signer(), departure.view());
         if view < self.view() || (view == self.view() && self.is_active()) {
             return out.applied(Rule::IgnoreOldView);

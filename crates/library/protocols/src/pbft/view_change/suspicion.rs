@@ -18,7 +18,7 @@
 //! Who still suspects says so again with every report of its progress. What is not said again is forgotten after a
 //! while, so that moments of slowness that lie hours apart do not add up.
 
-use super::departure::Departure;
+use super::departure::JustifiedViewChange;
 use super::story::Reason;
 use super::view::{Mode, Wait};
 use crate::pbft::message::Hint;
@@ -187,7 +187,7 @@ impl Replica {
     }
 
     /// Our own departure for the view that this replica wants to be in.
-    pub(crate) fn own_departure(&self) -> Option<&Departure> {
+    pub(crate) fn own_departure(&self) -> Option<&JustifiedViewChange> {
         self.departures.of(self.config.id())
     }
 }

@@ -6,8 +6,8 @@ use bytes::Bytes;
 use synod_kernel::certificate::Weak;
 use synod_kernel::{Batch, Certificate, Digest, Message, Record, ReplicaId, Seq, Tally, View};
 use synod_protocols::pbft::{
-    Checkpoint, Commit, Departure, Evidence, Fact, Hint, Inquiry, NewView, PrePrepare, Prepare, Progress, Replica,
-    Suspect, ViewChange, Vow,
+    Checkpoint, Commit, Evidence, Fact, Hint, Inquiry, JustifiedViewChange, NewView, PrePrepare, Prepare, Progress,
+    Replica, Suspect, ViewChange, Vow,
 };
 
 pub(crate) fn prepare(view: u64, seq: u64, digest: Digest) -> Prepare {
@@ -62,8 +62,8 @@ pub(crate) fn suspicion(view: u64) -> Certificate<Suspect, Weak> {
 }
 
 /// A view-change message with its reason.
-fn departure(signer: u16, report: ViewChange) -> Departure {
-    Departure::new(signed(signer, report), suspicion(0)).expect("about the view before")
+fn departure(signer: u16, report: ViewChange) -> JustifiedViewChange {
+    JustifiedViewChange::new(signed(signer, report), suspicion(0)).expect("about the view before")
 }
 
 /// Every kind of vow.

@@ -26,7 +26,7 @@ struct World {
 impl World {
     fn new(seed: u64, session: u64) -> Self {
         let signer = Arc::new(client_signer(ALICE));
-        let client = Client::new(scope(), signer, SessionId::new(session), Patience::default());
+        let client = Client::new(scope(), signer, SessionId::new(session), Timeouts::default());
         let (received, replies, outcomes) = (Vec::new(), Vec::new(), BTreeMap::new());
         Self { chooser: Seeded::new(seed), service: fixture::service(), seq: 0, client, received, replies, outcomes }
     }

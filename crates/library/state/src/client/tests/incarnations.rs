@@ -81,7 +81,7 @@ impl Crowd {
         let session = SessionId::new(1 + self.chooser.choose("clock", clock_max) as u64);
         let stride = 1 + self.chooser.choose("stride", 1 << 20) as u64;
         let signer = Arc::new(client_signer(ALICE));
-        let client = Client::new(scope(), signer, session, Patience::default()).with_stride(stride).asking_first();
+        let client = Client::new(scope(), signer, session, Timeouts::default()).with_stride(stride).asking_first();
         self.programs.push(Program { client, is_still: false, asked: BTreeMap::new() });
         self.programs.len() - 1
     }

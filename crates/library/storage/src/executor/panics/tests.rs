@@ -8,7 +8,7 @@ use crate::executor::{Executor, Opened, SerialExecutor};
 use bytes::Bytes;
 use std::sync::{Arc, Once};
 use synod_kernel::process::{KeyRange, Recalled};
-use synod_kernel::{Digest, Fate, ReplicaId, Report, Task};
+use synod_kernel::{Completion, Digest, ExecutionOutcome, ReplicaId, Task};
 use synod_state::{Context, Refusal, ReplyBody, Resolution, Space, plain};
 
 /// Stores an operation under its first byte, and returns the previous value. Panics at an exclamation mark, after it
@@ -48,7 +48,7 @@ fn open(disk: &MemoryDisk) -> (Replica, Digest) {
 
 fn execute(replica: &mut Replica, seq: u64, batch: Batch) -> Executed {
     match replica.perform(Task::Execute { seq: Seq::new(seq), batch }).unwrap() {
-        Some(Report::Executed { mut outcomes, .. }) => outcomes.pop().unwrap(),
+        Some(Completion::Executed { mut outcomes, .. }) => outcomes.pop().unwrap(),
         other => panic!("{other:?}"),
     }
 }
@@ -65,7 +65,7 @@ fn checkpoint(replica: &mut Replica, seq: u64) -> Digest {
     let seq = Seq::new(seq);
     replica.perform(Task::Seal { seq }).unwrap();
     match replica.perform(Task::Checkpoint { seq }).unwrap() {
-        Some(Report::CheckpointTaken { state, .. }) => state,
+        Some(Completion::CheckpointTaken { state, .. }) => state,
         other => panic!("{other:?}"),
     }
 }
@@ -79,7 +79,7 @@ fn what_panics_in_a_bundle_is_undone_and_the_others_are_executed() {
     let outcome = execute(&mut replica, 2, bundle.clone());
     assert_eq!((outcome.fate, body(&outcome)), {
         let refusal = Refusal::ResultForgotten { seq: Seq::new(2) };
-        (Fate::Executed, ReplyBody::Refused(refusal))
+        (ExecutionOutcome::Executed, ReplyBody::Refused(refusal))
     });
     let values = [b"a", b"b", b"c", b"d", b"n"].map(|key| value(&replica, key));
     assert_eq!(
@@ -94,7 +94,7 @@ fn what_panics_in_a_bundle_is_undone_and_the_others_are_executed() {
 
     let root = replica.service().root();
     let again = execute(&mut replica, 3, bundle.clone());
-    assert_eq!(again, Executed { fate: Fate::Repeated, ..outcome.clone() });
+    assert_eq!(again, Executed { fate: ExecutionOutcome::Repeated, ..outcome.clone() });
     assert_eq!(replica.service().recall(&bundle.requests()[0]), Recalled::Executed(again));
     assert_eq!((replica.service().root(), replica.take_panic()), (root, None), "it happens once");
 }
@@ -118,12 +118,12 @@ fn a_replica_that_executes_again_or_fetches_the_state_comes_to_the_same() {
     let (mut fetching, _) = open(&MemoryDisk::new());
     let (from, range) = (ReplicaId::new(1), KeyRange::all());
     let read = replica.perform(Task::ReadChunk { to: from, seq, range: range.clone() }).unwrap();
-    let Some(Report::ChunkRead { chunk: Some(chunk), .. }) = read else { panic!("{read:?}") };
+    let Some(Completion::ChunkRead { chunk: Some(chunk), .. }) = read else { panic!("{read:?}") };
     fetching.perform(Task::BeginTransfer { seq, root }).unwrap();
     fetching.perform(Task::StoreChunk { from, seq, root, range, chunk }).unwrap();
     fetching.perform(Task::Install { seq, root }).unwrap();
     let repeated = execute(&mut fetching, 4, batches[2].clone());
-    assert_eq!(repeated, Executed { fate: Fate::Repeated, ..first[1].clone() });
+    assert_eq!(repeated, Executed { fate: ExecutionOutcome::Repeated, ..first[1].clone() });
     assert_eq!(execute(&mut replica, 4, batches[2].clone()), repeated);
     assert_eq!(fetching.service().root(), replica.service().root());
 }

@@ -10,14 +10,14 @@ use bytes::Bytes;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use synod_kernel::process::{KeyRange, Transfer};
-use synod_kernel::{ReplicaId, Report, Task};
+use synod_kernel::{Completion, ReplicaId, Task};
 use synod_state::map::MerkleMap;
 
 type ShelfExecutor = Executor<Shelf, MemoryDisk>;
 
 const OPERATIONS: [&[u8]; 4] = [b"a1", b"b2", b"a3", b"c4"];
 
-fn done(executor: &mut ShelfExecutor, task: Task) -> Option<Report> {
+fn done(executor: &mut ShelfExecutor, task: Task) -> Option<Completion> {
     match executor.perform(task).unwrap() {
         Performed::Done(report) => report,
         Performed::Save(save) => panic!("{save:?}"),
@@ -38,7 +38,7 @@ fn execution(seq: u64) -> Task {
 
 /// Executes a batch and requests a checkpoint after it.
 fn advance(executor: &mut ShelfExecutor, seq: u64) -> Save {
-    assert!(matches!(done(executor, execution(seq)), Some(Report::Executed { .. })));
+    assert!(matches!(done(executor, execution(seq)), Some(Completion::Executed { .. })));
     let seq = Seq::new(seq);
     assert_eq!(done(executor, Task::Seal { seq }), None);
     asked(executor, Task::Checkpoint { seq })
@@ -47,7 +47,7 @@ fn advance(executor: &mut ShelfExecutor, seq: u64) -> Save {
 fn piece(executor: &mut ShelfExecutor, seq: u64) -> Option<Bytes> {
     let task = Task::ReadChunk { to: ReplicaId::new(1), seq: Seq::new(seq), range: KeyRange::all() };
     match done(executor, task) {
-        Some(Report::ChunkRead { chunk, .. }) => chunk,
+        Some(Completion::ChunkRead { chunk, .. }) => chunk,
         other => panic!("{other:?}"),
     }
 }
@@ -60,7 +60,7 @@ fn a_state_is_neither_reported_nor_served_before_it_is_saved() {
     (2..=4).for_each(|seq| drop(done(&mut executor, execution(seq))));
     assert_eq!((executor.executed(), piece(&mut executor, 1)), (Seq::new(4), None));
     let report = executor.saved(saver.save(save).unwrap()).unwrap();
-    assert_eq!(report, Report::CheckpointTaken { seq: Seq::new(1), state: expected });
+    assert_eq!(report, Completion::CheckpointTaken { seq: Seq::new(1), state: expected });
     assert!(piece(&mut executor, 1).is_some());
 }
 
@@ -73,7 +73,7 @@ fn saved_before(disk: &MemoryDisk, operations: u64) -> u64 {
     let reports = saves.into_iter().map_while(|save| executor.saved(saver.save(save).ok()?).ok());
     let taken: Vec<u64> = reports
         .map(|report| match report {
-            Report::CheckpointTaken { seq, .. } => seq.get(),
+            Completion::CheckpointTaken { seq, .. } => seq.get(),
             other => panic!("{other:?}"),
         })
         .collect();
@@ -114,7 +114,7 @@ fn what_replaces_the_state_waits_for_what_is_being_saved() {
     (1..=2).for_each(|seq| drop(done(&mut source, execution(seq))));
     let save = advance(&mut source, 3);
     let report = source.saved(source_saver.save(save).unwrap()).unwrap();
-    let Report::CheckpointTaken { seq, state: root } = report else { panic!("{report:?}") };
+    let Completion::CheckpointTaken { seq, state: root } = report else { panic!("{report:?}") };
     let chunk = piece(&mut source, 3).unwrap();
 
     let disk = MemoryDisk::new();
@@ -123,7 +123,7 @@ fn what_replaces_the_state_waits_for_what_is_being_saved() {
     let (from, range, to) = (ReplicaId::new(1), KeyRange::all(), Seq::new(1));
     done(&mut executor, Task::BeginTransfer { seq, root });
     let stored = done(&mut executor, Task::StoreChunk { from, seq, root, range, chunk });
-    assert!(matches!(stored, Some(Report::ChunkStored { transfer: Transfer::Complete, .. })));
+    assert!(matches!(stored, Some(Completion::ChunkStored { transfer: Transfer::Complete, .. })));
     let install = Task::Install { seq, root };
     assert!(!executor.can_perform(&install) && !executor.can_perform(&Task::Rollback { to }));
     assert!(executor.can_perform(&execution(2)));
@@ -134,7 +134,7 @@ fn what_replaces_the_state_waits_for_what_is_being_saved() {
     assert!(!executor.can_perform(&execution(2)) && !executor.can_perform(&Task::Release { to: from }));
     assert_eq!(executor.executed(), to);
     let report = executor.saved(saver.save(save).unwrap()).unwrap();
-    assert_eq!(report, Report::Installed { seq, state: root });
+    assert_eq!(report, Completion::Installed { seq, state: root });
     assert_eq!((executor.executed(), executor.service().root()), (seq, root));
     done(&mut executor, execution(4));
     drop((executor, saver));

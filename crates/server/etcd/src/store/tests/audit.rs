@@ -19,12 +19,13 @@ pub(super) fn audit(map: &MerkleMap) {
 
     let table =
         |table: u8| entries.iter().filter(move |(key, _)| key[0] == table).map(|(key, value)| (&key[1..], *value));
-    let place_of = |value| tables::read::<Place>(value);
-    let mut referred: BTreeSet<Place> = table(KEYS).chain(table(DELETED)).map(|(_, place)| place_of(place)).collect();
+    let place_of = |value| tables::read::<Position>(value);
+    let mut referred: BTreeSet<Position> =
+        table(KEYS).chain(table(DELETED)).map(|(_, place)| place_of(place)).collect();
     for (key, _) in entries.iter().filter(|(key, _)| key[0] == REPLACED) {
         referred.insert(Replaced::place(key));
     }
-    let changes: BTreeMap<Place, Change> = entries
+    let changes: BTreeMap<Position, Change> = entries
         .iter()
         .filter(|(key, _)| key[0] == CHANGES)
         .map(|(key, change)| (tables::changed_at(key), tables::read(change)))

@@ -108,7 +108,7 @@ fn a_compaction_at_a_large_deletion_frees_what_was_deleted_and_ends_watches_from
         world.run_as(BOB, &announce(1, None));
         let (unswept, bytes) = sweep(&mut world);
         assert_eq!((unswept, bytes == 0), (0, is_freed));
-        let from = Place::first(Revision::new(deletion));
+        let from = Position::first(Revision::new(deletion));
         match world.run(Operation::Events(EventsRequest { range: range("0", "9"), from, prev_kv: true })) {
             Answer::EventsCompacted { compact_revision, .. } => assert!(is_freed && compact_revision > from.revision),
             Answer::Events(response) => assert!(!is_freed && response.events.len() == 9),

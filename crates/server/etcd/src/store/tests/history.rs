@@ -3,12 +3,12 @@
 use super::*;
 use crate::{EventsResponse, MAX_VISITED};
 
-fn events_of(key: &str, range_end: &str, from: Place) -> Operation {
+fn events_of(key: &str, range_end: &str, from: Position) -> Operation {
     Operation::Events(EventsRequest { range: range(key, range_end), from, prev_kv: true })
 }
 
 fn events(world: &mut World, from: i64) -> EventsResponse {
-    match world.run(events_of("a", "c", Place::first(Revision::new(from)))) {
+    match world.run(events_of("a", "c", Position::first(Revision::new(from)))) {
         Answer::Events(response) => response,
         other => panic!("{other:?}"),
     }
@@ -81,7 +81,7 @@ fn events_are_all_changes_of_a_range_in_order() {
         ..TxnRequest::default()
     });
     let response = events(&mut world, 3);
-    assert_eq!(response.next, Place::first(Revision::new(6)), "nothing is missing up to here");
+    assert_eq!(response.next, Position::first(Revision::new(6)), "nothing is missing up to here");
     let seen: Vec<_> = response.events.iter().map(|event| (event.kind, event.kv.mod_revision.get())).collect();
     assert_eq!(seen, [(EventKind::Put, 4), (EventKind::Put, 5), (EventKind::Delete, 5)]);
     let before = response.events.iter().map(|event| event.prev_kv.as_ref().map(|kv| kv.value.clone()));
@@ -96,17 +96,17 @@ fn events_of_the_future_are_waited_for_and_those_of_the_past_are_gone() {
         world.put("a", "");
     }
     let response = events(&mut world, 9);
-    assert_eq!((response.events, response.next), (vec![], Place::first(Revision::new(9))));
+    assert_eq!((response.events, response.next), (vec![], Position::first(Revision::new(9))));
     world.compact(4);
     assert_eq!(events(&mut world, 4).events.len(), 3, "the compacted revision itself is there");
-    let gone = world.run(events_of("a", "", Place::first(Revision::new(3))));
+    let gone = world.run(events_of("a", "", Position::first(Revision::new(3))));
     let (revision, compact_revision) = (Revision::new(6), Revision::new(4));
     assert_eq!(gone, Answer::EventsCompacted { revision, compact_revision });
 }
 
 /// Asks for all events with so much room for each answer. Returns how many each answer had, and where it ended.
 fn in_pieces(world: &mut World, room: usize) -> Vec<(usize, i64, u32)> {
-    let (mut from, mut pieces) = (Place::first(Revision::new(1)), vec![]);
+    let (mut from, mut pieces) = (Position::first(Revision::new(1)), vec![]);
     loop {
         let Answer::Events(response) = world.within(room, &events_of("a", "\0", from)) else { panic!("events") };
         from = response.next;
@@ -129,7 +129,7 @@ fn an_answer_has_whole_revisions_unless_one_alone_is_too_large() {
     assert_eq!(in_pieces(&mut world, 25 + 5 * event), [(5, 4, 0), (1, 5, 0)]);
     assert_eq!(in_pieces(&mut world, 25 + 4 * event), [(1, 3, 0), (4, 4, 0), (1, 5, 0)]);
     assert_eq!(in_pieces(&mut world, 25 + 3 * event), [(1, 3, 0), (3, 3, 3), (2, 5, 0)]);
-    let tiny = world.within(40, &events_of("a", "\0", Place::first(Revision::new(2))));
+    let tiny = world.within(40, &events_of("a", "\0", Position::first(Revision::new(2))));
     assert_eq!(tiny, Answer::Refused(Error::AnswerTooLarge));
 }
 

@@ -137,7 +137,7 @@ impl Workload {
             }
             21 if self.is(3) => Operation::Compact { revision: self.revision() },
             _ => {
-                let (range, from) = (self.range(), Place::first(self.revision()));
+                let (range, from) = (self.range(), Position::first(self.revision()));
                 Operation::Events(EventsRequest { range, from, prev_kv: self.is(2) })
             }
         }

@@ -11,7 +11,7 @@ use synod_kernel::request::MAX_BATCH_REQUESTS;
 use synod_kernel::signature::Author;
 use synod_kernel::symbolic::Referee;
 use synod_kernel::{
-    ClientId, Digest, Domain, Epoch, Fate, Faults, Membership, ReplicaId, RequestId, Scope, Seq, SessionId,
+    ClientId, Digest, Domain, Epoch, ExecutionOutcome, Faults, Membership, ReplicaId, RequestId, Scope, Seq, SessionId,
 };
 
 #[test]
@@ -29,7 +29,7 @@ fn many_small_requests_are_as_much_work_as_a_few_large_ones_unless_replicas_have
     let half = MAX_BATCH_REQUESTS / 2;
     for (count, of_replicas, full) in [(half, &[][..], 1), (half - 1, &[], 0), (half, &[client], 0)] {
         let batch = Batch::new((0..count as u64).map(request).collect());
-        let (fate, seq, floor) = (Fate::Executed, Seq::new(1), RequestId::default());
+        let (fate, seq, floor) = (ExecutionOutcome::Executed, Seq::new(1), RequestId::default());
         let executed = |request: &Request| Executed { request: request.key(), fate, seq, result: Bytes::new(), floor };
         let (mut requests, config) = (Requests::default(), config.clone().with_replica_clients(of_replicas));
         requests.note_work(&batch.requests().iter().map(executed).collect::<Vec<_>>(), Some(&batch), &config);

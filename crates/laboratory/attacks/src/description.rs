@@ -4,7 +4,7 @@ use core::fmt;
 
 /// The description of an attack.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Story {
+pub struct Description {
     /// One word or a few, with hyphens. It is unique.
     pub name: &'static str,
     /// What the corrupted replicas, or the lying clients, do.

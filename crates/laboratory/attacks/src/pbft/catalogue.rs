@@ -24,9 +24,9 @@ use super::unfounded::{self, Unfounded};
 use super::views::{self, TwoNewViews};
 use super::votes::{self, VotesForAll};
 use super::withhold::{self, WithholdProposals};
-use crate::gallery::{Attack, generic};
+use crate::catalogue::{Attack, generic};
+use crate::description::Protocols;
 use crate::schedule::Schedule;
-use crate::story::Protocols;
 use alloc::vec::Vec;
 use synod_protocols::pbft::Replica;
 
@@ -37,35 +37,35 @@ pub const NAME: &str = "pbft";
 pub(super) const HERE: Protocols = Protocols::Only(&[NAME]);
 
 /// All of them, the generic ones first.
-pub fn gallery() -> Vec<Attack<Replica>> {
+pub fn catalogue() -> Vec<Attack<Replica>> {
     let mut attacks = generic();
     attacks.extend([
-        Attack::of::<Equivocate>(&equivocate::STORY),
+        Attack::of::<Equivocate>(&equivocate::DESCRIPTION),
         Attack::of::<Schedule<Equivocate>>(&equivocate::STORY_KEEP_APART),
-        Attack::of::<Conspire>(&conspire::STORY),
-        Attack::of::<WithholdProposals>(&withhold::STORY),
-        Attack::of::<WildNumbers>(&numbers::STORY),
-        Attack::of::<OddBatches>(&batches::STORY),
-        Attack::of::<SlowPrimary>(&slow::STORY),
-        Attack::of::<AskForViews>(&favours::STORY),
-        Attack::of::<LeaveGap>(&gap::STORY),
-        Attack::of::<VotesForAll>(&votes::STORY),
-        Attack::of::<DoubleCommit>(&commits::STORY),
-        Attack::of::<SuspectAlways>(&suspects::STORY),
-        Attack::of::<HoardSuspicions>(&hoard::STORY),
-        Attack::of::<ShadeReports>(&reports::STORY),
-        Attack::of::<TwoNewViews>(&views::STORY),
-        Attack::of::<RewriteSettled>(&settled::STORY),
-        Attack::of::<FalseCheckpoints>(&checkpoints::STORY),
-        Attack::of::<PoisonState>(&state::STORY),
-        Attack::of::<FalseHints>(&hints::STORY),
-        Attack::of::<Unfounded>(&unfounded::STORY),
-        Attack::of::<Frame>(&frame::STORY),
+        Attack::of::<Conspire>(&conspire::DESCRIPTION),
+        Attack::of::<WithholdProposals>(&withhold::DESCRIPTION),
+        Attack::of::<WildNumbers>(&numbers::DESCRIPTION),
+        Attack::of::<OddBatches>(&batches::DESCRIPTION),
+        Attack::of::<SlowPrimary>(&slow::DESCRIPTION),
+        Attack::of::<AskForViews>(&favours::DESCRIPTION),
+        Attack::of::<LeaveGap>(&gap::DESCRIPTION),
+        Attack::of::<VotesForAll>(&votes::DESCRIPTION),
+        Attack::of::<DoubleCommit>(&commits::DESCRIPTION),
+        Attack::of::<SuspectAlways>(&suspects::DESCRIPTION),
+        Attack::of::<HoardSuspicions>(&hoard::DESCRIPTION),
+        Attack::of::<ShadeReports>(&reports::DESCRIPTION),
+        Attack::of::<TwoNewViews>(&views::DESCRIPTION),
+        Attack::of::<RewriteSettled>(&settled::DESCRIPTION),
+        Attack::of::<FalseCheckpoints>(&checkpoints::DESCRIPTION),
+        Attack::of::<PoisonState>(&state::DESCRIPTION),
+        Attack::of::<FalseHints>(&hints::DESCRIPTION),
+        Attack::of::<Unfounded>(&unfounded::DESCRIPTION),
+        Attack::of::<Frame>(&frame::DESCRIPTION),
         Attack::of::<Nudge>(&mutate::STORY_NUDGE),
         Attack::of::<Swap>(&mutate::STORY_SWAP),
-        Attack::of::<OtherKinds>(&kinds::STORY),
-        Attack::of::<LastNumbers>(&last::STORY),
-        Attack::of::<FloodLaterViews>(&flood::STORY),
+        Attack::of::<OtherKinds>(&kinds::DESCRIPTION),
+        Attack::of::<LastNumbers>(&last::DESCRIPTION),
+        Attack::of::<FloodLaterViews>(&flood::DESCRIPTION),
     ]);
     attacks
 }

@@ -6,10 +6,10 @@ use super::forget::{self, Discard, HideVotes};
 use super::invent::{self, InventVotes};
 use super::two_values::{self, TwoValues};
 use super::usurp::{self, EarlyCommit, OwnValue};
+use crate::catalogue::{Attack, like_crashes};
 use crate::censor::{self, Censor};
-use crate::gallery::{Attack, like_crashes};
+use crate::description::{Description, Protocols};
 use crate::replies::{self, LyingReplies};
-use crate::story::{Protocols, Story};
 use alloc::vec;
 use alloc::vec::Vec;
 use synod_kernel::adversary::Adversary;
@@ -23,7 +23,7 @@ pub const NAME: &str = "paxos";
 pub(super) const HERE: Protocols = Protocols::Only(&[NAME, "guarded-paxos"]);
 
 /// The attacks that Paxos has to tolerate.
-pub fn gallery() -> Vec<Attack<Replica>> {
+pub fn catalogue() -> Vec<Attack<Replica>> {
     like_crashes()
 }
 
@@ -32,8 +32,8 @@ pub fn lies() -> Vec<Attack<Replica>> {
     struct Plain;
     impl Telling for Plain {
         type Process = Replica;
-        fn tell<A: Adversary<Replica> + Default>(story: &'static Story) -> Attack<Replica> {
-            Attack::of::<A>(story)
+        fn tell<A: Adversary<Replica> + Default>(description: &'static Description) -> Attack<Replica> {
+            Attack::of::<A>(description)
         }
     }
     all::<Plain>()
@@ -44,8 +44,8 @@ pub fn lies_to_guarded() -> Vec<Attack<Guarded<Replica>>> {
     struct Signed;
     impl Telling for Signed {
         type Process = Guarded<Replica>;
-        fn tell<A: Adversary<Replica> + Default>(story: &'static Story) -> Attack<Guarded<Replica>> {
-            Attack::of::<Behind<A>>(story)
+        fn tell<A: Adversary<Replica> + Default>(description: &'static Description) -> Attack<Guarded<Replica>> {
+            Attack::of::<Behind<A>>(description)
         }
     }
     all::<Signed>()
@@ -54,20 +54,20 @@ pub fn lies_to_guarded() -> Vec<Attack<Guarded<Replica>>> {
 /// The kind of replicas that the attacks are run against.
 trait Telling {
     type Process: synod_kernel::Process;
-    fn tell<A: Adversary<Replica> + Default>(story: &'static Story) -> Attack<Self::Process>;
+    fn tell<A: Adversary<Replica> + Default>(description: &'static Description) -> Attack<Self::Process>;
 }
 
 fn all<T: Telling>() -> Vec<Attack<T::Process>> {
     vec![
-        T::tell::<TwoValues>(&two_values::STORY),
+        T::tell::<TwoValues>(&two_values::DESCRIPTION),
         T::tell::<OwnValue>(&usurp::STORY_OWN),
         T::tell::<EarlyCommit>(&usurp::STORY_EARLY),
         T::tell::<HideVotes>(&forget::STORY_HIDE),
         T::tell::<Discard>(&forget::STORY_DISCARD),
-        T::tell::<InventVotes>(&invent::STORY),
-        T::tell::<Climb>(&climb::STORY),
+        T::tell::<InventVotes>(&invent::DESCRIPTION),
+        T::tell::<Climb>(&climb::DESCRIPTION),
         T::tell::<LargestBallot>(&climb::STORY_LARGEST),
-        T::tell::<LyingReplies>(&replies::STORY),
-        T::tell::<Censor>(&censor::STORY),
+        T::tell::<LyingReplies>(&replies::DESCRIPTION),
+        T::tell::<Censor>(&censor::DESCRIPTION),
     ]
 }
