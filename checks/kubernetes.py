@@ -192,8 +192,8 @@ def kubernetes(
 ) -> None:
     """Run Kubernetes' control plane and its storage tests on a cluster in which one replica lies.
 
-    The part `control-plane` follows docs/etcd/kubernetes.md with the programs in PATH, and kills replicas, the gateway and
-    the API server while clients write and watch. The part `storage` needs Go. --quick leaves out that part and most
+    The part `control-plane` follows docs/etcd/kubernetes.md with the programs in PATH, and kills replicas, the gateway
+    and the API server while clients write and watch. The part `storage` needs Go. --quick leaves out that part and most
     faults."""
     if only not in (None, *PARTS):
         raise CannotTry(f"there is no part {only}; there are {', '.join(PARTS)}")

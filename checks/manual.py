@@ -31,7 +31,7 @@ class Run(Protocol):
     root: pathlib.Path
     report: dict[str, Any]
     failures: list[str]
-    program: Callable[[str], pathlib.Path]
+    program: Callable[..., pathlib.Path]
 
 
 def commands(text: str, heading: str) -> list[str]:

@@ -243,8 +243,8 @@ def versions() -> str:
 def patroni(run: Run, quick: bool = False, write: bool = False) -> None:
     """Run two PostgreSQL nodes under Patroni on three gateways, while one replica lies.
 
-    It follows docs/etcd/patroni.md with the programs in PATH. The primary has to stay while its gateway is cut off, frozen
-    or dead, and to be replaced when it dies, without the loss of a row. --quick only cuts off and fails over."""
+    It follows docs/etcd/patroni.md with the programs in PATH. The primary has to stay while its gateway is cut off,
+    frozen or dead, and to be replaced when it dies, without the loss of a row. --quick only cuts off and fails over."""
     if quick and write:
         raise CannotTry("--write tells of the whole check, so it does not go with --quick")
     version = versions()

@@ -36,7 +36,10 @@ class Pages(unittest.TestCase):
         self.assertRaises(Bad, commands, "## One\ntext\n## Two\n```sh\ne\n```\n", "One")
 
     def test_the_checks_know_each_process_and_port_of_their_pages(self) -> None:
-        for name, heading in (("etcd/kubernetes.md", "Start the control plane"), ("etcd/patroni.md", "Start two nodes")):
+        for name, heading in (
+            ("etcd/kubernetes.md", "Start the control plane"),
+            ("etcd/patroni.md", "Start two nodes"),
+        ):
             text = (DOCS / name).read_text(encoding="utf-8")
             self.assertLessEqual({"7700", "2379"}, set(PORT.findall(text)))
             for command in [*commands(text, "Start the store"), *commands(text, heading), *commands(text, "Use it")]:
