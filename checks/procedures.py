@@ -228,7 +228,6 @@ def store_full(site: Deployment) -> None:
     heading = "The store is full"
     if not shutil.which("etcdctl"):
         raise LeftOut("etcdctl is not installed (Debian: etcd-client)", heading)
-    site.kv("put unused-key value")
     value = "x" * (QUOTA_MIB << 18)
     puts = [site.shell(CLIENT, [f"etcdctl put old/{number}"], value) for number in range(6)]
     site.expect(heading, "database space exceeded", lambda: puts[-1].stderr)

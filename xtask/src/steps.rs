@@ -60,7 +60,7 @@ const PYTHON_TESTS: &str = "if command -v python3 >/dev/null; then python3 -B -m
 const BENCH: &str = "--manifest-path checks/etcd/peer/Cargo.toml";
 const FUZZ: &str = "--manifest-path fuzz/Cargo.toml";
 
-/// Builds the command as the tests did, by building one of them. `cargo build` would build its dependencies anew, with
+/// Builds both commands as the tests did, by building one of them. `cargo build` would build its dependencies anew, with
 /// other features.
 const BUILD_SYNOD: &str = "cargo test -q --locked --workspace --no-run --test all";
 const SYNOD: &str = "\"${CARGO_TARGET_DIR:-target}/debug/synod\"";
@@ -104,6 +104,12 @@ pub(crate) fn all(root: &Path, runner: Runner) -> io::Result<Vec<Step>> {
             "etcd",
             Some(PYTHON),
             [BUILD_SYNOD.to_owned(), format!("checks/run etcd-clients --quick --bin \"$(dirname {SYNOD})\"")],
+        ),
+        step(
+            "manual",
+            Some(PYTHON),
+            iter::once(BUILD_SYNOD.to_owned())
+                .chain(["reference", "manual"].map(|check| format!("checks/run {check} --bin \"$(dirname {SYNOD})\""))),
         ),
         step("doc", None, ["RUSTDOCFLAGS='-D warnings' cargo doc --workspace --no-deps --locked"]),
         step("api", None, ["cargo xtask api"]),

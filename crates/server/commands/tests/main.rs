@@ -1,0 +1,29 @@
+//! The lean program has the server's commands, and nothing of the laboratory.
+#![allow(clippy::unwrap_used)]
+
+use std::process::Command;
+
+const PROGRAM: &str = env!("CARGO_BIN_EXE_synod-server");
+
+fn exit_code(arguments: &[&str]) -> Option<i32> {
+    Command::new(PROGRAM).args(arguments).output().unwrap().status.code()
+}
+
+#[test]
+fn it_has_the_commands_of_the_server_and_no_others() {
+    for (commands, code) in [("genesis start recover kv gateway status", 0), ("demo bench sim lab attacks", 64)] {
+        for command in commands.split(' ') {
+            assert_eq!(exit_code(&[command, "--help"]), Some(code), "{command}");
+        }
+    }
+}
+
+#[test]
+fn it_cannot_be_told_to_lie_and_has_no_code_for_that() {
+    assert_eq!(exit_code(&["start", "--dir", "absent"]), Some(78));
+    assert_eq!(exit_code(&["start", "--dir", "absent", "--lie", "silent"]), Some(64));
+    let program = std::fs::read(PROGRAM).unwrap();
+    let text = String::from_utf8_lossy(&program);
+    assert!(text.contains("synod_protocols"), "the program has the names of its crates");
+    assert!(!text.contains("synod_attacks") && !text.contains("synod_sim"));
+}
