@@ -8,6 +8,9 @@
 
 mod record;
 
+use rand_xoshiro::SplitMix64;
+use rand_xoshiro::rand_core::{Rng, SeedableRng};
+
 pub use record::{CHOICES_MAX, Choice, Divergence, Fit, Label, Recording, Replaying};
 
 /// Makes decisions.
@@ -27,11 +30,11 @@ impl Seeded {
     }
 
     fn next(&mut self) -> u64 {
-        self.0 = self.0.wrapping_add(0x9E37_79B9_7F4A_7C15);
-        let mut mixed = self.0;
-        mixed = (mixed ^ (mixed >> 30)).wrapping_mul(0xBF58_476D_1CE4_E5B9);
-        mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94D0_49BB_1331_11EB);
-        mixed ^ (mixed >> 31)
+        // Only the state is kept, because `SplitMix64` has no `const` constructor and does not implement `Hash`.
+        let mut generator = SplitMix64::seed_from_u64(self.0);
+        let number = generator.next_u64();
+        self.0 = u64::from_le_bytes(generator.state());
+        number
     }
 }
 

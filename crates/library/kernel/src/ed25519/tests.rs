@@ -7,10 +7,7 @@ use curve25519_dalek::constants::EIGHT_TORSION;
 
 fn hex<const N: usize>(text: &str) -> [u8; N] {
     let mut bytes = [0; N];
-    assert_eq!(text.len(), 2 * N);
-    for (position, byte) in bytes.iter_mut().enumerate() {
-        *byte = u8::from_str_radix(&text[2 * position..2 * position + 2], 16).unwrap();
-    }
+    hex::decode_to_slice(text, &mut bytes).unwrap();
     bytes
 }
 
