@@ -29,10 +29,10 @@ pub const CHANGED: u8 = 8;
 /// The number of the kind by which a client asks a replica how much room its disk has, with an empty body, and by which
 /// the replica answers. From one replica to another it says whether the disk of the first is full: a [`bool`].
 pub const DISK: u8 = 9;
-/// The number of the kind of those messages between replicas that came after the first release
-/// ([`Process::is_later`](crate::Process::is_later)), with the same body as [`FrameKind::Message`]. Releases that do
-/// not know them drop the frame.
-pub const LATER: u8 = 10;
+/// The number of the kind that carries the hints by which a replica that may have lost its log questions the others,
+/// and their answers. The body is that of [`FrameKind::Message`]. Release 0.1.0 cannot decode these hints, and drops
+/// frames of this kind. See [`Process::later_kind`](crate::Process::later_kind).
+pub const RECOVERY_HINT: u8 = 10;
 /// The number of the kind by which a replica tells another the number of its process, a [`u64`], on each connection
 /// that it opens. The other one answers with an empty body if another process with the same key connects, too.
 pub const PROCESS: u8 = 11;
@@ -42,8 +42,10 @@ pub const QUERY: u8 = 12;
 /// The number of the kind by which a client asks a replica how far it has fetched a state, with an empty body, and by
 /// which the replica answers.
 pub const FETCHED: u8 = 13;
-/// The same as [`LATER`] for messages that came later still, which the first releases with that kind cannot decode.
-pub const LATER_2: u8 = 14;
+/// The number of the kind that carries the hints of state transfer by deltas. The body is that of
+/// [`FrameKind::Message`]. Replicas that know only [`RECOVERY_HINT`] cannot decode these hints, and drop frames of this
+/// kind. Guarded Paxos uses this kind for all hints that its first version cannot decode.
+pub const DELTA_HINT: u8 = 14;
 /// The number of the kind by which a client asks the service of one replica for what only that replica knows, and by
 /// which the replica answers.
 pub const LOCAL: u8 = 15;

@@ -150,15 +150,18 @@ pub trait Process: Clone + Debug + Hash + Send + 'static {
         false
     }
 
-    /// Whether the first releases cannot decode this hint. It then goes in a frame that they drop
-    /// ([`LATER`](crate::frame::LATER)).
+    /// Whether the default of [`later_kind`](Self::later_kind) sends this hint in a frame of the kind
+    /// [`RECOVERY_HINT`](crate::frame::RECOVERY_HINT), which release 0.1.0 drops.
+    ///
+    /// This method remains only for programs of others that implement it. The protocols of synod implement `later_kind`
+    /// instead, and drivers call only `later_kind`.
     fn is_later(_hint: &Self::Hint) -> bool {
         false
     }
 
     /// The number of the kind of frame for a hint that earlier releases cannot decode; none if all of them can.
     fn later_kind(hint: &Self::Hint) -> Option<u8> {
-        Self::is_later(hint).then_some(crate::frame::LATER)
+        Self::is_later(hint).then_some(crate::frame::RECOVERY_HINT)
     }
 
     /// What needs no more votes by now. Nothing, unless a process knows better.

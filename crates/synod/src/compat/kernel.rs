@@ -47,8 +47,8 @@ pub mod ed25519 {
 
 pub mod frame {
     pub use synod_kernel::frame::{
-        CHANGED, DISK, Empty, FETCHED, FOLLOW, Foreign, FrameKind, HEADER_BYTES, Header, LATER, LATER_2,
-        MAX_CLIENT_FRAME, MAX_REPLICA_FRAME, PROCESS, QUERY, VERSION,
+        CHANGED, DELTA_HINT as LATER_2, DISK, Empty, FETCHED, FOLLOW, Foreign, FrameKind, HEADER_BYTES, Header,
+        MAX_CLIENT_FRAME, MAX_REPLICA_FRAME, PROCESS, QUERY, RECOVERY_HINT as LATER, VERSION,
     };
 }
 

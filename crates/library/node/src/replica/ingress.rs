@@ -16,8 +16,8 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant as StdInstant};
 use synod_kernel::frame::{
-    CHANGED, DISK, Empty, FETCHED, FOLLOW, Foreign, FrameKind, HEADER_BYTES, Header, LATER, LATER_2, LOCAL, PROCESS,
-    QUERY,
+    CHANGED, DELTA_HINT, DISK, Empty, FETCHED, FOLLOW, Foreign, FrameKind, HEADER_BYTES, Header, LOCAL, PROCESS, QUERY,
+    RECOVERY_HINT,
 };
 use synod_kernel::{Address, ClientId, Domain, SessionId};
 use synod_state::local::{LocalAnswer, LocalQuestion, MAX_LOCAL_BYTES};
@@ -210,7 +210,7 @@ impl Sink for Ingress {
         let Shared { domain, protocol, metrics, .. } = &*self.shared;
         let header = match Header::parse(&frame, domain, *protocol) {
             Ok(header) => header,
-            Err(Foreign::Kind(LATER | LATER_2)) if matches!(origin.peer, Address::Replica(_)) => {
+            Err(Foreign::Kind(RECOVERY_HINT | DELTA_HINT)) if matches!(origin.peer, Address::Replica(_)) => {
                 self.verify(origin, Content::Message, frame.slice(HEADER_BYTES..), permits);
                 return Ok(());
             }

@@ -403,8 +403,9 @@ impl<P: PaxosLike> Process for Guarded<P> {
     }
 
     fn later_kind(hint: &Hint) -> Option<u8> {
-        // Earlier guards refuse all of Paxos's later hints as malformed, also those that plain Paxos sends as `LATER`.
-        matches!(hint, Hint::Plain(plain) if P::later_kind(plain).is_some()).then_some(frame::LATER_2)
+        // Earlier guards refuse all of Paxos's later hints as malformed, also those that plain Paxos sends as
+        // `RECOVERY_HINT`.
+        matches!(hint, Hint::Plain(plain) if P::later_kind(plain).is_some()).then_some(frame::DELTA_HINT)
     }
 
     fn hand_over(&mut self, out: &mut Outbox<Self>) -> bool {

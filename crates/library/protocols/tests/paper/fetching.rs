@@ -147,7 +147,7 @@ fn fingerprints_go_to_the_peers_and_do_not_come_back() {
     let mut cluster = lagging_with_base();
     let asked = watch(&mut cluster, |_, _, hint| {
         let Hint::Chunk { range, .. } = hint else { return false };
-        assert!(range.fingerprints().is_empty() && Replica::later_kind(hint) == Some(frame::LATER_2));
+        assert!(range.fingerprints().is_empty() && Replica::later_kind(hint) == Some(frame::DELTA_HINT));
         false
     });
     cluster.tick(4);

@@ -1,7 +1,7 @@
 //! A replica that has lost its log.
 
 use crate::cluster::{Cluster, hint};
-use synod_kernel::{Message, Process};
+use synod_kernel::{Message, Process, frame};
 use synod_protocols::paxos::{Hint, Replica, Rule};
 
 fn all_vote(cluster: &Cluster) -> bool {
@@ -67,6 +67,6 @@ fn two_of_five_come_back_together_the_leader_among_them() {
 /// They would take what they cannot decode for an offence, and shut the sender out.
 #[test]
 fn the_first_releases_drop_the_question_and_its_answer() {
-    assert!(Replica::is_later(&Hint::AskLatest { nonce: 1 }));
-    assert!(Replica::is_later(&Hint::Latest { nonce: 1, ballot: None }));
+    assert_eq!(Replica::later_kind(&Hint::AskLatest { nonce: 1 }), Some(frame::RECOVERY_HINT));
+    assert_eq!(Replica::later_kind(&Hint::Latest { nonce: 1, ballot: None }), Some(frame::RECOVERY_HINT));
 }
