@@ -12,7 +12,8 @@
 //! | executes, in order | a strong quorum committed: *committed* | nothing more |
 //! | says CHECKPOINT, every K batches | its state after that batch is durable | the state |
 //! | forgets what is below | a strong quorum has the same state: *stable* | the certificate |
-//! | says VIEW-CHANGE | a request waits too long, f+1 others left, or a view does not start | the message |
+//! | suspects the primary, and goes on voting | a request waits too long, or a view does not start | nothing more |
+//! | says VIEW-CHANGE | it holds f+1 suspicions of the primary, collected or from another VIEW-CHANGE | the message |
 //! | says NEW-VIEW (the next primary) | a strong quorum left | the message |
 //!
 //! # Why it is safe
@@ -41,10 +42,13 @@
 //!
 //! # Deviations from the paper
 //! * The primary's pre-prepare is its prepare: one statement, one strong quorum, no double count.
+//! * A replica may commit a batch without having prepared it. A strong quorum of commits suffices, because each correct
+//!   signer holds a durable prepared certificate: see `normal::slot`.
 //! * A strong quorum of commits is a proof that is shown to replicas that lag, whatever their view.
 //! * Retransmission is by progress reports only ([`Hint::Progress`]), and every peer has a share of it.
 //! * Decisions are kept beyond a stable checkpoint, within a bound, and shown to replicas that lag.
 //! * State is fetched from several peers at once, and not given up because there is a newer one.
+//! * A replica leaves a view only with f+1 suspicions, and never on its own timeout alone (decision 0007).
 //! * The timer for a new view counts everybody who left the views below it, also those who ask for a later one.
 //! * A view-change message that names a batch the new primary cannot get does not count towards V: perhaps only its
 //!   author, which may be faulty, has that batch.
