@@ -1,6 +1,6 @@
 //! The canonical, bounded codec: one value, one encoding; no allocation before its size is checked.
 //!
-//! Integers are little-endian and fixed in width, lists carry a `u32` count with a bound at each place, optional
+//! Integers are little-endian and fixed in width, lists carry a `u32` count with a bound of their own, optional
 //! values and variants a tag byte, maps ascend strictly, and the input must be used up exactly. So
 //! `decode(bytes) = Ok(x)` implies `encode(x) = bytes`.
 //!

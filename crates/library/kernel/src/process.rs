@@ -115,8 +115,8 @@ pub trait Process: Clone + Debug + Hash + Send + 'static {
         true
     }
 
-    /// The highest place at which something may have been decided with the help of this replica, as far as it can still
-    /// count. None as long as it may have forgotten any, or if its protocol cannot tell.
+    /// The highest sequence number at which something may have been decided with the help of this replica, as far as it
+    /// can still count. None as long as it may have forgotten any, or if its protocol cannot tell.
     ///
     /// A replica that has executed everything up to there may answer reads that are not ordered, if it learned this
     /// after the question had come. A driver asks after every step, before it performs the effects. It shows the state
@@ -239,7 +239,7 @@ pub enum Input<P: Process> {
 pub enum Task {
     /// Execute a batch. Sequence numbers come without gaps.
     Execute {
-        /// Its place in the order.
+        /// Its sequence number.
         seq: Seq,
         /// What to execute.
         batch: Batch,
@@ -247,13 +247,13 @@ pub enum Task {
     /// Keep the state after the batch executed last, which is this one, to checkpoint it or to return to it.
     /// Not reported.
     Seal {
-        /// That batch's place.
+        /// That batch's sequence number.
         seq: Seq,
     },
     /// Make a sealed state durable and say what it is. Later batches may have been executed by then. It can be read
     /// from then on, also after a crash, until it is discarded.
     Checkpoint {
-        /// The sealed state's place.
+        /// The sealed state's sequence number.
         seq: Seq,
     },
     /// Look up what became of a request that may have been executed or refused before. Every one is reported.
@@ -312,7 +312,7 @@ pub enum Task {
     },
     /// Return to a sealed state at or after the last checkpoint. (Speculative execution.)
     Rollback {
-        /// The sealed state's place.
+        /// The sealed state's sequence number.
         to: Seq,
     },
 }
@@ -353,7 +353,7 @@ pub enum Transfer {
 pub enum Completion {
     /// A batch was executed.
     Executed {
-        /// Its place.
+        /// Its sequence number.
         seq: Seq,
         /// An entry per request, in the batch's order.
         outcomes: Vec<Executed>,
@@ -367,7 +367,7 @@ pub enum Completion {
     },
     /// The state after this batch is durable.
     CheckpointTaken {
-        /// Its place.
+        /// Its sequence number.
         seq: Seq,
         /// The digest of the state.
         state: Digest,
@@ -410,7 +410,7 @@ pub enum Completion {
     },
     /// The state is again the one after this batch.
     RolledBack {
-        /// That batch's place.
+        /// That batch's sequence number.
         to: Seq,
     },
 }

@@ -12,9 +12,9 @@ pub enum Protocol {
     /// Practical Byzantine fault tolerance, with signatures.
     #[default]
     Pbft,
-    /// Paxos, for many places at once.
+    /// Paxos, for many slots at once.
     Paxos,
-    /// Byzantine Paxos, for many places at once, with signatures.
+    /// Byzantine Paxos, for many slots at once, with signatures.
     ByzantinePaxos,
     /// Paxos with a guard that detects faulty replicas.
     GuardedPaxos,

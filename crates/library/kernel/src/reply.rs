@@ -41,7 +41,7 @@ pub fn result_digest(result: &[u8]) -> Digest {
     Digest::of("synod result v1", result)
 }
 
-/// What a replica says about one request: its place in the order, and the digest of its result.
+/// What a replica says about one request: its sequence number, and the digest of its result.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Answer {
     /// The request that is answered.
@@ -66,7 +66,7 @@ pub struct AnswerRoot {
 impl Statement for AnswerRoot {
     const KIND: Kind = Kind { protocol: 0, statement: 3 };
 
-    /// Never: answers are given again, alone or with others, and a refusal is one each time at another place.
+    /// Never: answers are given again, alone or with others, and a refusal is one each time at another sequence number.
     fn contradicts(&self, _: &Self) -> bool {
         false
     }
@@ -74,7 +74,7 @@ impl Statement for AnswerRoot {
 
 wire!(struct AnswerRoot { count, root });
 
-/// One replica's signature under an answer: the place of the answer among those that were signed together, the path
+/// One replica's signature under an answer: the position of the answer among those that were signed together, the path
 /// from there to the root, and the signature of the root.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 struct Voucher {

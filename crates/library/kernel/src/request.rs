@@ -25,7 +25,7 @@ const HEAD_BYTES: usize = 54;
 /// The [size](Request::size) of one request, at most.
 pub const MAX_REQUEST_SIZE: usize =
     HEAD_BYTES + MAX_REQUEST_BYTES + MAX_OPERATIONS * LENGTH_BYTES + size_of::<Signature>();
-/// Bytes that a request takes in memory besides its [size](Request::size), at most, its place in a batch included.
+/// Bytes that a request takes in memory besides its [size](Request::size), at most, its entry in a batch included.
 pub const REQUEST_MEMORY: usize = 320;
 /// Requests in one batch, at most.
 pub const MAX_BATCH_REQUESTS: usize = 1024;
@@ -111,7 +111,7 @@ struct RequestBody {
     signature: Signature,
 }
 
-// The counts of an Arc, two places in a vector that has just grown, and what the bytes of its frame are shared by.
+// The counts of an Arc, two elements of a vector that has just grown, and what the bytes of its frame are shared by.
 const _: () = assert!(size_of::<RequestBody>() + 16 + 2 * size_of::<Request>() + 64 <= REQUEST_MEMORY);
 
 const REQUEST: Kind = Kind { protocol: 0, statement: 1 };

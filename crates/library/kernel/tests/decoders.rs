@@ -18,9 +18,9 @@ use synod_kernel::{Encode, Signature};
 
 /// Where the operations of a request are counted: behind client, session, id and who answers in full.
 const COUNT_AT: usize = 32 + 8 + 8 + 2;
-/// Where the length of a result stands: behind view, key, place and tag.
+/// Where the length of a result stands: behind view, key, sequence number and tag.
 const RESULT_AT: usize = 8 + (32 + 8 + 8) + 8 + 1;
-/// Where the signers of a certificate are counted: behind key, place and digest of the result.
+/// Where the signers of a certificate are counted: behind key, sequence number and digest of the result.
 const SIGNERS_AT: usize = (32 + 8 + 8) + 8 + 32;
 
 const REQUEST: Decoder = Decoder { target: "kernel_request", check: check::request, written: requests, rounds: 2_000 };

@@ -88,7 +88,7 @@ fn a_writer_knows_how_much_was_written() {
 }
 
 #[test]
-fn windows_are_counted_in_places() {
+fn windows_are_counted_in_sequence_numbers() {
     let domain = Domain { cluster: Digest::of("test", b"cluster"), epoch: Epoch::new(0) };
     assert_eq!(Scope { domain, membership: members(), window: 8 }.windows(3), 24);
     assert_eq!(Scope { domain, membership: members(), window: u64::MAX }.windows(3), usize::MAX);

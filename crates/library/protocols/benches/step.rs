@@ -60,7 +60,7 @@ impl World {
         Input::Deliver { from: ReplicaId::new(position), message: Message::Vow(vow) }
     }
 
-    /// What the backup 1 hears of a batch at place 1.
+    /// What the backup 1 hears of a batch with sequence number 1.
     fn heard_by_a_backup(&self) -> Vec<Input<Replica>> {
         let prepare = Prepare { view: View::default(), seq: Seq::new(1), digest: self.batch.digest() };
         let domain = &self.scope.domain;

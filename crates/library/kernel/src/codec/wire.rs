@@ -13,7 +13,7 @@
 /// synod_kernel::wire!(struct Span in scope {
 ///     first,
 ///     last => ascending(first, last),
-///     open: list("open places", scope.windows(1)),
+///     open: list("open slots", scope.windows(1)),
 /// });
 ///
 /// enum Message {
@@ -44,14 +44,14 @@
 #[macro_export]
 macro_rules! wire {
     (struct $name:ident $(in $scope:ident)?
-        $(( $($place:ident $(: $kind:ident ($($how:expr),+))? $(=> $check:expr)?),+ ))?
+        $(( $($element:ident $(: $kind:ident ($($how:expr),+))? $(=> $check:expr)?),+ ))?
         $({ $($field:ident $(: $field_kind:ident ($($field_how:expr),+))? $(=> $field_check:expr)?),+ $(,)? })?
         $(=> $made:expr)?
     ) => {
         impl $crate::Encode for $name {
             fn encode(&self, writer: &mut $crate::Writer) {
-                let Self $(($($place),+))? $({ $($field),+ })? = self;
-                $($($crate::wire!(@write writer, $place $(, $kind ($($how),+))?);)+)?
+                let Self $(($($element),+))? $({ $($field),+ })? = self;
+                $($($crate::wire!(@write writer, $element $(, $kind ($($how),+))?);)+)?
                 $($($crate::wire!(@write writer, $field $(, $field_kind ($($field_how),+))?);)+)?
             }
         }
@@ -59,28 +59,28 @@ macro_rules! wire {
             fn decode(reader: &mut $crate::Reader<'_>) -> Result<Self, $crate::Malformed> {
                 $(let $scope = *reader.scope();)?
                 $($(
-                    let $place = $crate::wire!(@read reader $(, $kind ($($how),+))?);
+                    let $element = $crate::wire!(@read reader $(, $kind ($($how),+))?);
                     $($check?;)?
                 )+)?
                 $($(
                     let $field = $crate::wire!(@read reader $(, $field_kind ($($field_how),+))?);
                     $($field_check?;)?
                 )+)?
-                $crate::wire!(@make Self $(($($place),+))? $({ $($field),+ })? $(, $made)?)
+                $crate::wire!(@make Self $(($($element),+))? $({ $($field),+ })? $(, $made)?)
             }
         }
     };
     (enum $name:ident ($what:literal) $(in $scope:ident)? { $(
         $tag:literal => $variant:ident
-        $(( $($place:ident $(: $kind:ident ($($how:expr),+))? $(=> $check:expr)?),+ ))?
+        $(( $($element:ident $(: $kind:ident ($($how:expr),+))? $(=> $check:expr)?),+ ))?
         $({ $($field:ident $(: $field_kind:ident ($($field_how:expr),+))? $(=> $field_check:expr)?),+ $(,)? })?
     ),+ $(,)? }) => {
         impl $crate::Encode for $name {
             fn encode(&self, writer: &mut $crate::Writer) {
                 match self { $(
-                    Self::$variant $(($($place),+))? $({ $($field),+ })? => {
+                    Self::$variant $(($($element),+))? $({ $($field),+ })? => {
                         writer.raw(&[$tag]);
-                        $($($crate::wire!(@write writer, $place $(, $kind ($($how),+))?);)+)?
+                        $($($crate::wire!(@write writer, $element $(, $kind ($($how),+))?);)+)?
                         $($($crate::wire!(@write writer, $field $(, $field_kind ($($field_how),+))?);)+)?
                     }
                 )+ }
@@ -92,14 +92,14 @@ macro_rules! wire {
                 match <u8 as $crate::Decode>::decode(reader)? {
                     $($tag => {
                         $($(
-                            let $place = $crate::wire!(@read reader $(, $kind ($($how),+))?);
+                            let $element = $crate::wire!(@read reader $(, $kind ($($how),+))?);
                             $($check?;)?
                         )+)?
                         $($(
                             let $field = $crate::wire!(@read reader $(, $field_kind ($($field_how),+))?);
                             $($field_check?;)?
                         )+)?
-                        Ok(Self::$variant $(($($place),+))? $({ $($field),+ })?)
+                        Ok(Self::$variant $(($($element),+))? $({ $($field),+ })?)
                     })+
                     tag => Err($crate::Malformed::UnknownTag { what: $what, tag }),
                 }

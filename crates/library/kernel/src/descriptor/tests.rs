@@ -117,7 +117,7 @@ fn another_operator_key_needs_that_operators_signature() {
 }
 
 #[test]
-fn every_operator_signs_in_its_place() {
+fn every_operator_signs_at_its_position() {
     let written = descriptor();
     let both = operator_signatures(&written);
     let verify = |signatures: &[Option<Signature>]| written.clone().verify(signatures).map(drop);

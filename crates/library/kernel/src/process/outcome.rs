@@ -39,7 +39,7 @@ pub struct Executed {
 pub enum Recalled {
     /// It was executed: the outcome, as it was then.
     Executed(Executed),
-    /// It will never be executed any more, whether it was before or not: the refusal, with 0 for its place.
+    /// It will never be executed any more, whether it was before or not: the refusal, with 0 for its sequence number.
     Over(Executed),
     /// Neither: it may be executed if it is ordered.
     Unknown,

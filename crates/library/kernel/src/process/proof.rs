@@ -19,7 +19,7 @@ pub enum Shown<'a, P: Process> {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Proof {
     /// The question that can have one answer. Whatever makes no difference to that is left out: a decision is about a
-    /// place, whichever view it fell in.
+    /// sequence number, whichever view it fell in.
     pub question: Question,
     /// The answer that is proved.
     pub answer: Digest,

@@ -22,7 +22,7 @@ pub struct KnownGood {
 }
 
 impl KnownGood {
-    /// Bytes that one signature takes while it is remembered, at most: twice what it is, and its place in a tree.
+    /// Bytes that one signature takes while it is remembered, at most: twice what it is, and its entry in a tree.
     pub const BYTES_EACH: usize = 4 * size_of::<Known>();
 
     /// Remembers nothing yet, and `capacity` signatures at most.

@@ -141,8 +141,8 @@ fn requests_and_replies_verify_from_the_wire() {
         assert_eq!(read_request.verify(&*verifier), Ok(request.clone()));
 
         let result = bytes::Bytes::from_static(b"done");
-        let place = (crate::View::new(1), crate::Seq::new(3));
-        let reply = Reply::sign(place.0, request.key(), place.1, result, &domain(), &*replicas[1]);
+        let (view, seq) = (crate::View::new(1), crate::Seq::new(3));
+        let reply = Reply::sign(view, request.key(), seq, result, &domain(), &*replicas[1]);
         assert_eq!(read::<Reply>(&reply.to_bytes()).expect("canonical").verify(&*verifier), Ok(reply));
     }
 }

@@ -84,8 +84,8 @@ impl Decoder {
     /// The largest number there is, in the place of every number there is: whatever is counted on from there overflows.
     fn survives_extremes(&self) {
         for (_, input) in self.corpus() {
-            let places = input.len().saturating_sub(8).min(EXTREMES_MAX);
-            for at in 0..places {
+            let positions = input.len().saturating_sub(8).min(EXTREMES_MAX);
+            for at in 0..positions {
                 (self.check)(&patched(&input, at, &u64::MAX.to_le_bytes()));
             }
         }

@@ -1,7 +1,7 @@
-//! Byzantine Paxos for a sequence of places, signed. [BPCON-11 §5, §6.1]
+//! Byzantine Paxos for a sequence of slots, signed. [BPCON-11 §5, §6.1]
 //!
 //! # The story
-//! Replicas go through ballots; ballot b belongs to replica b mod n, which leads it. Per place, as in Paxos, a value is
+//! Replicas go through ballots; ballot b belongs to replica b mod n, which leads it. Per slot, as in Paxos, a value is
 //! chosen when enough replicas voted for it in one ballot; because some of them may be faulty, every step shows its
 //! reasons.
 //!
@@ -15,8 +15,8 @@
 //! | 2b | whoever sees a strong quorum of equal echoes votes | [`Commit`] | the 2av certificate |
 //! | | a strong quorum of 2b chooses, and is the proof for others | `Hint::Decided` | |
 //!
-//! A 1b message reports for each place the newest 2av certificate, which is what made a value safe to vote for.
-//! Phase 1 is done once for all places, and its proofs are signed, so anybody can check them. Phases 2a to 2b are those
+//! A 1b message reports for each slot the newest 2av certificate, which is what made a value safe to vote for.
+//! Phase 1 is done once for all slots, and its proofs are signed, so anybody can check them. Phases 2a to 2b are those
 //! of PBFT, of which Lamport showed that it is this protocol with the 1a message left out. [BPCON-11 §7] So this is
 //! PBFT's replica ([`pbft`](crate::pbft)), with its requests, checkpoints and catching up, and another way from one
 //! leader to the next. A replica of its own would repeat thousands of lines for three rules. The price is that logs and

@@ -51,8 +51,8 @@ impl Replies {
     fn remove(&mut self, key: &RequestKey) {
         if let Some(Kept { reply, number, .. }) = self.kept.remove(key) {
             self.bytes -= size(&reply);
-            if let Ok(place) = self.order.binary_search(&(number, *key)) {
-                self.order.remove(place);
+            if let Ok(position) = self.order.binary_search(&(number, *key)) {
+                self.order.remove(position);
             }
         }
     }

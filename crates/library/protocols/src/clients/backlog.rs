@@ -6,7 +6,7 @@
 //!
 //! Bounds: what waits, per client and in total ([`Loads`]).
 
-use super::{Asked, Loads, Place, Purpose, Questions, Queue, Rule, Way};
+use super::{Asked, Loads, Position, Purpose, Questions, Queue, Rule, Way};
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use synod_kernel::request::MAX_BATCH_REQUESTS;
@@ -25,8 +25,8 @@ pub(crate) enum Stage<W> {
     Recalling,
     /// A backup waits for the primary to have it executed.
     Waiting(W),
-    /// In the primary's queue, at this place.
-    Queued(Place),
+    /// In the primary's queue, at this position.
+    Queued(Position),
     /// In a batch that was proposed.
     Proposed,
 }
@@ -193,8 +193,8 @@ impl<W: Copy> Backlog<W> {
     /// Forgets a request. Returns whether it waited.
     fn remove(&mut self, key: &RequestKey) -> bool {
         let Some(Entry { request, way, stage, .. }) = self.entries.remove(key) else { return false };
-        if let Stage::Queued(place) = stage {
-            self.queue.remove(place);
+        if let Stage::Queued(position) = stage {
+            self.queue.remove(position);
         }
         self.questions.forget(key);
         self.loads.release(key.client, way, request.size());

@@ -21,7 +21,7 @@ const OF_ALL: Load = Load { requests: 1 << 14, bytes: 32 << 20 };
 /// twice that.
 const OF_BACKUP: usize = 4;
 
-/// Bytes that it takes to wait, at most, besides the request: places in trees, and a timer.
+/// Bytes that it takes to wait, at most, besides the request: entries in trees, and a timer.
 const WAITING_BYTES: usize = 512;
 
 /// The way on which a request arrived first.

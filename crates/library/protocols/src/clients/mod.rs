@@ -15,5 +15,5 @@ pub(crate) use answers::{Answers, sign as sign_answers};
 pub(crate) use backlog::{Arrival, Backlog, Stage, is_large};
 pub(crate) use load::{Loads, Way, bytes_max as waiting_bytes_max};
 pub(crate) use questions::{Purpose, Questions};
-pub(crate) use queue::{Place, Queue};
+pub(crate) use queue::{Position, Queue};
 pub(crate) use rule::{Asked, Rule, client_rules};

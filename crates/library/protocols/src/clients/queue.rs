@@ -10,7 +10,7 @@ use synod_kernel::{ClientId, RequestKey};
 
 /// Where a request stands.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub(crate) struct Place {
+pub(crate) struct Position {
     client: ClientId,
     arrival: u64,
 }
@@ -25,7 +25,7 @@ struct Queued {
 /// Requests by client, and of each client by arrival. As many as are pushed and not taken or removed.
 #[derive(Clone, Debug, Default, Hash)]
 pub(crate) struct Queue {
-    waiting: BTreeMap<Place, Queued>,
+    waiting: BTreeMap<Position, Queued>,
     /// The sizes of these requests together.
     bytes: usize,
     arrivals: u64,
@@ -35,17 +35,17 @@ pub(crate) struct Queue {
 
 impl Queue {
     /// Puts a request of so many bytes behind all of its client.
-    pub(crate) fn push(&mut self, key: RequestKey, bytes: usize) -> Place {
+    pub(crate) fn push(&mut self, key: RequestKey, bytes: usize) -> Position {
         self.arrivals += 1;
-        let place = Place { client: key.client, arrival: self.arrivals };
-        self.waiting.insert(place, Queued { key, bytes });
+        let position = Position { client: key.client, arrival: self.arrivals };
+        self.waiting.insert(position, Queued { key, bytes });
         self.bytes += bytes;
-        place
+        position
     }
 
     /// Takes out what stands there.
-    pub(crate) fn remove(&mut self, place: Place) {
-        if let Some(Queued { bytes, .. }) = self.waiting.remove(&place) {
+    pub(crate) fn remove(&mut self, position: Position) {
+        if let Some(Queued { bytes, .. }) = self.waiting.remove(&position) {
             self.bytes -= bytes;
         }
     }
@@ -56,12 +56,12 @@ impl Queue {
     }
 
     /// Whose turn it is, and with what.
-    fn next(&self) -> Option<(Place, RequestKey)> {
+    fn next(&self) -> Option<(Position, RequestKey)> {
         let after_served = self.served.and_then(|client| {
-            let last = Place { client, arrival: u64::MAX };
+            let last = Position { client, arrival: u64::MAX };
             self.waiting.range((Bound::Excluded(last), Bound::Unbounded)).next()
         });
-        after_served.or_else(|| self.waiting.first_key_value()).map(|(place, queued)| (*place, queued.key))
+        after_served.or_else(|| self.waiting.first_key_value()).map(|(position, queued)| (*position, queued.key))
     }
 
     /// The request whose turn it is.
@@ -71,9 +71,9 @@ impl Queue {
 
     /// Takes out the request whose turn it is. Its client has had its turn.
     pub(crate) fn pop_first(&mut self) {
-        if let Some((place, _)) = self.next() {
-            self.remove(place);
-            self.served = Some(place.client);
+        if let Some((position, _)) = self.next() {
+            self.remove(position);
+            self.served = Some(position.client);
         }
     }
 

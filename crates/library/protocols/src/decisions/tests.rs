@@ -25,7 +25,7 @@ fn bytes_are_those_of_what_is_kept() {
         decisions.keep(Seq::new(seq), ((), batch(seq, 1_000)), 10_000);
     }
     assert!((15..20).contains(&decisions.oldest().unwrap().get()));
-    assert_eq!(decisions.bytes, decisions.places.values().map(|(_, batch)| weight(batch)).sum::<usize>());
+    assert_eq!(decisions.bytes, decisions.by_seq.values().map(|(_, batch)| weight(batch)).sum::<usize>());
 }
 
 #[test]

@@ -7,7 +7,7 @@ use synod_kernel::{Equivocation, Malformed, ReplicaId, Signed, wire};
 /// Proof that a replica is faulty.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Evidence {
-    /// Two values proposed at one place in one ballot.
+    /// Two values proposed in one slot in one ballot.
     Proposals(Equivocation<Proposed>),
     /// Two values accepted there.
     Votes(Equivocation<Voted>),
@@ -27,7 +27,7 @@ pub enum Evidence {
     },
 }
 
-/// Whether a promise hides a vote: it is for a later ballot, does not say that the place is settled, and tells neither
+/// Whether a promise hides a vote: it is for a later ballot, does not say that the slot is settled, and tells neither
 /// of that vote nor of something that was accepted there in a later ballot. [PAXOS-01 §2.2] Phase 1(b)
 pub(super) fn hides(promise: &Promised, vote: &Voted) -> bool {
     let (promise, vote) = (&promise.0, &vote.0);

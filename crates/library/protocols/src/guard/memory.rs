@@ -1,30 +1,30 @@
 //! How much memory a guarded replica keeps, at worst: what Paxos keeps, and what the guard knows of other replicas.
 
-use super::places::BALLOTS_MAX;
 use super::replica::MANDATES_MAX;
+use super::slots::BALLOTS_MAX;
 use super::states::STATES_MAX;
 use crate::paxos;
 use synod_kernel::Membership;
 use synod_kernel::descriptor::Parameters;
 use synod_kernel::request::{MAX_BATCH_REQUESTS, MAX_REQUEST_SIZE, REQUEST_MEMORY};
 
-/// Windows of places about which something is kept.
+/// Windows of slots about which something is kept.
 const WINDOWS: u64 = 4;
-/// Bytes of a signed statement of fixed size, in memory, with its place in a tree, about.
+/// Bytes of a signed statement of fixed size, in memory, with its entry in a tree, about.
 const STATEMENT: u64 = 256;
 /// Bytes of something that a promise tells of, or of somebody who saw a proposal, in memory, about.
 const REPORT: u64 = 64;
 
 /// Bytes, at most, in a cluster of these members: besides what Paxos keeps, votes and proposals of some ballots at each
-/// place, values that wait to be confirmed, the promises on which ballots rest, and the states that replicas tell of.
+/// slot, values that wait to be confirmed, the promises on which ballots rest, and the states that replicas tell of.
 pub fn memory_max(parameters: &Parameters, members: &Membership) -> u64 {
-    let (replicas, places) = (u64::from(members.size()), WINDOWS.saturating_mul(parameters.window));
+    let (replicas, slots) = (u64::from(members.size()), WINDOWS.saturating_mul(parameters.window));
     let held =
         (parameters.batch_bytes as usize + MAX_BATCH_REQUESTS * REQUEST_MEMORY).max(MAX_REQUEST_SIZE + REQUEST_MEMORY);
     // A vote, and a proposal with all who saw it; then what is chosen.
     let of_replica = BALLOTS_MAX as u64 * (2 * STATEMENT + replicas * REPORT) + STATEMENT;
-    let at_places = places.saturating_mul(replicas * of_replica + held as u64);
+    let at_slots = slots.saturating_mul(replicas * of_replica + held as u64);
     let mandates = (MANDATES_MAX as u64 + 1) * replicas * (STATEMENT + 2 * parameters.window * REPORT);
     let states = replicas * STATES_MAX as u64 * REPORT;
-    paxos::memory_max(parameters, members).saturating_add(at_places).saturating_add(mandates + states)
+    paxos::memory_max(parameters, members).saturating_add(at_slots).saturating_add(mandates + states)
 }

@@ -30,7 +30,7 @@
 //! * So is a result that one replica alone tells a client.
 //! * A leader that ignores a client, or all of them, stays as long as it says that it leads.
 //! * A state is fetched on one replica's word if no other is reachable, in both directions; if this replica has
-//!   accepted something at that place and not heard what became of it; or if it lags for long and no state is confirmed
+//!   accepted something in that slot and not heard what became of it; or if it lags for long and no state is confirmed
 //!   by enough replicas.
 //! * A proposal waits for others to confirm it only as long as they seem to be reachable. With a majority that answers,
 //!   and a network partition at the right moment, two values are accepted first and the proof comes later.
@@ -41,10 +41,10 @@ mod ballots;
 mod evidence;
 mod memory;
 mod message;
-mod places;
 mod presence;
 mod replica;
 mod rule;
+mod slots;
 mod speech;
 mod statement;
 mod states;

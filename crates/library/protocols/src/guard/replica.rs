@@ -3,9 +3,9 @@
 use super::ballots::Ballots;
 use super::evidence::Evidence;
 use super::message::{Fact, Hint, Vow};
-use super::places::{Places, Sight};
 use super::presence::Presence;
 use super::rule::Rule;
+use super::slots::{Sight, Slots};
 use super::statement::{Asked, Mandate, Promised, Proposed, Voted};
 use super::states::States;
 use crate::config::Config;
@@ -52,7 +52,7 @@ pub struct Guarded<P: PaxosLike> {
     pub(super) config: Config,
     pub(super) stance: Stance,
     pub(super) ballots: Ballots,
-    pub(super) places: Places,
+    pub(super) slots: Slots,
     /// The promises for our ballot: at most one from each replica.
     pub(super) promises: BTreeMap<ReplicaId, Signed<Promised>>,
     /// The mandates of leaders, our own included.
@@ -81,7 +81,7 @@ impl<P: PaxosLike> Guarded<P> {
             config,
             stance,
             ballots: Ballots::default(),
-            places: Places::default(),
+            slots: Slots::default(),
             promises: BTreeMap::new(),
             mandates: BTreeMap::new(),
             states: States::default(),
@@ -130,12 +130,12 @@ impl<P: PaxosLike> Guarded<P> {
 
     fn accuse(&mut self, evidence: Evidence, out: &mut Out<P>) {
         let culprit = evidence.culprit();
-        if let Entry::Vacant(place) = self.evidence.entry(culprit) {
+        if let Entry::Vacant(vacant) = self.evidence.entry(culprit) {
             out.applied(Rule::Accuse);
             out.remember(Fact::Evidence(evidence.clone()));
             out.hint(Target::Others, Hint::Evidence(evidence.clone()));
-            place.insert(evidence);
-            self.places.drop_held(culprit);
+            vacant.insert(evidence);
+            self.slots.drop_held(culprit);
             self.states.forget(culprit);
         }
     }
@@ -172,14 +172,14 @@ impl<P: PaxosLike> Guarded<P> {
     }
 
     fn note_vote(&mut self, vote: Signed<Voted>, out: &mut Out<P>) {
-        if let Err(pair) = self.places.vote(vote, self.config.window()) {
+        if let Err(pair) = self.slots.vote(vote, self.config.window()) {
             self.convict(Evidence::Votes(pair), out);
         }
     }
 
     /// Looks whether a promise hides a vote that is known here.
     fn compare_promise(&mut self, promise: &Signed<Promised>, out: &mut Out<P>) {
-        let hidden = self.places.votes_of(promise.signer()).find_map(|vote| Evidence::hidden(vote, promise));
+        let hidden = self.slots.votes_of(promise.signer()).find_map(|vote| Evidence::hidden(vote, promise));
         if let Some(evidence) = hidden {
             self.convict(evidence, out);
         }
@@ -277,7 +277,7 @@ impl<P: PaxosLike> Guarded<P> {
         }
         if self.see(from, proposal, out) {
             out.applied(Rule::HoldProposal);
-            self.places.hold(accepted, value);
+            self.slots.hold(accepted, value);
             self.release(out);
         }
     }
@@ -294,7 +294,7 @@ impl<P: PaxosLike> Guarded<P> {
             out.applied(Rule::IgnoreConvicted);
             return false;
         }
-        match self.places.see(by, proposal.clone(), self.config.window()) {
+        match self.slots.see(by, proposal.clone(), self.config.window()) {
             Ok(Sight::First) => {
                 let others =
                     self.config.membership().replicas().filter(|id| *id != proposer && *id != self.config.id());
@@ -321,7 +321,7 @@ impl<P: PaxosLike> Guarded<P> {
     /// Hands proposals on that everybody who is there has seen.
     fn release(&mut self, out: &mut Out<P>) {
         let others: BTreeSet<ReplicaId> = self.there().collect();
-        for (proposal, value) in self.places.release(&others) {
+        for (proposal, value) in self.slots.release(&others) {
             let Accepted { ballot, seq, .. } = proposal.statement().0;
             out.applied(Rule::ReleaseProposal);
             self.pass_hint(proposal.signer(), paxos::Hint::Accept { ballot, seq, value });
@@ -336,7 +336,7 @@ impl<P: PaxosLike> Guarded<P> {
 
     fn on_start(&mut self, records: Vec<Record<Self>>, executed: Seq, state: Digest) {
         // First of all, so that what is noted lies where something is kept.
-        self.places.execute(executed, self.config.window());
+        self.slots.execute(executed, self.config.window());
         let mut plain = Vec::new();
         for record in records {
             match record {
@@ -377,7 +377,7 @@ impl<P: PaxosLike> Guarded<P> {
 
     fn grow_old(&mut self, out: &mut Out<P>) {
         self.ballots.grow_old();
-        self.places.grow_old();
+        self.slots.grow_old();
         self.presence.grow_old();
         self.watch_states(out);
         // A replica that has not heard of it may still follow the faulty one.

@@ -37,7 +37,7 @@ impl<P: PaxosLike> Guarded<P> {
             Effect::Disarm(timer) => out.disarm(timer),
             Effect::Ask(task) => {
                 if let Task::Execute { seq, .. } = &task {
-                    self.places.execute(*seq, self.config.window());
+                    self.slots.execute(*seq, self.config.window());
                 }
                 out.ask(task);
             }
@@ -81,7 +81,7 @@ impl<P: PaxosLike> Guarded<P> {
                 }
             }
             // If our own replica contradicts itself, the others will notice.
-            Vow::Accepted(vote) => drop(self.places.vote(vote.clone(), self.config.window())),
+            Vow::Accepted(vote) => drop(self.slots.vote(vote.clone(), self.config.window())),
         }
     }
 
@@ -116,14 +116,14 @@ impl<P: PaxosLike> Guarded<P> {
                 out.hint(to, Hint::Accept { proposal, value });
             }
             paxos::Hint::Chosen(chosen) => {
-                if let Some(proof) = self.places.proof(chosen.accepted, self.config.membership()) {
+                if let Some(proof) = self.slots.proof(chosen.accepted, self.config.membership()) {
                     self.decide(&proof);
                     out.hint(to, Hint::Chosen(proof));
                 }
             }
             // What nobody can be shown any more is learned with a state instead.
             paxos::Hint::Learned { chosen, value, more } => {
-                if let Some(proof) = self.places.proof(chosen.accepted, self.config.membership()) {
+                if let Some(proof) = self.slots.proof(chosen.accepted, self.config.membership()) {
                     out.hint(to, Hint::Learned { proof, value, more });
                 }
             }
@@ -143,6 +143,6 @@ impl<P: PaxosLike> Guarded<P> {
         let ballot = proof.statement().0.ballot;
         self.ballots.prove(self.owner(ballot), ballot);
         self.ballots.decide(self.owner(ballot), ballot);
-        self.places.keep(proof.clone(), self.config.window());
+        self.slots.keep(proof.clone(), self.config.window());
     }
 }

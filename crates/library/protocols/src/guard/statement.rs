@@ -15,7 +15,7 @@ pub struct Asked(pub Ballot);
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Promised(pub Promise);
 
-/// 2a: its author proposes this value, at this place, in this ballot.
+/// 2a: its author proposes this value, in this slot, in this ballot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Proposed(pub Accepted);
 
@@ -56,7 +56,7 @@ impl Mandate {
         &self.promises
     }
 
-    /// Whether the leader may propose this value at this place: one that was accepted in the highest ballot, any if
+    /// Whether the leader may propose this value in this slot: one that was accepted in the highest ballot, any if
     /// none was, and none where something is known to be chosen. [PAXOS-01 §2.2] P2c
     ///
     /// There are two such values only if the leader of that ballot lied, and then either is as good as the other.
@@ -84,7 +84,7 @@ macro_rules! transparent {
     };
 }
 
-/// Two values at one place in one ballot.
+/// Two values in one slot in one ballot.
 fn differ(one: &Accepted, other: &Accepted) -> bool {
     (one.ballot, one.seq) == (other.ballot, other.seq) && one.value != other.value
 }

@@ -3,7 +3,7 @@
 //! The pieces of a state are checked against its root, and nothing proves the root. So a correct replica has to vouch
 //! for it: there is one among f+1, and among fewer if some of the f faulty ones are unreachable. What those said does
 //! not count, so a liar gains nothing by seeming unreachable. Two replicas have to believe less: one that accepted
-//! something at a place without learning what became of it, because it may be the only one that can vouch for the state
+//! something in a slot without learning what became of it, because it may be the only one that can vouch for the state
 //! to others that lag more; and one that lags for a while and hears of no state from enough, because the others may be
 //! unable to reach each other.
 
@@ -43,9 +43,9 @@ impl States {
         self.told.remove(&faulty);
     }
 
-    /// How many tell of a state beyond this place.
-    fn ahead_of(&self, place: Seq) -> usize {
-        self.told.values().filter(|told| told.last_key_value().is_some_and(|(seq, _)| *seq > place)).count()
+    /// How many replicas announce a state beyond this sequence number.
+    fn ahead_of(&self, ours: Seq) -> usize {
+        self.told.values().filter(|told| told.last_key_value().is_some_and(|(seq, _)| *seq > ours)).count()
     }
 
     /// Whether nothing was executed here in this status interval, although somebody says that there is more.
@@ -93,7 +93,7 @@ impl<P: PaxosLike> Guarded<P> {
         self.states.tell(from, progress.checkpoint, progress.state);
         self.forget_gone();
         let members = self.config.membership();
-        let is_accepted = |seq| self.places.has_vote(self.config.id(), seq);
+        let is_accepted = |seq| self.slots.has_vote(self.config.id(), seq);
         let vouched = self.states.vouched(from, self.words_needed(), is_accepted);
         let (checkpoint, state) = vouched.unwrap_or((Seq::default(), Digest::ZERO));
         let progress = Progress { checkpoint, state, ..progress };
@@ -141,7 +141,7 @@ impl<P: PaxosLike> Guarded<P> {
     /// The service has another state, or has one durably.
     pub(super) fn note_state(&mut self, report: &Completion, out: &mut Out<P>) {
         match *report {
-            Completion::Installed { seq, .. } => self.places.execute(seq, self.config.window()),
+            Completion::Installed { seq, .. } => self.slots.execute(seq, self.config.window()),
             Completion::CheckpointTaken { seq, state } => out.hint(Target::Others, Hint::Reached { seq, state }),
             Completion::Executed { .. }
             | Completion::Recalled { .. }

@@ -1,6 +1,6 @@
 //! The acceptor: what it promises, and what it accepts. [PAXOS-01 §2.2]
 //!
-//! It keeps, durably and before anybody hears of it, the highest ballot it promised, and for each place the value of
+//! It keeps, durably and before anybody hears of it, the highest ballot it promised, and for each slot the value of
 //! the highest ballot it accepted. What it tells is a matter of record, so a crash cannot make it say something else.
 
 use super::ballot::Ballot;

@@ -7,7 +7,7 @@ use crate::decisions::weight;
 use alloc::vec::Vec;
 use synod_kernel::{Batch, Executed, ReplicaId, Seq, Target, Task};
 
-/// Places that one question is answered about, at most.
+/// How many slots the answer to one question covers, at most.
 const TEACH_MAX: usize = 128;
 /// Bytes of values in the answer to one question, at most (one value always goes).
 const TEACH_BYTES_MAX: usize = 8 << 20;
@@ -76,7 +76,7 @@ impl Replica {
         self.answer_batch(batch.as_ref(), outcomes, out);
     }
 
-    /// Asks a peer for what was chosen after the last place that is known here, unless somebody was asked already in
+    /// Asks a peer for what was chosen after the last slot that is known here, unless somebody was asked already in
     /// this status interval.
     pub(super) fn ask(&mut self, peer: ReplicaId, out: &mut Out) {
         if !core::mem::replace(&mut self.asked, true) {
@@ -95,7 +95,7 @@ impl Replica {
         }
     }
 
-    /// A peer asks for what was chosen after a place.
+    /// A peer asks for what was chosen after a slot.
     pub(super) fn on_learn(&mut self, from: ReplicaId, after: Seq, out: &mut Out) {
         let (mut seq, mut bytes) = (after.plus(1), 0);
         for count in 1..=TEACH_MAX {

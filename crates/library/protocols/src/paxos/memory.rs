@@ -11,8 +11,8 @@ use synod_kernel::request::{MAX_BATCH_REQUESTS, MAX_REQUEST_SIZE, REQUEST_MEMORY
 
 /// The smallest request, in bytes: one operation of none.
 const REQUEST_MIN: usize = 122;
-/// Values that one place can have: what was accepted, and what is chosen.
-const OF_PLACE: usize = 2;
+/// Values that one slot can have: what was accepted, and what is chosen.
+const OF_SLOT: usize = 2;
 /// Bytes of something that was reported as accepted, and perhaps asked for, in memory, about.
 const REPORT_BYTES: usize = 128;
 
@@ -24,10 +24,10 @@ pub fn memory_max(parameters: &Parameters, members: &Membership) -> u64 {
     let window = usize::try_from(parameters.window).unwrap_or(usize::MAX);
     let batch =
         (parameters.batch_bytes as usize + MAX_BATCH_REQUESTS * REQUEST_MEMORY).max(MAX_REQUEST_SIZE + REQUEST_MEMORY);
-    let places = WINDOWS * window;
+    let slots = WINDOWS * window;
     // A candidate fetches what the promises of others tell of.
-    let values = (places * (OF_PLACE + replicas - 1)).saturating_mul(batch);
-    let promises = (replicas + 1) * places * REPORT_BYTES;
+    let values = (slots * (OF_SLOT + replicas - 1)).saturating_mul(batch);
+    let promises = (replicas + 1) * slots * REPORT_BYTES;
     // One that is read for each peer, and one that came.
     let pieces = (replicas + 1) * CHUNK_MAX;
     let history = HISTORY_BYTES + HISTORY_BYTES / REQUEST_MIN * REQUEST_MEMORY;

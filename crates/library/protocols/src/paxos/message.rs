@@ -26,13 +26,13 @@ const SEQ_MAX: Seq = Seq::new(u64::MAX / 2);
 pub struct Accepted {
     /// The ballot.
     pub ballot: Ballot,
-    /// The place.
+    /// The slot.
     pub seq: Seq,
     /// The value, by its digest.
     pub value: Digest,
 }
 
-/// 1b: this replica accepts nothing in lower ballots any more, and this is what it has accepted last, for all places at
+/// 1b: this replica accepts nothing in lower ballots any more, and this is what it has accepted last, for all slots at
 /// once. [PAXOS-01 §2.2, §3]
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Promise {
@@ -40,8 +40,8 @@ pub struct Promise {
     pub ballot: Ballot,
     /// The last checkpoint that it made durable. Everything up to there is chosen, and forgotten by this acceptor.
     pub checkpoint: Seq,
-    /// What it accepted above that, in lower ballots and within two windows: one value for each place, that of the
-    /// highest ballot, in the order of places.
+    /// What it accepted above that, in lower ballots and within two windows: one value for each slot, that of the
+    /// highest ballot, in the order of slots.
     pub accepted: Vec<Accepted>,
 }
 
@@ -61,7 +61,7 @@ pub enum Fact {
     Value(Batch),
     /// It accepted something in this ballot, without having been asked for a promise.
     Joined(Ballot),
-    /// Everything up to this place is chosen, and this acceptor has forgotten what it accepted there. It has a state
+    /// Everything up to this slot is chosen, and this acceptor has forgotten what it accepted there. It has a state
     /// that includes all of it, unless that is lost.
     Settled(Seq),
 }
@@ -86,7 +86,7 @@ pub enum Hint {
     Accept {
         /// The ballot.
         ballot: Ballot,
-        /// The place.
+        /// The slot.
         seq: Seq,
         /// The value.
         value: Batch,
@@ -95,7 +95,7 @@ pub enum Hint {
     Chosen(Chosen),
     /// How far the sender is.
     Progress(Progress),
-    /// Asks for what was chosen after this place.
+    /// Asks for what was chosen after this slot.
     Learn {
         /// The last one known.
         after: Seq,

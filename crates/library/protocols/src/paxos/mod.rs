@@ -1,15 +1,15 @@
 //! Multi-Paxos: consensus among replicas that crash and restart, and have no other faults. [PAXOS-98] [PAXOS-01]
 //!
 //! # The story
-//! Every place in the order is an instance of consensus. Ballots are numbered, and ballot b belongs to replica b mod n.
-//! Whoever opens a ballot asks once for all places what was accepted before, and leads from then on:
+//! Every slot of the log is an instance of consensus. Ballots are numbered, and ballot b belongs to replica b mod n.
+//! Whoever opens a ballot asks once for all slots what was accepted before, and leads from then on:
 //!
 //! | a replica … | when | and before that, durably |
 //! |---|---|---|
 //! | says *prepare* (1a) | a majority misses the leader, and it is its turn | its ballot |
 //! | says *promise* (1b), with what it accepted | the ballot is higher than all it promised | the promise |
 //! | leads | a majority promised | nothing more |
-//! | says *accept* (2a) | a request waits, or the place was open before | nothing more |
+//! | says *accept* (2a) | a request waits, or the slot was open before | nothing more |
 //! | says *accepted* (2b) | it promised no higher ballot | the value, and that it accepted it |
 //! | says *chosen* (the leader) | a majority accepted the value in its ballot | nothing more |
 //! | executes, in order | the value is chosen | nothing more |

@@ -1,10 +1,10 @@
 //! The proposer: how a replica comes to lead, and what it proposes. [PAXOS-01 §2.2, §3]
 //!
-//! Phase 1 is done once for all places: its owner asks a majority what they accepted, and proposes at each place the
+//! Phase 1 is done once for all slots: its owner asks a majority what they accepted, and proposes in each slot the
 //! value of the highest ballot among those, or a no-op where there is none below others. After that it proposes what
-//! clients ask, a place each, and phase 2 is all it takes. When batches leave is as everywhere: see decision 0006.
+//! clients ask, a slot each, and phase 2 is all it takes. When batches leave is as everywhere: see decision 0006.
 //!
-//! Any majority will do. A promise may tell of what cannot be had, because its author is gone, or of places that this
+//! Any majority will do. A promise may tell of what cannot be had, because its author is gone, or of slots that this
 //! replica does not keep yet, because its disk is slow: it is left out as long as the others are a majority.
 
 use super::ballot::Ballot;
@@ -25,14 +25,14 @@ struct Inheritance {
     supporters: BTreeSet<ReplicaId>,
     /// Everything up to here is chosen, and known.
     base: Seq,
-    /// What was accepted in the highest ballot at each place above.
+    /// What was accepted in the highest ballot in each slot above.
     newest: BTreeMap<Seq, Accepted>,
 }
 
 impl Inheritance {
-    /// Of the values that were accepted at a place, the one of the highest ballot wins. [PAXOS-01 §2.2] P2c
+    /// Of the values that were accepted in a slot, the one of the highest ballot wins. [PAXOS-01 §2.2] P2c
     ///
-    /// All places up to `base` are chosen, and none of the promises knows of more.
+    /// All slots up to `base` are chosen, and none of the promises knows of more.
     fn of(promises: &BTreeMap<ReplicaId, &Promise>, base: Seq) -> Self {
         let mut newest = BTreeMap::new();
         for &accepted in promises.values().flat_map(|promise| &promise.accepted).filter(|accepted| accepted.seq > base)
@@ -45,7 +45,7 @@ impl Inheritance {
         Self { supporters: promises.keys().copied().collect(), base, newest }
     }
 
-    /// The last place where anything was accepted.
+    /// The last slot in which anything was accepted.
     fn last(&self) -> Seq {
         self.newest.last_key_value().map_or(self.base, |(&seq, _)| seq)
     }
@@ -96,7 +96,7 @@ impl Replica {
     }
 
     /// Whether this replica can act on a promise: it knows everything that is chosen according to it, and keeps the
-    /// places that it tells of. Otherwise it has to learn, or its disk to write a checkpoint.
+    /// slots that it tells of. Otherwise it has to learn, or its disk to write a checkpoint.
     fn is_in_reach(&self, promise: &Promise) -> bool {
         let last = promise.accepted.last().map_or(promise.checkpoint, |accepted| accepted.seq);
         promise.checkpoint <= self.learned && (last <= self.learned || self.is_kept(last))
@@ -174,7 +174,7 @@ impl Replica {
         }
     }
 
-    /// What has to be proposed at each place where something may be chosen, or that lies below such a one: a no-op
+    /// What has to be proposed in each slot where something may be chosen, or that lies below such a one: a no-op
     /// where nobody accepted anything. [PAXOS-01 §3]
     fn inherited(&self, inheritance: &Inheritance) -> Vec<(Seq, Batch)> {
         let mut values = Vec::new();
@@ -200,7 +200,7 @@ impl Replica {
         self.try_lead(out);
     }
 
-    /// 2a: proposes a value, one for each place and ballot, and accepts it. The others hear of it at once: what binds
+    /// 2a: proposes a value, one for each slot and ballot, and accepts it. The others hear of it at once: what binds
     /// us is the ballot, and that is durable.
     fn propose_at(&mut self, ballot: Ballot, seq: Seq, value: Batch, out: &mut Out) {
         if let Some((chosen, _)) = self.slots.get(&seq).and_then(|slot| slot.chosen.clone()) {

@@ -34,17 +34,17 @@ pub(super) enum Role {
     Candidate(Candidacy),
     /// Owns it, and proposes. [PAXOS-01 §2.2] Phase 2
     Leader {
-        /// The last place it proposed something for.
+        /// The last slot it proposed something for.
         proposed: Seq,
     },
 }
 
-/// Phase 1 of one ballot, for all places at once.
+/// Phase 1 of one ballot, for all slots at once.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct Candidacy {
     /// At most one for each replica, our own included.
     pub(super) promises: BTreeMap<ReplicaId, Promise>,
-    /// Values that promises tell of and that were fetched: at most one for each place in each promise.
+    /// Values that promises tell of and that were fetched: at most one for each slot in each promise.
     pub(super) values: BTreeMap<Digest, Batch>,
     /// Who was asked for which of them in this status interval.
     pub(super) asked: BTreeSet<(ReplicaId, Digest)>,
@@ -61,7 +61,7 @@ impl Candidacy {
     }
 }
 
-/// One place in the order.
+/// One slot of the log.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct Slot {
     /// What this acceptor accepted last, and in which ballot. [PAXOS-01 §2.2]
@@ -117,7 +117,7 @@ pub struct Replica {
     pub(super) calm: u32,
     /// Whether somebody was asked in this status interval for what was chosen.
     pub(super) asked: bool,
-    /// Who has more of it for us, after this place.
+    /// Who has more of it for us, after this slot.
     pub(super) teacher: Option<(ReplicaId, Seq)>,
     pub(super) transfer: Option<Transfer>,
     /// How often a peer was left that sent no piece in time, since something was learned.
@@ -189,13 +189,13 @@ impl Replica {
         &self.supporters
     }
 
-    /// What this acceptor accepted at a place, if it did since its last checkpoint.
+    /// What this acceptor accepted in a slot, if it did since its last checkpoint.
     pub fn accepted(&self, seq: Seq) -> Option<Accepted> {
         let (ballot, value) = self.slots.get(&seq)?.accepted.as_ref()?;
         Some(Accepted { ballot: *ballot, seq, value: value.digest() })
     }
 
-    /// Whether something about this place is kept.
+    /// Whether this replica keeps anything about this slot.
     pub(super) fn is_kept(&self, seq: Seq) -> bool {
         self.checkpoint < seq && seq <= self.checkpoint.plus(super::message::WINDOWS as u64 * self.config.window())
     }

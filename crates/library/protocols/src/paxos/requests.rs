@@ -72,7 +72,7 @@ impl Replica {
     /// This replica leads from now on: it proposes what waits and is not proposed already.
     pub(super) fn lead_requests(&mut self, out: &mut Out) {
         let (open, ours) = (self.slots.range(self.executed.next()..).map(|(_, slot)| slot), self.latest);
-        // What was accepted at a place need not be what is chosen there, and nobody proposes again what this replica
+        // What was accepted in a slot need not be what is chosen there, and nobody proposes again what this replica
         // alone accepted in an older ballot, if its own promise was left out.
         let batches = open.filter_map(|slot| match (&slot.chosen, &slot.accepted) {
             (Some((_, chosen)), _) => Some(chosen),

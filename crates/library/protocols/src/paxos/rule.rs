@@ -26,12 +26,12 @@ rules! {
         Prepare,
         /// An acceptor promises to accept nothing in lower ballots. [PAXOS-01 §2.2] Phase 1(b)
         Promise,
-        /// A majority promised: the value of the highest ballot is proposed again at each place. [PAXOS-01 §2.2]
+        /// A majority promised: the value of the highest ballot is proposed again in each slot. [PAXOS-01 §2.2]
         /// Phase 2(a)
         Lead,
         /// The leader proposes a value. [PAXOS-01 §2.2] Phase 2(a)
         Propose,
-        /// Nothing was accepted at a place below others where something was: the leader proposes a no-op. [PAXOS-01 §3]
+        /// Nothing was accepted in a slot below others where something was: the leader proposes a no-op. [PAXOS-01 §3]
         ProposeNoOp,
         /// An acceptor accepts a value. [PAXOS-01 §2.2] Phase 2(b)
         Accept,
@@ -53,7 +53,7 @@ rules! {
         IgnoreNotOwner,
         /// Another value than the one that was accepted in this ballot.
         IgnoreConflict,
-        /// Something about a place that is forgotten here, or too far ahead.
+        /// Something about a slot that is forgotten here, or too far ahead.
         IgnoreOutsideWindow,
         /// State is fetched from a peer.
         StartTransfer,

@@ -135,9 +135,9 @@ impl Accusations {
 
     /// Keeps evidence, durably, if it is the first against its culprit. Returns whether it is.
     fn keep(&mut self, evidence: &Evidence, out: &mut Out) -> bool {
-        let Entry::Vacant(place) = self.first.entry(evidence.culprit()) else { return false };
+        let Entry::Vacant(vacant) = self.first.entry(evidence.culprit()) else { return false };
         out.remember(Fact::Evidence(evidence.clone()));
-        place.insert(evidence.clone());
+        vacant.insert(evidence.clone());
         true
     }
 

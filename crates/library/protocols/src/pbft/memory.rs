@@ -13,8 +13,8 @@ use synod_kernel::request::{MAX_BATCH_REQUESTS, MAX_REQUEST_SIZE, REQUEST_MEMORY
 
 /// The smallest request, in bytes: one operation of none.
 const REQUEST_MIN: usize = 122;
-/// Batches that one place can have a name for: what was proposed, what was prepared before, what was decided.
-const OF_PLACE: usize = 3;
+/// Batches that one slot can name: what was proposed, what was prepared before, what was decided.
+const OF_SLOT: usize = 3;
 /// Bytes of a signed vote in memory, about.
 const VOTE_BYTES: usize = 256;
 
@@ -24,10 +24,10 @@ const VOTE_BYTES: usize = 256;
 pub fn memory_max(parameters: &Parameters, members: &Membership) -> u64 {
     let replicas = usize::from(members.size());
     let window = usize::try_from(parameters.window).unwrap_or(usize::MAX);
-    let (places, batch) = (2 * window, batch_bytes(parameters));
-    // What places name, and what the reports of a view change name: one report of each replica, a window in each.
-    let bodies = (places * OF_PLACE).saturating_add(window * replicas).saturating_mul(batch);
-    let votes = places.saturating_mul((OF_PLACE + 2) * replicas * VOTE_BYTES);
+    let (slots, batch) = (2 * window, batch_bytes(parameters));
+    // What slots name, and what the reports of a view change name: one report of each replica, a window in each.
+    let bodies = (slots * OF_SLOT).saturating_add(window * replicas).saturating_mul(batch);
+    let votes = slots.saturating_mul((OF_SLOT + 2) * replicas * VOTE_BYTES);
     // One report of each replica, and the proof of the view.
     let reports = 2 * parameters.frame_max(members);
     let early = replicas.saturating_mul(EARLY_MAX).saturating_mul(batch);

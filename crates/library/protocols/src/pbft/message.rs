@@ -220,7 +220,7 @@ impl Vow {
     }
 
     /// The view and the sequence number that it is about, if it is a vote of one of the three phases.
-    pub(crate) fn place(&self) -> Option<(View, Seq)> {
+    pub(crate) fn view_and_seq(&self) -> Option<(View, Seq)> {
         match self {
             Self::PrePrepare(PrePrepare { vote, .. }) | Self::Prepare(vote) => {
                 Some((vote.statement().view, vote.statement().seq))

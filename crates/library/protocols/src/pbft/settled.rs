@@ -23,7 +23,7 @@ use synod_kernel::{Digest, Message, Seq, View};
 
 /// How many sequence numbers are covered below the last ordered one, and how many above: further below most votes came
 /// long ago, and above there are only those in the pipeline.
-const PLACES_EACH: u64 = 8;
+const SLOTS_EACH: u64 = 8;
 
 /// What a replica does not need any more: votes for at most 16 sequence numbers in its view, messages that start this
 /// view or an earlier one, and evidence against replicas that it accuses.
@@ -31,14 +31,14 @@ const PLACES_EACH: u64 = 8;
 pub struct Settled {
     view: View,
     is_active: bool,
-    places: Vec<Place>,
+    slots: Vec<SettledSlot>,
     accused: Members,
     /// Names the questions about its own past whose answers it still wants.
     asked: Option<u64>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Place {
+struct SettledSlot {
     seq: Seq,
     /// The batch for which no more PREPAREs of this view are needed.
     prepared: Option<Digest>,
@@ -47,8 +47,8 @@ struct Place {
 }
 
 impl Settled {
-    fn place(&self, view: View, seq: Seq) -> Option<&Place> {
-        self.places.iter().find(|place| view == self.view && place.seq == seq)
+    fn slot(&self, view: View, seq: Seq) -> Option<&SettledSlot> {
+        self.slots.iter().find(|slot| view == self.view && slot.seq == seq)
     }
 
     /// Whether a view has begun here already, or a later one has been asked for.
@@ -71,11 +71,11 @@ impl Settled {
         match vow {
             Vow::Prepare(vote) => {
                 let vote = vote.statement();
-                self.place(vote.view, vote.seq).is_some_and(|place| place.prepared == Some(vote.digest))
+                self.slot(vote.view, vote.seq).is_some_and(|slot| slot.prepared == Some(vote.digest))
             }
             Vow::Commit(vote) => {
                 let vote = vote.statement();
-                self.place(vote.view, vote.seq).is_some_and(|place| place.committed == Some(vote.digest))
+                self.slot(vote.view, vote.seq).is_some_and(|slot| slot.committed == Some(vote.digest))
             }
             Vow::ViewChange(departure) => self.is_past(departure.view()),
             Vow::NewView(message) => self.is_past(message.statement().view()),
@@ -91,16 +91,16 @@ impl Replica {
         let (view, is_active, accused) = (self.view(), self.is_active(), self.evidence.accused().collect());
         let asked = self.wanted_answers();
         if !is_active {
-            return Settled { view, is_active, places: Vec::new(), accused, asked };
+            return Settled { view, is_active, slots: Vec::new(), accused, asked };
         }
         let ordered = self.execution.ordered();
-        let first = Seq::new((ordered.get() + 1).saturating_sub(PLACES_EACH));
-        let places = self.slots.range(first..=ordered.plus(PLACES_EACH)).map(|(seq, slot)| Place {
+        let first = Seq::new((ordered.get() + 1).saturating_sub(SLOTS_EACH));
+        let slots = self.slots.range(first..=ordered.plus(SLOTS_EACH)).map(|(seq, slot)| SettledSlot {
             seq,
             prepared: slot.settled_prepares(view),
             committed: slot.settled_commits(),
         });
-        let places = places.filter(|place| place.prepared.is_some() || place.committed.is_some());
-        Settled { view, is_active, places: places.collect(), accused, asked }
+        let slots = slots.filter(|slot| slot.prepared.is_some() || slot.committed.is_some());
+        Settled { view, is_active, slots: slots.collect(), accused, asked }
     }
 }

@@ -88,14 +88,14 @@ fn assert_evidence(evidence: &Evidence) {
     }
 }
 
-/// At one place, in one ballot.
+/// At one slot, in one ballot.
 fn assert_two_values<S: Statement>(pair: &Equivocation<S>, accepted: fn(&S) -> Accepted) {
     let (first, second) = (accepted(pair.first.statement()), accepted(pair.second.statement()));
     assert_eq!((pair.first.signer(), first.ballot, first.seq), (pair.second.signer(), second.ballot, second.seq));
     assert_ne!(first.value, second.value);
 }
 
-/// The promise should have told of the vote, or of a later one at its place.
+/// The promise should have told of the vote, or of a later one in its slot.
 fn assert_hidden(Voted(vote): &Voted, Promised(promise): &Promised) {
     assert!(vote.ballot < promise.ballot && vote.seq > promise.checkpoint);
     let mut told = promise.accepted.iter().filter(|told| told.seq == vote.seq);

@@ -31,7 +31,7 @@ pub(super) fn assert_vow(vow: &Vow) {
     }
 }
 
-/// It tells of lower ballots, and of one value for each place within two windows above its checkpoint.
+/// It tells of lower ballots, and of one value for each slot within two windows above its checkpoint.
 pub(super) fn assert_promise(promise: &Promise) {
     let accepted = &promise.accepted;
     assert!(accepted.is_sorted_by(|a, b| a.seq < b.seq));

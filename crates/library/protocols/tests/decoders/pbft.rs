@@ -88,16 +88,16 @@ fn assert_hint(hint: &Hint) {
 fn assert_view_change(message: &ViewChange) {
     message.stable().into_iter().for_each(assert_strong);
     message.prepared().iter().for_each(assert_strong);
-    let places: Vec<_> = message.prepared().iter().map(|certificate| certificate.statement().seq).collect();
-    assert!(places.is_sorted_by(|a, b| a < b) && places.first().is_none_or(|&first| first > message.stable_seq()));
+    let seqs: Vec<_> = message.prepared().iter().map(|certificate| certificate.statement().seq).collect();
+    assert!(seqs.is_sorted_by(|a, b| a < b) && seqs.first().is_none_or(|&first| first > message.stable_seq()));
     for certificate in message.prepared() {
         let view = certificate.statement().view;
         assert!(view < message.view() && certificate.has_signer(checker::scope().membership.primary(view)));
     }
 }
 
-/// V is a strong quorum for the view, and O has one proposal for each place up to the last that prepared: what
-/// prepared there in the highest view.
+/// V is a strong quorum for the view, and O has one proposal for each sequence number up to the last that prepared:
+/// what prepared there in the highest view.
 fn assert_new_view(message: &NewView) {
     let members = checker::scope().membership;
     let reports = message.view_changes();

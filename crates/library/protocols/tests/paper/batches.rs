@@ -7,7 +7,8 @@ use synod_kernel::descriptor::Parameters;
 use synod_kernel::{Effect, Input, Message, Record, Seq, Target, View};
 use synod_protocols::pbft::{Commit, Fact, Hint, Prepare, Progress, Replica, Rule, Vow};
 
-/// A primary that lies may propose a batch twice, and first without its requests. Both places have them from then on.
+/// A primary that lies may propose a batch twice, and first without its requests. Both sequence numbers have them from
+/// then on.
 #[test]
 fn pbft_4_2_a_batch_counts_wherever_it_is_proposed() {
     let mut cluster = Cluster::new(4, 1);
@@ -104,18 +105,18 @@ fn pbft_4_2_a_batch_may_be_as_large_as_agreed() {
 }
 
 #[test]
-fn pbft_4_2_the_primary_leaves_out_places_that_are_decided() {
+fn pbft_4_2_the_primary_skips_sequence_numbers_that_are_decided() {
     let mut cluster = Cluster::deep(4, 1);
     let batch = cluster.batch(&[9]);
     let statement = Commit { view: View::default(), seq: Seq::new(2), digest: batch.digest() };
     let certificate = cluster.certificate(&[1, 2, 3], statement);
     cluster.hand(3, 0, &Message::Hint(Hint::Decided { certificate, batch, more: false }));
     [1, 2].into_iter().for_each(|number| cluster.submit(0, number));
-    let place = |vow: &Vow| match vow {
+    let seq_of = |vow: &Vow| match vow {
         Vow::PrePrepare(proposal) => Some(proposal.vote().statement().seq.get()),
         _ => None,
     };
-    assert_eq!(cluster.vows(0).iter().filter_map(place).collect::<Vec<_>>(), [1, 3]);
+    assert_eq!(cluster.vows(0).iter().filter_map(seq_of).collect::<Vec<_>>(), [1, 3]);
 }
 
 #[test]

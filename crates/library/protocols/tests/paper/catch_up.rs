@@ -274,7 +274,7 @@ fn pbft_tocs_a_batch_nobody_named_is_not_kept() {
     assert_eq!(cluster.applied(1, Rule::IgnoreUnwanted), 1);
 }
 
-/// It may be named at every place of two windows, and a liar sends fifty bytes for the empty one.
+/// It may be named at every sequence number of two windows, and a liar sends fifty bytes for the empty one.
 #[test]
 fn pbft_tocs_a_batch_that_is_here_changes_nothing_again() {
     let mut cluster = Cluster::new(4, 1);

@@ -37,7 +37,7 @@ fn is_checkpoint(message: &Message<Replica>) -> bool {
     matches!(vow(message), Some(Vow::Checkpoint(_)))
 }
 
-/// Places that were settled when view 1 began: the first and the last.
+/// Sequence numbers that were decided when view 1 began: the first and the last.
 const SETTLED: [u64; 2] = [1, 4];
 
 /// Replica 1 says in view 1 that other batches are there, in every way it can. Each is ignored.

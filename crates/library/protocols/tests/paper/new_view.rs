@@ -96,8 +96,8 @@ fn pbft_4_4_a_new_view_that_is_not_what_follows_is_refused() {
     let make = |v: &[_], o: &[_]| NewView::new(View::new(1), v.to_vec(), o.to_vec(), &members);
     assert!(make(&v, &o).is_ok());
     let other = Batch::new(vec![cluster.request(9)]).digest();
-    for place in 0..o.len() {
-        let statement = *o[place].statement();
+    for position in 0..o.len() {
+        let statement = *o[position].statement();
         let mut wrong = vec![
             Prepare { digest: other, ..statement },
             Prepare { view: View::new(2), ..statement },
@@ -108,25 +108,25 @@ fn pbft_4_4_a_new_view_that_is_not_what_follows_is_refused() {
         }
         for statement in wrong {
             let mut edited = o.clone();
-            edited[place] = cluster.sign(1, statement);
+            edited[position] = cluster.sign(1, statement);
             assert!(make(&v, &edited).is_err(), "{statement:?}");
         }
         let mut missing = o.clone();
-        missing.remove(place);
+        missing.remove(position);
         assert!(make(&v, &missing).is_err());
         let mut foreign = o.clone();
-        foreign[place] = cluster.sign(3, statement);
+        foreign[position] = cluster.sign(3, statement);
         assert!(make(&v, &foreign).is_err(), "signed by another");
     }
     let mut longer = o.clone();
     longer.push(cluster.sign(1, Prepare { view: View::new(1), seq: Seq::new(4), digest: other }));
     assert!(make(&v, &longer).is_err());
-    for place in 0..v.len() {
+    for position in 0..v.len() {
         let mut fewer = v.clone();
-        fewer.remove(place);
+        fewer.remove(position);
         assert!(make(&fewer, &o).is_err(), "V below a strong quorum");
         let mut twice = v.clone();
-        twice[place] = v[(place + 1) % v.len()].clone();
+        twice[position] = v[(position + 1) % v.len()].clone();
         assert!(make(&twice, &o).is_err(), "one signer twice");
     }
     let empty = ViewChange::new(View::new(1), None, Vec::new(), &members).unwrap();
@@ -146,10 +146,10 @@ fn pbft_4_4_every_damaged_byte_of_a_new_view_is_refused() {
     };
     assert_eq!(read(bytes.clone()), Some(genuine));
     // The first two bytes say what kind of message it is; what follows is all signed or counted.
-    for place in 2..bytes.len() {
+    for position in 2..bytes.len() {
         let mut damaged = bytes.clone();
-        damaged[place] ^= 1;
-        assert!(read(damaged).is_none(), "byte {place} of {}", bytes.len());
+        damaged[position] ^= 1;
+        assert!(read(damaged).is_none(), "byte {position} of {}", bytes.len());
     }
 }
 

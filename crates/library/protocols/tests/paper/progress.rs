@@ -111,7 +111,7 @@ fn pbft_tocs_only_who_is_behind_is_shown_the_view() {
     assert_eq!(reported, [1, 1, 0]);
 }
 
-/// The places of which it shows the decisions, and whether it has more.
+/// The sequence numbers whose decisions it shows, and whether it has more.
 fn decisions(cluster: &Cluster, at: u16) -> Vec<(u64, bool)> {
     let decision = |(_, message)| match hint(message) {
         Some(Hint::Decided { certificate, more, .. }) => Some((certificate.statement().seq.get(), *more)),
@@ -202,7 +202,7 @@ fn pbft_tocs_votes_are_repeated_to_whoever_can_use_them_and_not_too_many() {
     let votes = |cluster: &Cluster, at| sent(cluster, at).filter(|(_, message)| vow(message).is_some()).count();
     cluster.hand(3, 0, &report(0, true, 0, true));
     assert_eq!(votes(&cluster, 0), 32);
-    // A view that began with three places, of which nothing is decided yet.
+    // A view that began with three sequence numbers, of which nothing is decided yet.
     let (mut cluster, _) = before_new_view();
     cluster.heal();
     cluster.lose(|_, _, message| matches!(vow(message), Some(Vow::Prepare(_))));
@@ -212,7 +212,7 @@ fn pbft_tocs_votes_are_repeated_to_whoever_can_use_them_and_not_too_many() {
         votes(&cluster, 3) > 0
     });
     assert_eq!((cluster.status(3).view, repeated), (View::new(1), [true, false, false, false]));
-    // The second place has the null request, of which there is no batch to send.
+    // The second sequence number has the null request, of which there is no batch to send.
     cluster.hand(2, 1, &report(1, true, 0, true));
     let shown = |(_, message)| match hint(message) {
         Some(Hint::Proposal(vote)) => Some(vote.statement().seq.get()),

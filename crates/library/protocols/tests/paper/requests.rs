@@ -304,7 +304,7 @@ fn pbft_4_5_2_a_primary_that_does_less_than_it_can_is_given_no_time() {
 }
 
 #[test]
-fn pbft_4_1_replies_name_the_view_and_the_place() {
+fn pbft_4_1_replies_name_the_view_and_the_sequence_number() {
     let mut cluster = Cluster::new(4, 1);
     cluster.crash(0);
     cluster.submit_all(1);

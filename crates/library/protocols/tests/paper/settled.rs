@@ -18,7 +18,7 @@ fn commit(cluster: &Cluster, from: u16, view: u64, seq: u64, digest: Digest) -> 
 
 type Vote = fn(&Cluster, u16, u64, u64, Digest) -> Message<Replica>;
 
-/// Replica 1 of four has prepared a batch at the first place, with the votes of the primary and of replica 2.
+/// Replica 1 of four has prepared a batch at the first sequence number, with the votes of the primary and of replica 2.
 fn prepared() -> (Cluster, Digest, Digest) {
     let mut cluster = Cluster::new(4, 1);
     cluster.corrupt.extend([0, 2, 3]);
@@ -53,7 +53,7 @@ fn a_late_vote_for_what_is_settled_is_needless_and_no_other() {
         assert!(cluster.needs_not(1, &vote(&cluster, 3, 0, 1, digest)));
         assert!(!cluster.needs_not(1, &vote(&cluster, 3, 0, 1, other)), "another batch: evidence");
         assert!(!cluster.needs_not(1, &vote(&cluster, 3, 1, 1, digest)), "another view");
-        assert!(!cluster.needs_not(1, &vote(&cluster, 3, 0, 2, digest)), "another place");
+        assert!(!cluster.needs_not(1, &vote(&cluster, 3, 0, 2, digest)), "another sequence number");
         assert!(!cluster.needs_not(2, &vote(&cluster, 3, 0, 1, digest)), "another receiver");
         let proposal = cluster.pre_prepare(0, 0, 1, cluster.batch(&[1]));
         assert!(!cluster.needs_not(1, &proposal), "no pre-prepare is");

@@ -49,11 +49,11 @@ fn every_certificate_in_the_proof_of_a_view_is_shown_wherever_it_stands() {
     let records = cluster.nodes[2].records.clone();
     let record = records.iter().find(|record| matches!(record, Record::Fact(Fact::NewView(_)))).unwrap();
     let Record::Fact(Fact::NewView(message)) = record else { unreachable!("it is one") };
-    // The first and the third place prepared, according to all three who report.
+    // The first and the third sequence number prepared, according to all three who report.
     let expected: usize = new_view.view_changes().iter().map(|report| report.statement().prepared().len()).sum();
     assert_eq!(expected, 6);
-    let places = [Message::Vow(Vow::NewView(message.clone())), Message::Hint(Hint::NewView(message.clone()))];
-    assert_eq!(places.map(|place| proofs(Shown::Message(&place)).len()), [expected; 2]);
+    let forms = [Message::Vow(Vow::NewView(message.clone())), Message::Hint(Hint::NewView(message.clone()))];
+    assert_eq!(forms.map(|form| proofs(Shown::Message(&form)).len()), [expected; 2]);
     assert_eq!(proofs(Shown::Record(record)).len(), expected);
     // Whoever starts it promises what it proposes.
     let promised: Vec<Question> = promises(&Vow::NewView(message.clone())).iter().map(|(about, _)| *about).collect();

@@ -55,8 +55,8 @@ impl Storm {
             0..70 => {
                 let waiting = self.cluster.in_flight();
                 if waiting > 0 {
-                    let place = self.chooser.choose("message", waiting);
-                    self.cluster.overtake(place);
+                    let position = self.chooser.choose("message", waiting);
+                    self.cluster.overtake(position);
                     if self.chooser.choose("fate", 10) == 0 {
                         self.cluster.next_input();
                     } else {

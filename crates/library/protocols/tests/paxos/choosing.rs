@@ -78,7 +78,7 @@ fn inheritance(of_one: &[(u64, u64)], of_two: &[(u64, u64)]) -> Cluster {
     cluster.crash(0);
     for (at, accepted) in [(1, of_one), (2, of_two)] {
         for &(ballot, seq) in accepted {
-            // What was proposed is told by its number: ballot and place.
+            // What was proposed is told by its number: ballot and slot.
             let value = cluster.batch(&[100 * (ballot + 1) + seq]);
             cluster.accept(at, ballot, seq, value);
         }

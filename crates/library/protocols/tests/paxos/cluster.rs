@@ -1,6 +1,6 @@
 //! A cluster in a test: n cores, one queue of messages, no time. Every message goes through the codec; every record is
 //! durable at once. Whatever a test does, this is checked: no replica contradicts itself, whatever it lost in a crash,
-//! and no two execute different batches at one place.
+//! and no two execute different batches in one slot.
 
 use crate::service::Service;
 use bytes::Bytes;
@@ -270,9 +270,9 @@ impl Cluster {
         self.wire.len()
     }
 
-    /// Lets the message at this place overtake all others.
-    pub fn overtake(&mut self, place: usize) {
-        let overtaking = self.wire.remove(place).expect("on the wire");
+    /// Lets the message at this position overtake all others.
+    pub fn overtake(&mut self, position: usize) {
+        let overtaking = self.wire.remove(position).expect("on the wire");
         self.wire.push_front(overtaking);
     }
 

@@ -46,7 +46,7 @@ fn paxos_2_4_who_lacks_a_checkpoint_lets_others_go_first() {
     assert_eq!((cluster.status(2).checkpoint, cluster.applied(1, Rule::Prepare)), (Seq::new(4), 0));
 }
 
-/// Nobody else has heard of the last place, and the one that has lost the state in which its window got there.
+/// Nobody else has heard of the last slot, and the one that has lost the state in which its window got there.
 #[test]
 fn paxos_2_4_what_only_the_leader_accepted_long_ago_is_proposed_again() {
     let mut cluster = Cluster::new(3);
@@ -202,7 +202,7 @@ fn paxos_2_2_a_promise_that_tells_of_what_cannot_be_had_is_not_waited_for() {
 }
 
 #[test]
-fn paxos_2_3_a_new_leader_proposes_what_was_accepted_at_a_place_where_something_else_was_chosen() {
+fn paxos_2_3_a_new_leader_proposes_what_was_accepted_in_a_slot_where_something_else_was_chosen() {
     let mut cluster = Cluster::new(3);
     cluster.crash(0);
     cluster.submit(1, 1);

@@ -21,7 +21,7 @@ fn result(id: RequestId) -> Bytes {
     }
 }
 
-/// The state at one place in the order.
+/// The state at one sequence number.
 #[derive(Clone, Debug, Default)]
 pub struct State {
     pub seq: Seq,

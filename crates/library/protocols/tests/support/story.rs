@@ -188,9 +188,9 @@ impl Cluster {
         self.wire.iter().filter(|(_, _, payload)| matches!(payload, Payload::Request(_))).count()
     }
 
-    /// Lets the message at this place overtake all others.
-    pub fn overtake(&mut self, place: usize) {
-        let overtaking = self.wire.remove(place).expect("on the wire");
+    /// Lets the message at this position overtake all others.
+    pub fn overtake(&mut self, position: usize) {
+        let overtaking = self.wire.remove(position).expect("on the wire");
         self.wire.push_front(overtaking);
     }
 

@@ -63,7 +63,7 @@ fn too_few_other_or_foreign_signers_prove_nothing() {
     assert_eq!(gather(&[&one[0], &other[1]]), None, "another answer");
     let elsewhere =
         Reply::sign(View::new(2), key(1), Seq::new(6), 1_u64.to_le_bytes().to_vec().into(), &domain(), &signer(2));
-    assert_eq!(gather(&[&one[0], &elsewhere]), None, "at another place");
+    assert_eq!(gather(&[&one[0], &elsewhere]), None, "at another sequence number");
     assert!(gather(&[&one[0], &other[0]]).is_some());
 }
 
@@ -80,7 +80,7 @@ fn whatever_is_changed_it_proves_nothing() {
         ("whose request", 0),
         ("session", 32),
         ("id", 40),
-        ("place", 48),
+        ("sequence number", 48),
         ("result", 56),
         ("signer", FIRST),
         ("index", FIRST + 2),

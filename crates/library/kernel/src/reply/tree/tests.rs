@@ -1,4 +1,4 @@
-//! Every answer has a path to the root, one length for its place, and nothing else leads there.
+//! Every answer has a path to the root, whose length follows from its position, and nothing else leads there.
 
 use super::*;
 use crate::fixture::CLIENT;
@@ -14,7 +14,7 @@ fn answers(count: u64) -> Vec<Answer> {
 }
 
 #[test]
-fn every_answer_leads_to_the_root_from_its_place_and_from_no_other() {
+fn every_answer_leads_to_the_root_from_its_position_and_from_no_other() {
     for count in [1, 2, 3, 4, 5, 6, 7, 8, 9, 13, 16, 17, 33] {
         let answers = answers(count);
         let count = answers.len();

@@ -59,9 +59,9 @@ fn a_clients_own_requests_keep_their_order_of_arrival() {
 #[test]
 fn what_is_removed_is_not_proposed() {
     let mut queue = Queue::default();
-    let places: Vec<Place> = [(1, 1), (1, 2), (2, 1)].map(|(client, id)| queue.push(key(client, id), 1)).into();
-    queue.remove(places[0]);
-    queue.remove(places[0]);
+    let positions: Vec<Position> = [(1, 1), (1, 2), (2, 1)].map(|(client, id)| queue.push(key(client, id), 1)).into();
+    queue.remove(positions[0]);
+    queue.remove(positions[0]);
     assert_eq!(drain(&mut queue), [(1, 2), (2, 1)]);
     queue.push(key(1, 1), 1);
     queue.clear();

@@ -53,7 +53,7 @@ fn a_promise_is_held_against_the_votes_of_its_author() {
     for (by, honest, why) in [
         (1, promise(6, 4, vec![accepted(3, 5, b"a")]), "it tells"),
         (1, promise(6, 4, vec![accepted(4, 5, b"b")]), "it has accepted something later"),
-        (1, promise(6, 5, vec![]), "the place is settled"),
+        (1, promise(6, 5, vec![]), "the promise's checkpoint covers the slot"),
         (1, promise(3, 4, vec![]), "it promised before it voted"),
         (2, promise(6, 4, vec![]), "another's vote"),
     ] {

@@ -164,7 +164,7 @@ fn a_state_of_which_only_one_tells_is_fetched_only_if_nobody_else_is_there() {
     }
 }
 
-/// Status intervals pass in which replicas say how far they are, and some of them answer questions. The places of the
+/// Status intervals pass in which replicas say how far they are, and some of them answer questions. The slots of the
 /// states that are fetched.
 fn fetched(bench: &mut Bench, said: &[(ReplicaId, u64)], answering: &[ReplicaId]) -> Vec<u64> {
     let mut fetched = Vec::new();
@@ -221,7 +221,7 @@ fn what_is_kept_moves_with_an_installed_state_and_is_there_at_a_start() {
     let mut bench = Bench::new();
     let vote = bench.sign(OWN, Voted(accepted(101, Batch::null().digest())));
     bench.start(vec![Record::Vow(Vow::Accepted(vote))], 100);
-    assert!(bench.guard.places.has_vote(OWN, Seq::new(101)));
+    assert!(bench.guard.slots.has_vote(OWN, Seq::new(101)));
 }
 
 #[test]

@@ -31,5 +31,5 @@ fn a_promise_tells_of_lower_ballots_within_two_windows_and_of_nothing_else() {
     };
     assert!(decodes(4, 101) && decodes(0, 116));
     assert!(!decodes(5, 101) && !decodes(u64::MAX, 101), "accepted after it was promised");
-    assert!(!decodes(4, 100) && !decodes(4, 117) && !decodes(4, u64::MAX), "a place that it does not keep");
+    assert!(!decodes(4, 100) && !decodes(4, 117) && !decodes(4, u64::MAX), "a slot that it does not keep");
 }

@@ -1,7 +1,7 @@
 //! What was decided lately and is forgotten otherwise, with what proves it: for replicas that lag by less than a state
 //! transfer is worth, or that come out of one while the others went on.
 
-use crate::decisions::{Decisions, PLACES_MAX};
+use crate::decisions::{DECISIONS_MAX, Decisions};
 use crate::pbft::statement::{Checkpoint, Commit};
 use alloc::collections::BTreeMap;
 use synod_kernel::{Batch, Certificate, Seq};
@@ -30,17 +30,17 @@ impl History {
         let seq = certificate.statement().seq;
         self.stable.insert(seq, certificate);
         let oldest = self.decisions.oldest().unwrap_or(seq);
-        while self.stable.len() > PLACES_MAX || self.stable.first_key_value().is_some_and(|(seq, _)| *seq < oldest) {
+        while self.stable.len() > DECISIONS_MAX || self.stable.first_key_value().is_some_and(|(seq, _)| *seq < oldest) {
             self.stable.pop_first();
         }
     }
 
-    /// The decision at this place.
+    /// The decision at this sequence number.
     pub(crate) fn decision(&self, seq: Seq) -> Option<Decision> {
         self.decisions.at(seq)
     }
 
-    /// The proofs of checkpoints above one place, up to another.
+    /// The proofs of checkpoints above one sequence number, up to another.
     pub(crate) fn stable(&self, above: Seq, up_to: Seq) -> impl Iterator<Item = &Certificate<Checkpoint>> {
         let is_wanted = move |seq: &Seq| above < *seq && *seq <= up_to;
         self.stable.iter().filter(move |(seq, _)| is_wanted(seq)).map(|(_, certificate)| certificate)

@@ -110,7 +110,7 @@ pub(crate) struct LatestVotes(BTreeMap<ReplicaId, Vow>);
 impl LatestVotes {
     /// Keeps a vow if it is a vote of one of the three phases, and no later vote of its author is known.
     pub(crate) fn note(&mut self, vow: &Vow) {
-        if self.0.get(&vow.signer()).and_then(Vow::place) < vow.place() {
+        if self.0.get(&vow.signer()).and_then(Vow::view_and_seq) < vow.view_and_seq() {
             let vote =
                 if let Vow::PrePrepare(message) = vow { Vow::Prepare(message.vote().clone()) } else { vow.clone() };
             self.0.insert(vow.signer(), vote);

@@ -43,5 +43,5 @@ impl EarlyVotes {
 
 /// Whether this is a vote in `view` or a later one.
 fn is_of(vote: &Vow, view: View) -> bool {
-    vote.place().is_some_and(|(of, _)| of >= view)
+    vote.view_and_seq().is_some_and(|(of, _)| of >= view)
 }

@@ -15,7 +15,7 @@ use synod_kernel::{ReplicaId, Seq, Signed, Target, View};
 impl Replica {
     /// A vote of one of the three phases.
     pub(crate) fn on_vote(&mut self, vow: Vow, out: &mut Out) {
-        let Some((view, seq)) = vow.place() else { return };
+        let Some((view, seq)) = vow.view_and_seq() else { return };
         if view > self.view() || (view == self.view() && !self.is_active()) {
             return self.keep_early(vow, out);
         }

@@ -67,11 +67,11 @@ fn without_room_for_decisions_one_proof_is_kept() {
 }
 
 #[test]
-fn no_more_proofs_are_kept_than_places() {
+fn no_more_proofs_are_kept_than_decisions() {
     let at = |seq| proof(Checkpoint { seq: Seq::new(seq), state: Digest::ZERO });
-    let (mut history, any, count) = (History::default(), at(1), PLACES_MAX as u64);
+    let (mut history, any, count) = (History::default(), at(1), DECISIONS_MAX as u64);
     history.keep(decision(1, 1), 10_000);
     history.stable = (1..=count + 2).map(|seq| (Seq::new(seq), any.clone())).collect();
     history.keep_stable(at(count + 3));
-    assert_eq!(history.stable.len(), PLACES_MAX);
+    assert_eq!(history.stable.len(), DECISIONS_MAX);
 }
