@@ -245,7 +245,7 @@ pub enum Task {
         batch: Batch,
     },
     /// Keep the state after the batch executed last, which is this one, to checkpoint it or to return to it.
-    /// Not reported.
+    /// It has no completion.
     Seal {
         /// That batch's sequence number.
         seq: Seq,
@@ -256,12 +256,13 @@ pub enum Task {
         /// The sealed state's sequence number.
         seq: Seq,
     },
-    /// Look up what became of a request that may have been executed or refused before. Every one is reported.
+    /// Look up what became of a request that may have been executed or refused before. Every such task has a
+    /// completion.
     Recall {
         /// The request.
         request: Request,
     },
-    /// Checkpoints before this one need not be kept any more. Not reported.
+    /// Checkpoints before this one need not be kept any more. It has no completion.
     Discard {
         /// The first that must be.
         before: Seq,
@@ -276,7 +277,7 @@ pub enum Task {
         /// The keys wanted: as many entries as a piece holds. What its fingerprints tell of may be left out.
         range: KeyRange,
     },
-    /// Keep no checkpoint for this peer any more. Not reported.
+    /// Keep no checkpoint for this peer any more. It has no completion.
     Release {
         /// The peer.
         to: ReplicaId,
@@ -301,7 +302,7 @@ pub enum Task {
         /// As it came from the peer: not believed.
         chunk: Bytes,
     },
-    /// Forget what was fetched: it is not needed any more. Not reported.
+    /// Forget what was fetched: it is not needed any more. It has no completion.
     EndTransfer,
     /// Make the checkpoint whose pieces are complete the state, durably.
     Install {

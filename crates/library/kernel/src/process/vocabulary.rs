@@ -78,7 +78,7 @@ impl<P: Process> Input<P> {
             Self::Deliver { from, message } => Input::Deliver { from, message: message.cast() },
             Self::Request { from, request } => Input::Request { from, request },
             Self::Timeout(timer) => Input::Timeout(timer),
-            Self::Done(report) => Input::Done(report),
+            Self::Done(completion) => Input::Done(completion),
         }
     }
 }

@@ -7,8 +7,8 @@
 //!
 //! | phase | who says what | here | and before that, durably |
 //! |---|---|---|---|
-//! | 1a | the leader asks everybody for its ballot | its own report, to all | the report |
-//! | 1b | a replica leaves the ballots below and says what it voted for | [`ViewChange`], to the leader | the report |
+//! | 1a | the leader asks everybody for its ballot | its own [`ViewChange`], to all | the message |
+//! | 1b | a replica leaves the ballots below and says what it voted for | [`ViewChange`], to the leader | the message |
 //! | 1c | the leader shows a strong quorum of 1b | V in [`NewView`] | the message |
 //! | 2a | the leader proposes what this shows to be safe | O in [`NewView`], [`PrePrepare`] | the batch |
 //! | 2av | everybody echoes the first such proposal to everybody | [`Prepare`] | the batch |
@@ -23,12 +23,12 @@
 //! traces show PBFT's names.
 //!
 //! # What is different from PBFT
-//! * Replicas that suspect the leader go on voting until the next leader asks for its ballot, and report to it alone:
-//!   of order n messages, not n^2.
+//! * Replicas that suspect the leader go on voting until the next leader asks for its ballot, and send their 1b to that
+//!   leader alone: of order n messages, not n^2.
 //! * If nobody asks in time, replicas leave by themselves, as in PBFT, and the leader after that has its turn.
 //!
 //! As in PBFT, nobody suspects a leader before a strong quorum has left for its ballot: a replica that has lost its log
-//! relies on that. If the ballot does not start, replicas get each other's 1b in answer to their reports of progress.
+//! relies on that. If the ballot does not start, replicas get each other's 1b in answer to their progress reports.
 //!
 //! # Ballots are bounded
 //! A faulty replica must not use up the ballots, nor take the largest one. Ballots follow one another without gaps,
@@ -71,7 +71,7 @@ impl Succession for Asked {
         }
     }
 
-    fn hears_report(&self, config: &Config, ballot: View) -> Target {
+    fn view_change_recipients(&self, config: &Config, ballot: View) -> Target {
         if config.is_primary(ballot) { Target::Others } else { Target::One(config.primary(ballot)) }
     }
 }

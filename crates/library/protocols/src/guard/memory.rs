@@ -13,7 +13,7 @@ const WINDOWS: u64 = 4;
 /// Bytes of a signed statement of fixed size, in memory, with its entry in a tree, about.
 const STATEMENT: u64 = 256;
 /// Bytes of something that a promise tells of, or of somebody who saw a proposal, in memory, about.
-const REPORT: u64 = 64;
+const ENTRY: u64 = 64;
 
 /// Bytes, at most, in a cluster of these members: besides what Paxos keeps, votes and proposals of some ballots at each
 /// slot, values that wait to be confirmed, the promises on which ballots rest, and the states that replicas tell of.
@@ -22,9 +22,9 @@ pub fn memory_max(parameters: &Parameters, members: &Membership) -> u64 {
     let held =
         (parameters.batch_bytes as usize + MAX_BATCH_REQUESTS * REQUEST_MEMORY).max(MAX_REQUEST_SIZE + REQUEST_MEMORY);
     // A vote, and a proposal with all who saw it; then what is chosen.
-    let of_replica = BALLOTS_MAX as u64 * (2 * STATEMENT + replicas * REPORT) + STATEMENT;
+    let of_replica = BALLOTS_MAX as u64 * (2 * STATEMENT + replicas * ENTRY) + STATEMENT;
     let at_slots = slots.saturating_mul(replicas * of_replica + held as u64);
-    let mandates = (MANDATES_MAX as u64 + 1) * replicas * (STATEMENT + 2 * parameters.window * REPORT);
-    let states = replicas * STATES_MAX as u64 * REPORT;
+    let mandates = (MANDATES_MAX as u64 + 1) * replicas * (STATEMENT + 2 * parameters.window * ENTRY);
+    let states = replicas * STATES_MAX as u64 * ENTRY;
     paxos::memory_max(parameters, members).saturating_add(at_slots).saturating_add(mandates + states)
 }

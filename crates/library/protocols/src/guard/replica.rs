@@ -368,9 +368,9 @@ impl<P: PaxosLike> Guarded<P> {
                 self.grow_old(out);
                 self.pass(Input::Timeout(timer));
             }
-            Input::Done(report) => {
-                self.note_state(&report, out);
-                self.pass(Input::Done(report));
+            Input::Done(completion) => {
+                self.note_state(&completion, out);
+                self.pass(Input::Done(completion));
             }
         }
     }

@@ -139,8 +139,8 @@ impl<P: PaxosLike> Guarded<P> {
     }
 
     /// The service has another state, or has one durably.
-    pub(super) fn note_state(&mut self, report: &Completion, out: &mut Out<P>) {
-        match *report {
+    pub(super) fn note_state(&mut self, completion: &Completion, out: &mut Out<P>) {
+        match *completion {
             Completion::Installed { seq, .. } => self.slots.execute(seq, self.config.window()),
             Completion::CheckpointTaken { seq, state } => out.hint(Target::Others, Hint::Reached { seq, state }),
             Completion::Executed { .. }

@@ -14,7 +14,7 @@ const REQUEST_MIN: usize = 122;
 /// Values that one slot can have: what was accepted, and what is chosen.
 const OF_SLOT: usize = 2;
 /// Bytes of something that was reported as accepted, and perhaps asked for, in memory, about.
-const REPORT_BYTES: usize = 128;
+const ACCEPTED_BYTES: usize = 128;
 
 /// Bytes, at most, in a cluster of these members: requests that wait, answers that were given, values within two
 /// windows, what promises tell of and the values that were fetched because of it, pieces of state, and what is kept for
@@ -27,7 +27,7 @@ pub fn memory_max(parameters: &Parameters, members: &Membership) -> u64 {
     let slots = WINDOWS * window;
     // A candidate fetches what the promises of others tell of.
     let values = (slots * (OF_SLOT + replicas - 1)).saturating_mul(batch);
-    let promises = (replicas + 1) * slots * REPORT_BYTES;
+    let promises = (replicas + 1) * slots * ACCEPTED_BYTES;
     // One that is read for each peer, and one that came.
     let pieces = (replicas + 1) * CHUNK_MAX;
     let history = HISTORY_BYTES + HISTORY_BYTES / REQUEST_MIN * REQUEST_MEMORY;

@@ -240,8 +240,8 @@ impl Replica {
         }
     }
 
-    fn on_report(&mut self, report: Completion, out: &mut Out) {
-        match report {
+    fn on_completion(&mut self, completion: Completion, out: &mut Out) {
+        match completion {
             Completion::Executed { seq, outcomes } => self.on_executed(seq, outcomes, out),
             Completion::Recalled { request, outcome } => self.on_recalled(&request, outcome, out),
             Completion::CheckpointTaken { seq, state } => self.on_checkpoint_taken(seq, state, out),
@@ -270,7 +270,7 @@ impl Process for Replica {
             Input::Deliver { from, message: Message::Hint(hint) } => self.on_hint(from, hint, out),
             Input::Request { from, request } => self.on_request(from, request, out),
             Input::Timeout(Timer::Status) => self.on_status_timeout(out),
-            Input::Done(report) => self.on_report(report, out),
+            Input::Done(completion) => self.on_completion(completion, out),
         }
     }
 

@@ -19,23 +19,23 @@ const OF_SLOT: usize = 3;
 const VOTE_BYTES: usize = 256;
 
 /// Bytes, at most, in a cluster of these members: requests that wait, answers that were given, batches and votes within
-/// twice the window and in the reports of a view change, votes that came early, pieces of state, and
+/// twice the window and in view-change messages, votes that came early, pieces of state, and
 /// decisions that are kept for replicas that lag.
 pub fn memory_max(parameters: &Parameters, members: &Membership) -> u64 {
     let replicas = usize::from(members.size());
     let window = usize::try_from(parameters.window).unwrap_or(usize::MAX);
     let (slots, batch) = (2 * window, batch_bytes(parameters));
-    // What slots name, and what the reports of a view change name: one report of each replica, a window in each.
+    // What slots name, and what view-change messages name: one message of each replica, a window in each.
     let bodies = (slots * OF_SLOT).saturating_add(window * replicas).saturating_mul(batch);
     let votes = slots.saturating_mul((OF_SLOT + 2) * replicas * VOTE_BYTES);
-    // One report of each replica, and the proof of the view.
-    let reports = 2 * parameters.frame_max(members);
+    // One view-change message of each replica, and the proof of the view.
+    let view_changes = 2 * parameters.frame_max(members);
     let early = replicas.saturating_mul(EARLY_MAX).saturating_mul(batch);
     // One that is read for each peer, and what each peer sent. Ours are shorter, which leaves room for fingerprints.
     let pieces = replicas * (2 + CHECKING_MAX) * CHUNK_MAX;
     // However small the requests in it are.
     let history = HISTORY_BYTES + HISTORY_BYTES / REQUEST_MIN * REQUEST_MEMORY;
-    let parts = [waiting_bytes_max(replicas), ANSWERED_BYTES, bodies, votes, reports, early, pieces, history];
+    let parts = [waiting_bytes_max(replicas), ANSWERED_BYTES, bodies, votes, view_changes, early, pieces, history];
     parts.into_iter().fold(0_u64, |sum, part| sum.saturating_add(part as u64))
 }
 

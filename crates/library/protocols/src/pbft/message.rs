@@ -2,7 +2,7 @@
 
 use super::evidence::{Evidence, Members};
 use super::statement::{Checkpoint, Commit, NewView, Prepare, Suspect, ViewChange};
-use super::view_change::departure::JustifiedViewChange;
+use super::view_change::justified::JustifiedViewChange;
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 use bytes::Bytes;
@@ -13,7 +13,7 @@ use synod_kernel::{Batch, Certificate, Digest, Encode, Malformed, ReplicaId, Seq
 pub(crate) const CHUNK_MAX: usize = 8 << 20;
 
 /// Statements in one answer to a replica that has started: two votes for each number in two windows, its last
-/// checkpoint, and its report, alone and in a NEW-VIEW message.
+/// checkpoint, and its view-change message, alone and in a NEW-VIEW message.
 pub(crate) const HELD_MAX: usize = 4 * 4096 + 3;
 
 /// `<<PRE-PREPARE, v, n, d>, m>`: the primary's vote with the batch it names. [PBFT-OSDI99 §4.2]
@@ -177,7 +177,7 @@ impl Binding for Vow {
             }
             Self::Commit(vote) => (Commit::KIND, Some(vote.statement().view), Some(vote.statement().seq)),
             Self::Checkpoint(vote) => (Checkpoint::KIND, None, Some(vote.statement().seq)),
-            Self::ViewChange(departure) => (ViewChange::KIND, Some(departure.view()), None),
+            Self::ViewChange(justified) => (ViewChange::KIND, Some(justified.view()), None),
             Self::NewView(message) => (NewView::KIND, Some(message.statement().view()), None),
         };
         Question { statement: statement.statement, view, seq }
@@ -188,14 +188,14 @@ impl Binding for Vow {
             Self::PrePrepare(PrePrepare { vote, .. }) | Self::Prepare(vote) => vote.statement().digest,
             Self::Commit(vote) => vote.statement().digest,
             Self::Checkpoint(vote) => vote.statement().state,
-            Self::ViewChange(departure) => answer_of_report(departure.vote().statement()),
+            Self::ViewChange(justified) => answer_of_view_change(justified.vote().statement()),
             Self::NewView(message) => Digest::of("synod answer", &message.statement().to_bytes()),
         }
     }
 
     fn leaves(&self) -> Option<View> {
         match self {
-            Self::ViewChange(departure) => Some(departure.view()),
+            Self::ViewChange(justified) => Some(justified.view()),
             Self::NewView(message) => Some(message.statement().view()),
             Self::PrePrepare(_) | Self::Prepare(_) | Self::Commit(_) | Self::Checkpoint(_) => None,
         }
@@ -203,8 +203,8 @@ impl Binding for Vow {
 }
 
 /// What a view-change message answers, whether it comes by itself or in a NEW-VIEW message.
-pub(crate) fn answer_of_report(report: &ViewChange) -> Digest {
-    Digest::of("synod answer", &report.to_bytes())
+pub(crate) fn answer_of_view_change(view_change: &ViewChange) -> Digest {
+    Digest::of("synod answer", &view_change.to_bytes())
 }
 
 impl Vow {
@@ -214,7 +214,7 @@ impl Vow {
             Self::PrePrepare(PrePrepare { vote, .. }) | Self::Prepare(vote) => vote.signer(),
             Self::Commit(vote) => vote.signer(),
             Self::Checkpoint(vote) => vote.signer(),
-            Self::ViewChange(departure) => departure.vote().signer(),
+            Self::ViewChange(justified) => justified.vote().signer(),
             Self::NewView(message) => message.signer(),
         }
     }
@@ -245,7 +245,7 @@ wire!(enum Vow("vow") {
     2 => Prepare(vote),
     3 => Commit(vote),
     4 => Checkpoint(vote),
-    5 => ViewChange(departure),
+    5 => ViewChange(justified),
     6 => NewView(message),
 });
 wire!(enum Fact("fact") {

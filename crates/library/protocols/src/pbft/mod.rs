@@ -97,4 +97,4 @@ pub use replica::Replica;
 pub use rule::{Rule, Timer};
 pub use settled::Settled;
 pub use statement::{Checkpoint, Commit, NewView, PROTOCOL, Prepare, Suspect, ViewChange};
-pub use view_change::departure::JustifiedViewChange;
+pub use view_change::justified::JustifiedViewChange;

@@ -38,9 +38,9 @@ pub fn promises(vow: &Vow) -> Vec<(Question, Digest)> {
 
 fn of_vow(vow: &Vow, found: &mut Vec<Proof>) {
     match vow {
-        Vow::ViewChange(departure) => {
-            of_view_change(departure.vote().statement(), found);
-            found.push(suspected(departure.proof()));
+        Vow::ViewChange(justified) => {
+            of_view_change(justified.vote().statement(), found);
+            found.push(suspected(justified.proof()));
         }
         Vow::NewView(message) => of_new_view(message, found),
         Vow::PrePrepare(_) | Vow::Prepare(_) | Vow::Commit(_) | Vow::Checkpoint(_) => {}
@@ -76,12 +76,12 @@ fn of_hint(hint: &Hint, found: &mut Vec<Proof>) {
 }
 
 fn of_new_view(message: &Signed<NewView>, found: &mut Vec<Proof>) {
-    message.statement().view_changes().iter().for_each(|report| of_view_change(report.statement(), found));
+    message.statement().view_changes().iter().for_each(|view_change| of_view_change(view_change.statement(), found));
 }
 
-fn of_view_change(report: &ViewChange, found: &mut Vec<Proof>) {
-    found.extend(report.stable().map(stable));
-    found.extend(report.prepared().iter().map(prepared));
+fn of_view_change(view_change: &ViewChange, found: &mut Vec<Proof>) {
+    found.extend(view_change.stable().map(stable));
+    found.extend(view_change.prepared().iter().map(prepared));
 }
 
 fn prepared(certificate: &Certificate<Prepare>) -> Proof {

@@ -21,9 +21,9 @@ use super::normal::gathering::Gathering;
 use super::normal::slots::Slots;
 use super::rule::{Rule, Timer};
 use super::settled::Settled;
-use super::view_change::departure::JustifiedViewChanges;
 use super::view_change::excuses::Excuses;
 use super::view_change::favours::Favours;
+use super::view_change::justified::JustifiedViewChanges;
 use super::view_change::pace::Pace;
 use super::view_change::stall::Stall;
 use super::view_change::suspicion::Suspicions;
@@ -63,7 +63,7 @@ pub struct Replica {
     /// Who suspects the primary of this view.
     pub(super) suspicions: Suspicions,
     /// VIEW-CHANGE messages.
-    pub(super) departures: JustifiedViewChanges,
+    pub(super) view_changes: JustifiedViewChanges,
     /// What primaries deliver.
     pub(super) pace: Pace,
     /// The prepared batch that it waits for.
@@ -106,7 +106,7 @@ impl Replica {
             execution: Execution::default(),
             checkpoints: Checkpoints::default(),
             suspicions: Suspicions::default(),
-            departures: JustifiedViewChanges::default(),
+            view_changes: JustifiedViewChanges::default(),
             pace: Pace::default(),
             stall: Stall::default(),
             excuses: Excuses::default(),
@@ -160,7 +160,7 @@ impl Replica {
         match vow {
             Vow::PrePrepare(_) | Vow::Prepare(_) | Vow::Commit(_) => self.on_vote(vow, out),
             Vow::Checkpoint(vote) => self.on_checkpoint(vote, out),
-            Vow::ViewChange(departure) => self.on_view_change(departure, out),
+            Vow::ViewChange(justified) => self.on_view_change(justified, out),
             Vow::NewView(message) => self.on_new_view(message, out),
         }
     }
@@ -196,8 +196,8 @@ impl Replica {
         }
     }
 
-    fn on_report(&mut self, report: Completion, out: &mut Out) {
-        match report {
+    fn on_completion(&mut self, completion: Completion, out: &mut Out) {
+        match completion {
             Completion::Executed { seq, outcomes } => self.on_executed(seq, outcomes, out),
             Completion::Recalled { request, outcome } => self.on_recalled(&request, outcome, out),
             Completion::CheckpointTaken { seq, state } => self.on_checkpoint_taken(seq, state, out),
@@ -229,7 +229,7 @@ impl Process for Replica {
             Input::Deliver { from, message: Message::Hint(hint) } => self.on_hint(from, hint, out),
             Input::Request { from, request } => self.on_request(from, request, out),
             Input::Timeout(timer) => self.on_timeout(timer, out),
-            Input::Done(report) => self.on_report(report, out),
+            Input::Done(completion) => self.on_completion(completion, out),
         }
         self.make_up(out);
         self.note_signed(out);

@@ -4,7 +4,7 @@
 //! Once a replica holds the prepared certificate of its view for a batch, it needs no more PREPAREs of that view for
 //! that batch; once it holds the committed certificate, no more COMMITs. The certificates are kept for as long as votes
 //! for the sequence number count. They survive a crash, or are built again from votes that are then asked for again.
-//! View changes report the certificates, and replicas that lag are shown them: no replica passes on the votes of
+//! View-change messages carry the certificates, and replicas that lag are shown them: no replica passes on the votes of
 //! another, and none infers from votes how far others are. So nothing depends on whether a late vote arrives.
 //!
 //! A vote for another batch is always needed, because it is evidence. Once one was counted, all votes of that kind are
@@ -77,7 +77,7 @@ impl Settled {
                 let vote = vote.statement();
                 self.slot(vote.view, vote.seq).is_some_and(|slot| slot.committed == Some(vote.digest))
             }
-            Vow::ViewChange(departure) => self.is_past(departure.view()),
+            Vow::ViewChange(justified) => self.is_past(justified.view()),
             Vow::NewView(message) => self.is_past(message.statement().view()),
             // A pre-prepare may bring the batch.
             Vow::PrePrepare(_) | Vow::Checkpoint(_) => false,

@@ -33,11 +33,11 @@ fn assert_vow(vow: &Vow) {
         }
         Vow::Prepare(_) | Vow::Commit(_) => assert!(question.view.is_some() && question.seq.is_some()),
         Vow::Checkpoint(vote) => assert_eq!(question.seq, Some(vote.statement().seq)),
-        Vow::ViewChange(departure) => {
-            assert_eq!(vow.leaves(), Some(departure.view()));
-            assert_eq!(departure.proof().statement().view.next(), departure.view());
-            assert!(departure.proof().signers().len() >= checker::scope().membership.weak());
-            assert_view_change(departure.vote().statement());
+        Vow::ViewChange(justified) => {
+            assert_eq!(vow.leaves(), Some(justified.view()));
+            assert_eq!(justified.proof().statement().view.next(), justified.view());
+            assert!(justified.proof().signers().len() >= checker::scope().membership.weak());
+            assert_view_change(justified.vote().statement());
         }
         Vow::NewView(message) => {
             assert_eq!(vow.leaves(), Some(message.statement().view()));
@@ -100,15 +100,16 @@ fn assert_view_change(message: &ViewChange) {
 /// what prepared there in the highest view.
 fn assert_new_view(message: &NewView) {
     let members = checker::scope().membership;
-    let reports = message.view_changes();
-    assert!(reports.len() >= members.strong());
-    assert!(reports.is_sorted_by(|a, b| a.signer() < b.signer()));
-    for report in reports {
-        assert_eq!(report.statement().view(), message.view());
-        assert_view_change(report.statement());
+    let view_changes = message.view_changes();
+    assert!(view_changes.len() >= members.strong());
+    assert!(view_changes.is_sorted_by(|a, b| a.signer() < b.signer()));
+    for view_change in view_changes {
+        assert_eq!(view_change.statement().view(), message.view());
+        assert_view_change(view_change.statement());
     }
-    let prepared = || reports.iter().flat_map(|report| report.statement().prepared()).map(Certificate::statement);
-    let lowest = reports.iter().map(|report| report.statement().stable_seq()).max().unwrap_or_default();
+    let prepared =
+        || view_changes.iter().flat_map(|view_change| view_change.statement().prepared()).map(Certificate::statement);
+    let lowest = view_changes.iter().map(|view_change| view_change.statement().stable_seq()).max().unwrap_or_default();
     let above = || prepared().filter(|vote| vote.seq > lowest);
     let last = above().map(|vote| vote.seq).max().unwrap_or(lowest);
     assert_eq!(message.proposals().len() as u64, last.get() - lowest.get());

@@ -168,7 +168,7 @@ fn decided_by_one_that_forgets(loses: fn(&Message<Replica>) -> bool) -> Cluster 
 fn leave_without_the_witness(cluster: &mut Cluster) {
     cluster.isolate(0);
     let lie = ViewChange::new(View::new(2), None, Vec::new(), &cluster.scope.membership).unwrap();
-    let lie = cluster.departure(3, lie);
+    let lie = cluster.justify(3, lie);
     (1..3).for_each(|at| cluster.hand(3, at, &lie));
     cluster.deliver_all();
     cluster.heal();
@@ -176,7 +176,7 @@ fn leave_without_the_witness(cluster: &mut Cluster) {
 }
 
 #[test]
-fn what_was_decided_is_reported_by_the_one_that_had_forgotten_it() {
+fn what_was_decided_is_in_the_view_change_of_the_one_that_had_forgotten_it() {
     let mut cluster = decided_by_one_that_forgets(|_| false);
     assert!(!has_forgotten(&cluster, 2), "it has what the view started with");
     leave_without_the_witness(&mut cluster);
@@ -190,14 +190,14 @@ fn what_was_decided_is_reported_by_the_one_that_had_forgotten_it() {
 }
 
 #[test]
-fn a_replica_reports_nothing_before_it_has_what_it_had_forgotten() {
+fn a_replica_sends_no_view_change_before_it_has_what_it_had_forgotten() {
     let brings_batch = |message: &Message<Replica>| {
         matches!(hint(message), Some(Hint::Body(_))) || matches!(vow(message), Some(Vow::PrePrepare(_)))
     };
     let mut cluster = decided_by_one_that_forgets(brings_batch);
     assert!(has_forgotten(&cluster, 2), "the batch is missing");
     leave_without_the_witness(&mut cluster);
-    assert_eq!(cluster.status(1).state, "view-change", "two reports begin no view");
+    assert_eq!(cluster.status(1).state, "view-change", "two view-change messages begin no view");
     assert!(!cluster.vows(2).iter().any(|vow| matches!(vow, Vow::ViewChange(_))));
     cluster.heal();
     cluster.tick(8);
@@ -263,11 +263,11 @@ fn a_log_that_lacks_one_of_its_last_votes_is_found_out() {
 }
 
 #[test]
-fn a_copy_from_before_a_report_is_found_out_by_the_view_that_began_with_it() {
+fn a_copy_from_before_a_view_change_message_is_found_out_by_the_view_that_began_with_it() {
     let mut cluster = Cluster::new(4, 1);
     cluster.run(1..=2);
     let copy = cluster.nodes[2].records.clone();
-    // Replica 3 hears nothing of the next view, which begins with a report of replica 2.
+    // Replica 3 hears nothing of the next view, which begins with a view-change message of replica 2.
     cluster.isolate(3);
     cluster.submit(1, 3);
     cluster.submit(2, 3);

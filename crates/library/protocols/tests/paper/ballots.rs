@@ -7,8 +7,8 @@ use std::rc::Rc;
 use synod_kernel::{Message, View};
 use synod_protocols::pbft::{Hint, Rule, Suspect, Timer, Vow};
 
-/// Who reported to whom while the test goes on.
-fn reports(cluster: &mut Cluster) -> Rc<RefCell<BTreeSet<(u16, u16)>>> {
+/// Who sends view-change messages to whom while the test goes on.
+fn view_changes(cluster: &mut Cluster) -> Rc<RefCell<BTreeSet<(u16, u16)>>> {
     let seen = Rc::new(RefCell::new(BTreeSet::new()));
     let notes = seen.clone();
     cluster.lose(move |from, to, message| {
@@ -26,7 +26,7 @@ fn bpcon_5_the_next_leader_asks_everybody_and_is_answered_alone() {
         let mut cluster = Cluster::ballots(n, f);
         cluster.run(1..=3);
         cluster.crash(0);
-        let seen = reports(&mut cluster);
+        let seen = view_changes(&mut cluster);
         cluster.submit_all(4);
         cluster.time_out(1..n);
         cluster.assert_executed(1..n, &[1, 2, 3, 4]);

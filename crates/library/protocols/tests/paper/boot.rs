@@ -18,8 +18,8 @@ fn crash_everywhere(start: &Cluster, end: impl Fn(&mut Cluster, u16)) -> usize {
             let effects = before.clone().effects_of(at, input);
             for prefix in 0..=effects.len() {
                 let mut branch = before.clone();
-                let mut reports = branch.perform(at, effects[..prefix].to_vec());
-                reports.clear();
+                let mut completions = branch.perform(at, effects[..prefix].to_vec());
+                completions.clear();
                 branch.reboot(at);
                 branch.deliver_all();
                 end(&mut branch, at);
@@ -198,14 +198,14 @@ fn pbft_c3_an_accepted_proposal_needs_not_come_again() {
 }
 
 #[test]
-fn pbft_c3_what_prepared_last_is_reported() {
+fn pbft_c3_what_prepared_last_is_in_the_view_change_message() {
     let mut cluster = Cluster::new(4, 1);
     cluster.lose(|_, _, message| matches!(vow(message), Some(Vow::Commit(_))));
     cluster.run([1]);
     cluster.time_out(1..4);
     cluster.reboot_faithfully(3);
-    let report = cluster.report(3).unwrap();
-    assert_eq!(report.prepared()[0].statement().view, View::new(1));
+    let view_change = cluster.would_send_view_change(3).unwrap();
+    assert_eq!(view_change.prepared()[0].statement().view, View::new(1));
 }
 
 /// The log is written anew when a view is entered, and the crash may come before.

@@ -62,11 +62,11 @@ fn pbft_tocs_a_replica_that_the_primary_keeps_in_the_dark_stays_near() {
 }
 
 /// Replica 3 has a request that it does not see executed, and says that the primary is to blame.
-fn blames(cluster: &mut Cluster, reports: &[(u16, u64)]) -> usize {
-    for &(from, ordered) in reports {
+fn blames(cluster: &mut Cluster, claims: &[(u16, u64)]) -> usize {
+    for &(from, ordered) in claims {
         let (stable, ordered) = (Seq::default(), Seq::new(ordered));
-        let report = Progress { active: true, stable, ordered, ..Progress::default() };
-        cluster.hand(from, 3, &Message::Hint(Hint::Progress(report)));
+        let progress = Progress { active: true, stable, ordered, ..Progress::default() };
+        cluster.hand(from, 3, &Message::Hint(Hint::Progress(progress)));
     }
     cluster.time_out([3]);
     cluster.applied(3, Rule::Suspect)

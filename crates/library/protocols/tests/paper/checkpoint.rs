@@ -133,12 +133,12 @@ fn pbft_4_3_what_is_kept_is_what_start_needs() {
         assert_eq!(proposals.count(), 3, "5, 6 and 7 are under way");
         let before = cluster.vows(at);
         assert!(before.len() >= 4, "{before:?}");
-        let report = cluster.report(at).unwrap();
+        let view_change = cluster.would_send_view_change(at).unwrap();
         cluster.reboot(at);
         assert_eq!(cluster.vows(at), before, "a reboot promises nothing new");
-        assert_eq!(cluster.report(at).as_ref(), Some(&report), "P is the same after a reboot");
-        assert_eq!(report.prepared().len(), 2);
-        assert_eq!(report.stable_seq(), Seq::new(4));
+        assert_eq!(cluster.would_send_view_change(at).as_ref(), Some(&view_change), "P is the same after a reboot");
+        assert_eq!(view_change.prepared().len(), 2);
+        assert_eq!(view_change.stable_seq(), Seq::new(4));
     }
     cluster.heal();
     cluster.deliver_all();
@@ -212,8 +212,8 @@ fn pbft_4_3_the_proofs_of_what_a_checkpoint_holds_survive_with_it() {
     cluster.assert_executed([0, 2], &[]);
     cluster.crash(3);
     cluster.lose(|_, _, message| matches!(vow(message), Some(Vow::ViewChange(_))));
-    let report = asks_for(&cluster, 3, 1);
-    cluster.hand(3, 2, &report);
+    let view_change = asks_for(&cluster, 3, 1);
+    cluster.hand(3, 2, &view_change);
     cluster.reboot(1);
     cluster.tick(4);
     assert_eq!([0, 1, 2].map(|at| cluster.status(at).view.get()), [0, 0, 1]);

@@ -18,12 +18,12 @@ fn pbft_4_4_who_is_still_in_an_older_view_is_not_followed_back() {
 }
 
 #[test]
-fn pbft_4_4_a_report_that_comes_twice_is_told_of_once() {
+fn pbft_4_4_a_view_change_message_that_comes_twice_is_told_of_once() {
     let mut cluster = Cluster::new(7, 2);
-    let report = asks_for(&cluster, 1, 1);
-    cluster.hand(1, 3, &report);
+    let view_change = asks_for(&cluster, 1, 1);
+    cluster.hand(1, 3, &view_change);
     let told = cluster.nodes[3].notes.len();
-    cluster.hand(1, 3, &report);
+    cluster.hand(1, 3, &view_change);
     assert_eq!(cluster.nodes[3].notes.len(), told);
 }
 
@@ -37,8 +37,8 @@ fn pbft_4_4_votes_are_forgotten_with_their_view() {
     cluster.run([5]);
     let has_vote = |cluster: &Cluster| cluster.vows(2).iter().any(|vow| matches!(vow, Vow::Prepare(_)));
     assert!(has_vote(&cluster));
-    let report = asks_for(&cluster, 1, 1);
-    cluster.hand(1, 2, &report);
+    let view_change = asks_for(&cluster, 1, 1);
+    cluster.hand(1, 2, &view_change);
     // A checkpoint becomes stable on the way, and the log is written anew.
     let state = cluster.nodes[0].service.durable.digest();
     let proof = cluster.certificate(&[0, 1, 3], Checkpoint { seq: Seq::new(4), state });
@@ -59,7 +59,7 @@ fn pbft_4_4_a_new_primary_needs_no_batch_that_its_own_state_has() {
     cluster.run(1..=4);
     cluster.tick(2);
     cluster.assert_executed([1], &[1, 2, 3, 4]);
-    let reports = [2, 3].map(|from| cluster.departure(from, cluster.report(from).unwrap()));
+    let view_changes = [2, 3].map(|from| cluster.justify(from, cluster.would_send_view_change(from).unwrap()));
     cluster.isolate(1);
     for from in [2, 3] {
         let message = suspicion(&cluster, from);
@@ -69,7 +69,7 @@ fn pbft_4_4_a_new_primary_needs_no_batch_that_its_own_state_has() {
     let proof = cluster.certificate(&[0, 2, 3], Checkpoint { seq: Seq::new(4), state });
     cluster.hand(0, 1, &Message::Hint(Hint::Stable(proof)));
     assert_eq!((cluster.status(1).view, cluster.status(1).checkpoint), (View::new(1), Seq::new(4)));
-    [2, 3].into_iter().zip(&reports).for_each(|(from, report)| cluster.hand(from, 1, report));
+    [2, 3].into_iter().zip(&view_changes).for_each(|(from, view_change)| cluster.hand(from, 1, view_change));
     assert_eq!(cluster.applied(1, Rule::SendNewView), 1);
 }
 
@@ -101,8 +101,8 @@ fn pbft_4_5_2_the_time_for_a_new_view_runs_from_the_strong_quorum_on() {
     let mut cluster = Cluster::new(4, 1);
     cluster.isolate(2);
     for (from, is_armed) in [(3, false), (1, true), (0, false)] {
-        let report = asks_for(&cluster, from, 1);
-        cluster.hand(from, 2, &report);
+        let view_change = asks_for(&cluster, from, 1);
+        cluster.hand(from, 2, &view_change);
         let arms = |effect: &Effect<_>| matches!(effect, Effect::Arm { timer: Timer::NewView(_), .. });
         assert_eq!(cluster.nodes[2].last.iter().any(arms), is_armed, "after {from}");
     }
@@ -154,19 +154,23 @@ fn pbft_4_4_the_log_does_not_grow_with_views_that_never_start() {
     cluster.run([1]);
     let mut longest = 0;
     for view in 1..=100 {
-        let report = asks_for(&cluster, u16::from(view % 4 == 1), view);
-        cluster.hand(u16::from(view % 4 == 1), 3, &report);
+        let view_change = asks_for(&cluster, u16::from(view % 4 == 1), view);
+        cluster.hand(u16::from(view % 4 == 1), 3, &view_change);
         assert_eq!(cluster.status(3).view, View::new(view));
         longest = longest.max(cluster.nodes[3].records.len());
         if view % 5 == 0 {
             cluster.reboot(3);
-            assert_eq!((cluster.status(3).view, cluster.report(3).unwrap().prepared().len()), (View::new(view), 1));
+            assert_eq!(
+                (cluster.status(3).view, cluster.would_send_view_change(3).unwrap().prepared().len()),
+                (View::new(view), 1)
+            );
         }
     }
     assert!((9..=13).contains(&longest), "{longest} records");
 }
 
-/// Whenever replica 3 is about to begin a view, a liar reports something else that prepared long ago, and brings it.
+/// Whenever replica 3 is about to begin a view, a liar's view-change message names another batch that prepared long
+/// ago, and the liar supplies that batch.
 #[test]
 fn pbft_4_4_batches_for_views_that_never_start_are_forgotten() {
     let mut cluster = Cluster::new(4, 1);
@@ -174,12 +178,12 @@ fn pbft_4_4_batches_for_views_that_never_start_are_forgotten() {
         let batch = cluster.batch(&[view]);
         let statement = Prepare { view: View::new(view - 3), seq: Seq::new(1), digest: batch.digest() };
         let proof = cluster.certificate(&[0, 1, 2], statement);
-        let report = ViewChange::new(View::new(view), None, vec![proof], &cluster.scope.membership).unwrap();
-        let report = cluster.departure(0, report);
-        cluster.hand(0, 3, &report);
+        let view_change = ViewChange::new(View::new(view), None, vec![proof], &cluster.scope.membership).unwrap();
+        let view_change = cluster.justify(0, view_change);
+        cluster.hand(0, 3, &view_change);
         cluster.hand(0, 3, &Message::Hint(Hint::Body(batch)));
-        let report = asks_for(&cluster, 1, view + 1);
-        cluster.hand(1, 3, &report);
+        let view_change = asks_for(&cluster, 1, view + 1);
+        cluster.hand(1, 3, &view_change);
     }
     assert_eq!(cluster.status(3).view, View::new(100));
     let is_body = |record: &&Record<_>| matches!(record, Record::Fact(Fact::Body(_)));

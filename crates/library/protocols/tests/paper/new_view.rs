@@ -204,9 +204,9 @@ fn pbft_4_4_a_batch_that_only_a_liar_has_does_not_stall_the_new_view() {
     // 0 and 2 prepared it once with the liar 3, and have forgotten it since; 3 shows it to nobody.
     let statement = Prepare { view: View::new(0), seq: Seq::new(1), digest: cluster.batch(&[9]).digest() };
     let certificate = cluster.certificate(&[0, 2, 3], statement);
-    let report = ViewChange::new(View::new(1), None, vec![certificate], &cluster.scope.membership).unwrap();
-    let report = cluster.departure(3, report);
-    cluster.hand(3, 1, &report);
+    let view_change = ViewChange::new(View::new(1), None, vec![certificate], &cluster.scope.membership).unwrap();
+    let view_change = cluster.justify(3, view_change);
+    cluster.hand(3, 1, &view_change);
     for (at, started) in [(0, 0), (2, 1)] {
         let message = asks_for(&cluster, at, 1);
         cluster.hand(at, 1, &message);
@@ -231,7 +231,7 @@ fn lacking_a_batch() -> Cluster {
 }
 
 #[test]
-fn pbft_4_4_a_new_primary_fetches_the_batches_it_needs_from_who_reports_them() {
+fn pbft_4_4_a_new_primary_fetches_the_batches_it_needs_from_whoever_names_them() {
     let mut cluster = lacking_a_batch();
     cluster.heal();
     cluster.tick(2);
@@ -302,7 +302,7 @@ fn pbft_4_4_votes_that_overtake_the_new_view_count() {
 }
 
 #[test]
-fn pbft_4_4_what_nobody_reported_is_forgotten_with_its_view() {
+fn pbft_4_4_what_no_view_change_message_names_is_forgotten_with_its_view() {
     let mut cluster = Cluster::new(4, 1);
     cluster.lose(|_, _, message| matches!(vow(message), Some(Vow::Prepare(_))));
     cluster.submit(0, 1);
@@ -325,15 +325,15 @@ fn pbft_4_4_the_certificate_of_the_highest_view_wins() {
     let [early, late] = [1, 2].map(|number| cluster.batch(&[number]).digest());
     let first = cluster.certificate(&[0, 1, 2], Prepare { view: View::new(0), seq, digest: early });
     let second = cluster.certificate(&[1, 2, 3], Prepare { view: View::new(1), seq, digest: late });
-    let report =
+    let view_change =
         |at: u16, prepared| cluster.sign(at, ViewChange::new(View::new(2), None, vec![prepared], &members).unwrap());
-    // Whoever reports it, and in whatever order.
+    // Whichever view-change message holds it, and in whatever order.
     for lucky in 0..3 {
-        let reports = (0..3).map(|at| report(at, if at == lucky { second.clone() } else { first.clone() }));
-        let reports: Vec<_> = reports.collect();
+        let view_changes = (0..3).map(|at| view_change(at, if at == lucky { second.clone() } else { first.clone() }));
+        let view_changes: Vec<_> = view_changes.collect();
         let start = |digest| {
             let proposal = cluster.sign(2, Prepare { view: View::new(2), seq, digest });
-            NewView::new(View::new(2), reports.clone(), vec![proposal], &members)
+            NewView::new(View::new(2), view_changes.clone(), vec![proposal], &members)
         };
         assert!(start(late).is_ok());
         assert!(start(early).is_err());

@@ -43,7 +43,7 @@ fn start_unaware(cluster: &mut Cluster) {
 }
 
 #[test]
-fn reports_that_were_queued_for_a_replica_are_no_answers() {
+fn progress_reports_that_were_queued_for_a_replica_are_no_answers() {
     let mut cluster = with_old_copy();
     cluster.lose(|_, _, message| is_inquiry(message));
     start(&mut cluster, 2, Memory::Kept, NONCE);

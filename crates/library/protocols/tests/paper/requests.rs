@@ -88,8 +88,8 @@ fn pbft_4_1_decided_batches_do_not_wait_behind_questions_about_old_requests() {
     // Each answer makes room for a question, until all were asked.
     for number in 1..=30 {
         let (request, outcome) = (cluster.request(number), Recalled::Unknown);
-        let report = Completion::Recalled { request, outcome };
-        let more = asked(&cluster.effects_of(2, Input::Done(report)));
+        let completion = Completion::Recalled { request, outcome };
+        let more = asked(&cluster.effects_of(2, Input::Done(completion)));
         assert_eq!(more, usize::from(number <= 26), "after answer {number}");
     }
 }

@@ -97,8 +97,8 @@ fn a_vote_that_contradicts_what_is_settled_is_evidence_and_so_is_its_authors_oth
 #[test]
 fn who_has_left_a_view_needs_every_vote_of_the_next() {
     let (mut cluster, digest, _) = decided();
-    let departure = asks_for(&cluster, 2, 1);
-    cluster.hand(2, 1, &departure);
+    let justified = asks_for(&cluster, 2, 1);
+    cluster.hand(2, 1, &justified);
     assert_eq!((cluster.status(1).view, cluster.status(1).state.as_str()), (View::new(1), "view-change"));
     for vote in [prepare as Vote, commit] {
         for view in [0, 1] {
@@ -109,10 +109,10 @@ fn who_has_left_a_view_needs_every_vote_of_the_next() {
 
 /// Each names thousands of signatures, and a liar may show old ones for ever.
 #[test]
-fn reports_and_proofs_are_needless_once_their_view_has_begun() {
+fn view_changes_and_new_views_are_needless_once_their_view_has_begun() {
     let mut cluster = Cluster::new(4, 1);
-    let reports = |cluster: &Cluster, view| asks_for(cluster, 3, view);
-    assert!(!cluster.needs_not(1, &reports(&cluster, 1)));
+    let view_changes = |cluster: &Cluster, view| asks_for(cluster, 3, view);
+    assert!(!cluster.needs_not(1, &view_changes(&cluster, 1)));
     cluster.crash(0);
     cluster.submit_all(1);
     let proof = std::rc::Rc::new(std::cell::RefCell::new(None));
@@ -130,8 +130,8 @@ fn reports_and_proofs_are_needless_once_their_view_has_begun() {
     for proof in [proof.clone(), Message::Hint(Hint::NewView(message.clone()))] {
         assert_eq!([1, 2, 3].map(|at| cluster.needs_not(at, &proof)), [true, true, false], "3 has not entered");
     }
-    assert_eq!([1, 2, 3].map(|at| cluster.needs_not(at, &reports(&cluster, 1))), [true, true, false]);
-    assert!((1..4).all(|at| !cluster.needs_not(at, &reports(&cluster, 2))));
+    assert_eq!([1, 2, 3].map(|at| cluster.needs_not(at, &view_changes(&cluster, 1))), [true, true, false]);
+    assert!((1..4).all(|at| !cluster.needs_not(at, &view_changes(&cluster, 2))));
 }
 
 #[test]

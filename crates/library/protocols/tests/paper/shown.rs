@@ -20,19 +20,20 @@ fn question<S: Statement>(view: Option<u64>, seq: u64) -> Question {
     Question { statement: S::KIND.statement, view: view.map(View::new), seq: Some(Seq::new(seq)) }
 }
 
-/// A view that was left with two prepared batches above a checkpoint, and the report of one who left it.
-fn reported() -> (Cluster, Message<Replica>) {
+/// A view that was left with two prepared batches above a checkpoint, and the view-change message of a replica that
+/// left it.
+fn left_view() -> (Cluster, Message<Replica>) {
     let mut cluster = Cluster::new(4, 1);
     cluster.run(1..=4);
     cluster.lose(|_, _, message| matches!(vow(message), Some(Vow::Commit(_))));
     cluster.run(5..=6);
-    let message = cluster.departure(2, cluster.report(2).unwrap());
+    let message = cluster.justify(2, cluster.would_send_view_change(2).unwrap());
     (cluster, message)
 }
 
 #[test]
-fn every_certificate_in_a_report_is_shown() {
-    let (_, message) = reported();
+fn every_certificate_in_a_view_change_message_is_shown() {
+    let (_, message) = left_view();
     let shown = proofs(Shown::Message(&message));
     let about: BTreeSet<Question> = shown.iter().map(|proof: &Proof| proof.question).collect();
     let suspected = Question { statement: Suspect::KIND.statement, view: Some(View::new(0)), seq: None };
@@ -49,8 +50,9 @@ fn every_certificate_in_the_proof_of_a_view_is_shown_wherever_it_stands() {
     let records = cluster.nodes[2].records.clone();
     let record = records.iter().find(|record| matches!(record, Record::Fact(Fact::NewView(_)))).unwrap();
     let Record::Fact(Fact::NewView(message)) = record else { unreachable!("it is one") };
-    // The first and the third sequence number prepared, according to all three who report.
-    let expected: usize = new_view.view_changes().iter().map(|report| report.statement().prepared().len()).sum();
+    // The first and the third sequence number prepared, according to all three view-change messages.
+    let expected: usize =
+        new_view.view_changes().iter().map(|view_change| view_change.statement().prepared().len()).sum();
     assert_eq!(expected, 6);
     let forms = [Message::Vow(Vow::NewView(message.clone())), Message::Hint(Hint::NewView(message.clone()))];
     assert_eq!(forms.map(|form| proofs(Shown::Message(&form)).len()), [expected; 2]);
@@ -79,17 +81,20 @@ fn what_is_decided_or_prepared_is_shown_with_the_promises_it_stands_on() {
 }
 
 #[test]
-fn two_reports_or_beginnings_of_one_view_contradict_each_other_and_two_suspicions_do_not() {
+fn two_view_changes_or_new_views_for_one_view_contradict_each_other_and_two_suspicions_do_not() {
     let (cluster, new_view) = before_new_view();
     let members = &cluster.scope.membership;
     let empty = |view| ViewChange::new(View::new(view), None, Vec::new(), members).unwrap();
-    let full =
-        new_view.view_changes().iter().map(|report| report.statement()).find(|report| !report.prepared().is_empty());
+    let full = new_view
+        .view_changes()
+        .iter()
+        .map(|view_change| view_change.statement())
+        .find(|view_change| !view_change.prepared().is_empty());
     let full = full.unwrap();
     assert!(full.contradicts(&empty(1)) && !full.contradicts(&empty(2)) && !full.contradicts(full));
     let begin = |view| {
-        let reports = (0..3).map(|at| cluster.sign(at, empty(view))).collect();
-        NewView::new(View::new(view), reports, Vec::new(), members).unwrap()
+        let view_changes = (0..3).map(|at| cluster.sign(at, empty(view))).collect();
+        NewView::new(View::new(view), view_changes, Vec::new(), members).unwrap()
     };
     assert!(new_view.contradicts(&begin(1)) && !new_view.contradicts(&begin(2)) && !new_view.contradicts(&new_view));
     assert!(!Suspect { view: View::new(0) }.contradicts(&Suspect { view: View::new(1) }));

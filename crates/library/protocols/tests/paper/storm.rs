@@ -34,13 +34,13 @@ impl Storm {
             2 => Message::Vow(Vow::Commit(self.cluster.sign(0, Commit { view, seq, digest }))),
             3 => Message::Vow(Vow::Checkpoint(self.cluster.sign(0, Checkpoint { seq, state: digest }))),
             _ => {
-                // A report that forgets some of what prepared, or all of it.
-                let Some(genuine) = self.cluster.report(0) else { return };
+                // A view-change message that omits some of what prepared, or all of it.
+                let Some(genuine) = self.cluster.would_send_view_change(0) else { return };
                 let kept = genuine.prepared().iter().filter(|_| self.chooser.choose("forget", 2) == 0).cloned();
                 let (stable, kept) = (genuine.stable().cloned(), kept.collect());
-                let report = ViewChange::new(core_view.next(), stable, kept, &self.cluster.scope.membership);
-                let Ok(report) = report else { return };
-                self.cluster.departure(0, report)
+                let view_change = ViewChange::new(core_view.next(), stable, kept, &self.cluster.scope.membership);
+                let Ok(view_change) = view_change else { return };
+                self.cluster.justify(0, view_change)
             }
         };
         self.cluster.inject(0, to, &message);

@@ -52,8 +52,8 @@ impl Journey {
                 Effect::Reply { .. } => self.replies.push(leaves),
                 Effect::Ask(task) => {
                     let then = if task.is_outward() { leaves } else { after };
-                    if let Some(report) = self.cluster.node(at).service.perform(task) {
-                        self.is_due(then, at, Input::Done(report));
+                    if let Some(completion) = self.cluster.node(at).service.perform(task) {
+                        self.is_due(then, at, Input::Done(completion));
                     }
                 }
                 Effect::Arm { .. } | Effect::Disarm(_) | Effect::Applied(_) | Effect::Note(_) => {}

@@ -15,8 +15,8 @@ pub fn is_commit(message: &Message<Replica>) -> bool {
 }
 
 pub fn asks_for(cluster: &Cluster, from: u16, view: u64) -> Message<Replica> {
-    let report = ViewChange::new(View::new(view), None, Vec::new(), &cluster.scope.membership).unwrap();
-    cluster.departure(from, report)
+    let view_change = ViewChange::new(View::new(view), None, Vec::new(), &cluster.scope.membership).unwrap();
+    cluster.justify(from, view_change)
 }
 
 pub fn new_view_timer(cluster: &Cluster, at: usize) -> Option<(Timer, Duration)> {
@@ -136,10 +136,10 @@ fn pbft_4_5_2_who_still_suspects_says_so_again() {
 }
 
 #[test]
-fn pbft_4_4_a_departure_shows_why() {
+fn pbft_4_4_a_view_change_message_shows_its_justification() {
     let cluster = Cluster::new(4, 1);
-    let report = || ViewChange::new(View::new(2), None, Vec::new(), &cluster.scope.membership).unwrap();
-    let leave = |view| JustifiedViewChange::new(cluster.sign(1, report()), cluster.suspicion(View::new(view)));
+    let view_change = || ViewChange::new(View::new(2), None, Vec::new(), &cluster.scope.membership).unwrap();
+    let leave = |view| JustifiedViewChange::new(cluster.sign(1, view_change()), cluster.suspicion(View::new(view)));
     assert!(leave(1).is_ok());
     assert!(leave(0).is_err() && leave(2).is_err(), "because of another view");
     let good = Message::<Replica>::Vow(Vow::ViewChange(leave(1).unwrap())).to_bytes();
@@ -153,7 +153,7 @@ fn pbft_4_4_a_departure_shows_why() {
 }
 
 #[test]
-fn pbft_4_5_2_a_departure_is_followed_at_once() {
+fn pbft_4_5_2_a_justified_view_change_is_followed_at_once() {
     let mut cluster = Cluster::new(7, 2);
     for (from, view) in [(1, 2), (2, 5), (3, 4)] {
         let message = asks_for(&cluster, from, view);
@@ -260,9 +260,9 @@ fn pbft_4_4_nobody_votes_in_a_view_it_left() {
 }
 
 #[test]
-fn pbft_4_4_two_reports_of_one_replica_are_evidence() {
+fn pbft_4_4_two_view_change_messages_of_one_replica_are_evidence() {
     let (mut cluster, message) = before_new_view();
-    let genuine = message.view_changes().iter().find(|report| report.signer() == id(3)).unwrap().clone();
+    let genuine = message.view_changes().iter().find(|view_change| view_change.signer() == id(3)).unwrap().clone();
     cluster.heal();
     let empty = asks_for(&cluster, 3, 1);
     let genuine = JustifiedViewChange::new(genuine, cluster.suspicion(View::new(0))).unwrap();
@@ -272,7 +272,7 @@ fn pbft_4_4_two_reports_of_one_replica_are_evidence() {
 }
 
 #[test]
-fn pbft_4_4_lost_reports_are_repeated() {
+fn pbft_4_4_lost_view_change_messages_are_repeated() {
     let mut cluster = Cluster::new(4, 1);
     cluster.crash(0);
     cluster.lose(|_, _, message| matches!(vow(message), Some(Vow::ViewChange(_) | Vow::NewView(_))));
@@ -297,31 +297,31 @@ fn pbft_4_4_a_stale_firing_is_ignored() {
 }
 
 #[test]
-fn pbft_4_4_a_report_is_valid_by_itself() {
+fn pbft_4_4_a_view_change_message_is_valid_by_itself() {
     let cluster = Cluster::new(4, 1);
     let prepared = |view: u64, seq: u64, signers: &[u16]| {
         let statement = Prepare { view: View::new(view), seq: Seq::new(seq), digest: cluster.batch(&[seq]).digest() };
         cluster.certificate(signers, statement)
     };
-    let report = |certificates| ViewChange::new(View::new(2), None, certificates, &cluster.scope.membership);
+    let view_change = |certificates| ViewChange::new(View::new(2), None, certificates, &cluster.scope.membership);
     let good = prepared(1, 4, &[0, 1, 2]);
-    assert!(report(vec![prepared(0, 3, &[0, 1, 2]), good.clone()]).is_ok());
-    assert!(report(vec![prepared(1, 4, &[0, 2, 3])]).is_err(), "without the word of the primary of its view");
-    assert!(report(vec![prepared(2, 4, &[0, 1, 2])]).is_err(), "of a view that is not left yet");
-    assert!(report(vec![good.clone(), good.clone()]).is_err(), "twice");
-    assert!(report(vec![good, prepared(0, 3, &[0, 1, 2])]).is_err(), "not ascending");
-    assert!(report(vec![prepared(0, 0, &[0, 1, 2])]).is_err(), "not above the checkpoint");
+    assert!(view_change(vec![prepared(0, 3, &[0, 1, 2]), good.clone()]).is_ok());
+    assert!(view_change(vec![prepared(1, 4, &[0, 2, 3])]).is_err(), "without the word of the primary of its view");
+    assert!(view_change(vec![prepared(2, 4, &[0, 1, 2])]).is_err(), "of a view that is not left yet");
+    assert!(view_change(vec![good.clone(), good.clone()]).is_err(), "twice");
+    assert!(view_change(vec![good, prepared(0, 3, &[0, 1, 2])]).is_err(), "not ascending");
+    assert!(view_change(vec![prepared(0, 0, &[0, 1, 2])]).is_err(), "not above the checkpoint");
 }
 
 #[test]
-fn pbft_4_4_a_report_of_more_than_a_window_does_not_decode() {
+fn pbft_4_4_a_view_change_message_of_more_than_a_window_does_not_decode() {
     let cluster = Cluster::new(4, 1);
     let members = cluster.scope.membership;
     let digest = cluster.batch(&[9]).digest();
     let prepared = |seq| cluster.certificate(&[0, 2, 3], Prepare { view: View::new(0), seq: Seq::new(seq), digest });
     let decoded = |count| {
-        let report = ViewChange::new(View::new(1), None, (1..=count).map(prepared).collect(), &members).unwrap();
-        Unverified::<ViewChange>::decode(Bytes::from(report.to_bytes()), &cluster.scope).map(drop)
+        let view_change = ViewChange::new(View::new(1), None, (1..=count).map(prepared).collect(), &members).unwrap();
+        Unverified::<ViewChange>::decode(Bytes::from(view_change.to_bytes()), &cluster.scope).map(drop)
     };
     // Kept or passed on, a collection of old certificates would make messages and records too large for everybody.
     let (length, maximum) = (cluster.scope.window + 1, cluster.scope.window);
@@ -345,8 +345,8 @@ fn a_view_change_reads_as_one_story() {
     assert!(told[0].starts_with("suspecting replica 0, the primary of view 0: it did not get request 6 of client "));
     for sentence in [
         "3 of 4 replicas have left: this replica has 2s to start view 1",
-        "this replica, its primary, starts view 1 with reports of replicas 1, 2 and 3: it carries over batch 5, \
-         0 of them null, from checkpoint 4",
+        "this replica, its primary, starts view 1 with view-change messages of replicas 1, 2 and 3: \
+         it carries over batch 5, 0 of them null, from checkpoint 4",
         "batch 6 is executed, the first that view 1 has decided",
     ] {
         assert!(told.contains(&sentence), "{sentence} is not in {told:#?}");

@@ -138,13 +138,13 @@ impl Cluster {
         Batch::new(numbers.iter().map(|&number| self.request(number)).collect())
     }
 
-    /// Gives one input to one replica, and everything its service reports because of it.
+    /// Gives one input to one replica, and all completions that its service returns because of it.
     pub fn step(&mut self, at: u16, input: Input<Replica>) {
         let effects = self.effects_of(at, input);
-        let mut reports = self.perform(at, effects);
-        while let Some(report) = reports.pop_front() {
-            let effects = self.effects_of(at, Input::Done(report));
-            reports.extend(self.perform(at, effects));
+        let mut completions = self.perform(at, effects);
+        while let Some(completion) = completions.pop_front() {
+            let effects = self.effects_of(at, Input::Done(completion));
+            completions.extend(self.perform(at, effects));
         }
     }
 
@@ -163,9 +163,9 @@ impl Cluster {
         out.take()
     }
 
-    /// Lets effects happen, and returns what the service reports.
+    /// Lets effects happen, and returns the completions of the service.
     pub fn perform(&mut self, at: u16, effects: Vec<Effect<Replica>>) -> VecDeque<Completion> {
-        let mut reports = VecDeque::new();
+        let mut completions = VecDeque::new();
         for effect in effects {
             match effect {
                 Effect::Persist(record) => self.node(at).records.push(record),
@@ -180,14 +180,14 @@ impl Cluster {
                     }
                     match (&task, &mut self.node(at).unsaved) {
                         (Task::Checkpoint { .. }, Some(unsaved)) => unsaved.push(task),
-                        _ => reports.extend(self.node(at).service.perform(task)),
+                        _ => completions.extend(self.node(at).service.perform(task)),
                     }
                 }
                 Effect::Applied(rule) => self.node(at).rules.push(rule),
                 Effect::Arm { .. } | Effect::Disarm(_) | Effect::Note(_) => {}
             }
         }
-        reports
+        completions
     }
 
     fn send(&mut self, at: u16, to: Target, message: &Message<Replica>) {
@@ -374,8 +374,8 @@ impl Cluster {
     /// The disk of this replica has written everything, and is fast again.
     pub fn save(&mut self, at: u16) {
         for task in self.node(at).unsaved.take().into_iter().flatten() {
-            if let Some(report) = self.node(at).service.perform(task) {
-                self.step(at, Input::Done(report));
+            if let Some(completion) = self.node(at).service.perform(task) {
+                self.step(at, Input::Done(completion));
             }
         }
     }

@@ -213,9 +213,9 @@ fn paxos_2_3_a_new_leader_proposes_what_was_accepted_in_a_slot_where_something_e
     let learned =
         Hint::Learned { chosen: Chosen { accepted, acceptors: vec![id(0), id(2)] }, value: chosen, more: false };
     let effects = cluster.effects_of(1, Input::Deliver { from: id(2), message: Message::Hint(learned) });
-    let reports = cluster.perform(1, effects);
+    let completions = cluster.perform(1, effects);
     cluster.tick_until(|cluster| cluster.leader() == Some(1));
-    reports.into_iter().for_each(|report| cluster.step(1, Input::Done(report)));
+    completions.into_iter().for_each(|completion| cluster.step(1, Input::Done(completion)));
     cluster.tick(3);
     cluster.assert_executed([1], &[2, 1]);
 }

@@ -55,7 +55,7 @@ pub struct Node {
     pub timers: BTreeMap<Timer, Duration>,
     pub rules: Vec<Rule>,
     pub notes: Vec<Note>,
-    /// The effects of the last input, without those of the reports that followed.
+    /// The effects of the last input, without those of the completions that followed.
     pub last: Vec<Effect<Replica>>,
     pub replies: Vec<Reply>,
     pub up: bool,
@@ -214,14 +214,14 @@ impl Cluster {
         Batch::new(numbers.iter().map(|&number| self.request(number)).collect())
     }
 
-    /// Gives one input to one replica, and everything its service reports because of it.
+    /// Gives one input to one replica, and all completions that its service returns because of it.
     pub fn step(&mut self, at: u16, input: Input<Replica>) {
         let effects = self.effects_of(at, input);
         self.node(at).last = effects.clone();
-        let mut reports = self.perform(at, effects);
-        while let Some(report) = reports.pop_front() {
-            let effects = self.effects_of(at, Input::Done(report));
-            reports.extend(self.perform(at, effects));
+        let mut completions = self.perform(at, effects);
+        while let Some(completion) = completions.pop_front() {
+            let effects = self.effects_of(at, Input::Done(completion));
+            completions.extend(self.perform(at, effects));
         }
     }
 
@@ -229,8 +229,8 @@ impl Cluster {
     pub fn hand_over(&mut self, at: u16) -> bool {
         let mut out = Outbox::default();
         let is_done = self.node(at).core.hand_over(&mut out);
-        let reports = self.perform(at, out.take());
-        assert!(reports.is_empty(), "handing over asks the service for nothing");
+        let completions = self.perform(at, out.take());
+        assert!(completions.is_empty(), "handing over asks the service for nothing");
         is_done
     }
 
@@ -241,9 +241,9 @@ impl Cluster {
         out.take()
     }
 
-    /// Lets effects happen, and returns what the service reports.
+    /// Lets effects happen, and returns the completions of the service.
     pub fn perform(&mut self, at: u16, effects: Vec<Effect<Replica>>) -> VecDeque<Completion> {
-        let mut reports = VecDeque::new();
+        let mut completions = VecDeque::new();
         for effect in effects {
             match effect {
                 Effect::Persist(record) => {
@@ -267,13 +267,13 @@ impl Cluster {
                         let digest = *self.decided.entry(*seq).or_insert(batch.digest());
                         assert!(digest == batch.digest(), "{at} executes otherwise");
                     }
-                    reports.extend(self.node(at).service.perform(task));
+                    completions.extend(self.node(at).service.perform(task));
                 }
                 Effect::Applied(rule) => self.node(at).rules.push(rule),
                 Effect::Note(note) => self.node(at).notes.push(note),
             }
         }
-        reports
+        completions
     }
 
     fn send(&mut self, at: u16, to: Target, message: &Message<Replica>) {
@@ -341,23 +341,23 @@ impl Cluster {
     }
 
     /// The view-change message of a replica, with a reason to believe that it had to leave.
-    pub fn departure(&self, from: u16, report: ViewChange) -> Message<Replica> {
-        let before = View::new(report.view().get() - 1);
-        let departure = JustifiedViewChange::new(self.sign(from, report), self.suspicion(before));
-        Message::Vow(Vow::ViewChange(departure.expect("about the view before")))
+    pub fn justify(&self, from: u16, view_change: ViewChange) -> Message<Replica> {
+        let before = View::new(view_change.view().get() - 1);
+        let justified = JustifiedViewChange::new(self.sign(from, view_change), self.suspicion(before));
+        Message::Vow(Vow::ViewChange(justified.expect("about the view before")))
     }
 
-    /// What a replica would report if it had to leave its view now; none if it does not. Says nothing to anybody.
-    pub fn report(&self, at: u16) -> Option<ViewChange> {
+    /// The view-change message that a replica would send if it had to leave its view now, if any. Nothing is sent.
+    pub fn would_send_view_change(&self, at: u16) -> Option<ViewChange> {
         let mut future = self.clone();
         let next = self.status(at).view.next();
         if let Some(peer) = self.positions().find(|&peer| peer != at) {
-            let report = ViewChange::new(next, None, Vec::new(), &self.scope.membership).unwrap();
-            future.hand(peer, at, &self.departure(peer, report));
+            let view_change = ViewChange::new(next, None, Vec::new(), &self.scope.membership).unwrap();
+            future.hand(peer, at, &self.justify(peer, view_change));
         }
         let effects = &future.nodes[usize::from(at)].last;
         effects.iter().find_map(|effect| match effect {
-            Effect::Persist(Record::Vow(Vow::ViewChange(departure))) => Some(departure.vote().statement().clone()),
+            Effect::Persist(Record::Vow(Vow::ViewChange(justified))) => Some(justified.vote().statement().clone()),
             _ => None,
         })
     }

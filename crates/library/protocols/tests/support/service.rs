@@ -143,7 +143,7 @@ impl Service {
         self.fetched.is_some()
     }
 
-    /// Does a task; what it reports, if it does.
+    /// Performs a task, and returns its completion if it has one.
     pub fn perform(&mut self, task: Task) -> Option<Completion> {
         match task {
             Task::Execute { seq, batch } => Some(self.execute(seq, batch)),
@@ -154,10 +154,10 @@ impl Service {
             }
             Task::Checkpoint { seq } => {
                 let state = self.sealed[&seq].clone();
-                let report = Completion::CheckpointTaken { seq, state: state.digest() };
+                let completion = Completion::CheckpointTaken { seq, state: state.digest() };
                 self.durable = state.clone();
                 self.kept.insert(seq, state);
-                Some(report)
+                Some(completion)
             }
             Task::Discard { before } => {
                 self.kept = self.kept.split_off(&before);

@@ -60,10 +60,10 @@ impl Cluster {
     pub fn do_held(&mut self, at: u16) {
         let task = self.node(at).held.pop_front().expect("something is held");
         let holds = std::mem::replace(&mut self.node(at).holds, |_| false);
-        let mut reports = self.perform(at, vec![Effect::Ask(task)]);
+        let mut completions = self.perform(at, vec![Effect::Ask(task)]);
         self.node(at).holds = holds;
-        if let Some(report) = reports.pop_front() {
-            self.step(at, Input::Done(report));
+        if let Some(completion) = completions.pop_front() {
+            self.step(at, Input::Done(completion));
         }
     }
 
@@ -120,14 +120,15 @@ impl Cluster {
         self.step(at, Input::Start { records, executed, state });
     }
 
-    /// The same, and the new process has to say whatever the old one said, and to report the same of its view.
+    /// The same, and the new process has to say whatever the old one said, and to leave its view with the same
+    /// view-change message.
     pub fn reboot_faithfully(&mut self, at: u16) {
-        let (said, report) = (self.repeats(at), self.report(at));
+        let (said, view_change) = (self.repeats(at), self.would_send_view_change(at));
         self.reboot(at);
         let repeated = self.repeats(at);
         let forgotten = said.iter().find(|message| !repeated.contains(message));
         assert_eq!(forgotten, None, "replica {at} has forgotten this, and says {repeated:?}");
-        assert_eq!(self.report(at), report, "by replica {at}");
+        assert_eq!(self.would_send_view_change(at), view_change, "by replica {at}");
     }
 
     /// What a replica says again to a peer that misses everything since the last stable checkpoint.

@@ -8,24 +8,25 @@
 //! # The rules
 //! 1. **Noticing.** A replica has forgotten if its log is lost or damaged, if its operator says so, or if a peer shows
 //!    a vote of it that the log does not hold: see [`old_copy`](super::old_copy).
-//! 2. **Silence.** A replica that has forgotten signs no vote and no report. It asks a strong quorum of *others*, none
-//!    of which has forgotten anything, for the view that each is in itself, and counts an answer once that view is
-//!    proved to it. Its *first view* is the one after the highest of them.
+//! 2. **Silence.** A replica that has forgotten signs no vote and no VIEW-CHANGE message. It asks a strong quorum of
+//!    *others*, none of which has forgotten anything, for the view that each is in itself, and counts an answer once
+//!    that view is proved to it. Its *first view* is the one after the highest of them.
 //! 3. **Voting.** From its first view on it votes again.
-//! 4. **Reporting.** In that view it takes over what the NEW-VIEW message proves to have been prepared: once it has the
+//! 4. **Rejoining.** In that view it takes over what the NEW-VIEW message proves to have been prepared: once it has the
 //!    stable checkpoint that the view started from, and every certificate and batch above it, it has forgotten nothing
-//!    that matters, and is a replica like any other. If the view is left before that, it leaves without a report.
+//!    that matters, and is a replica like any other. If the view is left before that, it leaves without a VIEW-CHANGE
+//!    message.
 //!
 //! # Why it is safe
 //! *It never voted in its first view or later.* To vote in view v it had entered v, so a strong quorum had left for v.
 //! It shares a correct replica other than this one with the strong quorum of others that answered, and that one was in
-//! v or later when it did. To report for v+1 it had proof that a correct replica suspected the primary of v, and none
-//! does before a strong quorum has left for v. So its lost votes are for views below its first, its lost reports for
-//! that one at most, and those are true: it has not voted in a lower view since.
+//! v or later when it did. To send VIEW-CHANGE for v+1 it had proof that a correct replica suspected the primary of v,
+//! and none does before a strong quorum has left for v. So its lost votes are for views below its first, its lost
+//! VIEW-CHANGE messages for that one at most, and those are true: it has not voted in a lower view since.
 //!
-//! *Nothing that was decided is lost.* The view in which it votes again was started by reports of others alone, or by
-//! reports that it made before it forgot. What was decided below is proved in them, because a strong quorum had
-//! prepared it. From then on this replica reports these proofs as if it had kept them.
+//! *Nothing that was decided is lost.* The view in which it votes again was started by VIEW-CHANGE messages of others
+//! alone, or by ones that it sent before it forgot. What was decided below is proved in them, because a strong quorum
+//! had prepared it. From then on this replica includes these proofs in its VIEW-CHANGE messages as if it had kept them.
 //!
 //! # What it costs
 //! The others begin a view for it when it asks, once it has caught up: otherwise it would not count until one begins by
@@ -194,13 +195,13 @@ impl Replica {
         }
     }
 
-    /// From now on this replica is between views, without a report of its own.
+    /// From now on this replica is between views, without a view-change message of its own.
     fn forget(&mut self, out: &mut Out) {
         self.stop_request_timers(out);
         out.disarm(Timer::NewView(self.view()));
         self.view.leave_for(self.view());
         self.slots.leave_view();
-        self.departures.clear();
+        self.view_changes.clear();
         self.suspicions.clear();
         self.inquire(out);
         self.find_first_view(out);

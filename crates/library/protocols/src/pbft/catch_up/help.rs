@@ -47,8 +47,8 @@ pub(crate) struct Help {
     throttle: Throttle,
     /// Bytes that each peer was given in this interval.
     spent: BTreeMap<ReplicaId, usize>,
-    /// The newest report of each peer that used up its share.
-    reports: BTreeMap<ReplicaId, Progress>,
+    /// The newest progress report of each peer that used up its share.
+    deferred_progress: BTreeMap<ReplicaId, Progress>,
     /// For whom a piece of state is being read: one for each peer.
     reading: BTreeSet<ReplicaId>,
     /// The newest piece that each peer waits for.
@@ -73,7 +73,7 @@ impl Help {
             others: usize::from(members.size() - 1).max(1),
             throttle: Throttle::default(),
             spent: BTreeMap::new(),
-            reports: BTreeMap::new(),
+            deferred_progress: BTreeMap::new(),
             reading: BTreeSet::new(),
             wanted: BTreeMap::new(),
             served: BTreeMap::new(),
@@ -103,12 +103,12 @@ impl Help {
         out.hint(Target::One(peer), Hint::Chunk { seq, range: range.as_answered(), chunk });
     }
 
-    /// Keeps a report for the next interval if its author has used up its share. Returns whether it has.
-    pub(crate) fn defer(&mut self, peer: ReplicaId, report: Progress, out: &mut Out) -> bool {
+    /// Keeps a progress report for the next interval if its author has used up its share. Returns whether it has.
+    pub(crate) fn defer(&mut self, peer: ReplicaId, progress: Progress, out: &mut Out) -> bool {
         let defers = !self.has_share(peer);
         if defers {
             out.applied(Rule::DeferHelp);
-            self.reports.insert(peer, report);
+            self.deferred_progress.insert(peer, progress);
         }
         defers
     }
@@ -143,8 +143,8 @@ impl Replica {
         self.help.spent.clear();
         self.help.throttle = self.help.throttle.next();
         self.help.release_checkpoints(out);
-        for (peer, report) in core::mem::take(&mut self.help.reports) {
-            self.on_progress(peer, report, out);
+        for (peer, progress) in core::mem::take(&mut self.help.deferred_progress) {
+            self.on_progress(peer, progress, out);
         }
         let waiting: Vec<ReplicaId> = self.help.wanted.keys().copied().collect();
         waiting.into_iter().for_each(|peer| self.read_wanted(peer, out));

@@ -13,7 +13,7 @@
 //! that may be faulty. That is why an operator who puts a copy back says so, with `synod recover`.
 
 use super::amnesia::Restart;
-use crate::pbft::message::{HELD_MAX, Hint, Inquiry, Vow, answer_of_report};
+use crate::pbft::message::{HELD_MAX, Hint, Inquiry, Vow, answer_of_view_change};
 use crate::pbft::proofs::promises;
 use crate::pbft::replica::{Out, Replica};
 use crate::pbft::rule::{Rule, Timer};
@@ -92,13 +92,13 @@ impl Inquest {
 
     /// Whether replica `own` knows of all its own signatures in this message.
     fn explains(&self, own: ReplicaId, vow: &Vow) -> bool {
-        let is_known = |report: &Signed<ViewChange>| {
-            let view = Some(report.statement().view());
+        let is_known = |view_change: &Signed<ViewChange>| {
+            let view = Some(view_change.statement().view());
             let question = Question { statement: ViewChange::KIND.statement, view, seq: None };
-            report.signer() != own || self.knows(&(question, answer_of_report(report.statement())))
+            view_change.signer() != own || self.knows(&(question, answer_of_view_change(view_change.statement())))
         };
-        let reports = if let Vow::NewView(message) = vow { message.statement().view_changes() } else { &[] };
-        reports.iter().all(is_known) && (vow.signer() != own || self.knows(&(vow.question(), vow.answer())))
+        let view_changes = if let Vow::NewView(message) = vow { message.statement().view_changes() } else { &[] };
+        view_changes.iter().all(is_known) && (vow.signer() != own || self.knows(&(vow.question(), vow.answer())))
     }
 }
 
@@ -226,17 +226,19 @@ impl Replica {
     }
 
     /// What is kept here of another replica's statements: its latest vote, its votes above the stable checkpoint, its
-    /// last checkpoint, its report, and the message that began this view, if it signed that or a report in it.
+    /// last checkpoint, its view-change message, and the NEW-VIEW message of this view, if it signed that or a
+    /// view-change message in it.
     pub(super) fn held_of(&self, id: ReplicaId, theirs: View) -> Vec<Vow> {
         let mut held: Vec<Vow> = self.latest_votes.0.get(&id).cloned().into_iter().collect();
         let stable = self.slots.stable().and_then(|proof| proof.vote_of(id));
         held.extend(self.checkpoints.votes_of(id).last().cloned().or(stable).map(Vow::Checkpoint));
-        held.extend(self.departures.of(id).cloned().map(Vow::ViewChange));
-        let reported = |message: &&Signed<NewView>| {
-            let (view, reports) = (message.statement().view(), message.statement().view_changes());
-            (theirs <= view && message.signer() == id) || (theirs < view && reports.iter().any(|it| it.signer() == id))
+        held.extend(self.view_changes.of(id).cloned().map(Vow::ViewChange));
+        let is_signed_by_it = |message: &&Signed<NewView>| {
+            let (view, view_changes) = (message.statement().view(), message.statement().view_changes());
+            (theirs <= view && message.signer() == id)
+                || (theirs < view && view_changes.iter().any(|it| it.signer() == id))
         };
-        held.extend(self.view.proof().filter(reported).cloned().map(Vow::NewView));
+        held.extend(self.view.proof().filter(is_signed_by_it).cloned().map(Vow::NewView));
         for (_, slot) in self.slots.range(..) {
             // A vote in a certificate may be of an earlier view than the vote beside it.
             let prepares = [slot.prepare_of(id).cloned(), slot.prepared().and_then(|proof| proof.vote_of(id))];

@@ -1,9 +1,10 @@
 //! Replicas tell each other how far they are, and whoever is stuck asks for help. [PBFT-TOCS02]
 //!
 //! This is the whole of retransmission: the network may lose anything, and nothing else repeats a message. A replica
-//! that is ahead answers a report with a bounded number of votes, decisions and proofs ([`super::retransmission`]).
-//! The answer depends on the report alone, not on what was sent before, so it can be lost, too. A replica that lags
-//! asks for more as soon as it has processed an answer, so the time to catch up depends on the work and not on timers.
+//! that is ahead answers a progress report with a bounded number of votes, decisions and proofs
+//! ([`super::retransmission`]). The answer depends on the report alone, not on what was sent before, so it can be lost,
+//! too. A replica that lags asks for more as soon as it has processed an answer, so the time to catch up depends on the
+//! work and not on timers.
 
 use crate::pbft::message::{Hint, Progress};
 use crate::pbft::replica::{Out, Replica};
@@ -104,7 +105,7 @@ impl Replica {
         }
         self.try_new_view(out);
         self.repeat_suspicion(out);
-        self.fetch_reported(out);
+        self.fetch_for_new_view(out);
         self.remind_primary(out);
         self.repeat_inquest(out);
         self.repeat_inquiry(out);
@@ -122,7 +123,7 @@ impl Replica {
         out.arm(Timer::Status, self.config.status_interval());
     }
 
-    /// By how much some correct replica has ordered more than this one, by the reports of others.
+    /// By how much some correct replica has ordered more than this one, by the progress reports of others.
     pub(crate) fn lag(&self) -> u64 {
         let mut ahead: Vec<u64> = self.peers.ordered.values().map(|seq| seq.get()).collect();
         ahead.sort_unstable_by(|a, b| b.cmp(a));

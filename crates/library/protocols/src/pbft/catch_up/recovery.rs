@@ -14,7 +14,7 @@ use synod_kernel::{Digest, Seq, Signed, Target, Task, View};
 impl Replica {
     /// Writes the log anew, with what it still has to hold.
     pub(crate) fn compact(&mut self, out: &mut Out) {
-        self.departures.note_compacted(self.config.id());
+        self.view_changes.note_compacted(self.config.id());
         out.compact(self.records());
     }
 
@@ -27,7 +27,7 @@ impl Replica {
             true => Record::Vow(Vow::NewView(message)),
             false => Record::Fact(Fact::NewView(message)),
         }));
-        records.extend(self.own_departure().map(|departure| Record::Vow(Vow::ViewChange(departure.clone()))));
+        records.extend(self.own_view_change().map(|justified| Record::Vow(Vow::ViewChange(justified.clone()))));
         // The batches of our own proposals stand in the PRE-PREPAREs.
         let prepares = self.slots.range(..).filter_map(|(_, slot)| slot.prepare_of(own)).map(Signed::statement);
         let proposals = prepares.filter(|vote| self.config.is_primary(vote.view));
@@ -122,12 +122,12 @@ impl Replica {
                 }
             }
             Vow::Checkpoint(vote) => self.checkpoints.count(vote).expect("a replica never announces two states"),
-            Vow::ViewChange(departure) => {
-                self.departures.note_logged();
-                if departure.view() > self.view() {
-                    self.view.leave_for(departure.view());
+            Vow::ViewChange(justified) => {
+                self.view_changes.note_logged();
+                if justified.view() > self.view() {
+                    self.view.leave_for(justified.view());
                     self.slots.leave_view();
-                    self.departures.insert(departure);
+                    self.view_changes.insert(justified);
                 }
             }
             Vow::NewView(message) => self.recall_new_view(message),

@@ -13,21 +13,21 @@ use alloc::boxed::Box;
 use alloc::vec::Vec;
 use synod_kernel::{Batch, Certificate, Encode, ReplicaId, Seq, Target};
 
-/// Sequence numbers about which one report is answered, at most: so many that waiting for the next answer is a small
-/// part of the time that these take.
+/// Sequence numbers about which one progress report is answered, at most: so many that waiting for the next answer is a
+/// small part of the time that these take.
 const HELP_MAX: usize = 128;
-/// Bytes of decided batches in the answer to one report, at most (one batch always goes): some of them can be lost on
-/// the way where nobody else's are, and a replica that starts gets its first answer from every peer.
+/// Bytes of decided batches in the answer to one progress report, at most (one batch always goes): some of them can be
+/// lost on the way where nobody else's are, and a replica that starts gets its first answer from every peer.
 const HELP_BYTES_MAX: usize = 2 << 20;
 /// Sequence numbers without a decision about which votes are repeated, at most: they are those under way.
 const VOTES_MAX: usize = 32;
 /// What repeating the votes for one sequence number costs besides the batch, about, in bytes.
 const VOTES_BYTES: usize = 512;
-/// Proofs of checkpoints that were stable, in the answer to one report, at most.
+/// Proofs of checkpoints that were stable, in the answer to one progress report, at most.
 const STABLE_MAX: usize = 4;
 
 impl Replica {
-    /// Gives a peer what it lacks by its own report, out of its share.
+    /// Gives a peer what it lacks by its own progress report, out of its share.
     pub(crate) fn help_peer(&mut self, from: ReplicaId, theirs: Progress, out: &mut Out) {
         if self.help.defer(from, theirs, out) {
             return;
@@ -55,10 +55,10 @@ impl Replica {
             (Mode::Normal, Some(message)) if is_behind => {
                 self.help.send(from, Hint::NewView(message.clone()), out);
             }
-            (Mode::ViewChange(_), _) if theirs.view <= self.view() => match self.own_departure().cloned() {
-                Some(departure) => {
-                    self.help.charge(from, departure.to_bytes().len());
-                    out.vow(Target::One(from), Vow::ViewChange(departure));
+            (Mode::ViewChange(_), _) if theirs.view <= self.view() => match self.own_view_change().cloned() {
+                Some(justified) => {
+                    self.help.charge(from, justified.to_bytes().len());
+                    out.vow(Target::One(from), Vow::ViewChange(justified));
                 }
                 None => out.applied(Rule::IgnoreUnwanted),
             },

@@ -309,7 +309,7 @@ impl Replica {
 
     /// The service is ready for pieces.
     pub(crate) fn on_transfer_begun(&mut self, seq: Seq, progressed: Progressed, out: &mut Out) {
-        // Reports come in the order of their tasks: only the last one is about the transfer that is under way.
+        // Completions come in the order of their tasks: only the last one is about the transfer that is under way.
         self.transfer.beginning = self.transfer.beginning.saturating_sub(1);
         let is_last = self.transfer.beginning == 0;
         let begun = self.transfer.current.as_mut().filter(|transfer| is_last && transfer.seq() == seq);

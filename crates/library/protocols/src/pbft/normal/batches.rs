@@ -74,8 +74,8 @@ impl Replica {
         }
         let digest = batch.digest();
         let is_named = || !self.slots.naming(digest).is_empty();
-        let is_reported = || self.reported_prepared().any(|proof| proof.statement().digest == digest);
-        if self.batches.contain(digest) || !(is_named() || is_reported()) {
+        let is_in_view_change = || self.prepared_in_view_changes().any(|proof| proof.statement().digest == digest);
+        if self.batches.contain(digest) || !(is_named() || is_in_view_change()) {
             return out.applied(Rule::IgnoreUnwanted);
         }
         self.take_batch(batch, out);
@@ -83,7 +83,7 @@ impl Replica {
 
     /// Asks for a batch that was just committed and is not durable here: of those who proved to have it, so many that
     /// one is correct. The primary is not asked first, because it should have sent it. If nobody answers, everybody is
-    /// asked with the next reports of progress.
+    /// asked with the next progress reports.
     pub(crate) fn fetch_committed(&self, seq: Seq, out: &mut Out) {
         let Some(certificate) = self.slots.get(seq).and_then(Slot::committed) else { return };
         let digest = certificate.statement().digest;
@@ -105,10 +105,10 @@ impl Replica {
     }
 
     /// Forgets batches that nothing names any more. A batch that this replica prepared without a certificate may go
-    /// when its view is left: whoever reports a certificate holds the batch.
+    /// when its view is left: whoever puts a certificate into a view-change message holds the batch.
     pub(crate) fn forget_batches(&mut self) {
         let mut named: BTreeSet<Digest> = self.slots.range(..).flat_map(|(_, slot)| slot.digests()).collect();
-        named.extend(self.reported_prepared().map(|certificate| certificate.statement().digest));
+        named.extend(self.prepared_in_view_changes().map(|certificate| certificate.statement().digest));
         self.batches.retain(&named);
     }
 }

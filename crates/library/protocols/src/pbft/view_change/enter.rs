@@ -26,7 +26,7 @@ impl Replica {
         let (view, Mode::ViewChange(wait)) = (self.view(), self.view.mode()) else { return };
         let members = *self.config.membership();
         // If this replica had heard of a later view, it would have left for that one.
-        let left = self.departures.asking_for(view).count();
+        let left = self.view_changes.asking_for(view).count();
         if left >= members.strong() && wait == Wait::Quorum {
             self.view.wait(Wait::Start);
             self.tell_waiting(left, out);
@@ -35,10 +35,11 @@ impl Replica {
         if !self.config.is_primary(view) || !self.past.allows(view) {
             return;
         }
-        let Ok(reports) = self.complete_reports(view) else { return };
-        let proposals = new_view::proposals(view, &reports).expect("genuine certificates lie within three windows");
+        let Ok(view_changes) = self.usable_view_changes(view) else { return };
+        let proposals =
+            new_view::proposals(view, &view_changes).expect("genuine certificates lie within three windows");
         let proposals = proposals.into_iter().map(|proposal| self.config.sign(proposal)).collect();
-        let message = NewView::new(view, reports, proposals, &members).expect("O was computed from this V");
+        let message = NewView::new(view, view_changes, proposals, &members).expect("O was computed from this V");
         let message = self.config.sign(message);
         out.applied(Rule::SendNewView);
         out.vow(Target::Others, Vow::NewView(message.clone()));
@@ -46,29 +47,31 @@ impl Replica {
     }
 
     /// Everything above h that prepared according to those who asked for the view that this replica is about to start.
-    pub(crate) fn reported_prepared(&self) -> impl Iterator<Item = &Certificate<Prepare>> {
+    pub(crate) fn prepared_in_view_changes(&self) -> impl Iterator<Item = &Certificate<Prepare>> {
         let starts = !self.is_active() && self.config.is_primary(self.view());
-        let reports = self.departures.asking_for(self.view()).filter(move |_| starts);
-        let prepared = reports.flat_map(|departure| departure.vote().statement().prepared());
+        let view_changes = self.view_changes.asking_for(self.view()).filter(move |_| starts);
+        let prepared = view_changes.flat_map(|justified| justified.vote().statement().prepared());
         prepared.filter(|certificate| certificate.statement().seq > self.slots.low())
     }
 
     /// V, if there is one by now: a strong quorum of view-change messages such that every batch O needs is here. A
-    /// faulty replica may report a batch that nobody else has, and a view that starts with it would never get past it.
-    /// So until the batch comes, that report does not count. Fails with the batches that are missing, and who reported
+    /// faulty replica may name a batch that nobody else has, and a view that starts with it would never get past it.
+    /// So until the batch comes, that message does not count. Fails with the batches that are missing, and who named
     /// them.
-    fn complete_reports(&self, view: View) -> Result<Vec<Signed<ViewChange>>, Vec<(ReplicaId, Digest)>> {
-        let reports = self.departures.asking_for(view);
-        let mut reports: Vec<Signed<ViewChange>> = reports.map(|departure| departure.vote().clone()).collect();
+    fn usable_view_changes(&self, view: View) -> Result<Vec<Signed<ViewChange>>, Vec<(ReplicaId, Digest)>> {
+        let view_changes = self.view_changes.asking_for(view);
+        let mut view_changes: Vec<Signed<ViewChange>> =
+            view_changes.map(|justified| justified.vote().clone()).collect();
         let mut lacking = Vec::new();
-        while reports.len() >= self.config.membership().strong() {
-            let proposals = new_view::proposals(view, &reports).expect("genuine certificates lie within three windows");
+        while view_changes.len() >= self.config.membership().strong() {
+            let proposals =
+                new_view::proposals(view, &view_changes).expect("genuine certificates lie within three windows");
             let is_missing = |p: &&Prepare| p.seq > self.slots.low() && !self.batches.contain(p.digest);
             let missing: BTreeSet<Digest> = proposals.iter().filter(is_missing).map(|p| p.digest).collect();
             if missing.is_empty() {
-                return Ok(reports);
+                return Ok(view_changes);
             }
-            reports.retain(|message| {
+            view_changes.retain(|message| {
                 let named = message.statement().prepared().iter().map(|proof| proof.statement().digest);
                 let unbacked: Vec<Digest> = named.filter(|digest| missing.contains(digest)).collect();
                 lacking.extend(unbacked.iter().take(FETCH_MAX).map(|&digest| (message.signer(), digest)));
@@ -79,11 +82,11 @@ impl Replica {
     }
 
     /// Asks for the batches without which the view cannot be started here.
-    pub(crate) fn fetch_reported(&self, out: &mut Out) {
+    pub(crate) fn fetch_for_new_view(&self, out: &mut Out) {
         if self.is_active() || !self.config.is_primary(self.view()) {
             return;
         }
-        for (author, digest) in self.complete_reports(self.view()).err().unwrap_or_default() {
+        for (author, digest) in self.usable_view_changes(self.view()).err().unwrap_or_default() {
             out.hint(Target::One(author), Hint::Fetch(digest));
         }
     }
@@ -136,7 +139,7 @@ impl Replica {
         self.view.enter(message);
         self.slots.leave_view();
         // None of them asks for a later view, or this replica would have left for that one.
-        self.departures.clear();
+        self.view_changes.clear();
         self.suspicions.clear();
         self.adopt_proposals();
     }

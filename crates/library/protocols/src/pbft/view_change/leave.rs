@@ -1,9 +1,9 @@
 //! Leaving a view: the VIEW-CHANGE message. [PBFT-OSDI99 §4.4, §4.5.2]
 //!
 //! A replica leaves when f+1 suspect the primary ([`super::suspicion`]), or when another one has left and shows that.
-//! What it reports when leaving is durable before anybody hears it, so a crash cannot make it take a vote back.
+//! Its VIEW-CHANGE message is durable before anybody hears it, so a crash cannot make it take a vote back.
 
-use super::departure::JustifiedViewChange;
+use super::justified::JustifiedViewChange;
 use super::story::Cause;
 use crate::pbft::evidence::Evidence;
 use crate::pbft::message::Vow;
@@ -14,13 +14,13 @@ use synod_kernel::certificate::Weak;
 use synod_kernel::{Certificate, Equivocation};
 
 impl Replica {
-    /// Leaves this view and every other up to the one that `proof` is about, and reports what prepared here.
-    /// [PBFT-OSDI99 §4.4]
+    /// Leaves this view and every other up to the one that `proof` is about, and sends a VIEW-CHANGE message with what
+    /// prepared here. [PBFT-OSDI99 §4.4]
     pub(crate) fn leave_view(&mut self, proof: Certificate<Suspect, Weak>, cause: Cause, out: &mut Out) {
         let target = proof.statement().view.next();
         assert!(target > self.view(), "views are left upwards");
         out.applied(cause.rule());
-        self.tell_departure(target, cause, &proof, out);
+        self.tell_leaving(target, cause, &proof, out);
         self.note_leaving();
         self.stop_request_timers(out);
         out.disarm(Timer::NewView(self.view()));
@@ -31,19 +31,19 @@ impl Replica {
         self.suspicions.clear();
         self.slots.leave_view();
         if self.past.is_forgotten() {
-            // A report of what it does not know any more could hide what was decided.
+            // A view-change message that lacks what this replica has forgotten could hide what was decided.
             self.find_first_view(out);
             return self.try_new_view(out);
         }
         let (stable, prepared) = (self.slots.stable().cloned(), self.slots.prepared());
         let message = ViewChange::new(target, stable, prepared, self.config.membership())
             .expect("our own certificates are above our own checkpoint, of views below, and include the primary");
-        let departure = JustifiedViewChange::new(self.config.sign(message), proof).expect("about the view before");
-        self.departures.insert(departure.clone());
-        if self.departures.note_logged() {
+        let justified = JustifiedViewChange::new(self.config.sign(message), proof).expect("about the view before");
+        self.view_changes.insert(justified.clone());
+        if self.view_changes.note_logged() {
             self.compact(out);
         }
-        out.vow(self.config.succession().hears_report(&self.config, target), Vow::ViewChange(departure));
+        out.vow(self.config.succession().view_change_recipients(&self.config, target), Vow::ViewChange(justified));
         self.try_new_view(out);
     }
 
@@ -54,28 +54,28 @@ impl Replica {
     }
 
     /// Another replica left, and shows that it had to: so do we. [PBFT-OSDI99 §4.4, §4.5.2]
-    pub(crate) fn on_view_change(&mut self, departure: JustifiedViewChange, out: &mut Out) {
-        let (from, view) = (departure.vote().signer(), departure.view());
+    pub(crate) fn on_view_change(&mut self, justified: JustifiedViewChange, out: &mut Out) {
+        let (from, view) = (justified.vote().signer(), justified.view());
         if view < self.view() || (view == self.view() && self.is_active()) {
             return out.applied(Rule::IgnoreOldView);
         }
-        if let Some(earlier) = self.departures.of(from) {
-            let differs = earlier.vote().statement() != departure.vote().statement();
+        if let Some(earlier) = self.view_changes.of(from) {
+            let differs = earlier.vote().statement() != justified.vote().statement();
             if earlier.view() == view && differs {
-                let (first, second) = (earlier.vote().clone(), departure.vote().clone());
+                let (first, second) = (earlier.vote().clone(), justified.vote().clone());
                 return self.evidence.accuse(Evidence::ViewChange(Equivocation { first, second }), out);
             }
             if earlier.view() >= view {
                 return self.try_new_view(out);
             }
         }
-        let proof = departure.proof().clone();
-        self.departures.insert(departure);
+        let proof = justified.proof().clone();
+        self.view_changes.insert(justified);
         self.tell_departed(from, view, out);
         if view > self.view() {
             self.leave_view(proof, Cause::Shown(from), out);
         }
         self.try_new_view(out);
-        self.fetch_reported(out);
+        self.fetch_for_new_view(out);
     }
 }

@@ -2,6 +2,7 @@
 //!
 //! * [`view`]: the view that this replica is in, or wants to be in.
 //! * [`suspicion`]: when the primary is suspected, and f+1 replicas suffice to leave.
+//! * [`justified`]: a VIEW-CHANGE message together with those f+1 suspicions.
 //! * [`leave`]: the VIEW-CHANGE message, our own and those of others.
 //! * [`enter`]: the NEW-VIEW message of the next primary, and what it needs to send it.
 //! * [`new_view`]: O, which follows from V. A NEW-VIEW is checked against it while it is decoded, in
@@ -13,10 +14,10 @@
 //! * [`succession`]: what Byzantine Paxos does in another way.
 //! * [`story`]: a view change in words, for the operator.
 
-pub(crate) mod departure;
 pub(crate) mod enter;
 pub(crate) mod excuses;
 pub(crate) mod favours;
+pub(crate) mod justified;
 pub(crate) mod leave;
 pub(crate) mod new_view;
 pub(crate) mod pace;

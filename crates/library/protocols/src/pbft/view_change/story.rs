@@ -104,7 +104,7 @@ impl Replica {
     }
 
     /// The view is about to be left.
-    pub(crate) fn tell_departure(&self, target: View, cause: Cause, proof: &Certificate<Suspect, Weak>, out: &mut Out) {
+    pub(crate) fn tell_leaving(&self, target: View, cause: Cause, proof: &Certificate<Suspect, Weak>, out: &mut Out) {
         let (view, suspected) = (self.view(), proof.statement().view);
         let (primary, members) = (self.config.primary(suspected), proof.signers().collect::<Vec<ReplicaId>>());
         let (who, shown) = (
@@ -125,7 +125,7 @@ impl Replica {
 
     /// Another replica has left.
     pub(crate) fn tell_departed(&self, from: ReplicaId, view: View, out: &mut Out) {
-        let left = self.departures.asking_for(view).count();
+        let left = self.view_changes.asking_for(view).count();
         let needed = self.config.membership().strong();
         tell(
             Chapter::GoesOn,
@@ -164,8 +164,10 @@ impl Replica {
         };
         let base = message.view_changes().iter().map(|message| message.statement().stable_seq()).max();
         let base = base.unwrap_or_default();
-        let reports = replicas(&signers);
-        let sentence = format!("{who} starts view {view} with reports of {reports}: {carried}, from checkpoint {base}");
+        let senders = replicas(&signers);
+        let sentence = format!(
+            "{who} starts view {view} with view-change messages of {senders}: {carried}, from checkpoint {base}"
+        );
         tell(Chapter::GoesOn, sentence, out);
     }
 

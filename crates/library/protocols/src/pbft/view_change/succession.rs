@@ -1,7 +1,7 @@
 //! How one view follows another: the rules that a variant of the protocol replaces.
 //!
-//! A view ends because f+1 replicas suspect its primary, and the next begins with a strong quorum of reports of what
-//! prepared. Whatever a variant does in between, these two keep it safe, and keep f faulty replicas from making anybody
+//! A view ends because f+1 replicas suspect its primary, and the next begins with a strong quorum of view-change
+//! messages. Whatever a variant does in between, these two keep it safe, and keep f faulty replicas from making anybody
 //! leave. A variant decides who begins, and who is told. [`Spontaneous`] is PBFT's way.
 
 use super::story::Cause;
@@ -17,8 +17,8 @@ pub(crate) trait Succession: Debug + Send + Sync {
     /// f+1 replicas suspect the primary of this replica's view: called once in each view.
     fn on_suspected(&self, replica: &mut Replica, proof: Certificate<Suspect, Weak>, out: &mut Out);
 
-    /// Who hears at once what this replica reports when it leaves for `view`. Others learn of it if they ask.
-    fn hears_report(&self, config: &Config, view: View) -> Target;
+    /// To whom this replica sends its view-change message for `view` at once. Others get the message if they ask.
+    fn view_change_recipients(&self, config: &Config, view: View) -> Target;
 }
 
 /// Whoever has the proof leaves by itself and tells everybody. [PBFT-OSDI99 §4.4]
@@ -30,7 +30,7 @@ impl Succession for Spontaneous {
         replica.leave_view(proof, Cause::Suspected, out);
     }
 
-    fn hears_report(&self, _: &Config, _: View) -> Target {
+    fn view_change_recipients(&self, _: &Config, _: View) -> Target {
         Target::Others
     }
 }

@@ -18,7 +18,7 @@
 //! Who still suspects says so again with every report of its progress. What is not said again is forgotten after a
 //! while, so that moments of slowness that lie hours apart do not add up.
 
-use super::departure::JustifiedViewChange;
+use super::justified::JustifiedViewChange;
 use super::story::Reason;
 use super::view::{Mode, Wait};
 use crate::pbft::message::Hint;
@@ -186,8 +186,8 @@ impl Replica {
         }
     }
 
-    /// Our own departure for the view that this replica wants to be in.
-    pub(crate) fn own_departure(&self) -> Option<&JustifiedViewChange> {
-        self.departures.of(self.config.id())
+    /// Our own view-change message for the view that this replica wants to be in.
+    pub(crate) fn own_view_change(&self) -> Option<&JustifiedViewChange> {
+        self.view_changes.of(self.config.id())
     }
 }

@@ -78,11 +78,11 @@ fn bad_view_changes() -> Files {
 
 fn bad_new_views() -> Files {
     let message = new_view();
-    let (reports, proposals) = (message.view_changes(), message.proposals());
-    let new_view = |reports: &[_], proposals: &[_]| {
-        Forger::starting_with(&NEW_VIEW).put(&View::new(1)).list(reports).list(proposals).signed_by(1)
+    let (view_changes, proposals) = (message.view_changes(), message.proposals());
+    let new_view = |view_changes: &[_], proposals: &[_]| {
+        Forger::starting_with(&NEW_VIEW).put(&View::new(1)).list(view_changes).list(proposals).signed_by(1)
     };
-    let unordered = [reports[1].clone(), reports[0].clone(), reports[2].clone()];
+    let unordered = [view_changes[1].clone(), view_changes[0].clone(), view_changes[2].clone()];
     let wide = prepared(1 << 40);
     let far = Forger::default().put(&View::new(1)).raw(&[0]).list(&[wide]).signed_by(0);
     let far = Forger::starting_with(&NEW_VIEW).put(&View::new(1)).raw(&3_u32.to_le_bytes()).raw(&far.0.into_bytes());
@@ -95,12 +95,12 @@ fn bad_new_views() -> Files {
         [proposals[0].clone(), proposals[1].clone(), other]
     };
     vec![
-        new_view(&reports[..2], proposals).named("malformed-two-reports"),
+        new_view(&view_changes[..2], proposals).named("malformed-two-reports"),
         new_view(&unordered, proposals).named("malformed-unordered-reports"),
-        new_view(reports, &proposals[..2]).named("malformed-short-o"),
-        new_view(reports, &wrong).named("malformed-wrong-o"),
-        new_view(reports, &stranger).named("malformed-o-of-another"),
-        far.put(&reports[1]).put(&reports[2]).list::<Prepare>(&[]).signed_by(1).named("malformed-wide-o"),
+        new_view(view_changes, &proposals[..2]).named("malformed-short-o"),
+        new_view(view_changes, &wrong).named("malformed-wrong-o"),
+        new_view(view_changes, &stranger).named("malformed-o-of-another"),
+        far.put(&view_changes[1]).put(&view_changes[2]).list::<Prepare>(&[]).signed_by(1).named("malformed-wide-o"),
     ]
 }
 

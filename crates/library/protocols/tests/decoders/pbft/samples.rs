@@ -38,7 +38,7 @@ fn view_change(stable: Option<Certificate<Checkpoint>>, prepared: Vec<Certificat
 
 /// Batches prepared at 129 and 131, and nothing at 130.
 pub(crate) fn new_view() -> NewView {
-    let reports = vec![
+    let view_changes = vec![
         signed(0, view_change(Some(stable()), vec![prepared(129)])),
         signed(2, view_change(None, vec![prepared(129), prepared(131)])),
         signed(3, view_change(None, Vec::new())),
@@ -46,12 +46,12 @@ pub(crate) fn new_view() -> NewView {
     let (body, null) = (batch().digest(), Batch::null().digest());
     let proposals = [(129, body), (130, null), (131, body)];
     let proposals = proposals.map(|(seq, digest)| signed(1, prepare(1, seq, digest))).to_vec();
-    NewView::new(View::new(1), reports, proposals, &checker::scope().membership).expect("O follows from V")
+    NewView::new(View::new(1), view_changes, proposals, &checker::scope().membership).expect("O follows from V")
 }
 
 fn empty_new_view() -> NewView {
-    let reports = [0, 1, 2, 3].map(|position| signed(position, view_change(None, Vec::new()))).to_vec();
-    NewView::new(View::new(1), reports, Vec::new(), &checker::scope().membership).expect("O follows from V")
+    let view_changes = [0, 1, 2, 3].map(|position| signed(position, view_change(None, Vec::new()))).to_vec();
+    NewView::new(View::new(1), view_changes, Vec::new(), &checker::scope().membership).expect("O follows from V")
 }
 
 /// Proof that two suspect the primary of a view.
@@ -62,8 +62,8 @@ pub(crate) fn suspicion(view: u64) -> Certificate<Suspect, Weak> {
 }
 
 /// A view-change message with its reason.
-fn departure(signer: u16, report: ViewChange) -> JustifiedViewChange {
-    JustifiedViewChange::new(signed(signer, report), suspicion(0)).expect("about the view before")
+fn justified(signer: u16, statement: ViewChange) -> JustifiedViewChange {
+    JustifiedViewChange::new(signed(signer, statement), suspicion(0)).expect("about the view before")
 }
 
 /// Every kind of vow.
@@ -76,8 +76,8 @@ fn vows() -> Vec<(&'static str, Vow)> {
         ("prepare", Vow::Prepare(signed(2, prepare(0, 129, digest)))),
         ("commit", Vow::Commit(signed(2, commit(129, digest)))),
         ("checkpoint", Vow::Checkpoint(signed(3, checkpoint(b"state")))),
-        ("view-change", Vow::ViewChange(departure(2, view_change(Some(stable()), vec![prepared(129), prepared(131)])))),
-        ("empty-view-change", Vow::ViewChange(departure(3, view_change(None, Vec::new())))),
+        ("view-change", Vow::ViewChange(justified(2, view_change(Some(stable()), vec![prepared(129), prepared(131)])))),
+        ("empty-view-change", Vow::ViewChange(justified(3, view_change(None, Vec::new())))),
         ("new-view", Vow::NewView(signed(1, new_view()))),
         ("empty-new-view", Vow::NewView(signed(1, empty_new_view()))),
     ]

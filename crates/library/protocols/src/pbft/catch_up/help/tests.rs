@@ -59,7 +59,7 @@ fn peers_share_what_all_may_have() {
 }
 
 /// What a peer says that has come to the checkpoint.
-fn report() -> Progress {
+fn progress() -> Progress {
     Progress { active: true, stable: SEQ, ordered: SEQ, stuck: true, ..Progress::default() }
 }
 
@@ -67,7 +67,7 @@ fn report() -> Progress {
 fn answered(replica: &mut Replica) -> (Vec<usize>, usize) {
     replica.help.forget_spent();
     let mut out = Out::default();
-    replica.on_progress(PEER, report(), &mut out);
+    replica.on_progress(PEER, progress(), &mut out);
     let size = |effect| match effect {
         Effect::Send { message, .. } => Some(message.to_bytes().len()),
         _ => None,
@@ -92,7 +92,7 @@ fn votes_and_the_batches_that_go_with_them_are_counted() {
 }
 
 #[test]
-fn proofs_and_reports_are_counted_to_the_byte() {
+fn proofs_and_view_changes_are_counted_to_the_byte() {
     let (mut replica, referee, domain) = replica(4);
     let hint = Hint::Fetch(Digest::ZERO);
     let bytes = hint.to_bytes().len();
@@ -103,8 +103,8 @@ fn proofs_and_reports_are_counted_to_the_byte() {
         let vote = Signed::sign(Suspect { view: View::new(0) }, &domain, &referee.signer(Author::Replica(id)));
         replica.on_suspect(vote, &mut Out::default());
     }
-    let report = replica.own_departure().unwrap().to_bytes().len();
-    assert_eq!(answered(&mut replica).1, report + ANSWER_BYTES);
+    let view_change = replica.own_view_change().unwrap().to_bytes().len();
+    assert_eq!(answered(&mut replica).1, view_change + ANSWER_BYTES);
 }
 
 #[test]
@@ -123,7 +123,7 @@ fn who_has_used_up_its_share_gets_its_piece_in_the_next_interval() {
     replica.help.throttle.charge(PEER, throttle::IDLE_BYTES);
     assert_eq!(reads(&mut replica, |it, out| it.on_fetch_chunk(PEER, SEQ, later(), out)), [] as [Bytes; 0]);
     let mut out = Out::default();
-    replica.on_progress(PEER, report(), &mut out);
+    replica.on_progress(PEER, progress(), &mut out);
     assert_eq!(out.take(), [Effect::Applied(Rule::DeferHelp)]);
     assert_eq!(reads(&mut replica, Replica::renew_shares), [Bytes::from_static(b"later")]);
 }

@@ -1,5 +1,5 @@
-//! View-change messages: what a replica reports when it leaves a view, with the reason why it left (decision 0007), and
-//! the newest of them from every replica.
+//! A view-change message together with the f+1 suspicions that justify it (decision 0007), and the newest such message
+//! of every replica.
 
 use crate::pbft::statement::{Suspect, ViewChange};
 use alloc::collections::BTreeMap;
@@ -18,10 +18,10 @@ pub struct JustifiedViewChange {
 }
 
 impl JustifiedViewChange {
-    /// Joins what a replica reports to the reason why it left.
+    /// Joins a view-change message to the suspicions that justify it.
     ///
     /// # Errors
-    /// If that is about another view than the one before.
+    /// If the suspicions are not about the view just before the one that the message asks for.
     pub fn new(vote: Signed<ViewChange>, proof: Certificate<Suspect, Weak>) -> Result<Self, Malformed> {
         // Nothing comes after the last view, and what it is compared to may be any number a peer thinks of.
         if proof.statement().view.get().checked_add(1) != Some(vote.statement().view().get()) {
@@ -33,7 +33,7 @@ impl JustifiedViewChange {
     pub fn vote(&self) -> &Signed<ViewChange> {
         &self.vote
     }
-    /// Why it was said.
+    /// The f+1 suspicions that justify the message.
     pub fn proof(&self) -> &Certificate<Suspect, Weak> {
         &self.proof
     }
@@ -54,19 +54,19 @@ pub(crate) struct JustifiedViewChanges {
 }
 
 impl JustifiedViewChanges {
-    /// That of one replica.
+    /// The newest message of one replica.
     pub(crate) fn of(&self, id: ReplicaId) -> Option<&JustifiedViewChange> {
         self.newest.get(&id)
     }
 
-    /// Those that ask for this view.
+    /// The messages that ask for this view.
     pub(crate) fn asking_for(&self, view: View) -> impl Iterator<Item = &JustifiedViewChange> {
-        self.newest.values().filter(move |departure| departure.view() == view)
+        self.newest.values().filter(move |justified| justified.view() == view)
     }
 
-    /// Keeps one, in place of an earlier one of the same replica.
-    pub(crate) fn insert(&mut self, departure: JustifiedViewChange) {
-        self.newest.insert(departure.vote().signer(), departure);
+    /// Keeps a message, in place of an earlier one of the same replica.
+    pub(crate) fn insert(&mut self, justified: JustifiedViewChange) {
+        self.newest.insert(justified.vote().signer(), justified);
     }
 
     /// Forgets all of them: their view has begun.
