@@ -1,8 +1,8 @@
 //! Faulty replicas: an adversary wraps correct ones, which know nothing of it.
 //!
-//! One adversary controls all faulty replicas. It owns their correct state machines, its *Byzantine replicas*: it may let them
-//! run, drop what they do, change what they say to each peer, copy them (twins), restart them without their memory
-//! (amnesia) and sign with their keys. It cannot sign as anybody else, because it does not have the key. Attacks
+//! One adversary controls all faulty replicas. It owns their correct state machines, its *Byzantine replicas*: it may
+//! let them run, drop what they do, change what they say to each peer, copy them (twins), restart them without their
+//! memory (amnesia) and sign with their keys. It cannot sign as anybody else, because it does not have the key. Attacks
 //! themselves live in a crate of their own; the trait is here because every driver can run an adversary without knowing
 //! what an attack is.
 //!
@@ -45,9 +45,9 @@ pub trait Adversary<P: Process>: Clone + fmt::Debug + Hash + Send + 'static {
         byzantine.behave(at, input, out);
     }
 
-    /// The bytes that a Byzantine replica sends for a message: its encoding, by default. They may be anything, also what no type
-    /// can express: receivers decode and verify them. Asked once for all receivers, and only by drivers that send
-    /// bytes.
+    /// The bytes that a Byzantine replica sends for a message: its encoding, by default. They may be anything, also
+    /// what no type can express: receivers decode and verify them. Asked once for all receivers, and only by drivers
+    /// that send bytes.
     fn write(
         &mut self,
         byzantine: &ByzantineReplicas<P>,
@@ -77,11 +77,11 @@ pub trait Adversary<P: Process>: Clone + fmt::Debug + Hash + Send + 'static {
     fn delay(
         &mut self,
         byzantine: &ByzantineReplicas<P>,
-        way: (Address, Address),
+        link: (Address, Address),
         letter: Letter<'_, P>,
         choose: &mut dyn Chooser,
     ) -> Duration {
-        let _ = (byzantine, way, letter, choose);
+        let _ = (byzantine, link, letter, choose);
         Duration::ZERO
     }
 
@@ -313,7 +313,7 @@ impl<P: Process, A: Adversary<P>> Corrupted<P, A> {
     }
 }
 
-// `Corrupted` is its own `Process` type, so that its effects are the core's by way of a translation of type only.
+// `Corrupted` is a `Process` type of its own. Its effects are those of the core, and only their type is translated.
 impl<P: Process, A: Adversary<P>> Process for Corrupted<P, A> {
     type Vow = P::Vow;
     type Fact = P::Fact;

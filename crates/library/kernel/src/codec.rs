@@ -158,15 +158,15 @@ impl Writer {
     }
 }
 
-/// What a reader must know to judge what it reads: whose cluster this is, who its members are, and how much may be
-/// under way.
+/// What a reader must know to check what it reads: whose cluster this is, who its members are, and how much may be in
+/// flight.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Scope {
     /// Separates our signatures from every other cluster's and epoch's.
     pub domain: Domain,
     /// The replicas that may sign.
     pub membership: Membership,
-    /// How many sequence numbers may be under way above a stable checkpoint: a list with an entry for each has no more.
+    /// How many sequence numbers may be in flight above a stable checkpoint: a list with an entry for each has no more.
     /// [PBFT-OSDI99 §4.2] L.
     pub window: u64,
 }
@@ -295,10 +295,10 @@ impl<T: Decode> Unverified<T> {
         Ok(self.value)
     }
 
-    /// Whether a receiver to whom this is settled can do without the value. What the answer rests on may be forged: it
-    /// is good for dropping the value only, and as `judge` holds nothing, nothing but the answer gets out.
-    pub fn is_needless<S>(&self, settled: &S, judge: fn(&T, &S) -> bool) -> bool {
-        judge(&self.value, settled)
+    /// Whether the value is stale for a receiver whose filter of stale messages is `settled`. The value may be forged,
+    /// so the answer is good only for dropping it. Because `predicate` captures nothing, only the answer gets out.
+    pub fn is_needless<S>(&self, settled: &S, predicate: fn(&T, &S) -> bool) -> bool {
+        predicate(&self.value, settled)
     }
 
     /// What has to be checked, for a verifier that works on several values at once.

@@ -41,7 +41,7 @@ pub struct Parameters {
     pub checkpoint_interval: u64,
     /// Sequence numbers run at most this far ahead of the last stable checkpoint. [PBFT-OSDI99 §4.2], L.
     pub window: u64,
-    /// Batches the primary has under way at once.
+    /// Batches the primary has in flight at once.
     pub pipeline: u64,
     /// Bytes of one batch, at most.
     pub batch_bytes: u32,
@@ -332,7 +332,7 @@ impl Parameters {
     }
 
     /// Bytes of one frame between replicas of such a cluster, at most: a piece of state, a batch with what proves it,
-    /// or a NEW-VIEW with room to spare. Never more than [`MAX_REPLICA_FRAME`].
+    /// or a NEW-VIEW with space to spare. Never more than [`MAX_REPLICA_FRAME`].
     pub fn frame_max(&self, membership: &Membership) -> usize {
         let batch = (self.batch_bytes as usize).max(MAX_REQUEST_BYTES) + FRAME_MARGIN;
         let new_view = usize::try_from(self.new_view_bytes(membership).saturating_mul(4)).unwrap_or(usize::MAX);

@@ -1,7 +1,7 @@
 //! Real signatures: Ed25519, verified by the ZIP-215 rules.
 //!
 //! ZIP-215 fixes the verdict on every encoding, so that single and batch verification, and all replicas, agree on
-//! which signatures are good; other verifiers must never judge protocol messages. Public keys are parsed strictly:
+//! which signatures are good; other verifiers must never check protocol messages. Public keys are parsed strictly:
 //! small-order and non-canonical ones are refused, so that an identity has one encoding and a secret behind it.
 
 use crate::digest::Digest;

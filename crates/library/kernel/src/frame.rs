@@ -26,8 +26,8 @@ pub const FOLLOW: u8 = 7;
 /// The number of the kind by which a replica tells such a client of changes: the [`Seq`](crate::Seq) of the last batch
 /// that may have changed the state of the service.
 pub const CHANGED: u8 = 8;
-/// The number of the kind by which a client asks a replica how much room its disk has, with an empty body, and by which
-/// the replica answers. From one replica to another it says whether the disk of the first is full: a [`bool`].
+/// The number of the kind by which a client asks a replica how much space its disk has, with an empty body, and by
+/// which the replica answers. From one replica to another it says whether the disk of the first is full: a [`bool`].
 pub const DISK: u8 = 9;
 /// The number of the kind that carries the hints by which a replica that may have lost its log questions the others,
 /// and their answers. The body is that of [`FrameKind::Message`]. Release 0.1.0 cannot decode these hints, and drops
@@ -55,7 +55,7 @@ pub const LOCAL: u8 = 15;
 pub enum FrameKind {
     /// A [`Message`](crate::Message) of the protocol, between replicas.
     Message,
-    /// A [`Request`](crate::Request): from a client, or handed on by a replica.
+    /// A [`Request`](crate::Request): from a client, or forwarded by a replica.
     Request,
     /// A [`Reply`](crate::Reply), to a client.
     Reply,

@@ -89,7 +89,8 @@ pub trait Process: Clone + Debug + Hash + Send + 'static {
     type Timer: Copy + Debug + Hash + Ord + Send + 'static;
     /// The rules of the paper, by name; reported when applied.
     type Rule: Copy + Debug + Hash + Ord + Send + 'static;
-    /// What needs no more votes, in a form that other threads can ask. Small: it is made anew after every step.
+    /// A filter of stale messages, which other threads can ask. It has to be small, because it is made anew after every
+    /// step.
     type Settled: Clone + Debug + Default + PartialEq + Send + Sync + 'static;
 
     /// Takes one input and writes what follows from it.
@@ -125,8 +126,8 @@ pub trait Process: Clone + Debug + Hash + Send + 'static {
         None
     }
 
-    /// This replica is about to end in an orderly way: writes what lets the others go on without a pause, and returns
-    /// whether they can do without it now.
+    /// Leadership transfer. This replica is about to shut down: the method writes what lets the others go on without a
+    /// pause, and returns whether they can do without it now.
     ///
     /// A driver asks when it is told to end, and again after each later input until the answer is yes or it has waited
     /// long enough. Nothing may depend on being asked: a process can always crash.
@@ -164,18 +165,18 @@ pub trait Process: Clone + Debug + Hash + Send + 'static {
         Self::is_later(hint).then_some(crate::frame::RECOVERY_HINT)
     }
 
-    /// What needs no more votes by now. Nothing, unless a process knows better.
+    /// The current filter of stale messages. By default no message is stale.
     fn settled(&self) -> Self::Settled {
         Self::Settled::default()
     }
 
-    /// Whether a message is of no use to a process that has said this is settled, now or at any time before.
+    /// Whether a message is stale for a process that has returned this filter, now or at any time before.
     ///
     /// A driver may ask before it has checked any signature, and drop what is needless: to the process that is the
     /// same as if the network had lost it (C5), so it is always safe, whoever wrote the message and whatever is forged
     /// in it. For the rest the process answers: it says yes only to what it can do without for good. That is nothing
-    /// that it could still have to count or to show to others, and nothing that contradicts what is settled, because
-    /// that is evidence against its author.
+    /// that it could still have to count or to show to others, and nothing that contradicts what is prepared or
+    /// decided, because that is evidence against its author.
     fn is_needless(_message: &Message<Self>, _settled: &Self::Settled) -> bool {
         false
     }
@@ -440,7 +441,7 @@ pub enum Effect<P: Process> {
         /// What.
         message: Message<P>,
     },
-    /// Hand a client's request to another replica.
+    /// Forward a client's request to another replica.
     Forward {
         /// To whom.
         to: ReplicaId,

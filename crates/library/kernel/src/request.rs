@@ -216,7 +216,7 @@ impl Request {
         let mut writer = Writer::default();
         encode_request(&key, replier, &operations, &mut writer);
         let digest = domain.digest(REQUEST, writer.since(0));
-        // A copy, as the writer's room may be twice what was written.
+        // A copy, as the writer's capacity may be twice what was written.
         let signed = Bytes::copy_from_slice(writer.since(0));
         Ok(Self(Arc::new(RequestBody { key, replier, signed, count, digest, signature: signer.sign(&digest) })))
     }

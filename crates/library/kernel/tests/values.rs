@@ -84,7 +84,7 @@ fn a_writer_knows_how_much_was_written() {
     assert_eq!(writer.len(), 0);
     writer.raw(&[1, 2, 3]);
     assert!(!writer.is_empty() && writer.len() == 3);
-    assert!(writer.into_bytes().capacity() >= 100, "it has the room that it was given");
+    assert!(writer.into_bytes().capacity() >= 100, "it has the capacity that it was given");
 }
 
 #[test]
@@ -99,8 +99,8 @@ fn frames_hold_the_largest_request_and_grow_with_batches() {
     let usual = Parameters::default();
     let large = Parameters { batch_bytes: 16 << 20, ..usual };
     assert!(usual.frame_max(&members()) > usual.batch_bytes as usize);
-    let room = large.frame_max(&members()) - (16 << 20);
-    assert!((1..=2 << 20).contains(&room), "{room} bytes are for what proves a batch");
+    let spare = large.frame_max(&members()) - (16 << 20);
+    assert!((1..=2 << 20).contains(&spare), "{spare} bytes are for what proves a batch");
     assert!(large.frame_max(&members()) > usual.frame_max(&members()));
 }
 

@@ -80,7 +80,7 @@ impl Adversary<Tiny> for TwoFaced {
 }
 
 #[test]
-fn a_lying_adversary_speaks_in_the_name_of_its_puppet() {
+fn a_lying_adversary_speaks_in_the_name_of_its_byzantine_replica() {
     let mut liar = corrupted(TwoFaced);
     let mut out = Outbox::default();
     liar.step(Input::Deliver { from: ReplicaId::new(0), message: Message::Vow(vote(1, 1)) }, &mut out);

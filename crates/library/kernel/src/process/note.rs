@@ -8,21 +8,22 @@ use alloc::string::String;
 /// at most one id per member. Peers may be able to cause notes, so whoever shows them bounds how many it shows.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Note {
-    /// What it is about, in a word or two. Notes of one topic make one story.
+    /// What it is about, in a word or two. Notes of one topic describe one episode, such as a view change.
     pub topic: &'static str,
-    /// Where in the story it stands.
+    /// Whether it begins, continues or ends the episode.
     pub chapter: Chapter,
     /// What happened.
     pub sentence: String,
 }
 
-/// Where in its story a note stands. Processes have no clock; this is by what a driver can time the story.
+/// Whether a note begins, continues or ends an episode. Processes have no clock, so a driver uses this to time the
+/// episode.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Chapter {
-    /// It begins here, also if one of the same topic was going on.
+    /// The episode begins here, even if one of the same topic was going on.
     Begins,
-    /// It goes on, if it has begun.
+    /// The episode goes on, if it has begun.
     GoesOn,
-    /// It ends here.
+    /// The episode ends here.
     Ends,
 }

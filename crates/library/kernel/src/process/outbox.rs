@@ -1,4 +1,4 @@
-//! How a process speaks.
+//! The outbox, in which a process collects the effects of a step.
 
 use super::{Effect, Message, Note, Process, Record, Target, Task};
 use crate::id::ReplicaId;
@@ -38,7 +38,7 @@ impl<P: Process> Outbox<P> {
     pub fn hint(&mut self, to: Target, hint: P::Hint) {
         self.effects.push(Effect::Send { to, message: Message::Hint(hint) });
     }
-    /// Hands a client's request on.
+    /// Forwards a client's request.
     pub fn forward(&mut self, to: ReplicaId, request: Request) {
         self.effects.push(Effect::Forward { to, request });
     }

@@ -200,5 +200,5 @@ fn a_request_names_who_answers_it_in_full_and_that_is_signed() {
     let mut bytes = sign(named(0)).to_bytes();
     bytes[48] = 1;
     let verdict = read::<Request>(&bytes).expect("canonical").verify(&crate::fixture::referee());
-    assert_eq!(verdict, Err(Invalid::BadSignature(Author::Client(CLIENT))), "nobody on the way names another");
+    assert_eq!(verdict, Err(Invalid::BadSignature(Author::Client(CLIENT))), "nobody who forwards it names another");
 }

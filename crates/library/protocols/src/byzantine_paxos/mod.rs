@@ -1,6 +1,6 @@
 //! Byzantine Paxos for a sequence of slots, signed. [BPCON-11 §5, §6.1]
 //!
-//! # The story
+//! # Overview
 //! Replicas go through ballots; ballot b belongs to replica b mod n, which leads it. Per slot, as in Paxos, a value is
 //! chosen when enough replicas voted for it in one ballot; because some of them may be faulty, every step shows its
 //! reasons.
@@ -18,9 +18,9 @@
 //! A 1b message reports for each slot the newest 2av certificate, which is what made a value safe to vote for.
 //! Phase 1 is done once for all slots, and its proofs are signed, so anybody can check them. Phases 2a to 2b are those
 //! of PBFT, of which Lamport showed that it is this protocol with the 1a message left out. [BPCON-11 §7] So this is
-//! PBFT's replica ([`pbft`](crate::pbft)), with its requests, checkpoints and catching up, and another way from one
-//! leader to the next. A replica of its own would repeat thousands of lines for three rules. The price is that logs and
-//! traces show PBFT's names.
+//! PBFT's replica ([`pbft`](crate::pbft)), with its requests, checkpoints and catching up, and other rules for changing
+//! the leader. A replica of its own would repeat thousands of lines for three rules. The price is that logs and traces
+//! show PBFT's names.
 //!
 //! # What is different from PBFT
 //! * Replicas that suspect the leader go on voting until the next leader asks for its ballot, and send their 1b to that

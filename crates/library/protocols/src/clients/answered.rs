@@ -3,7 +3,7 @@
 //! What is no longer here the service still knows, as far as its sessions remember results.
 //!
 //! What it takes up: of each client at most [`OF_CLIENT`] replies, one for each request that its sessions can have
-//! under way, and [`OF_CLIENT_BYTES`] or one reply; of all clients [`OF_ALL_BYTES`]. A reply counts as
+//! in flight, and [`OF_CLIENT_BYTES`] or one reply; of all clients [`OF_ALL_BYTES`]. A reply counts as
 //! its result and [`REPLY_BYTES`]. Entries of clients without replies do not stay, so there is nothing else.
 
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -13,7 +13,7 @@ use synod_kernel::{ClientId, Digest, Reply, Request, RequestKey};
 const OF_CLIENT: usize = 64 * 64;
 /// Bytes of them, at most (one reply is always kept).
 const OF_CLIENT_BYTES: usize = 16 << 20;
-/// Bytes of the replies to all clients, at most. Whoever takes up most gives way first.
+/// Bytes of the replies to all clients, at most. The replies of the client that takes up most are evicted first.
 pub(crate) const OF_ALL_BYTES: usize = 128 << 20;
 /// Bytes of a reply besides its result, at most: its longest path is ten digests, and it stands in two indexes.
 const REPLY_BYTES: usize = 1024;

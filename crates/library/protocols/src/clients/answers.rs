@@ -52,7 +52,7 @@ impl Answers {
     pub(crate) fn answer_ordered_again<P: Process>(
         &mut self,
         request: &Request,
-        (fate, asked): (ExecutionOutcome, Asked),
+        (execution, asked): (ExecutionOutcome, Asked),
         reply: Reply,
         view: View,
         out: &mut Outbox<P>,
@@ -60,8 +60,8 @@ impl Answers {
         P::Rule: From<Rule>,
     {
         let key = request.key();
-        let known = self.answered.reply_to(request).filter(|_| fate == ExecutionOutcome::Repeated).cloned();
-        let is_kept = fate != ExecutionOutcome::Deferred;
+        let known = self.answered.reply_to(request).filter(|_| execution == ExecutionOutcome::Repeated).cloned();
+        let is_kept = execution != ExecutionOutcome::Deferred;
         if known.is_none() && is_kept {
             self.answered.keep(request.digest(), reply.clone());
         }

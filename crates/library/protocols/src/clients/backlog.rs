@@ -1,12 +1,12 @@
 //! The requests that wait at a replica, whatever the protocol.
 //!
 //! The primary takes one request of each client in turn ([`Queue`]). A backup asks its service whether a request is new
-//! ([`Questions`]), hands a new one to the primary, and reminds the primary of it, ever more rarely, until it is
+//! ([`Questions`]), forwards a new one to the primary, and reminds the primary of it, ever more rarely, until it is
 //! executed. How long it waits before it does more than that is up to the protocol: `W` is what it notes meanwhile.
 //!
 //! Bounds: what waits, per client and in total ([`Loads`]).
 
-use super::{Asked, Loads, Position, Purpose, Questions, Queue, Rule, Way};
+use super::{Asked, Loads, Path, Position, Purpose, Questions, Queue, Rule};
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use synod_kernel::request::MAX_BATCH_REQUESTS;
@@ -34,7 +34,7 @@ pub(crate) enum Stage<W> {
 #[derive(Clone, Debug, Hash)]
 struct Entry<W> {
     request: Request,
-    way: Way,
+    path: Path,
     asked: Asked,
     stage: Stage<W>,
     /// Status intervals for which it has been up to the primary.
@@ -61,7 +61,7 @@ pub(crate) enum Arrival {
     New,
     /// It was waiting already.
     Known,
-    /// Another one has its key, or there is no room.
+    /// Another one has its key, or there is no capacity for it.
     Refused,
 }
 
@@ -116,11 +116,11 @@ impl<W: Copy> Backlog<W> {
         }
     }
 
-    /// Takes in a request that came this way, if there is room.
+    /// Takes in a request that arrived on this path, if there is capacity for it.
     pub(crate) fn admit<P: Process>(
         &mut self,
         request: &Request,
-        (way, asked): (Way, Asked),
+        (path, asked): (Path, Asked),
         out: &mut Outbox<P>,
     ) -> Arrival
     where
@@ -133,9 +133,9 @@ impl<W: Copy> Backlog<W> {
                 return Arrival::Known;
             }
             Some(_) => (Arrival::Refused, Rule::IgnoreDifferentBody),
-            None if self.loads.admit(key.client, way, request.size()) => {
+            None if self.loads.admit(key.client, path, request.size()) => {
                 let (request, stage) = (request.clone(), Stage::Idle);
-                self.entries.insert(key, Entry { request, way, asked, stage, intervals: 0, remind_after: 1 });
+                self.entries.insert(key, Entry { request, path, asked, stage, intervals: 0, remind_after: 1 });
                 (Arrival::New, Rule::AcceptRequest)
             }
             None => (Arrival::Refused, Rule::IgnoreFlood),
@@ -176,9 +176,9 @@ impl<W: Copy> Backlog<W> {
         self.entries.get(&request.key()).filter(|entry| entry.request == *request).map(|_| question)
     }
 
-    /// A request has its outcome, and so have all of its session that will not be executed any more. Names those that
-    /// waited.
-    pub(crate) fn settle(&mut self, outcome: &Executed, mut waited: impl FnMut(RequestKey)) {
+    /// Removes a request that has its outcome, and the requests of its session that will never be executed. Calls
+    /// `waited` for each of them that was in the backlog.
+    pub(crate) fn complete(&mut self, outcome: &Executed, mut waited: impl FnMut(RequestKey)) {
         if self.remove(&outcome.request) {
             waited(outcome.request);
         }
@@ -192,12 +192,12 @@ impl<W: Copy> Backlog<W> {
 
     /// Forgets a request. Returns whether it waited.
     fn remove(&mut self, key: &RequestKey) -> bool {
-        let Some(Entry { request, way, stage, .. }) = self.entries.remove(key) else { return false };
+        let Some(Entry { request, path, stage, .. }) = self.entries.remove(key) else { return false };
         if let Stage::Queued(position) = stage {
             self.queue.remove(position);
         }
         self.questions.forget(key);
-        self.loads.release(key.client, way, request.size());
+        self.loads.release(key.client, path, request.size());
         true
     }
 
@@ -258,7 +258,7 @@ impl<W: Copy> Backlog<W> {
         if requests.is_empty() { None } else { Some(Batch::new(requests)) }
     }
 
-    /// A status interval has passed: hands requests that are up to the primary to it again, each after one interval,
+    /// A status interval has passed: forwards again the requests that wait for the primary, each after one interval,
     /// after two more, four more, and so on. It may be new, and what is handed on may be lost. Begins after the request
     /// that it was reminded of last, so that the turn of all comes, and returns which that is now.
     pub(crate) fn remind<P: Process>(
@@ -290,7 +290,7 @@ impl<W: Copy> Backlog<W> {
 
     /// This replica is about to end: the primary gets what waits, because only this replica may have it. Clients send
     /// the rest again.
-    pub(crate) fn hand_on<P: Process>(&self, primary: ReplicaId, out: &mut Outbox<P>) {
+    pub(crate) fn forward_all<P: Process>(&self, primary: ReplicaId, out: &mut Outbox<P>) {
         let mut bytes = 0;
         for entry in self.entries.values() {
             bytes += entry.request.size();

@@ -26,7 +26,7 @@ const OF_CLIENT_MIN: usize = 64 << 10;
 const ANSWER_BYTES: usize = 512;
 /// What it costs if it has to be signed alone.
 const SIGNED_BYTES: usize = 8 << 10;
-/// Answers of one client that are noted for the next interval, at most: as many as a session has under way.
+/// Answers of one client that are noted for the next interval, at most: as many as a session has in flight.
 const DEFERRED_OF_CLIENT: usize = 64;
 /// Answers of all clients that are noted, at most.
 const DEFERRED_OF_ALL: usize = 1 << 12;
@@ -66,11 +66,11 @@ impl Repeats {
         self.spent_by_all += bytes;
     }
 
-    /// Notes that a client is to be answered in the next interval, if there is room.
+    /// Notes that a client is to be answered in the next interval, unless too many answers are deferred already.
     pub(crate) fn defer(&mut self, key: RequestKey) {
         let known = self.deferred.get(&key.client).map_or(&[][..], Vec::as_slice);
-        let has_room = known.len() < DEFERRED_OF_CLIENT && self.deferred_by_all < DEFERRED_OF_ALL;
-        if has_room && !known.contains(&key) {
+        let has_capacity = known.len() < DEFERRED_OF_CLIENT && self.deferred_by_all < DEFERRED_OF_ALL;
+        if has_capacity && !known.contains(&key) {
             self.deferred.entry(key.client).or_default().push(key);
             self.deferred_by_all += 1;
         }

@@ -29,7 +29,7 @@ fn bytes_are_those_of_what_is_kept() {
 }
 
 #[test]
-fn a_decision_kept_twice_counts_once_and_without_room_nothing_is_kept() {
+fn a_decision_kept_twice_counts_once_and_without_capacity_nothing_is_kept() {
     let mut decisions = Decisions::default();
     decisions.keep(Seq::new(1), ((), batch(1, 10)), 10_000);
     decisions.keep(Seq::new(1), ((), batch(1, 10)), 10_000);

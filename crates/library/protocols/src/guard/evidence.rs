@@ -27,8 +27,8 @@ pub enum Evidence {
     },
 }
 
-/// Whether a promise hides a vote: it is for a later ballot, does not say that the slot is settled, and tells neither
-/// of that vote nor of something that was accepted there in a later ballot. [PAXOS-01 §2.2] Phase 1(b)
+/// Whether a promise hides a vote: it is for a later ballot, does not say that its checkpoint covers the slot, and
+/// tells neither of that vote nor of something that was accepted there in a later ballot. [PAXOS-01 §2.2] Phase 1(b)
 pub(super) fn hides(promise: &Promised, vote: &Voted) -> bool {
     let (promise, vote) = (&promise.0, &vote.0);
     let told = promise.accepted.iter().find(|accepted| accepted.seq == vote.seq);

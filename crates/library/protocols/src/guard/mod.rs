@@ -41,11 +41,11 @@ mod ballots;
 mod evidence;
 mod memory;
 mod message;
+mod outgoing;
 mod presence;
 mod replica;
 mod rule;
 mod slots;
-mod speech;
 mod statement;
 mod states;
 

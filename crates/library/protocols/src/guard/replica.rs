@@ -318,7 +318,7 @@ impl<P: PaxosLike> Guarded<P> {
         others.filter(move |id| self.presence.is_there(*id) && !self.is_convicted(*id))
     }
 
-    /// Hands proposals on that everybody who is there has seen.
+    /// Passes to the wrapped replica the proposals that every reachable replica has seen.
     fn release(&mut self, out: &mut Out<P>) {
         let others: BTreeSet<ReplicaId> = self.there().collect();
         for (proposal, value) in self.slots.release(&others) {

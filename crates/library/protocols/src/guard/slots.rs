@@ -10,7 +10,7 @@ use synod_kernel::{Batch, Certificate, Equivocation, Membership, ReplicaId, Seq,
 /// kept of others.
 pub(super) const BALLOTS_MAX: usize = 4;
 /// Status intervals for which a proposal waits to be confirmed, at most.
-const PATIENCE: u32 = 2;
+const CONFIRMATION_TIMEOUT: u32 = 2;
 
 /// A proposal that was seen.
 #[derive(Clone, Debug, Hash)]
@@ -37,8 +37,8 @@ impl Slot {
         self.votes.range((id, Ballot::new(0))..=(id, Ballot::new(u64::MAX))).map(|(_, vote)| vote)
     }
 
-    /// Makes room for a ballot of a proposer: forgets its lowest one beyond the bound. False if that is this one.
-    fn make_room(&mut self, proposer: ReplicaId, ballot: Ballot) -> bool {
+    /// Makes space for a ballot of a proposer: forgets its lowest one beyond the bound. False if that is this one.
+    fn make_space(&mut self, proposer: ReplicaId, ballot: Ballot) -> bool {
         let mut ballots = self.proposals.iter().filter(|(_, seen)| seen.proposal.signer() == proposer);
         let lowest = ballots.next().map(|(&lowest, _)| lowest);
         let Some(lowest) = lowest.filter(|_| ballots.count() + 1 >= BALLOTS_MAX) else { return true };
@@ -95,7 +95,7 @@ impl Slots {
         let Accepted { ballot, seq, value } = proposal.statement().0;
         let Some(slot) = self.slot(seq, window) else { return Ok(Sight::Nowhere) };
         let Some(seen) = slot.proposals.get_mut(&ballot) else {
-            if !slot.make_room(proposal.signer(), ballot) {
+            if !slot.make_space(proposal.signer(), ballot) {
                 // Not as if it were new: those who show each other what they forget at once would never end.
                 return Ok(Sight::Nowhere);
             }
@@ -130,7 +130,7 @@ impl Slots {
         for seen in self.slots.values_mut().flat_map(|slot| slot.proposals.values_mut()) {
             let proposer = seen.proposal.signer();
             let is_confirmed = others.iter().all(|id| *id == proposer || seen.witnesses.contains(id));
-            if is_confirmed || seen.age >= PATIENCE {
+            if is_confirmed || seen.age >= CONFIRMATION_TIMEOUT {
                 released.extend(seen.held.take().map(|value| (seen.proposal.clone(), value)));
             }
         }

@@ -16,8 +16,9 @@ use synod_kernel::{Completion, Digest, ReplicaId, Seq, Target};
 /// States remembered of each replica, at most: the latest. Replicas reach the same ones, and not at the same time.
 pub(super) const STATES_MAX: usize = 8;
 
-/// Status intervals in which a replica that lags, and gets nowhere, waits for a second word.
-const PATIENCE: u32 = 32;
+/// Status intervals for which a replica that lags, and makes no progress, waits for a second replica to vouch for a
+/// state.
+const STUCK_TIMEOUT: u32 = 32;
 
 /// What each replica said.
 #[derive(Clone, Debug, Default, Hash)]
@@ -76,7 +77,7 @@ impl States {
         is_accepted: impl Fn(Seq) -> bool,
     ) -> Option<(Seq, Digest)> {
         let mut newest_first = self.told.get(&by)?.iter().rev();
-        let is_stuck = self.stuck.1 >= PATIENCE;
+        let is_stuck = self.stuck.1 >= STUCK_TIMEOUT;
         let (seq, state) =
             newest_first.find(|(seq, state)| is_stuck || self.words(**seq, **state) >= needed || is_accepted(**seq))?;
         Some((*seq, *state))

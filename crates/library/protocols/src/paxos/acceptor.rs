@@ -38,9 +38,9 @@ impl Replica {
     /// 1b: from now on nothing is accepted in lower ballots. [PAXOS-01 §2.2] P1a
     pub(super) fn promise(&mut self, ballot: Ballot, out: &mut Out) -> Promise {
         out.applied(Rule::Promise);
-        let remembered = self.slots.range(self.settled.next()..);
+        let remembered = self.slots.range(self.forgotten.next()..);
         let accepted = remembered.filter_map(|(&seq, _)| self.accepted(seq)).collect();
-        let promise = Promise { ballot, checkpoint: self.settled, accepted };
+        let promise = Promise { ballot, checkpoint: self.forgotten, accepted };
         self.join(ballot);
         self.promise = Some(promise.clone());
         self.bound_log(out);
@@ -73,7 +73,7 @@ impl Replica {
         }
         self.hear_owner(from);
         // Where it has forgotten what it accepted it might contradict that.
-        if !self.is_kept(seq) || seq <= self.settled {
+        if !self.is_kept(seq) || seq <= self.forgotten {
             return out.applied(Rule::IgnoreOutsideWindow);
         }
         if let Some(accepted) = self.accept(ballot, seq, value, out) {

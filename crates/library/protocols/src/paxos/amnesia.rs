@@ -73,7 +73,7 @@ impl Replica {
         }
         let is_close = self.transfer.is_none() && !self.is_far_behind();
         let hears_majority = self.peers_heard() >= self.config.membership().strong();
-        if missing.is_empty() && is_close && hears_majority && waited >= self.patience() {
+        if missing.is_empty() && is_close && hears_majority && waited >= self.timeout_intervals() {
             self.stand(out);
         }
     }

@@ -11,7 +11,7 @@
 //! that and nothing to do: it returns slowly, because slow disks stay slow. Ballots of others do not count: a replica
 //! that outbids all others would make them wait ever longer, and be the only one that stands.
 //!
-//! A leader that hears no majority, or has something under way and gets nowhere, resigns. So does one that hears of a
+//! A leader that hears no majority, or has something in flight and gets nowhere, resigns. So does one that hears of a
 //! higher ballot, and one that restarts: it leads in no ballot that it did not open itself since.
 
 use super::ballot::Ballot;
@@ -40,8 +40,8 @@ pub(super) struct Peer {
 }
 
 impl Replica {
-    /// Status intervals without a word after which a replica is missed: at least two, as one may always be late.
-    pub(super) fn patience(&self) -> u32 {
+    /// Status intervals of silence after which a replica is missed: at least two, as one may always be late.
+    pub(super) fn timeout_intervals(&self) -> u32 {
         let (timeout, interval) = (self.config.view_timeout(self.attempts), self.config.status_interval());
         let intervals = timeout.as_millis().div_ceil(interval.as_millis().max(1));
         u32::try_from(intervals).unwrap_or(u32::MAX / 2).saturating_add(1)
@@ -49,12 +49,12 @@ impl Replica {
 
     /// Whether nobody leads, as far as this replica can tell.
     pub(super) fn misses_leader(&self) -> bool {
-        self.role == Role::Follower && self.silence >= self.patience()
+        self.role == Role::Follower && self.silence >= self.timeout_intervals()
     }
 
     /// Takes it that nobody leads, until the owner of the latest ballot is heard.
     pub(super) fn miss_leader(&mut self) {
-        self.silence = self.silence.max(self.patience());
+        self.silence = self.silence.max(self.timeout_intervals());
     }
 
     /// Notes that there is a ballot. If it is higher than ours, ours is over.
@@ -89,7 +89,7 @@ impl Replica {
 
     /// This replica is about to end. If it leads, it resigns and says so, and goes on until another one leads. True
     /// when nobody waits for this replica.
-    pub(super) fn hand_over_lead(&mut self, out: &mut Out) -> bool {
+    pub(super) fn transfer_leadership(&mut self, out: &mut Out) -> bool {
         if self.config.membership().size() == 1 {
             return true;
         }
@@ -98,7 +98,7 @@ impl Replica {
             self.tell_progress(Target::Others, out);
         }
         if let Some(leader) = self.leader() {
-            self.requests.hand_on(leader, out);
+            self.requests.forward_all(leader, out);
         }
         self.owner() != Some(self.config.id())
     }
@@ -135,17 +135,18 @@ impl Replica {
     /// Stands if a majority misses the leader and it is our turn. Whoever is far behind lets the others go first, and
     /// so does who lacks a checkpoint that somebody has: no promise of theirs counts for it. [`super::proposer`]
     pub(super) fn stand_if_due(&mut self, out: &mut Out) {
-        let (members, patience) = (*self.config.membership(), self.patience());
-        let misses = |peer: &&Peer| peer.progress.misses && peer.progress.ballot <= self.latest && peer.age < patience;
+        let (members, timeout_intervals) = (*self.config.membership(), self.timeout_intervals());
+        let misses =
+            |peer: &&Peer| peer.progress.misses && peer.progress.ballot <= self.latest && peer.age < timeout_intervals;
         let missing = self.peers.values().filter(misses).count() + 1;
         if !self.misses_leader() || missing < members.strong() || self.amnesia.is_some() {
             return;
         }
-        let lacks = |peer: &Peer| peer.age < patience && peer.progress.checkpoint > self.learned;
+        let lacks = |peer: &Peer| peer.age < timeout_intervals && peer.progress.checkpoint > self.learned;
         let is_behind = self.is_far_behind() || self.peers.values().any(lacks);
         let turn = Ballot::turn(self.latest, self.config.id(), &members);
         let turn = u32::try_from(turn).unwrap_or(u32::MAX) + if is_behind { u32::from(members.size()) } else { 0 };
-        if self.silence >= patience.saturating_mul(turn) {
+        if self.silence >= timeout_intervals.saturating_mul(turn) {
             self.stand(out);
         }
     }
@@ -157,15 +158,16 @@ impl Replica {
 
     /// How many peers were heard of lately.
     pub(super) fn peers_heard(&self) -> usize {
-        self.peers.values().filter(|peer| peer.age <= self.patience()).count()
+        self.peers.values().filter(|peer| peer.age <= self.timeout_intervals()).count()
     }
 
-    /// Patience fades where there is a leader and nothing that waits for it. One that gets nowhere calms nobody.
+    /// The backoff shrinks while there is a leader and no request waits. A leader that leaves requests waiting does not
+    /// shrink it.
     fn grow_calm(&mut self) {
         let is_led = self.is_leader() || (self.role == Role::Follower && self.silence <= 1);
         let is_calm = is_led && self.requests.count() == 0 && self.attempts > 0;
         self.calm = if is_calm { self.calm + 1 } else { 0 };
-        if self.calm > self.patience() {
+        if self.calm > self.timeout_intervals() {
             (self.attempts, self.calm) = (self.attempts - 1, 0);
         }
     }
@@ -196,7 +198,7 @@ impl Replica {
 
     /// Gives up if we hear no majority, or get nowhere.
     fn watch_ourselves(&mut self, interval: Interval, out: &mut Out) {
-        let patience = self.patience();
+        let timeout_intervals = self.timeout_intervals();
         let heard = self.peers_heard() + 1;
         let has_work = match self.role {
             Role::Leader { proposed } => proposed > self.learned,
@@ -204,7 +206,7 @@ impl Replica {
             Role::Follower => false,
         };
         self.idle = if interval == Interval::Fruitless && has_work { self.idle.saturating_add(1) } else { 0 };
-        if heard < self.config.membership().strong() || self.idle > patience {
+        if heard < self.config.membership().strong() || self.idle > timeout_intervals {
             self.resign(out);
         }
     }

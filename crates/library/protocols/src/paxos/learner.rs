@@ -84,7 +84,7 @@ impl Replica {
         }
     }
 
-    /// Asks who has more for it, once everything that it gave is taken in, and there is room for more.
+    /// Asks who has more for it, once everything that it gave is taken in, and the window has space for more.
     pub(super) fn ask_on(&mut self, out: &mut Out) {
         if let Some((teacher, last)) = self.teacher
             && self.learned >= last

@@ -1,6 +1,6 @@
 //! Multi-Paxos: consensus among replicas that crash and restart, and have no other faults. [PAXOS-98] [PAXOS-01]
 //!
-//! # The story
+//! # Overview
 //! Every slot of the log is an instance of consensus. Ballots are numbered, and ballot b belongs to replica b mod n.
 //! Whoever opens a ballot asks once for all slots what was accepted before, and leads from then on:
 //!
@@ -46,12 +46,12 @@ mod election;
 mod learner;
 mod memory;
 mod message;
+mod notes;
 mod proofs;
 mod proposer;
 mod replica;
 mod requests;
 mod rule;
-mod story;
 mod transfer;
 
 pub use crate::config::{Config, HISTORY_BYTES};

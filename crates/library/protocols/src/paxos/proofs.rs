@@ -1,5 +1,5 @@
-//! Who accepted what is said to be chosen, for judges: of two such majorities no two differ, and whoever is named in
-//! one did accept it. [PAXOS-01 §2.2]
+//! Who accepted what is said to be chosen, for the simulator's checkers: of two such majorities no two differ, and
+//! whoever is named in one did accept it. [PAXOS-01 §2.2]
 
 use super::message::{Chosen, Hint, Vow};
 use super::replica::Replica;

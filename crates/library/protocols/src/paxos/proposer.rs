@@ -239,11 +239,11 @@ impl Replica {
     }
 
     /// Whether another batch may leave: a large one as far as the pipeline allows, a small one when nothing else is
-    /// under way. (decision 0006)
+    /// in flight. (decision 0006)
     fn may_propose(&self, proposed: Seq) -> bool {
-        let under_way = proposed.get().saturating_sub(self.learned.get());
-        let has_room = proposed < self.checkpoint.plus(self.config.window()) && under_way < self.config.pipeline();
-        has_room && (under_way == 0 || self.requests.has_large_batch(self.config.batch_bytes()))
+        let in_flight = proposed.get().saturating_sub(self.learned.get());
+        let has_capacity = proposed < self.checkpoint.plus(self.config.window()) && in_flight < self.config.pipeline();
+        has_capacity && (in_flight == 0 || self.requests.has_large_batch(self.config.batch_bytes()))
     }
 
     /// The leader proposes what waits.

@@ -92,7 +92,7 @@ pub struct Replica {
     /// The last checkpoint that is durable here.
     pub(super) checkpoint: Seq,
     /// Up to here this acceptor has forgotten what it accepted. That is its last checkpoint, unless its disk lost that.
-    pub(super) settled: Seq,
+    pub(super) forgotten: Seq,
     /// The digest of that state.
     pub(super) state: Digest,
     /// What was chosen below it, within a bound.
@@ -111,9 +111,9 @@ pub struct Replica {
     pub(super) behind: u32,
     /// `learned` when the last status interval began.
     pub(super) reported: Seq,
-    /// Ballots of our own that failed, less what was brought since: the exponent of our patience.
+    /// Ballots of our own that failed, less what was brought since: the exponent of our backoff.
     pub(super) attempts: u32,
-    /// Status intervals in which there was a leader and nothing waited, since patience faded last.
+    /// Status intervals in which there was a leader and nothing waited, since the backoff last shrank.
     pub(super) calm: u32,
     /// Whether somebody was asked in this status interval for what was chosen.
     pub(super) asked: bool,
@@ -149,7 +149,7 @@ impl Replica {
             supporters: BTreeSet::new(),
             slots: BTreeMap::new(),
             checkpoint: Seq::default(),
-            settled: Seq::default(),
+            forgotten: Seq::default(),
             state: Digest::ZERO,
             decisions: Decisions::default(),
             learned: Seq::default(),
@@ -297,7 +297,7 @@ impl Process for Replica {
     }
 
     fn hand_over(&mut self, out: &mut Out) -> bool {
-        self.hand_over_lead(out)
+        self.transfer_leadership(out)
     }
 
     fn status(&self) -> Status {

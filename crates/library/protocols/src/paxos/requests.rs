@@ -1,12 +1,13 @@
 //! Clients' requests and the answers to them. What the state machine did before it does not do again, so a request may
 //! be ordered twice, and nothing but time is lost.
 //!
-//! A replica that does not lead asks its service whether a request is old, and otherwise hands it to the leader, again
-//! and ever more rarely until it is executed. The leader answers, and so does the replica that the client asked itself.
+//! A replica that does not lead asks its service whether a request is old, and otherwise forwards it to the leader,
+//! again and ever more rarely until it is executed. The leader answers, and so does the replica that the client asked
+//! itself.
 
 use super::replica::{Out, Replica};
 use super::rule::Rule;
-use crate::clients::{Arrival, Asked, Purpose, Stage, Way, sign_answers};
+use crate::clients::{Arrival, Asked, Path, Purpose, Stage, sign_answers};
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 use synod_kernel::{Address, Batch, Executed, ExecutionOutcome, Recalled, ReplicaId, Request, RequestKey};
@@ -24,12 +25,12 @@ impl Replica {
         if self.answers.answer_again(&request, asked, self.view(), out) {
             return;
         }
-        let way = match from {
-            Address::Client(_) => Way::Sent,
-            Address::Replica(other) if self.is_leader() => Way::HandedOn(other),
+        let path = match from {
+            Address::Client(_) => Path::Sent,
+            Address::Replica(other) if self.is_leader() => Path::Forwarded(other),
             Address::Replica(_) => return out.applied(Rule::IgnoreNotLeader),
         };
-        if self.requests.admit(&request, (way, asked), out) != Arrival::New {
+        if self.requests.admit(&request, (path, asked), out) != Arrival::New {
             return;
         }
         if self.is_leader() {
@@ -44,13 +45,13 @@ impl Replica {
     pub(super) fn on_recalled(&mut self, request: &Request, outcome: Recalled, out: &mut Out) {
         let key = request.key();
         if self.requests.note_recalled(request, out).is_none() {
-            // It was settled meanwhile.
+            // The request has completed meanwhile.
             return out.applied(Rule::IgnoreUnwanted);
         }
         match outcome {
             Recalled::Executed(outcome) | Recalled::Over(outcome) => {
                 let asked = self.requests.asked(&key);
-                self.requests.settle(&outcome, |_| {});
+                self.requests.complete(&outcome, |_| {});
                 if asked == Asked::Here {
                     self.answers.answer_recalled(request, outcome, self.view(), &self.config, out);
                 }
@@ -84,7 +85,7 @@ impl Replica {
         self.propose(out);
     }
 
-    /// A status interval has passed: hands requests that wait to the leader again.
+    /// A status interval has passed: forwards requests that wait to the leader again.
     pub(super) fn remind_leader(&mut self, out: &mut Out) {
         if let Some(leader) = self.leader() {
             self.requests.remind(leader, |stage| stage == Stage::Idle, None, out);
@@ -94,24 +95,24 @@ impl Replica {
     /// Answers the requests of a batch that was executed, with one signature, and stops waiting for them.
     pub(super) fn answer_batch(&mut self, batch: Option<&Batch>, outcomes: Vec<Executed>, out: &mut Out) {
         let of_outcome = |outcome: &Executed| (outcome.fate, self.requests.asked(&outcome.request));
-        let fates: Vec<(ExecutionOutcome, Asked)> = outcomes.iter().map(of_outcome).collect();
-        outcomes.iter().for_each(|outcome| self.requests.settle(outcome, |_| {}));
+        let executions: Vec<(ExecutionOutcome, Asked)> = outcomes.iter().map(of_outcome).collect();
+        outcomes.iter().for_each(|outcome| self.requests.complete(outcome, |_| {}));
         let (leads, view) = (self.is_leader(), self.view());
-        if !leads && fates.iter().all(|(_, asked)| *asked == Asked::Elsewhere) {
+        if !leads && executions.iter().all(|(_, asked)| *asked == Asked::Elsewhere) {
             // Whoever asks here later is answered from what the service remembers.
             return;
         }
         let replies = sign_answers(outcomes, view, &self.config);
         let requests = batch.map_or(&[][..], Batch::requests);
-        for ((reply, (fate, asked)), request) in replies.into_iter().zip(fates).zip(requests) {
+        for ((reply, (execution, asked)), request) in replies.into_iter().zip(executions).zip(requests) {
             if !leads && asked == Asked::Elsewhere {
                 continue;
             }
-            if fate == ExecutionOutcome::Executed {
+            if execution == ExecutionOutcome::Executed {
                 self.answers.keep(request, reply.clone());
                 out.reply(reply);
             } else {
-                self.answers.answer_ordered_again(request, (fate, asked), reply, view, out);
+                self.answers.answer_ordered_again(request, (execution, asked), reply, view, out);
             }
         }
     }

@@ -18,7 +18,7 @@ const LEAVE_AFTER: u32 = 8;
 /// It doubles at most this often.
 const DOUBLINGS_MAX: u32 = 6;
 
-/// A transfer under way.
+/// A transfer in progress.
 #[derive(Clone, Debug, Hash)]
 pub(super) struct Transfer {
     seq: Seq,
@@ -146,7 +146,7 @@ impl Replica {
         }
         out.applied(Rule::FinishTransfer);
         (self.learned, self.executed) = (seq, seq);
-        self.settle(seq, state, out);
+        self.note_checkpoint(seq, state, out);
         // It may hold the outcome of requests that wait here.
         self.requests.recall_all(out);
         self.execute_ready(out);

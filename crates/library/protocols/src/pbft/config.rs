@@ -45,7 +45,7 @@ impl Config {
         outcome.fate == ExecutionOutcome::Executed && !self.replica_clients.contains(&outcome.request.client)
     }
 
-    /// Comes from one view to the next in another way than PBFT's.
+    /// Replaces PBFT's rules by which one view follows another.
     #[must_use]
     pub(crate) fn with_succession(self, succession: &'static dyn Succession) -> Self {
         Self { succession, ..self }

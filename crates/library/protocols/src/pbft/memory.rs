@@ -31,7 +31,7 @@ pub fn memory_max(parameters: &Parameters, members: &Membership) -> u64 {
     // One view-change message of each replica, and the proof of the view.
     let view_changes = 2 * parameters.frame_max(members);
     let early = replicas.saturating_mul(EARLY_MAX).saturating_mul(batch);
-    // One that is read for each peer, and what each peer sent. Ours are shorter, which leaves room for fingerprints.
+    // One that is read for each peer, and what each peer sent. Ours are shorter, which leaves space for fingerprints.
     let pieces = replicas * (2 + CHECKING_MAX) * CHUNK_MAX;
     // However small the requests in it are.
     let history = HISTORY_BYTES + HISTORY_BYTES / REQUEST_MIN * REQUEST_MEMORY;

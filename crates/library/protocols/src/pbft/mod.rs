@@ -1,6 +1,6 @@
 //! Practical Byzantine Fault Tolerance, with signatures. [PBFT-OSDI99] [PBFT-TOCS02]
 //!
-//! # The story
+//! # Overview
 //! Replicas go through views; the primary of view v is replica v mod n. In a view the primary gives batches of
 //! client requests a sequence number. Three phases make that binding:
 //!
@@ -78,13 +78,13 @@ mod proofs;
 mod reads;
 mod replica;
 mod rule;
-mod settled;
+mod stale;
 mod statement;
 mod timeless;
 mod view_change;
 
 pub(crate) use replica::Out;
-pub(crate) use view_change::story::Cause;
+pub(crate) use view_change::notes::Cause;
 pub(crate) use view_change::succession::Succession;
 
 pub use crate::config::HISTORY_BYTES;
@@ -95,6 +95,6 @@ pub use message::{Fact, Hint, Inquiry, PrePrepare, Progress, Vow};
 pub use proofs::{promises, proofs};
 pub use replica::Replica;
 pub use rule::{Rule, Timer};
-pub use settled::Settled;
+pub use stale::Settled;
 pub use statement::{Checkpoint, Commit, NewView, PROTOCOL, Prepare, Suspect, ViewChange};
 pub use view_change::justified::JustifiedViewChange;

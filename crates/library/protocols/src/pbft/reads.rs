@@ -21,7 +21,7 @@
 //!
 //! *Liars cannot hold a read up.* Once all correct replicas have answered, M is at most what one of them has told.
 //!
-//! The paper's clients take q equal answers from any state, without M. That is safe, too, but a single write under way,
+//! The paper's clients take q equal answers from any state, without M. That is safe, too, but a single write in flight,
 //! or a single faulty replica and a slow one, make the answers differ. f+1 equal answers without M are not: replicas
 //! that lag, and a liar that agrees with them, show an old state.
 //!

@@ -20,7 +20,7 @@ use super::normal::execution::Execution;
 use super::normal::gathering::Gathering;
 use super::normal::slots::Slots;
 use super::rule::{Rule, Timer};
-use super::settled::Settled;
+use super::stale::Settled;
 use super::view_change::excuses::Excuses;
 use super::view_change::favours::Favours;
 use super::view_change::justified::JustifiedViewChanges;
@@ -254,7 +254,7 @@ impl Process for Replica {
     }
 
     fn status(&self) -> Status {
-        let state = match (self.transfer.is_under_way(), self.view.mode()) {
+        let state = match (self.transfer.is_in_progress(), self.view.mode()) {
             _ if self.is_asking() => ReplicaState::Starting,
             _ if self.past.is_forgotten() => ReplicaState::Recovering,
             (true, Mode::Normal) => ReplicaState::Transfer,
@@ -283,7 +283,7 @@ impl Process for Replica {
     }
 
     fn hand_over(&mut self, out: &mut Out) -> bool {
-        let is_done = self.hand_over_view(out);
+        let is_done = self.transfer_leadership(out);
         self.note_signed(out);
         is_done
     }

@@ -1,4 +1,4 @@
-//! For a model checker that visits every state of a replica, without time and with every message still on its way.
+//! For a model checker that visits every state of a replica, without time and with every message still in flight.
 //!
 //! There, some of what a replica keeps makes no difference, and yet would make a new state whenever a message is
 //! repeated, so that there would be no end of states:

@@ -169,7 +169,7 @@ fn leave_without_the_witness(cluster: &mut Cluster) {
     cluster.isolate(0);
     let lie = ViewChange::new(View::new(2), None, Vec::new(), &cluster.scope.membership).unwrap();
     let lie = cluster.justify(3, lie);
-    (1..3).for_each(|at| cluster.hand(3, at, &lie));
+    (1..3).for_each(|at| cluster.deliver_now(3, at, &lie));
     cluster.deliver_all();
     cluster.heal();
     cluster.isolate(0);
@@ -213,7 +213,7 @@ fn a_view_that_a_liar_invents_does_not_count() {
     cluster.lose(|from, _, message| from == 6 && matches!(hint(message), Some(Hint::Inquiry(_))));
     lose_log(&mut cluster, 5, false);
     let lie = Inquiry::Tell { nonce: 7, view: View::new(1 << 40), is_sure: true, held: Vec::new() };
-    cluster.hand(6, 5, &Message::Hint(Hint::Inquiry(lie)));
+    cluster.deliver_now(6, 5, &Message::Hint(Hint::Inquiry(lie)));
     cluster.deliver_all();
     cluster.tick(6);
     assert!(!has_forgotten(&cluster, 5));
@@ -228,9 +228,9 @@ fn liars_cannot_have_view_after_view() {
         // One correct replica that leaves its view and the liar are enough for all to leave.
         let (at, view) = (u16::try_from(round % 3).unwrap(), cluster.status(0).view);
         let ask = Inquiry::Ask { nonce: round, view, wanted: view.next() };
-        cluster.hand(3, at, &Message::Hint(Hint::Inquiry(ask)));
+        cluster.deliver_now(3, at, &Message::Hint(Hint::Inquiry(ask)));
         let suspicion = cluster.sign(3, Suspect { view });
-        (0..3).for_each(|at| cluster.hand(3, at, &Message::Hint(Hint::Suspect(suspicion.clone()))));
+        (0..3).for_each(|at| cluster.deliver_now(3, at, &Message::Hint(Hint::Suspect(suspicion.clone()))));
         cluster.deliver_all();
         cluster.tick(1);
     }
@@ -302,7 +302,7 @@ fn a_folder_made_anew_does_not_pass_for_a_new_replica() {
 fn suspect_first_leader(cluster: &mut Cluster, to: u16) {
     for from in [0, 3] {
         let suspicion = Message::Hint(Hint::Suspect(cluster.sign(from, Suspect { view: View::new(0) })));
-        cluster.hand(from, to, &suspicion);
+        cluster.deliver_now(from, to, &suspicion);
     }
 }
 

@@ -40,20 +40,20 @@ fn bpcon_5_the_next_leader_asks_everybody_and_is_answered_alone() {
 }
 
 #[test]
-fn bpcon_5_who_is_not_asked_goes_on_voting_until_its_patience_ends() {
+fn bpcon_5_who_is_not_asked_goes_on_voting_until_its_timeout() {
     let mut cluster = Cluster::ballots(4, 1);
     cluster.cut(1, 2);
     cluster.cut(1, 3);
     for from in [0, 2, 3] {
         let suspicion = Message::Hint(Hint::Suspect(cluster.sign(from, Suspect { view: View::new(0) })));
-        (0..4).filter(|to| *to != from).for_each(|to| cluster.hand(from, to, &suspicion));
+        (0..4).filter(|to| *to != from).for_each(|to| cluster.deliver_now(from, to, &suspicion));
     }
     // Replica 1 asks, and only replica 0 hears it.
     cluster.deliver_all();
     assert_eq!((cluster.status(1).view, cluster.status(0).view), (View::new(1), View::new(1)));
     for at in [2, 3] {
         assert_eq!((cluster.status(at).view, cluster.applied(at, Rule::AwaitBallot)), (View::new(0), 1));
-        assert!(cluster.fire_first(at, |timer| *timer == Timer::NewView(View::new(1))), "its patience has an end");
+        assert!(cluster.fire_first(at, |timer| *timer == Timer::NewView(View::new(1))), "its timeout expires");
         assert_eq!(cluster.status(at).view, View::new(1));
     }
     cluster.heal();
@@ -83,7 +83,7 @@ fn bpcon_5_f_suspicions_entitle_nobody_to_a_ballot() {
     let mut cluster = Cluster::ballots(7, 2);
     for from in [1, 2] {
         let suspicion = Message::Hint(Hint::Suspect(cluster.sign(from, Suspect { view: View::new(0) })));
-        cluster.positions().filter(|to| *to != from).for_each(|to| cluster.hand(from, to, &suspicion));
+        cluster.positions().filter(|to| *to != from).for_each(|to| cluster.deliver_now(from, to, &suspicion));
     }
     cluster.deliver_all();
     for at in cluster.positions() {

@@ -23,12 +23,12 @@ fn pbft_4_2_a_batch_counts_wherever_it_is_proposed() {
         cluster.nodes[1].last.iter().any(is_vote)
     };
     let first = shown(&cluster, 1);
-    cluster.hand(0, 1, &first);
+    cluster.deliver_now(0, 1, &first);
     let message = cluster.pre_prepare(0, 0, 2, batch.clone());
-    cluster.hand(0, 1, &message);
+    cluster.deliver_now(0, 1, &message);
     assert!(votes(&cluster, 1) && votes(&cluster, 2));
     let third = shown(&cluster, 3);
-    cluster.hand(0, 1, &third);
+    cluster.deliver_now(0, 1, &third);
     assert!(votes(&cluster, 3));
 }
 
@@ -36,8 +36,8 @@ fn pbft_4_2_a_batch_counts_wherever_it_is_proposed() {
 fn pbft_4_2_a_batch_is_recorded_once() {
     let mut cluster = Cluster::new(4, 1);
     let message = cluster.pre_prepare(0, 0, 1, cluster.batch(&[1]));
-    cluster.hand(0, 1, &message);
-    cluster.hand(0, 1, &message);
+    cluster.deliver_now(0, 1, &message);
+    cluster.deliver_now(0, 1, &message);
     let is_body = |record: &&Record<Replica>| matches!(record, Record::Fact(Fact::Body(_)));
     assert_eq!(cluster.nodes[1].records.iter().filter(is_body).count(), 1);
 }
@@ -51,7 +51,7 @@ fn pbft_4_2_a_batch_that_is_decided_and_not_here_is_fetched_at_once() {
     for (peer, asked) in [(0, false), (1, false), (2, true)] {
         let statement = Commit { view: View::default(), seq: Seq::new(1), digest };
         let commit = Message::Vow(Vow::Commit(cluster.sign(peer, statement)));
-        cluster.hand(peer, 3, &commit);
+        cluster.deliver_now(peer, 3, &commit);
         assert_eq!(cluster.nodes[3].last.iter().any(asks), asked);
     }
 }
@@ -77,30 +77,30 @@ fn pbft_4_2_a_proposal_that_is_shown_is_of_this_view_or_ignored() {
         Message::Hint(Hint::Proposal(cluster.sign(primary, statement)))
     };
     let later = shown(&cluster, 1, 1);
-    cluster.hand(1, 3, &later);
+    cluster.deliver_now(1, 3, &later);
     assert_eq!((cluster.applied(3, Rule::IgnoreOtherView), cluster.applied(3, Rule::AcceptPrePrepare)), (1, 0));
     let current = shown(&cluster, 0, 0);
-    cluster.hand(1, 3, &current);
+    cluster.deliver_now(1, 3, &current);
     assert_eq!(cluster.applied(3, Rule::AcceptPrePrepare), 1);
     let asks = Effect::Send { to: Target::One(id(1)), message: Message::Hint(Hint::Fetch(batch.digest())) };
     assert!(cluster.nodes[3].last.contains(&asks), "whoever shows it has the batch, perhaps");
     // On the way to the next view nothing is accepted any more.
     let message = asks_for(&cluster, 0, 1);
-    cluster.hand(0, 2, &message);
+    cluster.deliver_now(0, 2, &message);
     let in_vain = shown(&cluster, 1, 1);
-    cluster.hand(1, 2, &in_vain);
+    cluster.deliver_now(1, 2, &in_vain);
     assert_eq!((cluster.applied(2, Rule::IgnoreOtherView), cluster.applied(2, Rule::AcceptPrePrepare)), (1, 0));
 }
 
 #[test]
 fn pbft_4_2_a_batch_may_be_as_large_as_agreed() {
     let size = Cluster::new(4, 1).request(1).size();
-    for (room, accepted) in [(2 * size, 1), (2 * size - 1, 0)] {
-        let parameters = Parameters { batch_bytes: u32::try_from(room).unwrap(), ..Parameters::default() };
+    for (limit, accepted) in [(2 * size, 1), (2 * size - 1, 0)] {
+        let parameters = Parameters { batch_bytes: u32::try_from(limit).unwrap(), ..Parameters::default() };
         let mut cluster = Cluster::with(4, 1, parameters);
         let message = cluster.pre_prepare(0, 0, 1, cluster.batch(&[1, 2]));
-        cluster.hand(0, 1, &message);
-        assert_eq!(cluster.applied(1, Rule::AcceptPrePrepare), accepted, "{room} bytes");
+        cluster.deliver_now(0, 1, &message);
+        assert_eq!(cluster.applied(1, Rule::AcceptPrePrepare), accepted, "{limit} bytes");
     }
 }
 
@@ -110,7 +110,7 @@ fn pbft_4_2_the_primary_skips_sequence_numbers_that_are_decided() {
     let batch = cluster.batch(&[9]);
     let statement = Commit { view: View::default(), seq: Seq::new(2), digest: batch.digest() };
     let certificate = cluster.certificate(&[1, 2, 3], statement);
-    cluster.hand(3, 0, &Message::Hint(Hint::Decided { certificate, batch, more: false }));
+    cluster.deliver_now(3, 0, &Message::Hint(Hint::Decided { certificate, batch, more: false }));
     [1, 2].into_iter().for_each(|number| cluster.submit(0, number));
     let seq_of = |vow: &Vow| match vow {
         Vow::PrePrepare(proposal) => Some(proposal.vote().statement().seq.get()),

@@ -6,8 +6,8 @@ use crate::support::{Cluster, vow};
 use synod_kernel::{Message, Record, Seq, View};
 use synod_protocols::pbft::{Fact, Prepare, Rule, Timer, Vow};
 
-/// Runs a story, and at every step of it crashes the replica whose step it is after every prefix of its effects,
-/// reboots it from what is on disk, and lets the story go on. The checkers of the cluster see every promise.
+/// Runs a scenario, and at every step of it crashes the replica whose step it is after every prefix of its effects,
+/// reboots it from what is on disk, and lets the scenario go on. The checkers of the cluster see every promise.
 fn crash_everywhere(start: &Cluster, end: impl Fn(&mut Cluster, u16)) -> usize {
     let (mut cluster, mut crashes) = (start.clone(), 0);
     loop {
@@ -80,13 +80,13 @@ fn pbft_c3_no_crash_makes_a_backup_prepare_twice() {
     let mut cluster = Cluster::new(4, 1);
     cluster.corrupt.insert(0);
     cluster.crash(0);
-    let story = cluster.pre_prepare(0, 0, 1, cluster.batch(&[1]));
+    let proposal = cluster.pre_prepare(0, 0, 1, cluster.batch(&[1]));
     let other = cluster.pre_prepare(0, 0, 1, cluster.batch(&[2]));
-    (1..4).for_each(|at| cluster.inject(0, at, &story));
+    (1..4).for_each(|at| cluster.inject(0, at, &proposal));
     crash_everywhere(&cluster, |branch, at| {
-        branch.hand(0, at, &other);
+        branch.deliver_now(0, at, &other);
         branch.deliver_all();
-        branch.hand(0, at, &story);
+        branch.deliver_now(0, at, &proposal);
         branch.deliver_all();
     });
 }
@@ -144,7 +144,7 @@ fn pbft_c3_all_may_lose_power_in_a_view_change() {
 }
 
 #[test]
-fn pbft_c3_a_rebooted_primary_proposes_on_fresh_ground() {
+fn pbft_c3_a_rebooted_primary_proposes_at_unused_sequence_numbers() {
     let mut cluster = Cluster::deep(4, 1);
     cluster.lose(|_, _, message| matches!(vow(message), Some(Vow::PrePrepare(_))));
     (1..=2).for_each(|number| cluster.submit(0, number));
@@ -192,7 +192,7 @@ fn pbft_c3_an_accepted_proposal_needs_not_come_again() {
     let statement = Prepare { view: View::new(0), seq: Seq::new(1), digest: cluster.batch(&[1]).digest() };
     for from in [1, 2] {
         let vote = Message::Vow(Vow::Prepare(cluster.sign(from, statement)));
-        cluster.hand(from, 3, &vote);
+        cluster.deliver_now(from, 3, &vote);
     }
     assert_eq!(cluster.applied(3, Rule::Prepared), 1);
 }

@@ -66,7 +66,7 @@ fn blames(cluster: &mut Cluster, claims: &[(u16, u64)]) -> usize {
     for &(from, ordered) in claims {
         let (stable, ordered) = (Seq::default(), Seq::new(ordered));
         let progress = Progress { active: true, stable, ordered, ..Progress::default() };
-        cluster.hand(from, 3, &Message::Hint(Hint::Progress(progress)));
+        cluster.deliver_now(from, 3, &Message::Hint(Hint::Progress(progress)));
     }
     cluster.time_out([3]);
     cluster.applied(3, Rule::Suspect)
@@ -87,8 +87,8 @@ fn pbft_tocs_a_replica_behind_others_does_not_blame_the_primary() {
     let near = [(1, 2), (2, 3)];
     assert_eq!(blames(&mut cluster, &near), 0, "what waited while it was far behind is given time anew");
     (0..10).for_each(|_| cluster.fire(3, Timer::Status));
-    let patience = (0..100).find(|_| blames(&mut cluster, &near) > 0);
-    assert!(patience.is_some_and(|patience| (2..60).contains(&patience)), "who is near does in the end: {patience:?}");
+    let waited = (0..100).find(|_| blames(&mut cluster, &near) > 0);
+    assert!(waited.is_some_and(|waited| (2..60).contains(&waited)), "who is near does in the end: {waited:?}");
 }
 
 #[test]
@@ -129,7 +129,7 @@ fn pbft_tocs_a_batch_is_asked_for_again_and_garbage_does_not_help() {
     assert_eq!(cluster.executed(3), [], "it knows that something was decided");
     for liar in 0..3 {
         let garbage = Message::Hint(Hint::Body(cluster.batch(&[9])));
-        cluster.hand(liar, 3, &garbage);
+        cluster.deliver_now(liar, 3, &garbage);
     }
     assert_eq!(cluster.executed(3), []);
     cluster.tick(2);
@@ -238,7 +238,7 @@ fn pbft_tocs_a_report_of_progress_may_claim_anything() {
             stuck: true,
             ..Progress::default()
         };
-        cluster.hand(3, 0, &Message::Hint(Hint::Progress(progress)));
+        cluster.deliver_now(3, 0, &Message::Hint(Hint::Progress(progress)));
     }
     cluster.deliver_all();
     cluster.run([4]);
@@ -269,7 +269,7 @@ fn pbft_tocs_a_batch_nobody_named_is_not_kept() {
     let mut cluster = Cluster::new(4, 1);
     let batch = Message::Hint(Hint::Body(cluster.batch(&[5])));
     let records = cluster.nodes[1].records.len();
-    cluster.hand(3, 1, &batch);
+    cluster.deliver_now(3, 1, &batch);
     assert_eq!(cluster.nodes[1].records.len(), records);
     assert_eq!(cluster.applied(1, Rule::IgnoreUnwanted), 1);
 }
@@ -281,11 +281,11 @@ fn pbft_tocs_a_batch_that_is_here_changes_nothing_again() {
     cluster.lose(|_, _, _| true);
     let batch = cluster.batch(&[5]);
     let message = cluster.pre_prepare(0, 0, 1, batch.clone());
-    cluster.hand(0, 1, &message);
+    cluster.deliver_now(0, 1, &message);
     let null = cluster.sign(0, Prepare { view: View::new(0), seq: Seq::new(2), digest: Batch::null().digest() });
-    cluster.hand(0, 1, &Message::Hint(Hint::Proposal(null)));
+    cluster.deliver_now(0, 1, &Message::Hint(Hint::Proposal(null)));
     for batch in [batch, Batch::null()] {
-        cluster.hand(3, 1, &Message::Hint(Hint::Body(batch)));
+        cluster.deliver_now(3, 1, &Message::Hint(Hint::Body(batch)));
         assert_eq!(cluster.nodes[1].last, [Effect::Applied(Rule::IgnoreUnwanted)]);
     }
 }

@@ -24,7 +24,7 @@ fn pbft_4_3_the_window_moves_when_a_strong_quorum_has_the_state() {
         for peer in 1..strong {
             assert_eq!(cluster.status(0).checkpoint, Seq::new(0), "{peer} of {n} is not enough");
             let message = checkpoint(&cluster, peer, 4, state);
-            cluster.hand(peer, 0, &message);
+            cluster.deliver_now(peer, 0, &message);
         }
         assert_eq!(cluster.status(0).checkpoint, Seq::new(4));
         assert_eq!(cluster.status(0).digest, state);
@@ -40,7 +40,7 @@ fn pbft_4_3_differing_states_do_not_add_up() {
     let state = cluster.nodes[0].service.durable.digest();
     for (peer, state) in [(1, state), (2, Digest::ZERO), (3, Digest::of("test", b"third"))] {
         let message = checkpoint(&cluster, peer, 4, state);
-        cluster.hand(peer, 0, &message);
+        cluster.deliver_now(peer, 0, &message);
     }
     assert_eq!(cluster.status(0).checkpoint, Seq::new(0));
 }
@@ -67,13 +67,13 @@ fn pbft_4_3_the_log_is_replaced_only_with_the_proof_in_it() {
     let state = cluster.nodes[0].service.durable.digest();
     for peer in 1..3 {
         let message = checkpoint(&cluster, peer, 4, state);
-        cluster.hand(peer, 0, &message);
+        cluster.deliver_now(peer, 0, &message);
     }
     let compact = cluster.nodes[0].last.iter().find_map(|effect| match effect {
         Effect::Compact(records) => Some(records),
         _ => None,
     });
-    assert!(matches!(compact.unwrap()[..], [Record::Fact(Fact::Stable(_))]), "nothing else is under way");
+    assert!(matches!(compact.unwrap()[..], [Record::Fact(Fact::Stable(_))]), "nothing else is in flight");
 }
 
 #[test]
@@ -92,7 +92,7 @@ fn pbft_4_3_two_states_of_one_replica_are_evidence() {
     let mut cluster = Cluster::new(4, 1);
     for state in [Digest::ZERO, Digest::of("test", b"other")] {
         let message = checkpoint(&cluster, 2, 4, state);
-        cluster.hand(2, 0, &message);
+        cluster.deliver_now(2, 0, &message);
     }
     assert!(matches!(cluster.nodes[0].core.evidence().next(), Some(Evidence::Checkpoint(_))));
     assert_eq!(cluster.status(0).accused, [id(2)]);
@@ -103,13 +103,17 @@ fn pbft_4_3_checkpoints_elsewhere_are_ignored() {
     let mut cluster = Cluster::new(4, 1);
     for seq in [0, 3, 20] {
         let message = checkpoint(&cluster, 2, seq, Digest::ZERO);
-        cluster.hand(2, 0, &message);
+        cluster.deliver_now(2, 0, &message);
     }
     assert_eq!(cluster.applied(0, Rule::IgnoreOutsideWindow), 3);
     cluster.run(1..=4);
     let message = checkpoint(&cluster, 2, 4, Digest::ZERO);
-    cluster.hand(2, 0, &message);
-    assert_eq!(cluster.nodes[0].last, [Effect::Applied(Rule::IgnoreOutsideWindow)], "what is stable is settled");
+    cluster.deliver_now(2, 0, &message);
+    assert_eq!(
+        cluster.nodes[0].last,
+        [Effect::Applied(Rule::IgnoreOutsideWindow)],
+        "votes for a stable checkpoint are stale"
+    );
 }
 
 #[test]
@@ -130,7 +134,7 @@ fn pbft_4_3_what_is_kept_is_what_start_needs() {
         assert_eq!(cluster.status(at).checkpoint, Seq::new(4));
         let proposals = cluster.nodes[usize::from(at)].records.iter();
         let proposals = proposals.filter(|record| matches!(record, Record::Fact(Fact::Proposal(_))));
-        assert_eq!(proposals.count(), 3, "5, 6 and 7 are under way");
+        assert_eq!(proposals.count(), 3, "5, 6 and 7 are in flight");
         let before = cluster.vows(at);
         assert!(before.len() >= 4, "{before:?}");
         let view_change = cluster.would_send_view_change(at).unwrap();
@@ -159,7 +163,7 @@ fn pbft_4_3_a_later_checkpoint_is_still_promised_when_an_earlier_one_is_stable()
     }
     for peer in 1..3 {
         let message = checkpoint(&cluster, peer, 4, at_four);
-        cluster.hand(peer, 0, &message);
+        cluster.deliver_now(peer, 0, &message);
     }
     assert_eq!(cluster.status(0).checkpoint, Seq::new(4));
     let is_promised = |vow: &Vow| matches!(vow, Vow::Checkpoint(vote) if vote.statement().seq == Seq::new(8));
@@ -184,7 +188,7 @@ fn pbft_4_3_what_was_beyond_the_window_is_voted_for_when_it_moves() {
     assert_eq!(prepared(&cluster), Some(8), "h is 0 here, and 4 elsewhere");
     for peer in 0..2 {
         let message = checkpoint(&cluster, peer, 4, state);
-        cluster.hand(peer, 3, &message);
+        cluster.deliver_now(peer, 3, &message);
     }
     assert_eq!(prepared(&cluster), Some(10));
 }
@@ -213,7 +217,7 @@ fn pbft_4_3_the_proofs_of_what_a_checkpoint_holds_survive_with_it() {
     cluster.crash(3);
     cluster.lose(|_, _, message| matches!(vow(message), Some(Vow::ViewChange(_))));
     let view_change = asks_for(&cluster, 3, 1);
-    cluster.hand(3, 2, &view_change);
+    cluster.deliver_now(3, 2, &view_change);
     cluster.reboot(1);
     cluster.tick(4);
     assert_eq!([0, 1, 2].map(|at| cluster.status(at).view.get()), [0, 0, 1]);
@@ -226,7 +230,7 @@ fn pbft_4_3_a_checkpoint_gets_stable_once() {
     cluster.run(1..=4);
     let state = cluster.nodes[0].service.durable.digest();
     let proof = cluster.certificate(&[0, 1, 2], Checkpoint { seq: Seq::new(4), state });
-    cluster.hand(1, 0, &Message::Hint(Hint::Stable(proof)));
+    cluster.deliver_now(1, 0, &Message::Hint(Hint::Stable(proof)));
     assert_eq!(cluster.applied(0, Rule::StableCheckpoint), 1);
 }
 
@@ -273,7 +277,7 @@ fn pbft_4_3_a_primary_goes_on_when_the_window_moves() {
     let state = cluster.nodes[0].service.durable.digest();
     for peer in [1, 2] {
         let message = checkpoint(&cluster, peer, 8, state);
-        cluster.hand(peer, 0, &message);
+        cluster.deliver_now(peer, 0, &message);
     }
     cluster.deliver_all();
     cluster.assert_executed(0..4, &(1..=9).collect::<Vec<_>>());
@@ -284,7 +288,7 @@ fn pbft_4_3_evidence_outlives_checkpoints_and_crashes() {
     let mut cluster = Cluster::new(4, 1);
     for state in [Digest::ZERO, Digest::of("test", b"another")] {
         let message = checkpoint(&cluster, 2, 8, state);
-        cluster.hand(2, 1, &message);
+        cluster.deliver_now(2, 1, &message);
     }
     cluster.run(1..=4);
     assert_eq!(cluster.status(1).checkpoint, Seq::new(4));
@@ -300,7 +304,7 @@ fn pbft_4_3_evidence_reaches_everybody() {
     cluster.lose(|_, to, message| to == 0 && matches!(hint(message), Some(Hint::Evidence(_))));
     for state in [Digest::ZERO, Digest::of("test", b"another")] {
         let message = checkpoint(&cluster, 2, 4, state);
-        cluster.hand(2, 1, &message);
+        cluster.deliver_now(2, 1, &message);
     }
     cluster.deliver_all();
     let accused = |cluster: &Cluster| [0, 1, 3].map(|at| cluster.status(at).accused.len());
@@ -324,7 +328,7 @@ fn pbft_4_3_evidence_is_shown_piece_by_piece_and_looked_at_once() {
     for liar in 1..=3 {
         for state in [Digest::ZERO, Digest::of("test", b"another")] {
             let message = checkpoint(&cluster, liar, 4, state);
-            cluster.hand(liar, 0, &message);
+            cluster.deliver_now(liar, 0, &message);
         }
     }
     for evidence in cluster.nodes[0].core.evidence() {
@@ -333,7 +337,7 @@ fn pbft_4_3_evidence_is_shown_piece_by_piece_and_looked_at_once() {
     }
     for (known, shown) in [(0, 1), (1, 1), (2, 1), (3, 0)] {
         let progress = Progress { active: true, accused: (1..=known).map(id).collect(), ..Progress::default() };
-        cluster.hand(4, 0, &Message::Hint(Hint::Progress(progress)));
+        cluster.deliver_now(4, 0, &Message::Hint(Hint::Progress(progress)));
         let is_shown =
             |effect: &&Effect<_>| matches!(effect, Effect::Send { message: Message::Hint(Hint::Evidence(_)), .. });
         assert_eq!(cluster.nodes[0].last.iter().filter(is_shown).count(), shown, "who knows of {known}");

@@ -117,9 +117,9 @@ fn pbft_tocs_who_gave_most_is_asked_first_however_late_it_came() {
     cluster.tick(4);
     cluster.fire(3, Timer::Piece(STATE, id(0)));
     let late = piece(&cluster, 0, KeyRange::all());
-    cluster.hand(0, 3, &late);
+    cluster.deliver_now(0, 3, &late);
     let little = Some(Bytes::from_static(b"little"));
-    cluster.hand(1, 3, &Message::Hint(Hint::Chunk { seq: STATE, range: KeyRange::all(), chunk: little }));
+    cluster.deliver_now(1, 3, &Message::Hint(Hint::Chunk { seq: STATE, range: KeyRange::all(), chunk: little }));
     cluster.do_held(3);
     assert_eq!(whom(&asked, is_later), [0, 2, 1]);
 }
@@ -131,7 +131,7 @@ fn pbft_tocs_a_late_piece_is_taken_once() {
     cluster.tick(4);
     let late = piece(&cluster, 0, last_asked(&asked, 0));
     cluster.fire(3, Timer::Piece(STATE, id(0)));
-    (0..2).for_each(|_| cluster.hand(0, 3, &late));
+    (0..2).for_each(|_| cluster.deliver_now(0, 3, &late));
     assert_eq!((cluster.applied(3, Rule::TakeLatePiece), cluster.applied(3, Rule::IgnoreUnwanted)), (1, 1));
 }
 
@@ -161,7 +161,11 @@ fn an_answer_to_other_fingerprints_is_not_held_against_its_sender() {
     watch(&mut cluster, |_, _, hint| matches!(hint, Hint::Chunk { .. }));
     cluster.tick(4);
     let range = KeyRange::all().with_fingerprints(Bytes::from_static(b"what it had before a restart")).as_answered();
-    cluster.hand(0, 3, &Message::Hint(Hint::Chunk { seq: STATE, range, chunk: Some(Bytes::from_static(b"delta")) }));
+    cluster.deliver_now(
+        0,
+        3,
+        &Message::Hint(Hint::Chunk { seq: STATE, range, chunk: Some(Bytes::from_static(b"delta")) }),
+    );
     assert_eq!((cluster.applied(3, Rule::IgnoreUnwanted), cluster.applied(3, Rule::LeavePeer)), (1, 0));
 }
 
@@ -193,8 +197,8 @@ fn a_peer_that_was_only_slow_gets_fingerprints_again() {
     }
     assert!(!last_asked(&asked, 0).has_base());
     let first = asked.borrow()[0].1.as_answered();
-    cluster.hand(0, 3, &piece(&cluster, 0, first));
-    cluster.hand(0, 3, &piece(&cluster, 0, KeyRange::all()));
+    cluster.deliver_now(0, 3, &piece(&cluster, 0, first));
+    cluster.deliver_now(0, 3, &piece(&cluster, 0, KeyRange::all()));
     cluster.deliver_all();
     assert!(last_asked(&asked, 0).has_base());
 }
@@ -209,7 +213,7 @@ fn pbft_tocs_few_pieces_of_one_peer_wait_for_the_service() {
     [1, 2].into_iter().for_each(|peer| cluster.fire(3, Timer::Piece(STATE, id(peer))));
     for _ in 0..2 {
         let next = piece(&cluster, 0, last_asked(&asked, 0));
-        cluster.hand(0, 3, &next);
+        cluster.deliver_now(0, 3, &next);
     }
     let times = |asked: &Asked| whom(asked, is_later).into_iter().filter(|peer| *peer == 0).count();
     assert_eq!((times(&asked), cluster.nodes[3].held.len()), (2, 2), "two of its pieces wait");
@@ -224,13 +228,13 @@ fn pbft_tocs_who_fetches_a_state_executes_until_it_is_installed() {
     cluster.lose(|_, _, message| hint(message).is_some_and(is_later_piece));
     cluster.tick(4);
     let mut fetching = cluster.clone();
-    fetching.hand(0, 3, &decided);
+    fetching.deliver_now(0, 3, &decided);
     assert!(executes(&fetching), "perhaps decisions are faster");
     cluster.heal();
     cluster.node(3).holds = |task| matches!(task, Task::Install { .. });
     ask_again(&mut cluster);
     assert_eq!(cluster.nodes[3].held.len(), 1);
-    cluster.hand(0, 3, &decided);
+    cluster.deliver_now(0, 3, &decided);
     assert!(!executes(&cluster), "the old state is being replaced");
     cluster.resume(3);
     cluster.tick(2);
@@ -261,19 +265,19 @@ fn pbft_tocs_a_piece_that_comes_twice_is_installed_once() {
     cluster.fire(3, Timer::Piece(STATE, id(2)));
     for peer in [0, 1, 0] {
         let next = piece(&cluster, peer, last_asked(&asked, peer));
-        cluster.hand(peer, 3, &next);
+        cluster.deliver_now(peer, 3, &next);
     }
     assert_eq!(last_asked(&asked, 0), wanted);
     let late = piece(&cluster, 2, wanted);
     let mut without = cluster.clone();
     (0..3).for_each(|_| without.do_held(3));
-    without.hand(2, 3, &late);
+    without.deliver_now(2, 3, &late);
     assert!(matches!(without.nodes[3].held.make_contiguous(), [Task::Install { .. }]), "{:?}", without.nodes[3].held);
-    cluster.hand(2, 3, &late);
+    cluster.deliver_now(2, 3, &late);
     assert_eq!(cluster.nodes[3].held.len(), 4);
     (0..4).for_each(|_| cluster.do_held(3));
     assert!(matches!(cluster.nodes[3].held.make_contiguous(), [Task::Install { .. }]), "{:?}", cluster.nodes[3].held);
-    cluster.hand(2, 3, &late);
+    cluster.deliver_now(2, 3, &late);
     assert_eq!(cluster.nodes[3].held.len(), 1, "and nothing is stored any more");
     cluster.resume(3);
     cluster.tick(2);
@@ -325,7 +329,7 @@ fn pbft_tocs_decisions_that_are_known_follow_the_state_at_once() {
     cluster.lose(|_, to, message| to == 0 && !is_chunk(message));
     for number in [5, 6] {
         let decided = decided(&cluster, number);
-        cluster.hand(1, 0, &decided);
+        cluster.deliver_now(1, 0, &decided);
     }
     cluster.tick(2);
     cluster.assert_executed([0], &[1, 2, 3, 4, 5, 6]);
@@ -351,14 +355,14 @@ fn pbft_tocs_a_state_that_only_f_may_have_is_given_up_for_a_newer_one() {
     cluster.tick(4);
     let mut alone = cluster.clone();
     others_go_on(&mut cluster, 34);
-    cluster.hand(0, 3, &has_nothing());
+    cluster.deliver_now(0, 3, &has_nothing());
     assert_eq!(cluster.applied(3, Rule::StartTransfer), 1, "two may have it, and one of them tells the truth");
-    cluster.hand(1, 3, &has_nothing());
+    cluster.deliver_now(1, 3, &has_nothing());
     assert_eq!(cluster.applied(3, Rule::StartTransfer), 2);
     let is_old = |timer: &&Timer| matches!(timer, Timer::Piece(STATE, _) | Timer::Transfer(STATE));
     assert_eq!(cluster.nodes[3].timers.keys().find(is_old), None);
     // While there is no newer one, everybody is asked again.
-    [0, 1].into_iter().for_each(|peer| alone.hand(peer, 3, &has_nothing()));
+    [0, 1].into_iter().for_each(|peer| alone.deliver_now(peer, 3, &has_nothing()));
     let asked = watch(&mut alone, |_, _, _| false);
     alone.fire(3, Timer::Transfer(STATE));
     assert_eq!(
@@ -374,9 +378,9 @@ fn pbft_tocs_who_lied_about_a_state_is_not_asked_for_the_next() {
     cluster.tick(4);
     others_go_on(&mut cluster, 34);
     let lie = Some(Bytes::from_static(b"not the state"));
-    cluster.hand(0, 3, &Message::Hint(Hint::Chunk { seq: STATE, range: KeyRange::all(), chunk: lie }));
+    cluster.deliver_now(0, 3, &Message::Hint(Hint::Chunk { seq: STATE, range: KeyRange::all(), chunk: lie }));
     let asked = watch(&mut cluster, |_, _, _| false);
-    cluster.hand(1, 3, &has_nothing());
+    cluster.deliver_now(1, 3, &has_nothing());
     assert_eq!((cluster.applied(3, Rule::StartTransfer), whom(&asked, is_first)), (2, vec![1, 2]));
 }
 
@@ -401,17 +405,17 @@ fn pbft_tocs_nothing_is_executed_on_a_state_that_is_known_to_be_wrong() {
     assert_eq!((cluster.status(3).state.as_str(), cluster.applied(3, Rule::Diverged)), ("transfer", 0));
     let decided = decided(&cluster, 7);
     let mut unaware = cluster.clone();
-    unaware.hand(0, 3, &decided);
+    unaware.deliver_now(0, 3, &decided);
     assert!(executes(&unaware));
-    (0..2).for_each(|_| cluster.hand(0, 3, &long_ago));
-    cluster.hand(0, 3, &decided);
+    (0..2).for_each(|_| cluster.deliver_now(0, 3, &long_ago));
+    cluster.deliver_now(0, 3, &decided);
     assert_eq!((executes(&cluster), cluster.applied(3, Rule::Diverged)), (false, 2));
     assert_eq!(cluster.applied(3, Rule::StartTransfer), 1, "it fetches a newer one already");
     // A still newer one takes its place, and is needed as much.
     others_go_on(&mut cluster, 34);
-    [0, 1].into_iter().for_each(|peer| cluster.hand(peer, 3, &has_nothing()));
+    [0, 1].into_iter().for_each(|peer| cluster.deliver_now(peer, 3, &has_nothing()));
     assert_eq!(cluster.applied(3, Rule::StartTransfer), 2);
-    cluster.hand(0, 3, &decided);
+    cluster.deliver_now(0, 3, &decided);
     assert!(!executes(&cluster));
     cluster.heal();
     ask_again(&mut cluster);
@@ -432,11 +436,11 @@ fn pbft_tocs_checkpoints_of_a_wrong_state_are_forgotten_with_it() {
     cluster.run(5..=9);
     let second = stable(&cluster, 8);
     cluster.node(3).holds = |task| matches!(task, Task::Checkpoint { .. });
-    (0..2).for_each(|_| cluster.hand(0, 3, &first));
+    (0..2).for_each(|_| cluster.deliver_now(0, 3, &first));
     assert_eq!((cluster.applied(3, Rule::Diverged), cluster.applied(3, Rule::StartTransfer)), (2, 1));
     cluster.deliver_all();
     assert_eq!((cluster.applied(3, Rule::FinishTransfer), cluster.nodes[3].held.len()), (1, 1));
-    cluster.hand(0, 3, &second);
+    cluster.deliver_now(0, 3, &second);
     assert_eq!(cluster.applied(3, Rule::Diverged), 2, "the checkpoint at 8 is being taken again");
     cluster.resume(3);
     assert_eq!((cluster.status(3).checkpoint, cluster.applied(3, Rule::Diverged)), (Seq::new(8), 2));

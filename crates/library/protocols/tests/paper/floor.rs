@@ -38,11 +38,11 @@ fn is_checkpoint(message: &Message<Replica>) -> bool {
 }
 
 /// Sequence numbers that were decided when view 1 began: the first and the last.
-const SETTLED: [u64; 2] = [1, 4];
+const DECIDED: [u64; 2] = [1, 4];
 
 /// Replica 1 says in view 1 that other batches are there, in every way it can. Each is ignored.
 fn propose_other_batches(cluster: &mut Cluster) {
-    for seq in SETTLED {
+    for seq in DECIDED {
         let batch = Batch::new(vec![cluster.request(99)]);
         let proposal = cluster.pre_prepare(1, 1, seq, batch.clone());
         let statement = Commit { view: View::new(1), seq: Seq::new(seq), digest: batch.digest() };
@@ -51,7 +51,7 @@ fn propose_other_batches(cluster: &mut Cluster) {
         let shown = Message::Hint(Hint::Proposal(cluster.sign(1, prepare)));
         for (message, at) in [&shown, &proposal, &commit].into_iter().flat_map(|message| [(message, 2), (message, 3)]) {
             let before = cluster.applied(at, Rule::IgnoreOutsideWindow);
-            cluster.hand(1, at, message);
+            cluster.deliver_now(1, at, message);
             assert_eq!(cluster.applied(at, Rule::IgnoreOutsideWindow), before + 1, "{message:?}");
         }
     }
@@ -65,7 +65,7 @@ fn pbft_4_4_below_what_a_view_begins_with_nothing_is_voted_on() {
     for at in [2, 3] {
         let is_vote = |vow: &Vow| {
             matches!(vow, Vow::Prepare(vote) if vote.statement().view == View::new(1)
-            && SETTLED.contains(&vote.statement().seq.get()))
+            && DECIDED.contains(&vote.statement().seq.get()))
         };
         assert!(!cluster.vows(at).iter().any(is_vote), "{at} has bound itself");
     }
@@ -87,9 +87,9 @@ fn pbft_4_2_what_is_decided_is_not_voted_against() {
     [0, 1, 3].into_iter().for_each(|signer| tally.cast(cluster.sign(signer, statement)).unwrap());
     let certificate = tally.certificate(&statement, &cluster.scope.membership).unwrap();
     let hint = Message::Hint(Hint::Decided { certificate, batch: decided, more: false });
-    cluster.hand(3, 2, &hint);
+    cluster.deliver_now(3, 2, &hint);
     let proposal = cluster.pre_prepare(0, 0, 1, other);
-    cluster.hand(0, 2, &proposal);
+    cluster.deliver_now(0, 2, &proposal);
     assert_eq!(cluster.applied(2, Rule::KeepDecision), 1);
     assert!(!cluster.vows(2).iter().any(|vow| matches!(vow, Vow::Prepare(_))));
 }

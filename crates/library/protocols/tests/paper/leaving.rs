@@ -12,7 +12,7 @@ fn pbft_4_4_who_is_still_in_an_older_view_is_not_followed_back() {
     cluster.submit_all(1);
     cluster.time_out(1..4);
     let old = asks_for(&cluster, 0, 1);
-    cluster.hand(0, 3, &old);
+    cluster.deliver_now(0, 3, &old);
     assert_eq!((cluster.status(3).view, cluster.applied(3, Rule::IgnoreOldView)), (View::new(1), 1));
     assert!(cluster.nodes[3].last.iter().all(|effect| matches!(effect, Effect::Applied(_))));
 }
@@ -21,9 +21,9 @@ fn pbft_4_4_who_is_still_in_an_older_view_is_not_followed_back() {
 fn pbft_4_4_a_view_change_message_that_comes_twice_is_told_of_once() {
     let mut cluster = Cluster::new(7, 2);
     let view_change = asks_for(&cluster, 1, 1);
-    cluster.hand(1, 3, &view_change);
+    cluster.deliver_now(1, 3, &view_change);
     let told = cluster.nodes[3].notes.len();
-    cluster.hand(1, 3, &view_change);
+    cluster.deliver_now(1, 3, &view_change);
     assert_eq!(cluster.nodes[3].notes.len(), told);
 }
 
@@ -38,11 +38,11 @@ fn pbft_4_4_votes_are_forgotten_with_their_view() {
     let has_vote = |cluster: &Cluster| cluster.vows(2).iter().any(|vow| matches!(vow, Vow::Prepare(_)));
     assert!(has_vote(&cluster));
     let view_change = asks_for(&cluster, 1, 1);
-    cluster.hand(1, 2, &view_change);
+    cluster.deliver_now(1, 2, &view_change);
     // A checkpoint becomes stable on the way, and the log is written anew.
     let state = cluster.nodes[0].service.durable.digest();
     let proof = cluster.certificate(&[0, 1, 3], Checkpoint { seq: Seq::new(4), state });
-    cluster.hand(1, 2, &Message::Hint(Hint::Stable(proof)));
+    cluster.deliver_now(1, 2, &Message::Hint(Hint::Stable(proof)));
     assert_eq!((cluster.status(2).state.as_str(), cluster.status(2).checkpoint), ("view-change", Seq::new(4)));
     assert!(!has_vote(&cluster), "{:?}", cluster.vows(2));
 }
@@ -63,13 +63,13 @@ fn pbft_4_4_a_new_primary_needs_no_batch_that_its_own_state_has() {
     cluster.isolate(1);
     for from in [2, 3] {
         let message = suspicion(&cluster, from);
-        cluster.hand(from, 1, &message);
+        cluster.deliver_now(from, 1, &message);
     }
     let state = cluster.nodes[0].service.durable.digest();
     let proof = cluster.certificate(&[0, 2, 3], Checkpoint { seq: Seq::new(4), state });
-    cluster.hand(0, 1, &Message::Hint(Hint::Stable(proof)));
+    cluster.deliver_now(0, 1, &Message::Hint(Hint::Stable(proof)));
     assert_eq!((cluster.status(1).view, cluster.status(1).checkpoint), (View::new(1), Seq::new(4)));
-    [2, 3].into_iter().zip(&view_changes).for_each(|(from, view_change)| cluster.hand(from, 1, view_change));
+    [2, 3].into_iter().zip(&view_changes).for_each(|(from, view_change)| cluster.deliver_now(from, 1, view_change));
     assert_eq!(cluster.applied(1, Rule::SendNewView), 1);
 }
 
@@ -102,7 +102,7 @@ fn pbft_4_5_2_the_time_for_a_new_view_runs_from_the_strong_quorum_on() {
     cluster.isolate(2);
     for (from, is_armed) in [(3, false), (1, true), (0, false)] {
         let view_change = asks_for(&cluster, from, 1);
-        cluster.hand(from, 2, &view_change);
+        cluster.deliver_now(from, 2, &view_change);
         let arms = |effect: &Effect<_>| matches!(effect, Effect::Arm { timer: Timer::NewView(_), .. });
         assert_eq!(cluster.nodes[2].last.iter().any(arms), is_armed, "after {from}");
     }
@@ -135,13 +135,13 @@ fn pbft_4_4_a_view_is_entered_without_anything_of_the_last() {
     });
     cluster.submit_all(1);
     let message = suspicion(&cluster, 1);
-    cluster.hand(1, 3, &message);
+    cluster.deliver_now(1, 3, &message);
     cluster.time_out(1..3);
     assert_eq!((cluster.status(3).view, cluster.applied(3, Rule::JoinViewChange)), (View::new(1), 0));
     let old = |timer: &&Timer| matches!(timer, Timer::Request(_, view) if *view == View::new(0));
     assert_eq!(cluster.nodes[3].timers.keys().find(old), None);
     let message = Message::Hint(Hint::Suspect(cluster.sign(2, Suspect { view: View::new(1) })));
-    cluster.hand(2, 3, &message);
+    cluster.deliver_now(2, 3, &message);
     let told = &cluster.nodes[3].notes.last().unwrap().sentence;
     assert_eq!(told, "replica 2 suspects replica 1, the primary of view 1: that makes 1, and 2 are needed");
 }
@@ -155,7 +155,7 @@ fn pbft_4_4_the_log_does_not_grow_with_views_that_never_start() {
     let mut longest = 0;
     for view in 1..=100 {
         let view_change = asks_for(&cluster, u16::from(view % 4 == 1), view);
-        cluster.hand(u16::from(view % 4 == 1), 3, &view_change);
+        cluster.deliver_now(u16::from(view % 4 == 1), 3, &view_change);
         assert_eq!(cluster.status(3).view, View::new(view));
         longest = longest.max(cluster.nodes[3].records.len());
         if view % 5 == 0 {
@@ -180,10 +180,10 @@ fn pbft_4_4_batches_for_views_that_never_start_are_forgotten() {
         let proof = cluster.certificate(&[0, 1, 2], statement);
         let view_change = ViewChange::new(View::new(view), None, vec![proof], &cluster.scope.membership).unwrap();
         let view_change = cluster.justify(0, view_change);
-        cluster.hand(0, 3, &view_change);
-        cluster.hand(0, 3, &Message::Hint(Hint::Body(batch)));
+        cluster.deliver_now(0, 3, &view_change);
+        cluster.deliver_now(0, 3, &Message::Hint(Hint::Body(batch)));
         let view_change = asks_for(&cluster, 1, view + 1);
-        cluster.hand(1, 3, &view_change);
+        cluster.deliver_now(1, 3, &view_change);
     }
     assert_eq!(cluster.status(3).view, View::new(100));
     let is_body = |record: &&Record<_>| matches!(record, Record::Fact(Fact::Body(_)));

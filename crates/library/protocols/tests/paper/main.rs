@@ -10,7 +10,7 @@ mod checkpoint;
 mod fetching;
 mod floor;
 mod gathering;
-mod hand_over;
+mod leadership_transfer;
 mod leaving;
 mod long_tasks;
 mod new_view;
@@ -22,9 +22,9 @@ mod reads;
 mod repeats;
 mod replies;
 mod requests;
-mod settled;
 mod shown;
 mod slow_help;
+mod stale;
 mod storm;
 #[path = "../support/mod.rs"]
 #[allow(dead_code, reason = "one vocabulary for all modules")]

@@ -22,7 +22,7 @@ fn pbft_4_4_what_committed_anywhere_is_proposed_again() {
 #[test]
 fn pbft_4_4_gaps_get_the_null_request() {
     let mut cluster = Cluster::deep(4, 1);
-    // The proposal for 2 is lost on every way, the one for 3 prepares everywhere.
+    // The proposal for 2 is lost on every link, the one for 3 prepares everywhere.
     cluster.lose(|_, _, message| match vow(message) {
         Some(Vow::PrePrepare(proposal)) => proposal.vote().statement().seq == Seq::new(2),
         Some(Vow::Commit(_)) => true,
@@ -158,7 +158,7 @@ fn pbft_4_4_a_new_view_of_a_replica_that_is_not_its_primary_is_ignored() {
     let (mut cluster, message) = before_new_view();
     // V and O are genuine, the outer signature is replica 2's.
     let stolen = Message::Vow(Vow::NewView(cluster.sign(2, message)));
-    cluster.hand(2, 3, &stolen);
+    cluster.deliver_now(2, 3, &stolen);
     assert_eq!(cluster.applied(3, Rule::EnterView), 0);
     assert_eq!(cluster.applied(3, Rule::IgnoreOldView), 1);
 }
@@ -206,10 +206,10 @@ fn pbft_4_4_a_batch_that_only_a_liar_has_does_not_stall_the_new_view() {
     let certificate = cluster.certificate(&[0, 2, 3], statement);
     let view_change = ViewChange::new(View::new(1), None, vec![certificate], &cluster.scope.membership).unwrap();
     let view_change = cluster.justify(3, view_change);
-    cluster.hand(3, 1, &view_change);
+    cluster.deliver_now(3, 1, &view_change);
     for (at, started) in [(0, 0), (2, 1)] {
         let message = asks_for(&cluster, at, 1);
-        cluster.hand(at, 1, &message);
+        cluster.deliver_now(at, 1, &message);
         assert_eq!(cluster.applied(1, Rule::SendNewView), started, "0, 1 and 3 are not enough; 0, 1 and 2 are");
     }
     assert!(new_view_of(&cluster, 1).proposals().is_empty());
@@ -245,7 +245,7 @@ fn pbft_4_4_a_new_primary_takes_the_batches_it_needs_from_decisions_too() {
     let batch = cluster.batch(&[1]);
     let decided = Commit { view: View::new(0), seq: Seq::new(1), digest: batch.digest() };
     let certificate = cluster.certificate(&[0, 2, 3], decided);
-    cluster.hand(2, 1, &Message::Hint(Hint::Decided { certificate, batch, more: false }));
+    cluster.deliver_now(2, 1, &Message::Hint(Hint::Decided { certificate, batch, more: false }));
     assert_eq!(cluster.applied(1, Rule::SendNewView), 1);
 }
 
@@ -287,17 +287,17 @@ fn pbft_4_4_votes_that_overtake_the_new_view_count() {
     assert_eq!(cluster.status(3).state, "view-change");
     let (view, seq) = (View::new(1), Seq::new(1));
     let proposal = cluster.pre_prepare(1, 1, 1, cluster.batch(&[1]));
-    cluster.hand(1, 3, &proposal);
+    cluster.deliver_now(1, 3, &proposal);
     for peer in [1, 2] {
         let commit = Message::Vow(Vow::Commit(cluster.sign(peer, Commit { view, seq, digest })));
-        cluster.hand(peer, 3, &commit);
+        cluster.deliver_now(peer, 3, &commit);
     }
     let prepare = Message::Vow(Vow::Prepare(cluster.sign(2, Prepare { view, seq, digest })));
-    cluster.hand(2, 3, &prepare);
+    cluster.deliver_now(2, 3, &prepare);
     assert_eq!(cluster.applied(3, Rule::KeepEarlyVote), 4);
     cluster.heal();
     let message = Message::Vow(Vow::NewView(cluster.sign(1, new_view_of(&elsewhere, 1))));
-    cluster.hand(1, 3, &message);
+    cluster.deliver_now(1, 3, &message);
     cluster.assert_executed([3], &[1]);
 }
 

@@ -45,7 +45,7 @@ fn pbft_4_2_the_batch_is_recorded_before_prepare_and_the_proof_before_commit() {
     let mut cluster = Cluster::new(4, 1);
     let batch = cluster.batch(&[1]);
     let message = cluster.pre_prepare(0, 0, 1, batch.clone());
-    cluster.hand(0, 1, &message);
+    cluster.deliver_now(0, 1, &message);
     let effects = cluster.nodes[1].last.clone();
     let body = position(&effects, |effect| *effect == Effect::Persist(Record::Fact(Fact::Body(batch.clone()))));
     let vote = position(&effects, |effect| matches!(effect, Effect::Persist(Record::Vow(Vow::Prepare(_)))));
@@ -54,7 +54,7 @@ fn pbft_4_2_the_batch_is_recorded_before_prepare_and_the_proof_before_commit() {
 
     let statement = Prepare { view: View::default(), seq: Seq::new(1), digest: batch.digest() };
     let prepare = Message::Vow(Vow::Prepare(cluster.sign(2, statement)));
-    cluster.hand(2, 1, &prepare);
+    cluster.deliver_now(2, 1, &prepare);
     let effects = cluster.nodes[1].last.clone();
     let proof = position(&effects, |effect| matches!(effect, Effect::Persist(Record::Fact(Fact::Prepared(_)))));
     let vote = position(&effects, |effect| matches!(effect, Effect::Persist(Record::Vow(Vow::Commit(_)))));
@@ -78,7 +78,7 @@ fn a_primary_that_contradicts_itself_is_replaced_although_all_goes_on() {
     cluster.run(1..=2);
     for numbers in [[3], [4]] {
         let message = cluster.pre_prepare(0, 0, 3, cluster.batch(&numbers));
-        (1..4).for_each(|at| cluster.hand(0, at, &message));
+        (1..4).for_each(|at| cluster.deliver_now(0, at, &message));
     }
     cluster.deliver_all();
     assert!((1..4).all(|at| cluster.status(at).view == View::new(0)));
@@ -92,7 +92,7 @@ fn pbft_4_2_a_second_proposal_is_ignored_and_kept_as_evidence() {
     cluster.corrupt.insert(0);
     for numbers in [[1], [2]] {
         let message = cluster.pre_prepare(0, 0, 1, cluster.batch(&numbers));
-        cluster.hand(0, 1, &message);
+        cluster.deliver_now(0, 1, &message);
     }
     assert_eq!(cluster.applied(1, Rule::AcceptPrePrepare), 1);
     assert_eq!(cluster.applied(1, Rule::IgnoreConflict), 1);
@@ -109,10 +109,10 @@ fn pbft_4_2_a_vote_binds_even_if_what_it_was_for_is_forgotten() {
     let mut cluster = Cluster::new(4, 1);
     cluster.corrupt.insert(0);
     let [first, other] = [1, 2].map(|number| cluster.pre_prepare(0, 0, 1, cluster.batch(&[number])));
-    cluster.hand(0, 1, &first);
+    cluster.deliver_now(0, 1, &first);
     cluster.node(1).records.retain(|record| !matches!(record, Record::Fact(Fact::Proposal(_))));
     cluster.reboot(1);
-    cluster.hand(0, 1, &other);
+    cluster.deliver_now(0, 1, &other);
     assert_eq!(cluster.applied(1, Rule::KeepEarlierVow), 1);
     let votes = cluster.vows(1).into_iter().filter(|vow| matches!(vow, Vow::Prepare(_)));
     assert!(votes.collect::<Vec<_>>().windows(2).all(|pair| pair[0] == pair[1]));
@@ -125,7 +125,7 @@ fn pbft_4_2_two_commits_of_one_replica_are_evidence() {
         let digest = cluster.batch(&[number]).digest();
         let statement = Commit { view: View::default(), seq: Seq::new(1), digest };
         let commit = Message::Vow(Vow::Commit(cluster.sign(2, statement)));
-        cluster.hand(2, 1, &commit);
+        cluster.deliver_now(2, 1, &commit);
     }
     assert_eq!((cluster.applied(1, Rule::IgnoreConflict), cluster.applied(1, Rule::Accuse)), (1, 1));
 }
@@ -163,7 +163,7 @@ fn pbft_4_2_votes_that_overtake_the_proposal_count() {
     }
     cluster.deliver_all();
     let message = cluster.pre_prepare(0, 0, 1, cluster.batch(&[1]));
-    cluster.hand(0, 1, &message);
+    cluster.deliver_now(0, 1, &message);
     cluster.assert_executed([1], &[1]);
 }
 
@@ -193,16 +193,16 @@ fn pbft_4_2_a_vote_that_comes_back_to_its_author_does_not_count_again() {
     let batch = cluster.batch(&[1]);
     let (view, seq, digest) = (View::default(), Seq::new(1), batch.digest());
     let proposal = cluster.pre_prepare(0, 0, 1, batch);
-    cluster.hand(0, 1, &proposal);
+    cluster.deliver_now(0, 1, &proposal);
     let voted = cluster.vows(1);
     let vote = |author| Message::Vow(Vow::Prepare(cluster.sign(author, Prepare { view, seq, digest })));
     let (own, other) = (vote(1), vote(2));
     for relay in [0, 2, 3] {
-        cluster.hand(relay, 1, &own);
+        cluster.deliver_now(relay, 1, &own);
     }
     assert_eq!(cluster.applied(1, Rule::IgnoreRelayed), 3);
     assert_eq!(cluster.vows(1), voted, "the primary's vote and its own, however often it comes, are two of three");
-    cluster.hand(2, 1, &other);
+    cluster.deliver_now(2, 1, &other);
     assert!(cluster.vows(1).len() > voted.len(), "the third is another's");
 }
 
@@ -222,13 +222,13 @@ fn pbft_4_2_nobody_votes_outside_the_window() {
     // h = 0 and L = 8: 8 is voted for, 9 is kept until the window moves, 17 is of no interest.
     for (seq, votes) in [(8, 1), (9, 1), (16, 1), (17, 1)] {
         let message = cluster.pre_prepare(0, 0, seq, cluster.batch(&[seq]));
-        cluster.hand(0, 1, &message);
+        cluster.deliver_now(0, 1, &message);
         let prepares = cluster.vows(1).iter().filter(|vow| matches!(vow, Vow::Prepare(_))).count();
         assert_eq!(prepares, votes, "at {seq}");
     }
     assert_eq!(cluster.applied(1, Rule::IgnoreOutsideWindow), 1);
     let zero = cluster.pre_prepare(0, 0, 0, cluster.batch(&[1]));
-    cluster.hand(0, 1, &zero);
+    cluster.deliver_now(0, 1, &zero);
     assert_eq!(cluster.applied(1, Rule::IgnoreOutsideWindow), 2);
 }
 
@@ -297,21 +297,21 @@ fn pbft_4_2_early_proposals_are_kept_only_if_their_view_could_accept_them() {
     let batch = cluster.batch(&[1]);
     let hopeless = [cluster.pre_prepare(3, 1, 1, batch.clone()), cluster.pre_prepare(1, 1, 1, oversized)];
     for (message, ignored) in hopeless.iter().zip(1..) {
-        cluster.hand(vow(message).unwrap().signer().get(), 2, message);
+        cluster.deliver_now(vow(message).unwrap().signer().get(), 2, message);
         assert_eq!((cluster.applied(2, Rule::KeepEarlyVote), cluster.applied(2, Rule::IgnoreEarlyVote)), (0, ignored));
     }
     let good = cluster.pre_prepare(1, 1, 1, batch);
-    cluster.hand(1, 2, &good);
+    cluster.deliver_now(1, 2, &good);
     assert_eq!(cluster.applied(2, Rule::KeepEarlyVote), 1);
 }
 
 #[test]
-fn pbft_4_2_early_votes_of_views_left_behind_make_room() {
+fn pbft_4_2_early_votes_of_views_left_behind_free_their_space() {
     let mut cluster = Cluster::new(4, 1);
     let tell = |cluster: &mut Cluster, view, seq| {
         let statement = Prepare { view: View::new(view), seq: Seq::new(seq), digest: Digest::ZERO };
         let vote = Message::Vow(Vow::Prepare(cluster.sign(1, statement)));
-        cluster.hand(1, 3, &vote);
+        cluster.deliver_now(1, 3, &vote);
         (cluster.applied(3, Rule::KeepEarlyVote), cluster.applied(3, Rule::IgnoreEarlyVote))
     };
     for seq in 1..=64 {
@@ -319,7 +319,7 @@ fn pbft_4_2_early_votes_of_views_left_behind_make_room() {
     }
     assert_eq!(tell(&mut cluster, 1, 65), (64, 1), "a peer has a share and no more");
     let message = asks_for(&cluster, 0, 2);
-    cluster.hand(0, 3, &message);
+    cluster.deliver_now(0, 3, &message);
     assert_eq!((cluster.status(3).view, cluster.status(3).state.as_str()), (View::new(2), "view-change"));
     for seq in 1..=64 {
         tell(&mut cluster, 2, seq);
@@ -332,9 +332,9 @@ fn pbft_4_2_whoever_voted_otherwise_before_the_proposal_came_is_shown_it() {
     let mut cluster = Cluster::new(4, 1);
     let statement = Prepare { view: View::default(), seq: Seq::new(1), digest: cluster.batch(&[2]).digest() };
     let vote = Message::Vow(Vow::Prepare(cluster.sign(3, statement)));
-    cluster.hand(3, 1, &vote);
+    cluster.deliver_now(3, 1, &vote);
     let proposal = cluster.pre_prepare(0, 0, 1, cluster.batch(&[1]));
-    cluster.hand(0, 1, &proposal);
+    cluster.deliver_now(0, 1, &proposal);
     assert_eq!(cluster.applied(1, Rule::ShowProposal), 1);
     let shown = position(&cluster.nodes[1].last, |effect| match effect {
         Effect::Send { to, message: Message::Hint(Hint::Proposal(_)) } => *to == Target::One(id(3)),

@@ -39,7 +39,7 @@ fn has_noticed(cluster: &Cluster) -> bool {
 fn start_unaware(cluster: &mut Cluster) {
     cluster.lose(|_, _, message| is_inquiry(message));
     start(cluster, 2, Memory::Kept, NONCE);
-    [0, 3].into_iter().for_each(|from| cluster.hand(from, 2, &holds_nothing()));
+    [0, 3].into_iter().for_each(|from| cluster.deliver_now(from, 2, &holds_nothing()));
 }
 
 #[test]
@@ -48,7 +48,7 @@ fn progress_reports_that_were_queued_for_a_replica_are_no_answers() {
     cluster.lose(|_, _, message| is_inquiry(message));
     start(&mut cluster, 2, Memory::Kept, NONCE);
     for from in [0, 1, 3].repeat(100) {
-        cluster.hand(from, 2, &Message::Hint(Hint::Progress(Progress::default())));
+        cluster.deliver_now(from, 2, &Message::Hint(Hint::Progress(Progress::default())));
     }
     cluster.tick(8);
     assert_eq!(cluster.status(2).state, "starting");

@@ -51,9 +51,9 @@ impl Load {
     fn ask_for_view(&mut self, asked: &[u16]) -> u64 {
         let view = View::new(self.view());
         let ask = Message::Hint(Hint::Inquiry(Inquiry::Ask { nonce: 0, view, wanted: view.next() }));
-        asked.iter().for_each(|at| self.cluster.hand(0, *at, &ask));
+        asked.iter().for_each(|at| self.cluster.deliver_now(0, *at, &ask));
         let suspicion = Message::Hint(Hint::Suspect(self.cluster.sign(0, Suspect { view })));
-        (1..4).for_each(|at| self.cluster.hand(0, at, &suspicion));
+        (1..4).for_each(|at| self.cluster.deliver_now(0, at, &suspicion));
         self.cluster.deliver_all();
         self.view()
     }

@@ -56,7 +56,7 @@ fn pbft_tocs_who_lags_by_more_than_the_pipeline_asks_one_of_those_ahead() {
     for (ordered, one) in [(4, false), (5, true)] {
         let mut cluster = Cluster::new(4, 1);
         for (from, ordered) in [(0, 0), (1, ordered), (2, ordered)] {
-            cluster.hand(from, 3, &progress(0, true, ordered, false));
+            cluster.deliver_now(from, 3, &progress(0, true, ordered, false));
         }
         for turn in 0..4 {
             cluster.fire(3, Timer::Status);
@@ -75,13 +75,13 @@ fn pbft_tocs_who_gets_on_fetches_no_state() {
     cluster.run(1..=4);
     let state = cluster.nodes[0].service.durable.digest();
     let proof = cluster.certificate(&[0, 1, 2], Checkpoint { seq: Seq::new(4), state });
-    cluster.hand(0, 3, &Message::Hint(Hint::Stable(proof)));
+    cluster.deliver_now(0, 3, &Message::Hint(Hint::Stable(proof)));
     cluster.node(3).holds = |task| matches!(task, Task::Checkpoint { .. });
     for number in 1..=4 {
         let batch = cluster.batch(&[number]);
         let commit = Commit { view: View::new(0), seq: Seq::new(number), digest: batch.digest() };
         let certificate = cluster.certificate(&[0, 1, 2], commit);
-        cluster.hand(0, 3, &Message::Hint(Hint::Decided { certificate, batch, more: false }));
+        cluster.deliver_now(0, 3, &Message::Hint(Hint::Decided { certificate, batch, more: false }));
         cluster.fire(3, Timer::Status);
     }
     // It has come there, and its own checkpoint takes a while.
@@ -98,7 +98,7 @@ fn pbft_tocs_only_who_is_behind_is_shown_the_view() {
     cluster.submit_all(1);
     cluster.time_out(1..4);
     let shows = |cluster: &mut Cluster, view, active| {
-        cluster.hand(1, 3, &progress(view, active, 1, false));
+        cluster.deliver_now(1, 3, &progress(view, active, 1, false));
         sent(cluster, 3).count()
     };
     let shown = [(0, true), (0, false), (1, false), (1, true), (2, true), (2, false)];
@@ -106,7 +106,7 @@ fn pbft_tocs_only_who_is_behind_is_shown_the_view() {
     assert_eq!(shown, [1, 1, 1, 0, 0, 0]);
     // On the way to view 2 it repeats its view-change message to whoever is not there yet.
     let message = asks_for(&cluster, 2, 2);
-    cluster.hand(2, 3, &message);
+    cluster.deliver_now(2, 3, &message);
     let shown = [(1, true), (2, false), (3, false)].map(|(view, active)| shows(&mut cluster, view, active));
     assert_eq!(shown, [1, 1, 0]);
 }
@@ -124,13 +124,13 @@ fn decisions(cluster: &Cluster, at: u16) -> Vec<(u64, bool)> {
 fn pbft_tocs_decisions_are_shown_as_far_as_the_peer_keeps_them() {
     let mut cluster = remembering();
     cluster.run(1..=40);
-    cluster.hand(3, 0, &progress(0, true, 0, true));
+    cluster.deliver_now(3, 0, &progress(0, true, 0, true));
     assert_eq!(decisions(&cluster, 0), (1..=16).map(|seq| (seq, seq == 16)).collect::<Vec<_>>());
     // The last ones may be above the last stable checkpoint.
     let mut cluster = remembering();
     cluster.lose(|_, _, message| matches!(vow(message), Some(Vow::Checkpoint(vote)) if vote.statement().seq.get() > 8));
     cluster.run(1..=16);
-    cluster.hand(3, 0, &progress(0, true, 0, true));
+    cluster.deliver_now(3, 0, &progress(0, true, 0, true));
     assert_eq!((cluster.status(0).checkpoint, decisions(&cluster, 0).len()), (Seq::new(8), 16));
 }
 
@@ -140,7 +140,7 @@ fn pbft_tocs_one_answer_shows_no_more_than_128_decisions() {
     for (decided, stable) in [(180, 100), (230, 200)] {
         let mut cluster = Cluster::with_history(4, 1, parameters, 64 << 20);
         cluster.run(1..=decided);
-        cluster.hand(3, 0, &progress(0, true, 0, true));
+        cluster.deliver_now(3, 0, &progress(0, true, 0, true));
         assert_eq!((cluster.status(0).checkpoint, decisions(&cluster, 0).len()), (Seq::new(stable), 128));
     }
 }
@@ -158,7 +158,7 @@ fn pbft_tocs_who_lacks_nothing_is_sent_nothing() {
     assert_eq!(asked.get(), 0, "every batch came with its proposal");
     let (view, stable) = (View::new(0), Seq::new(4));
     let progress = Progress { view, active: true, stable, ordered: stable, stuck: true, ..Progress::default() };
-    cluster.hand(3, 0, &Message::Hint(Hint::Progress(progress)));
+    cluster.deliver_now(3, 0, &Message::Hint(Hint::Progress(progress)));
     assert_eq!(sent(&cluster, 0).count(), 0);
 }
 
@@ -172,7 +172,7 @@ fn pbft_tocs_one_answer_shows_no_more_than_two_megabytes() {
         cluster.step(0, Input::Request { from: Address::Client(CLIENT), request });
         cluster.deliver_all();
     }
-    cluster.hand(3, 0, &progress(0, true, 0, true));
+    cluster.deliver_now(3, 0, &progress(0, true, 0, true));
     assert_eq!(decisions(&cluster, 0), [(1, false), (2, true)]);
 }
 
@@ -188,8 +188,8 @@ fn pbft_tocs_proposals_are_repeated_out_of_the_same_share_as_all_else() {
     }
     let fetch = Message::Hint(Hint::Fetch(Batch::new(vec![requests[0].clone()]).digest()));
     for (fetched, repeated) in [(0, 4), (9, 3), (0, 0)] {
-        (0..fetched).for_each(|_| cluster.hand(3, 0, &fetch));
-        cluster.hand(3, 0, &progress(0, true, 0, true));
+        (0..fetched).for_each(|_| cluster.deliver_now(3, 0, &fetch));
+        cluster.deliver_now(3, 0, &progress(0, true, 0, true));
         assert_eq!(sent(&cluster, 0).filter(|(_, message)| vow(message).is_some()).count(), repeated, "{fetched}");
     }
 }
@@ -200,7 +200,7 @@ fn pbft_tocs_votes_are_repeated_to_whoever_can_use_them_and_not_too_many() {
     let mut cluster = Cluster::with(4, 1, Parameters { batch_bytes: 1, ..parameters });
     (1..=40).for_each(|number| cluster.submit(0, number));
     let votes = |cluster: &Cluster, at| sent(cluster, at).filter(|(_, message)| vow(message).is_some()).count();
-    cluster.hand(3, 0, &progress(0, true, 0, true));
+    cluster.deliver_now(3, 0, &progress(0, true, 0, true));
     assert_eq!(votes(&cluster, 0), 32);
     // A view that began with three sequence numbers, of which nothing is decided yet.
     let (mut cluster, _) = before_new_view();
@@ -208,12 +208,12 @@ fn pbft_tocs_votes_are_repeated_to_whoever_can_use_them_and_not_too_many() {
     cluster.lose(|_, _, message| matches!(vow(message), Some(Vow::Prepare(_))));
     cluster.time_out(1..4);
     let repeated = [(1, true), (1, false), (0, true), (2, true)].map(|(view, active)| {
-        cluster.hand(2, 3, &progress(view, active, 0, true));
+        cluster.deliver_now(2, 3, &progress(view, active, 0, true));
         votes(&cluster, 3) > 0
     });
     assert_eq!((cluster.status(3).view, repeated), (View::new(1), [true, false, false, false]));
     // The second sequence number has the null request, of which there is no batch to send.
-    cluster.hand(2, 1, &progress(1, true, 0, true));
+    cluster.deliver_now(2, 1, &progress(1, true, 0, true));
     let shown = |(_, message)| match hint(message) {
         Some(Hint::Proposal(vote)) => Some(vote.statement().seq.get()),
         _ => None,

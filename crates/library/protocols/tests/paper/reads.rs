@@ -51,12 +51,12 @@ fn propose_at(seq: u64) -> Cluster {
     let mut cluster = Cluster::new(4, 1);
     cluster.crash(0);
     let proposal = cluster.pre_prepare(0, 0, seq, cluster.batch(&[1]));
-    (1..4).for_each(|at| cluster.hand(0, at, &proposal));
+    (1..4).for_each(|at| cluster.deliver_now(0, at, &proposal));
     cluster
 }
 
 /// Status intervals after which the view timeout has passed for certain.
-fn patience(cluster: &Cluster) -> usize {
+fn timeout_intervals(cluster: &Cluster) -> usize {
     (cluster.parameters.view_timeout_ms / cluster.parameters.status_interval_ms) as usize + 2
 }
 
@@ -65,7 +65,7 @@ fn a_primary_that_leaves_a_gap_is_replaced_although_no_request_waits() {
     let mut cluster = propose_at(2);
     cluster.deliver_all();
     assert_eq!((frontier(&cluster, 1), cluster.executed(1)), (Some(2), vec![]));
-    cluster.tick(patience(&cluster) - 1);
+    cluster.tick(timeout_intervals(&cluster) - 1);
     assert_eq!(cluster.status(1).view, View::new(0));
     cluster.tick(1);
     assert_eq!(cluster.status(1).view, View::new(1));
@@ -77,7 +77,7 @@ fn a_primary_under_which_a_prepared_batch_does_not_commit_is_replaced() {
     let mut cluster = propose_at(1);
     cluster.lose(|_, _, message| matches!(vow(message), Some(Vow::Commit(vote)) if vote.statement().view.get() == 0));
     cluster.deliver_all();
-    cluster.tick(patience(&cluster));
+    cluster.tick(timeout_intervals(&cluster));
     cluster.assert_executed(1..4, &[1]);
 }
 
@@ -86,9 +86,9 @@ fn a_primary_cannot_keep_a_gap_open_by_filling_it_slowly() {
     let mut cluster = propose_at(4);
     cluster.deliver_all();
     for seq in 1..=2 {
-        cluster.tick(patience(&cluster) / 2);
+        cluster.tick(timeout_intervals(&cluster) / 2);
         let proposal = cluster.pre_prepare(0, 0, seq, cluster.batch(&[1 + seq]));
-        (1..4).for_each(|at| cluster.hand(0, at, &proposal));
+        (1..4).for_each(|at| cluster.deliver_now(0, at, &proposal));
         cluster.deliver_all();
     }
     cluster.tick(1);
@@ -102,6 +102,6 @@ fn a_slow_service_is_no_reason_to_suspect_the_primary() {
     cluster.submit(0, 1);
     cluster.deliver_all();
     assert_eq!((frontier(&cluster, 1), cluster.executed(1)), (Some(1), vec![]));
-    cluster.tick(3 * patience(&cluster));
+    cluster.tick(3 * timeout_intervals(&cluster));
     assert!(cluster.positions().all(|at| cluster.applied(at, Rule::Suspect) == 0));
 }

@@ -8,7 +8,7 @@ fn waits(cluster: &Cluster, at: usize) -> usize {
     cluster.nodes[at].timers.keys().filter(|timer| matches!(timer, Timer::Request(..))).count()
 }
 
-/// Replica 3 hands a request on to another.
+/// Replica 3 forwards a request to another.
 fn relay(cluster: &mut Cluster, at: u16, request: Request) {
     cluster.step(at, Input::Request { from: Address::Replica(id(3)), request });
 }
@@ -42,7 +42,7 @@ fn pbft_4_5_2_no_timer_starts_for_what_will_never_be_executed() {
     relay(&mut cluster, 2, stale.clone());
     ask(&mut cluster, 2, stale);
     assert_eq!((waits(&cluster, 2), cluster.status(2).pending), (0, 0));
-    assert_eq!(cluster.in_flight(), 0, "there is no reason to hand it on");
+    assert_eq!(cluster.in_flight(), 0, "there is no reason to forward it");
     let replies = take_replies(&mut cluster, 2);
     assert_eq!(replies.len(), 1, "the client is refused, the liar is not heard");
     assert_eq!((replies[0].answer().seq, replies[0].result().unwrap().as_ref()), (Seq::default(), &b"stale"[..]));
@@ -67,7 +67,7 @@ fn pbft_4_5_2_replicas_that_refuse_without_ordering_convince_the_client() {
 }
 
 #[test]
-fn pbft_4_5_2_nobody_waits_for_what_an_installed_state_settles() {
+fn pbft_4_5_2_nobody_waits_for_what_an_installed_state_has_completed() {
     let mut cluster = Cluster::new(4, 1);
     cluster.forget_behind(4);
     cluster.isolate(3);
@@ -177,7 +177,7 @@ fn pbft_4_1_a_liar_that_orders_old_requests_has_no_large_results_sent() {
     let batch = Batch::new(vec![cluster.request(large)]);
     let request = cluster.request(large);
     let proposal: Message<Replica> = cluster.pre_prepare(0, 0, 2, batch);
-    (1..4).for_each(|backup| cluster.hand(0, backup, &proposal));
+    (1..4).for_each(|backup| cluster.deliver_now(0, backup, &proposal));
     cluster.deliver_all();
     for at in 1..4 {
         assert!(take_replies(&mut cluster, at).iter().all(|reply| reply.result().is_none()), "replica {at}");
@@ -201,7 +201,7 @@ fn pbft_4_5_2_what_is_refused_is_no_work() {
     for seq in 9..=14 {
         let batch = Batch::new(vec![cluster.request_with(1, &HALF)]);
         let proposal: Message<Replica> = cluster.pre_prepare(0, 0, seq, batch);
-        (1..4).for_each(|backup| cluster.hand(0, backup, &proposal));
+        (1..4).for_each(|backup| cluster.deliver_now(0, backup, &proposal));
         cluster.deliver_all();
     }
     assert_eq!(cluster.status(1).executed, Seq::new(14));

@@ -103,7 +103,7 @@ fn pbft_tocs_digest_replies_what_is_ordered_again_is_answered_in_full_where_its_
 #[test]
 fn pbft_tocs_digest_replies_a_batch_is_signed_once_and_proves_each_answer() {
     let mut cluster = Cluster::new(4, 1);
-    // Four go out alone, as many as may be under way; the rest share a batch.
+    // Four go out alone, as many as may be in flight; the rest share a batch.
     for number in 1..=24 {
         let request = cluster.request_for(0, number);
         cluster.step(0, Input::Request { from: Address::Client(CLIENT), request });
@@ -134,7 +134,7 @@ fn pbft_tocs_digest_replies_a_batch_that_changes_nothing_is_not_signed() {
     cluster.corrupt.insert(0);
     cluster.crash(0);
     let proposal: Message<Replica> = cluster.pre_prepare(0, 0, 1, synod_kernel::Batch::null());
-    (1..4).for_each(|backup| cluster.hand(0, backup, &proposal));
+    (1..4).for_each(|backup| cluster.deliver_now(0, backup, &proposal));
     cluster.deliver_all();
     assert!(take_replies(&mut cluster).iter().all(Vec::is_empty));
 }

@@ -35,7 +35,7 @@ fn pbft_4_1_a_lost_forward_is_repeated() {
 }
 
 #[test]
-fn pbft_4_1_what_a_liar_hands_to_backups_reaches_the_primary() {
+fn pbft_4_1_what_a_liar_relays_to_backups_reaches_the_primary() {
     let mut cluster = Cluster::new(4, 1);
     let request = cluster.request(1);
     for at in [1, 2] {
@@ -85,7 +85,7 @@ fn pbft_4_1_decided_batches_do_not_wait_behind_questions_about_old_requests() {
         open += asked(&cluster.effects_of(2, Input::Request { from, request }));
     }
     assert_eq!(open, 4, "questions that the service has before it can execute anything");
-    // Each answer makes room for a question, until all were asked.
+    // Each answer frees capacity for a question, until all were asked.
     for number in 1..=30 {
         let (request, outcome) = (cluster.request(number), Recalled::Unknown);
         let completion = Completion::Recalled { request, outcome };
@@ -212,7 +212,7 @@ fn pbft_4_1_a_liar_cannot_fill_the_memory_with_a_clients_requests() {
     }
     assert_eq!((cluster.status(0).pending, cluster.applied(0, Rule::IgnoreFlood)), (512, 488));
     cluster.submit(0, 1001);
-    assert_eq!(cluster.status(0).pending, 513, "its client still has its own room");
+    assert_eq!(cluster.status(0).pending, 513, "its client still has its own capacity");
 }
 
 #[test]
@@ -226,7 +226,7 @@ fn pbft_4_1_a_backup_keeps_fewer_for_a_peer_than_the_primary_does() {
 }
 
 #[test]
-fn pbft_4_1_large_requests_take_the_room_of_many() {
+fn pbft_4_1_large_requests_take_the_capacity_of_many() {
     static LARGE: [u8; 1 << 20] = [0; 1 << 20];
     let mut cluster = Cluster::new(4, 1);
     cluster.crash(0);
@@ -339,13 +339,13 @@ fn pbft_4_1_nothing_is_handed_on_between_views() {
     cluster.crash(0);
     cluster.submit(2, 1);
     let message = asks_for(&cluster, 3, 1);
-    cluster.hand(3, 2, &message);
+    cluster.deliver_now(3, 2, &message);
     let waiting = cluster.in_flight_requests();
     (0..3).for_each(|_| cluster.fire(2, Timer::Status));
     assert_eq!((cluster.status(2).state.as_str(), cluster.in_flight_requests()), ("view-change", waiting));
 }
 
-/// What a view begins with is under way already.
+/// What a view begins with is in flight already.
 #[test]
 fn pbft_4_4_the_new_primary_proposes_nothing_twice() {
     let mut cluster = Cluster::new(4, 1);

@@ -115,8 +115,8 @@ fn what_only_time_makes_a_difference_of_can_be_forgotten() {
     for does in 0..3 {
         let mut cluster = cluster.clone();
         match does {
-            0 => cluster.hand(3, 1, &early),
-            1 => cluster.hand(3, 1, &batch),
+            0 => cluster.deliver_now(3, 1, &early),
+            1 => cluster.deliver_now(3, 1, &batch),
             _ => cluster.submit(1, 1),
         }
         let [mut before, mut after] = [before.clone(), cluster.nodes[1].core.clone()];

@@ -47,11 +47,11 @@ fn pbft_tocs_a_piece_that_comes_late_is_taken() {
     assert_eq!(cluster.applied(3, Rule::LeavePeer), 3);
     let pieces = std::mem::take(&mut *held.borrow_mut());
     for (from, piece) in &pieces {
-        cluster.hand(*from, 3, piece);
+        cluster.deliver_now(*from, 3, piece);
     }
     assert_eq!((cluster.applied(3, Rule::TakeLatePiece), cluster.applied(3, Rule::FinishTransfer)), (3, 1));
     let (from, piece) = &pieces[0];
-    cluster.hand(*from, 3, piece);
+    cluster.deliver_now(*from, 3, piece);
     assert_eq!(cluster.applied(3, Rule::TakeLatePiece), 3, "once");
 }
 
@@ -63,7 +63,7 @@ fn pbft_tocs_who_was_late_has_more_time_for_the_next_piece() {
     time_out(&mut cluster, 0..3);
     let pieces = std::mem::take(&mut *held.borrow_mut());
     let (from, late) = pieces.iter().find(|(from, _)| *from == 1).unwrap();
-    cluster.hand(*from, 3, late);
+    cluster.deliver_now(*from, 3, late);
     // Two ranges are missing, and 1 is the only one that is not left.
     assert_eq!(cluster.nodes[3].timers[&timer], 2 * first);
 }
@@ -81,7 +81,7 @@ fn pbft_tocs_a_transfer_is_not_begun_anew_because_everybody_is_slow() {
     }
     let pieces = std::mem::take(&mut *held.borrow_mut());
     for (from, piece) in &pieces {
-        cluster.hand(*from, 3, piece);
+        cluster.deliver_now(*from, 3, piece);
     }
     assert_eq!((cluster.applied(3, Rule::StartTransfer), cluster.applied(3, Rule::FinishTransfer)), (1, 1));
 }
@@ -97,7 +97,7 @@ fn pbft_tocs_that_nobody_has_a_state_is_believed_late_as_well() {
     for peer in 0..2 {
         cluster.fire(3, Timer::Piece(Seq::new(20), id(peer)));
         assert_eq!(cluster.applied(3, Rule::StartTransfer), 1);
-        cluster.hand(peer, 3, &none);
+        cluster.deliver_now(peer, 3, &none);
     }
     assert_eq!(cluster.applied(3, Rule::StartTransfer), 2);
 }
@@ -133,7 +133,7 @@ fn pbft_tocs_more_is_asked_for_in_whatever_order_decisions_come() {
                 if *peer == id(0) && progress.stuck && progress.ordered == Seq::new(3))
         };
         assert!(!cluster.nodes[3].last.iter().any(asks));
-        cluster.hand(*from, 3, decision);
+        cluster.deliver_now(*from, 3, decision);
         assert_eq!(cluster.nodes[3].last.iter().any(asks), decision == &decisions[0].1);
     }
     cluster.assert_executed([3], &[1, 2, 3]);

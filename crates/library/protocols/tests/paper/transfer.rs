@@ -70,7 +70,7 @@ fn pbft_tocs_a_peer_with_a_bad_piece_is_left() {
     assert_eq!(cluster.status(3).state, "transfer");
     let chunk = Some(Bytes::from_static(b"not the state"));
     let lie = Message::Hint(Hint::Chunk { seq: Seq::new(20), range: KeyRange::all(), chunk });
-    cluster.hand(0, 3, &lie);
+    cluster.deliver_now(0, 3, &lie);
     assert_eq!(cluster.applied(3, Rule::LeavePeer), 1);
     let asked = watch(&mut cluster, |_, _, _| false);
     asking_again(&mut cluster);
@@ -87,7 +87,7 @@ fn pbft_tocs_a_peer_with_no_piece_or_no_answer_is_left() {
     cluster.lose(|_, _, message| is_chunk(message));
     cluster.tick(4);
     let none = Message::Hint(Hint::Chunk { seq: Seq::new(20), range: KeyRange::all(), chunk: None });
-    cluster.hand(0, 3, &none);
+    cluster.deliver_now(0, 3, &none);
     cluster.fire(3, Timer::Piece(Seq::new(20), id(1)));
     cluster.deliver_all();
     assert_eq!((cluster.applied(3, Rule::LeavePeer), cluster.status(3).state.as_str()), (2, "transfer"));
@@ -292,7 +292,7 @@ fn pbft_tocs_what_a_slow_or_lying_peer_was_asked_for_comes_from_the_others() {
     let range = asked.borrow().iter().find(later).unwrap().1.clone();
     let lie = Message::Hint(Hint::Chunk { seq: Seq::new(20), range, chunk: Some(Bytes::from_static(b"lie")) });
     asked.borrow_mut().clear();
-    cluster.hand(1, 3, &lie);
+    cluster.deliver_now(1, 3, &lie);
     cluster.deliver_all();
     assert_eq!(cluster.applied(3, Rule::FinishTransfer), 1);
     assert!(asked.borrow().iter().all(|(peer, _)| *peer != 1), "it is not asked again");
@@ -345,7 +345,7 @@ fn pbft_tocs_newer_checkpoints_are_not_chased() {
         let read = Task::ReadChunk { to: id(3), seq, range };
         let answer = cluster.nodes[usize::from(peer)].service.clone().perform(read);
         let Some(Completion::ChunkRead { range, chunk: Some(chunk), .. }) = answer else { panic!("kept: {answer:?}") };
-        cluster.hand(peer, 3, &Message::Hint(Hint::Chunk { seq, range, chunk: Some(chunk) }));
+        cluster.deliver_now(peer, 3, &Message::Hint(Hint::Chunk { seq, range, chunk: Some(chunk) }));
     }
     cluster.deliver_all();
     cluster.tick(4);
@@ -398,7 +398,7 @@ fn pbft_tocs_pieces_nobody_asked_for_are_ignored() {
     let mut cluster = lagging();
     let chunk = Some(Bytes::from_static(b"anything"));
     let lie = Message::Hint(Hint::Chunk { seq: Seq::new(20), range: KeyRange::all(), chunk });
-    cluster.hand(2, 3, &lie);
+    cluster.deliver_now(2, 3, &lie);
     assert_eq!(cluster.applied(3, Rule::IgnoreUnwanted), 1);
 }
 

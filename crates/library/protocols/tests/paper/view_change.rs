@@ -1,4 +1,4 @@
-//! §4.4 and §4.5.2: leaving a view, what the next one starts with, and when to be patient.
+//! §4.4 and §4.5.2: leaving a view, what the next one starts with, and how timeouts back off.
 
 use super::new_view::before_new_view;
 use crate::support::{Cluster, hint, id, vow};
@@ -75,15 +75,15 @@ fn pbft_4_5_2_f_plus_1_who_suspect_make_everybody_leave() {
         let mut cluster = Cluster::new(n, f);
         for from in 1..=f {
             let message = suspicion(&cluster, from);
-            (0..2).for_each(|_| cluster.hand(from, 0, &message));
+            (0..2).for_each(|_| cluster.deliver_now(from, 0, &message));
         }
         assert_eq!(cluster.status(0).view, View::new(0), "f may all be liars, however often they say so");
         let told = &cluster.nodes[0].notes.last().unwrap().sentence;
         assert!(told.ends_with(&format!("that makes {f}, and {} are needed", f + 1)), "{told}");
         let (last, elsewhere) = (suspicion(&cluster, f + 1), cluster.sign(f + 1, Suspect { view: View::new(1) }));
-        cluster.hand(f + 1, 0, &Message::Hint(Hint::Suspect(elsewhere)));
+        cluster.deliver_now(f + 1, 0, &Message::Hint(Hint::Suspect(elsewhere)));
         assert_eq!(cluster.status(0).view, View::new(0), "of another view");
-        cluster.hand(f + 1, 0, &last);
+        cluster.deliver_now(f + 1, 0, &last);
         assert_eq!((cluster.status(0).view, cluster.applied(0, Rule::LeaveView)), (View::new(1), 1));
         // Nobody else heard of it, and everybody follows.
         cluster.deliver_all();
@@ -98,11 +98,11 @@ fn pbft_4_5_2_f_plus_1_who_suspect_make_everybody_leave() {
 fn pbft_4_4_nobody_counts_past_the_last_view_whoever_wants_it() {
     let mut cluster = Cluster::new(4, 1);
     // Two that lie are one too many.
-    cluster.hand(1, 0, &asks_for(&cluster, 1, u64::MAX));
+    cluster.deliver_now(1, 0, &asks_for(&cluster, 1, u64::MAX));
     assert_eq!(cluster.status(0).view, View::new(u64::MAX));
     for from in 1..=2 {
         let vote = cluster.sign(from, Suspect { view: View::new(u64::MAX) });
-        cluster.hand(from, 0, &Message::Hint(Hint::Suspect(vote)));
+        cluster.deliver_now(from, 0, &Message::Hint(Hint::Suspect(vote)));
     }
     assert_eq!(cluster.status(0).view, View::new(u64::MAX));
 }
@@ -111,14 +111,14 @@ fn pbft_4_4_nobody_counts_past_the_last_view_whoever_wants_it() {
 fn pbft_4_5_2_moments_of_slowness_do_not_add_up() {
     let mut cluster = Cluster::new(4, 1);
     let message = suspicion(&cluster, 1);
-    cluster.hand(1, 0, &message);
+    cluster.deliver_now(1, 0, &message);
     cluster.tick(8);
     let late = suspicion(&cluster, 2);
     let mut sooner = cluster.clone();
-    sooner.hand(2, 0, &late);
+    sooner.deliver_now(2, 0, &late);
     assert_eq!(sooner.status(0).view, View::new(1), "eight status intervals later it still counts");
     cluster.tick(1);
-    cluster.hand(2, 0, &late);
+    cluster.deliver_now(2, 0, &late);
     assert_eq!(cluster.status(0).view, View::new(0));
 }
 
@@ -157,7 +157,7 @@ fn pbft_4_5_2_a_justified_view_change_is_followed_at_once() {
     let mut cluster = Cluster::new(7, 2);
     for (from, view) in [(1, 2), (2, 5), (3, 4)] {
         let message = asks_for(&cluster, from, view);
-        cluster.hand(from, 0, &message);
+        cluster.deliver_now(from, 0, &message);
     }
     assert_eq!((cluster.status(0).view, cluster.applied(0, Rule::JoinViewChange)), (View::new(5), 2));
 }
@@ -173,10 +173,10 @@ fn pbft_4_5_2_the_timer_for_the_new_view_waits_for_a_strong_quorum() {
     cluster.time_out([3]);
     assert_eq!(new_view_timer(&cluster, 2), None);
     let message = asks_for(&cluster, 1, 1);
-    cluster.hand(1, 2, &message);
+    cluster.deliver_now(1, 2, &message);
     assert_eq!(new_view_timer(&cluster, 2), Some((Timer::NewView(View::new(1)), Duration::from_secs(2))));
     let message = asks_for(&cluster, 1, 2);
-    cluster.hand(1, 2, &message);
+    cluster.deliver_now(1, 2, &message);
     assert_eq!((cluster.status(2).view, new_view_timer(&cluster, 2)), (View::new(2), None));
 }
 
@@ -185,7 +185,7 @@ fn pbft_4_5_2_whoever_makes_it_f_plus_1_leaves_at_once() {
     let mut cluster = Cluster::new(4, 1);
     cluster.submit(2, 1);
     let message = suspicion(&cluster, 1);
-    cluster.hand(1, 2, &message);
+    cluster.deliver_now(1, 2, &message);
     let told = &cluster.nodes[2].notes.last().unwrap().sentence;
     assert_eq!(told, "replica 1 suspects replica 0, the primary of view 0: that makes 1, and 2 are needed");
     assert!(cluster.fire_first(2, |timer| matches!(timer, Timer::Request(..))));
@@ -198,7 +198,7 @@ fn pbft_4_5_2_whoever_makes_it_f_plus_1_leaves_at_once() {
 }
 
 #[test]
-fn pbft_4_5_2_patience_doubles_and_returns_to_its_base() {
+fn pbft_4_5_2_the_timeout_doubles_and_returns_to_its_base() {
     let mut cluster = Cluster::new(7, 2);
     // The primaries of views 0 and 1 are gone: view 2 takes two timeouts.
     cluster.crash(0);
@@ -225,7 +225,7 @@ fn pbft_4_5_2_patience_doubles_and_returns_to_its_base() {
 
 /// Otherwise a primary that orders what was done before would be as good as one that works.
 #[test]
-fn pbft_4_5_2_patience_does_not_return_for_what_was_executed_before() {
+fn pbft_4_5_2_the_timeout_does_not_return_to_its_base_for_what_was_executed_before() {
     let mut cluster = Cluster::new(4, 1);
     cluster.run([1]);
     cluster.lose(|_, _, message| matches!(vow(message), Some(Vow::PrePrepare(_))));
@@ -233,7 +233,7 @@ fn pbft_4_5_2_patience_does_not_return_for_what_was_executed_before() {
     cluster.time_out(0..4);
     cluster.corrupt.insert(1);
     let again = cluster.pre_prepare(1, 1, 2, cluster.batch(&[1]));
-    [0, 2, 3].into_iter().for_each(|at| cluster.hand(1, at, &again));
+    [0, 2, 3].into_iter().for_each(|at| cluster.deliver_now(1, at, &again));
     cluster.deliver_all();
     assert_eq!((cluster.status(3).view, cluster.status(3).executed.get()), (View::new(1), 2));
     let request = cluster.request(3);
@@ -247,15 +247,15 @@ fn pbft_4_4_nobody_votes_in_a_view_it_left() {
     let mut cluster = Cluster::new(4, 1);
     cluster.isolate(3);
     let left = asks_for(&cluster, 2, 1);
-    cluster.hand(2, 3, &left);
+    cluster.deliver_now(2, 3, &left);
     cluster.deliver_all();
     let before = cluster.vows(3);
     let message = cluster.pre_prepare(0, 0, 1, cluster.batch(&[7]));
-    cluster.hand(0, 3, &message);
+    cluster.deliver_now(0, 3, &message);
     assert_eq!(cluster.vows(3), before);
     assert_eq!(cluster.applied(3, Rule::IgnoreOtherView), 1);
     cluster.reboot(3);
-    cluster.hand(0, 3, &message);
+    cluster.deliver_now(0, 3, &message);
     assert_eq!(cluster.vows(3), before, "nor after a crash");
 }
 
@@ -266,8 +266,8 @@ fn pbft_4_4_two_view_change_messages_of_one_replica_are_evidence() {
     cluster.heal();
     let empty = asks_for(&cluster, 3, 1);
     let genuine = JustifiedViewChange::new(genuine, cluster.suspicion(View::new(0))).unwrap();
-    cluster.hand(3, 2, &Message::Vow(Vow::ViewChange(genuine)));
-    cluster.hand(3, 2, &empty);
+    cluster.deliver_now(3, 2, &Message::Vow(Vow::ViewChange(genuine)));
+    cluster.deliver_now(3, 2, &empty);
     assert!(matches!(cluster.nodes[2].core.evidence().next(), Some(Evidence::ViewChange(_))));
 }
 
@@ -330,7 +330,7 @@ fn pbft_4_4_a_view_change_message_of_more_than_a_window_does_not_decode() {
 }
 
 #[test]
-fn a_view_change_reads_as_one_story() {
+fn the_notes_describe_a_view_change_from_start_to_end() {
     let mut cluster = Cluster::new(4, 1);
     cluster.run(1..=5);
     cluster.crash(0);

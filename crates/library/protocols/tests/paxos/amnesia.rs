@@ -33,7 +33,7 @@ fn it_is_silent_until_all_have_answered_this_start() {
     let mut cluster = Cluster::new(5);
     cluster.isolate(4);
     cluster.lose_disk(1);
-    cluster.hand(4, 1, &Message::Hint(Hint::Latest { nonce: 0, ballot: None }));
+    cluster.deliver_now(4, 1, &Message::Hint(Hint::Latest { nonce: 0, ballot: None }));
     cluster.run(0, 1..=3);
     cluster.prepare(1, 2);
     cluster.tick(100);

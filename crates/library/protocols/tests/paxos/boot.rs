@@ -4,8 +4,8 @@ use crate::cluster::Cluster;
 use synod_kernel::{Record, Seq};
 use synod_protocols::paxos::{Accepted, Ballot, Fact, Vow};
 
-/// Runs a story, and at every step of it crashes the replica whose step it is after every prefix of its effects,
-/// reboots it from what is on disk, and lets the story go on. The checkers of the cluster see every promise.
+/// Runs a scenario, and at every step of it crashes the replica whose step it is after every prefix of its effects,
+/// reboots it from what is on disk, and lets the scenario go on. The checkers of the cluster see every promise.
 fn crash_everywhere(start: &Cluster, end: impl Fn(&mut Cluster)) -> usize {
     let (mut cluster, mut crashes) = (start.clone(), 0);
     loop {

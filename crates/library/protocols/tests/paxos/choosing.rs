@@ -66,8 +66,8 @@ fn paxos_2_2_an_acceptor_accepts_one_value_in_one_ballot() {
 fn paxos_2_2_ballots_belong_to_one_proposer() {
     let mut cluster = Cluster::new(3);
     let value = cluster.batch(&[1]);
-    cluster.hand(1, 2, &Message::Hint(Hint::Prepare(Ballot::new(3))));
-    cluster.hand(1, 2, &Message::Hint(Hint::Accept { ballot: Ballot::new(3), seq: Seq::new(1), value }));
+    cluster.deliver_now(1, 2, &Message::Hint(Hint::Prepare(Ballot::new(3))));
+    cluster.deliver_now(1, 2, &Message::Hint(Hint::Accept { ballot: Ballot::new(3), seq: Seq::new(1), value }));
     assert_eq!(cluster.applied(2, Rule::IgnoreNotOwner), 2);
     assert_eq!(cluster.accepted(2, 1), None);
 }
@@ -119,11 +119,11 @@ fn paxos_2_2_acceptances_of_different_ballots_do_not_add_up() {
     cluster.submit(0, 1);
     let accepted = |ballot| Accepted { ballot: Ballot::new(ballot), seq: Seq::new(1), value: value.digest() };
     let say = |ballot| Message::Vow(Vow::Accepted(accepted(ballot)));
-    cluster.hand(1, 0, &say(0));
-    cluster.hand(2, 0, &say(5));
-    cluster.hand(1, 0, &say(0));
+    cluster.deliver_now(1, 0, &say(0));
+    cluster.deliver_now(2, 0, &say(5));
+    cluster.deliver_now(1, 0, &say(0));
     assert_eq!(cluster.applied(0, Rule::Choose), 0);
-    cluster.hand(3, 0, &say(0));
+    cluster.deliver_now(3, 0, &say(0));
     assert_eq!(cluster.applied(0, Rule::Choose), 1);
 }
 
@@ -134,10 +134,10 @@ fn paxos_2_2_a_leader_goes_by_what_a_majority_promised_and_half_is_none() {
     (0..4).for_each(|at| cluster.reboot(at));
     cluster.deliver_all();
     assert_eq!(cluster.leader(), None);
-    cluster.hand(1, 0, &promise(0, &[]));
-    cluster.hand(1, 0, &promise(0, &[]));
+    cluster.deliver_now(1, 0, &promise(0, &[]));
+    cluster.deliver_now(1, 0, &promise(0, &[]));
     assert_eq!(cluster.leader(), None);
-    cluster.hand(2, 0, &promise(0, &[]));
+    cluster.deliver_now(2, 0, &promise(0, &[]));
     assert_eq!(cluster.leader(), Some(0));
     assert_eq!(id(0).get(), 0);
 }
@@ -156,7 +156,7 @@ fn paxos_2_2_numbers_that_nobody_honest_says_make_nobody_panic() {
     ];
     for at in 1..3 {
         for from in (0..3).filter(|&from| from != at) {
-            messages.iter().for_each(|hint| cluster.hand(from, at, &Message::Hint(hint.clone())));
+            messages.iter().for_each(|hint| cluster.deliver_now(from, at, &Message::Hint(hint.clone())));
         }
     }
     cluster.crash(0);

@@ -67,7 +67,7 @@ pub struct Cluster {
 }
 
 impl Cluster {
-    /// Everybody has started, and the first replica leads. A checkpoint every 4 batches, a window of 8, 4 under way.
+    /// Everybody has started, and the first replica leads. A checkpoint every 4 batches, a window of 8, 4 in flight.
     pub fn new(n: u16) -> Self {
         Self::with_history(n, 0)
     }
@@ -213,7 +213,7 @@ impl Cluster {
     }
 
     /// Delivers this message now, whatever the network is like.
-    pub fn hand(&mut self, from: u16, to: u16, message: &Message<Replica>) {
+    pub fn deliver_now(&mut self, from: u16, to: u16, message: &Message<Replica>) {
         let input = self.receive(from, message.to_bytes().into());
         self.step(to, input);
     }
@@ -222,12 +222,12 @@ impl Cluster {
     pub fn accept(&mut self, to: u16, ballot: u64, seq: u64, value: Batch) {
         let ballot = Ballot::new(ballot);
         let from = ballot.owner(&self.scope.membership).get();
-        self.hand(from, to, &Message::Hint(Hint::Accept { ballot, seq: Seq::new(seq), value }));
+        self.deliver_now(from, to, &Message::Hint(Hint::Accept { ballot, seq: Seq::new(seq), value }));
     }
 
     pub fn prepare(&mut self, to: u16, ballot: u64) {
         let ballot = Ballot::new(ballot);
-        self.hand(ballot.owner(&self.scope.membership).get(), to, &Message::Hint(Hint::Prepare(ballot)));
+        self.deliver_now(ballot.owner(&self.scope.membership).get(), to, &Message::Hint(Hint::Prepare(ballot)));
     }
 
     fn receive(&self, from: u16, bytes: Bytes) -> Input<Replica> {

@@ -135,7 +135,7 @@ fn paxos_2_4_one_replica_alone_leads_at_once_also_after_a_restart() {
 }
 
 #[test]
-fn paxos_2_4_leaders_that_work_cost_nobody_patience() {
+fn paxos_2_4_leaders_that_work_raise_no_timeout() {
     let mut cluster = Cluster::new(3);
     for round in 0..12 {
         let before = cluster.leader().unwrap();
@@ -187,9 +187,9 @@ fn leads_without(checkpoint: u64, accepted: &[u64]) {
         let (checkpoint, accepted) = (Seq::new(checkpoint), accepted.collect());
         Message::Vow(Vow::Promise(Promise { ballot, checkpoint, accepted }))
     };
-    cluster.hand(0, 1, &promise(checkpoint, accepted));
+    cluster.deliver_now(0, 1, &promise(checkpoint, accepted));
     assert_eq!(cluster.leader(), None, "it may be chosen");
-    cluster.hand(2, 1, &promise(0, &[]));
+    cluster.deliver_now(2, 1, &promise(0, &[]));
     assert_eq!(cluster.leader(), Some(1), "a majority knows nothing of it");
     assert_eq!(cluster.nodes[1].core.supporters().iter().map(|id| id.get()).collect::<Vec<_>>(), [1, 2]);
 }
@@ -221,7 +221,7 @@ fn paxos_2_3_a_new_leader_proposes_what_was_accepted_in_a_slot_where_something_e
 }
 
 /// Status intervals until a leader is replaced, so many after a time in which no ballot got anywhere.
-fn patience_after(calm: usize) -> usize {
+fn timeout_after(calm: usize) -> usize {
     let mut cluster = Cluster::new(3);
     cluster.crash(0);
     cluster.submit(1, 1);
@@ -243,7 +243,7 @@ fn patience_after(calm: usize) -> usize {
 }
 
 #[test]
-fn paxos_2_4_patience_fades_where_there_is_a_leader_and_nothing_to_do() {
-    let (at_once, later) = (patience_after(0), patience_after(5_000));
+fn paxos_2_4_the_backoff_shrinks_where_there_is_a_leader_and_nothing_to_do() {
+    let (at_once, later) = (timeout_after(0), timeout_after(5_000));
     assert!(at_once > 10 * later, "after {at_once} intervals, and long after {later}");
 }

@@ -2,8 +2,8 @@
 //! every record is durable at once. Whatever a test does, this is checked: no replica contradicts itself, whatever it
 //! lost in a crash, and no two execute different batches at one sequence number.
 
+mod actions;
 mod service;
-mod story;
 
 use bytes::Bytes;
 use service::Service;
@@ -94,7 +94,7 @@ pub struct Cluster {
     /// Whether replicas drop what they do not need, unseen, as real ones do; and how much that was.
     pub drops_needless: bool,
     pub dropped: usize,
-    /// Replicas whose core is the test's puppet: checkers do not look at them.
+    /// Replicas that the test controls as Byzantine replicas: checkers do not look at them.
     pub corrupt: BTreeSet<u16>,
 }
 
@@ -105,7 +105,7 @@ pub fn id(position: u16) -> ReplicaId {
 }
 
 impl Cluster {
-    /// Everybody has started. A checkpoint every 4 batches, a window of 8, 4 batches under way.
+    /// Everybody has started. A checkpoint every 4 batches, a window of 8, 4 batches in flight.
     pub fn new(n: u16, f: u16) -> Self {
         Self::with(n, f, Parameters { checkpoint_interval: 4, window: 8, pipeline: 4, ..Parameters::default() })
     }
@@ -230,7 +230,7 @@ impl Cluster {
         let mut out = Outbox::default();
         let is_done = self.node(at).core.hand_over(&mut out);
         let completions = self.perform(at, out.take());
-        assert!(completions.is_empty(), "handing over asks the service for nothing");
+        assert!(completions.is_empty(), "a leadership transfer asks the service for nothing");
         is_done
     }
 
@@ -298,7 +298,7 @@ impl Cluster {
     }
 
     /// Delivers this message now, whatever the network is like.
-    pub fn hand(&mut self, from: u16, to: u16, message: &Message<Replica>) {
+    pub fn deliver_now(&mut self, from: u16, to: u16, message: &Message<Replica>) {
         let input = self.receive(from, message.to_bytes().into());
         self.step(to, input);
     }
@@ -353,7 +353,7 @@ impl Cluster {
         let next = self.status(at).view.next();
         if let Some(peer) = self.positions().find(|&peer| peer != at) {
             let view_change = ViewChange::new(next, None, Vec::new(), &self.scope.membership).unwrap();
-            future.hand(peer, at, &self.justify(peer, view_change));
+            future.deliver_now(peer, at, &self.justify(peer, view_change));
         }
         let effects = &future.nodes[usize::from(at)].last;
         effects.iter().find_map(|effect| match effect {

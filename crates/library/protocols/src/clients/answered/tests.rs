@@ -1,4 +1,4 @@
-//! Replies are found by the very request, and take up no more room than they may.
+//! Replies are found by the very request, and take up no more space than they may.
 #![allow(clippy::unwrap_used)]
 
 use super::*;
@@ -73,7 +73,7 @@ fn the_newest_replies_to_a_client_are_kept() {
 }
 
 #[test]
-fn what_sixty_four_sessions_of_a_client_have_under_way_is_kept() {
+fn what_sixty_four_sessions_of_a_client_have_in_flight_is_kept() {
     let mut world = World::new();
     let all = (1..=64).flat_map(|id| (1..=64).map(move |session| (session, id)));
     all.clone().for_each(|(session, id)| world.answer_in(session, 1, id, 64));
@@ -106,7 +106,7 @@ fn a_reply_takes_up_no_more_than_it_counts_for() {
 }
 
 #[test]
-fn large_replies_take_the_room_of_many() {
+fn large_replies_take_the_space_of_many() {
     let mut world = World::new();
     (1..=10).for_each(|number| world.answer(1, number, 4 << 20));
     assert_eq!(world.kept(1), 3);
@@ -115,7 +115,7 @@ fn large_replies_take_the_room_of_many() {
 }
 
 #[test]
-fn all_clients_together_have_an_end_and_the_largest_gives_way() {
+fn all_clients_together_have_a_limit_and_the_largest_is_evicted() {
     let mut world = World::new();
     world.answer(0, 1, 10);
     for of in 1..20 {

@@ -1,4 +1,4 @@
-//! A few clients that take all they can leave room for the others.
+//! A few clients that take all they can leave capacity for the others.
 
 use super::*;
 
@@ -6,54 +6,54 @@ fn client(number: u8) -> ClientId {
     ClientId::new([number; 32])
 }
 
-/// Takes as many requests of so many bytes as there is room for.
-fn fill(loads: &mut Loads, client: ClientId, way: Way, bytes: usize) -> usize {
-    (0..).take_while(|_| loads.admit(client, way, bytes)).count()
+/// Takes as many requests of so many bytes as there is capacity for.
+fn fill(loads: &mut Loads, client: ClientId, path: Path, bytes: usize) -> usize {
+    (0..).take_while(|_| loads.admit(client, path, bytes)).count()
 }
 
 #[test]
 fn a_few_hogs_leave_a_share_for_everybody_else() {
-    for (way, bytes) in [(Way::Sent, 64 << 10), (Way::Relayed, 64 << 10), (Way::Sent, 1)] {
+    for (path, bytes) in [(Path::Sent, 64 << 10), (Path::Relayed, 64 << 10), (Path::Sent, 1)] {
         let mut loads = Loads::default();
-        let taken: usize = (1..=6).map(|hog| fill(&mut loads, client(hog), way, bytes)).sum();
+        let taken: usize = (1..=6).map(|hog| fill(&mut loads, client(hog), path, bytes)).sum();
         assert!(taken * bytes < OF_ALL.bytes);
-        assert!(loads.admit(client(99), way, bytes), "who has nothing yet gets in");
+        assert!(loads.admit(client(99), path, bytes), "who has nothing yet gets in");
     }
 }
 
 #[test]
 fn what_becomes_free_goes_to_those_who_have_least() {
-    let (way, bytes) = (Way::Sent, 64 << 10);
+    let (path, bytes) = (Path::Sent, 64 << 10);
     let mut loads = Loads::default();
     for hog in 1..=100 {
-        fill(&mut loads, client(hog), way, bytes);
+        fill(&mut loads, client(hog), path, bytes);
     }
-    assert!(!loads.admit(client(200), way, bytes), "everything is taken");
+    assert!(!loads.admit(client(200), path, bytes), "everything is taken");
     for _ in 0..10 {
-        loads.release(client(1), way, bytes);
-        loads.release(client(2), way, bytes);
-        assert!((1..=3).all(|hog| !loads.admit(client(hog), way, bytes)), "not to those who have much");
-        assert!(loads.admit(client(200), way, bytes));
+        loads.release(client(1), path, bytes);
+        loads.release(client(2), path, bytes);
+        assert!((1..=3).all(|hog| !loads.admit(client(hog), path, bytes)), "not to those who have much");
+        assert!(loads.admit(client(200), path, bytes));
     }
 }
 
 #[test]
 fn one_client_alone_has_all_that_a_client_may_have() {
     let mut loads = Loads::default();
-    assert_eq!(fill(&mut loads, client(1), Way::Sent, 100), OF_CLIENT.requests);
+    assert_eq!(fill(&mut loads, client(1), Path::Sent, 100), OF_CLIENT.requests);
     let mut loads = Loads::default();
-    assert_eq!(fill(&mut loads, client(1), Way::Sent, 1 << 20), OF_CLIENT.bytes >> 20);
+    assert_eq!(fill(&mut loads, client(1), Path::Sent, 1 << 20), OF_CLIENT.bytes >> 20);
 }
 
-/// Whatever a correct backup has room for, sent and relayed, the primary has room for, twice.
+/// Whatever a correct backup has capacity for, sent and relayed, the primary has capacity for, twice.
 #[test]
 fn what_a_backup_waits_for_fits_at_the_primary() {
-    let backup = Way::HandedOn(ReplicaId::new(2));
+    let backup = Path::Forwarded(ReplicaId::new(2));
     for bytes in [1, 3000, 1 << 20] {
         let (mut at_backup, mut at_primary) = (Loads::default(), Loads::default());
         for number in 0..=255 {
             let taken: usize =
-                [Way::Sent, Way::Relayed].map(|way| fill(&mut at_backup, client(number), way, bytes)).iter().sum();
+                [Path::Sent, Path::Relayed].map(|path| fill(&mut at_backup, client(number), path, bytes)).iter().sum();
             assert!((0..2 * taken).all(|_| at_primary.admit(client(number), backup, bytes)), "{number} {bytes}");
         }
     }
@@ -62,8 +62,8 @@ fn what_a_backup_waits_for_fits_at_the_primary() {
 #[test]
 fn what_is_released_is_free_again() {
     let mut loads = Loads::default();
-    let taken = fill(&mut loads, client(1), Way::Sent, 1000);
-    (0..taken).for_each(|_| loads.release(client(1), Way::Sent, 1000));
+    let taken = fill(&mut loads, client(1), Path::Sent, 1000);
+    (0..taken).for_each(|_| loads.release(client(1), Path::Sent, 1000));
     assert!(loads.of_client.is_empty() && loads.of_all.is_empty(), "nothing is kept of who has nothing");
-    assert_eq!(fill(&mut loads, client(1), Way::Sent, 1000), taken);
+    assert_eq!(fill(&mut loads, client(1), Path::Sent, 1000), taken);
 }

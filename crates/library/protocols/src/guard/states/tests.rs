@@ -45,7 +45,7 @@ fn who_lags_for_long_believes_one() {
     }
     assert_eq!(believed(&states), None);
     states.tell(other, Seq::new(8), state(b"eight"));
-    for _ in 0..PATIENCE {
+    for _ in 0..STUCK_TIMEOUT {
         assert_eq!(believed(&states), None);
         states.grow_old(Seq::new(1), 2);
     }
@@ -57,6 +57,6 @@ fn who_lags_for_long_believes_one() {
     states.tell(one, Seq::new(8), state(b"eight"));
     let liar = ReplicaId::new(2);
     states.tell(liar, Seq::new(12), state(b"lie"));
-    (0..2 * PATIENCE).for_each(|_| states.grow_old(Seq::new(4), 2));
+    (0..2 * STUCK_TIMEOUT).for_each(|_| states.grow_old(Seq::new(4), 2));
     assert_eq!(states.vouched(liar, 2, |_| false), None);
 }

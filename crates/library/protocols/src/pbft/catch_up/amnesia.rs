@@ -162,7 +162,7 @@ impl Replica {
     }
 
     fn inquire(&self, out: &mut Out) {
-        let is_close = !self.transfer.is_under_way() && self.lag() <= self.config.checkpoint_interval();
+        let is_close = !self.transfer.is_in_progress() && self.lag() <= self.config.checkpoint_interval();
         let wanted = match self.past.stage {
             Stage::Forgotten(Some(_)) if is_close => self.view(),
             Stage::Forgotten(_) | Stage::Known => View::default(),

@@ -13,7 +13,7 @@ use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use synod_kernel::{ReplicaId, Seq, Target};
 
-/// Sequence numbers for which a missing batch is asked for in one status interval, at most: they are those under way.
+/// Sequence numbers for which a missing batch is asked for in one status interval, at most: they are those in flight.
 const MISSING_MAX: usize = 32;
 
 /// How far others say that they are, and who of them helps this replica.
@@ -77,8 +77,8 @@ impl Replica {
         out.hint(to, Hint::Progress(Progress { stuck: true, ..self.progress() }));
     }
 
-    /// Asks who helped last for more, once everything that it gave is taken in, and there is room for more. Its
-    /// messages may have overtaken each other, and there may be no room before the next checkpoint is stable.
+    /// Asks who helped last for more, once everything that it gave is taken in, and the window has space for more. Its
+    /// messages may have overtaken each other, and there may be no space before the next checkpoint is stable.
     pub(crate) fn ask_helper_on(&mut self, out: &mut Out) {
         if let Some((helper, last)) = self.peers.helper
             && self.execution.ordered() >= last
@@ -135,7 +135,7 @@ impl Replica {
     /// requests that wait here may have been executed long ago, and their timers ran for as long as it took to come
     /// back.
     pub(crate) fn note_lag(&mut self) {
-        if self.transfer.is_under_way() || self.lag() > self.config.checkpoint_interval() {
+        if self.transfer.is_in_progress() || self.lag() > self.config.checkpoint_interval() {
             self.peers.grace = self.config.grace();
         }
     }

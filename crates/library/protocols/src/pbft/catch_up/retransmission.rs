@@ -19,7 +19,7 @@ const HELP_MAX: usize = 128;
 /// Bytes of decided batches in the answer to one progress report, at most (one batch always goes): some of them can be
 /// lost on the way where nobody else's are, and a replica that starts gets its first answer from every peer.
 const HELP_BYTES_MAX: usize = 2 << 20;
-/// Sequence numbers without a decision about which votes are repeated, at most: they are those under way.
+/// Sequence numbers without a decision about which votes are repeated, at most: they are those in flight.
 const VOTES_MAX: usize = 32;
 /// What repeating the votes for one sequence number costs besides the batch, about, in bytes.
 const VOTES_BYTES: usize = 512;

@@ -50,7 +50,7 @@ enum Failure {
     Empty,
 }
 
-/// The transfer under way, if there is one.
+/// The transfer in progress, if there is one.
 #[derive(Clone, Debug, Default, Hash)]
 pub(crate) struct StateTransfer {
     current: Option<Transfer>,
@@ -60,7 +60,7 @@ pub(crate) struct StateTransfer {
 
 impl StateTransfer {
     /// Whether a state is being fetched.
-    pub(crate) fn is_under_way(&self) -> bool {
+    pub(crate) fn is_in_progress(&self) -> bool {
         self.current.is_some()
     }
 }
@@ -172,12 +172,12 @@ impl Transfer {
             let gave = self.checking.iter().any(|(from, _)| *from == peer);
             return self.missing.first().filter(|_| !gave).cloned();
         }
-        let is_under_way = |range: &KeyRange| {
+        let is_in_flight = |range: &KeyRange| {
             // The service may have cut it short meanwhile. A piece reaches as far as it does, from where it starts.
             let mut asked = self.asked.values().chain(self.checking.iter().map(|(_, checked)| checked));
             asked.any(|asked| asked.from() == range.from())
         };
-        self.missing.iter().find(|range| !is_under_way(range)).cloned()
+        self.missing.iter().find(|range| !is_in_flight(range)).cloned()
     }
 }
 
@@ -241,7 +241,7 @@ impl Replica {
     pub(crate) fn fetch_target(&mut self, out: &mut Out) {
         let ordered = self.execution.ordered();
         let target = self.checkpoints.target().filter(|target| target.statement().seq > ordered).cloned();
-        if let Some(target) = target.filter(|_| !self.transfer.is_under_way()) {
+        if let Some(target) = target.filter(|_| !self.transfer.is_in_progress()) {
             self.start_transfer(target, OwnState::Behind, out);
         }
     }
@@ -309,7 +309,7 @@ impl Replica {
 
     /// The service is ready for pieces.
     pub(crate) fn on_transfer_begun(&mut self, seq: Seq, progressed: Progressed, out: &mut Out) {
-        // Completions come in the order of their tasks: only the last one is about the transfer that is under way.
+        // Completions come in the order of their tasks: only the last one is about the transfer that is in progress.
         self.transfer.beginning = self.transfer.beginning.saturating_sub(1);
         let is_last = self.transfer.beginning == 0;
         let begun = self.transfer.current.as_mut().filter(|transfer| is_last && transfer.seq() == seq);

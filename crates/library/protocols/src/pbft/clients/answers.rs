@@ -12,21 +12,21 @@ impl Replica {
     /// Answers the requests of a batch that was executed, with one signature, and stops waiting for them.
     pub(crate) fn answer_batch(&mut self, batch: Option<&Batch>, outcomes: Vec<Executed>, out: &mut Out) {
         let of_outcome = |outcome: &Executed| (outcome.fate, self.requests.backlog.asked(&outcome.request));
-        let fates: Vec<(ExecutionOutcome, Asked)> = outcomes.iter().map(of_outcome).collect();
+        let executions: Vec<(ExecutionOutcome, Asked)> = outcomes.iter().map(of_outcome).collect();
         outcomes.iter().for_each(|outcome| self.stop_waiting_for(outcome, out));
         let view = self.view();
         let replies = sign_answers(outcomes, view, &self.config);
-        for (index, (reply, (fate, asked))) in replies.into_iter().zip(fates).enumerate() {
+        for (index, (reply, (execution, asked))) in replies.into_iter().zip(executions).enumerate() {
             let Some(request) = batch.and_then(|batch| batch.requests().get(index)) else {
                 out.reply(reply);
                 continue;
             };
-            if fate == ExecutionOutcome::Executed {
+            if execution == ExecutionOutcome::Executed {
                 self.answers.keep(request, reply.clone());
                 let is_in_full = request.replier().includes(self.config.id());
                 out.reply(if is_in_full { reply } else { reply.abridged() });
             } else {
-                self.answers.answer_ordered_again(request, (fate, asked), reply, view, out);
+                self.answers.answer_ordered_again(request, (execution, asked), reply, view, out);
             }
         }
     }

@@ -4,9 +4,9 @@
 //! them:
 //!
 //! * [`requests`]: what becomes of a request that arrives.
-//! * [`patience`]: how long a backup waits for the primary to have it executed, before it suspects the primary.
+//! * [`timeout`]: how long a backup waits for the primary to have it executed, before it suspects the primary.
 //! * [`answers`]: what clients are answered.
 
 pub(crate) mod answers;
-pub(crate) mod patience;
 pub(crate) mod requests;
+pub(crate) mod timeout;

@@ -6,17 +6,17 @@
 //! more, and the service is asked again before the primary is suspected: so no client, and nobody who has an old
 //! request, can make correct replicas leave a correct primary.
 //!
-//! Nor does a primary have such a request ordered if somebody other than its client hands it on: others cannot use up a
-//! client's turns. A backup hands a request on once, when the service does not know it, and goes on to remind the
+//! Nor does a primary have such a request ordered if somebody other than its client sends it: others cannot use up a
+//! client's turns. A backup forwards a request once, when the service does not know it, and goes on to remind the
 //! primary of it, ever more rarely, whether its client repeats itself or not.
 
-use super::patience::Patience;
-use crate::clients::{Arrival, Asked, Backlog, Purpose, Stage, Way, is_large};
+use super::timeout::RequestTimer;
+use crate::clients::{Arrival, Asked, Backlog, Path, Purpose, Stage, is_large};
 use crate::pbft::config::Config;
 use crate::pbft::normal::slot::Slot;
 use crate::pbft::replica::{Out, Replica};
 use crate::pbft::rule::{Rule, Timer};
-use crate::pbft::view_change::story::Reason;
+use crate::pbft::view_change::notes::Reason;
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 use synod_kernel::{Address, Batch, Executed, Recalled, Request, RequestKey};
@@ -24,7 +24,7 @@ use synod_kernel::{Address, Batch, Executed, Recalled, Request, RequestKey};
 /// The requests that wait, and how much was done for others.
 #[derive(Clone, Debug, Default, Hash)]
 pub(crate) struct Requests {
-    pub(super) backlog: Backlog<Patience>,
+    pub(super) backlog: Backlog<RequestTimer>,
     /// Batches executed of which at least half was new work.
     pub(super) full_batches: u64,
     /// Of what waits, the request of which the primary was reminded last. The others come first next time.
@@ -79,12 +79,12 @@ impl Replica {
         if self.answers.answer_again(&request, asked, self.view.number(), out) {
             return;
         }
-        let way = match from {
-            Address::Client(_) => Way::Sent,
-            Address::Replica(backup) if self.is_active_primary() => Way::HandedOn(backup),
-            Address::Replica(_) => Way::Relayed,
+        let path = match from {
+            Address::Client(_) => Path::Sent,
+            Address::Replica(backup) if self.is_active_primary() => Path::Forwarded(backup),
+            Address::Replica(_) => Path::Relayed,
         };
-        if self.requests.backlog.admit(&request, (way, asked), out) == Arrival::Refused {
+        if self.requests.backlog.admit(&request, (path, asked), out) == Arrival::Refused {
             return;
         }
         if asked == Asked::Here && self.is_active_primary() {
@@ -108,7 +108,7 @@ impl Replica {
     pub(crate) fn on_recalled(&mut self, request: &Request, outcome: Recalled, out: &mut Out) {
         let (key, answered) = (request.key(), self.requests.backlog.note_recalled(request, out));
         let (Some(answered), Some(stage)) = (answered, self.requests.backlog.stage(&key)) else {
-            // It was settled meanwhile.
+            // The request has completed meanwhile.
             return out.applied(Rule::IgnoreUnwanted);
         };
         match outcome {
@@ -123,8 +123,8 @@ impl Replica {
                 }
             }
             Recalled::Unknown => match stage {
-                Stage::Waiting(Patience::Confirming(question)) if question <= answered => {
-                    self.requests.backlog.enter(&key, Stage::Waiting(Patience::Overdue));
+                Stage::Waiting(RequestTimer::Confirming(question)) if question <= answered => {
+                    self.requests.backlog.enter(&key, Stage::Waiting(RequestTimer::Overdue));
                     self.suspect(&Reason::Waited(key), out);
                 }
                 Stage::Idle | Stage::Recalling => self.have_executed(request, out),
@@ -150,13 +150,13 @@ impl Replica {
     /// This request has its outcome, and so have all of its session that will not be executed any more.
     pub(crate) fn stop_waiting_for(&mut self, outcome: &Executed, out: &mut Out) {
         let view = self.view();
-        self.requests.backlog.settle(outcome, |key| out.disarm(Timer::Request(key, view)));
+        self.requests.backlog.complete(outcome, |key| out.disarm(Timer::Request(key, view)));
     }
 
     /// The view is left: its timers stop, its proposals are no longer ours to make.
     pub(crate) fn stop_request_timers(&mut self, out: &mut Out) {
         for (key, stage) in self.requests.backlog.stages() {
-            if matches!(stage, Stage::Waiting(Patience::Timed { .. })) {
+            if matches!(stage, Stage::Waiting(RequestTimer::Timed { .. })) {
                 out.disarm(Timer::Request(key, self.view()));
             }
         }
@@ -166,8 +166,8 @@ impl Replica {
     /// A view was entered: the primary proposes what waits, backups give it time to.
     pub(crate) fn resume_requests(&mut self, out: &mut Out) {
         if self.is_active_primary() {
-            let under_way = self.slots.range(self.execution.executed().next()..).map(|(_, slot)| slot);
-            let batches = under_way.filter_map(Slot::proposed).filter_map(|digest| self.batches.stored(digest));
+            let in_flight = self.slots.range(self.execution.executed().next()..).map(|(_, slot)| slot);
+            let batches = in_flight.filter_map(Slot::proposed).filter_map(|digest| self.batches.stored(digest));
             let proposed: BTreeSet<RequestKey> = batches.flat_map(Batch::requests).map(Request::key).collect();
             self.requests.backlog.enqueue_all(&proposed);
             self.gathering.begin_view();

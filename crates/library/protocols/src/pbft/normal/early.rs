@@ -15,7 +15,7 @@ pub(crate) struct EarlyVotes {
 }
 
 impl EarlyVotes {
-    /// Keeps a vote, if the queue of its sender has room, without those for views below the current one. Returns
+    /// Keeps a vote, if the queue of its sender has space, without those for views below the current one. Returns
     /// whether it has.
     pub(crate) fn keep(&mut self, vote: Vow, current: View) -> bool {
         let queue = self.queues.entry(vote.signer()).or_default();

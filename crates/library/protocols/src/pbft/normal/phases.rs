@@ -33,7 +33,7 @@ impl Replica {
         }
     }
 
-    /// Keeps a vote until its view is entered, if there is room; the others come again when this replica tells how far
+    /// Keeps a vote until its view is entered, if there is space; the others come again when this replica tells how far
     /// it is. What its view could not accept is not kept, which bounds the bytes, too.
     fn keep_early(&mut self, vow: Vow, out: &mut Out) {
         let is_acceptable = |message: &PrePrepare| {

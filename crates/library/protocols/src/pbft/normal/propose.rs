@@ -1,6 +1,6 @@
 //! When the primary proposes, and what: the requests that wait, as one batch. [PBFT-OSDI99 §4.2]
 //!
-//! A request that arrives while everything under way is prepared leaves at once, unless other clients are about to ask
+//! A request that arrives while everything in flight is prepared leaves at once, unless other clients are about to ask
 //! ([`super::gathering`]). Until then, what arrives waits, so that batches grow with the load by themselves: under a
 //! high one, many requests share their votes and syncs. Only batches that are large by then use the pipeline to its
 //! depth. [PBFT-TOCS02 "batching"]
@@ -13,7 +13,7 @@ use crate::pbft::statement::Prepare;
 use synod_kernel::{Seq, Target};
 
 impl Replica {
-    /// Whether another batch may leave after those under way, of which the last is `last`: a large one as far as the
+    /// Whether another batch may leave after those in flight, of which the last is `last`: a large one as far as the
     /// pipeline allows, a small one only when everything before it is prepared here. More small ones would cost every
     /// replica the votes and the syncs of a large one each (decision 0006).
     fn may_propose(&self, last: Seq) -> bool {
@@ -24,11 +24,11 @@ impl Replica {
         let ordered = self.execution.ordered();
         // Up to the floor nothing is voted on in this view, so nothing will be prepared there either.
         let first = ordered.max(self.floor()).next();
-        let has_room = last.get() - ordered.get() < self.config.pipeline();
-        let mut under_way = self.slots.range(first..).take_while(|(seq, _)| *seq <= last);
-        has_room
+        let has_capacity = last.get() - ordered.get() < self.config.pipeline();
+        let mut in_flight = self.slots.range(first..).take_while(|(seq, _)| *seq <= last);
+        has_capacity
             && (self.requests.has_large_batch(self.config.batch_bytes())
-                || under_way.all(|(_, slot)| is_prepared(slot)))
+                || in_flight.all(|(_, slot)| is_prepared(slot)))
     }
 
     /// The primary gives waiting requests a number, as far as pipeline and window allow. [PBFT-OSDI99 §4.2, TOCS02

@@ -126,14 +126,14 @@ impl Slot {
     }
 
     /// The batch for which no more prepares of the current view are needed: it is prepared, and nobody voted otherwise.
-    pub(crate) fn settled_prepares(&self, view: View) -> Option<Digest> {
+    pub(crate) fn stale_prepares(&self, view: View) -> Option<Digest> {
         let prepared = self.prepared.as_ref().map(Certificate::statement).filter(|prepared| prepared.view == view);
         let digest = prepared?.digest;
         self.dissenters(digest).next().is_none().then_some(digest)
     }
 
     /// The batch for which no more commits are needed: it is committed, and nobody voted otherwise.
-    pub(crate) fn settled_commits(&self) -> Option<Digest> {
+    pub(crate) fn stale_commits(&self) -> Option<Digest> {
         let digest = self.decided()?;
         self.commits.votes().all(|vote| vote.statement().digest == digest).then_some(digest)
     }

@@ -5,8 +5,8 @@
 //! [PBFT-TOCS02]
 
 use super::new_view;
+use super::notes::{Cause, Reason};
 use super::stall::Stall;
-use super::story::{Cause, Reason};
 use super::view::{Mode, Wait};
 use crate::pbft::message::{Fact, Hint, Vow};
 use crate::pbft::replica::{Out, Replica};

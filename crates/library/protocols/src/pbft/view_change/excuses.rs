@@ -1,12 +1,12 @@
 //! A task that takes the service long is not the primary's fault.
 //!
 //! One batch may take seconds to execute, and the checkpoint after it seconds to save. Meanwhile a correct primary
-//! cannot look up requests that are handed on to it, or has no room in its window. Its successor would have to do the
+//! cannot look up requests that are forwarded to it, or has no space in its window. Its successor would have to do the
 //! same work. A backup knows of such a task because it has that task itself. So the primary is excused while the task
 //! lasts at the backup, and for as long again, because the primary's machine may be slower.
 //!
 //! An excuse only puts a suspicion off, so it cannot make anything wrong. A faulty primary gains no more than a bounded
-//! number of excuses for one request ([`patience`](crate::pbft::clients::patience)), and needs a client for them: what
+//! number of excuses for one request ([`timeout`](crate::pbft::clients::timeout)), and needs a client for them: what
 //! the key of a replica may ask for is done at once. Deviation: in [PBFT-OSDI99 §4.4] execution takes no time.
 
 use crate::pbft::replica::Replica;
@@ -22,7 +22,7 @@ pub(crate) struct Excuses {
 /// Tasks of one kind, each named by its sequence number.
 #[derive(Clone, Copy, Debug, Default, Hash)]
 struct Tasks {
-    /// The task that was under way at the end of the last status interval.
+    /// The task that was running at the end of the last status interval.
     current: Option<Seq>,
     /// The last task that has lasted for a whole status interval.
     long: Seq,
@@ -31,7 +31,7 @@ struct Tasks {
 }
 
 impl Tasks {
-    /// A status interval has passed, and this task is under way.
+    /// A status interval has passed, and this task is running.
     fn pass(&mut self, current: Option<Seq>) {
         match current.filter(|_| current == self.current) {
             Some(long) => (self.long, self.intervals) = (long, self.intervals_after(long)),

@@ -15,8 +15,8 @@
 //!
 //! Like every reason to suspect a primary, this binds nobody and cannot make anything wrong.
 
+use super::notes::Reason;
 use super::pace;
-use super::story::Reason;
 use crate::pbft::replica::{Out, Replica};
 use synod_kernel::ReplicaId;
 
@@ -25,7 +25,7 @@ const FAVOUR_INTERVALS: u32 = 600;
 /// The debt after eight favours in a row.
 const DEBT_MAX: u32 = 8 * FAVOUR_INTERVALS;
 /// Status intervals for which a view stays in any case. Other replicas may have counted one less.
-const VIEW_MIN: u32 = pace::SETTLING + pace::MEASURED + 1;
+const VIEW_MIN: u32 = pace::WARM_UP + pace::MEASURED + 1;
 
 /// What was done as a favour lately.
 #[derive(Clone, Debug, Default, Hash)]

@@ -4,7 +4,7 @@
 //! Its VIEW-CHANGE message is durable before anybody hears it, so a crash cannot make it take a vote back.
 
 use super::justified::JustifiedViewChange;
-use super::story::Cause;
+use super::notes::Cause;
 use crate::pbft::evidence::Evidence;
 use crate::pbft::message::Vow;
 use crate::pbft::replica::{Out, Replica};

@@ -11,8 +11,8 @@
 //! * [`stall`]: a prepared batch that does not commit.
 //! * [`excuses`]: a batch or a checkpoint that takes every service long.
 //! * [`favours`]: views that begin because a replica asks for one.
-//! * [`succession`]: what Byzantine Paxos does in another way.
-//! * [`story`]: a view change in words, for the operator.
+//! * [`succession`]: the rules that Byzantine Paxos replaces.
+//! * [`notes`]: a view change in words, for the operator.
 
 pub(crate) mod enter;
 pub(crate) mod excuses;
@@ -20,9 +20,9 @@ pub(crate) mod favours;
 pub(crate) mod justified;
 pub(crate) mod leave;
 pub(crate) mod new_view;
+pub(crate) mod notes;
 pub(crate) mod pace;
 pub(crate) mod stall;
-pub(crate) mod story;
 pub(crate) mod succession;
 pub(crate) mod suspicion;
 pub(crate) mod view;

@@ -19,13 +19,13 @@
 //! left. So it cannot make anything wrong. Besides the trials, f views are left each time that the load halves. A
 //! cluster without faults loses a moment at each of them.
 
-use super::story::Reason;
+use super::notes::Reason;
 use crate::pbft::replica::Replica;
 use alloc::collections::{BTreeMap, VecDeque};
 use synod_kernel::ReplicaId;
 
-/// Status intervals until a view has settled.
-pub(super) const SETTLING: u32 = 4;
+/// Status intervals for which a view warms up before it is measured.
+pub(super) const WARM_UP: u32 = 4;
 /// Status intervals that are compared: two seconds by default.
 pub(super) const MEASURED: u32 = 8;
 /// How many of them have work, at least, if a view is busy: otherwise a load begins or ends. A request that waits is
@@ -47,7 +47,7 @@ const COMPARABLE: u64 = 16;
 pub(crate) struct Pace {
     /// Requests executed since the last status interval began.
     executed: u64,
-    /// The same for the last intervals since the view has settled, and whether each had work.
+    /// The same for the last intervals since the view has warmed up, and whether each had work.
     recent: VecDeque<(u64, bool)>,
     /// Status intervals since it began.
     age: u32,
@@ -120,7 +120,7 @@ impl Pace {
     fn pass(&mut self, next: ReplicaId, waiting: usize) -> Option<Reason> {
         let executed = core::mem::take(&mut self.executed);
         self.age = self.age.saturating_add(1);
-        if self.age <= SETTLING {
+        if self.age <= WARM_UP {
             return None;
         }
         if self.delivered().is_some() {

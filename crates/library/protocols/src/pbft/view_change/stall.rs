@@ -27,8 +27,8 @@ impl Replica {
     pub(super) fn stalled(&mut self) -> Option<Seq> {
         let ordered = self.execution.ordered();
         // Up to the floor a strong quorum has decided, and this replica has only to catch up.
-        let can_judge = self.is_active() && !self.peers.is_recovering() && ordered >= self.floor();
-        let prepared = self.prepared_up_to().filter(|_| can_judge && !self.config.is_primary(self.view()));
+        let can_check = self.is_active() && !self.peers.is_recovering() && ordered >= self.floor();
+        let prepared = self.prepared_up_to().filter(|_| can_check && !self.config.is_primary(self.view()));
         let Stall { awaited, ordered: before, waited } = self.stall;
         if prepared.is_none() || awaited <= ordered {
             self.stall = Stall { awaited: prepared.unwrap_or_default(), ordered, waited: 0 };

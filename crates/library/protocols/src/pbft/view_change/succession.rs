@@ -2,9 +2,9 @@
 //!
 //! A view ends because f+1 replicas suspect its primary, and the next begins with a strong quorum of view-change
 //! messages. Whatever a variant does in between, these two keep it safe, and keep f faulty replicas from making anybody
-//! leave. A variant decides who begins, and who is told. [`Spontaneous`] is PBFT's way.
+//! leave. A variant decides who begins, and who is told. [`Spontaneous`] is PBFT's variant.
 
-use super::story::Cause;
+use super::notes::Cause;
 use crate::pbft::config::Config;
 use crate::pbft::replica::{Out, Replica};
 use crate::pbft::statement::Suspect;
@@ -12,7 +12,7 @@ use core::fmt::Debug;
 use synod_kernel::certificate::Weak;
 use synod_kernel::{Certificate, Target, View};
 
-/// The way from one view to the next.
+/// The rules by which one view follows another.
 pub(crate) trait Succession: Debug + Send + Sync {
     /// f+1 replicas suspect the primary of this replica's view: called once in each view.
     fn on_suspected(&self, replica: &mut Replica, proof: Certificate<Suspect, Weak>, out: &mut Out);

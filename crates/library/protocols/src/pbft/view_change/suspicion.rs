@@ -19,7 +19,7 @@
 //! while, so that moments of slowness that lie hours apart do not add up.
 
 use super::justified::JustifiedViewChange;
-use super::story::Reason;
+use super::notes::Reason;
 use super::view::{Mode, Wait};
 use crate::pbft::message::Hint;
 use crate::pbft::replica::{Out, Replica};
@@ -127,7 +127,7 @@ impl Replica {
 
     /// This replica is about to end. If it is the primary, it asks the others for the next view, and goes on until that
     /// has started. True when nobody waits for this replica.
-    pub(crate) fn hand_over_view(&mut self, out: &mut Out) -> bool {
+    pub(crate) fn transfer_leadership(&mut self, out: &mut Out) -> bool {
         if self.config.membership().size() == 1 || self.is_asking() || self.past.is_forgotten() {
             return true;
         }
@@ -138,7 +138,7 @@ impl Replica {
             return false;
         }
         if self.is_active() {
-            self.hand_requests_on(out);
+            self.forward_requests(out);
         }
         self.is_active()
     }

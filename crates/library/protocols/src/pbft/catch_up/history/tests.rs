@@ -55,7 +55,7 @@ fn the_newest_decisions_within_the_bound_are_kept() {
 }
 
 #[test]
-fn without_room_for_decisions_one_proof_is_kept() {
+fn without_capacity_for_decisions_one_proof_is_kept() {
     let mut history = History::default();
     for seq in 1..=20 {
         history.keep(decision(seq, 1), 0);

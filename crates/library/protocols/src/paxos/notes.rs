@@ -1,4 +1,4 @@
-//! An election as its operator reads of it: who stands and why, who leads, what it starts with.
+//! The notes that describe an election to the operator: who stands and why, who leads, what it starts with.
 //!
 //! Nothing here decides anything. Sentences are made of ids and numbers only.
 

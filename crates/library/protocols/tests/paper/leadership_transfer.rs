@@ -1,4 +1,4 @@
-//! A primary that ends in an orderly way: the next view starts before any timer fires.
+//! Leadership transfer: when a primary shuts down, the next view starts before any timer fires.
 
 use crate::support::{Cluster, hint, vow};
 use synod_kernel::View;

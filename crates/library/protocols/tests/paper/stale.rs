@@ -28,7 +28,7 @@ fn prepared() -> (Cluster, Digest, Digest) {
     for (from, message) in [(0, cluster.pre_prepare(0, 0, 1, batch)), (2, prepare(&cluster, 2, 0, 1, digest))] {
         assert!(!cluster.needs_not(1, &message));
         assert!(!cluster.needs_not(1, &prepare(&cluster, 3, 0, 1, digest)), "not prepared yet");
-        cluster.hand(from, 1, &message);
+        cluster.deliver_now(from, 1, &message);
     }
     assert_eq!(cluster.applied(1, Rule::Prepared), 1);
     (cluster, digest, other)
@@ -40,14 +40,14 @@ fn decided() -> (Cluster, Digest, Digest) {
     for from in [0, 2] {
         let message = commit(&cluster, from, 0, 1, digest);
         assert!(!cluster.needs_not(1, &message), "not decided yet");
-        cluster.hand(from, 1, &message);
+        cluster.deliver_now(from, 1, &message);
     }
     cluster.assert_executed([1], &[1]);
     (cluster, digest, other)
 }
 
 #[test]
-fn a_late_vote_for_what_is_settled_is_needless_and_no_other() {
+fn a_late_vote_for_what_is_certified_is_stale_and_no_other() {
     for (cluster, vote) in [(prepared(), prepare as Vote), (decided(), prepare), (decided(), commit)] {
         let (cluster, digest, other) = cluster;
         assert!(cluster.needs_not(1, &vote(&cluster, 3, 0, 1, digest)));
@@ -65,27 +65,27 @@ fn a_late_vote_changes_nothing_for_whoever_does_not_need_it() {
     for vote in [prepare as Vote, commit] {
         let (mut cluster, digest, _) = decided();
         let message = vote(&cluster, 3, 0, 1, digest);
-        cluster.hand(3, 1, &message);
+        cluster.deliver_now(3, 1, &message);
         assert_eq!(cluster.nodes[1].last, []);
     }
 }
 
 #[test]
-fn a_vote_that_contradicts_what_is_settled_is_evidence_and_so_is_its_authors_other_one() {
+fn a_vote_that_contradicts_a_certificate_is_evidence_and_so_is_its_authors_other_one() {
     for vote in [prepare as Vote, commit] {
         // Its first vote was counted, the second is for another batch.
         let (mut cluster, digest, other) = decided();
         let second = vote(&cluster, 2, 0, 1, other);
         assert!(!cluster.needs_not(1, &second));
-        cluster.hand(2, 1, &second);
+        cluster.deliver_now(2, 1, &second);
         assert_eq!(cluster.status(1).accused, [id(2)]);
 
         // The first vote that is seen of another one is for another batch: now the one that agrees matters.
         let first = vote(&cluster, 3, 0, 1, other);
-        cluster.hand(3, 1, &first);
+        cluster.deliver_now(3, 1, &first);
         let second = vote(&cluster, 3, 0, 1, digest);
         assert!(!cluster.needs_not(1, &second));
-        cluster.hand(3, 1, &second);
+        cluster.deliver_now(3, 1, &second);
         assert_eq!(cluster.status(1).accused, [id(2), id(3)]);
         assert!(cluster.nodes[1].core.evidence().all(|evidence| match evidence {
             Evidence::Prepare(_) | Evidence::Commit(_) => true,
@@ -98,7 +98,7 @@ fn a_vote_that_contradicts_what_is_settled_is_evidence_and_so_is_its_authors_oth
 fn who_has_left_a_view_needs_every_vote_of_the_next() {
     let (mut cluster, digest, _) = decided();
     let justified = asks_for(&cluster, 2, 1);
-    cluster.hand(2, 1, &justified);
+    cluster.deliver_now(2, 1, &justified);
     assert_eq!((cluster.status(1).view, cluster.status(1).state.as_str()), (View::new(1), "view-change"));
     for vote in [prepare as Vote, commit] {
         for view in [0, 1] {
@@ -135,14 +135,14 @@ fn view_changes_and_new_views_are_needless_once_their_view_has_begun() {
 }
 
 #[test]
-fn what_was_settled_before_a_crash_is_settled_after_it_only_if_it_is_known_to_be() {
+fn what_was_stale_before_a_crash_is_stale_after_it_only_if_it_is_known_to_be() {
     let (mut cluster, digest, _) = decided();
     cluster.reboot(1);
     assert!(cluster.needs_not(1, &prepare(&cluster, 3, 0, 1, digest)), "the certificate is on disk");
     assert!(!cluster.needs_not(1, &commit(&cluster, 3, 0, 1, digest)), "the commits of others are not");
     for from in [2, 3] {
         let message = commit(&cluster, from, 0, 1, digest);
-        cluster.hand(from, 1, &message);
+        cluster.deliver_now(from, 1, &message);
     }
     assert_eq!(cluster.applied(1, Rule::Committed), 2);
 }

@@ -11,7 +11,7 @@ const GRANTS_MAX: u8 = 8;
 
 /// What a backup notes about a request that the primary has to have executed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(crate) enum Patience {
+pub(crate) enum RequestTimer {
     /// A timer runs. It is never started again while it runs, or a client that repeats itself would keep it from
     /// firing.
     Timed {
@@ -28,18 +28,18 @@ pub(crate) enum Patience {
     Overdue,
 }
 
-const OVERDUE: Stage<Patience> = Stage::Waiting(Patience::Overdue);
+const OVERDUE: Stage<RequestTimer> = Stage::Waiting(RequestTimer::Overdue);
 
 impl Replica {
     /// A backup gives the primary time to have the request executed.
     pub(crate) fn start_timer(&mut self, key: RequestKey, out: &mut Out) {
-        let timed = Patience::Timed { since: self.requests.full_batches, granted: 0, excused: Seq::default() };
+        let timed = RequestTimer::Timed { since: self.requests.full_batches, granted: 0, excused: Seq::default() };
         if self.requests.backlog.wait(&key, timed) {
             out.arm(Timer::Request(key, self.view()), self.view_timeout());
         }
     }
 
-    /// A status interval has passed: hands requests that wait to the primary again.
+    /// A status interval has passed: forwards requests that wait to the primary again.
     pub(crate) fn remind_primary(&mut self, out: &mut Out) {
         let (primary, reminded) = (self.config.primary(self.view()), self.requests.reminded);
         let is_up_to_it = |stage| matches!(stage, Stage::Waiting(_));
@@ -48,8 +48,8 @@ impl Replica {
     }
 
     /// This replica is about to end: the primary gets what waits.
-    pub(crate) fn hand_requests_on(&self, out: &mut Out) {
-        self.requests.backlog.hand_on(self.config.primary(self.view()), out);
+    pub(crate) fn forward_requests(&self, out: &mut Out) {
+        self.requests.backlog.forward_all(self.config.primary(self.view()), out);
     }
 
     /// Whether a request waits in vain.
@@ -70,7 +70,7 @@ impl Replica {
     pub(crate) fn on_request_timeout(&mut self, key: RequestKey, view: View, out: &mut Out) {
         self.note_lag();
         let is_current = view == self.view() && self.is_active();
-        let Some(Stage::Waiting(Patience::Timed { since, granted, excused })) =
+        let Some(Stage::Waiting(RequestTimer::Timed { since, granted, excused })) =
             self.requests.backlog.stage(&key).filter(|_| is_current)
         else {
             return out.applied(Rule::IgnoreStaleTimer);
@@ -84,19 +84,20 @@ impl Replica {
         let (excuse, is_same) = (self.excuse(), self.excuse() == Some(excused));
         if is_same || self.deserves_time(since, granted) {
             let (granted, excused) = (granted + u8::from(!is_same), excuse.unwrap_or(excused));
-            let timed = Patience::Timed { since: self.requests.full_batches, granted, excused };
+            let timed = RequestTimer::Timed { since: self.requests.full_batches, granted, excused };
             self.requests.backlog.enter(&key, Stage::Waiting(timed));
             out.arm(Timer::Request(key, self.view()), self.view_timeout());
             return out.applied(Rule::GrantTime);
         }
         // A client may have ended its session meanwhile, and what is over the primary need not order.
         let question = self.requests.backlog.recall(key, Purpose::Blame, out);
-        self.requests.backlog.enter(&key, Stage::Waiting(Patience::Confirming(question)));
+        self.requests.backlog.enter(&key, Stage::Waiting(RequestTimer::Confirming(question)));
     }
 
     /// Whether the primary is given more time for a request: if it worked as hard as it can since the timer was armed,
     /// because then the request's turn has not come; or if others are ahead of this replica, because then they may have
-    /// executed it; or if it has an [excuse](crate::pbft::view_change::excuses). A primary that is idle, or slow, or has been given enough, is not given more.
+    /// executed it; or if it has an [excuse](crate::pbft::view_change::excuses). A primary that is idle, or slow, or
+    /// has been given enough, is not given more.
     fn deserves_time(&self, since: u64, granted: u8) -> bool {
         let has_worked = self.requests.full_batches - since >= self.config.pipeline();
         granted < GRANTS_MAX && (has_worked || self.lag() > 0 || self.excuse().is_some())

@@ -1,4 +1,5 @@
-//! A view change as its operator reads of it: who left which view and why, who leads the next, what it starts with.
+//! The notes that describe a view change to the operator: who left which view and why, who leads the next, what it
+//! starts with.
 //!
 //! Nothing here decides anything. Sentences are made of ids and numbers only.
 
@@ -137,9 +138,9 @@ impl Replica {
     /// Enough have left, and the view that was asked for has so long to start.
     pub(crate) fn tell_waiting(&self, left: usize, out: &mut Out) {
         let (view, size) = (self.view(), self.config.membership().size());
-        let (primary, patience) = (self.config.primary(view), self.view_timeout());
+        let (primary, timeout) = (self.config.primary(view), self.view_timeout());
         let who = if self.config.is_primary(view) { "this replica".to_string() } else { format!("replica {primary}") };
-        let sentence = format!("{left} of {size} replicas have left: {who} has {patience:?} to start view {view}");
+        let sentence = format!("{left} of {size} replicas have left: {who} has {timeout:?} to start view {view}");
         tell(Chapter::GoesOn, sentence, out);
     }
 

@@ -1,5 +1,5 @@
-//! Messages that this replica no longer needs: votes for a batch that is prepared or committed already, evidence
-//! against a replica that is accused already, and view changes to views that it has left or is in.
+//! Stale messages, which this replica no longer needs: votes for a batch that is prepared or committed already,
+//! evidence against a replica that is accused already, and view changes to views that it has left or is in.
 //!
 //! Once a replica holds the prepared certificate of its view for a batch, it needs no more PREPAREs of that view for
 //! that batch; once it holds the committed certificate, no more COMMITs. The certificates are kept for as long as votes
@@ -25,20 +25,20 @@ use synod_kernel::{Digest, Message, Seq, View};
 /// long ago, and above there are only those in the pipeline.
 const SLOTS_EACH: u64 = 8;
 
-/// What a replica does not need any more: votes for at most 16 sequence numbers in its view, messages that start this
-/// view or an earlier one, and evidence against replicas that it accuses.
+/// The filter of stale messages, which a replica does not need any more: votes for at most 16 sequence numbers in its
+/// view, messages that start this view or an earlier one, and evidence against replicas that it accuses.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Settled {
     view: View,
     is_active: bool,
-    slots: Vec<SettledSlot>,
+    slots: Vec<StaleVotes>,
     accused: Members,
     /// Names the questions about its own past whose answers it still wants.
     asked: Option<u64>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct SettledSlot {
+struct StaleVotes {
     seq: Seq,
     /// The batch for which no more PREPAREs of this view are needed.
     prepared: Option<Digest>,
@@ -47,7 +47,7 @@ struct SettledSlot {
 }
 
 impl Settled {
-    fn slot(&self, view: View, seq: Seq) -> Option<&SettledSlot> {
+    fn slot(&self, view: View, seq: Seq) -> Option<&StaleVotes> {
         self.slots.iter().find(|slot| view == self.view && slot.seq == seq)
     }
 
@@ -95,10 +95,10 @@ impl Replica {
         }
         let ordered = self.execution.ordered();
         let first = Seq::new((ordered.get() + 1).saturating_sub(SLOTS_EACH));
-        let slots = self.slots.range(first..=ordered.plus(SLOTS_EACH)).map(|(seq, slot)| SettledSlot {
+        let slots = self.slots.range(first..=ordered.plus(SLOTS_EACH)).map(|(seq, slot)| StaleVotes {
             seq,
-            prepared: slot.settled_prepares(view),
-            committed: slot.settled_commits(),
+            prepared: slot.stale_prepares(view),
+            committed: slot.stale_commits(),
         });
         let slots = slots.filter(|slot| slot.prepared.is_some() || slot.committed.is_some());
         Settled { view, is_active, slots: slots.collect(), accused, asked }
