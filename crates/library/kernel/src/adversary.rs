@@ -1,6 +1,6 @@
 //! Faulty replicas: an adversary wraps correct ones, which know nothing of it.
 //!
-//! One adversary controls all faulty replicas. It owns their correct state machines, its *Byzantine replicas*: it may
+//! One adversary controls all faulty replicas. It owns their correct state machines, in [`ByzantineReplicas`]: it may
 //! let them run, drop what they do, change what they say to each peer, copy them (twins), restart them without their
 //! memory (amnesia) and sign with their keys. It cannot sign as anybody else, because it does not have the key. Attacks
 //! themselves live in a crate of their own; the trait is here because every driver can run an adversary without knowing
@@ -103,7 +103,7 @@ pub trait Adversary<P: Process>: Clone + fmt::Debug + Hash + Send + 'static {
 pub enum Letter<'a, P: Process> {
     /// From a replica to another.
     Message(&'a Message<P>),
-    /// Of a client, from itself or handed on.
+    /// Of a client, from itself or forwarded.
     Request(&'a Request),
     /// To a client.
     Reply(&'a Reply),

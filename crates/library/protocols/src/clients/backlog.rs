@@ -39,7 +39,7 @@ struct Entry<W> {
     stage: Stage<W>,
     /// Status intervals for which it has been up to the primary.
     intervals: u32,
-    /// After how many the primary is reminded next: what is handed on may be lost.
+    /// After how many the primary is reminded next: what is forwarded may be lost.
     remind_after: u32,
 }
 
@@ -259,7 +259,7 @@ impl<W: Copy> Backlog<W> {
     }
 
     /// A status interval has passed: forwards again the requests that wait for the primary, each after one interval,
-    /// after two more, four more, and so on. It may be new, and what is handed on may be lost. Begins after the request
+    /// after two more, four more, and so on. It may be new, and what is forwarded may be lost. Begins after the request
     /// that it was reminded of last, so that the turn of all comes, and returns which that is now.
     pub(crate) fn remind<P: Process>(
         &mut self,

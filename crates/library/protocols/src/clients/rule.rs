@@ -3,7 +3,7 @@
 /// Whether a client sent its request to this replica itself, and is to be answered from here.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) enum Asked {
-    /// Another replica handed it on, or it came in a batch.
+    /// Another replica forwarded it, or it came in a batch.
     Elsewhere,
     /// It did.
     Here,

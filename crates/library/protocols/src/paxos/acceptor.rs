@@ -38,9 +38,9 @@ impl Replica {
     /// 1b: from now on nothing is accepted in lower ballots. [PAXOS-01 §2.2] P1a
     pub(super) fn promise(&mut self, ballot: Ballot, out: &mut Out) -> Promise {
         out.applied(Rule::Promise);
-        let remembered = self.slots.range(self.forgotten.next()..);
+        let remembered = self.slots.range(self.discarded.next()..);
         let accepted = remembered.filter_map(|(&seq, _)| self.accepted(seq)).collect();
-        let promise = Promise { ballot, checkpoint: self.forgotten, accepted };
+        let promise = Promise { ballot, checkpoint: self.discarded, accepted };
         self.join(ballot);
         self.promise = Some(promise.clone());
         self.bound_log(out);
@@ -73,7 +73,7 @@ impl Replica {
         }
         self.hear_owner(from);
         // Where it has forgotten what it accepted it might contradict that.
-        if !self.is_kept(seq) || seq <= self.forgotten {
+        if !self.is_kept(seq) || seq <= self.discarded {
             return out.applied(Rule::IgnoreOutsideWindow);
         }
         if let Some(accepted) = self.accept(ballot, seq, value, out) {

@@ -29,12 +29,12 @@ impl Replica {
                 Record::Vow(Vow::Accepted(accepted)) => self.recall_accepted(accepted, &values),
                 Record::Fact(Fact::Value(value)) => drop(values.insert(value.digest(), value)),
                 Record::Fact(Fact::Joined(ballot)) => self.join(ballot),
-                Record::Fact(Fact::Settled(seq)) => self.forgotten = self.forgotten.max(seq),
+                Record::Fact(Fact::Settled(seq)) => self.discarded = self.discarded.max(seq),
             }
         }
-        if executed > self.forgotten {
+        if executed > self.discarded {
             // It crashed before its log said so, and may lose this checkpoint, too.
-            self.forgotten = executed;
+            self.discarded = executed;
             out.remember(Fact::Settled(executed));
         }
         (self.checkpoint, self.state) = (executed, state);
@@ -73,7 +73,7 @@ impl Replica {
     /// A state is durable here: forgets what came before.
     pub(super) fn note_checkpoint(&mut self, seq: Seq, state: Digest, out: &mut Out) {
         out.applied(Rule::StableCheckpoint);
-        (self.checkpoint, self.state, self.forgotten) = (seq, state, self.forgotten.max(seq));
+        (self.checkpoint, self.state, self.discarded) = (seq, state, self.discarded.max(seq));
         let kept = self.slots.split_off(&seq.next());
         for (seq, slot) in core::mem::replace(&mut self.slots, kept) {
             if let Some(decision) = slot.chosen {
@@ -95,7 +95,7 @@ impl Replica {
         let joined = self.promised.filter(|ballot| self.promise.as_ref().map(|promise| promise.ballot) < Some(*ballot));
         let joined = joined.map(|ballot: Ballot| Record::Fact(Fact::Joined(ballot)));
         let promise = self.promise.clone().map(|promise| Record::Vow(Vow::Promise(promise)));
-        let settled = Record::Fact(Fact::Settled(self.forgotten));
+        let settled = Record::Fact(Fact::Settled(self.discarded));
         let mut records: Vec<Record<Self>> = [settled].into_iter().chain(promise).chain(joined).collect();
         for (&seq, slot) in &self.slots {
             if let (Some((_, value)), Some(accepted)) = (&slot.accepted, self.accepted(seq)) {

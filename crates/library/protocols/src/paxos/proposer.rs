@@ -207,7 +207,7 @@ impl Replica {
             return out.hint(Target::Others, Hint::Chosen(chosen));
         }
         out.hint(Target::Others, Hint::Accept { ballot, seq, value: value.clone() });
-        let own = self.accept(ballot, seq, value, out).expect("a leader proposes one value for each place");
+        let own = self.accept(ballot, seq, value, out).expect("a leader proposes one value for each slot");
         out.bind(Vow::Accepted(own));
         self.slots.entry(seq).or_default().acceptors = [self.config.id()].into();
         self.choose(own, out);

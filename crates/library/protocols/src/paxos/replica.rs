@@ -92,7 +92,7 @@ pub struct Replica {
     /// The last checkpoint that is durable here.
     pub(super) checkpoint: Seq,
     /// Up to here this acceptor has forgotten what it accepted. That is its last checkpoint, unless its disk lost that.
-    pub(super) forgotten: Seq,
+    pub(super) discarded: Seq,
     /// The digest of that state.
     pub(super) state: Digest,
     /// What was chosen below it, within a bound.
@@ -149,7 +149,7 @@ impl Replica {
             supporters: BTreeSet::new(),
             slots: BTreeMap::new(),
             checkpoint: Seq::default(),
-            forgotten: Seq::default(),
+            discarded: Seq::default(),
             state: Digest::ZERO,
             decisions: Decisions::default(),
             learned: Seq::default(),

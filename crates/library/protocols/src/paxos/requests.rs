@@ -18,7 +18,7 @@ impl Replica {
         self.owner().filter(|&owner| owner != self.config.id() && !self.misses_leader())
     }
 
-    /// A client's request, from the client or handed on by another replica.
+    /// A client's request, from the client or forwarded by another replica.
     pub(super) fn on_request(&mut self, from: Address, request: Request, out: &mut Out) {
         let key = request.key();
         let asked = if from == Address::Client(key.client) { Asked::Here } else { Asked::Elsewhere };

@@ -20,7 +20,7 @@ rules! {
         IgnoreFlood,
         /// A request has the key of another one that waits.
         IgnoreDifferentBody,
-        /// A replica that does not lead was handed a request. Who handed it on keeps it.
+        /// A replica that does not lead was forwarded a request. The replica that forwarded it keeps it.
         IgnoreNotLeader,
         /// Nobody hears the leader: a replica asks for promises in a ballot of its own. [PAXOS-01 §2.2] Phase 1(a)
         Prepare,

@@ -88,7 +88,7 @@ fn assert_evidence(evidence: &Evidence) {
     }
 }
 
-/// At one slot, in one ballot.
+/// In one slot and one ballot.
 fn assert_two_values<S: Statement>(pair: &Equivocation<S>, accepted: fn(&S) -> Accepted) {
     let (first, second) = (accepted(pair.first.statement()), accepted(pair.second.statement()));
     assert_eq!((pair.first.signer(), first.ballot, first.seq), (pair.second.signer(), second.ballot, second.seq));

@@ -20,7 +20,7 @@ impl Cluster {
         self.deliver_all();
     }
 
-    /// Whether requests that are handed on get lost.
+    /// Whether requests that are forwarded get lost.
     pub fn lose_forwards(&mut self, loses: bool) {
         self.loses_forwards = loses;
     }
@@ -184,7 +184,7 @@ impl Cluster {
         self.wire.len()
     }
 
-    /// How many requests that are handed on are on the wire.
+    /// How many requests that are forwarded are on the wire.
     pub fn in_flight_requests(&self) -> usize {
         self.wire.iter().filter(|(_, _, payload)| matches!(payload, Payload::Request(_))).count()
     }

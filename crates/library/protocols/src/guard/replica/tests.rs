@@ -164,8 +164,8 @@ fn a_state_of_which_only_one_tells_is_fetched_only_if_nobody_else_is_there() {
     }
 }
 
-/// Status intervals pass in which replicas say how far they are, and some of them answer questions. The slots of the
-/// states that are fetched.
+/// Status intervals pass in which replicas say how far they are, and some of them answer questions. Returns the
+/// sequence numbers of the states that are fetched.
 fn fetched(bench: &mut Bench, said: &[(ReplicaId, u64)], answering: &[ReplicaId]) -> Vec<u64> {
     let mut fetched = Vec::new();
     for _ in 0..100 {

@@ -237,7 +237,7 @@ impl Replica {
     }
 
     /// This replica is stuck: fetches the state at the highest proved checkpoint, if that is ahead and no transfer is
-    /// under way. What is being fetched is not given up because it is no longer new.
+    /// in progress. What is being fetched is not given up because it is no longer new.
     pub(crate) fn fetch_target(&mut self, out: &mut Out) {
         let ordered = self.execution.ordered();
         let target = self.checkpoints.target().filter(|target| target.statement().seq > ordered).cloned();

@@ -72,7 +72,7 @@ impl Requests {
 }
 
 impl Replica {
-    /// A client's request, from the client or handed on by a backup.
+    /// A client's request, from the client or forwarded by a backup.
     pub(crate) fn on_request(&mut self, from: Address, request: Request, out: &mut Out) {
         let key = request.key();
         let asked = if from == Address::Client(key.client) { Asked::Here } else { Asked::Elsewhere };
