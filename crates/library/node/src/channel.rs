@@ -6,7 +6,7 @@
 //!
 //! Messages are JSON with a length prefix, of at most [`MESSAGE_BYTES_MAX`]. Their meaning is up to the callers.
 
-use crate::files::{SecretSeed, hex};
+use crate::files::{SecretSeed, parse_hex};
 use crate::genesis::{GenesisError, new_seed};
 use crate::transport::{Addresses, TlsIdentity, prepare_socket, was_over};
 use rustls::pki_types::ServerName;
@@ -40,7 +40,7 @@ pub struct PeerKey([u8; 32]);
 
 impl fmt::Display for PeerKey {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&hex::encode(&self.0))
+        f.write_str(&hex::encode(self.0))
     }
 }
 
@@ -83,7 +83,7 @@ impl FromStr for PeerKey {
     type Err = NoKey;
 
     fn from_str(digits: &str) -> Result<Self, NoKey> {
-        hex::decode(digits).map(Self).ok_or(NoKey)
+        parse_hex(digits).map(Self).ok_or(NoKey)
     }
 }
 

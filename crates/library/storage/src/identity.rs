@@ -36,10 +36,7 @@ impl Identity {
 
 impl fmt::Display for Identity {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "cluster ")?;
-        for byte in &self.cluster[..8] {
-            write!(f, "{byte:02x}")?;
-        }
-        write!(f, "… replica {} incarnation {}", self.replica, self.incarnation)
+        let cluster = hex::encode(&self.cluster[..8]);
+        write!(f, "cluster {cluster}… replica {} incarnation {}", self.replica, self.incarnation)
     }
 }

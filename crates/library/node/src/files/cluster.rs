@@ -5,7 +5,7 @@
 //! over this text, so comments and layout may differ between copies.
 
 use super::error::{FileError, FileProblem};
-use super::{durable, hex};
+use super::{durable, parse_hex};
 use serde::{Deserialize, Serialize};
 use std::path::Path;
 use synod_kernel::descriptor::{
@@ -206,7 +206,7 @@ fn service(name: &str) -> Result<ServiceName, FileProblem> {
 
 fn key(digits: &str, place: impl FnOnce() -> String) -> Result<[u8; 32], FileProblem> {
     let why = "a key is 64 lowercase hexadecimal digits";
-    hex::decode(digits).ok_or_else(|| FileProblem::Value { place: place(), why })
+    parse_hex(digits).ok_or_else(|| FileProblem::Value { place: place(), why })
 }
 
 impl Document {
@@ -214,20 +214,20 @@ impl Document {
         let Descriptor { dev, epoch, protocol, faults, parameters, operators, replicas, clients } =
             file.descriptor.clone();
         let operator = operators.into_iter().map(|OperatorEntry { name, key }| {
-            let key = hex::encode(&key);
+            let key = hex::encode(key);
             OperatorTable { name, key }
         });
         let replica = replicas.into_iter().map(|entry| {
             let ReplicaEntry { operator, voting_key, transport_key, address, admin } = entry;
-            let (voting_key, transport_key) = (hex::encode(&voting_key), hex::encode(&transport_key));
+            let (voting_key, transport_key) = (hex::encode(voting_key), hex::encode(transport_key));
             ReplicaTable { operator, voting_key, transport_key, address, admin }
         });
         let client = clients.into_iter().map(|ClientEntry { name, key, transport_key }| {
-            let (key, transport_key) = (hex::encode(&key), hex::encode(&transport_key));
+            let (key, transport_key) = (hex::encode(key), hex::encode(transport_key));
             ClientTable { name, key, transport_key }
         });
         let signature = file.signatures.iter().map(|OperatorSignature { operator, signature }| {
-            let signature = hex::encode(&signature.0);
+            let signature = hex::encode(signature.0);
             SignatureTable { operator: *operator, signature }
         });
         Self {
@@ -286,7 +286,7 @@ fn signatures(tables: Vec<SignatureTable>, operators: usize) -> Result<Vec<Opera
         if signatures.iter().any(|other| other.operator == operator) {
             return Err(refuse("it stands there twice; keep one"));
         }
-        let signature = hex::decode(&signature).map(Signature);
+        let signature = parse_hex(&signature).map(Signature);
         let signature = signature.ok_or_else(|| refuse("a signature is 128 lowercase hexadecimal digits"))?;
         signatures.push(OperatorSignature { operator, signature });
     }

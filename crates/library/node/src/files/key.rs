@@ -7,8 +7,8 @@
 //! keys of its servers. Administrators give a key to a service in this way, as Kubernetes does with secrets that it
 //! mounts for a pod with an `fsGroup`. The groups of other owners are often shared by all users of a machine.
 
+use super::durable;
 use super::error::{FileError, FileProblem};
-use super::{durable, hex};
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 use synod_kernel::ed25519::SecretKey;
@@ -28,8 +28,9 @@ const PUBLIC: &str = ", public key ";
 /// # Errors
 /// If the file exists already, or the system refuses.
 pub fn write_key(path: &Path, what: &str, seed: &SecretSeed) -> Result<(), FileError> {
-    let public = hex::encode(&SecretKey::from_seed(seed).public().to_bytes());
-    let digits = Zeroizing::new(hex::encode(&**seed));
+    let public = hex::encode(SecretKey::from_seed(seed).public().to_bytes());
+    // The seed is only borrowed, and the string is allocated once at its full length, so no copy escapes the erasure.
+    let digits = Zeroizing::new(hex::encode(seed.as_slice()));
     let content = Zeroizing::new(format!("# synod secret, keep private: {what}{PUBLIC}{public}\n{}\n", *digits));
     durable::write_new(path, 0o600, &content)
 }
@@ -61,10 +62,21 @@ pub(super) fn read_labelled_key(path: &Path) -> Result<(SecretSeed, Option<[u8; 
     let (comments, lines): (Vec<&str>, Vec<&str>) =
         content.lines().map(str::trim).filter(|line| !line.is_empty()).partition(|line| line.starts_with('#'));
     let [digits] = lines[..] else { return Err(refuse("it must have one line of digits besides comments")) };
-    let seed = hex::decode(digits).map(Zeroizing::new);
+    let seed = parse_hex(digits).map(Zeroizing::new);
     let seed = seed.ok_or_else(|| refuse("64 lowercase hexadecimal digits are a key"))?;
-    let label = comments.iter().find_map(|comment| hex::decode(comment.rsplit_once(PUBLIC)?.1));
+    let label = comments.iter().find_map(|comment| parse_hex(comment.rsplit_once(PUBLIC)?.1));
     Ok((seed, label))
+}
+
+/// Parses a key, a digest or a signature: exactly `2 * N` lowercase hexadecimal digits. Returns `None` for any other
+/// text, so that each value has exactly one spelling. Allocates nothing, so a secret leaves no copy on the heap.
+pub(crate) fn parse_hex<const N: usize>(digits: &str) -> Option<[u8; N]> {
+    if digits.bytes().any(|digit| digit.is_ascii_uppercase()) {
+        return None;
+    }
+    let mut bytes = [0; N];
+    hex::decode_to_slice(digits, &mut bytes).ok()?;
+    Some(bytes)
 }
 
 /// Whether a file with these permission bits is accessible to users who must not read it.

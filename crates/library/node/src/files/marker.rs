@@ -11,7 +11,7 @@
 //! bits inverted.
 
 use super::error::{FileError, FileProblem};
-use super::{ReplicaFolder, durable, hex};
+use super::{ReplicaFolder, durable, parse_hex};
 use std::fs;
 use std::path::{Path, PathBuf};
 use synod_kernel::ReplicaId;
@@ -51,9 +51,9 @@ impl Mark {
             "# This identity has voted: without the log in the data folder it must never vote again. Do not remove.\n\
              {}cluster {}\nreplica {}\nkey {}\n",
             if self.is_fenced { fence } else { "" },
-            hex::encode(&self.cluster),
+            hex::encode(self.cluster),
             self.replica,
-            hex::encode(&self.key)
+            hex::encode(self.key)
         )
     }
 
@@ -61,9 +61,9 @@ impl Mark {
     fn parse(text: &str) -> Option<Self> {
         let mut lines = text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#'));
         let mut value = |name: &str| lines.next()?.strip_prefix(name)?.strip_prefix(' ');
-        let cluster = hex::decode(value("cluster")?)?;
+        let cluster = parse_hex(value("cluster")?)?;
         let replica = value("replica")?.to_owned();
-        let key = hex::decode(value("key")?)?;
+        let key = parse_hex(value("key")?)?;
         Some(Self { cluster, replica, key, is_fenced: false })
     }
 

@@ -8,7 +8,6 @@ mod cluster;
 mod durable;
 mod error;
 mod folder;
-pub(crate) mod hex;
 mod key;
 mod marker;
 mod newest;
@@ -23,6 +22,7 @@ pub use folder::{
     ClientFolder, DATA_FOLDER, DESCRIPTOR_FILE, ReplicaFolder, ReplicaSettings, write_client_folder,
     write_replica_folder,
 };
+pub(crate) use key::parse_hex;
 pub use key::{SecretSeed, read_key, write_key};
 pub use marker::fence_off_earlier_programs;
 pub(crate) use marker::{has_voted, mark_as_voted};

@@ -3,7 +3,6 @@
 
 use super::*;
 use crate::files::cluster::MAX_BYTES;
-use crate::files::hex;
 use crate::genesis::{self, DevOptions};
 use synod_kernel::Protocol;
 use synod_kernel::descriptor::ServiceName;
@@ -112,9 +111,9 @@ fn damaged_text_is_refused() {
 fn values_of_the_wrong_shape_are_refused_by_name() {
     let file = fresh();
     let text = file.render().unwrap();
-    let replica = hex::encode(&file.descriptor.replicas[2].transport_key);
-    let client = hex::encode(&file.descriptor.clients[0].key);
-    let signature = hex::encode(&file.signatures[0].signature.0);
+    let replica = hex::encode(file.descriptor.replicas[2].transport_key);
+    let client = hex::encode(file.descriptor.clients[0].key);
+    let signature = hex::encode(file.signatures[0].signature.0);
     let twice = format!("{text}\n[[signature]]\noperator = 0\nsignature = \"{signature}\"\n");
     let nobody = format!("{text}\n[[signature]]\noperator = 1\nsignature = \"{signature}\"\n");
     let cases = [

@@ -192,11 +192,11 @@ fn every_change_of_content_changes_the_root() {
 
 #[test]
 fn the_root_is_pinned() {
-    let hex = |map: &MerkleMap| map.root().as_bytes().iter().map(|byte| format!("{byte:02x}")).collect::<String>();
-    assert_eq!(hex(&MerkleMap::new()), "f30151b4ec3d8af9ea719218636fe3eb0cb59c66f82ec8403672a025a46defdd");
-    assert_eq!(hex(&map_of(&[("", "")])), "43fa39239fac54fd3479159026e1291015c0702cd83d1c0f45f229a570910fa3");
+    let root = |map: &MerkleMap| hex::encode(map.root().as_bytes());
+    assert_eq!(root(&MerkleMap::new()), "f30151b4ec3d8af9ea719218636fe3eb0cb59c66f82ec8403672a025a46defdd");
+    assert_eq!(root(&map_of(&[("", "")])), "43fa39239fac54fd3479159026e1291015c0702cd83d1c0f45f229a570910fa3");
     assert_eq!(
-        hex(&map_of(&[("", "0"), ("a", "1"), ("ab", "2"), ("q", "3"), ("q0", "4")])),
+        root(&map_of(&[("", "0"), ("a", "1"), ("ab", "2"), ("q", "3"), ("q0", "4")])),
         "bbbd0ead8459d14b21c19446f926ec58ec7a4e97a61eb515e6c1b0f21f9df48a"
     );
 }
