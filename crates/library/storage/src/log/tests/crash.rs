@@ -93,7 +93,7 @@ fn run(disk: &MemoryDisk, options: LogOptions, seed: u64) -> (Model, bool) {
     let mut model = Model { options, ..Model::default() };
     let result = Log::create(disk.clone(), IDENTITY, options).and_then(|mut log| {
         model.created = true;
-        model.work(&mut log, 25, &mut Random(seed))
+        model.work(&mut log, 25, &mut Random::new(seed))
     });
     (model, result.is_err())
 }
@@ -149,7 +149,7 @@ fn a_crash_at_any_operation_leaves_a_prefix_with_all_that_was_durable() {
             disk.stop_after(operation);
             let (mut model, crashed) = run(&disk, options, seed);
             crashes += u32::from(crashed);
-            let mut random = Random(seed << 32 | operation);
+            let mut random = Random::new(seed << 32 | operation);
             let context = format!("seed {seed} operation {operation}");
             for life in 0..3 {
                 let Some(mut log) = crash_and_open(&mut disk, &mut model, &mut random, &context) else { break };
@@ -182,7 +182,7 @@ fn a_compaction_is_all_or_nothing_at_every_operation() {
             let new = [old[6].clone(), record(100, 9000)];
             disk.stop_after(operation);
             let done = log.replace_all(&new).is_ok();
-            let mut random = Random(seed);
+            let mut random = Random::new(seed);
             cut(&mut disk, &mut random);
             let records = recover(&disk).records;
             if records == new {
@@ -212,7 +212,7 @@ fn an_unsynced_batch_is_torn_and_never_damage_whatever_sectors_survive() {
         // The two blocks are written, but not synced.
         disk.stop_after(1);
         log.sync().unwrap_err();
-        let mut random = Random(mask);
+        let mut random = Random::new(mask);
         let bits = if mask % 7 == 0 { u64::MAX } else { random.next() | random.next() | random.next() };
         let mut asked = 0;
         disk.power_cut(|_, _| {

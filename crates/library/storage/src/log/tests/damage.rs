@@ -270,7 +270,7 @@ fn random_garbage_in_many_places_never_yields_a_wrong_record() {
     let (disk, records) = sample();
     let names = segments(&disk);
     for seed in 0..2000 {
-        let mut random = Random(seed);
+        let mut random = Random::new(seed);
         let garbled = disk.fork();
         for _ in 0..=random.below(4) {
             let name = &names[random.below(2) as usize];

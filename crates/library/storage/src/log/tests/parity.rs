@@ -63,7 +63,7 @@ fn assert_refused(disk: &MemoryDisk, name: &str, position: usize) {
 #[test]
 fn any_lost_block_is_put_right_for_good() {
     let (disk, records) = sample();
-    let mut random = Random(1);
+    let mut random = Random::new(1);
     for name in segments(&disk) {
         let original = content(&disk, &name);
         for position in (0..original.len() / BLOCK).chain(0..used(&original)) {
@@ -241,7 +241,7 @@ fn four_damaged_places_are_put_right_in_any_combination() {
         let damaged = disk.fork();
         let lost: Vec<_> =
             (0..).zip(places).filter(|(bit, _)| chosen >> bit & 1 == 1).map(|(_, place)| place).collect();
-        lost.iter().for_each(|(name, position)| lose(&damaged, name, *position, &mut Random(chosen)));
+        lost.iter().for_each(|(name, position)| lose(&damaged, name, *position, &mut Random::new(chosen)));
         let recovered = Log::open(damaged, IDENTITY, FOUR_LANES).unwrap().1;
         assert!(recovered.records == records, "{chosen:b}");
         assert_eq!(recovered.repaired.len(), lost.len(), "{chosen:b}");
@@ -267,13 +267,13 @@ fn work(log: &mut Log<MemoryDisk>, all: &mut Vec<Vec<u8>>, random: &mut Random) 
 fn a_block_that_is_lost_at_any_time_is_put_right_after_a_power_cut_at_any_operation() {
     for seed in 0..12 {
         for operation in 0.. {
-            let mut random = Random(seed << 32 | operation);
+            let mut random = Random::new(seed << 32 | operation);
             let mut all = records(&[20, 4500, 33]);
             let (mut disk, mut log) = started(ONE_LANE, &all);
             let name = segments(&disk)[0].clone();
             lose(&disk, &name, random.below(6) as usize, &mut random);
             disk.stop_after(operation);
-            let worked = work(&mut log, &mut all, &mut Random(seed));
+            let worked = work(&mut log, &mut all, &mut Random::new(seed));
             let odds = random.below(5);
             disk.power_cut(|_, _| random.below(4) < odds);
             let context = format!("seed {seed} operation {operation}");
@@ -300,7 +300,7 @@ fn a_power_cut_while_blocks_are_put_right_loses_nothing() {
     }
     for seed in 0..30 {
         for operation in 0.. {
-            let mut random = Random(seed << 32 | operation);
+            let mut random = Random::new(seed << 32 | operation);
             let mut crashed = disk.fork();
             crashed.stop_after(operation);
             let is_done = open(&crashed).is_ok();
@@ -356,7 +356,7 @@ fn a_log_of_an_earlier_release_goes_on_and_has_parity_from_its_next_segment_on()
         let names = segments(&disk);
         for (segment, position) in [(0, 2), (1, 0), (1, 3)] {
             let damaged = disk.fork();
-            lose(&damaged, &names[segment], position, &mut Random(before as u64));
+            lose(&damaged, &names[segment], position, &mut Random::new(before as u64));
             if segment == 0 && before > REGION - 2 {
                 assert_refused(&damaged, &names[segment], position);
             } else {
@@ -376,7 +376,7 @@ fn an_earlier_release_may_go_on_with_a_log_that_has_parity() {
     loop {
         for position in 0..5 {
             let damaged = disk.fork();
-            lose(&damaged, name, position, &mut Random(position as u64));
+            lose(&damaged, name, position, &mut Random::new(position as u64));
             match open(&damaged) {
                 Ok((_, recovered)) => assert_eq!(recovered.records, expected),
                 Err(error) => assert!(expected.len() > REGION - 2, "{position} {error}"),

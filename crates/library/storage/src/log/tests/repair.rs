@@ -33,7 +33,7 @@ fn covered(segment: &[u8]) -> Vec<usize> {
 #[test]
 fn any_flipped_bit_is_put_right_for_good() {
     let (disk, records) = sample();
-    let mut random = Random(1);
+    let mut random = Random::new(1);
     for name in segments(&disk) {
         for place in covered(&content(&disk, &name)) {
             // A long search for each byte of the long record would take minutes.
@@ -82,7 +82,7 @@ fn one_bit_of_every_block_is_put_right_in_one_opening_however_the_power_fails() 
         let mut crashed = disk.fork();
         crashed.stop_after(operation);
         let is_done = open(&crashed).is_ok();
-        let mut random = Random(operation);
+        let mut random = Random::new(operation);
         crashed.power_cut(|_, _| random.below(2) == 0);
         assert_eq!(recover(&crashed).records, records, "{operation}");
         if is_done {

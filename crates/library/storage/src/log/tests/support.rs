@@ -2,6 +2,8 @@
 
 use crate::log::{Log, LogError, LogOptions, Recovered};
 use crate::{Disk, DiskFile, Identity, MemoryDisk};
+use rand_xoshiro::SplitMix64;
+use rand_xoshiro::rand_core::{Rng, SeedableRng};
 
 pub(super) const BLOCK: usize = 4096;
 
@@ -16,16 +18,16 @@ pub(super) const ONE_LANE: LogOptions = LogOptions { segment_bytes: 12 * 4096, s
 /// Segments of a header, eleven data blocks, and two slots for parity.
 pub(super) const LARGE: LogOptions = LogOptions { segment_bytes: 16 * 4096, spares_max: 2 };
 
-/// SplitMix64, so that the tests are reproducible.
-pub(super) struct Random(pub(super) u64);
+/// Draws numbers from a seed, so that the tests are reproducible.
+pub(super) struct Random(SplitMix64);
 
 impl Random {
+    pub(super) fn new(seed: u64) -> Self {
+        Self(SplitMix64::seed_from_u64(seed))
+    }
+
     pub(super) fn next(&mut self) -> u64 {
-        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mut mixed = self.0;
-        mixed = (mixed ^ (mixed >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        mixed ^ (mixed >> 31)
+        self.0.next_u64()
     }
 
     pub(super) fn below(&mut self, bound: u64) -> u64 {
@@ -35,7 +37,7 @@ impl Random {
 
 /// A record of `length` bytes whose content depends on `number`.
 pub(super) fn record(number: u64, length: usize) -> Vec<u8> {
-    let mut random = Random(number);
+    let mut random = Random::new(number);
     let mut bytes: Vec<u8> = (0..length.div_ceil(8)).flat_map(|_| random.next().to_le_bytes()).collect();
     bytes.truncate(length);
     bytes
