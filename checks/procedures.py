@@ -87,7 +87,7 @@ def damaged(site: Deployment) -> None:
     logs = [site.log("1"), site.log("2")]
     site.start(["1", "2"])
     for log in logs:
-        site.expect(heading, "check this disk", log)
+        site.expect(heading, "check the disk", log)
     if (site.replica("1") / "data/damaged").exists() or not (data / "damaged").exists():
         raise Bad("only the replica whose damage is beyond its parity should have moved files aside")
     site.follow(heading, ["2"], steps=[1])

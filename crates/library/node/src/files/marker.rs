@@ -108,8 +108,8 @@ pub(crate) fn has_voted(folder: &Path, cluster: &Cluster, id: ReplicaId) -> Resu
 
 fn mend(path: &Path, own: &Mark) -> Result<(), FileError> {
     tracing::warn!(
-        "{}: this file is damaged. That it exists means that this identity has voted, so it is written again. Check \
-         this disk: other files may be damaged, too",
+        "{}: this file is damaged. That it exists means that this identity has voted, so it is written again. Other \
+         files may be damaged, too; check the disk",
         path.display()
     );
     durable::write_anew(path, MODE, &own.render())

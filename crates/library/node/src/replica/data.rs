@@ -88,7 +88,7 @@ pub(super) fn open(
     let opened = open_executor(folder, &checkpoint_disk, identity, &machine)?;
     let Opened { executor, saver, executed, state } = opened;
     for file in saver.repaired() {
-        tracing::warn!("{} was damaged, and is repaired from its parity; check this disk", path.join(file).display());
+        tracing::warn!("{} was damaged, and is repaired from its parity; check the disk", path.join(file).display());
     }
     if !has_log && executed > Seq::default() && memory == Memory::Kept {
         // A checkpoint exists only after votes, so the log was lost.
@@ -109,7 +109,7 @@ pub(super) fn open(
             marker.write()?;
             let aside = put_aside(&path, "log-", memory == Memory::Lost)?;
             tracing::warn!(
-                "{}. The files of the log are now in {}, and this replica recovers by itself; check this disk",
+                "{}. The files of the log are now in {}, and this replica recovers by itself; check the disk",
                 without_advice(&error),
                 aside.display()
             );
@@ -161,7 +161,7 @@ fn open_executor(
     }
     let aside = put_aside(&path, "checkpoint-", false)?;
     tracing::warn!(
-        "{}. All saved states are now in {}, and the newest is fetched from the others; check this disk",
+        "{}. All saved states are now in {}, and the newest is fetched from the others; check the disk",
         without_advice(&error),
         aside.display()
     );
