@@ -30,10 +30,10 @@ pub(crate) fn serve(listener: TcpListener, admin: Arc<Admin>) -> JoinSet<()> {
 }
 
 async fn accept(listener: TcpListener, admin: Arc<Admin>) {
-    let places = Arc::new(Semaphore::new(CONNECTIONS_MAX));
+    let permits = Arc::new(Semaphore::new(CONNECTIONS_MAX));
     let mut connections = JoinSet::new();
     loop {
-        let Ok(place) = places.clone().acquire_owned().await else { return };
+        let Ok(permit) = permits.clone().acquire_owned().await else { return };
         while connections.try_join_next().is_some() {}
         match listener.accept().await {
             Ok((socket, _)) => {
@@ -42,7 +42,7 @@ async fn accept(listener: TcpListener, admin: Arc<Admin>) {
                     if timeout(PATIENCE, answer(socket, admin)).await.is_err() {
                         tracing::debug!("an admin connection took too long");
                     }
-                    drop(place);
+                    drop(permit);
                 });
             }
             Err(error) => {

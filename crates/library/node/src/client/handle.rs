@@ -226,7 +226,7 @@ impl Client {
     }
 
     /// The same, but it returns 100 ms after a strong quorum has answered, so that a silent replica delays nobody. A
-    /// liar's quick answer can then take the place of a distant replica's.
+    /// faulty replica's quick answer can then replace a distant replica's.
     #[doc(hidden)]
     pub async fn ask_quorum(&self, question: Bytes, patience: Duration) -> BTreeMap<ReplicaId, Bytes> {
         self.ask_locally(question, patience, self.quorum).await

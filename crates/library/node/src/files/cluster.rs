@@ -111,8 +111,8 @@ impl ClusterFile {
     pub fn verify(self) -> Result<Cluster, DescriptorError> {
         let mut signatures = vec![None; self.descriptor.operators.len()];
         for OperatorSignature { operator, signature } in self.signatures {
-            if let Some(place) = signatures.get_mut(usize::from(operator)) {
-                *place = Some(signature);
+            if let Some(slot) = signatures.get_mut(usize::from(operator)) {
+                *slot = Some(signature);
             }
         }
         self.descriptor.verify_with(self.service, &signatures)

@@ -75,10 +75,10 @@ pub enum FileProblem {
         /// Line, column and reason.
         message: String,
     },
-    /// A value that is not valid in its place.
+    /// A value that is not valid where it stands.
     #[error("{place}: {why}")]
     Value {
-        /// The place of the value.
+        /// Where the value stands, such as the name of its field.
         place: String,
         /// The problem.
         why: &'static str,

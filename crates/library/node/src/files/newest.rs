@@ -1,12 +1,13 @@
-//! The newest place in the order of the cluster that was proved to the programs of a client's folder.
+//! The highest sequence number that the cluster has proved to the programs that use a client's folder.
 //!
-//! A cluster whose disks were all restored from old copies, or wiped, looks healthy. But it has lost what was
-//! acknowledged since, and gives out the same places again. Whoever has seen a later one can tell: what is executed
-//! after that has a later place still. So each program keeps the newest one in the folder. After an answer from before
-//! it, they refuse to go on until the operator removes the file: the cluster would soon be past this place again, and
-//! what is lost would look as if it had never been.
+//! A cluster whose disks were all restored from old copies, or wiped, looks healthy. But it has lost the writes that it
+//! acknowledged since, and assigns the same sequence numbers again. A client that has seen a higher one can tell,
+//! because every later request must get a higher sequence number still. So each program keeps the highest one in the
+//! folder. After an answer with a lower one, the programs refuse to go on until the operator removes the file.
+//! Otherwise the cluster would soon pass that sequence number again, and nobody would notice the loss.
 //!
-//! The file costs nobody a sync or a lock: after a crash or a race an older one may be there, which only notices less.
+//! The file is neither synced nor locked. After a crash or a race it may hold an older number, which only means that a
+//! loss may go unnoticed.
 
 use super::ClientFolder;
 use std::fs;
@@ -15,7 +16,7 @@ use std::process;
 use synod_kernel::Seq;
 
 const FILE: &str = "newest";
-/// Stands behind the place if the cluster was found to be behind it.
+/// Follows the sequence number in the file if the cluster was found to be behind that number.
 const BEHIND: &str = "behind";
 /// Stands before the revision.
 const REVISION: &str = "revision=";
@@ -23,20 +24,21 @@ const REVISION: &str = "revision=";
 /// How far a cluster was proved to have come. The default is what is known of any cluster.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Proved {
-    place: Seq,
+    seq: Seq,
     revision: u64,
     is_behind: bool,
 }
 
 impl Proved {
-    /// A state that has the batch at this place. `revision` is a number of the service that never goes back, or 0.
-    pub fn new(place: Seq, revision: u64) -> Self {
-        Self { place, revision, is_behind: false }
+    /// A state that has the batch with this sequence number. `revision` is a number of the service that never goes
+    /// back, or 0.
+    pub fn new(seq: Seq, revision: u64) -> Self {
+        Self { seq, revision, is_behind: false }
     }
 
-    /// The newest place.
-    pub fn place(self) -> Seq {
-        self.place
+    /// The highest sequence number.
+    pub fn seq(self) -> Seq {
+        self.seq
     }
 
     /// The newest revision.
@@ -59,12 +61,12 @@ impl Proved {
     #[must_use]
     pub fn and(self, other: Self) -> Self {
         let is_behind = self.is_behind || other.is_behind;
-        Self { place: self.place.max(other.place), revision: self.revision.max(other.revision), is_behind }
+        Self { seq: self.seq.max(other.seq), revision: self.revision.max(other.revision), is_behind }
     }
 
-    /// Whether a request that was sent after this was proved can have been executed at `place`.
-    pub fn admits_execution(self, place: Seq) -> bool {
-        place > self.place
+    /// Whether a request that was sent after this was proved can have been executed at `seq`.
+    pub fn admits_execution(self, seq: Seq) -> bool {
+        seq > self.seq
     }
 }
 
@@ -77,38 +79,38 @@ pub struct NewestFile {
 }
 
 impl NewestFile {
-    /// That of a folder, whether it exists or not.
+    /// The file of this folder, whether it exists or not.
     pub fn of(folder: &ClientFolder) -> Self {
         Self { path: folder.path().join(FILE), cluster: folder.cluster().scope().domain.cluster.to_string() }
     }
 
-    /// Where it is.
+    /// The path of the file.
     pub fn path(&self) -> &Path {
         &self.path
     }
 
-    /// What it has. A file that says nothing of this cluster counts as none.
+    /// Reads the file. A file that says nothing of this cluster counts as none.
     pub fn read(&self) -> Proved {
         let text = fs::read_to_string(&self.path).unwrap_or_default();
         let mut words = text.lines().filter(|line| !line.starts_with('#')).flat_map(str::split_whitespace);
         if words.next() != Some(&self.cluster) {
             return Proved::default();
         }
-        let place = Seq::new(words.next().and_then(|place| place.parse().ok()).unwrap_or_default());
+        let seq = Seq::new(words.next().and_then(|seq| seq.parse().ok()).unwrap_or_default());
         let revision = words.clone().find_map(|word| word.strip_prefix(REVISION)?.parse().ok()).unwrap_or_default();
-        Proved { place, revision, is_behind: words.next() == Some(BEHIND) }
+        Proved { seq, revision, is_behind: words.next() == Some(BEHIND) }
     }
 
-    /// Adds to what it has, and returns both together. Where it cannot be written, less is noticed; nothing else
-    /// depends on it.
+    /// Adds `proved` to the file, and returns what both prove together. A failure to write is ignored: it only means
+    /// that a loss may go unnoticed.
     pub fn add(&self, proved: Proved) -> Proved {
         let before = self.read();
         let both = before.and(proved);
         if both != before {
             let unfinished = self.path.with_extension(format!("{}.unfinished", process::id()));
-            let head = "# The newest place in the cluster's order that was proved here.";
+            let head = "# The highest sequence number of the cluster that was proved here.";
             let remark = if both.is_behind { BEHIND } else { "" };
-            let text = format!("{head}\n{} {} {remark}\n{REVISION}{}\n", self.cluster, both.place.get(), both.revision);
+            let text = format!("{head}\n{} {} {remark}\n{REVISION}{}\n", self.cluster, both.seq.get(), both.revision);
             if fs::write(&unfinished, text).and_then(|()| fs::rename(&unfinished, &self.path)).is_err() {
                 let _ = fs::remove_file(&unfinished);
             }

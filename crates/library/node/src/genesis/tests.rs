@@ -64,8 +64,8 @@ fn options_that_make_no_cluster_leave_no_folder() {
 
 #[test]
 fn as_many_clients_as_are_wanted_have_keys_and_folders_of_their_own() {
-    let place = tempfile::tempdir().unwrap();
-    let folder = place.path().join("cluster");
+    let parent = tempfile::tempdir().unwrap();
+    let folder = parent.path().join("cluster");
     let options = DevOptions { clients: 3, ..DevOptions::local(4, 1, 7000, 7100).unwrap() };
     let made = dev(&folder, &options).unwrap();
     assert_eq!(made.clients, ["client", "client-2", "client-3"].map(|name| folder.join(name)));

@@ -63,7 +63,7 @@ impl<M: StateMachine> Answering<M> {
         self.go_through();
     }
 
-    /// Another state has taken the place of the service's.
+    /// The state of the service was replaced by another one.
     pub(super) fn replace(&mut self, executed: Seq, service: &Service<M>) {
         self.waiting.replace(executed, service);
         self.go_through();

@@ -21,7 +21,7 @@ use super::waiting::Questions;
 use crate::files::RecoveringMarker;
 use crate::metrics::Metrics;
 use crate::timers::Timers;
-use crate::verify::{InPlace, Inputs, Verified};
+use crate::verify::{InlineVerifier, Inputs, Verified};
 use prometheus_client::metrics::counter::Counter;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -68,7 +68,7 @@ pub(super) struct Driver<P: Process> {
     pub(super) executor: ExecutorThread,
     pub(super) outgoing: Outgoing,
     pub(super) inputs: Inputs<P>,
-    pub(super) in_place: InPlace<P>,
+    pub(super) inline: InlineVerifier<P>,
     pub(super) admission: Admission,
     pub(super) status: watch::Sender<Status>,
     pub(super) metrics: Arc<Metrics>,
@@ -127,7 +127,7 @@ impl<P: Process> Driver<P> {
                     }
                 }
                 answer = self.questions.next() => drop(answer.send(self.core.waiting())),
-                Some(()) = self.in_place.verify_next(), if for_messages => {
+                Some(()) = self.inline.verify_next(), if for_messages => {
                     // Before the next one is verified, which this one may make needless.
                     if let Ok(message) = self.inputs.messages.try_recv() {
                         messages.push(message);

@@ -8,7 +8,7 @@ use synod_storage::checkpoint::CheckpointError;
 use synod_storage::log::LogError;
 use synod_storage::{ExecutorError, Failure};
 
-/// Why a replica does not start, or ends unexpectedly. The message names the problem, the place and the remedy.
+/// Why a replica does not start, or ends unexpectedly. The message names the problem, its location and the remedy.
 #[derive(Debug, thiserror::Error)]
 pub enum RunError {
     /// A file in the replica's folder cannot be used.

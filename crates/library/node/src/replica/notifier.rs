@@ -1,7 +1,7 @@
 //! Tells clients that follow the service when its state has changed.
 //!
 //! What they get is the number of a batch. It only makes them ask, and nobody believes it. So it leaves as soon as that
-//! batch is executed, before any reply is signed. Only the newest number counts: it takes the place of an earlier one
+//! batch is executed, before any reply is signed. Only the newest number counts: it replaces an earlier one
 //! that has not left, so a client that does not read has one frame waiting. Then comes a pause that grows with the
 //! number of clients. So the network thread spends little time on them, however many they are.
 

@@ -89,7 +89,7 @@ fn run_core<P: Process>(
 
     let ((verified, inputs), verifier) = (inputs(), BatchVerifier::with_tables(folder.cluster()));
     let pool = Pool::start::<P>(options.verify_threads.get(), scope, &verifier, (roster, metrics), &verified);
-    let (pool, in_place) = pool.map_err(failed("start the verification threads"))?;
+    let (pool, inline) = pool.map_err(failed("start the verification threads"))?;
     drop(verified);
     let status = watch::Sender::new(core.status());
     metrics.show(&status.borrow());
@@ -104,7 +104,7 @@ fn run_core<P: Process>(
         queries,
         outgoing,
         inputs,
-        in_place,
+        inline,
         admission,
         status,
         stages: Stages::new(metrics),

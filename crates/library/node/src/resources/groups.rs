@@ -86,9 +86,9 @@ struct Mount {
 
 impl Mount {
     fn parse(line: &str) -> Option<Self> {
-        let (place, kind) = line.split_once(" - ")?;
-        let mut place = place.split(' ').skip(3).map(unescaped);
-        let (root, point) = (place.next()?, place.next()?);
+        let (fields, kind) = line.split_once(" - ")?;
+        let mut fields = fields.split(' ').skip(3).map(unescaped);
+        let (root, point) = (fields.next()?, fields.next()?);
         let mut kind = kind.split(' ');
         let version = match (kind.next()?, kind.nth(1)?) {
             ("cgroup2", _) => Version::Two,

@@ -1,7 +1,7 @@
 //! The listening side: accepts connections, does the handshakes, and then receives frames.
 //!
 //! Until its handshake is done, a connection belongs to a stranger. It gets little time and memory, and one of a few
-//! places ([`Strangers`]), so that somebody who opens connections and sends nothing cannot keep others out, least of
+//! slots ([`Strangers`]), so that somebody who opens connections and sends nothing cannot keep others out, least of
 //! all members. Established connections never wait for handshakes. After the handshake, the [`Roster`] decides whether
 //! a peer is admitted.
 

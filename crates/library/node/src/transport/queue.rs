@@ -39,7 +39,7 @@ pub(crate) enum Closing {
     #[error("it reads its answers too slowly")]
     TooSlow,
     /// A newer connection of the same peer has replaced this one.
-    #[error("a newer connection of the same peer took its place")]
+    #[error("a newer connection of the same peer replaced it")]
     Replaced,
     /// The peer sent something that no correct peer sends.
     #[error("it sent a frame with {0}")]
@@ -180,11 +180,11 @@ impl SendQueue {
             return dropped + 1;
         }
         inner.bytes += bytes;
-        let place = inner.next;
+        let position = inner.next;
         inner.next += 1;
         match weight {
-            Weight::Essential => inner.essential.push_back((place, frame)),
-            Weight::Expendable => inner.expendable.push_back((place, frame)),
+            Weight::Essential => inner.essential.push_back((position, frame)),
+            Weight::Expendable => inner.expendable.push_back((position, frame)),
         }
         drop(inner);
         self.changed.notify_one();

@@ -37,11 +37,11 @@ impl Routes {
         let Address::Client(client) = origin.peer else { return };
         let routes = self.clients.entry(client).or_default();
         let known = routes.iter().position(|route| Arc::ptr_eq(&route.origin, origin));
-        let place = known.unwrap_or_else(|| {
+        let position = known.unwrap_or_else(|| {
             routes.push(Route { origin: origin.clone(), sessions: VecDeque::new() });
             routes.len() - 1
         });
-        let sessions = &mut routes[place].sessions;
+        let sessions = &mut routes[position].sessions;
         sessions.retain(|known| *known != session);
         sessions.push_back(session);
         if sessions.len() > SESSIONS_MAX {

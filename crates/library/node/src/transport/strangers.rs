@@ -2,11 +2,11 @@
 //!
 //! Handshakes take processor time, and strangers pay nothing for it, so the rate of handshakes is limited for each
 //! source address and for all together. A connection that exceeds the rate waits; if it would wait too long, it is
-//! refused at once. The number of handshakes that are waiting or in progress is limited, too. When all places are
+//! refused at once. The number of handshakes that are waiting or in progress is limited, too. When all slots are
 //! taken, the oldest connection from the source with the most makes room, so a crowd from one source does not keep out
 //! others.
 //!
-//! The addresses of members have places and rates of their own, with the same limits, which strangers cannot use up.
+//! The addresses of members have slots and rates of their own, with the same limits, which strangers cannot use up.
 
 use super::bucket::Bucket;
 use super::limits::Limits;
@@ -37,14 +37,14 @@ pub(super) enum Admission {
 
 #[derive(Debug)]
 struct Room {
-    places_max: usize,
+    slots_max: usize,
     patience: Duration,
     rate_of_source: u32,
     all: Bucket,
     sources: BTreeMap<IpAddr, Bucket>,
     cleaned: Instant,
     /// The handshakes that are waiting or in progress, oldest first. Dropping a sender tells its connection to stop.
-    places: VecDeque<(IpAddr, oneshot::Sender<()>)>,
+    slots: VecDeque<(IpAddr, oneshot::Sender<()>)>,
 }
 
 impl Strangers {
@@ -52,24 +52,24 @@ impl Strangers {
     pub(super) fn new(limits: &Limits, now: Instant) -> Self {
         let rate = limits.handshakes_per_second;
         let room = |rate_of_source| Room {
-            places_max: limits.handshakes_max.max(1),
+            slots_max: limits.handshakes_max.max(1),
             patience: limits.handshake_timeout,
             rate_of_source,
             all: Bucket::new(rate, now),
             sources: BTreeMap::new(),
             cleaned: now,
-            places: VecDeque::new(),
+            slots: VecDeque::new(),
         };
         // All members may be behind one address, so there is no lower limit for each address.
         Self { members: room(rate), others: room(limits.handshakes_per_source) }
     }
 
-    /// Asks for a place for a connection from the address of a member.
+    /// Asks for a slot for a connection from the address of a member.
     pub(super) fn admit_member(&mut self, from: IpAddr, now: Instant) -> Admission {
         self.members.admit(source_of(from), now)
     }
 
-    /// Asks for a place for a connection from any other address.
+    /// Asks for a slot for a connection from any other address.
     pub(super) fn admit(&mut self, from: IpAddr, now: Instant) -> Admission {
         self.others.admit(source_of(from), now)
     }
@@ -107,16 +107,16 @@ impl Room {
         }
         self.all.take(now);
         self.forget_the_gone();
-        if self.places.len() >= self.places_max {
+        if self.slots.len() >= self.slots_max {
             self.evict();
         }
-        let (place, evicted) = oneshot::channel();
-        self.places.push_back((source, place));
+        let (slot, evicted) = oneshot::channel();
+        self.slots.push_back((source, slot));
         Admission::After(wait, evicted)
     }
 
     fn forget_the_gone(&mut self) {
-        self.places.retain(|(_, place)| !place.is_closed());
+        self.slots.retain(|(_, slot)| !slot.is_closed());
     }
 
     /// Now and then removes sources whose rates are unused, because new entries would be the same.
@@ -131,10 +131,10 @@ impl Room {
     fn evict(&mut self) -> bool {
         self.forget_the_gone();
         let mut counts = BTreeMap::new();
-        self.places.iter().for_each(|(source, _)| *counts.entry(*source).or_insert(0) += 1);
+        self.slots.iter().for_each(|(source, _)| *counts.entry(*source).or_insert(0) += 1);
         let most = counts.into_iter().max_by_key(|(_, count): &(IpAddr, usize)| *count);
-        let oldest = most.and_then(|(most, _)| self.places.iter().position(|(source, _)| *source == most));
-        oldest.and_then(|oldest| self.places.remove(oldest)).is_some()
+        let oldest = most.and_then(|(most, _)| self.slots.iter().position(|(source, _)| *source == most));
+        oldest.and_then(|oldest| self.slots.remove(oldest)).is_some()
     }
 }
 

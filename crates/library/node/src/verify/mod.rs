@@ -17,5 +17,5 @@ pub use batch::BatchVerifier;
 pub(crate) use batch::TABLES_BYTES;
 pub(crate) use counted::{CountedSigner, CountedVerifier};
 pub(crate) use inputs::{Inputs, Verified, inputs};
-pub(crate) use pool::{Content, InPlace, Job, Pool, PoolHandle, REMEMBERED};
+pub(crate) use pool::{Content, InlineVerifier, Job, Pool, PoolHandle, REMEMBERED};
 pub(crate) use remembering::Remembering;

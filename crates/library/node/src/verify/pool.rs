@@ -127,13 +127,13 @@ pub(crate) struct PoolHandle {
     shortcut: Arc<Shortcut>,
 }
 
-/// The frames that the protocol's thread verifies itself. Once this is dropped, the threads verify all of them.
-pub(crate) struct InPlace<P: Process> {
+/// Verifies frames on the protocol's own thread. Once this is dropped, the threads verify all of them.
+pub(crate) struct InlineVerifier<P: Process> {
     worker: Worker<P>,
     waiting: mpsc::Receiver<Queued>,
 }
 
-impl<P: Process> InPlace<P> {
+impl<P: Process> InlineVerifier<P> {
     /// Waits for a frame, and does with it what a thread would. `None` when the pool has ended. Cancel-safe.
     pub(crate) async fn verify_next(&mut self) -> Option<()> {
         let job = self.waiting.recv().await?;
@@ -147,8 +147,8 @@ impl PoolHandle {
     pub(crate) fn submit(&self, job: Job) -> bool {
         let (ticket, now) = (job.ticket(), Instant::now());
         match self.shortcut.admit(&job, now.into()) {
-            Some(place) if self.lanes.pass(ticket) => {
-                place.send((now, job));
+            Some(permit) if self.lanes.pass(ticket) => {
+                permit.send((now, job));
                 true
             }
             Some(_) | None => self.lanes.push(ticket, (now, job)),
@@ -167,7 +167,7 @@ impl Pool {
         verifier: &BatchVerifier,
         (roster, metrics): (&Arc<Roster>, &Arc<Metrics>),
         out: &Outputs<P>,
-    ) -> io::Result<(Self, InPlace<P>)> {
+    ) -> io::Result<(Self, InlineVerifier<P>)> {
         let verifier = CountedVerifier::new(verifier.clone(), metrics);
         let verifier = Arc::new(Remembering::new(verifier, REMEMBERED));
         let lanes = Arc::new(Lanes::new(roster.limits().replica_budget_bytes / 2));
@@ -187,7 +187,7 @@ impl Pool {
             let (worker, thread) = (worker(), thread::Builder::new().name(format!("verify-{number}")));
             pool.threads.push(thread.spawn(move || worker.run())?);
         }
-        Ok((pool, InPlace { worker: worker(), waiting }))
+        Ok((pool, InlineVerifier { worker: worker(), waiting }))
     }
 
     /// A handle to submit frames with.

@@ -1,8 +1,8 @@
-//! The way past the verification threads, for small frames that nothing waits in front of.
+//! The fast path that bypasses the verification threads, for small frames that have no other frame ahead of them.
 //!
 //! Waking a thread takes longer than checking a vote. So the protocol's thread verifies such frames itself, each just
 //! before it is needed: a vote that has become needless by then is not verified at all. It does so only for a part of
-//! its time. Whoever sends more than that finds the lanes and their turns.
+//! its time. Further frames wait in the lanes of the verification threads.
 
 use super::pool::{Content, Job, Queued};
 use crate::transport::Bucket;
@@ -11,14 +11,14 @@ use synod_kernel::Signature;
 use tokio::sync::mpsc;
 use tokio::time::Instant;
 
-/// Bytes of a frame that may take this way, at most.
+/// Bytes of a frame that may take the fast path, at most.
 const FRAME_BYTES_MAX: usize = 1024;
 /// Frames that wait for the protocol's thread, at most.
 const WAITING_MAX: usize = 16;
 /// Signatures in a second, at most: about a fifth of the thread's time.
 const CHECKS_PER_SECOND: u32 = 10_000;
 
-/// The entrance of the way.
+/// The queue of the fast path, and the limit on the rate of signatures that it accepts.
 pub(super) struct Shortcut {
     frames: mpsc::Sender<Queued>,
     checks: Mutex<Bucket>,
@@ -30,7 +30,7 @@ impl Shortcut {
         (Self { frames, checks: Mutex::new(Bucket::new(CHECKS_PER_SECOND, Instant::now())) }, waiting)
     }
 
-    /// A place for this frame, if it is small, and the protocol's thread has time for it.
+    /// Reserves a slot in the queue for this frame, if it is small and the protocol's thread has time for it.
     pub(super) fn admit(&self, job: &Job, now: Instant) -> Option<mpsc::Permit<'_, Queued>> {
         let checks_max = match job.content {
             _ if job.body.len() > FRAME_BYTES_MAX => return None,
@@ -38,8 +38,8 @@ impl Shortcut {
             Content::Message => u32::try_from(job.body.len() / size_of::<Signature>()).ok()?.max(1),
         };
         let mut checks = self.checks.lock().unwrap_or_else(PoisonError::into_inner);
-        let place = self.frames.try_reserve().ok().filter(|_| checks.wait(now).is_zero())?;
+        let permit = self.frames.try_reserve().ok().filter(|_| checks.wait(now).is_zero())?;
         checks.take_many(checks_max, now);
-        Some(place)
+        Some(permit)
     }
 }

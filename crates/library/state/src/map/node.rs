@@ -115,7 +115,7 @@ impl Node {
     }
 }
 
-/// A branch: the place where keys diverge.
+/// A branch: the point at which keys diverge.
 ///
 /// It is one piece of memory, unless its path is long. In a large map each further piece is another wait for memory.
 #[derive(Clone, Debug)]
@@ -185,7 +185,7 @@ impl Branch {
         self.children.iter().flatten()
     }
 
-    /// The places for the children with `nibble` and all later ones. There may be none.
+    /// The slots for the children with `nibble` and all later ones. There may be none.
     pub(super) fn children_from(&self, nibble: u8) -> slice::Iter<'_, Option<Node>> {
         self.children[nibble.into()..].iter()
     }

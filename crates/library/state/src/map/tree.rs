@@ -88,7 +88,7 @@ impl MerkleMap {
     pub(super) fn insert_leaf(&mut self, key: &[u8], leaf: Arc<Leaf>) -> Option<Arc<Leaf>> {
         self.bytes += key.len() + leaf.value().len();
         let replaced = match &mut self.top {
-            Some(top) => place(top, key, leaf),
+            Some(top) => insert_leaf(top, key, leaf),
             None => {
                 self.top = Some(Node::Leaf(leaf));
                 None
@@ -172,7 +172,7 @@ pub(super) fn check_key(key: &[u8]) -> Result<(), MapError> {
 }
 
 /// Inserts `leaf`, which has this key, into the trie below `slot`, and returns the leaf that it replaces.
-fn place(mut slot: &mut Node, key: &[u8], leaf: Arc<Leaf>) -> Option<Arc<Leaf>> {
+fn insert_leaf(mut slot: &mut Node, key: &[u8], leaf: Arc<Leaf>) -> Option<Arc<Leaf>> {
     let mut start = 0;
     while let Some((depth, nibble)) = way_down(slot, key) {
         start = depth + 1;

@@ -152,7 +152,7 @@ impl<R, S: Clone> Waiting<R, S> {
         self.states.push_back((executed, state.clone()));
     }
 
-    /// Another state has taken the place of the service's.
+    /// The state of the service was replaced by another one.
     pub fn replace(&mut self, executed: Seq, state: &S) {
         self.executed = executed;
         self.states.clear();

@@ -50,7 +50,7 @@ fn executes(service: &mut Service<Counter>, seq: u64, request: &Request) {
 }
 
 #[test]
-fn a_repetition_returns_the_first_result_and_place_and_changes_nothing() {
+fn a_repetition_returns_the_first_result_and_sequence_number_and_changes_nothing() {
     let mut service = service();
     let request = ask(1, 1, &[b"x", b"y"]);
     assert_eq!(service.recall(&request), Recalled::Unknown);
@@ -212,7 +212,7 @@ fn the_session_used_least_recently_is_evicted() {
 }
 
 #[test]
-fn the_lowest_session_is_evicted_among_those_used_at_the_same_place() {
+fn the_lowest_session_is_evicted_among_those_used_at_the_same_sequence_number() {
     let mut service = service();
     let requests = (1..=MAX_SESSIONS as u64).map(|session| ask(session, 1, OPERATION)).collect();
     service.execute(Seq::new(1), &Batch::new(requests));

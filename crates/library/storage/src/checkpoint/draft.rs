@@ -40,7 +40,7 @@ impl<F: DiskFile> Draft<F> {
         let (bytes, tag, key) = header.encode();
         let frames = FrameReader::new(DRAFT.to_owned(), file, present, present_key)?;
         let (mut file, end) = frames.retag(tag, &key)?;
-        assert!(bytes.len() == HEADER_BYTES, "it takes the place of the header before it");
+        assert!(bytes.len() == HEADER_BYTES, "it replaces the earlier header");
         file.write_at(0, &bytes)?;
         file.sync()?;
         Ok((end, length))

@@ -24,7 +24,7 @@ thread_local! {
     /// Whether the state machine is running on this thread.
     static IS_RUNNING: Cell<bool> = const { Cell::new(false) };
     /// The location of its last panic, if the hook has recorded it.
-    static PLACE: RefCell<Option<String>> = const { RefCell::new(None) };
+    static LOCATION: RefCell<Option<String>> = const { RefCell::new(None) };
 }
 
 /// Whether a panic comes from the replicated service; the replica survives such a panic and logs it. Call this from the
@@ -34,7 +34,7 @@ thread_local! {
 pub fn is_service_panic(panic: &PanicHookInfo<'_>) -> bool {
     let is_survived = cfg!(panic = "unwind") && IS_RUNNING.get();
     if is_survived {
-        PLACE.set(panic.location().map(ToString::to_string));
+        LOCATION.set(panic.location().map(ToString::to_string));
     }
     is_survived
 }
@@ -121,7 +121,7 @@ fn apply<M: StateMachine>(
             client: context.client,
             index: context.index,
             message: message(&*payload),
-            place: PLACE.take(),
+            place: LOCATION.take(),
         };
         assert!(space.is_whole(), "the map panicked{}: {}", panicked.at(), panicked.message);
         panicked

@@ -27,7 +27,7 @@ impl<F: DiskFile> Renewal<F> {
     }
 
     /// Writes what has changed, and further entries of some `bytes`. `newest` is the state that was saved last. Returns
-    /// `None` when the checkpoint is complete, and has taken the place of that one.
+    /// `None` when the checkpoint is complete, and has replaced that one.
     pub(super) fn go_on<D: Disk<File = F>>(
         mut self,
         store: &mut CheckpointStore<D>,

@@ -152,7 +152,7 @@ impl<D: Disk> Saver<D> {
         self.store.discard_draft()
     }
 
-    /// Whether a full checkpoint is written in parts. If one part would be enough, it takes the place of the changes:
+    /// Whether a full checkpoint is written in parts. If one part would be enough, it replaces the changes:
     /// otherwise a state that changes all over would be written twice at each checkpoint.
     fn is_large(&self) -> bool {
         self.renewal.is_some() || self.store.newest_bytes() > self.part_bytes.max(PACE * self.store.last_bytes())

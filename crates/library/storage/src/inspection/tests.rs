@@ -62,18 +62,18 @@ fn a_flipped_bit_of_any_file_that_is_finished_is_found_once() {
     let names = disk.list().unwrap().into_iter().filter(|name| name.contains("-0"));
     let mut found = Vec::new();
     for name in names {
-        for place in [0, 20, 100, 4096 + 10, 4096 + 70, 3 * 4096 + 70] {
+        for offset in [0, 20, 100, 4096 + 10, 4096 + 70, 3 * 4096 + 70] {
             let damaged = disk.fork();
             let mut is_there = false;
             damaged.edit(&name, |bytes| {
-                bytes.get_mut(place).into_iter().for_each(|byte| {
+                bytes.get_mut(offset).into_iter().for_each(|byte| {
                     *byte ^= 1;
                     is_there = true;
                 })
             });
             let (_, damages) = read_all(&mut inspector(&damaged));
             assert!(damages.len() <= 1 && damages.iter().all(|damage| damage.file == name), "{damages:?}");
-            found.extend(damages.into_iter().map(|damage| (damage.file, damage.checkpoint.map(Seq::get), place)));
+            found.extend(damages.into_iter().map(|damage| (damage.file, damage.checkpoint.map(Seq::get), offset)));
         }
     }
     let in_file = |name: &str| found.iter().filter(|(file, ..)| file.ends_with(name)).count();

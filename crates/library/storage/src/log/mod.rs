@@ -22,8 +22,8 @@
 //! Every data block carries its own header: batch number, position in the segment, index in the batch, the tag of the
 //! block before it, and a tag over all of that and its payload. The key of the tags is derived from the segment's
 //! header, which names identity, sequence number and the end of the chain before it. Thus a block left over from an
-//! earlier use of the file, or written to the wrong place, or to the wrong file, or in the wrong order, does not
-//! verify. Since headers stand at fixed places where payload never does, no record content can imitate a block.
+//! earlier use of the file, or written to the wrong offset, or to the wrong file, or in the wrong order, does not
+//! verify. Since headers stand at fixed offsets where payload never does, no record content can imitate a block.
 //!
 //! # Torn tail or damage?
 //!
@@ -59,7 +59,7 @@
 //! - The key of a slot's tags is derived from the identity and the number of the segment, so slots of an earlier use of
 //!   the file do not verify, and a lost header can be computed, too.
 //! - Earlier releases know no parity. They take the slots for unused blocks, and may write data there. What is left of
-//!   a slot then is still right, because covered blocks never change. Where data reach into the place for parity, none
+//!   a slot then is still right, because covered blocks never change. Where data reach into the area for parity, none
 //!   is written until the next segment. Segments of less than 8 blocks have none either.
 //!
 //! # A flipped bit
@@ -68,9 +68,9 @@
 //! written, since a tag has 128 bits. The same goes for the header of a segment. At most 32 bits are found in one
 //! opening.
 //!
-//! A search is made only where a header names the next place in the chain, but for one bit at most. So zeros and stale
-//! blocks behind the end cost nothing, and never become part of the log. It may happen that a crash has torn off one
-//! bit of a batch that was never synced. Then that batch becomes whole again, as if all of it had reached the disk,
+//! A search is made only where a header names the next position in the chain, but for one bit at most. So zeros and
+//! stale blocks behind the end cost nothing, and never become part of the log. It may happen that a crash has torn off
+//! one bit of a batch that was never synced. Then that batch becomes whole again, as if all of it had reached the disk,
 //! which a crash may leave as well.
 //!
 //! # What was put right

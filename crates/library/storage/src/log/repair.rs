@@ -130,7 +130,7 @@ impl Repairs {
         self.blocks.is_empty()
     }
 
-    /// Forgets what was put right from this place on, because it is not part of the log.
+    /// Forgets what was put right from this position on, because it is not part of the log.
     pub(super) fn forget_from(&mut self, sequence: u64, position: u32) {
         let _cut_off = self.blocks.split_off(&(sequence, position));
     }
@@ -150,7 +150,7 @@ impl Repairs {
     }
 }
 
-/// Whether a header names this place in the log, but for one bit at most.
+/// Whether a header names this position in the log, but for one bit at most.
 fn nearly_follows(claimed: &BlockHeader, next: &Cursor) -> bool {
     let tags = claimed.previous.as_bytes().iter().zip(next.previous.as_bytes());
     let differing = tags.map(|(claimed, next)| (claimed ^ next).count_ones()).sum::<u32>()

@@ -22,7 +22,7 @@ impl Newest {
 
     /// The newest place; 0 if none is known.
     pub(crate) fn place(&self) -> u64 {
-        self.proved.place().get()
+        self.proved.seq().get()
     }
 
     /// Whether the cluster was found to be behind it, and the operator has not acted since.

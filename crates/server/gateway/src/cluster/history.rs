@@ -26,7 +26,7 @@ const SAVE: Duration = Duration::from_secs(1);
     "the cluster has fallen behind batch {} and revision {}, which were proved to this client: acknowledged writes are \
      lost, as when all replicas are restored from old copies. Stop the gateway, and put newer data back unless it was \
      meant; then remove {} and start the gateway again",
-    .proved.place().get(),
+    .proved.seq().get(),
     .proved.revision(),
     .file.display()
 )]
@@ -68,7 +68,7 @@ impl History {
     /// Takes an answer from a state that has the batch at `place`.
     pub(super) fn read(&self, before: Proved, place: Seq, answer: &Answer) -> Result<(), CallError> {
         let revision = answer.revision().map_or(before.revision(), |revision| revision.get().unsigned_abs());
-        if place < before.place() || revision < before.revision() {
+        if place < before.seq() || revision < before.revision() {
             return self.fall_behind();
         }
         if self.add(Proved::new(place, revision)) {

@@ -183,9 +183,9 @@ fn a_damaged_marker_counts_and_is_mended() {
     mark_as_voted(folder, &made.cluster, id).unwrap();
     let path = folder.join("voted");
     let good = fs::read(&path).unwrap();
-    let flipped = (0..good.len()).step_by(16).map(|place| {
+    let flipped = (0..good.len()).step_by(16).map(|offset| {
         let mut damaged = good.clone();
-        damaged[place] ^= 1;
+        damaged[offset] ^= 1;
         damaged
     });
     let others = [Vec::new(), vec![0; good.len()], vec![0xff; 5000], good[..good.len() / 2].to_vec()];

@@ -7,8 +7,8 @@ fn file(dir: &Path, cluster: &str) -> NewestFile {
     NewestFile { path: dir.join(FILE), cluster: cluster.to_owned() }
 }
 
-fn proved(place: u64, revision: u64) -> Proved {
-    Proved::new(Seq::new(place), revision)
+fn proved(seq: u64, revision: u64) -> Proved {
+    Proved::new(Seq::new(seq), revision)
 }
 
 #[test]

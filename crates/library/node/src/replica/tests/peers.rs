@@ -180,8 +180,8 @@ async fn who_asks_in_anothers_name_pays_for_it_and_the_other_does_not() {
     // The same request, signed by the faulty client, but with the id of the other client.
     let [liar_key, named_key] = [0, 1].map(|number| site.made.cluster.contents().clients[number].key);
     let mut body = own.to_bytes();
-    let place = body.windows(32).position(|bytes| bytes == liar_key).unwrap();
-    body[place..place + 32].copy_from_slice(&named_key);
+    let offset = body.windows(32).position(|bytes| bytes == liar_key).unwrap();
+    body[offset..offset + 32].copy_from_slice(&named_key);
     let mut liar = dial(&site, liar_folder.join("transport.key")).await;
     say(&mut liar, &ours.frame(&Raw(body))).await;
     assert!(is_cut_off(&mut liar).await);

@@ -18,16 +18,16 @@ fn ip(last: u8) -> IpAddr {
     IpAddr::V4(Ipv4Addr::new(10, 0, 0, last))
 }
 
-/// How long an admitted connection has to wait, and its place, which it has until this is dropped.
+/// How long an admitted connection has to wait, and its slot, which it has until this is dropped.
 fn admitted(admission: Admission) -> Option<(Duration, oneshot::Receiver<()>)> {
     match admission {
-        Admission::After(wait, place) => Some((wait, place)),
+        Admission::After(wait, slot) => Some((wait, slot)),
         Admission::TooFast => None,
     }
 }
 
-fn is_evicted(place: &mut oneshot::Receiver<()>) -> bool {
-    place.try_recv() == Err(oneshot::error::TryRecvError::Closed)
+fn is_evicted(slot: &mut oneshot::Receiver<()>) -> bool {
+    slot.try_recv() == Err(oneshot::error::TryRecvError::Closed)
 }
 
 #[test]
@@ -55,12 +55,12 @@ fn the_oldest_of_the_crowd_makes_room() {
     let mut crowd = [come(2), come(2), come(2)];
     let mut another = come(3);
     assert!(is_evicted(&mut crowd[0]));
-    assert!([&mut modest, &mut another].into_iter().all(|place| !is_evicted(place)));
+    assert!([&mut modest, &mut another].into_iter().all(|slot| !is_evicted(slot)));
     assert!(!is_evicted(&mut crowd[1]));
 }
 
 #[test]
-fn a_place_that_is_given_up_is_free() {
+fn a_slot_that_is_given_up_is_free() {
     let now = Instant::now();
     let mut strangers = Strangers::new(&limits(), now);
     let mut kept = admitted(strangers.admit(ip(1), now)).unwrap().1;

@@ -139,7 +139,7 @@ async fn connections_of_one_client_share_one_budget() {
 }
 
 #[tokio::test]
-async fn half_a_handshake_holds_no_place_for_long_whatever_it_says() {
+async fn half_a_handshake_holds_no_slot_for_long_whatever_it_says() {
     let limits = Limits { handshake_timeout: Duration::from_millis(50), ..Limits::default() };
     let site = site(limits).await;
     // The beginning of a TLS record whose rest never arrives.

@@ -315,29 +315,29 @@ async fn a_needless_vote_costs_no_signature_check_and_one_that_contradicts_does(
     assert_eq!((origin.queue.closing(), world.metrics.frames_rejected.get()), (None, 0), "nobody offended");
 }
 
-/// There are no threads, so whatever is verified was verified in place.
+/// There are no threads, so whatever is verified was verified inline.
 #[tokio::test]
-async fn a_few_small_frames_are_verified_in_place_and_a_flood_waits_for_its_turns() {
+async fn a_few_small_frames_are_verified_inline_and_a_flood_waits_for_its_turns() {
     let world = World::new();
     let (cluster, (out, mut verified)) = (&world.site.made.cluster, inputs());
     let (verifier, shared) = (BatchVerifier::new(cluster), (&world.roster, &world.metrics));
-    let (pool, mut in_place) = Pool::start::<Replica>(0, *cluster.scope(), &verifier, shared, &out).unwrap();
+    let (pool, mut inline) = Pool::start::<Replica>(0, *cluster.scope(), &verifier, shared, &out).unwrap();
     let (honest, liar) = (world.origin(world.client()), world.origin(Address::Replica(ReplicaId::new(1))));
     let mut spoiled = world.request(1);
     *spoiled.last_mut().unwrap() ^= 1;
     for job in [request(&liar, spoiled).await, request(&honest, world.request(2)).await] {
         assert!(pool.handle().submit(job));
-        soon(in_place.verify_next()).await.unwrap();
+        soon(inline.verify_next()).await.unwrap();
     }
     assert_eq!(liar.queue.closing(), Some(Closing::Offence("a bad signature")));
     assert!(verified.requests.try_recv().is_ok() && verified.requests.is_empty());
 
     assert!(pool.handle().submit(request(&liar, vec![0; 2000]).await));
-    assert!(in_place.waiting.is_empty(), "it is too large");
+    assert!(inline.waiting.is_empty(), "it is too large");
     for id in 3..40 {
         assert!(pool.handle().submit(request(&honest, world.request(id)).await));
     }
-    soon(in_place.verify_next()).await.unwrap();
+    soon(inline.verify_next()).await.unwrap();
     assert!(pool.handle().submit(request(&honest, world.request(40)).await));
-    assert_eq!(in_place.waiting.len(), 15, "nothing passes frames that wait");
+    assert_eq!(inline.waiting.len(), 15, "nothing passes frames that wait");
 }

@@ -89,12 +89,12 @@ fn serve(client: Client, liars: Range<u16>) -> (Client, bool) {
 
 #[test]
 fn digests_from_others_and_the_result_from_one_commit_in_any_order() {
-    for place in 0..2 {
+    for position in 0..2 {
         let mut asked = Asked::new();
         let (body, replier, others) = (executed(&LARGE), asked.replier(), asked.others());
         let mut effects = Vec::new();
         for (step, other) in others.into_iter().take(2).enumerate() {
-            effects.extend(match step == place {
+            effects.extend(match step == position {
                 true => asked.in_full(replier, &body),
                 false => asked.by_digest(other, &body),
             });

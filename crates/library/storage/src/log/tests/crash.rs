@@ -260,7 +260,7 @@ fn the_halves_of_two_torn_batches_are_not_taken_for_one() {
         log.append(&record(number, 6000)).unwrap();
         disk.stop_after(1);
         log.sync().unwrap_err();
-        // Two batches of two blocks were written at the same place: the second block of one survives, and the first
+        // Two batches of two blocks were written at the same offset: the second block of one survives, and the first
         // block of the other.
         disk.power_cut(|_, offset| (offset >= 3 * 4096) == second_survives);
         let recovered;

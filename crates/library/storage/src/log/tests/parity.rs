@@ -177,7 +177,7 @@ fn a_bit_that_flips_where_no_tag_looks_spoils_no_parity() {
     let disk = written(ONE_LANE, &records);
     disk.edit(&segments(&disk)[0], |bytes| {
         bytes[2 * BLOCK - 1] ^= 1;
-        // This block is full, so its tag covers the same place.
+        // This block is full, so its tag covers the same bytes.
         bytes[3 * BLOCK..4 * BLOCK].fill(0);
     });
     assert!(open(&disk).unwrap().1.records == records);
@@ -232,15 +232,15 @@ fn a_block_that_can_neither_be_read_nor_put_right_is_no_torn_tail() {
 /// What one log makes of its damage does not depend on the others. So if each of these sixteen copies opens whole, so
 /// do four replicas with any of the 65,536 combinations.
 #[test]
-fn four_damaged_places_are_put_right_in_any_combination() {
+fn four_damaged_blocks_are_put_right_in_any_combination() {
     let records = records(&[100; 800]);
     let disk = written(FOUR_LANES, &records);
     let names = segments(&disk);
-    let places = [(&names[0], 0), (&names[0], 301), (&names[1], 2), (&names[1], 299)];
-    for chosen in 0..1 << places.len() {
+    let blocks = [(&names[0], 0), (&names[0], 301), (&names[1], 2), (&names[1], 299)];
+    for chosen in 0..1 << blocks.len() {
         let damaged = disk.fork();
         let lost: Vec<_> =
-            (0..).zip(places).filter(|(bit, _)| chosen >> bit & 1 == 1).map(|(_, place)| place).collect();
+            (0..).zip(blocks).filter(|(bit, _)| chosen >> bit & 1 == 1).map(|(_, block)| block).collect();
         lost.iter().for_each(|(name, position)| lose(&damaged, name, *position, &mut Random::new(chosen)));
         let recovered = Log::open(damaged, IDENTITY, FOUR_LANES).unwrap().1;
         assert!(recovered.records == records, "{chosen:b}");

@@ -35,19 +35,19 @@ fn any_flipped_bit_is_put_right_for_good() {
     let (disk, records) = sample();
     let mut random = Random::new(1);
     for name in segments(&disk) {
-        for place in covered(&content(&disk, &name)) {
+        for offset in covered(&content(&disk, &name)) {
             // A long search for each byte of the long record would take minutes.
-            if place % BLOCK > 200 && random.below(80) > 0 {
+            if offset % BLOCK > 200 && random.below(80) > 0 {
                 continue;
             }
             let mut flipped = disk.fork();
-            flipped.edit(&name, |bytes| bytes[place] ^= 1 << random.below(8));
+            flipped.edit(&name, |bytes| bytes[offset] ^= 1 << random.below(8));
             let recovered = recover(&flipped);
-            let repaired = Repaired { file: name.clone(), offset: (place / BLOCK * BLOCK) as u64 };
-            assert_eq!((&recovered.records, recovered.torn_bytes), (&records, 0), "{name} {place}");
-            assert_eq!(recovered.repaired, [repaired], "{name} {place}");
+            let repaired = Repaired { file: name.clone(), offset: (offset / BLOCK * BLOCK) as u64 };
+            assert_eq!((&recovered.records, recovered.torn_bytes), (&records, 0), "{name} {offset}");
+            assert_eq!(recovered.repaired, [repaired], "{name} {offset}");
             flipped.power_cut(|_, _| false);
-            assert_eq!(content(&flipped, &name), content(&disk, &name), "{name} {place}");
+            assert_eq!(content(&flipped, &name), content(&disk, &name), "{name} {offset}");
         }
     }
 }
@@ -58,11 +58,11 @@ fn a_bit_that_flips_where_no_tag_looks_is_left_alone() {
     for name in segments(&disk) {
         let original = content(&disk, &name);
         let covered = covered(&original);
-        for place in (0..original.len()).step_by(83).filter(|place| covered.binary_search(place).is_err()) {
+        for offset in (0..original.len()).step_by(83).filter(|offset| covered.binary_search(offset).is_err()) {
             let flipped = disk.fork();
-            flipped.edit(&name, |bytes| bytes[place] ^= 1);
+            flipped.edit(&name, |bytes| bytes[offset] ^= 1);
             let recovered = recover(&flipped);
-            assert_eq!((recovered.records, recovered.repaired.len()), (records.clone(), 0), "{name} {place}");
+            assert_eq!((recovered.records, recovered.repaired.len()), (records.clone(), 0), "{name} {offset}");
         }
     }
 }
@@ -72,7 +72,7 @@ fn one_bit_of_every_block_is_put_right_in_one_opening_however_the_power_fails() 
     let (disk, records) = sample();
     let mut blocks = 0;
     for name in segments(&disk) {
-        for block in covered(&content(&disk, &name)).into_iter().filter(|place| place % BLOCK == 0) {
+        for block in covered(&content(&disk, &name)).into_iter().filter(|offset| offset % BLOCK == 0) {
             disk.edit(&name, |bytes| bytes[block + 33] ^= 4);
             blocks += 1;
         }

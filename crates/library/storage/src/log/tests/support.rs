@@ -62,11 +62,11 @@ pub(super) fn recover(disk: &MemoryDisk) -> Recovered {
 /// Overwrites a block with zeros, garbage or another block, as a fault of the disk would.
 pub(super) fn lose(disk: &MemoryDisk, name: &str, position: usize, random: &mut Random) {
     disk.edit(name, |bytes| {
-        let (stale, place) = (bytes[BLOCK..2 * BLOCK].to_vec(), &mut bytes[position * BLOCK..(position + 1) * BLOCK]);
+        let (stale, block) = (bytes[BLOCK..2 * BLOCK].to_vec(), &mut bytes[position * BLOCK..(position + 1) * BLOCK]);
         match random.below(3) {
-            0 => place.fill(0),
-            1 if position != 1 => place.copy_from_slice(&stale),
-            _ => place.iter_mut().for_each(|byte| *byte = random.next() as u8),
+            0 => block.fill(0),
+            1 if position != 1 => block.copy_from_slice(&stale),
+            _ => block.iter_mut().for_each(|byte| *byte = random.next() as u8),
         }
     });
 }
