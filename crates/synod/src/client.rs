@@ -19,9 +19,9 @@ use tokio::time::{Instant, sleep, timeout};
 
 /// How long a call goes on asking.
 const PATIENCE: Duration = Duration::from_secs(60);
-/// Calls that have a request of their own under way, at most: a session has room for no more.
+/// Calls that have a request of their own under way, at most: a session can hold no more.
 const REQUESTS_MAX: usize = 64;
-/// How often a call looks whether the oldest request has ended and made room for it.
+/// How often a call looks whether the oldest request has ended and freed a slot for it.
 const LOOK: Duration = Duration::from_millis(2);
 
 /// A client of a service. It trusts no replica: it accepts an answer that f+1 of them give.
@@ -121,13 +121,14 @@ impl<S: Service> Client<S> {
             outcome => outcome.map_err(not_executed)?,
         };
         match answer::<S>(outcome.request(), outcome.index()) {
-            // It has changed nothing. The answers of a request share the room in it, so alone this one may fit.
+            // It has changed nothing. The answers of a request share one size limit, so this one may fit in a request
+            // of its own.
             Err(CallError::Failed(Failure::AnswerTooLong { .. })) => self.call_alone(operation).await,
             answer => answer,
         }
     }
 
-    /// Sends an operation in a request of its own, as soon as the session has room for that.
+    /// Sends an operation in a request of its own, as soon as the session has capacity for it.
     async fn call_alone(&self, operation: Bytes) -> Result<S::Answer, CallError> {
         let (begun, crowded) = (Instant::now(), || not_executed("too many earlier calls wait for their answers"));
         let _turn = timeout(self.patience, self.turns.acquire()).await.map_err(|_| crowded())?;

@@ -54,7 +54,7 @@ pub trait Service: Send + Sync + 'static {
     fn apply(&self, space: &mut Space<'_>, context: &Context, operation: Self::Operation) -> Self::Answer;
 
     /// Whether an operation may add to the state. While the disk of a replica is full, it takes only operations that do
-    /// not: say `false` for reads, and for deletions that make room. By default every operation may.
+    /// not: say `false` for reads, and for deletions that free space. By default every operation may.
     fn may_grow(&self, operation: &Self::Operation) -> bool {
         let _ = operation;
         true
@@ -97,7 +97,7 @@ pub enum Failure {
     #[error("the replicas do not understand the operation; this program has another version of the service")]
     NotUnderstood,
     /// The answer was too long.
-    #[error("the answer has {bytes} bytes, and there is room for {room}; ask for less at a time")]
+    #[error("the answer has {bytes} bytes, but the limit is {room}; ask for less at a time")]
     AnswerTooLong {
         /// Its length.
         bytes: u64,

@@ -1,5 +1,5 @@
-//! The room on the disk of a replica. When it gets short, the replica takes no more of what may grow its state, and
-//! goes on with everything else.
+//! The free space on the disk of a replica. When it gets short, the replica refuses requests that may grow its state,
+//! and goes on with everything else.
 //!
 //! Replicas of one cluster hold the same data, so equal disks are full in the same hour, and replicas that ended then
 //! would leave nobody who could read or delete anything. Three things prevent it:
@@ -7,10 +7,10 @@
 //! 1. The state is saved anew from time to time, beside the last full checkpoint and the changes since then, which are
 //!    removed afterwards. When the disk is too small to hold all of that, and the log, the replica takes only requests
 //!    that cannot grow its state. That depends on the size of the state, not on what happens to be on the disk now:
-//!    otherwise a replica could stop just before the next checkpoint makes room, and then never take it.
-//! 2. If a write finds no room nevertheless, because something else has filled the disk or a quota is smaller than it,
-//!    the [reserve](Reserve) is given back. Until there is room for a new one, the disk counts as full.
-//! 3. If not even that is enough, the write waits for room. A replica that waits is as good as one that is switched
+//!    otherwise a replica could stop just before the next checkpoint frees space, and then never take it.
+//! 2. If a write finds no space nevertheless, because something else has filled the disk or a quota is smaller than it,
+//!    the [reserve](Reserve) is given back. Until there is space for a new one, the disk counts as full.
+//! 3. If not even that is enough, the write waits for space. A replica that waits is as good as one that is switched
 //!    off, and goes on by itself.
 //!
 //! A replica also refuses such requests while f+1 others say that their disks are full. They accept what the rest
@@ -36,9 +36,9 @@ use synod_kernel::descriptor::{Cluster, Parameters};
 use synod_kernel::{ReplicaId, wire};
 use synod_storage::Relief;
 
-/// How often the disk is measured, and a write is repeated that waits for room.
+/// How often the disk is measured, and how often a write that waits for space is repeated.
 const INTERVAL: Duration = Duration::from_millis(250);
-/// How long a replica still takes everything after it has begun to report a full disk, if there is room for that. So
+/// How long a replica still takes everything after it has begun to report a full disk, if there is space for that. So
 /// clients that ask now and then learn of it before their requests are ignored.
 const GRACE: Duration = Duration::from_secs(3);
 /// How often a replica tells the others that its disk is full.
@@ -48,18 +48,18 @@ const REMEMBERED: Duration = Duration::from_secs(5);
 /// The smallest part of a disk that is too large for the reserve, and for a segment of the log.
 const RESERVE_SHARE: u64 = 16;
 const SEGMENT_SHARE: u64 = 32;
-/// Thirds of the size of the state that checkpoints take, at most, on a disk that is short of room: the last full one,
+/// Thirds of the size of the state that checkpoints take, at most, on a disk that is short of space: the last full one,
 /// changes of a third of it, and a new full one.
 const CHECKPOINT_THIRDS: u64 = 7;
 /// The same on other disks, where there may be as many changes as there was state, and one more state in addition. From
-/// here on the disk is short of room, so that the changes can still be replaced with a full checkpoint.
+/// here on the disk is short of space, so that the changes can still be replaced with a full checkpoint.
 const COMFORTABLE_THIRDS: u64 = 12;
 /// The log gets at most one of so many parts of the disk.
 const LOG_SHARE: u64 = 4;
-/// The reserve on a large disk, in bytes: room for two segments of the log, and as much for checkpoints.
+/// The reserve on a large disk, in bytes: space for two segments of the log, and as much for checkpoints.
 const RESERVE_MAX: u64 = 48 << 20;
 
-/// How much room the disk of a replica has, as it reports itself.
+/// How much space the disk of a replica has, as it reports itself.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct DiskReport {
     /// Bytes that the replica can still write, without its reserve.
@@ -124,11 +124,11 @@ struct State {
     /// When each of the other replicas last said that its disk is full: at most one entry for each.
     others: BTreeMap<ReplicaId, Instant>,
     phase: Phase,
-    /// Whether a write waits for room.
+    /// Whether a write waits for space.
     is_waited_for: bool,
 }
 
-/// Whether a write may wait for room.
+/// Whether a write may wait for space.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Phase {
     /// Not yet: the operator waits, too, and should learn why the replica does not start.
@@ -182,12 +182,12 @@ impl DiskSpace {
         self.state().report
     }
 
-    /// Whether the others should stop growing the state, too: there is not even room to save it anew. A disk that is
+    /// Whether the others should stop growing the state, too: there is not even space to save it anew. A disk that is
     /// only smaller than theirs, and a liar beside it, must not stop all writes.
     pub(crate) fn needs_help(&self) -> bool {
         let state = self.state();
         let Measured { total, free, .. } = state.measured;
-        state.has_no_room() && (!state.reserve.is_made() || free < state.state_bytes + reserve_bytes(total))
+        state.has_no_space() && (!state.reserve.is_made() || free < state.state_bytes + reserve_bytes(total))
     }
 
     /// Whether requests that may grow the state are taken.
@@ -214,14 +214,14 @@ impl DiskSpace {
         self.show(&state);
     }
 
-    /// Another replica says that its disk has room again.
-    pub(crate) fn hear_of_room(&self, replica: ReplicaId) {
+    /// Another replica says that its disk has space again.
+    pub(crate) fn hear_of_free_space(&self, replica: ReplicaId) {
         let mut state = self.state();
         state.others.remove(&replica);
         self.show(&state);
     }
 
-    /// Runs `prepare`, which writes what is needed later. It gets no room at the expense of what is needed now.
+    /// Runs `prepare`, which writes what is needed later. It gets no space at the expense of what is needed now.
     pub(crate) fn preparing<T>(&self, prepare: impl FnOnce() -> T) -> T {
         self.is_preparing.store(true, Ordering::Relaxed);
         let result = prepare();
@@ -229,9 +229,9 @@ impl DiskSpace {
         result
     }
 
-    /// Gives the reserve back for a write that finds no room, or waits a moment. Returns whether to write again: not
+    /// Gives the reserve back for a write that finds no space, or waits a moment. Returns whether to write again: not
     /// while the replica starts or ends.
-    pub(crate) fn find_room(&self) -> bool {
+    pub(crate) fn find_space(&self) -> bool {
         let mut state = self.state();
         let was_given_back = state.reserve.give_back();
         if was_given_back {
@@ -243,7 +243,7 @@ impl DiskSpace {
             return was_given_back;
         }
         if !std::mem::replace(&mut state.is_waited_for, true) {
-            tracing::error!("{}: the disk is full, and this replica waits until there is room again", self.name());
+            tracing::error!("{}: the disk is full, and this replica waits until there is space again", self.name());
         }
         let waited = self.ending.wait_timeout_while(state, INTERVAL, |state| state.phase == Phase::Running);
         waited.unwrap_or_else(PoisonError::into_inner).0.phase == Phase::Running
@@ -278,10 +278,10 @@ impl DiskSpace {
         if now.is_full && !before.is_full {
             tracing::error!(
                 "{name}: the disk is full: {free} MiB are free, and {needed} MiB are needed to save the state anew; \
-                 this replica serves reads and deletions only, until there is room again: {remedy}"
+                 this replica serves reads and deletions only, until there is space again: {remedy}"
             );
         } else if before.is_full && !now.is_full {
-            tracing::info!("{name}: the disk has room again, {free} MiB: this replica takes writes");
+            tracing::info!("{name}: the disk has space again, {free} MiB: this replica takes writes");
         } else if now.is_nearly_full && !before.is_nearly_full {
             tracing::warn!(
                 "{name}: the disk is nearly full: {free} MiB are free, and below {needed} MiB this replica takes no \
@@ -293,7 +293,7 @@ impl DiskSpace {
     /// Sets what others read without waiting.
     fn show(&self, state: &State) {
         let DiskReport { free_bytes, needed_bytes, is_full, .. } = state.report;
-        self.takes_growth.store(!state.has_no_room() && state.others.len() < self.witnesses, Ordering::Relaxed);
+        self.takes_growth.store(!state.has_no_space() && state.others.len() < self.witnesses, Ordering::Relaxed);
         self.metrics.disk_free_bytes.set(i64::try_from(free_bytes).unwrap_or(i64::MAX));
         self.metrics.disk_needed_bytes.set(i64::try_from(needed_bytes).unwrap_or(i64::MAX));
         self.metrics.disk_full.set(i64::from(is_full));
@@ -311,7 +311,7 @@ impl DiskSpace {
 
 impl State {
     /// Whether this disk alone is reason enough to take no requests that may grow the state.
-    fn has_no_room(&self) -> bool {
+    fn has_no_space(&self) -> bool {
         let is_over = || self.full_since.is_none_or(|since| since.elapsed() >= GRACE);
         let margin = reserve_bytes(self.measured.total);
         self.report.is_full && (is_over() || !self.reserve.is_made() || self.report.free_bytes < margin)
@@ -324,17 +324,17 @@ impl State {
         (state_bytes / 3 * thirds + log).saturating_sub(data) + reserve_bytes(total)
     }
 
-    /// With fewer free bytes and a state of this size the disk is short of room.
+    /// With fewer free bytes and a state of this size the disk is short of space.
     fn comfortable(&self, state_bytes: u64) -> u64 {
         self.needed(state_bytes, COMFORTABLE_THIRDS) + reserve_bytes(self.measured.total)
     }
 
-    /// Judges a measurement. Makes the reserve if it is missing and there is plenty of room.
+    /// Assesses a measurement. Makes the reserve if it is missing and there is plenty of space.
     fn assess(&mut self, measured: Measured) -> DiskReport {
         self.measured = measured;
         let margin = reserve_bytes(measured.total);
         let needed = self.needed(self.state_bytes, CHECKPOINT_THIRDS);
-        // A full disk must have some more room before it counts as one with room, or it would change all the time.
+        // A full disk needs an extra margin before it stops counting as full, or its state would change all the time.
         let enough = if self.report.is_full { needed + margin } else { needed };
         let mut free = measured.free;
         if !self.reserve.is_made() && free >= enough + margin && self.reserve.make(margin) {
@@ -360,7 +360,7 @@ pub(crate) fn segment_bytes_max(folder: &Path) -> u64 {
 /// The log may use the reserve, and wait.
 impl Relief for DiskSpace {
     fn make_room(&self) -> bool {
-        !self.is_preparing.load(Ordering::Relaxed) && self.find_room()
+        !self.is_preparing.load(Ordering::Relaxed) && self.find_space()
     }
 }
 
@@ -377,7 +377,7 @@ pub(crate) struct Watch {
 }
 
 impl Watch {
-    /// Measures the disk from now on. Writes that find no room may wait.
+    /// Measures the disk from now on. Writes that find no space may wait.
     pub(crate) fn start(space: Arc<DiskSpace>) -> io::Result<Self> {
         space.update();
         space.enter(Phase::Running);
@@ -395,7 +395,7 @@ impl Watch {
         Ok(Self { space, thread: Some(thread) })
     }
 
-    /// Ends the thread. Writes that wait for room fail.
+    /// Ends the thread. Writes that wait for space fail.
     pub(crate) fn end(&mut self) {
         self.space.enter(Phase::Ending);
         if self.thread.take().is_some_and(|thread| thread.join().is_err()) {

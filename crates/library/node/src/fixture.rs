@@ -129,7 +129,7 @@ impl Site {
         self.start_strict(position, u32::MAX)
     }
 
-    /// Starts a replica whose disk has as much room as `gauge` says.
+    /// Starts a replica whose disk has as much space as `gauge` says.
     pub(crate) fn start_measured(&self, position: usize, gauge: Gauge) -> Running {
         self.start_with(position, u32::MAX, gauge)
     }

@@ -143,7 +143,7 @@ impl Client {
         destination: Destination,
         out: &mut Vec<ClientEffect>,
     ) -> Result<Ticket, SubmitError> {
-        self.find_room()?;
+        self.ensure_capacity()?;
         let id = self.issued.next();
         let (request, replier) = self.sign(id, operations)?;
         self.issued = id;
@@ -182,8 +182,8 @@ impl Client {
         Ok(())
     }
 
-    /// Gives a request up. It may or may not be executed, and its outcome will not be reported. Makes room for another
-    /// one.
+    /// Gives a request up. It may or may not be executed, and its outcome will not be reported. Frees capacity for
+    /// another one.
     pub fn forget(&mut self, ticket: Ticket, out: &mut Vec<ClientEffect>) {
         if let Some(Pending { phase: Phase::Held | Phase::Active, .. }) = self.pending.remove(&ticket) {
             disarm(ticket, out);

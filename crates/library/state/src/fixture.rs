@@ -45,7 +45,7 @@ pub(crate) fn ask_as(client: ClientId, session: u64, id: u64, operations: &[&[u8
 }
 
 /// Counts the operations in the map, and answers with the count. The answer to `fill <n>` has n bytes, that to `room`
-/// uses all the room that is allowed, and that to `greedy` one byte more.
+/// is as long as allowed, and that to `greedy` one byte more.
 #[derive(Debug)]
 pub(crate) struct Counter;
 

@@ -45,7 +45,7 @@ pub trait StateMachine: Send + Sync + 'static {
     }
 
     /// Whether an operation may add to the state. A replica whose disk is full takes only requests without such
-    /// operations: reads, and deletions that make room. By default every operation may.
+    /// operations: reads, and deletions that free space. By default every operation may.
     ///
     /// This is asked before the operation is ordered, so it decides nothing that replicas have to agree on.
     fn may_grow(&self, operation: &Bytes) -> bool {

@@ -80,10 +80,10 @@ fn write_operations(operations: &[Bytes], writer: &mut Writer) {
 
 fn read_operations(reader: &mut Reader<'_>) -> Result<Vec<Bytes>, Malformed> {
     let count = reader.count("operations", MAX_OPERATIONS)?;
-    let (mut operations, mut room) = (Vec::new(), MAX_REQUEST_BYTES);
+    let (mut operations, mut bytes_left) = (Vec::new(), MAX_REQUEST_BYTES);
     for _ in 0..count {
-        let operation = reader.bytes("operation", room)?;
-        room -= operation.len();
+        let operation = reader.bytes("operation", bytes_left)?;
+        bytes_left -= operation.len();
         operations.push(operation);
     }
     Ok(operations)

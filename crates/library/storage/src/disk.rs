@@ -181,8 +181,8 @@ pub struct DiskError {
 }
 
 impl DiskError {
-    /// Whether a file found no room and nothing else is in doubt, so that the same may be tried again. After a failed
-    /// sync nobody knows what is on the disk, whatever its reason was.
+    /// Whether an operation failed for lack of space and nothing else is in doubt, so that the same may be tried again.
+    /// After a failed sync nobody knows what is on the disk, whatever its reason was.
     #[must_use]
     pub fn is_for_want_of_room(&self) -> bool {
         self.failure == Failure::Full && matches!(self.operation, Operation::Create | Operation::Write)

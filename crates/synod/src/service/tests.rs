@@ -38,7 +38,8 @@ impl Service for Fragile {
     }
 }
 
-/// Has an operation executed with room for answers of 100 bytes. Returns the answer, and whether the writes count.
+/// Has an operation executed with a limit of 100 bytes for its answer. Returns the answer, and whether the writes
+/// count.
 fn apply(operation: &[u8]) -> (super::Result<Fragile>, bool) {
     let context = state::Context { client: ClientId::new([7; 32]), seq: Seq::new(1), index: 0, room: 100 };
     let mut map = MerkleMap::new();

@@ -24,12 +24,12 @@ const QUEUE_BYTES: usize = 2 * MAX_REQUEST_BYTES;
 /// Combines operations of many tasks into signed requests. Clones share the requests.
 ///
 /// At most 4096 operations wait, beside those of the next request, with at most twice the bytes of the largest request;
-/// further callers wait until there is room. Operations that were taken in are still sent after the last handle is
-/// dropped.
+/// further callers wait until the queue has space. Operations that were taken in are still sent after the last handle
+/// is dropped.
 #[derive(Clone, Debug)]
 pub struct Bundler {
     queue: mpsc::Sender<Waiting>,
-    room: Arc<Semaphore>,
+    capacity: Arc<Semaphore>,
 }
 
 /// The outcome of one operation: the outcome of its request, and its position in it.
@@ -57,7 +57,7 @@ impl Bundler {
 
     fn open() -> (Self, Packer) {
         let (queue, waiting) = mpsc::channel(QUEUE_OPERATIONS);
-        (Self { queue, room: Arc::new(Semaphore::new(QUEUE_BYTES)) }, Packer::new(waiting))
+        (Self { queue, capacity: Arc::new(Semaphore::new(QUEUE_BYTES)) }, Packer::new(waiting))
     }
 
     /// Has one operation ordered and executed, and waits for its outcome.
@@ -68,18 +68,18 @@ impl Bundler {
     /// happen, use [`Client::submit`] and [`Client::retry`], or make the operation itself conditional.
     ///
     /// If the caller stops waiting before the operation was sent, it is not sent. A request whose callers have all
-    /// stopped waiting makes room for the next one after half a second, and may still be executed.
+    /// stopped waiting lets the next one leave after half a second, and may still be executed.
     ///
     /// # Errors
-    /// [`CallError`], if the operation cannot be part of any request, or if the client has no room and no request of
-    /// this bundler is in flight that could make some. In these cases nothing was sent.
+    /// [`CallError`], if the operation cannot be part of any request, or if the client has no capacity and no request
+    /// of this bundler is in flight that could make some. In these cases nothing was sent.
     pub async fn call(&self, operation: Bytes) -> Result<OperationOutcome, CallError> {
         let too_large = CallError::Submit(SubmitError::Request(RequestError::TooLarge(operation.len())));
         let bytes = u32::try_from(operation.len()).ok().filter(|_| operation.len() <= MAX_REQUEST_BYTES);
         let bytes = bytes.ok_or(too_large)?;
-        let room = self.room.clone().acquire_many_owned(bytes).await.expect("nobody closes it");
+        let permit = self.capacity.clone().acquire_many_owned(bytes).await.expect("nobody closes it");
         let (answer, answered) = oneshot::channel();
-        let waiting = Waiting { operation, answer, room };
+        let waiting = Waiting { operation, answer, permit };
         self.queue.send(waiting).await.map_err(|_| CallError::Ended)?;
         answered.await.unwrap_or(Err(CallError::Ended))
     }

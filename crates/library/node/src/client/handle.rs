@@ -319,7 +319,7 @@ impl Client {
         }
     }
 
-    /// How much room the disk of a replica had when it last answered [`Client::status`], as it reports itself. `None`
+    /// How much space the disk of a replica had when it last answered [`Client::status`], as it reports itself. `None`
     /// if it has not answered, or is of a release that does not say.
     pub async fn disk(&self, replica: ReplicaId) -> Option<DiskReport> {
         let (answer, answered) = oneshot::channel();

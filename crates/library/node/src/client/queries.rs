@@ -94,8 +94,8 @@ impl Queries {
         let rests = self.rests_until.is_some_and(|until| now < until);
         let differ = self.differed.is_some_and(|then| now < then + DIFFER);
         let bytes = self.waiting_bytes + operation.len();
-        let has_room = self.waiting.len() < WAITING_MAX.0 && bytes <= WAITING_MAX.1;
-        if rests || (writes && differ) || !has_room || operation.len() > MAX_REQUEST_BYTES {
+        let has_capacity = self.waiting.len() < WAITING_MAX.0 && bytes <= WAITING_MAX.1;
+        if rests || (writes && differ) || !has_capacity || operation.len() > MAX_REQUEST_BYTES {
             // Fails only if the caller has stopped waiting.
             let _ = caller.send(None);
         } else {
@@ -107,7 +107,7 @@ impl Queries {
     /// The next question, if it is time for one. `connected` says how many replicas can be asked.
     pub(super) fn next(&mut self, connected: impl Fn() -> usize, now: Instant) -> Option<Query> {
         let hurries = |(_, newest): (_, &Question)| newest.begun + self.hurry() <= now;
-        let is_time = self.under_way.last_key_value().is_none_or(hurries) && self.has_room();
+        let is_time = self.under_way.last_key_value().is_none_or(hurries) && self.has_capacity();
         if self.waiting.is_empty() || !is_time {
             return None;
         }
@@ -116,12 +116,12 @@ impl Queries {
             self.waiting.drain(..).for_each(|(_, caller)| drop(caller.send(None)));
             return None;
         }
-        let (mut operations, mut callers, mut room) = (Vec::new(), Vec::new(), MAX_REQUEST_BYTES);
+        let (mut operations, mut callers, mut bytes_left) = (Vec::new(), Vec::new(), MAX_REQUEST_BYTES);
         while operations.len() < MAX_OPERATIONS
-            && self.waiting.front().is_some_and(|(operation, _)| operation.len() <= room)
+            && self.waiting.front().is_some_and(|(operation, _)| operation.len() <= bytes_left)
             && let Some((operation, caller)) = self.waiting.pop_front()
         {
-            room -= operation.len();
+            bytes_left -= operation.len();
             self.waiting_bytes -= operation.len();
             operations.push(operation);
             callers.push(caller);
@@ -172,7 +172,7 @@ impl Queries {
         }
     }
 
-    fn has_room(&self) -> bool {
+    fn has_capacity(&self) -> bool {
         self.under_way.len() < QUESTIONS_MAX.min(self.members.size().into())
     }
 
@@ -185,7 +185,7 @@ impl Queries {
         let oldest = self.under_way.first_key_value().map(|(_, question)| question.begun + self.patience);
         let late = self.under_way.values().find(|question| !question.is_late).map(|question| question.begun + RESULT);
         let newest = self.under_way.last_key_value().map(|(_, question)| question.begun + self.hurry());
-        let waits = !self.waiting.is_empty() && self.has_room();
+        let waits = !self.waiting.is_empty() && self.has_capacity();
         oldest.into_iter().chain(late).chain(newest.filter(|_| waits)).min()
     }
 

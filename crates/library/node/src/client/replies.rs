@@ -26,7 +26,7 @@ pub(super) enum Heard {
     Told { from: ReplicaId, told: Told },
     /// An answer to a local question.
     Local { from: ReplicaId, answer: LocalAnswer },
-    /// How much room its disk has, as it reports itself.
+    /// How much space its disk has, as it reports itself.
     Disk { from: ReplicaId, disk: DiskReport },
     /// How far it has fetched a state, as it reports itself.
     Fetched { from: ReplicaId, fetched: Fetched },

@@ -251,7 +251,7 @@ impl Worker {
         }
     }
 
-    /// Submits a request. If there is no room, the requests for which nobody waits any more make some: one that
+    /// Submits a request. If the session is full, the requests for which nobody waits any more are given up: one that
     /// replicas do not take, as on full disks, would block the session's window until its deadline.
     fn submit(
         &mut self,
@@ -297,7 +297,7 @@ impl Worker {
         let caller = self.calls.remove(&ticket);
         let told = caller.is_some_and(|(_, caller)| caller.send(Ok(CompletedCall { ticket, outcome })).is_ok());
         if is_unknown && !told {
-            // The caller is gone and cannot retry the request, so it must not take up room.
+            // The caller is gone and cannot retry the request, so it must not use up capacity.
             self.logic.forget(ticket, &mut Vec::new());
         }
     }

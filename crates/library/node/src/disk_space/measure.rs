@@ -1,4 +1,4 @@
-//! Asks the system how much room a disk has.
+//! Asks the system how much space a disk has.
 
 use super::reserve;
 use rustix::fs::{StatVfs, statvfs};

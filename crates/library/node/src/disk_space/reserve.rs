@@ -1,4 +1,4 @@
-//! A file that only takes up room, so that there is some to give back when the disk is full.
+//! A file that only takes up space, so that there is some to give back when the disk is full.
 
 use rustix::fs::{FallocateFlags, fallocate};
 use rustix::io::Errno;
@@ -21,7 +21,7 @@ const RETRY: Duration = Duration::from_secs(10);
 pub(super) struct Reserve {
     path: PathBuf,
     is_made: bool,
-    /// When there was no room for it last.
+    /// When creating it last failed for lack of space.
     failed: Option<Instant>,
 }
 
@@ -45,7 +45,7 @@ impl Reserve {
         }
         let made = allocate(&self.path, bytes);
         if let Err(error) = &made {
-            tracing::debug!("{}: no room for the reserve: {error}", self.path.display());
+            tracing::debug!("{}: no space for the reserve: {error}", self.path.display());
             let _ = fs::remove_file(&self.path);
             self.failed = Some(Instant::now());
         }
@@ -53,7 +53,7 @@ impl Reserve {
         self.is_made
     }
 
-    /// Gives the room back. Returns whether there was any to give.
+    /// Gives the space back. Returns whether there was any to give.
     pub(super) fn give_back(&mut self) -> bool {
         std::mem::take(&mut self.is_made) && fs::remove_file(&self.path).is_ok()
     }

@@ -1,4 +1,4 @@
-//! A disk fills up, is filled by others, and has room again.
+//! A disk fills up, is filled by others, and has space again.
 #![allow(clippy::unwrap_used)]
 
 use super::*;
@@ -57,7 +57,7 @@ fn a_replica_stops_while_its_state_can_still_be_saved_anew() {
     assert!(site.takes_growth_with(2 * NEEDED) && !site.space.report().is_nearly_full);
     assert!(site.takes_growth_with(NEEDED) && site.space.report().is_nearly_full, "a warning");
     assert!(!site.takes_growth_with(NEEDED - 1));
-    assert!(!site.takes_growth_with(NEEDED), "a few bytes are no room");
+    assert!(!site.takes_growth_with(NEEDED), "a few bytes are no space");
     assert!(site.takes_growth_with(NEEDED + MARGIN));
 }
 
@@ -77,7 +77,7 @@ fn it_does_not_matter_how_many_checkpoints_are_on_the_disk_now() {
 }
 
 #[test]
-fn a_replica_reports_a_full_disk_before_it_refuses_anything_if_there_is_room_for_that() {
+fn a_replica_reports_a_full_disk_before_it_refuses_anything_if_there_is_space_for_that() {
     let site = Site::new();
     for (free, takes_growth) in [(NEEDED - 1, true), (MARGIN, true), (MARGIN - 1, false)] {
         *site.free.lock().unwrap() = free;
@@ -89,7 +89,7 @@ fn a_replica_reports_a_full_disk_before_it_refuses_anything_if_there_is_room_for
 }
 
 #[test]
-fn the_reserve_takes_up_room_and_is_given_to_a_write_that_finds_none() {
+fn the_reserve_takes_up_space_and_is_given_to_a_write_that_finds_none() {
     let site = Site::new();
     let made = site.reserve().unwrap();
     assert_eq!(made.len(), MARGIN);
@@ -112,14 +112,14 @@ fn what_may_fail_does_not_get_the_reserve() {
 }
 
 #[test]
-fn a_write_waits_for_room_until_the_replica_ends() {
+fn a_write_waits_for_space_until_the_replica_ends() {
     let site = Site::new();
     let mut watch = Watch::start(site.space.clone()).unwrap();
     *site.free.lock().unwrap() = 0;
-    assert!(site.space.find_room() && site.reserve().is_none());
+    assert!(site.space.find_space() && site.reserve().is_none());
     let (space, (tried, trying)) = (site.space.clone(), mpsc::channel());
     let writing = thread::spawn(move || {
-        while space.find_room() {
+        while space.find_space() {
             tried.send(()).unwrap()
         }
     });
@@ -137,7 +137,7 @@ fn the_disks_of_others_count_when_one_of_them_is_honest() {
     assert!(site.space.takes_growth());
     site.space.hear_of_full(another);
     assert!(!site.space.takes_growth() && !site.space.report().is_full);
-    site.space.hear_of_room(one);
+    site.space.hear_of_free_space(one);
     assert!(site.space.takes_growth());
 }
 

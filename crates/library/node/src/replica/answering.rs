@@ -40,7 +40,7 @@ struct Ready<M> {
     state: Service<M>,
     results: Vec<Shown>,
     /// Bytes that further results may have.
-    room: usize,
+    bytes_left: usize,
     effort: Duration,
 }
 
@@ -117,8 +117,8 @@ impl<M: StateMachine> Answering<M> {
 
 impl<M: StateMachine> Ready<M> {
     fn new(question: Question, seq: Seq, state: Service<M>) -> Self {
-        let room = MAX_RESULT_BYTES - RESULT_BYTES * question.query.operations.len();
-        Self { question, seq, state, results: Vec::new(), room, effort: Duration::ZERO }
+        let bytes_left = MAX_RESULT_BYTES - RESULT_BYTES * question.query.operations.len();
+        Self { question, seq, state, results: Vec::new(), bytes_left, effort: Duration::ZERO }
     }
 
     /// Executes some operations. Returns whether they were the last ones.
@@ -130,7 +130,7 @@ impl<M: StateMachine> Ready<M> {
                 self.effort += effort;
                 return false;
             }
-            let is_within = self.room > 0 && self.effort < EFFORT_MAX;
+            let is_within = self.bytes_left > 0 && self.effort < EFFORT_MAX;
             let result = is_within.then(|| synod_storage::read(&self.state, self.question.client, self.seq, operation));
             let shown = result.flatten().map_or(Shown::Nothing, |result| self.show(result));
             self.results.push(shown);
@@ -141,11 +141,11 @@ impl<M: StateMachine> Ready<M> {
     /// Long results go whole if this replica is to send them. All results together are bounded, whole or not: after one
     /// that does not fit beside the others there are none.
     fn show(&mut self, result: Bytes) -> Shown {
-        if result.len() > self.room {
-            self.room = 0;
+        if result.len() > self.bytes_left {
+            self.bytes_left = 0;
             return Shown::Nothing;
         }
-        self.room -= result.len();
+        self.bytes_left -= result.len();
         let is_whole = result.len() <= SHORT_RESULT || self.question.query.replier.includes(self.question.id);
         if is_whole { Shown::Whole(result) } else { Shown::Digest(Shown::digest_of(&result)) }
     }

@@ -1,7 +1,7 @@
 //! Puts damaged files aside, so that a replica can start without them.
 //!
 //! They go to a folder beside the good ones, in case somebody wants to look at them or nobody else has what is in them.
-//! Only the files of the last damage are kept, so they take no more room than the data itself.
+//! Only the files of the last damage are kept, so they take no more space than the data itself.
 
 use crate::files::{FileError, FileProblem};
 use std::fs::{self, DirBuilder, File};

@@ -2,7 +2,7 @@
 //! releases them.
 //!
 //! The loop never blocks on an effect: slow work is done by other threads and comes back as an input. When many
-//! effects, log commands or tasks are pending, it takes no more requests, so that there is room for messages of
+//! effects, log commands or tasks are pending, it takes no more requests, so that there is capacity for messages of
 //! replicas; when there are too many, it takes nothing from the network. Timers, reports and the log are always served,
 //! so it cannot deadlock.
 
@@ -45,12 +45,12 @@ const TASK_QUEUE_MAX: usize = 1024;
 
 /// Which inputs may be taken from the network.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Room {
+struct Intake {
     for_messages: bool,
     for_requests: bool,
 }
 
-impl Room {
+impl Intake {
     /// What is allowed with so many pending effects, log commands and tasks.
     fn beside(held: usize, log_queue: u64, tasks: usize) -> Self {
         Self {
@@ -107,7 +107,7 @@ impl<P: Process> Driver<P> {
             if let Some(next) = next.filter(|next| *next != alarm.deadline()) {
                 alarm.as_mut().reset(next);
             }
-            let Room { for_messages, for_requests } = self.room();
+            let Intake { for_messages, for_requests } = self.intake();
             tokio::select! {
                 () = shutdown.requested(), if leave.is_none() => {
                     if shutdown.is_crash() {
@@ -145,7 +145,7 @@ impl<P: Process> Driver<P> {
     }
 
     /// Passes verified inputs to the protocol, and waits between them if the log is full. If the replica is to end
-    /// meanwhile, drops the rest, which looks lost to the others: the log may be waiting for room on the disk.
+    /// meanwhile, drops the rest, which looks lost to the others: the log may be waiting for space on the disk.
     async fn take_in(
         &mut self,
         count: usize,
@@ -180,8 +180,8 @@ impl<P: Process> Driver<P> {
         Ok(())
     }
 
-    fn room(&self) -> Room {
-        Room::beside(self.gate.held(), self.gate.commanded() - self.durable, self.executor.under_way())
+    fn intake(&self) -> Intake {
+        Intake::beside(self.gate.held(), self.gate.commanded() - self.durable, self.executor.under_way())
     }
 
     fn on_durable(&mut self, durable: u64) {

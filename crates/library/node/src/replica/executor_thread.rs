@@ -137,8 +137,8 @@ impl ExecutorThread {
     /// them.
     pub(super) fn end(&mut self) -> Result<(), RunError> {
         self.stop.store(true, Ordering::Relaxed);
-        // The executor may be waiting for work, for room among the reports, or for room among the states to be saved.
-        // The last of these is released when the current save ends.
+        // The executor may be waiting for work, or for space in the queue of completions or in that of states to be
+        // saved. The last of these is released when the current save ends.
         if let Some(work) = self.work.take() {
             let _ = work.send(Work::End);
         }

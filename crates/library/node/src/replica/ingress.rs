@@ -1,8 +1,8 @@
 //! Passes frames from the connections of peers to the verification threads.
 //!
 //! This module looks only at the header of a frame and at its sender. A frame is read only when the budget of its
-//! sender has room; until then that connection is not read, and no other peer has to wait. A client that exceeds its
-//! rate is not read for a while, either. Nothing is lost: TCP flow control slows the sender down.
+//! sender's budget allows; until then that connection is not read, and no other peer has to wait. A client that exceeds
+//! its rate is not read for a while, either. Nothing is lost: TCP flow control slows the sender down.
 
 use super::notifier::Notifier;
 use super::queries::Queries;
@@ -135,7 +135,7 @@ impl Ingress {
             }
             (DISK, Address::Replica(replica)) => {
                 match body {
-                    [0] => self.shared.reporter.disk().hear_of_room(replica),
+                    [0] => self.shared.reporter.disk().hear_of_free_space(replica),
                     [1] => self.shared.reporter.disk().hear_of_full(replica),
                     _ => return Err(Refusal("malformed content")),
                 }
@@ -179,7 +179,7 @@ fn answer(origin: &Origin, frame: Vec<u8>) {
 }
 
 /// Waits for `bytes` of a budget of `whole` bytes. A frame larger than the budget takes all of it.
-async fn take_room(budget: &Arc<Semaphore>, bytes: usize, whole: usize) -> Option<tokio::sync::OwnedSemaphorePermit> {
+async fn take_budget(budget: &Arc<Semaphore>, bytes: usize, whole: usize) -> Option<tokio::sync::OwnedSemaphorePermit> {
     let permits = u32::try_from(bytes.min(whole)).unwrap_or(u32::MAX);
     budget.clone().acquire_many_owned(permits).await.ok()
 }
@@ -190,16 +190,18 @@ impl Sink for Ingress {
         let taken = bytes + FRAME_BYTES;
         let mut permits = Vec::with_capacity(2);
         match origin.peer {
-            Address::Replica(_) => permits.extend(take_room(&origin.budget, taken, limits.replica_budget_bytes).await),
+            Address::Replica(_) => {
+                permits.extend(take_budget(&origin.budget, taken, limits.replica_budget_bytes).await)
+            }
             Address::Client(client) => {
                 let wait = self.wait(client, bytes);
                 if !wait.is_zero() {
                     sleep(wait).await;
                 }
-                permits.extend(take_room(&origin.budget, taken, limits.client_budget_bytes).await);
+                permits.extend(take_budget(&origin.budget, taken, limits.client_budget_bytes).await);
                 permits.extend(match bytes <= CHUNK_BYTES {
-                    true => take_room(clients_small, taken, limits.clients_small_budget_bytes).await,
-                    false => take_room(clients, taken, limits.clients_budget_bytes).await,
+                    true => take_budget(clients_small, taken, limits.clients_small_budget_bytes).await,
+                    false => take_budget(clients, taken, limits.clients_budget_bytes).await,
                 });
             }
         }

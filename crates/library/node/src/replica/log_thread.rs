@@ -2,7 +2,7 @@
 //!
 //! It uses group commit: it appends all commands that are waiting, syncs once, and reports how many commands are
 //! durable. A failed write or sync is never retried and ends the replica, because the state of the disk is unknown
-//! after it. A write that finds no room has not failed yet: [`DiskSpace`] makes room for it, or lets it wait.
+//! after it. A write that finds no space has not failed yet: [`DiskSpace`] makes space for it, or lets it wait.
 //!
 //! Soon after something was written, and when nothing else waits, the thread lets the log write parity for it.
 
@@ -163,7 +163,7 @@ impl<D: Disk> Writer<D> {
         Ok(waiting.recv().ok())
     }
 
-    /// Writes parity for what has none, unless the disk is full: some file systems need room to overwrite a file.
+    /// Writes parity for what has none, unless the disk is full: some file systems need space to overwrite a file.
     fn protect(&mut self) -> Result<(), LogError> {
         self.exposed = None;
         if self.space.report().is_full { Ok(()) } else { self.log.protect() }
@@ -184,7 +184,7 @@ impl<D: Disk> Writer<D> {
     /// current segment may suffice.
     fn prepare(&mut self) -> Result<(), LogError> {
         if self.space.report().is_full {
-            // The room that is left is for what is needed now.
+            // The space that is left is for what is needed now.
             return Ok(());
         }
         match self.space.preparing(|| self.log.prepare()) {

@@ -32,7 +32,7 @@ impl Outgoing {
         Bytes::from(Header { domain: self.domain, protocol: self.protocol, kind }.frame(body))
     }
 
-    /// Sends a message of the protocol. If there is no room, vows are the last to be dropped.
+    /// Sends a message of the protocol. If the queue is full, vows are the last to be dropped.
     pub(super) fn send<P: Process>(&self, to: Target, message: &Message<P>) {
         let weight = match message {
             Message::Vow(_) => Weight::Essential,

@@ -89,7 +89,7 @@ pub(super) fn failed(action: &'static str) -> impl FnOnce(io::Error) -> RunError
 }
 
 impl<'a> Base<'a> {
-    /// `gauge` says how much room the disk has.
+    /// `gauge` says how much space the disk has.
     pub(super) fn new(
         folder: &'a ReplicaFolder,
         options: &ReplicaOptions,
@@ -216,7 +216,7 @@ impl<'a> Base<'a> {
             tracing::info!("some of what was queued could not be sent in time");
         }
         tasks.acceptor.abort();
-        // Before the threads that may wait for room.
+        // Before the threads that may wait for space.
         tasks.watch.end();
         let (executed, logged) = (executor.end(), log.end());
         tracing::info!("replica ended");

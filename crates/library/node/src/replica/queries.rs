@@ -61,7 +61,7 @@ pub(super) struct Question {
     _share: Share,
 }
 
-/// The room that a read takes in the budget, until this is dropped.
+/// The share of the budget that a read takes, until this is dropped.
 struct Share {
     budget: Arc<Mutex<Budget>>,
     client: ClientId,
@@ -143,8 +143,8 @@ impl Queries {
     }
 
     fn share(&self, client: ClientId, bytes: usize) -> Option<Share> {
-        let has_room = self.budget.lock().unwrap_or_else(PoisonError::into_inner).take(client, bytes);
-        has_room.then(|| Share { budget: self.budget.clone(), client, bytes })
+        let has_capacity = self.budget.lock().unwrap_or_else(PoisonError::into_inner).take(client, bytes);
+        has_capacity.then(|| Share { budget: self.budget.clone(), client, bytes })
     }
 }
 
@@ -184,12 +184,12 @@ impl Question {
     }
 }
 
-/// Answers a query, with nothing if long results wait to be read already. An answer leaves as much room on the
+/// Answers a query, with nothing if long results wait to be read already. An answer leaves as much space on the
 /// connection as it takes, so that replies to requests still fit.
 fn tell(origin: &Origin, header: &Header, query: &Query, seen: Option<Seen>) {
     let frame = |seen| Bytes::from(header.frame_of(QUERY, &Told { number: query.number, at: query.at, seen }));
     let answer = frame(seen);
-    let frame = if origin.queue.has_room(2 * answer.len()) { answer } else { frame(None) };
+    let frame = if origin.queue.has_capacity(2 * answer.len()) { answer } else { frame(None) };
     let dropped = origin.queue.push(frame, Weight::Expendable);
     origin.counters.frames_dropped.inc_by(dropped as u64);
 }

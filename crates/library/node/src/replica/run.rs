@@ -53,7 +53,7 @@ where
     run_measured(folder, build, machine, options, shutdown, Box::new(measure))
 }
 
-/// The same, where `gauge` says how much room the disk has.
+/// The same, where `gauge` says how much space the disk has.
 pub(crate) fn run_measured<P: Process>(
     folder: &ReplicaFolder,
     build: impl FnOnce(&Cluster, ReplicaId, Arc<dyn Signer>) -> P,

@@ -1,8 +1,8 @@
 //! The thread that makes states durable, so that neither hashing nor the disk delays the executor.
 //!
 //! States are saved one after the other, in order. A few of them may wait; beyond that the executor waits, and then
-//! everything behind it. A failed save is never retried and ends the replica, unless it only found no room: then
-//! nothing has changed, the last checkpoint still serves, and the state is saved as soon as there is room.
+//! everything behind it. A failed save is never retried and ends the replica, unless it only found no space: then
+//! nothing has changed, the last checkpoint still serves, and the state is saved as soon as there is space.
 //!
 //! The thread has a low priority, so that votes do not wait for it. If it falls a window behind, the protocol waits,
 //! and leaves it the processor.
@@ -72,7 +72,7 @@ where
                 }
             };
             let begun = meter.waited(since, Instant::now());
-            let Some(saved) = save_when_there_is_room(&mut saver, &save, &space)? else { break };
+            let Some(saved) = save_when_there_is_space(&mut saver, &save, &space)? else { break };
             let saved_at = meter.worked(begun);
             metrics.save_checkpoint_seconds.observe(saved_at.duration_since(begun).as_secs_f64());
             // Sending fails only when the executor has ended.
@@ -112,9 +112,9 @@ fn replace<D: Disk>(
     Ok(())
 }
 
-/// Saves a state, and waits for room if necessary. Returns `None` if the replica ends meanwhile: its log has what is
+/// Saves a state, and waits for space if necessary. Returns `None` if the replica ends meanwhile: its log has what is
 /// needed to take the checkpoint again.
-fn save_when_there_is_room<D: Disk>(
+fn save_when_there_is_space<D: Disk>(
     saver: &mut Saver<D>,
     save: &Save,
     space: &DiskSpace,
@@ -124,7 +124,7 @@ fn save_when_there_is_room<D: Disk>(
         let saved = if is_short { saver.save_compactly(save.clone()) } else { saver.save(save.clone()) };
         match saved {
             Err(ExecutorError::Checkpoint(CheckpointError::Disk(error))) if error.is_for_want_of_room() => {
-                if !space.find_room() {
+                if !space.find_space() {
                     return Ok(None);
                 }
             }

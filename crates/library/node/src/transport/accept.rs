@@ -74,7 +74,7 @@ pub(crate) enum HandshakeError {
     /// It took too long.
     #[error("its handshake took too long")]
     Timeout,
-    /// It was dropped to make room for newer ones.
+    /// It was dropped to free a slot for a newer one.
     #[error("too many handshakes were under way")]
     Crowded,
     /// The peer does not speak our version of TLS.

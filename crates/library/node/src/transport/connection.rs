@@ -63,8 +63,8 @@ pub(crate) type Permits = Vec<OwnedSemaphorePermit>;
 
 /// Receives the frames of connections.
 pub(crate) trait Sink: Clone + Send + Sync + 'static {
-    /// Waits for room for a frame of so many bytes, which has begun to arrive. Until this returns, nothing more is read
-    /// from the connection.
+    /// Waits for budget for a frame of so many bytes, which has begun to arrive. Until this returns, nothing more is
+    /// read from the connection.
     fn admit(&self, _origin: &Arc<Origin>, _bytes: usize) -> impl Future<Output = Permits> + Send {
         std::future::ready(Permits::new())
     }
@@ -205,7 +205,7 @@ where
     }
 }
 
-/// Reads one frame, and gets room for it before reading more than its beginning.
+/// Reads one frame, and gets budget for it before reading more than its beginning.
 async fn read_frame<R, K>(
     reader: &mut FrameReader<R>,
     origin: &Arc<Origin>,
@@ -224,7 +224,7 @@ where
     let within = terms.deadline(length);
     let dawdling = |_| End::Dawdling { length, within };
     let since = Instant::now();
-    // A small frame is read completely before it takes up room that others may be waiting for.
+    // A small frame is read completely before it takes up budget that others may be waiting for.
     timeout(within, reader.fill(CHUNK_BYTES)).await.map_err(dawdling)??;
     let left = within.saturating_sub(since.elapsed());
     let permits = sink.admit(origin, length).await;

@@ -8,7 +8,7 @@ use std::io;
 use synod_kernel::frame::HEADER_BYTES;
 use tokio::io::{AsyncRead, AsyncReadExt};
 
-/// Bytes that are read at once. A frame that is not longer is read without waiting for room.
+/// Bytes that are read at once. A frame that is not longer is read without waiting for budget.
 pub(crate) const CHUNK_BYTES: usize = 16 << 10;
 const LENGTH_BYTES: usize = 4;
 
@@ -132,8 +132,8 @@ impl<R: AsyncRead + Unpin> FrameReader<R> {
     /// Reads what is available, at most a chunk. Returns false at the end of the stream.
     async fn read_more(&mut self) -> Result<bool, FrameError> {
         self.arrived.reserve(CHUNK_BYTES);
-        let mut room = (&mut self.arrived).limit(CHUNK_BYTES);
-        Ok(self.stream.read_buf(&mut room).await? > 0)
+        let mut buffer = (&mut self.arrived).limit(CHUNK_BYTES);
+        Ok(self.stream.read_buf(&mut buffer).await? > 0)
     }
 
     fn read_length(&mut self) -> Result<Partial, FrameError> {

@@ -19,7 +19,7 @@ mod members;
 mod peers;
 mod penalties;
 mod queue;
-mod room;
+mod quota;
 mod roster;
 mod routes;
 mod socket;

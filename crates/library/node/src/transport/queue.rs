@@ -4,14 +4,14 @@
 //! because the protocol recovers from losses. For a client the queue is closed, because a client that does not read its
 //! replies only costs memory. A single frame is always admitted to an empty queue, however large it is.
 
-use super::room::Room;
+use super::quota::SendQuota;
 use bytes::Bytes;
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use tokio::sync::{Notify, watch};
 
-/// The priority of a frame when there is no room for all.
+/// The priority of a frame when not all frames fit into the queue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Weight {
     /// A vow; dropped last.
@@ -60,7 +60,7 @@ pub(crate) struct SendQueue {
     frames_max: usize,
     overflow: Overflow,
     /// The quota that it shares with other queues, if any.
-    room: Option<Arc<Room>>,
+    quota: Option<Arc<SendQuota>>,
     /// Bytes that it uses of that quota: frames that wait, and frames that are being written.
     held: AtomicUsize,
 }
@@ -108,12 +108,12 @@ impl SendQueue {
     pub(crate) fn new(bytes_max: usize, frames_max: usize, overflow: Overflow) -> Self {
         let closing = watch::Sender::new(None);
         let (inner, changed, held) = (Mutex::default(), Notify::new(), AtomicUsize::new(0));
-        Self { inner, changed, closing, bytes_max, frames_max, overflow, room: None, held }
+        Self { inner, changed, closing, bytes_max, frames_max, overflow, quota: None, held }
     }
 
-    /// Makes the queue share the quota of `room`. Must be called by the room, which keeps a list of its queues.
-    pub(super) fn within(mut self, room: Arc<Room>) -> Self {
-        self.room = Some(room);
+    /// Makes the queue share `quota`. Must be called by the quota, which keeps a list of its queues.
+    pub(super) fn within(mut self, quota: Arc<SendQuota>) -> Self {
+        self.quota = Some(quota);
         self
     }
 
@@ -124,9 +124,9 @@ impl SendQueue {
 
     /// Returns bytes to the shared quota. The caller must hold the lock, so that no byte is returned twice.
     fn give_back(&self, bytes: usize) {
-        if let Some(room) = &self.room {
+        if let Some(quota) = &self.quota {
             self.held.fetch_sub(bytes, Ordering::Relaxed);
-            room.give_back(bytes);
+            quota.give_back(bytes);
         }
     }
 
@@ -140,7 +140,7 @@ impl SendQueue {
     }
 
     /// Whether a frame of so many bytes can be appended and nothing is dropped or closed for that.
-    pub(crate) fn has_room(&self, bytes: usize) -> bool {
+    pub(crate) fn has_capacity(&self, bytes: usize) -> bool {
         self.fits(&self.inner(), bytes)
     }
 
@@ -151,12 +151,12 @@ impl SendQueue {
     /// Appends a frame, and returns how many frames were dropped for that, which may include the new one.
     pub(crate) fn push(&self, frame: Bytes, weight: Weight) -> usize {
         let bytes = frame.len();
-        if let Some(room) = &self.room {
-            // Before taking the lock: the queue that is closed to make room may be this one.
-            room.take(bytes);
+        if let Some(quota) = &self.quota {
+            // Before taking the lock: the queue that is closed to free bytes of the quota may be this one.
+            quota.take(bytes);
         }
         let mut inner = self.inner();
-        if self.room.is_some() {
+        if self.quota.is_some() {
             self.held.fetch_add(bytes, Ordering::Relaxed);
         }
         if self.closing().is_some() {

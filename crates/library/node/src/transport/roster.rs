@@ -11,7 +11,7 @@ use super::connectivity::Connectivity;
 use super::limits::Limits;
 use super::penalties::Penalties;
 use super::queue::{Closing, Overflow, SendQueue, Weight};
-use super::room::Room;
+use super::quota::SendQuota;
 use super::routes::Routes;
 use crate::metrics::Metrics;
 use bytes::Bytes;
@@ -29,7 +29,7 @@ pub(crate) struct Roster {
     connectivity: Connectivity,
     metrics: Arc<Metrics>,
     /// The quota for frames queued for clients.
-    room: Arc<Room>,
+    quota: Arc<SendQuota>,
     penalties: Penalties,
     present: Mutex<Present>,
 }
@@ -89,9 +89,9 @@ pub(crate) enum Denied {
 impl Roster {
     /// Starts without connections.
     pub(crate) fn new(limits: Limits, connectivity: Connectivity, metrics: Arc<Metrics>) -> Self {
-        let room = Room::new(limits.clients_queue_bytes);
+        let quota = SendQuota::new(limits.clients_queue_bytes);
         let penalties = Penalties::new(&limits);
-        Self { limits, connectivity, metrics, room, penalties, present: Mutex::default() }
+        Self { limits, connectivity, metrics, quota, penalties, present: Mutex::default() }
     }
 
     /// The limits of the connections.
@@ -132,7 +132,7 @@ impl Roster {
             if is_crowded { Some(present.take_from_largest(others + 1).ok_or(Denied::Crowded)?) } else { None };
         let queue = match peer {
             Address::Replica(_) => Arc::new(SendQueue::new(bytes, frames, Overflow::Close)),
-            Address::Client(_) => self.room.queue(bytes, frames),
+            Address::Client(_) => self.quota.queue(bytes, frames),
         };
         let origin = Arc::new(Origin::new(peer, queue, present.budget(peer, budget), self.metrics.peer(peer)));
         let connected = present.peers.entry(peer).or_default();

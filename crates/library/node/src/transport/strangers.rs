@@ -3,7 +3,7 @@
 //! Handshakes take processor time, and strangers pay nothing for it, so the rate of handshakes is limited for each
 //! source address and for all together. A connection that exceeds the rate waits; if it would wait too long, it is
 //! refused at once. The number of handshakes that are waiting or in progress is limited, too. When all slots are
-//! taken, the oldest connection from the source with the most makes room, so a crowd from one source does not keep out
+//! taken, the oldest connection from the source with the most is dropped, so a crowd from one source does not keep out
 //! others.
 //!
 //! The addresses of members have slots and rates of their own, with the same limits, which strangers cannot use up.
@@ -22,8 +22,8 @@ const SOURCES_MAX: usize = 4096;
 /// The handshakes from members' addresses, and those from all others.
 #[derive(Debug)]
 pub(super) struct Strangers {
-    members: Room,
-    others: Room,
+    members: HandshakeLimiter,
+    others: HandshakeLimiter,
 }
 
 /// What happens to a new connection.
@@ -35,8 +35,9 @@ pub(super) enum Admission {
     TooFast,
 }
 
+/// The slots and the rate limits for the handshakes of one group of addresses.
 #[derive(Debug)]
-struct Room {
+struct HandshakeLimiter {
     slots_max: usize,
     patience: Duration,
     rate_of_source: u32,
@@ -51,7 +52,7 @@ impl Strangers {
     /// Starts without handshakes.
     pub(super) fn new(limits: &Limits, now: Instant) -> Self {
         let rate = limits.handshakes_per_second;
-        let room = |rate_of_source| Room {
+        let limiter = |rate_of_source| HandshakeLimiter {
             slots_max: limits.handshakes_max.max(1),
             patience: limits.handshake_timeout,
             rate_of_source,
@@ -61,7 +62,7 @@ impl Strangers {
             slots: VecDeque::new(),
         };
         // All members may be behind one address, so there is no lower limit for each address.
-        Self { members: room(rate), others: room(limits.handshakes_per_source) }
+        Self { members: limiter(rate), others: limiter(limits.handshakes_per_source) }
     }
 
     /// Asks for a slot for a connection from the address of a member.
@@ -89,7 +90,7 @@ fn source_of(address: IpAddr) -> IpAddr {
     }
 }
 
-impl Room {
+impl HandshakeLimiter {
     fn admit(&mut self, source: IpAddr, now: Instant) -> Admission {
         self.clean(now);
         let known = self.sources.contains_key(&source);

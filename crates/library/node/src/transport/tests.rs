@@ -218,7 +218,7 @@ async fn a_crowd_of_silent_strangers_keeps_nobody_out() {
     let mut honest = site.dial(&site.key_of_replica(1), 0).await.unwrap();
     send(&mut honest, &frame(b"made it")).await;
     assert_eq!(site.next().await.0, ONE);
-    assert!(is_cut_off(&mut crowd[0]).await, "the oldest made room");
+    assert!(is_cut_off(&mut crowd[0]).await, "the oldest was dropped");
     until(|| site.counted("synod_handshakes_refused_total{reason=\"crowded\"}") >= 42).await;
 }
 

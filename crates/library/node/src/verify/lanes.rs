@@ -100,7 +100,7 @@ impl<T> Lane<T> {
         Self { peers, turns, debts, waiting: 0, taken: 0, taken_max, taken_of_peer_max, bytes_of_peer_max }
     }
 
-    /// Appends an item. Returns false if its peer has no room for it; a single item is always accepted.
+    /// Appends an item. Returns false if its peer has no capacity for it; a single item is always accepted.
     fn push(&mut self, address: Address, bytes: usize, item: T) -> bool {
         if self.waiting == 0 {
             // Nobody else is waiting, so debts have no purpose.
@@ -162,8 +162,8 @@ impl<T> Lane<T> {
     /// Counts a frame as taken that has not waited. Returns false if it has to wait.
     fn pass(&mut self, address: Address, bytes: usize) -> bool {
         let (taken, held) = self.peers.get(&address).map_or((0, 0), |peer| (peer.taken, peer.bytes));
-        let has_room = self.taken < self.taken_max && taken < self.taken_of_peer_max;
-        if self.waiting > 0 || !has_room || held + bytes > self.bytes_of_peer_max {
+        let has_capacity = self.taken < self.taken_max && taken < self.taken_of_peer_max;
+        if self.waiting > 0 || !has_capacity || held + bytes > self.bytes_of_peer_max {
             return false;
         }
         self.peers.insert(address, Peer { waiting: VecDeque::new(), taken: taken + 1, bytes: held + bytes });
@@ -231,15 +231,15 @@ impl<T> Lanes<T> {
         self.inner.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Appends a frame. Returns false if there is no room for it.
+    /// Appends a frame. Returns false if there is no capacity for it.
     pub(super) fn push(&self, Ticket { way, peer, bytes }: Ticket, item: T) -> bool {
-        let has_room = self.inner().lane(way).push(peer, bytes, item);
+        let has_capacity = self.inner().lane(way).push(peer, bytes, item);
         self.changed.notify_one();
-        has_room
+        has_capacity
     }
 
-    /// Counts a frame as taken at once, if nothing waits in its lane and its peer has room. Then the caller must create
-    /// a [`Turn`] for it.
+    /// Counts a frame as taken at once, if nothing waits in its lane and its peer has capacity. Then the caller must
+    /// create a [`Turn`] for it.
     pub(super) fn pass(&self, Ticket { way, peer, bytes }: Ticket) -> bool {
         self.inner().lane(way).pass(peer, bytes)
     }

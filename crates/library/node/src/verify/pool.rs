@@ -142,8 +142,8 @@ impl<P: Process> InlineVerifier<P> {
 }
 
 impl PoolHandle {
-    /// Submits a frame. Returns false if it is a forwarded request for which there is no room; its client will send it
-    /// again.
+    /// Submits a frame. Returns false if it is a forwarded request for which there is no capacity; its client will send
+    /// it again.
     pub(crate) fn submit(&self, job: Job) -> bool {
         let (ticket, now) = (job.ticket(), Instant::now());
         match self.shortcut.admit(&job, now.into()) {

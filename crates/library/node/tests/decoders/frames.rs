@@ -23,13 +23,13 @@ struct Pieces<'a> {
 }
 
 impl AsyncRead for Pieces<'_> {
-    fn poll_read(mut self: Pin<&mut Self>, _: &mut Context<'_>, room: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
+    fn poll_read(mut self: Pin<&mut Self>, _: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
         self.is_ready = !self.is_ready;
         if !self.is_ready {
             return Poll::Pending;
         }
-        let (piece, rest) = self.rest.split_at(self.piece.min(self.rest.len()).min(room.remaining()));
-        room.put_slice(piece);
+        let (piece, rest) = self.rest.split_at(self.piece.min(self.rest.len()).min(buffer.remaining()));
+        buffer.put_slice(piece);
         self.rest = rest;
         Poll::Ready(Ok(()))
     }

@@ -14,7 +14,7 @@ use synod_kernel::{ReplicaId, Reply, Request, RequestId, SessionId};
 /// The ticket of the client's own inquiries, which no submission has.
 pub(super) const INQUIRY: Ticket = Ticket::NONE;
 /// The step to the next session is at most this fraction of the remaining session numbers.
-const ROOM_SHARE: u64 = 1 << 10;
+const STRIDE_DIVISOR: u64 = 1 << 10;
 
 /// What is known about the session of new requests.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -29,7 +29,7 @@ pub(super) enum Standing {
 
 impl Client {
     /// Ensures that the next id neither pushes another request out of the window nor is refused as too far ahead.
-    pub(super) fn find_room(&mut self) -> Result<(), SubmitError> {
+    pub(super) fn ensure_capacity(&mut self) -> Result<(), SubmitError> {
         let busy = SubmitError::Busy { outstanding: self.pending.len() };
         let unresolved = self.pending.values().filter(|pending| pending.is_unresolved_in(self.session));
         let lowest = unresolved.map(|pending| pending.request.key().id).min();
@@ -49,12 +49,12 @@ impl Client {
     /// Uses a new session, above the current one and above `highest`, for new requests. Returns false if there is none.
     pub(super) fn leave_session(&mut self, highest: SessionId) -> bool {
         let above = self.session.max(highest);
-        let room = u64::MAX - above.get();
-        if room == 0 {
+        let numbers_left = u64::MAX - above.get();
+        if numbers_left == 0 {
             return false;
         }
         // If a client used up the session numbers, its key would become useless, so steps get smaller near the end.
-        self.session = above.plus(1 + (self.stride - 1) % (room / ROOM_SHARE).max(1));
+        self.session = above.plus(1 + (self.stride - 1) % (numbers_left / STRIDE_DIVISOR).max(1));
         self.issued = RequestId::default();
         self.executed = RequestId::default();
         self.doubt_session();

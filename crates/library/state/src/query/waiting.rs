@@ -38,7 +38,7 @@ impl Budget {
     /// Reads of one client, at most: two for each connection that it may have.
     pub const READS_EACH: usize = 128;
 
-    /// Takes room for a read of so many bytes. Returns whether there was any.
+    /// Charges a read of so many bytes to the budget. Returns whether it fits.
     pub fn take(&mut self, client: ClientId, bytes: usize) -> bool {
         let (reads, held) = self.clients.get(&client).copied().unwrap_or_default();
         let fits = reads < Self::READS_EACH && held + bytes <= Self::BYTES_EACH && self.bytes + bytes <= Self::BYTES;
@@ -49,7 +49,7 @@ impl Budget {
         fits
     }
 
-    /// Returns the room that was taken for a read.
+    /// Gives back what was charged for a read.
     pub fn give_back(&mut self, client: ClientId, bytes: usize) {
         let Some((reads, held)) = self.clients.remove(&client) else { return };
         self.bytes -= bytes;

@@ -91,7 +91,7 @@ fn one_operation_may_fill_the_largest_result_there_is() {
 }
 
 #[test]
-fn every_operation_has_room_even_if_one_takes_all_it_can() {
+fn every_operation_has_space_for_a_result_even_if_one_takes_all_it_can() {
     let mut service = service();
     let outcome = run(&mut service, 1, &ask(1, 1, &[b"room".as_slice(); MAX_OPERATIONS]));
     assert_eq!(outcome.result.len(), MAX_RESULT_BYTES);
@@ -100,7 +100,7 @@ fn every_operation_has_room_even_if_one_takes_all_it_can() {
 }
 
 #[test]
-fn a_machine_that_exceeds_its_room_costs_its_client_the_results_only() {
+fn a_machine_that_exceeds_the_size_limit_costs_its_client_the_results_only() {
     let mut service = service();
     let request = ask(1, 1, &[b"x", b"greedy", b"x", b"greedy", b"x"]);
     let outcome = run(&mut service, 4, &request);
@@ -111,7 +111,7 @@ fn a_machine_that_exceeds_its_room_costs_its_client_the_results_only() {
 }
 
 #[test]
-fn the_results_of_a_batch_are_bounded_and_nobody_is_left_without_room() {
+fn the_results_of_a_batch_are_bounded_and_nobody_is_left_without_space() {
     let mut service = service();
     let requests: Vec<Request> = (1..=sessions::WINDOW).map(|id| ask(1, id, &[b"room"])).collect();
     let outcomes = service.execute(Seq::new(1), &Batch::new(requests));

@@ -285,7 +285,7 @@ fn a_large_result_is_answered_once_and_not_kept() {
 }
 
 #[test]
-fn the_oldest_results_make_room_for_the_newest() {
+fn the_oldest_results_are_evicted_for_the_newest() {
     let mut service = service();
     let fill = format!("fill {}", MAX_CACHED_RESULT - OVERHEAD);
     let large = |id: u64| ask(1, id, &[fill.as_bytes()]);

@@ -33,7 +33,7 @@ pub(super) struct FrameWriter<F> {
     unsynced: usize,
     key: TagKey,
     previous: Tag,
-    /// The frame that is being filled, with room for its prefix.
+    /// The frame that is being filled, with space for its prefix.
     frame: Vec<u8>,
 }
 
@@ -46,12 +46,12 @@ impl<F: DiskFile> FrameWriter<F> {
 
     pub(super) fn put(&mut self, mut bytes: &[u8]) -> Result<(), CheckpointError> {
         while !bytes.is_empty() {
-            let room = PREFIX_BYTES + FRAME_BYTES - self.frame.len();
-            if room == 0 {
+            let bytes_left = PREFIX_BYTES + FRAME_BYTES - self.frame.len();
+            if bytes_left == 0 {
                 self.flush(MORE)?;
                 continue;
             }
-            let (taken, rest) = bytes.split_at(bytes.len().min(room));
+            let (taken, rest) = bytes.split_at(bytes.len().min(bytes_left));
             self.frame.extend_from_slice(taken);
             bytes = rest;
         }
@@ -170,14 +170,14 @@ impl<F: DiskFile> FrameReader<F> {
 
     fn next_frame(&mut self) -> Result<(), CheckpointError> {
         let overhead = (PREFIX_BYTES + Tag::BYTES) as u64;
-        let room = self.length.saturating_sub(self.offset);
-        if room < overhead {
+        let bytes_left = self.length.saturating_sub(self.offset);
+        if bytes_left < overhead {
             return Err(self.damaged());
         }
         let mut prefix = [0; PREFIX_BYTES];
         self.file.read_at(self.offset, &mut prefix)?;
         let length = u32::from_le_bytes(array(&prefix, 0)) as usize;
-        if length > FRAME_BYTES || length as u64 > room - overhead {
+        if length > FRAME_BYTES || length as u64 > bytes_left - overhead {
             return Err(self.damaged());
         }
         self.payload.resize(length + Tag::BYTES, 0);

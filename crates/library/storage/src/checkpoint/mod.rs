@@ -55,7 +55,7 @@ pub const DELTAS_MAX: usize = 16;
 /// A base is small if it has at most so many bytes for each of its deltas. Reading another file costs less than writing
 /// more than that.
 pub const BASE_BYTES_PER_DELTA: u64 = 1 << 20;
-/// Deltas on one base at most, where a disk has no room for a new one: hours of deletions.
+/// Deltas on one base at most, where a disk has no space for a new one: hours of deletions.
 pub const DELTAS_CROWDED_MAX: usize = 4096;
 
 #[cfg(test)]

@@ -138,16 +138,16 @@ impl<F: DiskFile> Staging<F> {
     }
 
     fn next(&mut self, length: u64) -> Result<Option<(Bytes, Bytes)>, DiskError> {
-        let room = length.saturating_sub(self.offset);
+        let bytes_left = length.saturating_sub(self.offset);
         let overhead = (PREFIX_BYTES + Tag::BYTES) as u64;
-        if room < overhead {
+        if bytes_left < overhead {
             return Ok(None);
         }
         let mut prefix = [0; PREFIX_BYTES];
         self.file.read_at(self.offset, &mut prefix)?;
         let key = u32::from_le_bytes(array(&prefix, 0)) as usize;
         let chunk = u32::from_le_bytes(array(&prefix, 4)) as usize;
-        if key > RANGE_KEY_MAX || chunk > MAX_CHUNK_BYTES || (key + chunk) as u64 > room - overhead {
+        if key > RANGE_KEY_MAX || chunk > MAX_CHUNK_BYTES || (key + chunk) as u64 > bytes_left - overhead {
             return Ok(None);
         }
         let mut bytes = vec![0; key + chunk + Tag::BYTES];

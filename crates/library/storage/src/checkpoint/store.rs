@@ -112,7 +112,7 @@ impl<D: Disk> CheckpointStore<D> {
         })
     }
 
-    /// Writes the parity of all checkpoints that have none, as far as there is room.
+    /// Writes the parity of all checkpoints that have none, as far as there is space.
     pub(crate) fn protect(&mut self) -> Result<(), CheckpointError> {
         self.guarded(|store| {
             for (&sequence, file) in store.files.iter_mut().filter(|(_, file)| !file.is_protected) {
@@ -171,7 +171,7 @@ impl<D: Disk> CheckpointStore<D> {
     /// [`CheckpointError::Disk`], which is final.
     pub(crate) fn discard_draft(&mut self) -> Result<(), CheckpointError> {
         self.guarded(|store| match store.disk.remove(DRAFT) {
-            // Its room is free only when its name is gone durably.
+            // Its space is free only when its name is gone durably.
             Ok(()) => Ok(store.disk.sync_dir()?),
             Err(error) if error.failure == Failure::NotFound => Ok(()),
             Err(error) => Err(error.into()),

@@ -290,7 +290,7 @@ impl State {
         }
     }
 
-    fn has_room(&self, growth: u64) -> bool {
+    fn has_space(&self, growth: u64) -> bool {
         self.capacity.is_none_or(|capacity| self.used().saturating_add(growth) <= capacity)
     }
 

@@ -3,7 +3,7 @@
 //! Contents are made durable with `fdatasync`, names with `fsync` on the directory. Locks are advisory locks on open
 //! files, which the system releases however the process ends. Files are readable by their owner only, because they
 //! contain the state of the service. No failed operation is retried, except that interrupted system calls are
-//! continued, and that a [`Relief`] may make room for a write: that changes nothing durable, unlike a failed sync.
+//! continued, and that a [`Relief`] may free space for a write: that changes nothing durable, unlike a failed sync.
 
 use super::{Disk, DiskError, DiskFile, Failure, Operation, is_valid_name};
 use std::fmt;
@@ -24,7 +24,7 @@ pub struct RealDisk {
 
 /// Helps files that find the disk full.
 pub trait Relief: fmt::Debug + Send + Sync {
-    /// Makes room, or waits for it. Returns whether to create or write the file again; if not, that has failed.
+    /// Frees space, or waits for it. Returns whether to create or write the file again; if not, that has failed.
     fn make_room(&self) -> bool;
 }
 
@@ -67,7 +67,7 @@ impl RealDisk {
         Ok(RealDisk { directory, syncs: SyncCounter::default(), relief: None })
     }
 
-    /// The same directory, where files that find no room are helped.
+    /// The same directory, where `relief` is asked to free space when the disk is full.
     #[must_use]
     pub fn relieved_by(self, relief: Arc<dyn Relief>) -> RealDisk {
         RealDisk { relief: Some(relief), ..self }
@@ -217,7 +217,7 @@ pub struct RealLock {
     _file: File,
 }
 
-/// Repeats `attempt` as long as it finds no room and somebody makes some.
+/// Repeats `attempt` as long as it finds no space and somebody makes some.
 fn relieved<T>(relief: Option<&Arc<dyn Relief>>, attempt: impl Fn() -> io::Result<T>) -> io::Result<T> {
     loop {
         match attempt() {

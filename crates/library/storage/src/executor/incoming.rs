@@ -28,7 +28,7 @@ pub(super) struct Incoming<D: Disk> {
     seq: Seq,
     root: Digest,
     assembler: Assembler,
-    /// The file in which chunks survive a crash; `None` if the disk has no room for it.
+    /// The file in which chunks survive a crash; `None` if the disk has no space for it.
     staging: Option<Staging<D::File>>,
     /// Bytes of the chunks in that file.
     staged: u64,

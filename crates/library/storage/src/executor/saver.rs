@@ -2,7 +2,7 @@
 //!
 //! All hashing, comparing, writing and waiting for the disk happens here, so the saver can have a thread of its own.
 //! States are saved in the requested order, each as the changes since the one before it, unless a full checkpoint is
-//! due. On a disk without room for a full checkpoint, the changes will do. A large full checkpoint is written a little
+//! due. On a disk without space for a full checkpoint, the changes will do. A large full checkpoint is written a little
 //! at a time, by [`Saver::renew`]. Once the saver is open, nothing else uses the checkpoint store.
 //!
 //! The saver does not decide which states are saved, and does not serve them to peers.
@@ -20,7 +20,7 @@ pub struct Saver<D: Disk> {
     store: CheckpointStore<D>,
     /// The state that was saved or loaded last, which is the parent of the next one.
     newest: Option<(Seq, Snapshot)>,
-    /// Checkpoints since a full one was due and found no room.
+    /// Checkpoints since a full one was due and found no space.
     crowded: u32,
     /// The large full checkpoint that is being written.
     renewal: Option<Renewal<D::File>>,
@@ -30,7 +30,7 @@ pub struct Saver<D: Disk> {
     pub(super) repaired: Vec<String>,
 }
 
-/// After so many of them a full one is tried again: it takes the last room for a moment.
+/// After so many of them a full one is tried again: for a moment it uses up all free space.
 const TRY_EVERY: u32 = 16;
 /// A full checkpoint with more bytes is written in parts of at least as many.
 const PART_BYTES: u64 = 1 << 20;
@@ -107,7 +107,7 @@ impl<D: Disk> Saver<D> {
     }
 
     /// Writes parity, and some of the next full checkpoint if the state is large and one is due. Call this after each
-    /// [`Saver::save`], when its result has been passed on, but not on a disk that is short of room.
+    /// [`Saver::save`], when its result has been passed on, but not on a disk that is short of space.
     ///
     /// # Errors
     /// [`ExecutorError::Checkpoint`], which is final. A full disk is none: it is tried again later.
@@ -158,7 +158,7 @@ impl<D: Disk> Saver<D> {
         self.renewal.is_some() || self.store.newest_bytes() > self.part_bytes.max(PACE * self.store.last_bytes())
     }
 
-    /// The same on a disk that is short of room: prefers a full checkpoint also if it takes at most three quarters of
+    /// The same on a disk that is short of space: prefers a full checkpoint also if it takes at most three quarters of
     /// what the last one takes with all the changes before it, such as after many deletions.
     ///
     /// # Errors
@@ -196,7 +196,7 @@ impl<D: Disk> Saver<D> {
         match &self.newest {
             Some((parent, before)) if !self.store.must_rebase() => {
                 let is_tried = is_due && self.crowded.is_multiple_of(TRY_EVERY);
-                if is_tried && !found_no_room(save_base(&mut self.store, seq, &state))? {
+                if is_tried && !found_no_space(save_base(&mut self.store, seq, &state))? {
                     self.crowded = 0;
                 } else {
                     self.store.save(seq.get(), root.0, Some(parent.get()), before.diff(&state))?;
@@ -246,8 +246,8 @@ fn size(state: &Snapshot) -> u64 {
     (2 * size_of::<u32>() * state.len() + state.map().bytes()) as u64
 }
 
-/// Whether a checkpoint was not saved because it found no room.
-fn found_no_room(saved: Result<(), CheckpointError>) -> Result<bool, CheckpointError> {
+/// Whether a checkpoint was not saved because it found no space.
+fn found_no_space(saved: Result<(), CheckpointError>) -> Result<bool, CheckpointError> {
     match saved {
         Ok(()) => Ok(false),
         Err(CheckpointError::Disk(error)) if error.is_for_want_of_room() => Ok(true),

@@ -45,7 +45,7 @@ pub(super) fn data_end(blocks: u32, position: u32) -> u32 {
     if position <= end { end } else { blocks }
 }
 
-/// The size of a segment with room for a header and data, `needed` blocks together. It is `standard` if possible.
+/// The size of a segment with space for a header and data, `needed` blocks together. It is `standard` if possible.
 pub(super) fn blocks_for(needed: u32, standard: u32) -> u32 {
     (standard.max(needed)..u32::MAX).find(|&blocks| region_at(blocks) >= needed).unwrap_or(u32::MAX)
 }

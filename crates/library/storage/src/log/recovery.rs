@@ -195,7 +195,7 @@ impl<F: DiskFile> Segment<F> {
 
 /// Why reading a segment stopped.
 enum End {
-    /// At the end of a batch, with no room for another one.
+    /// At the end of a batch, with no space for another one.
     Full,
     /// At a block that does not continue the chain of tags.
     Break(u32),

@@ -59,7 +59,7 @@ impl<D: Disk> Spares<D> {
         Ok(())
     }
 
-    /// Returns a file with room for a header and data, `needed` blocks together, and at least of the standard size. In
+    /// Returns a file with space for a header and data, `needed` blocks together, and at least of the standard size. In
     /// a new file, the caller must write the first `unfilled` blocks. The file is not synced.
     pub(super) fn take(&mut self, needed: u32, unfilled: u32) -> Result<Candidate<D::File>, LogError> {
         let standard = self.options.standard_blocks();

@@ -355,7 +355,7 @@ impl<D: Disk> Log<D> {
         Ok(())
     }
 
-    /// Starts a segment with room for a batch of `needed` blocks. Everything before it must be durable.
+    /// Starts a segment with space for a batch of `needed` blocks. Everything before it must be durable.
     fn next_segment(&mut self, needed: u32) -> Result<(), LogError> {
         self.cover()?;
         let mut candidate = self.spares.take(needed.saturating_add(1), 0)?;

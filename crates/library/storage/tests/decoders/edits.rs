@@ -148,10 +148,10 @@ pub(crate) fn replace(disk: &MemoryDisk, name: &str, content: Vec<u8>) {
     assert!(disk.edit(name, |bytes| *bytes = content), "a file that was listed");
 }
 
-/// Overwrites the beginning of `room` with as much of `bytes` as fits.
-fn write(room: &mut [u8], bytes: &[u8]) {
-    let length = bytes.len().min(room.len());
-    room[..length].copy_from_slice(&bytes[..length]);
+/// Overwrites the beginning of `target` with as much of `bytes` as fits.
+fn write(target: &mut [u8], bytes: &[u8]) {
+    let length = bytes.len().min(target.len());
+    target[..length].copy_from_slice(&bytes[..length]);
 }
 
 /// Maps any number to an offset in a file of this length; the end is a valid offset, too.

@@ -20,7 +20,7 @@ pub(super) struct Waiting {
     pub(super) operation: Bytes,
     pub(super) answer: oneshot::Sender<Result<OperationOutcome, CallError>>,
     /// Its share of the bytes that may wait.
-    pub(super) room: OwnedSemaphorePermit,
+    pub(super) permit: OwnedSemaphorePermit,
 }
 
 /// Operations that are sent as one request, and their callers in the same order.
@@ -32,7 +32,7 @@ pub(super) struct Bundle {
 }
 
 impl Bundle {
-    fn has_room_for(&self, waiting: &Waiting) -> bool {
+    fn has_capacity_for(&self, waiting: &Waiting) -> bool {
         self.operations.len() < MAX_OPERATIONS && self.bytes + waiting.operation.len() <= MAX_REQUEST_BYTES
     }
 
@@ -40,7 +40,7 @@ impl Bundle {
         self.bytes += waiting.operation.len();
         self.operations.push(waiting.operation);
         self.callers.push(waiting.answer);
-        drop(waiting.room);
+        drop(waiting.permit);
     }
 
     /// Waits until all callers have stopped waiting.
@@ -121,7 +121,7 @@ impl Packer {
     fn pack(&mut self) -> Bundle {
         let mut bundle = Bundle::default();
         while let Some(waiting) = self.gathered.pop_front() {
-            if !waiting.answer.is_closed() && !bundle.has_room_for(&waiting) {
+            if !waiting.answer.is_closed() && !bundle.has_capacity_for(&waiting) {
                 self.gathered.push_front(waiting);
                 break;
             }

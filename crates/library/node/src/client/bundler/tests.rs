@@ -156,7 +156,7 @@ async fn a_bundle_keeps_the_bounds_of_a_request_and_the_order() {
     }
     full.commit();
     let rest = soon(requests.recv()).await.unwrap();
-    assert_eq!(rest.names(), [MAX_OPERATIONS.to_string()], "the large one has no room beside it");
+    assert_eq!(rest.names(), [MAX_OPERATIONS.to_string()], "the large one does not fit beside it");
     rest.commit();
     let large_one = soon(requests.recv()).await.unwrap();
     assert_eq!(large_one.operations, [Bytes::from(large), Bytes::from("fit")]);
@@ -180,11 +180,11 @@ async fn who_stops_waiting_takes_back_what_has_not_left() {
     assert_eq!(next.names(), ["stays"]);
     next.commit();
     assert_eq!(stays.await.unwrap().unwrap().result().unwrap(), "<stays>");
-    assert_eq!(bundler.room.available_permits(), QUEUE_BYTES, "all room was given back");
+    assert_eq!(bundler.capacity.available_permits(), QUEUE_BYTES, "all permits were given back");
 }
 
 #[tokio::test]
-async fn a_request_without_an_answer_makes_room_when_its_last_caller_has_left() {
+async fn a_request_without_an_answer_frees_its_slot_when_its_last_caller_has_left() {
     let (bundler, mut requests) = scripted(2);
     let [gone, stays] = ["gone", "stays"].map(|name| ask(&bundler, name));
     let awaited = soon(requests.recv()).await.unwrap();
@@ -225,7 +225,7 @@ async fn a_bundle_shares_its_fate_and_no_other() {
 }
 
 #[tokio::test]
-async fn a_session_without_room_is_waited_for_while_something_is_under_way() {
+async fn a_full_session_is_waited_for_while_a_request_is_in_flight() {
     let busy = Err(CallError::Submit(SubmitError::Busy { outstanding: 64 }));
     let (bundler, mut requests) = scripted(2);
     let first = ask(&bundler, "first");
@@ -235,7 +235,7 @@ async fn a_session_without_room_is_waited_for_while_something_is_under_way() {
     two.answer.send(busy.clone()).unwrap();
     let third = ask(&bundler, "third");
     settle().await;
-    assert!(requests.try_recv().is_err(), "there was no room, and nothing has become of the first");
+    assert!(requests.try_recv().is_err(), "there was no capacity, and nothing has become of the first");
     one.commit();
     let again = soon(requests.recv()).await.unwrap();
     assert_eq!(again.names(), ["second"]);
@@ -244,7 +244,7 @@ async fn a_session_without_room_is_waited_for_while_something_is_under_way() {
     last.commit();
     assert!(third.await.unwrap().is_ok());
     again.answer.send(busy.clone()).unwrap();
-    assert_eq!(second.await.unwrap(), busy.map(|_: Outcome| unreachable!()), "nothing of ours can make room");
+    assert_eq!(second.await.unwrap(), busy.map(|_: Outcome| unreachable!()), "nothing of ours can free capacity");
     assert!(first.await.unwrap().is_ok());
 }
 
@@ -254,8 +254,8 @@ async fn what_waits_is_bounded_and_what_cannot_be_sent_is_refused() {
     let large = || vec![b'x'; MAX_REQUEST_BYTES];
     let tasks: Vec<_> = (0..3).map(|_| ask(&bundler, large())).collect();
     settle().await;
-    assert_eq!(bundler.room.available_permits(), 0);
-    assert_eq!(bundler.queue.capacity(), QUEUE_OPERATIONS - 2, "the third waits for room");
+    assert_eq!(bundler.capacity.available_permits(), 0);
+    assert_eq!(bundler.queue.capacity(), QUEUE_OPERATIONS - 2, "the third waits for capacity");
     let (asked, mut requests) = mpsc::unbounded_channel();
     tokio::spawn(Worker::new(Scripted(asked), 0, packer).run());
     for _ in 0..3 {

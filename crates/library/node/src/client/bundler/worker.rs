@@ -33,7 +33,7 @@ pub(super) struct Worker<C> {
     rhythm: Rhythm,
     /// Each with its outcome and when it left.
     under_way: JoinSet<(Bundle, Result<Outcome, CallError>, Instant)>,
-    /// Requests for which the client had no room, in order.
+    /// Requests for which the client had no capacity, in order.
     held: Vec<Bundle>,
 }
 

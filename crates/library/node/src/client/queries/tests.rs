@@ -118,7 +118,7 @@ fn whoever_does_not_send_a_long_result_is_not_asked_for_the_next_ones() {
 }
 
 #[test]
-fn what_exceeds_the_room_for_reads_that_wait_is_ordered() {
+fn reads_beyond_the_limit_of_waiting_reads_are_ordered() {
     let (mut queries, now) = (queries(), Instant::now());
     let _waiting: Vec<_> = (0..WAITING_MAX.0).map(|_| read(&mut queries, "a", now)).collect();
     assert_eq!(read(&mut queries, "a", now).try_recv().unwrap(), None);

@@ -137,5 +137,5 @@ async fn reads_beyond_their_budget_are_refused_at_once_and_the_others_after_thei
     }
     assert_eq!(site.answer().await, Some(None));
     site.ask(None);
-    assert_eq!(site.answer().await, None, "there is room again");
+    assert_eq!(site.answer().await, None, "there is space again");
 }

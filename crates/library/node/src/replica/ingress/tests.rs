@@ -39,8 +39,8 @@ async fn admit_and_take(ingress: &Ingress, origin: &Arc<Origin>, frame: &Bytes) 
     ingress.take(origin, frame.clone(), permits).await
 }
 
-/// Receives frames with bodies of `bytes` from one replica until there is no room, and returns their number. None is
-/// ever verified.
+/// Receives frames with bodies of `bytes` from one replica until its budget is used up, and returns their number. None
+/// is ever verified.
 async fn frames_that_wait<P: Process>(bytes: usize, budget: usize) -> usize {
     let site = Site::new();
     let (cluster, metrics) = (&site.made.cluster, Arc::new(Metrics::default()));
@@ -77,7 +77,7 @@ async fn frames_that_wait<P: Process>(bytes: usize, budget: usize) -> usize {
         tokio::select! {
             biased;
             taking = admit_and_take(&ingress, &origin, &frame) => assert!(taking.is_ok()),
-            // No room is ever released here, so a frame that has to wait would wait forever.
+            // No budget is ever released here, so a frame that has to wait would wait forever.
             () = std::future::ready(()) => return taken,
         }
         taken += 1;

@@ -118,7 +118,7 @@ async fn a_failed_sync_ends_the_replica_and_is_never_retried() {
 async fn an_almost_full_disk_is_used_to_the_end() {
     let disk = MemoryDisk::new();
     let log = Log::create(disk.clone(), IDENTITY, LogOptions::default()).unwrap();
-    // Existing files can be overwritten, but there is no room for a spare segment.
+    // Existing files can be overwritten, but there is no space for a spare segment.
     disk.set_capacity(Some(log.disk_bytes()));
     let metrics = Arc::new(Metrics::default());
     let space = DiskSpace::unknown(&metrics);

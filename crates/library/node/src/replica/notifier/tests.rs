@@ -1,4 +1,4 @@
-//! Who is told what, and that it takes next to no room.
+//! Which clients are notified of which changes, and that notifications take almost no memory.
 #![allow(clippy::unwrap_used)]
 
 use super::*;
@@ -55,7 +55,7 @@ async fn changes_are_told_as_they_happen() {
 }
 
 #[test]
-fn connections_that_are_gone_take_no_room() {
+fn connections_that_are_gone_take_no_memory() {
     let notifier = notifier();
     (0..10).for_each(|_| notifier.follow(&connection()));
     assert_eq!(notifier.followers().len(), 1);

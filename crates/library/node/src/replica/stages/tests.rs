@@ -27,7 +27,7 @@ fn a_batch_is_timed_up_to_its_first_reply() {
 }
 
 #[test]
-fn no_more_is_timed_at_once_than_there_is_room_for() {
+fn the_number_of_batches_that_are_timed_at_once_is_limited() {
     let metrics = Metrics::default();
     let mut stages = Stages::new(&metrics);
     for number in 1..=2 * SAMPLES_MAX as u64 {
@@ -38,5 +38,5 @@ fn no_more_is_timed_at_once_than_there_is_room_for() {
     stages.decided(&Batch::null());
     assert_eq!(waits(&metrics, "order"), 0, "none of them is in this batch");
     stages.replied(Seq::new(1));
-    assert_eq!(waits(&metrics, "reply"), 0, "the oldest batch made room");
+    assert_eq!(waits(&metrics, "reply"), 0, "the oldest batch was dropped");
 }

@@ -1,4 +1,4 @@
-//! Replicas whose disks are full go on serving what needs no room, and take everything again by themselves.
+//! Replicas whose disks are full go on serving what needs no space, and take everything again by themselves.
 
 use super::{connect, count, end_all};
 use crate::disk_space::Measured;
@@ -44,7 +44,7 @@ async fn wait_until(client: &Client, replica: u16, is_so: impl Fn(DiskReport) ->
 }
 
 #[tokio::test]
-async fn full_replicas_serve_reads_and_take_writes_again_when_there_is_room() {
+async fn full_replicas_serve_reads_and_take_writes_again_when_there_is_space() {
     let (site, free) = (Site::new(), Arc::new(AtomicU64::new(TOTAL)));
     let mut running = start(&site, 0..4, &free);
     let client = connect(&site).await;
@@ -81,10 +81,10 @@ async fn full_replicas_serve_reads_and_take_writes_again_when_there_is_room() {
 #[tokio::test]
 async fn one_full_replica_does_not_keep_the_others_from_writing() {
     let site = Site::new();
-    let (full, roomy) = (Arc::new(AtomicU64::new(0)), Arc::new(AtomicU64::new(TOTAL)));
+    let (full, empty) = (Arc::new(AtomicU64::new(0)), Arc::new(AtomicU64::new(TOTAL)));
     // The first one is the primary.
     let mut running = start(&site, 0..1, &full);
-    running.extend(start(&site, 1..4, &roomy));
+    running.extend(start(&site, 1..4, &empty));
     let client = connect(&site).await;
     wait_until(&client, 0, |disk| disk.is_full).await;
     assert_eq!(count(&client).await, 1);

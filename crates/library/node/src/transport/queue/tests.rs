@@ -109,7 +109,7 @@ async fn a_batch_ends_where_it_is_large_enough() {
 }
 
 #[tokio::test]
-async fn of_news_only_the_latest_leaves_and_takes_no_room() {
+async fn of_news_only_the_latest_leaves_and_takes_no_capacity() {
     let queue = SendQueue::new(10, 1, Overflow::Close);
     queue.push(frame("reply", 10), Weight::Essential);
     (0..1000).for_each(|n| queue.replace(frame(&format!("{n}"), 10)));

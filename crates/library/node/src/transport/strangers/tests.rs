@@ -47,7 +47,7 @@ fn one_source_waits_and_is_refused_long_before_others() {
 }
 
 #[test]
-fn the_oldest_of_the_crowd_makes_room() {
+fn the_oldest_of_the_crowd_is_dropped() {
     let now = Instant::now();
     let mut strangers = Strangers::new(&limits(), now);
     let mut come = |from| admitted(strangers.admit(ip(from), now)).unwrap().1;

@@ -46,7 +46,7 @@ fn what_replicas_say_has_every_second_turn() {
 }
 
 #[test]
-fn what_a_replica_hands_on_takes_no_room_of_what_it_says() {
+fn forwarded_requests_take_no_capacity_from_the_messages_of_a_replica() {
     let lanes = Arc::new(Lanes::new(50));
     let relayed = Ticket { way: Way::Relayed, ..ticket(replica(1)) };
     assert_eq!((0..7).filter(|item| lanes.push(relayed, *item)).count(), 5);
@@ -136,7 +136,7 @@ fn what_is_taken_and_not_done_is_bounded_for_each_peer_and_for_all_clients() {
     }
     assert_eq!(lanes.take(1, 10_000).len(), OF_CLIENTS);
     (0..1000).for_each(|item| push(&lanes, replica(1), item));
-    assert_eq!(lanes.take(1, 10_000).len(), OF_REPLICA, "clients take no room of replicas");
+    assert_eq!(lanes.take(1, 10_000).len(), OF_REPLICA, "clients take no capacity of replicas");
     drop(Turn::new(&lanes, ticket(client(0))));
     assert_eq!(lanes.take(1, 10_000).len(), 1);
 }

@@ -349,7 +349,7 @@ fn the_largest_proof_is_bounded() {
     assert!(proof.verify(&content.root(), &key).unwrap().find(&key).unwrap().is_some());
     let per_nibble = proof.encode().len() / (2 * key.len());
     assert!(per_nibble <= 16 * 33 + 8, "{per_nibble} bytes a nibble");
-    // A proof has two ends, and room for the largest allowed size of entries in between.
+    // A proof has two ends, and space for the largest allowed size of entries in between.
     let largest = 2 * (16 * 33 + 8) * (2 * MAX_KEY_BYTES + 1) + 4 * 1024 * 1024 + 4 * MAX_KEY_BYTES;
     assert!(largest <= MAX_CHUNK_BYTES);
 }

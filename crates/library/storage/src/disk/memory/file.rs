@@ -13,11 +13,11 @@ pub struct MemoryFile {
 }
 
 impl MemoryFile {
-    /// Changes the contents, after checking that the disk has room for a file with the new end.
+    /// Changes the contents, after checking that the disk has space for a file with the new end.
     fn change(&self, operation: Operation, end: usize, apply: impl FnOnce(&mut Contents)) -> Result<(), DiskError> {
         let mut state = self.disk.write_state(&self.name, operation)?;
         let length = state.files.get(&self.id).map_or(0, Contents::length);
-        if end > length && !state.has_room((end - length) as u64) {
+        if end > length && !state.has_space((end - length) as u64) {
             state.failures += 1;
             return Err(failed(&self.name, operation, Failure::Full));
         }

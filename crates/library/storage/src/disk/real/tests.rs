@@ -97,7 +97,7 @@ fn every_sync_is_counted_by_the_handle_it_was_made_through() {
     assert_eq!((disk.syncs().get(), apart.syncs().get()), (2, 1));
 }
 
-/// Makes room twice, as it says.
+/// Frees space twice, as it says.
 #[derive(Debug, Default)]
 struct Twice(AtomicU32);
 
@@ -108,9 +108,9 @@ impl Relief for Twice {
 }
 
 #[test]
-fn a_write_that_finds_no_room_is_repeated_as_long_as_somebody_makes_some() {
+fn a_write_that_finds_no_space_is_repeated_as_long_as_somebody_makes_some() {
     let (folder, relief) = (tempfile::tempdir().unwrap(), Arc::new(Twice::default()));
-    // Linux has a file on which no write ever finds room.
+    // Linux has a file on which no write ever finds space.
     symlink("/dev/full", folder.path().join("full")).unwrap();
     let disk = RealDisk::open(folder.path()).unwrap().relieved_by(relief.clone());
     let write = |disk: &RealDisk| disk.open("full").unwrap().write_at(0, b"text").unwrap_err();

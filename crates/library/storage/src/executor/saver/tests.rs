@@ -218,19 +218,19 @@ fn checkpoint(seq: Seq, state: Snapshot) -> Save {
     Save { seq, state, purpose: Purpose::Checkpoint, keep_from: seq, retired: Vec::new() }
 }
 
-/// The error of a state that found no room.
-fn found_no_room(saved: Result<Saved, ExecutorError>) -> bool {
+/// The error of a state that found no space.
+fn found_no_space(saved: Result<Saved, ExecutorError>) -> bool {
     matches!(saved, Err(ExecutorError::Checkpoint(CheckpointError::Disk(error))) if error.is_for_want_of_room())
 }
 
 #[test]
-fn a_state_that_finds_no_room_is_saved_later() {
+fn a_state_that_finds_no_space_is_saved_later() {
     let disk = MemoryDisk::new();
     let Opened { mut executor, mut saver, .. } = opened(&disk);
     let saves = [1, 2].map(|seq| advance(&mut executor, seq));
     for save in saves {
         disk.set_capacity(Some(disk.used()));
-        assert!(found_no_room(saver.save(save.clone())) && found_no_room(saver.save(save.clone())));
+        assert!(found_no_space(saver.save(save.clone())) && found_no_space(saver.save(save.clone())));
         disk.set_capacity(None);
         executor.saved(saver.save(save).unwrap()).unwrap();
     }
@@ -240,7 +240,7 @@ fn a_state_that_finds_no_room_is_saved_later() {
 }
 
 #[test]
-fn what_has_changed_is_saved_where_the_whole_state_finds_no_room() {
+fn what_has_changed_is_saved_where_the_whole_state_finds_no_space() {
     let disk = MemoryDisk::new();
     let Opened { mut executor, mut saver, .. } = opened(&disk);
     for seq in 1..=3 {
@@ -249,11 +249,11 @@ fn what_has_changed_is_saved_where_the_whole_state_finds_no_room() {
     }
     assert!(saver.store.should_rebase(), "the whole is due");
     let (save, used) = (advance(&mut executor, 4), disk.used());
-    let fits = |room: &u64| {
-        disk.set_capacity(Some(used + room));
-        !found_no_room(saver.save(save.clone()))
+    let fits = |free: &u64| {
+        disk.set_capacity(Some(used + free));
+        !found_no_space(saver.save(save.clone()))
     };
-    assert!((0..).find(fits).is_some_and(|room| room > 0));
+    assert!((0..).find(fits).is_some_and(|free| free > 0));
     assert!(saver.store.should_rebase(), "it is still due");
     let root = executor.service().root();
     drop((executor, saver));
@@ -261,7 +261,7 @@ fn what_has_changed_is_saved_where_the_whole_state_finds_no_room() {
 }
 
 #[test]
-fn a_disk_may_be_without_room_for_the_whole_state_for_as_long_as_it_likes() {
+fn a_disk_may_be_without_space_for_the_whole_state_for_as_long_as_it_likes() {
     let (disk, mut map) = (MemoryDisk::new(), MerkleMap::new());
     (0..100_u8).for_each(|key| drop(map.insert(&[key], &[key; 1000]).unwrap()));
     let mut saver = opened(&disk).saver;
@@ -276,7 +276,7 @@ fn a_disk_may_be_without_room_for_the_whole_state_for_as_long_as_it_likes() {
         disk.set_capacity(Some(disk.used() + 60_000));
         save(seq, &mut saver);
     }
-    assert!(saver.crowded > 300, "there was never room for the whole");
+    assert!(saver.crowded > 300, "there was never space for the whole");
     disk.set_capacity(None);
     let root = (401..=420).map(|seq| save(seq, &mut saver)).last();
     drop(saver);
@@ -284,7 +284,7 @@ fn a_disk_may_be_without_room_for_the_whole_state_for_as_long_as_it_likes() {
 }
 
 #[test]
-fn on_a_disk_that_is_short_of_room_deletions_make_room_at_once() {
+fn on_a_disk_that_is_short_of_space_deletions_free_space_at_once() {
     let mut map = MerkleMap::new();
     (0..100_u8).for_each(|key| drop(map.insert(&[key], &[key; 100]).unwrap()));
     let full = map.seal();
@@ -385,13 +385,13 @@ fn a_crash_at_any_operation_while_a_large_state_is_written_loses_nothing() {
 }
 
 #[test]
-fn a_large_state_that_finds_no_room_is_tried_again_later() {
+fn a_large_state_that_finds_no_space_is_tried_again_later() {
     let disk = MemoryDisk::new();
     let mut saver = opened(&disk).saver.with_part_bytes(5_000);
     let states = changing(100, 1000, 400);
     let mut largest = 0;
     for (seq, state) in &states {
-        // After the first states there is room for changes only, and then for everything again.
+        // After the first states there is space for changes only, and then for everything again.
         disk.set_capacity((100..350).contains(&seq.get()).then(|| disk.used() + 4_000));
         saver.save(checkpoint(*seq, state.clone())).unwrap();
         saver.renew().unwrap();
@@ -404,7 +404,7 @@ fn a_large_state_that_finds_no_room_is_tried_again_later() {
 }
 
 #[test]
-fn a_large_state_that_is_being_written_makes_room_for_changes() {
+fn a_large_state_that_is_being_written_frees_space_for_changes() {
     let disk = MemoryDisk::new();
     let mut saver = opened(&disk).saver.with_part_bytes(5_000);
     let mut states = changing(100, 1000, 400).into_iter();

@@ -307,7 +307,7 @@ fn a_segment_that_turns_out_not_to_fit_is_removed_and_not_used() {
         disk.fail_next_sync_as(file, Failure::Full);
         let LogError::Disk(error) = log.prepare().unwrap_err() else { panic!("the disk is full") };
         assert_eq!(error.failure, Failure::Full);
-        assert_eq!(disk.list().unwrap(), segments(&disk), "it must not take what room is left");
+        assert_eq!(disk.list().unwrap(), segments(&disk), "it must not take what space is left");
         let records: Vec<Vec<u8>> = (0..9).map(|number| record(number, 3000)).collect();
         for record in &records {
             log.append(record).unwrap();

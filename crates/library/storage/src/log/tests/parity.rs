@@ -318,7 +318,7 @@ fn a_power_cut_while_blocks_are_put_right_loses_nothing() {
 }
 
 /// Appends a record as earlier releases did: they knew no parity, and used a segment to its end. Returns false if there
-/// is no room left.
+/// is no space left.
 fn append_as_before(disk: &MemoryDisk, bytes: &[u8]) -> bool {
     let scan = recovery::scan(disk, IDENTITY, &super::super::writer::sequences_in(&segments(disk))).unwrap();
     let (mut file, mut cursor, mut batch) = (scan.file, scan.cursor, Batch::default());
@@ -352,7 +352,7 @@ fn a_log_of_an_earlier_release_goes_on_and_has_parity_from_its_next_segment_on()
             log.protect().unwrap();
         }
         assert!(open(&disk).unwrap().1.records == expected);
-        // What was written before parity began is covered only if parity found room behind it.
+        // What was written before parity began is covered only if parity found space behind it.
         let names = segments(&disk);
         for (segment, position) in [(0, 2), (1, 0), (1, 3)] {
             let damaged = disk.fork();

@@ -1,7 +1,7 @@
 //! The quota for frames that wait to be sent to clients, shared by all client connections.
 //!
 //! Replies for a client that does not read them are kept in memory, and there may be many such clients. When the shared
-//! quota is used up, the connection that uses most of it is closed, until there is room again. A client that reads its
+//! quota is used up, the connection that uses most of it is closed, until the new frame fits. A client that reads its
 //! replies has almost nothing queued, so its connection is never the one.
 
 use super::queue::{Closing, Overflow, SendQueue};
@@ -9,7 +9,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 
 /// The quota, and the queues that share it.
 #[derive(Debug)]
-pub(crate) struct Room {
+pub(crate) struct SendQuota {
     bytes_max: usize,
     inner: Mutex<Inner>,
 }
@@ -21,7 +21,7 @@ struct Inner {
     queues: Vec<Weak<SendQueue>>,
 }
 
-impl Room {
+impl SendQuota {
     /// A quota of so many bytes.
     pub(crate) fn new(bytes_max: usize) -> Arc<Self> {
         Arc::new(Self { bytes_max, inner: Mutex::default() })
