@@ -18,8 +18,8 @@ use tokio::sync::Semaphore;
 use tokio::time::{Instant, sleep, timeout};
 
 /// How long a call goes on asking.
-const PATIENCE: Duration = Duration::from_secs(60);
-/// Calls that have a request of their own under way, at most: a session can hold no more.
+const CALL_TIMEOUT: Duration = Duration::from_secs(60);
+/// Calls that have a request of their own in flight, at most: a session can hold no more.
 const REQUESTS_MAX: usize = 64;
 /// How often a call looks whether the oldest request has ended and freed a slot for it.
 const LOOK: Duration = Duration::from_millis(2);
@@ -32,7 +32,7 @@ pub struct Client<S> {
     bundler: Option<Bundler>,
     /// Turns for operations that need a request of their own.
     turns: Arc<Semaphore>,
-    patience: Duration,
+    call_timeout: Duration,
     service: PhantomData<fn() -> S>,
 }
 
@@ -69,7 +69,7 @@ impl<S: Service> Client<S> {
     pub async fn connect(dir: impl AsRef<Path>) -> Result<Self, Error> {
         let folder = ClientFolder::open(dir.as_ref())?;
         let mut options = ClientOptions::new(folder.cluster().contents().protocol.number());
-        options.patience.deadline = PATIENCE;
+        options.patience.deadline = CALL_TIMEOUT;
         Self::connect_with(&folder, options).await
     }
 
@@ -80,13 +80,13 @@ impl<S: Service> Client<S> {
     /// If the cluster runs another service.
     pub async fn connect_with(folder: &ClientFolder, options: ClientOptions) -> Result<Self, Error> {
         expect_service::<S>(folder.cluster())?;
-        let patience = options.patience.deadline;
+        let call_timeout = options.patience.deadline;
         let client = synod_node::Client::connect_without_proofs(folder, options).await;
         Ok(Self {
             client,
             bundler: None,
             turns: Arc::new(Semaphore::new(REQUESTS_MAX)),
-            patience,
+            call_timeout,
             service: PhantomData,
         })
     }
@@ -105,7 +105,7 @@ impl<S: Service> Client<S> {
     }
 
     /// Has an operation executed, exactly once, and returns its answer. It is sent again while the replicas are silent,
-    /// for up to 60 s. If 64 other calls are under way, it first waits for its turn, at most as long.
+    /// for up to 60 s. If 64 other calls are in flight, it first waits for its turn, at most as long.
     ///
     /// # Errors
     /// [`CallError`] says whether the operation was executed.
@@ -115,7 +115,8 @@ impl<S: Service> Client<S> {
 
     async fn call_encoded(&self, operation: Bytes) -> Result<S::Answer, CallError> {
         let Some(bundler) = &self.bundler else { return self.call_alone(operation).await };
-        let outcome = timeout(self.patience, bundler.call(operation.clone())).await.map_err(|_| CallError::Unknown)?;
+        let outcome =
+            timeout(self.call_timeout, bundler.call(operation.clone())).await.map_err(|_| CallError::Unknown)?;
         let outcome = match outcome {
             Err(synod_node::CallError::Submit(SubmitError::Busy { .. })) => return self.call_alone(operation).await,
             outcome => outcome.map_err(not_executed)?,
@@ -131,13 +132,13 @@ impl<S: Service> Client<S> {
     /// Sends an operation in a request of its own, as soon as the session has capacity for it.
     async fn call_alone(&self, operation: Bytes) -> Result<S::Answer, CallError> {
         let (begun, crowded) = (Instant::now(), || not_executed("too many earlier calls wait for their answers"));
-        let _turn = timeout(self.patience, self.turns.acquire()).await.map_err(|_| crowded())?;
+        let _turn = timeout(self.call_timeout, self.turns.acquire()).await.map_err(|_| crowded())?;
         loop {
             match self.client.call(vec![operation.clone()]).await {
                 Err(synod_node::CallError::Submit(SubmitError::Busy { .. })) => sleep(LOOK).await,
                 outcome => return answer::<S>(&outcome.map_err(not_executed)?, 0),
             }
-            if begun.elapsed() >= self.patience {
+            if begun.elapsed() >= self.call_timeout {
                 return Err(crowded());
             }
         }
@@ -215,7 +216,7 @@ impl<S> Clone for Client<S> {
             client: self.client.clone(),
             bundler: self.bundler.clone(),
             turns: self.turns.clone(),
-            patience: self.patience,
+            call_timeout: self.call_timeout,
             service: PhantomData,
         }
     }

@@ -16,7 +16,7 @@
 //! A replica also refuses such requests while f+1 others say that their disks are full. They accept what the rest
 //! orders, so their disks would fill up further, until too few replicas are left.
 //!
-//! Nothing here is part of a protocol: a request that is refused looks like one that was lost on its way.
+//! Nothing here is part of a protocol: a request that is refused looks like one that was lost in the network.
 
 mod measure;
 mod reserve;

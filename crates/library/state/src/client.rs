@@ -59,7 +59,7 @@ pub struct Client {
     scope: Scope,
     signer: Arc<dyn Signer>,
     identity: ClientId,
-    patience: Timeouts,
+    timeouts: Timeouts,
     /// The session of new requests.
     session: SessionId,
     /// How much higher the number of the next session is when this one is left.
@@ -88,13 +88,13 @@ impl Client {
     ///
     /// # Panics
     /// If the key belongs to a replica, which is a bug in the caller.
-    pub fn new(scope: Scope, signer: Arc<dyn Signer>, session: SessionId, patience: Timeouts) -> Self {
+    pub fn new(scope: Scope, signer: Arc<dyn Signer>, session: SessionId, timeouts: Timeouts) -> Self {
         let Author::Client(identity) = signer.author() else { panic!("clients sign with a client's key") };
         Self {
             scope,
             signer,
             identity,
-            patience,
+            timeouts,
             session,
             stride: 1,
             asks_first: false,
@@ -151,7 +151,7 @@ impl Client {
         let ticket = self.last_ticket;
         self.pending.insert(ticket, Pending::new(request, replier, destination));
         self.release(out);
-        out.push(ClientEffect::Arm { timer: ClientTimer::Deadline(ticket), after: self.patience.deadline });
+        out.push(ClientEffect::Arm { timer: ClientTimer::Deadline(ticket), after: self.timeouts.deadline });
         Ok(ticket)
     }
 
@@ -166,13 +166,13 @@ impl Client {
             Phase::Unknown if !pending.is_sent => {
                 (pending.phase, pending.destination) = (Phase::Held, Destination::All);
                 self.release(out);
-                out.push(ClientEffect::Arm { timer: ClientTimer::Deadline(ticket), after: self.patience.deadline });
+                out.push(ClientEffect::Arm { timer: ClientTimer::Deadline(ticket), after: self.timeouts.deadline });
             }
             Phase::Unknown => {
                 pending.phase = Phase::Active;
                 pending.attempt = 0;
-                pending.send(ticket, &targets, &self.patience, out);
-                out.push(ClientEffect::Arm { timer: ClientTimer::Deadline(ticket), after: self.patience.deadline });
+                pending.send(ticket, &targets, &self.timeouts, out);
+                out.push(ClientEffect::Arm { timer: ClientTimer::Deadline(ticket), after: self.timeouts.deadline });
             }
             Phase::Settled(outcome) => {
                 out.push(ClientEffect::Done { ticket, outcome: outcome.clone() });
@@ -199,7 +199,7 @@ impl Client {
             out.push(ClientEffect::Send { ticket, to, request: pending.request.clone() });
             // The first timer runs on, or a primary that reconnects often could keep the request from the others.
             if core::mem::take(&mut pending.attempt) > 0 {
-                out.push(ClientEffect::Arm { timer: ClientTimer::Retransmit(ticket), after: self.patience.pause(0) });
+                out.push(ClientEffect::Arm { timer: ClientTimer::Retransmit(ticket), after: self.timeouts.pause(0) });
             }
         }
         self.hurry_inquiry(to, out);
@@ -286,7 +286,7 @@ impl Client {
             }
             Heard::ResultMissing if is_active => {
                 let timer = ClientTimer::Retransmit(ticket);
-                out.push(ClientEffect::Arm { timer, after: self.patience.result.min(self.patience.widen) });
+                out.push(ClientEffect::Arm { timer, after: self.timeouts.result.min(self.timeouts.widen) });
             }
             Heard::ResultWithheld if is_active => self.ask_everyone(ticket, out),
             // Nobody waits for the outcome now; a retry will ask all replicas.
@@ -301,7 +301,7 @@ impl Client {
             if pending.lacks_result() {
                 self.repliers.failed(pending.replier);
             }
-            pending.send(ticket, &targets, &self.patience, out);
+            pending.send(ticket, &targets, &self.timeouts, out);
         }
     }
 

@@ -140,7 +140,7 @@ fn find(map: &MerkleMap, key: &RequestKey) -> Result<Session, Refusal> {
 pub(crate) fn record(map: &mut MerkleMap, slot: Slot, seq: Seq, result: &Bytes) -> RequestId {
     let Slot { key, digest, session } = slot;
     if session == Session::New {
-        make_way(map, &key);
+        evict_if_full(map, &key);
     }
     let mut window = session.window();
     let old_floor = window.floor();
@@ -161,7 +161,7 @@ pub(crate) fn record(map: &mut MerkleMap, slot: Slot, seq: Seq, result: &Bytes) 
 }
 
 /// Evicts a session if the client would otherwise have too many with the new one.
-fn make_way(map: &mut MerkleMap, key: &RequestKey) {
+fn evict_if_full(map: &mut MerkleMap, key: &RequestKey) {
     let live: Vec<(SessionId, Window)> = table::live(map, key).collect();
     if live.len() < MAX_SESSIONS {
         return;

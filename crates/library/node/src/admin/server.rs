@@ -18,7 +18,7 @@ use tokio::time::{sleep, timeout};
 /// Connections that are served at once; further ones wait in the system's queue.
 const CONNECTIONS_MAX: usize = 16;
 /// How long a connection may last.
-const PATIENCE: Duration = Duration::from_secs(10);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long to wait after the system failed to accept a connection.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
@@ -39,7 +39,7 @@ async fn accept(listener: TcpListener, admin: Arc<Admin>) {
             Ok((socket, _)) => {
                 let admin = admin.clone();
                 connections.spawn(async move {
-                    if timeout(PATIENCE, answer(socket, admin)).await.is_err() {
+                    if timeout(REQUEST_TIMEOUT, answer(socket, admin)).await.is_err() {
                         tracing::debug!("an admin connection took too long");
                     }
                     drop(permit);
@@ -59,7 +59,7 @@ async fn answer(socket: TcpStream, admin: Arc<Admin>) {
         async move { Ok::<_, Infallible>(response) }
     });
     let mut http = http1::Builder::new();
-    http.timer(TokioTimer::new()).header_read_timeout(PATIENCE).keep_alive(false).max_buf_size(16 << 10);
+    http.timer(TokioTimer::new()).header_read_timeout(REQUEST_TIMEOUT).keep_alive(false).max_buf_size(16 << 10);
     if let Err(error) = http.serve_connection(TokioIo::new(socket), service).await {
         tracing::debug!("an admin connection broke: {error}");
     }

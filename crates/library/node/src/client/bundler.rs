@@ -63,7 +63,7 @@ impl Bundler {
     /// Has one operation ordered and executed, and waits for its outcome.
     ///
     /// Requests are sent as by [`Client::call`]: if the outcome is still [`Outcome::Unknown`] when the client's
-    /// patience ends, the request is given up, and each of its operations may or may not have been executed. Calling
+    /// deadline passes, the request is given up, and each of its operations may or may not have been executed. Calling
     /// again with the same operation sends a new request, so the operation may be executed twice. If that must not
     /// happen, use [`Client::submit`] and [`Client::retry`], or make the operation itself conditional.
     ///

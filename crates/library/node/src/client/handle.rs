@@ -32,11 +32,11 @@ const COMMANDS_MAX: usize = 256;
 /// How many verified signatures are remembered. A client has few batches in flight, each with one signature per
 /// replica.
 const SIGNATURES_REMEMBERED: usize = 512;
-/// Reads that may be stale under way, at most. Further ones wait.
+/// Reads that may be stale in flight, at most. Further ones wait.
 const STALE_READS_MAX: usize = 16;
 /// How long such a read takes, at most.
-const STALE_PATIENCE: Duration = Duration::from_secs(1);
-/// Local questions under way, at most. Further ones wait. Their frames fit into the queues of a connection.
+const STALE_READ_TIMEOUT: Duration = Duration::from_secs(1);
+/// Local questions in flight, at most. Further ones wait. Their frames fit into the queues of a connection.
 const LOCAL_QUESTIONS_MAX: usize = 256;
 
 /// A client of a cluster. Clones share its connections and its session, which are closed when the last clone is
@@ -140,10 +140,10 @@ impl Client {
             identity: folder.id(),
             status_timeout: options.status_timeout,
         };
-        let (patience, grace) = (options.connect_timeout, options.connect_grace);
+        let (connect_timeout, grace) = (options.connect_timeout, options.connect_grace);
         tokio::spawn(Worker::new(folder, options, evidence, (connectivity, changes, &metrics), waiting).run());
         let quorum = client.connectivity.wait_for_outbound(membership.strong());
-        if timeout(patience, quorum).await.is_err() {
+        if timeout(connect_timeout, quorum).await.is_err() {
             tracing::warn!("only replicas {:?} are connected so far", client.connected());
         } else {
             // A missing replica may be the primary, so it gets some more time.
@@ -212,29 +212,29 @@ impl Client {
             self.commands.send(Command::StaleQuery { operation, answer }).await.ok()?;
             answered.await.ok()?
         };
-        timeout(STALE_PATIENCE, ask).await.ok()?
+        timeout(STALE_READ_TIMEOUT, ask).await.ok()?
     }
 
     /// Asks each connected replica a [local question](synod_state::local), and returns the answers: when all have
-    /// answered, or after `patience`. Each is one replica's word, and proves nothing.
+    /// answered, or after `time_limit`. Each is one replica's word, and proves nothing.
     ///
     /// Replicas are missing that are late, are of an earlier release, or whose service does not know the question. All
     /// are if it is longer than [`MAX_LOCAL_BYTES`].
     #[doc(hidden)]
-    pub async fn ask_each(&self, question: Bytes, patience: Duration) -> BTreeMap<ReplicaId, Bytes> {
-        self.ask_locally(question, patience, usize::MAX).await
+    pub async fn ask_each(&self, question: Bytes, time_limit: Duration) -> BTreeMap<ReplicaId, Bytes> {
+        self.ask_locally(question, time_limit, usize::MAX).await
     }
 
     /// The same, but it returns 100 ms after a strong quorum has answered, so that a silent replica delays nobody. A
     /// faulty replica's quick answer can then replace a distant replica's.
     #[doc(hidden)]
-    pub async fn ask_quorum(&self, question: Bytes, patience: Duration) -> BTreeMap<ReplicaId, Bytes> {
-        self.ask_locally(question, patience, self.quorum).await
+    pub async fn ask_quorum(&self, question: Bytes, time_limit: Duration) -> BTreeMap<ReplicaId, Bytes> {
+        self.ask_locally(question, time_limit, self.quorum).await
     }
 
-    async fn ask_locally(&self, question: Bytes, patience: Duration, enough: usize) -> BTreeMap<ReplicaId, Bytes> {
+    async fn ask_locally(&self, question: Bytes, time_limit: Duration, enough: usize) -> BTreeMap<ReplicaId, Bytes> {
         // No sum of an instant and this overflows.
-        let deadline = Instant::now() + patience.min(Duration::from_secs(u32::MAX.into()));
+        let deadline = Instant::now() + time_limit.min(Duration::from_secs(u32::MAX.into()));
         let (answers, heard) = mpsc::unbounded_channel();
         let ask = async {
             let question = Some(question).filter(|question| question.len() <= MAX_LOCAL_BYTES)?;
@@ -334,14 +334,14 @@ impl Client {
         answered.await.ok().filter(|fetched| fetched.total > 0)
     }
 
-    /// The connected replicas that say within `patience` that their disks are full: these take no operations that may
+    /// The connected replicas that say within `time_limit` that their disks are full: these take no operations that may
     /// grow the state of the service. If there are more of them than replicas may be faulty, none does.
-    pub async fn full_disks(&self, patience: Duration) -> Vec<ReplicaId> {
+    pub async fn full_disks(&self, time_limit: Duration) -> Vec<ReplicaId> {
         let mut asked = JoinSet::new();
         for replica in self.connectivity.outbound_up() {
             let client = self.clone();
             asked.spawn(async move {
-                timeout(patience, client.status(replica)).await.ok()?.ok()?;
+                timeout(time_limit, client.status(replica)).await.ok()?.ok()?;
                 client.disk(replica).await.filter(|disk| disk.is_full).map(|_| replica)
             });
         }

@@ -15,27 +15,27 @@ const STRAGGLERS: Duration = Duration::from_millis(100);
 /// Learns the answers, one of each replica at most. It is dropped when all that were asked have answered.
 pub(super) type Caller = mpsc::UnboundedSender<(ReplicaId, Bytes)>;
 
-/// The questions under way. The handles bound how many callers wait.
+/// The questions in flight. The handles bound how many callers wait.
 #[derive(Default)]
 pub(super) struct LocalQuestions {
     /// By their numbers, each with the replicas that have not answered.
-    under_way: BTreeMap<u64, (BTreeSet<ReplicaId>, Caller)>,
+    in_flight: BTreeMap<u64, (BTreeSet<ReplicaId>, Caller)>,
     asked: u64,
 }
 
 impl LocalQuestions {
     /// What to ask these replicas.
     pub(super) fn add(&mut self, question: Bytes, replicas: &[ReplicaId], caller: Caller) -> LocalQuestion {
-        self.under_way.retain(|_, (_, caller)| !caller.is_closed());
+        self.in_flight.retain(|_, (_, caller)| !caller.is_closed());
         self.asked += 1;
         if !replicas.is_empty() {
-            self.under_way.insert(self.asked, (replicas.iter().copied().collect(), caller));
+            self.in_flight.insert(self.asked, (replicas.iter().copied().collect(), caller));
         }
         LocalQuestion { number: self.asked, question }
     }
 
     pub(super) fn hear(&mut self, from: ReplicaId, LocalAnswer { number, answer }: LocalAnswer) {
-        let Some((silent, caller)) = self.under_way.get_mut(&number) else { return };
+        let Some((silent, caller)) = self.in_flight.get_mut(&number) else { return };
         if silent.remove(&from)
             && let Some(answer) = answer
         {
@@ -43,7 +43,7 @@ impl LocalQuestions {
             let _ = caller.send((from, answer));
         }
         if silent.is_empty() {
-            self.under_way.remove(&number);
+            self.in_flight.remove(&number);
         }
     }
 }

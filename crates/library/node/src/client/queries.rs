@@ -1,6 +1,6 @@
 //! Reads that are not ordered: combines those of many callers into few questions to the replicas.
 //!
-//! Whoever is alone does not wait. Reads that come while a question is under way wait for the next one, because answers
+//! A single read does not wait. Reads that come while a question is in flight wait for the next one, because answers
 //! to a question may show a state from before they came.
 
 use bytes::Bytes;
@@ -20,7 +20,7 @@ const HURRY: (Duration, Duration) = (Duration::from_millis(2), Duration::from_mi
 const RESULT: Duration = Duration::from_millis(50);
 /// After replicas have answered from different states, reads of a client that writes are ordered for so long.
 const DIFFER: Duration = Duration::from_millis(100);
-/// Questions under way, at most, and no more than there are replicas: each may have to send long results.
+/// Questions in flight, at most, and no more than there are replicas: each may have to send long results.
 const QUESTIONS_MAX: usize = 8;
 /// Operations that wait for the next question, and their bytes, at most. Further ones are ordered.
 const WAITING_MAX: (usize, usize) = (4096, 2 * MAX_REQUEST_BYTES);
@@ -55,13 +55,13 @@ struct Question {
 pub(super) struct Queries {
     members: Membership,
     /// How long replicas have to answer.
-    patience: Duration,
+    timeout: Duration,
     waiting: VecDeque<(Bytes, Caller)>,
     /// Bytes of the operations that wait.
     waiting_bytes: usize,
     repliers: Repliers,
     /// By their numbers, so the newest is the last.
-    under_way: BTreeMap<u64, Question>,
+    in_flight: BTreeMap<u64, Question>,
     asked: u64,
     /// Until then nobody is asked.
     rests_until: Option<Instant>,
@@ -73,14 +73,14 @@ pub(super) struct Queries {
 }
 
 impl Queries {
-    pub(super) fn new(members: Membership, session: SessionId, patience: Duration) -> Self {
+    pub(super) fn new(members: Membership, session: SessionId, timeout: Duration) -> Self {
         Self {
             members,
-            patience,
+            timeout,
             waiting: VecDeque::new(),
             waiting_bytes: 0,
             repliers: Repliers::new(session),
-            under_way: BTreeMap::new(),
+            in_flight: BTreeMap::new(),
             asked: 0,
             rests_until: None,
             rest: REST.0,
@@ -107,7 +107,7 @@ impl Queries {
     /// The next question, if it is time for one. `connected` says how many replicas can be asked.
     pub(super) fn next(&mut self, connected: impl Fn() -> usize, now: Instant) -> Option<Query> {
         let hurries = |(_, newest): (_, &Question)| newest.begun + self.hurry() <= now;
-        let is_time = self.under_way.last_key_value().is_none_or(hurries) && self.has_capacity();
+        let is_time = self.in_flight.last_key_value().is_none_or(hurries) && self.has_capacity();
         if self.waiting.is_empty() || !is_time {
             return None;
         }
@@ -131,7 +131,7 @@ impl Queries {
         let reading = Reading::new(self.members, operations.len(), Some(replier));
         let question =
             Question { reading, operations: operations.clone(), callers, begun: now, replier, is_late: false };
-        self.under_way.insert(self.asked, question);
+        self.in_flight.insert(self.asked, question);
         Some(Query { number: self.asked, at: None, replier: Replier::One(replier), operations })
     }
 
@@ -139,7 +139,7 @@ impl Queries {
     pub(super) fn hear(&mut self, from: ReplicaId, told: Told, now: Instant) -> Option<Query> {
         let Told { number, at, seen } = told;
         self.repliers.hear(from);
-        let question = self.under_way.get_mut(&number)?;
+        let question = self.in_flight.get_mut(&number)?;
         if question.replier == from && !question.is_late && seen.is_some() {
             self.repliers.served(from);
         }
@@ -149,7 +149,7 @@ impl Queries {
 
     /// Returns what has to be asked for this question now.
     fn go_on(&mut self, number: u64, course: Course, now: Instant) -> Option<Query> {
-        let question = self.under_way.get(&number)?;
+        let question = self.in_flight.get(&number)?;
         match course {
             Course::Open => None,
             Course::Ask(seq) => {
@@ -173,7 +173,7 @@ impl Queries {
     }
 
     fn has_capacity(&self) -> bool {
-        self.under_way.len() < QUESTIONS_MAX.min(self.members.size().into())
+        self.in_flight.len() < QUESTIONS_MAX.min(self.members.size().into())
     }
 
     fn hurry(&self) -> Duration {
@@ -182,23 +182,23 @@ impl Queries {
 
     /// When [`Queries::expire`] or [`Queries::next`] has something to do.
     pub(super) fn due(&self) -> Option<Instant> {
-        let oldest = self.under_way.first_key_value().map(|(_, question)| question.begun + self.patience);
-        let late = self.under_way.values().find(|question| !question.is_late).map(|question| question.begun + RESULT);
-        let newest = self.under_way.last_key_value().map(|(_, question)| question.begun + self.hurry());
+        let oldest = self.in_flight.first_key_value().map(|(_, question)| question.begun + self.timeout);
+        let late = self.in_flight.values().find(|question| !question.is_late).map(|question| question.begun + RESULT);
+        let newest = self.in_flight.last_key_value().map(|(_, question)| question.begun + self.hurry());
         let waits = !self.waiting.is_empty() && self.has_capacity();
         oldest.into_iter().chain(late).chain(newest.filter(|_| waits)).min()
     }
 
     /// Gives up questions that are too old. Returns what has to be asked because a long result is late.
     pub(super) fn expire(&mut self, now: Instant) -> Vec<Query> {
-        while let Some((&number, oldest)) = self.under_way.first_key_value()
-            && oldest.begun + self.patience <= now
+        while let Some((&number, oldest)) = self.in_flight.first_key_value()
+            && oldest.begun + self.timeout <= now
         {
             let findings = oldest.reading.give_up();
             self.go_on(number, Course::Over(findings), now);
         }
         let mut late = Vec::new();
-        for (&number, question) in &mut self.under_way {
+        for (&number, question) in &mut self.in_flight {
             if !question.is_late && question.begun + RESULT <= now {
                 question.is_late = true;
                 let course = question.reading.hurry();
@@ -212,7 +212,7 @@ impl Queries {
     }
 
     fn settle(&mut self, number: u64, Findings { seq, results }: Findings) {
-        let Some(question) = self.under_way.remove(&number) else { return };
+        let Some(question) = self.in_flight.remove(&number) else { return };
         for (caller, result) in question.callers.into_iter().zip(results) {
             let _ = caller.send(seq.zip(result).map(|(seq, result)| Found { seq, result }));
         }

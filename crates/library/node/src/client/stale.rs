@@ -11,32 +11,32 @@ use tokio::sync::oneshot;
 /// Learns the result, if there is one.
 pub(super) type Caller = oneshot::Sender<Option<Bytes>>;
 
-/// The questions under way. The handles bound how many callers wait.
+/// The questions in flight. The handles bound how many callers wait.
 pub(super) struct StaleReads {
     members: Membership,
-    under_way: BTreeMap<u64, (StaleReading, Caller)>,
+    in_flight: BTreeMap<u64, (StaleReading, Caller)>,
     asked: u64,
 }
 
 impl StaleReads {
     pub(super) fn new(members: Membership) -> Self {
         // Above the numbers of all other queries.
-        Self { members, under_way: BTreeMap::new(), asked: 1 << 63 }
+        Self { members, in_flight: BTreeMap::new(), asked: 1 << 63 }
     }
 
     /// What to ask all replicas.
     pub(super) fn add(&mut self, operation: Bytes, caller: Caller) -> Query {
-        self.under_way.retain(|_, (_, caller)| !caller.is_closed());
+        self.in_flight.retain(|_, (_, caller)| !caller.is_closed());
         self.asked += 1;
-        self.under_way.insert(self.asked, (StaleReading::new(self.members), caller));
+        self.in_flight.insert(self.asked, (StaleReading::new(self.members), caller));
         Query { number: self.asked, at: Some(NEWEST), replier: Replier::Everyone, operations: vec![operation] }
     }
 
     pub(super) fn hear(&mut self, from: ReplicaId, told: Told) {
-        let Some((mut reading, caller)) = self.under_way.remove(&told.number) else { return };
+        let Some((mut reading, caller)) = self.in_flight.remove(&told.number) else { return };
         match reading.hear(from, told.seen) {
             ControlFlow::Break(result) => drop(caller.send(result)),
-            ControlFlow::Continue(()) => drop(self.under_way.insert(told.number, (reading, caller))),
+            ControlFlow::Continue(()) => drop(self.in_flight.insert(told.number, (reading, caller))),
         }
     }
 }

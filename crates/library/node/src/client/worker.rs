@@ -116,14 +116,14 @@ fn session_by_clock(since_epoch: Duration, random: u64) -> SessionId {
     })
 }
 
-fn new_logic(folder: &ClientFolder, patience: Timeouts, metrics: &Metrics) -> Logic {
+fn new_logic(folder: &ClientFolder, timeouts: Timeouts, metrics: &Metrics) -> Logic {
     // Without randomness two programs may choose the same session; replicas then refuse a different request with the
     // same id.
     let random = getrandom::u64().unwrap_or_else(|_| u64::from(std::process::id()));
     let session = session_by_clock(SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default(), random);
     let stride = 1 + random / SESSIONS_PER_MICROSECOND % STRIDES;
     let signer = Arc::new(CountedSigner::new(folder.signer().clone(), metrics));
-    Logic::new(*folder.cluster().scope(), signer, session, patience).with_stride(stride).asking_first()
+    Logic::new(*folder.cluster().scope(), signer, session, timeouts).with_stride(stride).asking_first()
 }
 
 impl Worker {
@@ -134,11 +134,11 @@ impl Worker {
         (connectivity, changes, metrics): (Connectivity, Changes, &Metrics),
         commands: mpsc::Receiver<Command>,
     ) -> Self {
-        let ClientOptions { protocol, patience, limits, .. } = options;
+        let ClientOptions { protocol, patience: timeouts, limits, .. } = options;
         let scope = *folder.cluster().scope();
         let (sender, heard) = mpsc::channel(HEARD_MAX);
         let replies = Replies { scope, protocol, evidence, heard: sender, changes: changes.clone() };
-        let logic = new_logic(folder, patience, metrics);
+        let logic = new_logic(folder, timeouts, metrics);
         let header = Header { domain: scope.domain, protocol, kind: FrameKind::Request };
         let session = logic.session();
         let announcement = Announcement::new(header, session);
@@ -153,7 +153,7 @@ impl Worker {
             commands,
             heard,
             timers: Timers::new(),
-            reads: Queries::new(scope.membership, session, patience.widen),
+            reads: Queries::new(scope.membership, session, timeouts.widen),
             stale: StaleReads::new(scope.membership),
             local: LocalQuestions::default(),
             calls: BTreeMap::new(),

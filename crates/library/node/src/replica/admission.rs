@@ -1,7 +1,7 @@
 //! Decides which requests a replica takes while a disk is full: those that cannot grow the state of the service.
 //!
-//! A request that is not taken looks like one that was lost on its way, so no protocol has to know of it. If only the
-//! primary has no space, the others replace it. Batches that others have ordered are always executed.
+//! A request that is not taken looks like one that was lost in the network, so no protocol has to know of it. If only
+//! the primary has no space, the others replace it. Batches that others have ordered are always executed.
 
 use crate::disk_space::DiskSpace;
 use crate::metrics::Metrics;

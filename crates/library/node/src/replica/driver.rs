@@ -181,7 +181,7 @@ impl<P: Process> Driver<P> {
     }
 
     fn intake(&self) -> Intake {
-        Intake::beside(self.gate.held(), self.gate.commanded() - self.durable, self.executor.under_way())
+        Intake::beside(self.gate.held(), self.gate.commanded() - self.durable, self.executor.pending())
     }
 
     fn on_durable(&mut self, durable: u64) {
@@ -309,7 +309,7 @@ impl<P: Process> Driver<P> {
         let count = |count: usize| i64::try_from(count).unwrap_or(i64::MAX);
         metrics.held_effects.set(count(self.gate.held()));
         metrics.log_queue.set(i64::try_from(self.gate.commanded() - self.durable).unwrap_or(i64::MAX));
-        metrics.task_queue.set(count(self.executor.under_way()));
+        metrics.task_queue.set(count(self.executor.pending()));
         metrics.input_queue.set(count(self.inputs.len()));
         let has_told = std::mem::take(&mut self.has_told);
         let new = self.core.status();

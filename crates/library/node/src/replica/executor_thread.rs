@@ -53,7 +53,7 @@ type Ended = Result<(), ExecutorError>;
 pub(super) struct ExecutorThread {
     work: Option<mpsc::Sender<Work>>,
     done: async_mpsc::Receiver<Done>,
-    under_way: usize,
+    pending: usize,
     stop: Arc<AtomicBool>,
     executor: Option<JoinHandle<Ended>>,
     saver: Option<JoinHandle<Ended>>,
@@ -105,12 +105,12 @@ impl ExecutorThread {
         };
         let executor = thread::Builder::new().name("executor".to_owned()).spawn(move || worker.run(&given))?;
         let (work, executor, saver) = (Some(work), Some(executor), Some(saver));
-        Ok(Self { work, done, under_way: 0, stop, executor, saver, _reading: reading, path })
+        Ok(Self { work, done, pending: 0, stop, executor, saver, _reading: reading, path })
     }
 
     /// Requests a task.
     pub(super) fn ask(&mut self, task: Task) {
-        self.under_way += 1;
+        self.pending += 1;
         if let Some(work) = &self.work {
             // If the thread has ended, `done` returns the reason.
             let _ = work.send(Work::Task(Instant::now(), task));
@@ -118,15 +118,15 @@ impl ExecutorThread {
     }
 
     /// How many tasks are pending.
-    pub(super) fn under_way(&self) -> usize {
-        self.under_way
+    pub(super) fn pending(&self) -> usize {
+        self.pending
     }
 
     /// Waits until a task is done, and returns its report, if it has one, and when it was done. Cancel-safe.
     pub(super) async fn done(&mut self) -> Result<Option<(Completion, Instant)>, RunError> {
         match self.done.recv().await {
             Some((report, at)) => {
-                self.under_way -= 1;
+                self.pending -= 1;
                 Ok(report.map(|report| (report, at)))
             }
             None => Err(self.end().err().unwrap_or(RunError::ThreadEnded("executor"))),

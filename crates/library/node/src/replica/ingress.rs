@@ -94,7 +94,7 @@ impl Ingress {
         self.shared.notifier.clone()
     }
 
-    /// The way for reads that are not ordered.
+    /// The path for reads that are not ordered.
     pub(super) fn queries(&self) -> Arc<Queries> {
         self.shared.queries.clone()
     }

@@ -98,7 +98,7 @@ impl<'a> Base<'a> {
     ) -> Result<Self, RunError> {
         let cluster = folder.cluster();
         let space = Arc::new(DiskSpace::new(folder.data(), gauge, Setting::of(cluster), metrics.clone()));
-        let limits = affordable(patient(options.limits.clone(), cluster), resources::open_files_max());
+        let limits = affordable(with_idle_timeout(options.limits.clone(), cluster), resources::open_files_max());
         let connectivity = Connectivity::new(&cluster.scope().membership);
         let roster = Arc::new(Roster::new(limits, connectivity.clone(), metrics.clone()));
         let network = Network::start().map_err(failed("start the network thread"))?;
@@ -282,7 +282,7 @@ fn members_named(cluster: &Cluster) -> Vec<(ReplicaId, String)> {
 }
 
 /// Replicas may send nothing but a status now and then, so a connection may be idle for several status intervals.
-fn patient(mut limits: Limits, cluster: &Cluster) -> Limits {
+fn with_idle_timeout(mut limits: Limits, cluster: &Cluster) -> Limits {
     let interval = Duration::from_millis(cluster.contents().parameters.status_interval_ms.into());
     limits.replica_idle = limits.replica_idle.max(3 * interval);
     limits

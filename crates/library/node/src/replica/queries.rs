@@ -1,6 +1,6 @@
 //! Takes reads that are not ordered from the connections of clients to the thread that runs the service.
 //!
-//! They pass the thread of the protocol by. It only tells two numbers:
+//! They bypass the protocol's thread, which only publishes two numbers:
 //!
 //! * what this replica has *prepared*, after each step and before any message leaves. So whoever sees a decision that
 //!   this replica helped to make, and asks then, is answered from a state that has it.
@@ -26,7 +26,7 @@ const OPERATION_BYTES: usize = 2 * size_of::<Bytes>();
 /// What is told as long as nothing may be answered.
 const NOTHING: u64 = u64::MAX;
 
-/// The way from the connections to the service.
+/// The path of reads from the connections to the service.
 pub(super) struct Queries {
     header: Header,
     id: ReplicaId,
@@ -48,9 +48,9 @@ pub(super) struct Progress {
 
 /// A query of a client, and what it takes to answer it.
 pub(super) struct Question {
-    /// Who asks.
+    /// The client that asks.
     pub(super) client: ClientId,
-    /// What.
+    /// The query.
     pub(super) query: Query,
     /// Which state answers it, and until when.
     pub(super) need: Need,

@@ -75,7 +75,7 @@ pub(crate) enum HandshakeError {
     #[error("its handshake took too long")]
     Timeout,
     /// It was dropped to free a slot for a newer one.
-    #[error("too many handshakes were under way")]
+    #[error("too many handshakes were in progress")]
     Crowded,
     /// The peer does not speak our version of TLS.
     #[error("TLS: {0}")]

@@ -53,17 +53,17 @@ impl Addresses {
         Self { left: alternate(found), source: None }
     }
 
-    /// Connects to the address that answers first, and gives up on each after `patience`. This address and those that
-    /// failed are not tried again, so if the wrong machine has answered, the next call tries another address.
+    /// Connects to the address that answers first, and gives up on each after `connect_timeout`. This address and those
+    /// that failed are not tried again, so if the wrong machine has answered, the next call tries another address.
     ///
     /// # Errors
     /// If no address is left that answers. The message has the reason for each address, or a single one if they are all
     /// the same.
-    pub(crate) async fn connect(&mut self, patience: Duration) -> io::Result<TcpStream> {
+    pub(crate) async fn connect(&mut self, connect_timeout: Duration) -> io::Result<TcpStream> {
         let source = self.source;
         let attempt = move |target| async move {
             let silent = || io::Error::new(ErrorKind::TimedOut, "it does not answer");
-            timeout(patience, connect_from(source, target)).await.map_err(|_| silent())?
+            timeout(connect_timeout, connect_from(source, target)).await.map_err(|_| silent())?
         };
         race(&mut self.left, ATTEMPTS_APART, attempt).await
     }

@@ -135,15 +135,15 @@ pub(super) fn explain(error: &io::Error) -> String {
 /// Connects to the first address of the replica that answers and has its key: a name may also have addresses of other
 /// machines.
 async fn connect<K, F>(dialer: &Dialer<K, F>) -> io::Result<TlsStream<TcpStream>> {
-    let patience = dialer.limits.handshake_timeout;
+    let handshake_timeout = dialer.limits.handshake_timeout;
     let mut addresses = Addresses::of(&dialer.address, dialer.source).await?;
     let mut refused = None;
     loop {
-        let socket = match addresses.connect(patience).await {
+        let socket = match addresses.connect(handshake_timeout).await {
             Ok(socket) => socket,
             Err(error) => return Err(refused.unwrap_or(error)),
         };
-        match timeout(patience, prove(dialer, socket)).await {
+        match timeout(handshake_timeout, prove(dialer, socket)).await {
             Ok(Ok(stream)) => return Ok(stream),
             Ok(Err(error)) => refused.get_or_insert(error),
             Err(_) => refused.get_or_insert_with(|| io::Error::new(io::ErrorKind::TimedOut, "it does not answer")),

@@ -39,7 +39,7 @@ pub(super) enum Admission {
 #[derive(Debug)]
 struct HandshakeLimiter {
     slots_max: usize,
-    patience: Duration,
+    wait_max: Duration,
     rate_of_source: u32,
     all: Bucket,
     sources: BTreeMap<IpAddr, Bucket>,
@@ -54,7 +54,7 @@ impl Strangers {
         let rate = limits.handshakes_per_second;
         let limiter = |rate_of_source| HandshakeLimiter {
             slots_max: limits.handshakes_max.max(1),
-            patience: limits.handshake_timeout,
+            wait_max: limits.handshake_timeout,
             rate_of_source,
             all: Bucket::new(rate, now),
             sources: BTreeMap::new(),
@@ -100,7 +100,7 @@ impl HandshakeLimiter {
             None
         };
         let wait = own.as_ref().map_or(Duration::ZERO, |own| own.wait(now)).max(self.all.wait(now));
-        if wait > self.patience {
+        if wait > self.wait_max {
             return Admission::TooFast;
         }
         if let Some(own) = own {

@@ -31,9 +31,9 @@ const DEBT_MAX: usize = 256 * TURN_CHECKS;
 /// thousand signatures, or those of a single larger frame.
 const BYTES_AT_ONCE: usize = 64 << 10;
 
-/// The lanes.
+/// The kinds of frames, each of which has a lane of its own.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Way {
+pub(super) enum LaneKind {
     /// Messages of replicas.
     Messages,
     /// Requests that replicas forward.
@@ -43,12 +43,12 @@ pub(super) enum Way {
 }
 
 /// The order in which the lanes take turns.
-const TURNS: [Way; 4] = [Way::Messages, Way::Relayed, Way::Messages, Way::Clients];
+const TURNS: [LaneKind; 4] = [LaneKind::Messages, LaneKind::Relayed, LaneKind::Messages, LaneKind::Clients];
 
 /// The lane and the sender of a frame, and its share of the sender's budget.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Ticket {
-    pub(super) way: Way,
+    pub(super) kind: LaneKind,
     pub(super) peer: Address,
     pub(super) bytes: usize,
 }
@@ -198,11 +198,11 @@ impl<T> Lane<T> {
 }
 
 impl<T> Inner<T> {
-    fn lane(&mut self, way: Way) -> &mut Lane<T> {
-        match way {
-            Way::Messages => &mut self.messages,
-            Way::Relayed => &mut self.relayed,
-            Way::Clients => &mut self.clients,
+    fn lane(&mut self, kind: LaneKind) -> &mut Lane<T> {
+        match kind {
+            LaneKind::Messages => &mut self.messages,
+            LaneKind::Relayed => &mut self.relayed,
+            LaneKind::Clients => &mut self.clients,
         }
     }
 
@@ -232,16 +232,16 @@ impl<T> Lanes<T> {
     }
 
     /// Appends a frame. Returns false if there is no capacity for it.
-    pub(super) fn push(&self, Ticket { way, peer, bytes }: Ticket, item: T) -> bool {
-        let has_capacity = self.inner().lane(way).push(peer, bytes, item);
+    pub(super) fn push(&self, Ticket { kind, peer, bytes }: Ticket, item: T) -> bool {
+        let has_capacity = self.inner().lane(kind).push(peer, bytes, item);
         self.changed.notify_one();
         has_capacity
     }
 
     /// Counts a frame as taken at once, if nothing waits in its lane and its peer has capacity. Then the caller must
     /// create a [`Turn`] for it.
-    pub(super) fn pass(&self, Ticket { way, peer, bytes }: Ticket) -> bool {
-        self.inner().lane(way).pass(peer, bytes)
+    pub(super) fn pass(&self, Ticket { kind, peer, bytes }: Ticket) -> bool {
+        self.inner().lane(kind).pass(peer, bytes)
     }
 
     /// Waits for items, and takes a fair share of them for one of `readers`, at most `maximum`; returns none once the
@@ -270,14 +270,14 @@ impl<T> Lanes<T> {
     }
 
     /// Charges a peer for the signatures of a frame that was taken.
-    pub(super) fn charge(&self, Ticket { way, peer, .. }: Ticket, checks: usize) {
+    pub(super) fn charge(&self, Ticket { kind, peer, .. }: Ticket, checks: usize) {
         if checks > TURN_CHECKS {
-            self.inner().lane(way).charge(peer, checks);
+            self.inner().lane(kind).charge(peer, checks);
         }
     }
 
-    fn done(&self, Ticket { way, peer, bytes }: Ticket) {
-        if self.inner().lane(way).done(peer, bytes) {
+    fn done(&self, Ticket { kind, peer, bytes }: Ticket) {
+        if self.inner().lane(kind).done(peer, bytes) {
             self.changed.notify_one();
         }
     }
@@ -286,7 +286,9 @@ impl<T> Lanes<T> {
     pub(super) fn close(&self) {
         let mut inner = self.inner();
         inner.closed = true;
-        [Way::Messages, Way::Relayed, Way::Clients].into_iter().for_each(|way| inner.lane(way).clear());
+        [LaneKind::Messages, LaneKind::Relayed, LaneKind::Clients]
+            .into_iter()
+            .for_each(|kind| inner.lane(kind).clear());
         drop(inner);
         self.changed.notify_all();
     }

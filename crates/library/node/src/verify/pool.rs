@@ -12,7 +12,7 @@
 use super::batch::{BatchVerifier, Verdict};
 use super::counted::CountedVerifier;
 use super::inputs::{Outputs, Verified};
-use super::lanes::{Lanes, Ticket, Turn, Way};
+use super::lanes::{LaneKind, Lanes, Ticket, Turn};
 use super::remembering::Remembering;
 use super::shortcut::Shortcut;
 use crate::metrics::{Meter, Metrics, Stage};
@@ -64,14 +64,14 @@ pub(crate) struct Job {
 
 impl Job {
     fn ticket(&self) -> Ticket {
-        let way = match (self.content, self.origin.peer) {
-            (Content::Message, _) => Way::Messages,
-            (Content::Request, Address::Replica(_)) => Way::Relayed,
-            (Content::Request, Address::Client(_)) => Way::Clients,
+        let kind = match (self.content, self.origin.peer) {
+            (Content::Message, _) => LaneKind::Messages,
+            (Content::Request, Address::Replica(_)) => LaneKind::Relayed,
+            (Content::Request, Address::Client(_)) => LaneKind::Clients,
         };
         // Frames of clients use two budgets, each with the size of the whole frame.
         let bytes = self.permits.first().map_or(self.body.len(), OwnedSemaphorePermit::num_permits);
-        Ticket { way, peer: self.origin.peer, bytes }
+        Ticket { kind, peer: self.origin.peer, bytes }
     }
 }
 

@@ -1,6 +1,6 @@
 //! Verifies the signatures of one key with a table of its multiples.
 //!
-//! A replica checks signatures of the same few keys all its life. With their multiples at hand a check takes 64
+//! A replica checks signatures of the same few keys all its life. With their multiples precomputed, a check takes 64
 //! additions of points, and none of the 253 doublings that take most of the time otherwise.
 //!
 //! The verdict is that of ZIP-215, as everywhere in synod: s is canonical, R is any encoding of a point, and

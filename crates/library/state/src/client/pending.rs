@@ -108,14 +108,14 @@ impl Pending {
         &mut self,
         ticket: Ticket,
         targets: &[ReplicaId],
-        patience: &Timeouts,
+        timeouts: &Timeouts,
         out: &mut Vec<ClientEffect>,
     ) {
         self.asked_in_full |= self.lacking.is_some();
         self.is_sent = true;
         self.in_doubt += targets.len() as u64;
         out.extend(targets.iter().map(|&to| ClientEffect::Send { ticket, to, request: self.request.clone() }));
-        let after = patience.pause(self.attempt);
+        let after = timeouts.pause(self.attempt);
         out.push(ClientEffect::Arm { timer: ClientTimer::Retransmit(ticket), after });
     }
 

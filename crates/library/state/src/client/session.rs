@@ -95,7 +95,7 @@ impl Client {
         let targets = self.targets(self.pending[&ticket].destination);
         let pending = self.pending.get_mut(&ticket).expect("it was there just now");
         pending.phase = Phase::Active;
-        pending.send(ticket, &targets, &self.patience, out);
+        pending.send(ticket, &targets, &self.timeouts, out);
     }
 
     /// Signs a request again with the next id of the current session. Only for a request that was never executed and
@@ -122,7 +122,7 @@ impl Client {
         let targets: Vec<ReplicaId> = members.replicas().filter(|id| Some(*id) != spared).collect();
         self.standing = Standing::Asked(Inquiry::new(request, spared));
         // Distant replicas need enough time to answer, because sending the inquiry again costs the cluster a batch.
-        self.send_inquiry(&targets, self.patience.widen / 2, out);
+        self.send_inquiry(&targets, self.timeouts.widen / 2, out);
     }
 
     fn send_inquiry(&self, targets: &[ReplicaId], again_after: Duration, out: &mut Vec<ClientEffect>) {
@@ -140,7 +140,7 @@ impl Client {
             return;
         }
         inquiry.spared = None;
-        let pause = self.patience.pause(inquiry.repetitions);
+        let pause = self.timeouts.pause(inquiry.repetitions);
         inquiry.repetitions = inquiry.repetitions.saturating_add(1);
         self.send_inquiry(&self.targets(Destination::All), pause, out);
     }
@@ -153,7 +153,7 @@ impl Client {
         }
         if inquiry.repetitions > 1 {
             inquiry.repetitions = 1;
-            out.push(ClientEffect::Arm { timer: ClientTimer::Retransmit(INQUIRY), after: self.patience.pause(0) });
+            out.push(ClientEffect::Arm { timer: ClientTimer::Retransmit(INQUIRY), after: self.timeouts.pause(0) });
         }
     }
 
@@ -162,7 +162,7 @@ impl Client {
         if let Standing::Asked(inquiry) = &mut self.standing
             && let Some(spared) = inquiry.spared.take()
         {
-            self.send_inquiry(&[spared], self.patience.widen, out);
+            self.send_inquiry(&[spared], self.timeouts.widen, out);
         }
     }
 

@@ -324,7 +324,7 @@ fn an_outcome_that_comes_late_is_kept_for_the_retry() {
 }
 
 #[test]
-fn a_retry_of_what_is_under_way_changes_nothing() {
+fn a_retry_of_a_request_in_flight_changes_nothing() {
     let mut client = client();
     let (ticket, _) = submit(&mut client);
     let mut out = Vec::new();

@@ -174,7 +174,7 @@ pub(super) fn check_key(key: &[u8]) -> Result<(), MapError> {
 /// Inserts `leaf`, which has this key, into the trie below `slot`, and returns the leaf that it replaces.
 fn insert_leaf(mut slot: &mut Node, key: &[u8], leaf: Arc<Leaf>) -> Option<Arc<Leaf>> {
     let mut start = 0;
-    while let Some((depth, nibble)) = way_down(slot, key) {
+    while let Some((depth, nibble)) = next_step(slot, key) {
         start = depth + 1;
         slot = step_down(slot, nibble);
     }
@@ -192,7 +192,7 @@ fn insert_leaf(mut slot: &mut Node, key: &[u8], leaf: Arc<Leaf>) -> Option<Arc<L
 
 /// Removes the leaf with `key`, which must be below the branch `slot`.
 fn detach(mut slot: &mut Node, key: &[u8]) {
-    while let Some((_, nibble)) = way_down(slot, key) {
+    while let Some((_, nibble)) = next_step(slot, key) {
         if is_leaf_at(slot, nibble) {
             break;
         }
@@ -207,7 +207,7 @@ fn detach(mut slot: &mut Node, key: &[u8]) {
 }
 
 /// If `slot` is a branch with a child on the path to `key`: the depth of the branch, and the nibble of the child.
-fn way_down(slot: &Node, key: &[u8]) -> Option<(usize, u8)> {
+fn next_step(slot: &Node, key: &[u8]) -> Option<(usize, u8)> {
     let Node::Branch(branch) = slot else { return None };
     if !branch.leads_to(key) || nibbles::count(key) == branch.depth() {
         return None;
@@ -220,10 +220,10 @@ fn is_leaf_at(slot: &Node, nibble: u8) -> bool {
     matches!(slot, Node::Branch(branch) if matches!(branch.child(nibble), Some(Node::Leaf(_))))
 }
 
-/// The child that [`way_down`] found, for changing it.
+/// The child that [`next_step`] found, for changing it.
 fn step_down(slot: &mut Node, nibble: u8) -> &mut Node {
-    let Node::Branch(branch) = slot else { unreachable!("only a branch has a way down") };
-    Branch::edit(branch).child_mut(nibble).expect("the way down was found")
+    let Node::Branch(branch) = slot else { unreachable!("only a branch has children") };
+    Branch::edit(branch).child_mut(nibble).expect("`next_step` has found this child")
 }
 
 /// The smallest key greater than all keys that begin with `prefix`; `None` if there is none.

@@ -5,7 +5,7 @@
 //! it when they do, the last few are kept for as long as anybody asks.
 //!
 //! A faulty primary decides how long a prepared batch takes, and a faulty client how many reads there are. So reads
-//! have a [`Budget`] of their own, and each is refused after [`PATIENCE`]. A client has a refused read ordered.
+//! have a [`Budget`] of their own, and each is refused after [`TIMEOUT`]. A client has a refused read ordered.
 //!
 //! Here is no clock and no I/O: the node and the simulator both run this code, and hand in the time.
 
@@ -16,7 +16,7 @@ use core::time::Duration;
 use synod_kernel::{ClientId, Seq};
 
 /// How long a read may wait at a replica.
-pub const PATIENCE: Duration = Duration::from_secs(1);
+pub const TIMEOUT: Duration = Duration::from_secs(1);
 /// States that are kept.
 const STATES_MAX: usize = 32;
 /// After so many batches without a read no states are kept.
@@ -106,7 +106,7 @@ impl Need {
     /// [`frontier`](synod_kernel::Process::frontier). None if the replica cannot answer reads.
     pub fn new(at: Option<Seq>, frontier: Option<Seq>, now: Duration) -> Option<Self> {
         let frontier = frontier.map(|frontier| if at == Some(NEWEST) { Seq::default() } else { frontier })?;
-        Some(Self { exact: at.filter(|at| *at != NEWEST), frontier, deadline: now.saturating_add(PATIENCE) })
+        Some(Self { exact: at.filter(|at| *at != NEWEST), frontier, deadline: now.saturating_add(TIMEOUT) })
     }
 }
 

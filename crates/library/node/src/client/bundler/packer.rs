@@ -4,7 +4,7 @@
 //! dropped.
 
 use super::OperationOutcome;
-use super::rhythm::Patience;
+use super::rhythm::Linger;
 use crate::client::handle::CallError;
 use bytes::Bytes;
 use std::collections::VecDeque;
@@ -75,11 +75,11 @@ impl Packer {
         Self { queue, gathered: VecDeque::new(), bytes: 0 }
     }
 
-    /// Waits for an operation, and for others as long as `patience` says, and combines them as far as they fit. `None`
+    /// Waits for an operation, and for others as long as `linger` says, and combines them as far as they fit. `None`
     /// when the queue is closed and empty. Cancel-safe.
-    pub(super) async fn next(&mut self, patience: Patience) -> Option<Bundle> {
+    pub(super) async fn next(&mut self, linger: Linger) -> Option<Bundle> {
         loop {
-            self.gather(patience).await;
+            self.gather(linger).await;
             if self.gathered.is_empty() {
                 return None;
             }
@@ -90,7 +90,7 @@ impl Packer {
         }
     }
 
-    async fn gather(&mut self, Patience { wanted, until, gap }: Patience) {
+    async fn gather(&mut self, Linger { wanted, until, gap }: Linger) {
         if self.gathered.is_empty() {
             let Some(first) = self.queue.recv().await else { return };
             self.keep(first);

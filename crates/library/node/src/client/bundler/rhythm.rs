@@ -3,16 +3,16 @@
 //! A request costs replicas much more than an operation in it: signatures, messages and syncs. So few large requests
 //! make busy replicas faster, and then everybody waits less.
 //!
-//! * Who has just got a result often asks again. So the next request waits for as many further operations as have just
-//!   ended, as long as they keep coming. A single caller waits for nobody.
-//! * While a request is under way, the next one leaves only after half of the time that a request takes. Over long
-//!   distances several are on their way then, and nobody waits for a whole journey.
+//! * A caller that has just got a result often asks again. So the next request waits for as many further operations as
+//!   have just ended, as long as they keep coming. A single caller waits for nobody.
+//! * While a request is in flight, the next one leaves only after half of the time that a request takes. Over long
+//!   distances several requests are then in flight, and nobody waits for a whole round trip.
 
 use std::time::Duration;
 use synod_kernel::request::MAX_OPERATIONS;
 use tokio::time::Instant;
 
-/// The time between two requests under way at once, at least. Replicas nearby need about this long for a large one.
+/// The time between two requests in flight at once, at least. Replicas nearby need about this long for a large one.
 const PACE: Duration = Duration::from_millis(10);
 /// Requests that take longer count as if they took this long. They were held up by an outage, and when it is over,
 /// nobody should wait for callers who have given up.
@@ -20,7 +20,7 @@ const TAKES_MAX: Duration = Duration::from_millis(200);
 
 /// How long to wait for further operations, once there is one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Patience {
+pub(super) struct Linger {
     /// For so many, at most.
     pub(super) wanted: usize,
     /// Until then, at most.
@@ -58,13 +58,13 @@ impl Rhythm {
         self.wanted = self.wanted.max(waiting) + operations;
     }
 
-    /// How long the next request waits for operations, if another one is under way or not.
-    pub(super) fn patience(&self, is_under_way: bool) -> Patience {
-        if is_under_way {
+    /// How long the next request waits for operations, if another one is in flight or not.
+    pub(super) fn linger(&self, is_in_flight: bool) -> Linger {
+        if is_in_flight {
             let pause = PACE.max(self.takes / 2);
-            return Patience { wanted: MAX_OPERATIONS, until: self.left + pause, gap: pause };
+            return Linger { wanted: MAX_OPERATIONS, until: self.left + pause, gap: pause };
         }
-        Patience { wanted: self.wanted, until: self.ended + self.takes / 2, gap: self.takes / 8 }
+        Linger { wanted: self.wanted, until: self.ended + self.takes / 2, gap: self.takes / 8 }
     }
 }
 

@@ -91,7 +91,7 @@ async fn settle() {
 }
 
 #[tokio::test]
-async fn what_comes_while_requests_are_under_way_leaves_together_and_everyone_is_told_of_its_own() {
+async fn operations_that_come_while_requests_are_in_flight_leave_together_and_each_gets_its_own_outcome() {
     let (bundler, mut requests) = scripted(2);
     let first = ask(&bundler, "a");
     let one = soon(requests.recv()).await.unwrap();
@@ -102,7 +102,7 @@ async fn what_comes_while_requests_are_under_way_leaves_together_and_everyone_is
 
     let others: Vec<_> = ["c", "d", "e"].into_iter().map(|name| ask(&bundler, name)).collect();
     settle().await;
-    assert!(requests.try_recv().is_err(), "two requests are under way");
+    assert!(requests.try_recv().is_err(), "two requests are in flight");
     two.commit();
     let three = soon(requests.recv()).await.unwrap();
     assert_eq!(three.names(), ["c", "d", "e"]);
@@ -142,11 +142,11 @@ async fn those_who_are_told_and_ask_again_leave_together() {
 async fn a_bundle_keeps_the_bounds_of_a_request_and_the_order() {
     let (bundler, mut requests) = scripted(1);
     ask(&bundler, "first");
-    let under_way = soon(requests.recv()).await.unwrap();
+    let in_flight = soon(requests.recv()).await.unwrap();
     let small = MAX_OPERATIONS + 1;
     (0..small).for_each(|number| drop(ask(&bundler, number.to_string())));
     settle().await;
-    under_way.commit();
+    in_flight.commit();
     let full = soon(requests.recv()).await.unwrap();
     assert_eq!(full.names(), (0..MAX_OPERATIONS).map(|number| number.to_string()).collect::<Vec<_>>());
     let large = vec![b'x'; MAX_REQUEST_BYTES - 3];
@@ -168,14 +168,14 @@ async fn a_bundle_keeps_the_bounds_of_a_request_and_the_order() {
 async fn who_stops_waiting_takes_back_what_has_not_left() {
     let (bundler, mut requests) = scripted(1);
     ask(&bundler, "first");
-    let under_way = soon(requests.recv()).await.unwrap();
+    let in_flight = soon(requests.recv()).await.unwrap();
     let gone = ask(&bundler, "gone");
     settle().await;
     gone.abort();
     settle().await;
     let stays = ask(&bundler, "stays");
     settle().await;
-    under_way.commit();
+    in_flight.commit();
     let next = soon(requests.recv()).await.unwrap();
     assert_eq!(next.names(), ["stays"]);
     next.commit();

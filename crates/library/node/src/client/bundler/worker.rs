@@ -32,7 +32,7 @@ pub(super) struct Worker<C> {
     packer: Packer,
     rhythm: Rhythm,
     /// Each with its outcome and when it left.
-    under_way: JoinSet<(Bundle, Result<Outcome, CallError>, Instant)>,
+    in_flight: JoinSet<(Bundle, Result<Outcome, CallError>, Instant)>,
     /// Requests for which the client had no capacity, in order.
     held: Vec<Bundle>,
 }
@@ -40,23 +40,23 @@ pub(super) struct Worker<C> {
 impl<C: Caller> Worker<C> {
     pub(super) fn new(caller: C, requests_max: usize, packer: Packer) -> Self {
         let rhythm = Rhythm::new(Instant::now());
-        Self { caller, requests_max: requests_max.max(1), packer, rhythm, under_way: JoinSet::new(), held: Vec::new() }
+        Self { caller, requests_max: requests_max.max(1), packer, rhythm, in_flight: JoinSet::new(), held: Vec::new() }
     }
 
     /// Runs until every handle is dropped and every request has its outcome.
     pub(super) async fn run(mut self) {
         let mut is_open = true;
-        while is_open || !self.under_way.is_empty() {
-            let may_send = is_open && self.held.is_empty() && self.under_way.len() < self.requests_max;
-            let patience = self.rhythm.patience(!self.under_way.is_empty());
+        while is_open || !self.in_flight.is_empty() {
+            let may_send = is_open && self.held.is_empty() && self.in_flight.len() < self.requests_max;
+            let linger = self.rhythm.linger(!self.in_flight.is_empty());
             tokio::select! {
-                Some(ended) = self.under_way.join_next(), if !self.under_way.is_empty() => {
+                Some(ended) = self.in_flight.join_next(), if !self.in_flight.is_empty() => {
                     // Without a result the runtime is shutting down; callers notice that their channels are closed.
                     let Ok((bundle, result, begun)) = ended else { return };
                     self.rhythm.ends(bundle.operations.len(), self.packer.waiting(), begun, Instant::now());
                     self.on_result(bundle, result);
                 }
-                bundle = self.packer.next(patience), if may_send => match bundle {
+                bundle = self.packer.next(linger), if may_send => match bundle {
                     Some(bundle) => self.send(bundle),
                     None => is_open = false,
                 },
@@ -67,7 +67,7 @@ impl<C: Caller> Worker<C> {
     fn send(&mut self, mut bundle: Bundle) {
         let (caller, begun) = (self.caller.clone(), Instant::now());
         self.rhythm.leaves(begun);
-        self.under_way.spawn(async move {
+        self.in_flight.spawn(async move {
             let call = caller.call(bundle.operations.clone());
             let abandoned = async {
                 bundle.abandoned().await;
@@ -82,7 +82,7 @@ impl<C: Caller> Worker<C> {
     }
 
     fn on_result(&mut self, bundle: Bundle, result: Result<Outcome, CallError>) {
-        if matches!(result, Err(CallError::Submit(SubmitError::Busy { .. }))) && !self.under_way.is_empty() {
+        if matches!(result, Err(CallError::Submit(SubmitError::Busy { .. }))) && !self.in_flight.is_empty() {
             // The session's window is full until a request has its outcome, perhaps one of ours.
             self.held.push(bundle);
             return;

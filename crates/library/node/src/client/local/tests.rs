@@ -7,13 +7,13 @@ const NEVER: Duration = Duration::from_secs(3600);
 
 /// Asks four replicas with a quorum of three. Each of `said` is a replica, how far the number that it names is off, and
 /// its answer.
-async fn ask(said: &[(u16, u64, Option<&'static str>)], patience: Duration) -> Vec<(u16, Bytes)> {
+async fn ask(said: &[(u16, u64, Option<&'static str>)], time_limit: Duration) -> Vec<(u16, Bytes)> {
     let (mut questions, (caller, heard)) = (LocalQuestions::default(), mpsc::unbounded_channel());
     let number = questions.add(Bytes::new(), &[0, 1, 2, 3].map(ReplicaId::new), caller).number;
     for (from, off, answer) in said {
         questions.hear(ReplicaId::new(*from), LocalAnswer { number: number + off, answer: answer.map(Bytes::from) });
     }
-    let answers = soon(gather(heard, 3, Instant::now() + patience)).await;
+    let answers = soon(gather(heard, 3, Instant::now() + time_limit)).await;
     answers.into_iter().map(|(from, answer)| (from.get(), answer)).collect()
 }
 

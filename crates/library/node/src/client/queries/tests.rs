@@ -5,10 +5,10 @@ use super::*;
 use synod_kernel::Faults;
 use synod_state::query::{Seen, Shown};
 
-const PATIENCE: Duration = Duration::from_millis(300);
+const TIMEOUT: Duration = Duration::from_millis(300);
 
 fn queries() -> Queries {
-    Queries::new(Membership::new(4, Faults::Byzantine(1)).unwrap(), SessionId::new(1), PATIENCE)
+    Queries::new(Membership::new(4, Faults::Byzantine(1)).unwrap(), SessionId::new(1), TIMEOUT)
 }
 
 fn read(queries: &mut Queries, operation: &'static str, now: Instant) -> oneshot::Receiver<Option<Found>> {
@@ -29,7 +29,7 @@ fn found(seq: u64, result: &'static str) -> Option<Found> {
 }
 
 #[test]
-fn reads_that_come_while_others_are_under_way_share_the_next_question() {
+fn reads_that_come_while_others_are_in_flight_share_the_next_question() {
     let (mut queries, now) = (queries(), Instant::now());
     let mut first = read(&mut queries, "a", now);
     let asked = queries.next(|| 4, now).unwrap();
@@ -54,10 +54,10 @@ fn a_question_that_is_not_answered_is_given_up_and_then_nobody_is_asked_for_a_wh
     let asked = queries.next(|| 4, now).unwrap();
     assert_eq!(queries.due(), Some(now + RESULT));
     (0..2).for_each(|from| drop(tell(&mut queries, from, &asked, 5, now)));
-    assert_eq!(queries.expire(now + PATIENCE), []);
+    assert_eq!(queries.expire(now + TIMEOUT), []);
     assert_eq!(answer.try_recv().unwrap(), None);
 
-    let later = now + PATIENCE;
+    let later = now + TIMEOUT;
     assert_eq!(read(&mut queries, "b", later).try_recv().unwrap(), None, "it is ordered at once");
     let later = later + REST.0;
     let mut answer = read(&mut queries, "c", later);

@@ -155,10 +155,10 @@ async fn a_slow_disk_holds_up_neither_execution_nor_its_reports() {
     for seq in 1..=50 {
         executed(&mut thread, seq).await;
     }
-    assert_eq!(thread.under_way(), 1, "the checkpoint");
+    assert_eq!(thread.pending(), 1, "the checkpoint");
     disk.pass();
     taken(&mut thread, 1).await;
-    assert_eq!(thread.under_way(), 0);
+    assert_eq!(thread.pending(), 0);
     assert!(metrics.render().contains("synod_save_checkpoint_seconds_count 1"));
     thread.end().unwrap();
 }
@@ -187,7 +187,7 @@ async fn more_states_than_may_wait_come_through() {
     disk.wait_for_a_rename();
     disk.pass();
     let mut reports = Vec::new();
-    while thread.under_way() > 0 {
+    while thread.pending() > 0 {
         reports.extend(soon(thread.done()).await.unwrap().map(|(report, _)| report));
     }
     let seqs = |wanted: fn(&Completion) -> Option<Seq>| reports.iter().filter_map(wanted).map(Seq::get);
@@ -223,7 +223,7 @@ async fn an_installation_waits_for_what_is_being_saved_and_everything_waits_for_
     assert!(matches!(next(&mut thread).await, Completion::TransferBegun { .. }));
     let stored = next(&mut thread).await;
     assert!(matches!(stored, Completion::ChunkStored { transfer: Transfer::Complete, .. }), "{stored:?}");
-    assert_eq!(thread.under_way(), 3, "the checkpoint, the installation, and the execution");
+    assert_eq!(thread.pending(), 3, "the checkpoint, the installation, and the execution");
     disk.pass();
     taken(&mut thread, 1).await;
     assert_eq!(next(&mut thread).await, Completion::Installed { seq, state: root });
@@ -267,7 +267,7 @@ async fn a_panic_on_either_thread_is_told() {
 }
 
 #[test]
-fn the_end_waits_for_the_save_under_way_and_for_no_other() {
+fn the_end_waits_for_the_save_in_progress_and_for_no_other() {
     for checkpoints in [1, 2, 9] {
         let disk = SlowDisk::new(Renames::Wait);
         let mut thread = started(&disk);
@@ -281,7 +281,7 @@ fn the_end_waits_for_the_save_under_way_and_for_no_other() {
         while !stop.load(Ordering::Relaxed) {
             thread::yield_now();
         }
-        assert!(!ending.is_finished(), "a save is under way");
+        assert!(!ending.is_finished(), "a save is in progress");
         disk.pass();
         ending.join().unwrap().unwrap();
         assert_eq!(Executor::open(disk, IDENTITY, Arc::new(Counter)).unwrap().executed, Seq::new(1));

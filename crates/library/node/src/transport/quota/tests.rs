@@ -10,7 +10,7 @@ fn frame(bytes: usize) -> Bytes {
 }
 
 #[test]
-fn the_largest_gives_way() {
+fn the_largest_queue_is_closed() {
     let quota = SendQuota::new(100);
     let [greedy, modest, late] = [(); 3].map(|()| quota.queue(1000, 1000));
     for _ in 0..8 {

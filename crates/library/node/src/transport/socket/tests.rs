@@ -21,7 +21,7 @@ async fn a_lost_probe_and_a_pause_are_survived() {
     let given_up = socket.tcp_user_timeout().unwrap().unwrap();
     let second_probe = socket.tcp_keepalive_time().unwrap() + socket.tcp_keepalive_interval().unwrap();
     assert!(second_probe < given_up, "a second probe after {second_probe:?}, the end after {given_up:?}");
-    assert!(given_up >= limits.write_timeout, "the system is less patient than we are");
+    assert!(given_up >= limits.write_timeout, "the system's timeout is shorter than ours");
 }
 
 #[tokio::test]

@@ -175,7 +175,7 @@ async fn spoiling_proxy(address: String, good: usize) -> String {
 }
 
 #[tokio::test]
-async fn a_stream_that_is_changed_on_its_way_delivers_nothing() {
+async fn a_stream_that_is_changed_in_transit_delivers_nothing() {
     let mut site = site(Limits::default()).await;
     let direct = site.address.clone();
     // Once during the handshake, and once long after it.

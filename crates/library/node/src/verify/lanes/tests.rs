@@ -13,8 +13,8 @@ fn client(number: u8) -> Address {
 }
 
 fn ticket(peer: Address) -> Ticket {
-    let way = if matches!(peer, Address::Replica(_)) { Way::Messages } else { Way::Clients };
-    Ticket { way, peer, bytes: 10 }
+    let kind = if matches!(peer, Address::Replica(_)) { LaneKind::Messages } else { LaneKind::Clients };
+    Ticket { kind, peer, bytes: 10 }
 }
 
 fn push<T>(lanes: &Lanes<T>, peer: Address, item: T) {
@@ -37,7 +37,7 @@ fn what_replicas_say_has_every_second_turn() {
     let lanes = Lanes::new(usize::MAX);
     for item in 0..100 {
         push(&lanes, client(1), ("client", item));
-        lanes.push(Ticket { way: Way::Relayed, ..ticket(replica(1)) }, ("relayed", item));
+        lanes.push(Ticket { kind: LaneKind::Relayed, ..ticket(replica(1)) }, ("relayed", item));
         push(&lanes, replica(1), ("message", item));
     }
     let taken = lanes.take(1, 80);
@@ -48,7 +48,7 @@ fn what_replicas_say_has_every_second_turn() {
 #[test]
 fn forwarded_requests_take_no_capacity_from_the_messages_of_a_replica() {
     let lanes = Arc::new(Lanes::new(50));
-    let relayed = Ticket { way: Way::Relayed, ..ticket(replica(1)) };
+    let relayed = Ticket { kind: LaneKind::Relayed, ..ticket(replica(1)) };
     assert_eq!((0..7).filter(|item| lanes.push(relayed, *item)).count(), 5);
     push(&lanes, replica(1), 7);
     assert!(lanes.push(Ticket { peer: replica(2), ..relayed }, 8), "nor of what another does");
@@ -77,7 +77,7 @@ fn turns_are_paid_for_in_signatures() {
     }
     assert_eq!(order.iter().filter(|who| **who == "costly").count(), 3, "{order:?}");
     // When nobody else is waiting, a peer with a debt is not delayed.
-    let is_there = |peer| lanes.inner().lane(Way::Messages).peers.contains_key(&peer);
+    let is_there = |peer| lanes.inner().lane(LaneKind::Messages).peers.contains_key(&peer);
     while is_there(replica(2)) {
         let [(who, _)] = lanes.take(1, 1)[..] else { panic!("one at a time") };
         drop(Turn::new(&lanes, ticket(replica(if who == "costly" { 1 } else { 2 }))));
@@ -91,7 +91,7 @@ fn what_is_owed_is_forgotten_when_nobody_waits() {
     push(&lanes, replica(1), 1);
     assert_eq!(lanes.take(1, 1), [1]);
     Turn::new(&lanes, ticket(replica(1))).charge(usize::MAX / 2);
-    assert_eq!(lanes.inner().lane(Way::Messages).debts[&replica(1)], DEBT_MAX);
+    assert_eq!(lanes.inner().lane(LaneKind::Messages).debts[&replica(1)], DEBT_MAX);
     push(&lanes, replica(1), 2);
     push(&lanes, replica(2), 3);
     assert_eq!(lanes.take(1, 2), [2, 3]);
@@ -160,7 +160,7 @@ fn who_has_nothing_there_is_forgotten() {
     push(&lanes, client(1), 1);
     assert_eq!(lanes.take(1, 10), [1]);
     drop(Turn::new(&lanes, ticket(client(1))));
-    assert!(lanes.inner().lane(Way::Clients).peers.is_empty());
+    assert!(lanes.inner().lane(LaneKind::Clients).peers.is_empty());
 }
 
 #[test]

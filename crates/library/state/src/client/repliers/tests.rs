@@ -40,7 +40,7 @@ fn whoever_fails_rests_for_twice_as_long_each_time() {
 }
 
 #[test]
-fn failures_of_requests_under_way_count_once_and_are_made_good_by_serving() {
+fn failures_of_requests_in_flight_count_once_and_are_made_good_by_serving() {
     let mut repliers = repliers();
     choose(&mut repliers);
     (0..50).for_each(|_| repliers.failed(ReplicaId::new(2)));

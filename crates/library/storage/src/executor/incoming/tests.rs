@@ -70,7 +70,7 @@ fn after_a_crash_at_any_operation_only_what_was_not_stored_is_fetched_again() {
             fetch(&mut incoming, &content, &mut again, &mut BTreeSet::new()).unwrap();
             assert!(again.iter().all(|from| !stored.contains(from)), "what was stored is there: {operation}");
             let distinct: BTreeSet<&Bytes> = fetched.iter().chain(&again).collect();
-            assert!(fetched.len() + again.len() <= distinct.len() + 1, "only the one under way comes twice");
+            assert!(fetched.len() + again.len() <= distinct.len() + 1, "only the one in flight comes twice");
             assert_eq!(incoming.finish().seal(), content);
         }
         if finished {

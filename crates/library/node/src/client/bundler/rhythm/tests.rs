@@ -10,20 +10,16 @@ const fn ms(milliseconds: u64) -> Duration {
 fn a_request_waits_for_those_who_were_just_answered() {
     let begun = Instant::now();
     let mut rhythm = Rhythm::new(begun);
-    assert_eq!(
-        rhythm.patience(false),
-        Patience { wanted: 0, until: begun, gap: Duration::ZERO },
-        "nobody was answered"
-    );
+    assert_eq!(rhythm.linger(false), Linger { wanted: 0, until: begun, gap: Duration::ZERO }, "nobody was answered");
     rhythm.leaves(begun);
     rhythm.ends(5, 0, begun, begun + ms(8));
-    assert_eq!(rhythm.patience(false), Patience { wanted: 5, until: begun + ms(12), gap: ms(1) });
+    assert_eq!(rhythm.linger(false), Linger { wanted: 5, until: begun + ms(12), gap: ms(1) });
     rhythm.ends(2, 3, begun + ms(1), begun + ms(9));
-    assert_eq!(rhythm.patience(false).wanted, 7, "three of the five have asked again");
+    assert_eq!(rhythm.linger(false).wanted, 7, "three of the five have asked again");
     rhythm.ends(1, 20, begun + ms(1), begun + ms(9));
-    assert_eq!(rhythm.patience(false).wanted, 21);
+    assert_eq!(rhythm.linger(false).wanted, 21);
     rhythm.leaves(begun + ms(10));
-    assert_eq!(rhythm.patience(false).wanted, 0, "they have asked again, or have had the time");
+    assert_eq!(rhythm.linger(false).wanted, 0, "they have asked again, or have had the time");
 }
 
 #[test]
@@ -31,9 +27,9 @@ fn after_an_outage_nobody_waits_for_long() {
     let begun = Instant::now();
     let mut rhythm = Rhythm::new(begun);
     rhythm.ends(100, 0, begun, begun + ms(20_000));
-    let Patience { until, gap, .. } = rhythm.patience(false);
+    let Linger { until, gap, .. } = rhythm.linger(false);
     assert_eq!((until, gap), (begun + ms(20_100), ms(25)));
-    assert_eq!(rhythm.patience(true).gap, ms(100));
+    assert_eq!(rhythm.linger(true).gap, ms(100));
 }
 
 #[test]
@@ -43,7 +39,7 @@ fn further_requests_leave_at_a_pace_that_suits_the_distance() {
     rhythm.leaves(begun);
     for (took, pause) in [(4, 10), (200, 100)] {
         rhythm.ends(1, 0, begun, begun + ms(took));
-        let Patience { wanted, until, gap } = rhythm.patience(true);
+        let Linger { wanted, until, gap } = rhythm.linger(true);
         assert_eq!((wanted, until, gap), (MAX_OPERATIONS, begun + ms(pause), ms(pause)));
     }
 }
