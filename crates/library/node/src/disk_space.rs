@@ -183,7 +183,7 @@ impl DiskSpace {
     }
 
     /// Whether the others should stop growing the state, too: there is not even space to save it anew. A disk that is
-    /// only smaller than theirs, and a liar beside it, must not stop all writes.
+    /// only smaller than theirs, and a faulty replica beside it, must not stop all writes.
     pub(crate) fn needs_help(&self) -> bool {
         let state = self.state();
         let Measured { total, free, .. } = state.measured;

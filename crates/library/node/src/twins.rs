@@ -1,9 +1,9 @@
 //! Notices when two processes run with the key of one replica, because a copy of its folder was started.
 //!
-//! Together they contradict themselves like a liar, so their operator has to know soon. Each process draws a number at
-//! its start, and tells it to every replica that it connects to. A replica keeps only the newest connection of each
-//! other one, so two processes with one key connect in turn, and a number comes back that another one had replaced. A
-//! process that was started anew never brings back an old number.
+//! Together they contradict themselves like a Byzantine replica, so their operator has to know soon. Each process draws
+//! a number at its start, and tells it to every replica that it connects to. A replica keeps only the newest connection
+//! of each other one, so two processes with one key connect in turn, and a number comes back that another one had
+//! replaced. A process that was started anew never brings back an old number.
 //!
 //! Whoever notices it tells the process that has just connected. Nobody believes a single replica: f+1 have to say so.
 

@@ -41,11 +41,11 @@ use synod_kernel::request::{Replier, RequestError};
 use synod_kernel::signature::{Author, Signer};
 use synod_kernel::{ClientId, ReplicaId, Reply, Request, RequestId, Scope, SessionId, Threshold, View, Weak};
 
+mod complete;
 mod inquiry;
 mod pending;
 mod repliers;
 mod session;
-mod settle;
 mod vocabulary;
 
 pub use vocabulary::{
@@ -174,7 +174,7 @@ impl Client {
                 pending.send(ticket, &targets, &self.timeouts, out);
                 out.push(ClientEffect::Arm { timer: ClientTimer::Deadline(ticket), after: self.timeouts.deadline });
             }
-            Phase::Settled(outcome) => {
+            Phase::Completed(outcome) => {
                 out.push(ClientEffect::Done { ticket, outcome: outcome.clone() });
                 self.pending.remove(&ticket);
             }
@@ -270,19 +270,19 @@ impl Client {
         *view = reply.view().max(*view);
         self.on_finding(&reply, out);
         let key = reply.answer().request;
-        let mut unsettled = self.pending.iter_mut().filter(|(_, pending)| pending.is_unresolved_in(key.session));
-        let Some((&ticket, pending)) = unsettled.find(|(_, pending)| pending.is_sent && pending.request.key() == key)
+        let mut unresolved = self.pending.iter_mut().filter(|(_, pending)| pending.is_unresolved_in(key.session));
+        let Some((&ticket, pending)) = unresolved.find(|(_, pending)| pending.is_sent && pending.request.key() == key)
         else {
             return;
         };
         let is_active = pending.phase == Phase::Active;
         match pending.hear(reply, &members) {
             Heard::Nothing => {}
-            Heard::Settled(certificate, body) => {
+            Heard::Agreed(certificate, body) => {
                 if pending.was_served(certificate.answer()) {
                     self.repliers.served(pending.replier);
                 }
-                self.settle(ticket, certificate, body, out);
+                self.complete(ticket, certificate, body, out);
             }
             Heard::ResultMissing if is_active => {
                 let timer = ClientTimer::Retransmit(ticket);

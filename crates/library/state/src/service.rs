@@ -10,7 +10,7 @@
 use crate::machine::{Context, MIN_RESULT_ROOM, StateMachine};
 use crate::map::{MerkleMap, Snapshot};
 use crate::reply::{ReplyBody, Resolution};
-use crate::sessions::{self, MAX_CACHED_RESULT, Settled, Slot, Verdict};
+use crate::sessions::{self, Execution, MAX_CACHED_RESULT, Slot, Verdict};
 use crate::space::{End, Journal, Space};
 use alloc::collections::BTreeMap;
 use alloc::sync::Arc;
@@ -74,7 +74,7 @@ impl<M: StateMachine> Service<M> {
     pub fn execute_by(&mut self, seq: Seq, batch: &Batch, apply: &mut Apply<'_, M>) -> Vec<Executed> {
         let (journal, served) = (Journal::default(), BTreeMap::new());
         let mut course = Course { seq, index: 0, spare: ROOM_PER_BATCH, served, journal, apply };
-        batch.requests().iter().map(|request| self.settle(&mut course, request)).collect()
+        batch.requests().iter().map(|request| self.process(&mut course, request)).collect()
     }
 
     /// The answer to this particular request, without executing it. Changes nothing.
@@ -83,8 +83,8 @@ impl<M: StateMachine> Service<M> {
     /// depends only on the client's sessions, so replicas that know the same sessions give the same answer.
     pub fn recall(&self, request: &Request) -> Recalled {
         let key = request.key();
-        match sessions::judge(&self.map, request) {
-            Verdict::Repeat(Settled { seq, result, floor }) => {
+        match sessions::check(&self.map, request) {
+            Verdict::Repeat(Execution { seq, result, floor }) => {
                 Recalled::Executed(Executed { request: key, fate: ExecutionOutcome::Repeated, seq, result, floor })
             }
             Verdict::Refuse(refusal, floor) if refusal.is_final() => {
@@ -135,20 +135,20 @@ impl<M: StateMachine> Service<M> {
         &self.machine
     }
 
-    fn settle(&mut self, course: &mut Course<'_, '_, M>, request: &Request) -> Executed {
-        let (fate, Settled { seq, result, floor }) = match sessions::judge(&self.map, request) {
+    fn process(&mut self, course: &mut Course<'_, '_, M>, request: &Request) -> Executed {
+        let (outcome, Execution { seq, result, floor }) = match sessions::check(&self.map, request) {
             Verdict::Execute(slot) => (ExecutionOutcome::Executed, self.run(course, request, slot)),
-            Verdict::Repeat(settled) => (ExecutionOutcome::Repeated, settled),
+            Verdict::Repeat(execution) => (ExecutionOutcome::Repeated, execution),
             Verdict::Refuse(refusal, floor) => {
-                let fate = if refusal.is_final() { ExecutionOutcome::Refused } else { ExecutionOutcome::Deferred };
+                let outcome = if refusal.is_final() { ExecutionOutcome::Refused } else { ExecutionOutcome::Deferred };
                 let result = Resolution::encoded(request, ReplyBody::Refused(refusal));
-                (fate, Settled { seq: course.seq, result, floor })
+                (outcome, Execution { seq: course.seq, result, floor })
             }
         };
-        Executed { request: request.key(), fate, seq, result, floor }
+        Executed { request: request.key(), fate: outcome, seq, result, floor }
     }
 
-    fn run(&mut self, course: &mut Course<'_, '_, M>, request: &Request, slot: Slot) -> Settled {
+    fn run(&mut self, course: &mut Course<'_, '_, M>, request: &Request, slot: Slot) -> Execution {
         let seq = course.seq;
         let result = match self.apply(course, request) {
             Some(results) => Resolution::encoded(request, ReplyBody::Executed(results)),
@@ -156,7 +156,7 @@ impl<M: StateMachine> Service<M> {
         };
         course.spare -= result.len().saturating_sub(ROOM_PER_REQUEST);
         let floor = sessions::record(&mut self.map, slot, seq, &result);
-        Settled { seq, result, floor }
+        Execution { seq, result, floor }
     }
 
     /// Applies every operation of a request. Returns `None` if a result was too large or missing.

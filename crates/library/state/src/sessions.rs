@@ -60,14 +60,14 @@ pub(crate) enum Verdict {
     /// Execute it, and pass this to [`record`] afterwards.
     Execute(Slot),
     /// Repeat the answer, because it was executed before.
-    Repeat(Settled),
+    Repeat(Execution),
     /// Refuse it. The second value is the floor of its session.
     Refuse(Refusal, RequestId),
 }
 
 /// The record of an execution: its sequence number, the answer, and the floor of the session.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Settled {
+pub(crate) struct Execution {
     pub(crate) seq: Seq,
     pub(crate) result: Bytes,
     pub(crate) floor: RequestId,
@@ -97,7 +97,7 @@ impl Session {
 }
 
 /// Decides what to do with a request. Changes nothing.
-pub(crate) fn judge(map: &MerkleMap, request: &Request) -> Verdict {
+pub(crate) fn check(map: &MerkleMap, request: &Request) -> Verdict {
     let (key, digest) = (request.key(), request.digest());
     let session = match find(map, &key) {
         Ok(session) => session,
@@ -115,7 +115,7 @@ pub(crate) fn judge(map: &MerkleMap, request: &Request) -> Verdict {
         None => Verdict::Execute(Slot { key, digest, session }),
         Some(entry) if entry.digest != digest => Verdict::Refuse(Refusal::DifferentBody, floor),
         Some(Entry { seq, body, .. }) => {
-            Verdict::Repeat(Settled { seq, result: body.unwrap_or_else(|| forgotten(request, seq)), floor })
+            Verdict::Repeat(Execution { seq, result: body.unwrap_or_else(|| forgotten(request, seq)), floor })
         }
     }
 }

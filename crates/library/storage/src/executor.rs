@@ -86,7 +86,7 @@ pub struct Opened<M, D: Disk> {
 /// The result of a task.
 #[derive(Debug)]
 pub enum Performed {
-    /// The task is done. Some tasks have no report.
+    /// The task is done. Some tasks have no completion.
     Done(Option<Completion>),
     /// The task is done when this state is durable: pass it to [`Saver::save`], and the result of that to
     /// [`Executor::saved`].
@@ -236,7 +236,7 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
     pub fn perform(&mut self, task: impl Into<Task>) -> Result<Performed, ExecutorError> {
         let task = task.into();
         assert!(self.is_ready_for(&task), "whoever drives the executor waits for what is being saved");
-        let report = match task {
+        let completion = match task {
             Task::Checkpoint { seq } => return Ok(self.checkpoint(seq)),
             Task::Install { seq, root } => return Ok(self.install(seq, root)),
             Task::Execute { seq, batch } => {
@@ -291,7 +291,7 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
                 Some(Completion::RolledBack { to })
             }
         };
-        Ok(Performed::Done(report))
+        Ok(Performed::Done(completion))
     }
 
     /// Must be called when a state is durable. Peers can fetch it from now on, older states are dropped, and the task

@@ -57,7 +57,7 @@ impl fmt::Display for Damage {
 }
 
 /// Why a file cannot be read to its end.
-enum Trouble {
+enum ReadFailure {
     /// It does not exist any more.
     Gone,
     Damaged(String),
@@ -89,12 +89,12 @@ impl<D: Disk> Inspector<D> {
         };
         match self.read(&file) {
             Ok(Some(bytes)) => return Inspected::Intact(bytes),
-            Err(Trouble::Damaged(_)) if !self.is_suspect => {
+            Err(ReadFailure::Damaged(_)) if !self.is_suspect => {
                 (self.current, self.is_suspect) = (None, true);
                 return Inspected::Intact(0);
             }
-            Ok(None) | Err(Trouble::Gone) => self.leave(),
-            Err(Trouble::Damaged(reason)) => {
+            Ok(None) | Err(ReadFailure::Gone) => self.leave(),
+            Err(ReadFailure::Damaged(reason)) => {
                 self.leave();
                 let checkpoint = checkpoint::sequence_of(&file).map(Seq::new);
                 return Inspected::Damaged(Damage { file, checkpoint, reason });
@@ -110,7 +110,7 @@ impl<D: Disk> Inspector<D> {
     }
 
     /// Opens a file, or reads its next piece; `None` if there is nothing more to read.
-    fn read(&mut self, name: &str) -> Result<Option<usize>, Trouble> {
+    fn read(&mut self, name: &str) -> Result<Option<usize>, ReadFailure> {
         match &mut self.current {
             Some(File::Checkpoint(file)) => Ok(file.read_on()?),
             Some(File::Segment(file)) => Ok(file.read_on()?),
@@ -126,13 +126,13 @@ impl<D: Disk> Inspector<D> {
     }
 }
 
-impl From<DiskError> for Trouble {
+impl From<DiskError> for ReadFailure {
     fn from(error: DiskError) -> Self {
         if error.failure == Failure::NotFound { Self::Gone } else { Self::Damaged(error.failure.to_string()) }
     }
 }
 
-impl From<CheckpointError> for Trouble {
+impl From<CheckpointError> for ReadFailure {
     fn from(error: CheckpointError) -> Self {
         match error {
             CheckpointError::Disk(error) => error.into(),
@@ -142,7 +142,7 @@ impl From<CheckpointError> for Trouble {
     }
 }
 
-impl From<LogError> for Trouble {
+impl From<LogError> for ReadFailure {
     fn from(error: LogError) -> Self {
         match error {
             LogError::Disk(error) => error.into(),
@@ -152,7 +152,7 @@ impl From<LogError> for Trouble {
     }
 }
 
-impl Trouble {
+impl ReadFailure {
     fn at(offset: u64) -> Self {
         Self::Damaged(format!("at offset {offset} it is not as it was written"))
     }

@@ -135,8 +135,8 @@ impl<S: Service<Operation: Debug>> Simulation<S> {
         let Self { subject, plan, seeds } = self;
         let service: Arc<dyn ServiceUnderTest> = Arc::new(subject);
         if let Some(seed) = variable("SYNOD_SEED") {
-            let (report, story) = plan.tell(seed, &service);
-            println!("{}", story.play.join("\n"));
+            let (report, transcript) = plan.tell(seed, &service);
+            println!("{}", transcript.play.join("\n"));
             assert!(report.is_good(), "{}", plan.verdict(&report));
             return;
         }
@@ -214,22 +214,22 @@ impl Plan {
     /// What was wrong in a run, in a sentence.
     fn verdict(&self, report: &Report) -> String {
         let Self { protocol, replicas, attack, .. } = self;
-        let liars = match report.options.corrupt.as_slice() {
+        let byzantine = match report.options.corrupt.as_slice() {
             [] => String::new(),
             corrupt => format!(", where {corrupt:?} carried out `{attack}`"),
         };
         let failure = report.failure.as_ref().map(|failure| failure.violation.to_string()).unwrap_or_default();
-        format!("seed {}, {replicas} replicas with {protocol}{liars}: {failure}", report.options.seed)
+        format!("seed {}, {replicas} replicas with {protocol}{byzantine}: {failure}", report.options.seed)
     }
 
     /// The same with the events that led to it, and how to see more.
     fn explain(&self, report: &Report, service: &Arc<dyn ServiceUnderTest>) -> String {
         let (seed, verdict) = (report.options.seed, self.verdict(report));
-        let (again, story) = self.tell(seed, service);
+        let (again, transcript) = self.tell(seed, service);
         if again.fingerprint != report.fingerprint {
             return format!("{verdict}\n\nThe same seed went differently the second time: {NOT_DETERMINISTIC}.");
         }
-        let last = &story.play[story.play.len().saturating_sub(EVENTS_SHOWN)..];
+        let last = &transcript.play[transcript.play.len().saturating_sub(EVENTS_SHOWN)..];
         format!("{verdict}\n\nThe last events were\n{}\n\nSYNOD_SEED={seed} runs this seed alone.", last.join("\n"))
     }
 }

@@ -158,7 +158,7 @@ impl<S: Scenario> World<S> {
     pub(super) fn answer_queries(&mut self, at: ReplicaId, choose: &mut dyn Chooser) {
         let Some(running) = self.seats[at.index()].running() else { return };
         let (visible, reads) = (running.reads.visible.durable(running.gate.position()), &mut running.reads);
-        let settled = reads.waiting.take_settled(visible, Duration::from_micros(self.now));
+        let settled = reads.waiting.take_ready(visible, Duration::from_micros(self.now));
         for ((number, question), _) in &settled {
             reads.arrived.remove(number);
             reads.budget.give_back(self.setting.clients[question.client], READ_BYTES);

@@ -2,8 +2,8 @@
 //!
 //! A replica that was asked tells the number of the last batch that may have changed the state, at once and after each
 //! change. Nothing of that is signed or believed: it is a reason to ask. Of all replicas' numbers the (f+1)-th highest
-//! counts. A correct replica has executed that far, so f liars cannot make a client ask without end. If a strong quorum
-//! tells, f+1 of them are correct, so f liars cannot keep a change secret either.
+//! counts. A correct replica has executed that far, so f faulty replicas cannot make a client ask without end. If a
+//! strong quorum tells, f+1 of them are correct, so f faulty replicas cannot keep a change secret either.
 //!
 //! Replicas of earlier releases drop the question.
 
@@ -61,7 +61,7 @@ impl Changes {
         self.told.send_if_modified(|told| told.insert(from, seq) != Some(seq));
     }
 
-    /// Whether so many of the connected replicas tell that liars cannot keep a change secret.
+    /// Whether so many of the connected replicas tell that faulty replicas cannot keep a change secret.
     pub(super) fn is_complete(&self, connectivity: &Connectivity) -> bool {
         let told = self.told.borrow();
         told.keys().filter(|id| connectivity.is_outbound(**id)).count() >= self.membership.strong()

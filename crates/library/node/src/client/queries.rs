@@ -166,7 +166,7 @@ impl Queries {
                     (self.rests_until, self.rest) = (None, REST.0);
                     self.usual = (3 * self.usual + now.saturating_duration_since(question.begun)) / 4;
                 }
-                self.settle(number, findings);
+                self.complete(number, findings);
                 None
             }
         }
@@ -211,7 +211,7 @@ impl Queries {
         late.into_iter().filter_map(|(number, course)| self.go_on(number, course, now)).collect()
     }
 
-    fn settle(&mut self, number: u64, Findings { seq, results }: Findings) {
+    fn complete(&mut self, number: u64, Findings { seq, results }: Findings) {
         let Some(question) = self.in_flight.remove(&number) else { return };
         for (caller, result) in question.callers.into_iter().zip(results) {
             let _ = caller.send(seq.zip(result).map(|(seq, result)| Found { seq, result }));

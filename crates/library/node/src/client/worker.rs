@@ -284,12 +284,12 @@ impl Worker {
                 }
                 ClientEffect::Arm { timer, after } => self.timers.arm(timer, Instant::now(), after),
                 ClientEffect::Disarm(timer) => self.timers.disarm(timer),
-                ClientEffect::Done { ticket, outcome } => self.settle(ticket, outcome),
+                ClientEffect::Done { ticket, outcome } => self.complete(ticket, outcome),
             }
         }
     }
 
-    fn settle(&mut self, ticket: Ticket, outcome: Outcome) {
+    fn complete(&mut self, ticket: Ticket, outcome: Outcome) {
         let is_unknown = outcome == Outcome::Unknown;
         if let Outcome::Committed { .. } = outcome {
             self.executed = Instant::now();

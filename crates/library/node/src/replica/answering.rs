@@ -75,7 +75,7 @@ impl<M: StateMachine> Answering<M> {
         if self.waiting.deadline().is_none() {
             return;
         }
-        for (question, state) in self.waiting.take_settled(self.queries.shown(true), self.queries.now()) {
+        for (question, state) in self.waiting.take_ready(self.queries.shown(true), self.queries.now()) {
             match state {
                 Some((seq, state)) => self.ready.push_back(Ready::new(question, seq, state)),
                 None => question.answer(None),

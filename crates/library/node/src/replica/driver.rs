@@ -3,8 +3,8 @@
 //!
 //! The loop never blocks on an effect: slow work is done by other threads and comes back as an input. When many
 //! effects, log commands or tasks are pending, it takes no more requests, so that there is capacity for messages of
-//! replicas; when there are too many, it takes nothing from the network. Timers, reports and the log are always served,
-//! so it cannot deadlock.
+//! replicas; when there are too many, it takes nothing from the network. Timers, completions of tasks and the log are
+//! always served, so it cannot deadlock.
 
 use super::admission::Admission;
 use super::durability;
@@ -116,9 +116,9 @@ impl<P: Process> Driver<P> {
                     leave = Some(Leave::begin(Instant::now()));
                 }
                 durable = self.log.changed() => self.on_durable(durable?),
-                report = self.executor.done() => {
-                    if let Some((report, at)) = report? {
-                        self.on_report(report, at)?;
+                completion = self.executor.done() => {
+                    if let Some((completion, at)) = completion? {
+                        self.on_completion(completion, at)?;
                     }
                 }
                 () = &mut alarm, if next.is_some() => {
@@ -198,9 +198,9 @@ impl<P: Process> Driver<P> {
         }
     }
 
-    /// Passes a report of the executor to the protocol. `at` is when the executor finished.
-    fn on_report(&mut self, report: Completion, at: StdInstant) -> Result<(), RunError> {
-        match &report {
+    /// Passes the completion of a task to the protocol. `at` is when the executor finished.
+    fn on_completion(&mut self, completion: Completion, at: StdInstant) -> Result<(), RunError> {
+        match &completion {
             Completion::Executed { seq, .. } => self.stages.executed(*seq, at),
             Completion::CheckpointTaken { seq, state } => tracing::info!("checkpoint at {seq}: state {state}"),
             Completion::Installed { seq, state } => {
@@ -213,13 +213,13 @@ impl<P: Process> Driver<P> {
             | Completion::ChunkStored { .. }
             | Completion::RolledBack { .. } => {}
         }
-        self.step(Input::Done(report))
+        self.step(Input::Done(completion))
     }
 
     fn step(&mut self, input: Input<P>) -> Result<(), RunError> {
         let mut out = Outbox::default();
         self.stages.order.time(|| self.core.step(input, &mut out));
-        self.inputs.settle(self.core.settled());
+        self.inputs.set_stale_filter(self.core.settled());
         // Before any message leaves, so that nobody knows of a decision that this replica helped to make before this.
         self.queries.prepared(self.core.frontier());
         let has_forgotten = self.core.has_forgotten();

@@ -1,8 +1,8 @@
 //! The thread that runs the service, and its connection to the thread that saves checkpoints.
 //!
 //! Tasks are performed in order, so a slow service delays only its own results, never the protocol. States are saved by
-//! another thread, so a slow disk delays neither of them, only the reports of checkpoints, until too many of these
-//! wait. Every task is answered, if necessary without a report, so that the caller knows how many are pending.
+//! another thread, so a slow disk delays neither of them, only the completions of checkpoints, until too many of these
+//! wait. Every task is answered, if necessary without a completion, so that the caller knows how many are pending.
 
 use super::answering::Answering;
 use super::error::RunError;
@@ -26,7 +26,7 @@ use synod_state::StateMachine;
 use synod_storage::{Disk, Executor, ExecutorError, Performed, Saved, Saver};
 use tokio::sync::mpsc as async_mpsc;
 
-/// Reports that wait for the protocol, at most; beyond that the thread waits. The results of a batch may be large.
+/// Completions that wait for the protocol, at most; beyond that the thread waits. The results of a batch may be large.
 pub(crate) const RESULTS_MAX: usize = 2;
 
 /// The messages to the thread.
@@ -43,7 +43,7 @@ pub(super) enum Work {
     End,
 }
 
-/// The report of a task, if it has one, and when the task was done.
+/// The completion of a task, if it has one, and when the task was done.
 type Done = (Option<Completion>, Instant);
 
 /// The result of a thread.
@@ -122,12 +122,12 @@ impl ExecutorThread {
         self.pending
     }
 
-    /// Waits until a task is done, and returns its report, if it has one, and when it was done. Cancel-safe.
+    /// Waits until a task is done, and returns its completion, if it has one, and when it was done. Cancel-safe.
     pub(super) async fn done(&mut self) -> Result<Option<(Completion, Instant)>, RunError> {
         match self.done.recv().await {
-            Some((report, at)) => {
+            Some((completion, at)) => {
                 self.pending -= 1;
-                Ok(report.map(|report| (report, at)))
+                Ok(completion.map(|completion| (completion, at)))
             }
             None => Err(self.end().err().unwrap_or(RunError::ThreadEnded("executor"))),
         }
@@ -232,17 +232,17 @@ impl<M: StateMachine, D: Disk> Worker<M, D> {
         let done = self.meter.worked(begun);
         self.notifier.changed(self.executor.service().written());
         match performed {
-            Performed::Done(report) => {
+            Performed::Done(completion) => {
                 if let Some(panic) = self.executor.take_panic() {
                     self.metrics.service_panics.inc_by(panic.count);
                     tracing::error!("{panic}");
                 }
-                if let Some(Completion::Executed { outcomes, .. }) = &report {
+                if let Some(Completion::Executed { outcomes, .. }) = &completion {
                     self.metrics.execute_batch_seconds.observe(done.duration_since(begun).as_secs_f64());
                     self.count(outcomes, &sizes);
                     self.answering.advance(self.executor.executed(), self.executor.service());
                 }
-                self.report(report, done);
+                self.complete(completion, done);
             }
             Performed::Save(save) => {
                 // If that thread has ended, we get [`Work::End`].
@@ -255,13 +255,13 @@ impl<M: StateMachine, D: Disk> Worker<M, D> {
     /// Reports the task whose state is now durable.
     fn keep(&mut self, saved: Saved) -> Ended {
         let begun = Instant::now();
-        let report = self.executor.saved(saved)?;
-        if let Completion::Installed { seq, .. } = &report {
+        let completion = self.executor.saved(saved)?;
+        if let Completion::Installed { seq, .. } = &completion {
             self.notifier.changed(*seq);
             self.answering.replace(*seq, self.executor.service());
         }
         let done = self.meter.worked(begun);
-        self.report(Some(report), done);
+        self.complete(Some(completion), done);
         Ok(())
     }
 
@@ -275,10 +275,10 @@ impl<M: StateMachine, D: Disk> Worker<M, D> {
         self.metrics.transfer_entries.set(total.cast_signed());
     }
 
-    fn report(&self, report: Option<Completion>, done: Instant) {
+    fn complete(&self, completion: Option<Completion>, done: Instant) {
         self.measure();
         // Sending fails only when the replica ends.
-        let _ = self.results.blocking_send((report, done));
+        let _ = self.results.blocking_send((completion, done));
     }
 
     /// Counts what a batch has executed. Repeated requests were counted before, and refused ones are not executed.

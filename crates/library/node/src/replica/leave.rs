@@ -12,7 +12,7 @@ const STAY_MAX: Duration = Duration::from_secs(2);
 #[derive(Debug)]
 pub(super) struct Leave {
     until: Instant,
-    /// The number of log commands when the protocol reported that it had handed over; `None` before.
+    /// The number of log commands when the protocol reported that its leadership transfer was done; `None` before.
     pub(super) handed_over: Option<u64>,
 }
 

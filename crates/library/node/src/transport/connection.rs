@@ -194,7 +194,7 @@ where
     loop {
         let (frame, permits) = match read_frame(&mut reader, origin, sink, terms).await {
             Ok(read) => read,
-            Err(End::Frames(FrameError::Io(error))) if is_departure(&error) => return End::Gone,
+            Err(End::Frames(FrameError::Io(error))) if is_peer_gone(&error) => return End::Gone,
             Err(end) => return end,
         };
         origin.counters.frames_received.inc();
@@ -233,7 +233,7 @@ where
 }
 
 /// Whether the connection failed in the way that it does when the peer's process has ended.
-fn is_departure(error: &io::Error) -> bool {
+fn is_peer_gone(error: &io::Error) -> bool {
     matches!(error.kind(), io::ErrorKind::UnexpectedEof | io::ErrorKind::ConnectionReset)
 }
 

@@ -27,7 +27,7 @@ pub(crate) struct Inputs<P: Process> {
     pub(crate) messages: mpsc::UnboundedReceiver<Verified<P>>,
     /// Requests of clients, received from them or forwarded by replicas.
     pub(crate) requests: mpsc::UnboundedReceiver<Verified<P>>,
-    settled: watch::Sender<P::Settled>,
+    stale_filter: watch::Sender<P::Settled>,
 }
 
 impl<P: Process> Inputs<P> {
@@ -37,9 +37,9 @@ impl<P: Process> Inputs<P> {
     }
 
     /// Reports to the threads which votes are no longer needed.
-    pub(crate) fn settle(&self, settled: P::Settled) {
-        if *self.settled.borrow() != settled {
-            self.settled.send_replace(settled);
+    pub(crate) fn set_stale_filter(&self, stale_filter: P::Settled) {
+        if *self.stale_filter.borrow() != stale_filter {
+            self.stale_filter.send_replace(stale_filter);
         }
     }
 }
@@ -49,13 +49,13 @@ impl<P: Process> Inputs<P> {
 pub(crate) struct Outputs<P: Process> {
     messages: mpsc::UnboundedSender<Verified<P>>,
     requests: mpsc::UnboundedSender<Verified<P>>,
-    settled: watch::Receiver<P::Settled>,
+    stale_filter: watch::Receiver<P::Settled>,
 }
 
 impl<P: Process> Clone for Outputs<P> {
     fn clone(&self) -> Self {
-        let Self { messages, requests, settled } = self;
-        Self { messages: messages.clone(), requests: requests.clone(), settled: settled.clone() }
+        let Self { messages, requests, stale_filter } = self;
+        Self { messages: messages.clone(), requests: requests.clone(), stale_filter: stale_filter.clone() }
     }
 }
 
@@ -68,7 +68,7 @@ impl<P: Process> Outputs<P> {
 
     /// Whether the protocol no longer needs this message, as far as the threads know.
     pub(super) fn is_needless(&self, message: &Unverified<Message<P>>) -> bool {
-        message.is_needless(&*self.settled.borrow(), P::is_needless)
+        message.is_needless(&*self.stale_filter.borrow(), P::is_needless)
     }
 }
 
@@ -76,9 +76,9 @@ impl<P: Process> Outputs<P> {
 pub(crate) fn inputs<P: Process>() -> (Outputs<P>, Inputs<P>) {
     let (to_messages, messages) = mpsc::unbounded_channel();
     let (to_requests, requests) = mpsc::unbounded_channel();
-    let (settled, is_settled) = watch::channel(P::Settled::default());
+    let (stale_filter, stale_filter_receiver) = watch::channel(P::Settled::default());
     (
-        Outputs { messages: to_messages, requests: to_requests, settled: is_settled },
-        Inputs { messages, requests, settled },
+        Outputs { messages: to_messages, requests: to_requests, stale_filter: stale_filter_receiver },
+        Inputs { messages, requests, stale_filter },
     )
 }

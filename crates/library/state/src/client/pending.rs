@@ -46,7 +46,7 @@ pub(super) struct Pending {
 pub(super) enum Heard {
     Nothing,
     /// f+1 replicas agree: the certificate, and its content.
-    Settled(AnswerCertificate, ReplyBody),
+    Agreed(AnswerCertificate, ReplyBody),
     /// f+1 replicas agree on the digest of a result, but the replica that has to send it has not answered yet.
     ResultMissing,
     /// The same, but that replica has answered without the result, or differently.
@@ -62,7 +62,7 @@ pub(super) enum Phase {
     /// Nobody waits any more, because the deadline has passed.
     Unknown,
     /// The outcome arrived after the deadline.
-    Settled(Outcome),
+    Completed(Outcome),
 }
 
 impl Pending {
@@ -84,7 +84,7 @@ impl Pending {
 
     /// Whether the request may still be executed in this session.
     pub(super) fn is_unresolved_in(&self, session: SessionId) -> bool {
-        self.request.key().session == session && !matches!(self.phase, Phase::Settled(_))
+        self.request.key().session == session && !matches!(self.phase, Phase::Completed(_))
     }
 
     /// Whether certainly no replica has received the request.
@@ -142,7 +142,7 @@ impl Pending {
             return Heard::Nothing;
         };
         match self.body_of(&answer) {
-            Some(body) => Heard::Settled(certificate, body),
+            Some(body) => Heard::Agreed(certificate, body),
             None => self.lack(answer),
         }
     }

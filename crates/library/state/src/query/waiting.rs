@@ -161,9 +161,9 @@ impl<R, S: Clone> Waiting<R, S> {
 
     /// Takes out the reads that wait no longer at `now`, when the states up to `visible` may be shown: each with the
     /// state that answers it, or with none if it is refused.
-    pub fn take_settled(&mut self, visible: Seq, now: Duration) -> Vec<(R, Option<(Seq, S)>)> {
+    pub fn take_ready(&mut self, visible: Seq, now: Duration) -> Vec<(R, Option<(Seq, S)>)> {
         let newest = self.states.iter().rev().find(|(seq, _)| *seq <= visible);
-        let mut settled = Vec::new();
+        let mut ready = Vec::new();
         for _ in 0..self.reads.len() {
             let Some((need, read)) = self.reads.pop_front() else { break };
             let wanted = need.exact.unwrap_or(need.frontier);
@@ -173,15 +173,15 @@ impl<R, S: Clone> Waiting<R, S> {
             // It was executed before anybody asked, and is not kept.
             let is_gone = newest.is_some_and(|(seq, _)| *seq > wanted);
             match state.filter(|(seq, _)| (wanted..=visible).contains(seq)) {
-                Some(state) => settled.push((read, Some(state.clone()))),
-                None if is_far || is_gone || need.deadline <= now => settled.push((read, None)),
+                Some(state) => ready.push((read, Some(state.clone()))),
+                None if is_far || is_gone || need.deadline <= now => ready.push((read, None)),
                 None => self.reads.push_back((need, read)),
             }
         }
-        settled
+        ready
     }
 
-    /// When [`Waiting::take_settled`] has to be called at the latest. None if no read waits.
+    /// When [`Waiting::take_ready`] has to be called at the latest. None if no read waits.
     pub fn deadline(&self) -> Option<Duration> {
         self.reads.front().map(|(need, _)| need.deadline)
     }

@@ -20,7 +20,7 @@ impl<M: StateMachine, D: Disk> SerialExecutor<M, D> {
         Self { executor, saver }
     }
 
-    /// Performs a task completely. Some tasks have no report.
+    /// Performs a task completely. Some tasks have no completion.
     ///
     /// # Errors
     /// [`ExecutorError`], which is final.
@@ -29,11 +29,11 @@ impl<M: StateMachine, D: Disk> SerialExecutor<M, D> {
     /// As [`Executor::perform`], except that every task can be performed at any time.
     pub fn perform(&mut self, task: impl Into<Task>) -> Result<Option<Completion>, ExecutorError> {
         match self.executor.perform(task)? {
-            Performed::Done(report) => Ok(report),
+            Performed::Done(completion) => Ok(completion),
             Performed::Save(save) => {
-                let report = self.executor.saved(self.saver.save(save)?)?;
+                let completion = self.executor.saved(self.saver.save(save)?)?;
                 self.saver.renew()?;
-                Ok(Some(report))
+                Ok(Some(completion))
             }
         }
     }

@@ -43,8 +43,8 @@ pub(super) fn requested(id: u64, operations: &[&'static [u8]]) -> Batch {
 }
 
 fn run(executor: &mut SerialExecutor<Shelf, MemoryDisk>, seq: u64, operation: &'static [u8]) {
-    let report = executor.perform(Task::Execute { seq: Seq::new(seq), batch: batch(seq, operation) }).unwrap();
-    assert!(matches!(report, Some(Completion::Executed { outcomes, .. }) if outcomes.len() == 1));
+    let completion = executor.perform(Task::Execute { seq: Seq::new(seq), batch: batch(seq, operation) }).unwrap();
+    assert!(matches!(completion, Some(Completion::Executed { outcomes, .. }) if outcomes.len() == 1));
 }
 
 fn checkpoint(executor: &mut SerialExecutor<Shelf, MemoryDisk>, seq: u64) -> Digest {
@@ -105,8 +105,8 @@ fn a_checkpoint_is_of_the_sealed_state_whatever_was_executed_since() {
     let sealed = executor.service().root();
     executor.perform(Task::Seal { seq: Seq::new(1) }).unwrap();
     run(&mut executor, 2, b"a2");
-    let report = executor.perform(Task::Checkpoint { seq: Seq::new(1) }).unwrap();
-    assert_eq!(report, Some(Completion::CheckpointTaken { seq: Seq::new(1), state: sealed }));
+    let completion = executor.perform(Task::Checkpoint { seq: Seq::new(1) }).unwrap();
+    assert_eq!(completion, Some(Completion::CheckpointTaken { seq: Seq::new(1), state: sealed }));
     executor.perform(Task::Seal { seq: Seq::new(2) }).unwrap();
     executor.perform(Task::Rollback { to: Seq::new(1) }).unwrap();
     assert_eq!((executor.executed(), executor.service().root()), (Seq::new(1), sealed));

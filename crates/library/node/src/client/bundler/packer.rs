@@ -51,7 +51,7 @@ impl Bundle {
     }
 
     /// Gives every caller the outcome of its operation.
-    pub(super) fn settle(self, result: Result<Outcome, CallError>) {
+    pub(super) fn complete(self, result: Result<Outcome, CallError>) {
         let result = result.map(Arc::new);
         for (index, caller) in self.callers.into_iter().enumerate() {
             let own = result.clone().map(|request| OperationOutcome { request, index });

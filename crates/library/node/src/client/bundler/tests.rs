@@ -84,7 +84,7 @@ fn ask(bundler: &Bundler, operation: impl Into<Bytes>) -> JoinHandle<Answered> {
 }
 
 /// Runs every task of this thread until it waits.
-async fn settle() {
+async fn let_tasks_run() {
     for _ in 0..64 {
         yield_now().await;
     }
@@ -101,7 +101,7 @@ async fn operations_that_come_while_requests_are_in_flight_leave_together_and_ea
     assert_eq!(two.names(), ["b"]);
 
     let others: Vec<_> = ["c", "d", "e"].into_iter().map(|name| ask(&bundler, name)).collect();
-    settle().await;
+    let_tasks_run().await;
     assert!(requests.try_recv().is_err(), "two requests are in flight");
     two.commit();
     let three = soon(requests.recv()).await.unwrap();
@@ -145,14 +145,14 @@ async fn a_bundle_keeps_the_bounds_of_a_request_and_the_order() {
     let in_flight = soon(requests.recv()).await.unwrap();
     let small = MAX_OPERATIONS + 1;
     (0..small).for_each(|number| drop(ask(&bundler, number.to_string())));
-    settle().await;
+    let_tasks_run().await;
     in_flight.commit();
     let full = soon(requests.recv()).await.unwrap();
     assert_eq!(full.names(), (0..MAX_OPERATIONS).map(|number| number.to_string()).collect::<Vec<_>>());
     let large = vec![b'x'; MAX_REQUEST_BYTES - 3];
     for operation in [large.clone(), b"fit".to_vec(), b"last".to_vec()] {
         ask(&bundler, operation);
-        settle().await;
+        let_tasks_run().await;
     }
     full.commit();
     let rest = soon(requests.recv()).await.unwrap();
@@ -170,11 +170,11 @@ async fn who_stops_waiting_takes_back_what_has_not_left() {
     ask(&bundler, "first");
     let in_flight = soon(requests.recv()).await.unwrap();
     let gone = ask(&bundler, "gone");
-    settle().await;
+    let_tasks_run().await;
     gone.abort();
-    settle().await;
+    let_tasks_run().await;
     let stays = ask(&bundler, "stays");
-    settle().await;
+    let_tasks_run().await;
     in_flight.commit();
     let next = soon(requests.recv()).await.unwrap();
     assert_eq!(next.names(), ["stays"]);
@@ -202,14 +202,14 @@ async fn a_request_without_an_answer_frees_its_slot_when_its_last_caller_has_lef
 }
 
 #[tokio::test]
-async fn a_bundle_shares_its_fate_and_no_other() {
+async fn the_operations_of_a_bundle_share_its_outcome_and_no_others_do() {
     let (bundler, mut requests) = scripted(2);
     let first = ask(&bundler, "first");
     let one = soon(requests.recv()).await.unwrap();
     let second = ask(&bundler, "second");
     let two = soon(requests.recv()).await.unwrap();
     let third = [ask(&bundler, "x"), ask(&bundler, "y")];
-    settle().await;
+    let_tasks_run().await;
     one.answer.send(Ok(Outcome::Unknown)).unwrap();
     let three = soon(requests.recv()).await.unwrap();
     assert_eq!(three.names(), ["x", "y"], "nothing is asked again by itself");
@@ -234,7 +234,7 @@ async fn a_full_session_is_waited_for_while_a_request_is_in_flight() {
     let two = soon(requests.recv()).await.unwrap();
     two.answer.send(busy.clone()).unwrap();
     let third = ask(&bundler, "third");
-    settle().await;
+    let_tasks_run().await;
     assert!(requests.try_recv().is_err(), "there was no capacity, and nothing has become of the first");
     one.commit();
     let again = soon(requests.recv()).await.unwrap();
@@ -253,7 +253,7 @@ async fn what_waits_is_bounded_and_what_cannot_be_sent_is_refused() {
     let (bundler, packer) = Bundler::open();
     let large = || vec![b'x'; MAX_REQUEST_BYTES];
     let tasks: Vec<_> = (0..3).map(|_| ask(&bundler, large())).collect();
-    settle().await;
+    let_tasks_run().await;
     assert_eq!(bundler.capacity.available_permits(), 0);
     assert_eq!(bundler.queue.capacity(), QUEUE_OPERATIONS - 2, "the third waits for capacity");
     let (asked, mut requests) = mpsc::unbounded_channel();
@@ -277,7 +277,7 @@ async fn what_was_taken_in_leaves_when_the_last_handle_is_gone() {
     ask(&bundler, "first");
     let one = soon(requests.recv()).await.unwrap();
     let second = ask(&bundler, "second");
-    settle().await;
+    let_tasks_run().await;
     drop(bundler);
     one.commit();
     soon(requests.recv()).await.unwrap().commit();

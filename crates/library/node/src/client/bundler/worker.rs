@@ -87,7 +87,7 @@ impl<C: Caller> Worker<C> {
             self.held.push(bundle);
             return;
         }
-        bundle.settle(result);
+        bundle.complete(result);
         for held in std::mem::take(&mut self.held) {
             self.send(held);
         }

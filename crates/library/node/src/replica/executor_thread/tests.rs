@@ -122,20 +122,20 @@ fn advance(seq: u64) -> [Task; 3] {
 
 async fn next(thread: &mut ExecutorThread) -> Completion {
     loop {
-        if let Some((report, _)) = soon(thread.done()).await.unwrap() {
-            return report;
+        if let Some((completion, _)) = soon(thread.done()).await.unwrap() {
+            return completion;
         }
     }
 }
 
 async fn executed(thread: &mut ExecutorThread, expected: u64) {
-    let report = next(thread).await;
-    assert!(matches!(&report, Completion::Executed { seq, .. } if seq.get() == expected), "{report:?}");
+    let completion = next(thread).await;
+    assert!(matches!(&completion, Completion::Executed { seq, .. } if seq.get() == expected), "{completion:?}");
 }
 
 async fn taken(thread: &mut ExecutorThread, expected: u64) {
-    let report = next(thread).await;
-    assert!(matches!(&report, Completion::CheckpointTaken { seq, .. } if seq.get() == expected), "{report:?}");
+    let completion = next(thread).await;
+    assert!(matches!(&completion, Completion::CheckpointTaken { seq, .. } if seq.get() == expected), "{completion:?}");
 }
 
 /// The error with which the thread ends by itself.
@@ -148,7 +148,7 @@ async fn failure(thread: &mut ExecutorThread) -> RunError {
 }
 
 #[tokio::test]
-async fn a_slow_disk_holds_up_neither_execution_nor_its_reports() {
+async fn a_slow_disk_holds_up_neither_execution_nor_its_completions() {
     let disk = SlowDisk::new(Renames::Wait);
     let (mut thread, metrics) = started_with(&disk, Counter);
     advance(1).into_iter().chain((2..=50).map(execution)).for_each(|task| thread.ask(task));
@@ -186,14 +186,17 @@ async fn more_states_than_may_wait_come_through() {
     (1..=9).flat_map(advance).for_each(|task| thread.ask(task));
     disk.wait_for_a_rename();
     disk.pass();
-    let mut reports = Vec::new();
+    let mut completions = Vec::new();
     while thread.pending() > 0 {
-        reports.extend(soon(thread.done()).await.unwrap().map(|(report, _)| report));
+        completions.extend(soon(thread.done()).await.unwrap().map(|(completion, _)| completion));
     }
-    let seqs = |wanted: fn(&Completion) -> Option<Seq>| reports.iter().filter_map(wanted).map(Seq::get);
-    assert!(seqs(|report| if let Completion::Executed { seq, .. } = report { Some(*seq) } else { None }).eq(1..=9));
+    let seqs = |wanted: fn(&Completion) -> Option<Seq>| completions.iter().filter_map(wanted).map(Seq::get);
     assert!(
-        seqs(|report| if let Completion::CheckpointTaken { seq, .. } = report { Some(*seq) } else { None }).eq(1..=9)
+        seqs(|completion| if let Completion::Executed { seq, .. } = completion { Some(*seq) } else { None }).eq(1..=9)
+    );
+    assert!(
+        seqs(|completion| if let Completion::CheckpointTaken { seq, .. } = completion { Some(*seq) } else { None })
+            .eq(1..=9)
     );
     thread.end().unwrap();
 }
@@ -272,7 +275,7 @@ fn the_end_waits_for_the_save_in_progress_and_for_no_other() {
         let disk = SlowDisk::new(Renames::Wait);
         let mut thread = started(&disk);
         (1..=checkpoints).flat_map(advance).for_each(|task| thread.ask(task));
-        // Reports are received, so that the executor goes on as far as it can.
+        // Completions are received, so that the executor goes on as far as it can.
         let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build().unwrap();
         runtime.block_on(executed(&mut thread, 1));
         disk.wait_for_a_rename();

@@ -12,7 +12,7 @@ fn line(narration: &mut Narration, chapter: Chapter, sentence: &str, now: Instan
 }
 
 #[test]
-fn a_story_is_timed_from_its_beginning_to_its_end() {
+fn a_topic_is_timed_from_its_beginning_to_its_end() {
     let (mut narration, start) = (Narration::default(), Instant::now());
     let after = |millis| start + Duration::from_millis(millis);
     assert_eq!(line(&mut narration, Chapter::GoesOn, "early", start), "view change: early");
@@ -23,7 +23,7 @@ fn a_story_is_timed_from_its_beginning_to_its_end() {
 }
 
 #[test]
-fn a_story_that_begins_again_is_timed_anew() {
+fn a_topic_that_begins_again_is_timed_anew() {
     let (mut narration, start) = (Narration::default(), Instant::now());
     line(&mut narration, Chapter::Begins, "one", start);
     let again = start + Duration::from_secs(3);

@@ -266,7 +266,7 @@ fn prepare(world: &World, from: u16, batch: &Batch) -> Signed<Prepare> {
 }
 
 /// The votes that replica 1 no longer needs once it has prepared a batch.
-fn settled_by(world: &World, batch: &Batch) -> <Replica as Process>::Settled {
+fn stale_filter_after(world: &World, batch: &Batch) -> <Replica as Process>::Settled {
     let folder = ReplicaFolder::open(world.site.folder(1)).unwrap();
     let cluster = folder.cluster();
     let mut core = Replica::new(Config::of(*cluster.scope(), cluster.contents().parameters, folder.signer().clone()));
@@ -298,9 +298,9 @@ async fn a_needless_vote_costs_no_signature_check_and_one_that_contradicts_does(
     let counts = || (world.metrics.frames_needless.get(), world.metrics.signatures_checked.get());
 
     offer(late.clone()).await;
-    assert_eq!(counts(), (0, 1), "nothing is settled yet");
+    assert_eq!(counts(), (0, 1), "no vote is stale yet");
     assert!(verified.messages.try_recv().is_ok());
-    verified.settle(settled_by(&world, &batch));
+    verified.set_stale_filter(stale_filter_after(&world, &batch));
     let mut forged = late.clone();
     *forged.last_mut().unwrap() ^= 1;
     for vote in [late, forged] {

@@ -165,7 +165,7 @@ impl Crowd {
     }
 
     /// Describes the first operation that was executed twice, or whose reported outcome is false.
-    fn judge(&self) -> Result<(), String> {
+    fn check(&self) -> Result<(), String> {
         let mut map = self.service.seal().to_map();
         let space = Space::new(&mut map);
         for (operation, outcome) in &self.outcomes {
@@ -227,7 +227,7 @@ fn whatever_clocks_say_everything_happens_once_at_most_and_is_told_as_it_was() {
     let (mut committed, mut uncertain) = (0, 0);
     for seed in 0..10 {
         let crowd = bustle(seed, Conduct::Honest);
-        assert_eq!(crowd.judge(), Ok(()), "seed {seed}");
+        assert_eq!(crowd.check(), Ok(()), "seed {seed}");
         committed += crowd.committed();
         let is_uncertain = |outcome: &&Outcome| matches!(outcome, Outcome::Rejected(Refusal::SessionEvicted { .. }));
         uncertain += crowd.outcomes.values().filter(is_uncertain).count();
@@ -237,7 +237,7 @@ fn whatever_clocks_say_everything_happens_once_at_most_and_is_told_as_it_was() {
 
 #[test]
 fn a_program_that_asks_again_for_what_was_evicted_is_found_out() {
-    let found = (0..20).find_map(|seed| bustle(seed, Conduct::Repeats).judge().err());
+    let found = (0..20).find_map(|seed| bustle(seed, Conduct::Repeats).check().err());
     assert!(found.is_some_and(|found| found.contains("happened 2 times")));
 }
 
@@ -255,6 +255,6 @@ fn of_two_hundred_programs_that_ask_at_once_by_clocks_that_are_behind_all_succee
         while !crowd.received.is_empty() || !crowd.replies.is_empty() {
             crowd.go_on();
         }
-        assert_eq!((crowd.committed(), crowd.judge()), (200, Ok(())), "seed {seed}");
+        assert_eq!((crowd.committed(), crowd.check()), (200, Ok(())), "seed {seed}");
     }
 }

@@ -7,7 +7,7 @@ fn refused(refusal: Refusal) -> ReplyBody {
 }
 
 /// f+1 replicas give this answer to the last request in `sent`.
-fn settle(client: &mut Client, sent: &[ClientEffect], body: &ReplyBody) -> Vec<ClientEffect> {
+fn complete(client: &mut Client, sent: &[ClientEffect], body: &ReplyBody) -> Vec<ClientEffect> {
     let key = sent_key(sent);
     assert_eq!(answer(client, 1, key, 7, body), []);
     answer(client, 2, key, 7, body)
@@ -30,13 +30,13 @@ fn ids_count_up_from_1_in_the_session() {
 }
 
 #[test]
-fn a_full_window_is_busy_until_its_lowest_request_is_settled() {
+fn a_full_window_is_busy_until_its_lowest_request_is_completed() {
     let mut client = client();
     let sent: Vec<_> = (0..WINDOW).map(|_| submit(&mut client).1).collect();
     assert_eq!(busy(&mut client), Some(64));
-    settle(&mut client, &sent[1], &executed(b""));
+    complete(&mut client, &sent[1], &executed(b""));
     assert_eq!(busy(&mut client), Some(63), "the next id would push the first out of the window");
-    settle(&mut client, &sent[0], &executed(b""));
+    complete(&mut client, &sent[0], &executed(b""));
     assert_eq!(sent_key(&submit(&mut client).1).id, RequestId::new(WINDOW + 1));
 }
 
@@ -53,7 +53,7 @@ fn the_next_id_is_never_too_far_ahead_of_the_last_one_executed() {
 }
 
 #[test]
-fn requests_of_unknown_outcome_hold_the_window_until_they_are_settled() {
+fn requests_of_unknown_outcome_hold_the_window_until_they_are_completed() {
     let mut client = client();
     let tickets: Vec<Ticket> = (0..WINDOW).map(|_| submit(&mut client).0).collect();
     for ticket in &tickets {
@@ -73,7 +73,7 @@ fn requests_of_a_session_that_was_never_opened_move_to_a_later_one_in_order() {
     let mut client = client();
     let sent: Vec<_> = (0..3).map(|_| submit(&mut client)).collect();
     let body = refused(Refusal::SessionNeverOpened { highest: SessionId::new(500) });
-    let effects = settle(&mut client, &sent[1].1, &body);
+    let effects = complete(&mut client, &sent[1].1, &body);
     assert_eq!(outcomes(&effects), []);
     let moved: Vec<(Ticket, RequestKey)> = effects
         .iter()
@@ -108,7 +108,7 @@ fn an_unknown_request_moves_too_but_is_sent_on_retry_only() {
     deadline(&mut client, unknown);
     let (active, sent) = submit(&mut client);
     let body = refused(Refusal::SessionNeverOpened { highest: SessionId::new(500) });
-    let effects = settle(&mut client, &sent, &body);
+    let effects = complete(&mut client, &sent, &body);
     assert!(effects.iter().all(|effect| !matches!(effect, ClientEffect::Send { ticket, .. } if *ticket != active)));
     let mut out = Vec::new();
     client.retry(unknown, &mut out).unwrap();
@@ -120,11 +120,11 @@ fn an_evicted_session_is_surfaced_and_left() {
     let mut client = client();
     let sent: Vec<_> = (0..2).map(|_| submit(&mut client)).collect();
     let refusal = Refusal::SessionEvicted { highest: SessionId::new(500) };
-    let effects = settle(&mut client, &sent[0].1, &refused(refusal));
+    let effects = complete(&mut client, &sent[0].1, &refused(refusal));
     assert_eq!(outcomes(&effects), [(sent[0].0, Outcome::Rejected(refusal))]);
     assert_eq!(targets(&effects), [], "what may have been executed is not signed anew");
     assert_eq!(sent_key(&submit(&mut client).1).session, SessionId::new(501));
-    let effects = settle(&mut client, &sent[1].1, &refused(refusal));
+    let effects = complete(&mut client, &sent[1].1, &refused(refusal));
     assert_eq!(outcomes(&effects), [(sent[1].0, Outcome::Rejected(refusal))]);
     assert_eq!(client.session(), SessionId::new(501), "it was left already");
 }
@@ -135,7 +135,7 @@ fn refusals_that_say_the_session_is_shared_are_surfaced_and_the_session_left() {
     for refusal in shared {
         let mut client = client();
         let (ticket, sent) = submit(&mut client);
-        let effects = settle(&mut client, &sent, &refused(refusal));
+        let effects = complete(&mut client, &sent, &refused(refusal));
         assert_eq!(outcomes(&effects), [(ticket, Outcome::Rejected(refusal))]);
         assert_eq!(client.session(), SESSION.next());
     }
@@ -145,12 +145,12 @@ fn refusals_that_say_the_session_is_shared_are_surfaced_and_the_session_left() {
 fn a_request_whose_key_another_incarnation_took_moves_alone_and_as_far_as_the_stride() {
     let mut client = client().with_stride(7);
     let sent: Vec<_> = (0..2).map(|_| submit(&mut client)).collect();
-    let effects = settle(&mut client, &sent[0].1, &refused(Refusal::DifferentBody));
+    let effects = complete(&mut client, &sent[0].1, &refused(Refusal::DifferentBody));
     assert_eq!(outcomes(&effects), []);
     let key = RequestKey { client: ALICE, session: SESSION.plus(7), id: RequestId::new(1) };
     assert_eq!(sent_key(&effects), key);
     assert!(effects.iter().all(|effect| !matches!(effect, ClientEffect::Send { ticket, .. } if *ticket != sent[0].0)));
-    let effects = settle(&mut client, &sent[1].1, &executed(b"r"));
+    let effects = complete(&mut client, &sent[1].1, &executed(b"r"));
     assert_eq!(outcomes(&effects)[0].0, sent[1].0, "the other may have been executed, and listens under its old key");
     assert_eq!(answer(&mut client, 1, key, 8, &executed(b"r")), []);
     assert_eq!(outcomes(&answer(&mut client, 2, key, 8, &executed(b"r")))[0].0, sent[0].0);
@@ -162,7 +162,7 @@ fn a_forgotten_result_is_surfaced_and_counts_as_executed() {
     for _ in 0..=WINDOW {
         let (ticket, sent) = submit(&mut client);
         let refusal = Refusal::ResultForgotten { seq: Seq::new(3) };
-        let effects = settle(&mut client, &sent, &refused(refusal));
+        let effects = complete(&mut client, &sent, &refused(refusal));
         assert_eq!(outcomes(&effects), [(ticket, Outcome::Rejected(refusal))]);
     }
     assert_eq!(client.session(), SESSION);
@@ -173,7 +173,7 @@ fn beyond_the_last_session_there_is_nothing_to_reopen() {
     let mut client = client();
     let (ticket, sent) = submit(&mut client);
     let refusal = Refusal::SessionNeverOpened { highest: SessionId::new(u64::MAX) };
-    let effects = settle(&mut client, &sent, &refused(refusal));
+    let effects = complete(&mut client, &sent, &refused(refusal));
     assert_eq!(outcomes(&effects), [(ticket, Outcome::Rejected(refusal))]);
     assert_eq!(client.session(), SESSION);
 }
@@ -182,12 +182,12 @@ fn beyond_the_last_session_there_is_nothing_to_reopen() {
 fn requests_of_other_sessions_stay_where_they_are_when_one_is_reopened() {
     let mut client = client();
     let sent: Vec<_> = (0..2).map(|_| submit(&mut client)).collect();
-    settle(&mut client, &sent[0].1, &refused(Refusal::SessionEvicted { highest: SessionId::new(500) }));
+    complete(&mut client, &sent[0].1, &refused(Refusal::SessionEvicted { highest: SessionId::new(500) }));
     let (moving, later) = submit(&mut client);
     let body = refused(Refusal::SessionNeverOpened { highest: SessionId::new(600) });
-    let effects = settle(&mut client, &later, &body);
+    let effects = complete(&mut client, &later, &body);
     assert!(effects.iter().all(|effect| !matches!(effect, ClientEffect::Send { ticket, .. } if *ticket != moving)));
-    let effects = settle(&mut client, &sent[1].1, &executed(b"r"));
+    let effects = complete(&mut client, &sent[1].1, &executed(b"r"));
     assert_eq!(outcomes(&effects)[0].0, sent[1].0, "it still listens under its old key");
 }
 
@@ -198,10 +198,10 @@ fn a_reopened_session_is_above_every_one_that_was_used() {
     let too_far = refused(Refusal::TooFarAhead);
     for _ in 0..2 {
         let (_, sent) = submit(&mut client);
-        settle(&mut client, &sent, &too_far);
+        complete(&mut client, &sent, &too_far);
     }
     let key = sent_key(&submit(&mut client).1);
     let body = refused(Refusal::SessionNeverOpened { highest: SESSION.plus(1) });
-    let moved = sent_key(&settle(&mut client, &first, &body));
+    let moved = sent_key(&complete(&mut client, &first, &body));
     assert!(moved.session > key.session, "no key is given out twice");
 }

@@ -8,9 +8,9 @@ fn a_read_is_refused_when_its_state_does_not_come_in_time() {
     let (executed, begun) = (Seq::new(5), Duration::from_secs(7));
     let mut waiting = Waiting::new(executed);
     waiting.add("read", Need::new(None, Some(Seq::new(7)), begun).unwrap(), &());
-    assert_eq!(waiting.take_settled(executed, begun + TIMEOUT / 2), []);
+    assert_eq!(waiting.take_ready(executed, begun + TIMEOUT / 2), []);
     assert_eq!(waiting.deadline(), Some(begun + TIMEOUT));
-    assert_eq!(waiting.take_settled(executed, begun + TIMEOUT), [("read", None)]);
+    assert_eq!(waiting.take_ready(executed, begun + TIMEOUT), [("read", None)]);
     assert_eq!(waiting.deadline(), None);
 }
 

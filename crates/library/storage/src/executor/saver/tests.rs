@@ -19,7 +19,7 @@ const OPERATIONS: [&[u8]; 4] = [b"a1", b"b2", b"a3", b"c4"];
 
 fn done(executor: &mut ShelfExecutor, task: Task) -> Option<Completion> {
     match executor.perform(task).unwrap() {
-        Performed::Done(report) => report,
+        Performed::Done(completion) => completion,
         Performed::Save(save) => panic!("{save:?}"),
     }
 }
@@ -27,7 +27,7 @@ fn done(executor: &mut ShelfExecutor, task: Task) -> Option<Completion> {
 fn asked(executor: &mut ShelfExecutor, task: Task) -> Save {
     match executor.perform(task).unwrap() {
         Performed::Save(save) => save,
-        Performed::Done(report) => panic!("{report:?}"),
+        Performed::Done(completion) => panic!("{completion:?}"),
     }
 }
 
@@ -59,8 +59,8 @@ fn a_state_is_neither_reported_nor_served_before_it_is_saved() {
     let expected = executor.service().root();
     (2..=4).for_each(|seq| drop(done(&mut executor, execution(seq))));
     assert_eq!((executor.executed(), piece(&mut executor, 1)), (Seq::new(4), None));
-    let report = executor.saved(saver.save(save).unwrap()).unwrap();
-    assert_eq!(report, Completion::CheckpointTaken { seq: Seq::new(1), state: expected });
+    let completion = executor.saved(saver.save(save).unwrap()).unwrap();
+    assert_eq!(completion, Completion::CheckpointTaken { seq: Seq::new(1), state: expected });
     assert!(piece(&mut executor, 1).is_some());
 }
 
@@ -70,9 +70,9 @@ fn saved_before(disk: &MemoryDisk, operations: u64) -> u64 {
     let Opened { mut executor, mut saver, .. } = opened(disk);
     disk.stop_after(operations);
     let saves: Vec<Save> = (1..=3).map(|seq| advance(&mut executor, seq)).collect();
-    let reports = saves.into_iter().map_while(|save| executor.saved(saver.save(save).ok()?).ok());
-    let taken: Vec<u64> = reports
-        .map(|report| match report {
+    let completions = saves.into_iter().map_while(|save| executor.saved(saver.save(save).ok()?).ok());
+    let taken: Vec<u64> = completions
+        .map(|completion| match completion {
             Completion::CheckpointTaken { seq, .. } => seq.get(),
             other => panic!("{other:?}"),
         })
@@ -113,8 +113,8 @@ fn what_replaces_the_state_waits_for_what_is_being_saved() {
     let Opened { executor: mut source, saver: mut source_saver, .. } = opened(&source_disk);
     (1..=2).for_each(|seq| drop(done(&mut source, execution(seq))));
     let save = advance(&mut source, 3);
-    let report = source.saved(source_saver.save(save).unwrap()).unwrap();
-    let Completion::CheckpointTaken { seq, state: root } = report else { panic!("{report:?}") };
+    let completion = source.saved(source_saver.save(save).unwrap()).unwrap();
+    let Completion::CheckpointTaken { seq, state: root } = completion else { panic!("{completion:?}") };
     let chunk = piece(&mut source, 3).unwrap();
 
     let disk = MemoryDisk::new();
@@ -133,8 +133,8 @@ fn what_replaces_the_state_waits_for_what_is_being_saved() {
     let save = asked(&mut executor, install);
     assert!(!executor.can_perform(&execution(2)) && !executor.can_perform(&Task::Release { to: from }));
     assert_eq!(executor.executed(), to);
-    let report = executor.saved(saver.save(save).unwrap()).unwrap();
-    assert_eq!(report, Completion::Installed { seq, state: root });
+    let completion = executor.saved(saver.save(save).unwrap()).unwrap();
+    assert_eq!(completion, Completion::Installed { seq, state: root });
     assert_eq!((executor.executed(), executor.service().root()), (seq, root));
     done(&mut executor, execution(4));
     drop((executor, saver));

@@ -49,7 +49,7 @@ impl Model {
     }
 
     /// After recovery the log holds `records`, and all of them are durable.
-    fn settle(&mut self, records: Vec<Vec<u8>>) {
+    fn reset_to(&mut self, records: Vec<Vec<u8>>) {
         self.durable = records.len();
         self.appended = records;
         self.replacing = None;
@@ -75,7 +75,7 @@ impl Model {
                     let records = self.appended[self.appended.len().saturating_sub(keep)..].to_vec();
                     self.replacing = Some(records.clone());
                     log.replace_all(&records)?;
-                    self.settle(records);
+                    self.reset_to(records);
                 }
                 _ => {
                     log.prepare()?;
@@ -121,7 +121,7 @@ fn crash_and_open(
         Ok((_, recovered)) => {
             model.check(&recovered.records, context);
             // Records that were returned once must not be lost later.
-            model.settle(recovered.records);
+            model.reset_to(recovered.records);
         }
         Err(LogError::NotFound) => assert!(!model.created, "{context}: the log is gone"),
         Err(LogError::Disk(error)) => assert_eq!(error.failure, Failure::PowerOff, "{context}"),
@@ -131,7 +131,7 @@ fn crash_and_open(
     match model.open(disk) {
         Ok((log, recovered)) => {
             model.check(&recovered.records, context);
-            model.settle(recovered.records);
+            model.reset_to(recovered.records);
             model.created = true;
             Some(log)
         }

@@ -9,7 +9,7 @@ use synod_kernel::reply::{Answer, AnswerCertificate};
 
 impl Client {
     /// f+1 replicas agree on the answer to a request.
-    pub(super) fn settle(
+    pub(super) fn complete(
         &mut self,
         ticket: Ticket,
         certificate: AnswerCertificate,
@@ -75,15 +75,15 @@ impl Client {
     }
 
     fn finish(&mut self, ticket: Ticket, outcome: Outcome, out: &mut Vec<ClientEffect>) {
-        let pending = self.pending.get_mut(&ticket).expect("only what is pending is settled");
+        let pending = self.pending.get_mut(&ticket).expect("only a pending request is completed");
         match pending.phase {
             Phase::Active => {
                 self.pending.remove(&ticket);
                 disarm(ticket, out);
                 out.push(ClientEffect::Done { ticket, outcome });
             }
-            Phase::Unknown => pending.phase = Phase::Settled(outcome),
-            Phase::Held | Phase::Settled(_) => unreachable!("what is not sent, or settled, listens to no replies"),
+            Phase::Unknown => pending.phase = Phase::Completed(outcome),
+            Phase::Held | Phase::Completed(_) => unreachable!("a request that is unsent or completed takes no replies"),
         }
     }
 }
