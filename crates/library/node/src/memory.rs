@@ -1,7 +1,7 @@
 //! An upper bound on the memory of a replica, as a sum of parts.
 //!
-//! docs/reference/limits.md explains each part. Not included are the service's own data, of which there is a second copy during a
-//! state transfer, and the memory that the system needs for sockets and files.
+//! docs/reference/limits.md explains each part. Not included are the service's own data, of which there is a second
+//! copy during a state transfer, and the memory that the system needs for sockets and files.
 
 use crate::transport::{self, Limits};
 use crate::verify;

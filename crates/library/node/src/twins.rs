@@ -72,7 +72,7 @@ impl Twins {
         if is_back && !is_recent(state.seen.insert(replica, now), now) {
             tracing::warn!(
                 "replica {replica} runs twice: two processes with its key connect in turn; together they contradict \
-                 themselves as a liar does, so one of them has to end"
+                 themselves as a Byzantine replica does, so one of them has to end"
             );
         }
         is_back

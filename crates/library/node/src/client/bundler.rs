@@ -72,7 +72,7 @@ impl Bundler {
     ///
     /// # Errors
     /// [`CallError`], if the operation cannot be part of any request, or if the client has no capacity and no request
-    /// of this bundler is in flight that could make some. In these cases nothing was sent.
+    /// of this bundler is in flight that could free some. In these cases nothing was sent.
     pub async fn call(&self, operation: Bytes) -> Result<OperationOutcome, CallError> {
         let too_large = CallError::Submit(SubmitError::Request(RequestError::TooLarge(operation.len())));
         let bytes = u32::try_from(operation.len()).ok().filter(|_| operation.len() <= MAX_REQUEST_BYTES);

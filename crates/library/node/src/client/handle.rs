@@ -32,7 +32,7 @@ const COMMANDS_MAX: usize = 256;
 /// How many verified signatures are remembered. A client has few batches in flight, each with one signature per
 /// replica.
 const SIGNATURES_REMEMBERED: usize = 512;
-/// Reads that may be stale in flight, at most. Further ones wait.
+/// The maximum number of reads in flight that accept stale data. Further ones wait.
 const STALE_READS_MAX: usize = 16;
 /// How long such a read takes, at most.
 const STALE_READ_TIMEOUT: Duration = Duration::from_secs(1);

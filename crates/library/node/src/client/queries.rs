@@ -36,7 +36,7 @@ pub struct Found {
     pub result: Bytes,
 }
 
-/// Learns what was found; none if the operation has to be ordered.
+/// Receives the result of a read, or `None` if the operation has to be ordered.
 pub(super) type Caller = oneshot::Sender<Option<Found>>;
 
 /// One question, and who waits for its answers.
@@ -47,7 +47,7 @@ struct Question {
     begun: Instant,
     /// Who has to send long results.
     replier: ReplicaId,
-    /// Whether they were late.
+    /// Whether the long results were late.
     is_late: bool,
 }
 
@@ -60,10 +60,10 @@ pub(super) struct Queries {
     /// Bytes of the operations that wait.
     waiting_bytes: usize,
     repliers: Repliers,
-    /// By their numbers, so the newest is the last.
+    /// The questions in flight by their numbers, so the newest is the last.
     in_flight: BTreeMap<u64, Question>,
     asked: u64,
-    /// Until then nobody is asked.
+    /// No replica is asked before this time.
     rests_until: Option<Instant>,
     rest: Duration,
     /// How long answers take, on average.

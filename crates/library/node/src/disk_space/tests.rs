@@ -57,7 +57,7 @@ fn a_replica_stops_while_its_state_can_still_be_saved_anew() {
     assert!(site.takes_growth_with(2 * NEEDED) && !site.space.report().is_nearly_full);
     assert!(site.takes_growth_with(NEEDED) && site.space.report().is_nearly_full, "a warning");
     assert!(!site.takes_growth_with(NEEDED - 1));
-    assert!(!site.takes_growth_with(NEEDED), "a few bytes are no space");
+    assert!(!site.takes_growth_with(NEEDED), "a few more bytes are not enough");
     assert!(site.takes_growth_with(NEEDED + MARGIN));
 }
 

@@ -27,9 +27,9 @@ const EFFORT_MAX: Duration = Duration::from_millis(100);
 /// The questions that wait, and the states that may be asked for.
 pub(super) struct Answering<M> {
     queries: Arc<Queries>,
-    /// Until a state is there and may be shown.
+    /// The questions that wait until their state exists and may be shown.
     waiting: Waiting<Question, Service<M>>,
-    /// Until it is their turn.
+    /// The questions that have their state and wait for their turn.
     ready: VecDeque<Ready<M>>,
 }
 

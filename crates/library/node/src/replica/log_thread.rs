@@ -2,7 +2,7 @@
 //!
 //! It uses group commit: it appends all commands that are waiting, syncs once, and reports how many commands are
 //! durable. A failed write or sync is never retried and ends the replica, because the state of the disk is unknown
-//! after it. A write that finds no space has not failed yet: [`DiskSpace`] makes space for it, or lets it wait.
+//! after it. A write that finds no space has not failed yet: [`DiskSpace`] frees space for it, or lets it wait.
 //!
 //! Soon after something was written, and when nothing else waits, the thread lets the log write parity for it.
 

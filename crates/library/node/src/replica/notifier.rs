@@ -27,7 +27,7 @@ pub(super) struct Notifier {
 }
 
 impl Notifier {
-    /// One without followers, whose frames have this header but for the kind.
+    /// Creates a notifier without followers. Its frames have this header, except for the kind.
     pub(super) fn new(header: Header) -> Self {
         Self { header, changed: watch::Sender::default(), followers: Mutex::default() }
     }

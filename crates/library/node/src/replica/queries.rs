@@ -23,7 +23,7 @@ use synod_state::query::{Query, Seen, Told};
 /// Bytes that a read takes in memory besides its frame, about, and that each of its operations takes.
 const READ_BYTES: usize = 512;
 const OPERATION_BYTES: usize = 2 * size_of::<Bytes>();
-/// What is told as long as nothing may be answered.
+/// The number that is published as long as no read may be answered.
 const NOTHING: u64 = u64::MAX;
 
 /// The path of reads from the connections to the service.
@@ -36,11 +36,11 @@ pub(super) struct Queries {
     is_awaited: AtomicBool,
     service: OnceLock<mpsc::Sender<Work>>,
     budget: Arc<Mutex<Budget>>,
-    /// From when on the time is counted.
+    /// The instant from which time is counted.
     begun: Instant,
 }
 
-/// What the thread of the protocol tells.
+/// The numbers that the protocol's thread publishes.
 pub(super) struct Progress {
     queries: Arc<Queries>,
     visible: Visible,

@@ -111,7 +111,7 @@ impl<D: Disk> Reader<D> {
 
 /// Lets everything else go first.
 pub(super) fn lower_priority() {
-    // Elsewhere this would be about the whole process.
+    // On other systems this would lower the priority of the whole process.
     #[cfg(target_os = "linux")]
     let _ = rustix::process::nice(5);
 }

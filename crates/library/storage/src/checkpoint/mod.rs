@@ -20,7 +20,7 @@
 //! opening the store removes them.
 //!
 //! A large base is written as a draft, a little at a time, while deltas are saved as usual. When it is complete, one
-//! rename makes it replace the newest delta, which leads to the same content.
+//! rename puts it in place of the newest delta, which leads to the same content.
 //!
 //! Beside a checkpoint there may be a file with its parity, which repairs it. Earlier releases ignore these files.
 //!

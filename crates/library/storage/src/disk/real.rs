@@ -217,7 +217,7 @@ pub struct RealLock {
     _file: File,
 }
 
-/// Repeats `attempt` as long as it finds no space and somebody makes some.
+/// Repeats `attempt` as long as it finds no space and `relief` frees some.
 fn relieved<T>(relief: Option<&Arc<dyn Relief>>, attempt: impl Fn() -> io::Result<T>) -> io::Result<T> {
     loop {
         match attempt() {

@@ -123,5 +123,5 @@ fn reads_beyond_the_limit_of_waiting_reads_are_ordered() {
     let _waiting: Vec<_> = (0..WAITING_MAX.0).map(|_| read(&mut queries, "a", now)).collect();
     assert_eq!(read(&mut queries, "a", now).try_recv().unwrap(), None);
     queries.next(|| 4, now).unwrap();
-    assert!(read(&mut queries, "a", now).try_recv().is_err(), "there is room again");
+    assert!(read(&mut queries, "a", now).try_recv().is_err(), "the queue has space again");
 }

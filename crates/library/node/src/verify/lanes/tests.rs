@@ -136,7 +136,7 @@ fn what_is_taken_and_not_done_is_bounded_for_each_peer_and_for_all_clients() {
     }
     assert_eq!(lanes.take(1, 10_000).len(), OF_CLIENTS);
     (0..1000).for_each(|item| push(&lanes, replica(1), item));
-    assert_eq!(lanes.take(1, 10_000).len(), OF_REPLICA, "clients take no capacity of replicas");
+    assert_eq!(lanes.take(1, 10_000).len(), OF_REPLICA, "clients take no capacity from replicas");
     drop(Turn::new(&lanes, ticket(client(0))));
     assert_eq!(lanes.take(1, 10_000).len(), 1);
 }
