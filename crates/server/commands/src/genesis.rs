@@ -186,7 +186,7 @@ impl Report {
             admin: entry.admin.clone(),
         };
         Self {
-            cluster: output::hexadecimal(made.cluster.scope().domain.cluster.as_bytes()),
+            cluster: hex::encode(made.cluster.scope().domain.cluster.as_bytes()),
             dev: descriptor.dev,
             service: made.cluster.service().map(|service| without_level(service).to_owned()),
             replicas: made.replicas.iter().zip(&descriptor.replicas).map(replica).collect(),

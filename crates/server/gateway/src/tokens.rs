@@ -28,8 +28,8 @@ impl Tokens {
 
     /// The token of a user who has proved its password.
     pub(crate) fn issue(&self, name: &str, login: AuthRevision) -> String {
-        let claim = format!("{}.{:x}.{:x}", hex(name.as_bytes()), login.get(), now());
-        format!("{claim}.{}", hex(self.seal(&claim).as_bytes()))
+        let claim = format!("{}.{:x}.{:x}", hex::encode(name), login.get(), now());
+        format!("{claim}.{}", hex::encode(self.seal(&claim).as_bytes()))
     }
 
     fn seal(&self, claim: &str) -> Digest {
@@ -44,13 +44,11 @@ impl Tokens {
     fn read(&self, token: &str) -> Option<Caller> {
         let (claim, given) = token.rsplit_once('.')?;
         let seal = self.seal(claim);
-        if !is_same(&hex(seal.as_bytes()), given) {
+        if !is_same(&hex::encode(seal.as_bytes()), given) {
             return None;
         }
         let mut parts = claim.split('.');
-        let bytes =
-            parts.next()?.as_bytes().chunks(2).map(|byte| u8::from_str_radix(str::from_utf8(byte).ok()?, 16).ok());
-        let name = String::from_utf8(bytes.collect::<Option<_>>()?).ok()?;
+        let name = String::from_utf8(hex::decode(parts.next()?).ok()?).ok()?;
         let login = AuthRevision::new(i64::from_str_radix(parts.next()?, 16).ok()?);
         let issued = u64::from_str_radix(parts.next()?, 16).ok()?;
         self.is_fresh(seal, issued).then_some(Caller::User { name, login: Some(login) })
@@ -78,10 +76,6 @@ impl Tokens {
 /// Seconds since 1970.
 fn now() -> u64 {
     SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default().as_secs()
-}
-
-fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
 /// Compares in a time that does not tell where they differ.

@@ -98,11 +98,6 @@ pub fn table(rows: &[Vec<String>]) -> String {
     rows.iter().map(line).collect()
 }
 
-/// Bytes as hexadecimal digits.
-pub fn hexadecimal(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
-}
-
 /// Serializes bytes as a string if they are UTF-8, else as `{"hex": "…"}`, so nothing is lost.
 pub struct Text<'a>(pub &'a [u8]);
 
@@ -110,7 +105,7 @@ impl Serialize for Text<'_> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         match std::str::from_utf8(self.0) {
             Ok(text) => serializer.serialize_str(text),
-            Err(_) => serializer.collect_map([("hex", hexadecimal(self.0))]),
+            Err(_) => serializer.collect_map([("hex", hex::encode(self.0))]),
         }
     }
 }

@@ -78,17 +78,9 @@ impl<'de> Visitor<'de> for DataVisitor {
         if map.next_key::<String>()?.is_some() {
             return Err(A::Error::custom("nothing can stand beside \"hex\""));
         }
-        let bytes = bytes(&digits).ok_or_else(|| A::Error::custom("two hexadecimal digits are a byte"))?;
+        let bytes = hex::decode(digits).map_err(|_| A::Error::custom("two hexadecimal digits are a byte"))?;
         Ok(Data(bytes))
     }
-}
-
-/// Decodes hexadecimal digits; `None` if they are not valid.
-fn bytes(digits: &str) -> Option<Vec<u8>> {
-    let (pairs, rest) = digits.as_bytes().as_chunks::<2>();
-    let digit = |digit: u8| char::from(digit).to_digit(16);
-    let byte = |[high, low]: [u8; 2]| u8::try_from(digit(high)? << 4 | digit(low)?).ok();
-    if rest.is_empty() { pairs.iter().copied().map(byte).collect() } else { None }
 }
 
 #[cfg(test)]

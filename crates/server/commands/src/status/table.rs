@@ -4,7 +4,6 @@ use super::assessment::{Assessment, Standing, Word, Writes};
 use super::layout;
 use super::rates::{Rates, short, size};
 use super::summary::{alarms, summary};
-use crate::output::hexadecimal;
 use crate::session::Newest;
 use serde::Serialize;
 use std::time::Duration;
@@ -241,7 +240,7 @@ fn reached(assessment: &Assessment, (id, status): (ReplicaId, &Status), vitals: 
         view: status.view.get(),
         sequence: status.executed.get(),
         checkpoint: status.checkpoint.get(),
-        digest: hexadecimal(status.digest.as_bytes()),
+        digest: hex::encode(status.digest.as_bytes()),
         lag: assessment.lag(status),
         pending: status.pending,
         accuses: numbers(&status.accused),
