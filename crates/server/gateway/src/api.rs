@@ -1,6 +1,7 @@
 //! The messages of etcd's protocol and of gRPC's health checks.
 //!
-//! The files in `api` are generated from those in `proto` by the program in `generate`.
+//! The files in `api` are generated from those in `proto` by the program in `generate`. Those in `proto` are
+//! our own definitions, which state only names, types and numbers. `docs/etcd` describes how the calls behave.
 #![allow(clippy::all, clippy::cast_possible_truncation, missing_docs, unreachable_pub, dead_code)]
 
 use prost_reflect::DescriptorPool;

@@ -6,18 +6,19 @@ use prost::Message;
 use std::path::Path;
 use std::{env, fs};
 
-/// The files with services. They name the others.
-const FILES: [&str; 4] = ["health.proto", "rpc.proto", "v3election.proto", "v3lock.proto"];
+/// The files with services. They import the others.
+const FILES: [&str; 4] = ["etcdserverpb.proto", "grpc.health.v1.proto", "v3electionpb.proto", "v3lockpb.proto"];
 
 fn main() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
     let mut set = protox::compile(FILES, [root.join("proto")]).expect("the files are valid");
+    // This keeps comments and line numbers out of the descriptors and the generated code.
     set.file.iter_mut().for_each(|file| file.source_code_info = None);
     let made = env::temp_dir().join(format!("synod-gateway-{}", std::process::id()));
-    fs::create_dir_all(&made).expect("there is room for temporary files");
-    fs::write(made.join("descriptors.bin"), set.encode_to_vec()).expect("there is room for temporary files");
+    fs::create_dir_all(&made).expect("temporary files can be written");
+    fs::write(made.join("descriptors.bin"), set.encode_to_vec()).expect("temporary files can be written");
     let mut config = prost_build::Config::new();
-    config.bytes(["."]).out_dir(&made).compile_fds(set).expect("there is room for temporary files");
+    config.bytes(["."]).out_dir(&made).compile_fds(set).expect("temporary files can be written");
 
     let is_check = env::args().any(|argument| argument == "--check");
     let mut stale = Vec::new();
