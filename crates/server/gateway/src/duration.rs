@@ -1,4 +1,8 @@
 //! Durations as etcd's options have them, in the notation of Go: `5s`, `1.5h`, `1h30m`.
+//!
+//! A value from etcd's configuration has to mean the same here, and no library reads exactly this notation. `humantime`
+//! refuses `+5s` and `.5m`, and accepts `1d` and `5 s`. Of the ports from Go, `go-duration` 0.2 refuses `0`, and
+//! `go-parse-duration` 0.1 panics on the micro sign.
 
 use std::time::Duration;
 

@@ -9,8 +9,19 @@ fn times_have_a_number_and_a_unit() {
     assert_eq!(parse_duration("500ms"), Ok(Duration::from_millis(500)));
     assert_eq!(parse_duration("30s"), Ok(Duration::from_secs(30)));
     assert_eq!(parse_duration("2m"), Ok(Duration::from_secs(120)));
-    for bad in ["", "5", "s", "5 s", "-1s", "1.5s", "5h", "99999999999s", "0s", "100000s"] {
-        assert!(parse_duration(bad).is_err(), "{bad:?}");
+    assert_eq!(parse_duration("1.5s"), Ok(Duration::from_millis(1500)));
+    assert_eq!(parse_duration("1h30m"), Ok(Duration::from_secs(5400)));
+    for nonsense in ["", "5", "s", "-1s", "5x", "99999999999999999999s"] {
+        assert!(parse_duration(nonsense).unwrap_err().contains("like 500ms, 30s or 2m"), "{nonsense:?}");
+    }
+}
+
+#[test]
+fn times_are_bounded() {
+    assert_eq!(parse_duration("1ms"), Ok(Duration::from_millis(1)));
+    assert_eq!(parse_duration("1440m"), Ok(Duration::from_secs(86_400)));
+    for far in ["0s", "999us", "86400001ms", "2d", "99999999999s"] {
+        assert!(parse_duration(far).unwrap_err().contains("between 1ms and one day"), "{far:?}");
     }
 }
 
@@ -18,7 +29,8 @@ fn times_have_a_number_and_a_unit() {
 fn seconds_are_whole_and_bounded() {
     let parse = |text| parse_seconds(text, 1..=3600);
     assert_eq!([parse("10"), parse("10s"), parse("2m"), parse("3600")], [Ok(10), Ok(10), Ok(120), Ok(3600)]);
-    for nonsense in ["", "s", "500ms", "1.5", "-1", "ten", "5 s"] {
+    assert_eq!([parse("+10"), parse("+010s"), parse("1h"), parse("1.5m")], [Ok(10), Ok(10), Ok(3600), Ok(90)]);
+    for nonsense in ["", "s", "500ms", "1.5", "1.5s", "-1", "ten"] {
         assert!(parse(nonsense).unwrap_err().contains("like 10, 10s or 2m"), "{nonsense:?}");
     }
     for far in ["0", "0s", "3601", "61m"] {
