@@ -28,7 +28,7 @@ pub struct Session {
     folder: ClientFolder,
     /// How long to wait for the answer to one request.
     pub patience: Duration,
-    /// The newest place that was proved to this folder's commands.
+    /// The newest sequence number that was proved to this folder's commands.
     pub(crate) newest: Newest,
     _turn: Option<Turn>,
 }

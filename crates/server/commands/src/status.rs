@@ -155,7 +155,7 @@ impl<'a> Watch<'a> {
             Assessment::new(&scope.membership, scope.window, words, &connected).with_disks(disks).with_fetched(fetched);
         self.last = answers;
         let newest = Some(&self.session.newest)
-            .filter(|newest| newest.is_behind() || assessment.has_fallen_behind(newest.place()));
+            .filter(|newest| newest.is_behind() || assessment.has_fallen_behind(newest.seq()));
         self.is_behind = newest.is_some();
         let shown =
             Shown { assessment: &assessment, addresses: &self.addresses, vitals: &vitals, newest, quota, level };

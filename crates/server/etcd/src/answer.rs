@@ -132,7 +132,7 @@ pub enum Answer {
         revision: Revision,
         /// The removal is complete when `next` has reached this revision.
         end: Revision,
-        /// What the changes before this place have replaced is gone.
+        /// What the changes before this position have replaced is gone.
         next: Position,
     },
     /// Gateways: all of them if they were to be listed, otherwise none.
@@ -244,12 +244,12 @@ pub enum Vote {
     Void,
 }
 
-/// The changes of keys between two places.
+/// The changes of keys between two positions.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct EventsResponse {
     /// The revision of the store.
     pub revision: Revision,
-    /// All changes of the requested keys from the requested place on and before `next`, in order.
+    /// All changes of the requested keys from the requested position on and before `next`, in order.
     pub events: Vec<Event>,
     /// Where to continue. Its index is 0, so that all revisions are whole, unless a single one is too large for an
     /// answer.

@@ -78,7 +78,7 @@ pub enum AuthRequest {
         /// Its name.
         role: String,
     },
-    /// Gives a permission to a role, in place of the one for the same range.
+    /// Gives a permission to a role, and replaces the one for the same range.
     RoleGrantPermission {
         /// The role.
         role: String,

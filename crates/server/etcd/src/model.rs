@@ -336,22 +336,22 @@ impl Model {
         })
     }
 
-    /// The events before a place, or all that there are.
+    /// The events before a position, or all that there are.
     fn events(&self, request: &EventsRequest, before: Option<Position>) -> Answer {
         let (revision, from) = (self.revision(), request.from);
         if from.revision.get() < self.compacted {
             return Answer::EventsCompacted { revision, compact_revision: Revision::new(self.compacted) };
         }
         let next = before.unwrap_or(Position::first(revision.next()).max(from));
-        let (mut events, mut place) = (vec![], Position::default());
+        let (mut events, mut position) = (vec![], Position::default());
         for event in &self.events {
             let revision = event.kv.mod_revision;
-            place = if place.revision == revision {
-                Position { index: place.index + 1, revision }
+            position = if position.revision == revision {
+                Position { index: position.index + 1, revision }
             } else {
                 Position::first(revision)
             };
-            if from <= place && place < next && is_in(&event.kv.key, &request.range) {
+            if from <= position && position < next && is_in(&event.kv.key, &request.range) {
                 events
                     .push(Event { prev_kv: if request.prev_kv { self.before(event) } else { None }, ..event.clone() });
             }
@@ -415,7 +415,8 @@ impl Model {
     }
 
     /// Carries out an operation to which the store has given an answer, and leaves to it what it may decide: the name
-    /// of a lease, where an answer ends that would be too long, and whether it still has a revision that is not held. The answers are equal if the store's is right.
+    /// of a lease, where an answer ends that would be too long, and whether it still has a revision that is not held.
+    /// The answers are equal if the store's is right.
     pub fn answer_as(&mut self, client: ClientId, operation: &Operation, given: &Answer) -> Answer {
         match (operation, given) {
             (Operation::LeaseGrant { id: LeaseId::NONE, ttl }, Answer::LeaseGrant { id, .. }) if id.get() > 0 => {
@@ -447,8 +448,8 @@ impl Model {
         part.map_or_else(Answer::Refused, |part| Answer::Range(RangeResponse { next, ..part }))
     }
 
-    /// Whether a list of events from one place on may stop before another: it has come further, and ends with a whole
-    /// revision, unless it is about one only.
+    /// Whether a list of events from one position on may stop before another: it has come further, and ends with a
+    /// whole revision, unless it is about one only.
     fn may_stop(&self, from: Position, next: Position) -> bool {
         let is_whole = next.index == 0 || next.revision == from.revision;
         from < next && next <= Position::first(self.revision().next()) && is_whole

@@ -211,7 +211,7 @@ pub enum CompareResult {
     NotEqual,
 }
 
-/// With what a key is compared. A key that does not exist has 0 in place of each number. Its value compares with none,
+/// With what a key is compared. A key that does not exist has 0 instead of each number. Its value compares with none,
 /// so that no such condition holds.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum CompareTarget {
@@ -253,12 +253,12 @@ pub struct EventsRequest {
     pub prev_kv: bool,
 }
 
-/// The place of a change among all changes.
+/// The position of a change among all changes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Position {
     /// The revision that it belongs to.
     pub revision: Revision,
-    /// Its position in this revision, from 0 on.
+    /// Its index in this revision, from 0 on.
     pub index: u32,
 }
 

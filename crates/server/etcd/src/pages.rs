@@ -178,14 +178,14 @@ impl<'r> Page<'r> {
         if !self.request.is_met(&kv) {
             return true;
         }
-        let place = (!self.request.is_in_key_order()).then(|| (self.request.rank(&kv), kv.key.clone()));
+        let sort_key = (!self.request.is_in_key_order()).then(|| (self.request.rank(&kv), kv.key.clone()));
         if self.drops_values {
             kv.value = Bytes::new();
         }
         let mut room = self.room;
         let is_full = self.len() == self.limit;
         if is_full {
-            let evicted = self.ranked.last_key_value().filter(|(last, _)| place.as_ref() <= Some(last));
+            let evicted = self.ranked.last_key_value().filter(|(last, _)| sort_key.as_ref() <= Some(last));
             let Some((_, evicted)) = evicted else {
                 self.more = true;
                 return true;
@@ -197,8 +197,8 @@ impl<'r> Page<'r> {
             self.ranked.pop_last();
             self.more = true;
         }
-        match place {
-            Some(place) => drop(self.ranked.insert(place, kv)),
+        match sort_key {
+            Some(sort_key) => drop(self.ranked.insert(sort_key, kv)),
             None => self.listed.push(kv),
         }
         self.room = room;

@@ -228,11 +228,11 @@ impl<'s, 'a> Store<'s, 'a> {
         if self.changed as usize + more > self.allowance.changes() { Err(self.allowance.exceeded()) } else { Ok(()) }
     }
 
-    /// The place of the next change.
+    /// The position of the next change.
     fn advance(&mut self) -> Position {
-        let place = Position { revision: self.tables.totals.revision.next(), index: self.changed };
+        let position = Position { revision: self.tables.totals.revision.next(), index: self.changed };
         self.changed += 1;
-        place
+        position
     }
 
     /// Notes that the operation may count only so many keys from now on.

@@ -5,8 +5,8 @@
 //! | 0 | | [`Totals`] |
 //! | 1 | a key that exists | the [`Position`] of its latest change |
 //! | 2 | a key that does not exist any more | the [`Position`] of its deletion |
-//! | 3 | a place | the [`Change`] there, with the value that was written |
-//! | 4 | digest of a key, a place backwards | the revision that replaced what was written there |
+//! | 3 | a position | the [`Change`] there, with the value that was written |
+//! | 4 | digest of a key, a position backwards | the revision that replaced what was written there |
 //! | 5 | a lease | [`Lease`] |
 //! | 6 | a lease, one of its keys | |
 //! | 7 | a renewal | the lease that it is the latest of |
@@ -65,7 +65,7 @@ pub(crate) struct Totals {
     pub(crate) revision: Revision,
     /// The oldest revision that can be read; -1 before the first compaction.
     pub(crate) compacted: Revision,
-    /// What changes before this place have replaced was removed.
+    /// What changes before this position have replaced was removed.
     pub(crate) swept: Position,
     /// The latest renewal of any lease.
     pub(crate) renewal: Renewal,
@@ -156,12 +156,12 @@ pub(crate) fn entry(table: u8, parts: &[&[u8]]) -> Vec<u8> {
     key
 }
 
-/// The entry of the change at a place.
-pub(crate) fn change(place: Position) -> Vec<u8> {
-    entry(CHANGES, &[&place.revision.get().to_be_bytes(), &place.index.to_be_bytes()])
+/// The entry of the change at a position.
+pub(crate) fn change(position: Position) -> Vec<u8> {
+    entry(CHANGES, &[&position.revision.get().to_be_bytes(), &position.index.to_be_bytes()])
 }
 
-/// The place that an entry of a change stands for.
+/// The position that an entry of a change stands for.
 pub(crate) fn changed_at(entry: &[u8]) -> Position {
     let (revision, index) = entry[1..].split_at(8);
     let revision = i64::from_be_bytes(revision.try_into().expect("split there"));
@@ -176,8 +176,8 @@ impl Replaced {
         Self(Digest::of("synod etcd key v1", key))
     }
 
-    pub(crate) fn at(&self, place: Position) -> Vec<u8> {
-        let (revision, index) = ((!place.revision.get()).to_be_bytes(), (!place.index).to_be_bytes());
+    pub(crate) fn at(&self, position: Position) -> Vec<u8> {
+        let (revision, index) = ((!position.revision.get()).to_be_bytes(), (!position.index).to_be_bytes());
         entry(REPLACED, &[self.0.as_bytes(), &revision, &index])
     }
 
@@ -186,8 +186,8 @@ impl Replaced {
         entry(REPLACED, &[self.0.as_bytes(), &[0xff; 13]])
     }
 
-    /// The place that an entry of these stands for.
-    pub(crate) fn place(entry: &[u8]) -> Position {
+    /// The position that an entry of these stands for.
+    pub(crate) fn position(entry: &[u8]) -> Position {
         let (revision, index) = entry[1 + 32..].split_at(8);
         let revision = !i64::from_be_bytes(revision.try_into().expect("split there"));
         Position {

@@ -18,7 +18,7 @@ use std::time::Duration;
 use tokio::task::{JoinSet, yield_now};
 use tokio::time::{Instant, sleep, timeout};
 
-/// What all clients may take. A further connection takes the place of an idle one, or waits until there is one.
+/// What all clients may take. A further connection replaces an idle one, or waits until there is one.
 const CLIENTS: Room = Room { connections: 4096, bytes: SHARED_BYTES };
 /// What monitoring may take at its own addresses, so that neither it nor the clients can crowd the other out.
 const MONITORING: Room = Room { connections: 128, bytes: 4 << 20 };
@@ -211,7 +211,7 @@ impl Acceptor {
                         http::converse(socket, Entrance { gateway: gateway.clone(), activity, audience, url, peer })
                     });
                 }
-                // Whoever gives up before it is accepted takes nobody's place.
+                // No connection is closed for a client that gives up before it is accepted.
                 Err(error) if error.kind() == io::ErrorKind::ConnectionAborted => {}
                 // Mostly the process may open no more files.
                 Err(error) => self.make_room(error).await,

@@ -9,12 +9,12 @@ use std::{fmt, mem};
 /// Where clients reach a gateway. The host may be a name.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Url {
-    place: Place,
+    location: Location,
     has_tls: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-enum Place {
+enum Location {
     Host { name: String, port: u16 },
     File(String),
 }
@@ -43,30 +43,30 @@ pub enum UrlError {
 impl Url {
     /// The URL that a client has used, from the host in its request. `None` if that names no port or no machine.
     pub(crate) fn dialled(authority: &Authority, at: &ListenUrl) -> Option<Self> {
-        let place = Place::of(authority).filter(|_| matches!(at.address, Address::Tcp(_)))?;
-        Some(Self { place, has_tls: at.has_tls }).filter(|url| !url.is_unspecified())
+        let location = Location::of(authority).filter(|_| matches!(at.address, Address::Tcp(_)))?;
+        Some(Self { location, has_tls: at.has_tls }).filter(|url| !url.is_unspecified())
     }
 
     /// Whether the URL means something else on each machine.
     pub(crate) fn is_local(&self) -> bool {
-        match &self.place {
-            Place::Host { name, .. } => ip_of(name).is_some_and(|ip| ip.to_canonical().is_loopback()),
-            Place::File(_) => true,
+        match &self.location {
+            Location::Host { name, .. } => ip_of(name).is_some_and(|ip| ip.to_canonical().is_loopback()),
+            Location::File(_) => true,
         }
     }
 
     /// Whether a client that uses `other` can use this URL in the same way: both have the same scheme.
     pub(crate) fn is_like(&self, other: &Self) -> bool {
-        self.has_tls == other.has_tls && mem::discriminant(&self.place) == mem::discriminant(&other.place)
+        self.has_tls == other.has_tls && mem::discriminant(&self.location) == mem::discriminant(&other.location)
     }
 
     /// Whether the host stands for all addresses of a machine, which no client elsewhere can dial.
     pub fn is_unspecified(&self) -> bool {
-        matches!(&self.place, Place::Host { name, .. } if ip_of(name).is_some_and(|ip| ip.is_unspecified()))
+        matches!(&self.location, Location::Host { name, .. } if ip_of(name).is_some_and(|ip| ip.is_unspecified()))
     }
 }
 
-impl Place {
+impl Location {
     fn of(authority: &Authority) -> Option<Self> {
         let (name, port) = (authority.host().to_owned(), authority.port_u16()?);
         (!name.is_empty() && !authority.as_str().contains('@')).then_some(Self::Host { name, port })
@@ -83,23 +83,23 @@ impl FromStr for Url {
 
     fn from_str(text: &str) -> Result<Self, UrlError> {
         let (scheme, rest) = text.trim().split_once(':').ok_or(UrlError::Form)?;
-        let place = match (scheme, rest.strip_prefix("//")) {
-            ("http" | "https", Some(host)) => host.parse().ok().and_then(|authority| Place::of(&authority)),
+        let location = match (scheme, rest.strip_prefix("//")) {
+            ("http" | "https", Some(host)) => host.parse().ok().and_then(|authority| Location::of(&authority)),
             ("unix" | "unixs", path) => {
-                Some(path.unwrap_or(rest)).filter(|path| !path.is_empty()).map(|path| Place::File(path.to_owned()))
+                Some(path.unwrap_or(rest)).filter(|path| !path.is_empty()).map(|path| Location::File(path.to_owned()))
             }
             _ => None,
         };
-        Ok(Self { place: place.ok_or(UrlError::Form)?, has_tls: scheme.ends_with('s') })
+        Ok(Self { location: location.ok_or(UrlError::Form)?, has_tls: scheme.ends_with('s') })
     }
 }
 
 impl fmt::Display for Url {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let secure = if self.has_tls { "s" } else { "" };
-        match &self.place {
-            Place::Host { name, port } => write!(f, "http{secure}://{name}:{port}"),
-            Place::File(path) => write!(f, "unix{secure}://{path}"),
+        match &self.location {
+            Location::Host { name, port } => write!(f, "http{secure}://{name}:{port}"),
+            Location::File(path) => write!(f, "unix{secure}://{path}"),
         }
     }
 }
@@ -123,10 +123,10 @@ impl FromStr for ListenUrl {
     type Err = UrlError;
 
     fn from_str(text: &str) -> Result<Self, UrlError> {
-        let Url { place, has_tls } = text.parse()?;
-        let address = match place {
-            Place::Host { name, port } => Address::Tcp(SocketAddr::new(ip_of(&name).ok_or(UrlError::Name)?, port)),
-            Place::File(path) => Address::Unix(path.into()),
+        let Url { location, has_tls } = text.parse()?;
+        let address = match location {
+            Location::Host { name, port } => Address::Tcp(SocketAddr::new(ip_of(&name).ok_or(UrlError::Name)?, port)),
+            Location::File(path) => Address::Unix(path.into()),
         };
         Ok(Self { address, has_tls })
     }
@@ -134,12 +134,12 @@ impl FromStr for ListenUrl {
 
 impl From<&ListenUrl> for Url {
     fn from(url: &ListenUrl) -> Self {
-        let place = match &url.address {
-            Address::Tcp(SocketAddr::V4(own)) => Place::Host { name: own.ip().to_string(), port: own.port() },
-            Address::Tcp(SocketAddr::V6(own)) => Place::Host { name: format!("[{}]", own.ip()), port: own.port() },
-            Address::Unix(path) => Place::File(path.display().to_string()),
+        let location = match &url.address {
+            Address::Tcp(SocketAddr::V4(own)) => Location::Host { name: own.ip().to_string(), port: own.port() },
+            Address::Tcp(SocketAddr::V6(own)) => Location::Host { name: format!("[{}]", own.ip()), port: own.port() },
+            Address::Unix(path) => Location::File(path.display().to_string()),
         };
-        Self { place, has_tls: url.has_tls }
+        Self { location, has_tls: url.has_tls }
     }
 }
 

@@ -28,7 +28,7 @@ pub struct KeyValueStore;
 impl KeyValueStore {
     /// The bytes of a key and its value, if the key exists.
     pub fn size_of(space: &Space<'_>, key: &[u8]) -> Option<usize> {
-        space.get(&placed(key)).map(|record| key.len() + record.len() - RECORD_BYTES)
+        space.get(&space_key(key)).map(|record| key.len() + record.len() - RECORD_BYTES)
     }
 }
 
@@ -57,7 +57,7 @@ fn answer(space: &mut Space<'_>, operation: Operation, room: usize) -> Answer {
         Operation::Put { key, value } => Answer::Put { revision: put(space, &key, &value) },
         Operation::Get { key } => Answer::Value { entry: get(space, &key), revision: revision(space) },
         Operation::Delete { key } => {
-            let existed = space.remove(&placed(&key)).is_some();
+            let existed = space.remove(&space_key(&key)).is_some();
             let revision = if existed { advance(space) } else { revision(space) };
             Answer::Deleted { existed, revision }
         }
@@ -90,7 +90,7 @@ fn put(space: &mut Space<'_>, key: &Bytes, value: &Bytes) -> Revision {
         None => Life { created: now, modified: now, version: 1 },
     };
     let record = Record { life, value: value.clone() };
-    space.insert(&placed(key), &record.to_bytes()).expect("parsed operations keep the limits of the space");
+    space.insert(&space_key(key), &record.to_bytes()).expect("parsed operations keep the limits of the space");
     now
 }
 
@@ -102,8 +102,8 @@ fn get(space: &Space<'_>, key: &Bytes) -> Option<KeyValue> {
 fn range(space: &Space<'_>, from: &[u8], to: Option<&[u8]>, limit: u32, room: usize) -> Answer {
     let limit = usize::try_from(limit).map_or(MAX_RANGE_ENTRIES, |limit| limit.min(MAX_RANGE_ENTRIES));
     let limit = if limit == 0 { MAX_RANGE_ENTRIES } else { limit };
-    let end = to.map_or_else(|| Vec::from([KEYS + 1]), placed);
-    let found = space.range(&placed(from), Some(&end));
+    let end = to.map_or_else(|| Vec::from([KEYS + 1]), space_key);
+    let found = space.range(&space_key(from), Some(&end));
     let (mut entries, mut more, mut bytes) = (Vec::new(), false, RANGE_BYTES);
     for (key, value) in found {
         let entry = record(value).entry(Bytes::copy_from_slice(&key[1..]));
@@ -132,7 +132,7 @@ fn advance(space: &mut Space<'_>) -> Revision {
 }
 
 fn read(space: &Space<'_>, key: &[u8]) -> Option<Record> {
-    space.get(&placed(key)).map(record)
+    space.get(&space_key(key)).map(record)
 }
 
 fn record(bytes: &Bytes) -> Record {
@@ -140,11 +140,11 @@ fn record(bytes: &Bytes) -> Record {
 }
 
 /// The key in the space that belongs to a client's key.
-fn placed(key: &[u8]) -> Vec<u8> {
-    let mut placed = Vec::with_capacity(key.len() + 1);
-    placed.push(KEYS);
-    placed.extend_from_slice(key);
-    placed
+fn space_key(key: &[u8]) -> Vec<u8> {
+    let mut prefixed = Vec::with_capacity(key.len() + 1);
+    prefixed.push(KEYS);
+    prefixed.extend_from_slice(key);
+    prefixed
 }
 
 /// The stored data of a key.

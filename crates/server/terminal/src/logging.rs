@@ -1,7 +1,7 @@
 //! Writes log events to standard error, as text or as JSON.
 //!
 //! The variable `SYNOD_LOG` is the filter, e.g. `debug` or `info,synod_node=debug`. Every event is a single line
-//! without control characters, and the rate of lines from one place in the code is limited.
+//! without control characters, and the rate of lines from one call site is limited.
 
 mod flood;
 
@@ -134,16 +134,16 @@ impl<F: Fn(String)> Write for Ear<F> {
     }
 }
 
-fn place(metadata: &Metadata<'_>) -> String {
+fn call_site(metadata: &Metadata<'_>) -> String {
     format!("{}:{}", metadata.file().unwrap_or("?"), metadata.line().unwrap_or_default())
 }
 
 fn tell_as_text(left_out: u64, metadata: &Metadata<'_>) {
-    tell!("{left_out} lines like the next one were left out ({})", place(metadata));
+    tell!("{left_out} lines like the next one were left out ({})", call_site(metadata));
 }
 
 fn tell_as_json(left_out: u64, metadata: &Metadata<'_>) {
-    tell!("{}", serde_json::json!({ "left_out": left_out, "place": place(metadata) }));
+    tell!("{}", serde_json::json!({ "left_out": left_out, "place": call_site(metadata) }));
 }
 
 #[cfg(test)]

@@ -43,8 +43,8 @@ pub(super) fn parse(line: &[u8]) -> Result<(Vec<u8>, Vec<u8>), String> {
         str::from_utf8(line).map_err(|_| "not UTF-8; bytes that are no text are written as {\"hex\":\"00ff\"}")?;
     let entry: Entry = serde_json::from_str(text).map_err(|error| {
         // The JSON parser always reports line 1, which would be confused with the line number in the file.
-        let (why, place) = (error.to_string(), format!(" at line {} column {}", error.line(), error.column()));
-        format!("{} (byte {})", why.strip_suffix(&place).unwrap_or(&why), error.column())
+        let (why, location) = (error.to_string(), format!(" at line {} column {}", error.line(), error.column()));
+        format!("{} (byte {})", why.strip_suffix(&location).unwrap_or(&why), error.column())
     })?;
     Ok((entry.key.0, entry.value.0))
 }

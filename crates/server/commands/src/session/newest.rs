@@ -1,4 +1,4 @@
-//! What commands do with the [newest place](NewestFile) that was proved to the programs of a client's folder.
+//! What commands do with the [newest sequence number](NewestFile) that was proved to the programs of a client's folder.
 
 use crate::failure::{Cause, Failure};
 use crate::output::typed;
@@ -6,7 +6,7 @@ use synod_kernel::Seq;
 use synod_node::ClientFolder;
 use synod_node::files::{NewestFile, Proved};
 
-/// The newest place, as it was when the command began.
+/// The newest sequence number, as it was when the command began.
 #[derive(Clone, Debug)]
 pub(crate) struct Newest {
     file: NewestFile,
@@ -20,8 +20,8 @@ impl Newest {
         Self { proved: file.read(), file }
     }
 
-    /// The newest place; 0 if none is known.
-    pub(crate) fn place(&self) -> u64 {
+    /// The newest sequence number; 0 if none is known.
+    pub(crate) fn seq(&self) -> u64 {
         self.proved.seq().get()
     }
 
@@ -44,30 +44,30 @@ impl Newest {
         if !self.is_behind() {
             return Ok(());
         }
-        let (place, remedy) = (self.place(), self.remedy());
+        let (seq, remedy) = (self.seq(), self.remedy());
         let sentence = format!(
-            "the cluster had fallen behind batch {place}, which was proved to this client: acknowledged \
+            "the cluster had fallen behind batch {seq}, which was proved to this client: acknowledged \
              writes are lost. Nothing was sent; {remedy}"
         );
         Err(Failure::new(Cause::Unverified, sentence))
     }
 
-    /// An answer to a request of this command was proved, for this place.
+    /// An answer to a request of this command was proved, for this sequence number.
     ///
     /// # Errors
     /// If the cluster was further before the command began.
-    pub(crate) fn vouched(&self, place: u64) -> Result<(), Failure> {
-        if !self.proved.admits_execution(Seq::new(place)) {
+    pub(crate) fn vouched(&self, seq: u64) -> Result<(), Failure> {
+        if !self.proved.admits_execution(Seq::new(seq)) {
             self.file.add(self.proved.found_behind());
-            let (before, remedy) = (self.place(), self.remedy());
+            let (before, remedy) = (self.seq(), self.remedy());
             let sentence = format!(
-                "the cluster has fallen behind: it answers from batch {place}, and had proved batch \
+                "the cluster has fallen behind: it answers from batch {seq}, and had proved batch \
                  {before} to this client before. What was acknowledged in between is lost, as when all replicas are \
                  restored from old copies. This request was carried out on the older state; {remedy}"
             );
             return Err(Failure::new(Cause::Unverified, sentence));
         }
-        self.file.add(Proved::new(Seq::new(place), 0));
+        self.file.add(Proved::new(Seq::new(seq), 0));
         Ok(())
     }
 }

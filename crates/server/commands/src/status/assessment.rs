@@ -219,8 +219,8 @@ impl Assessment {
         if is_stuck { recovering } else { Vec::new() }
     }
 
-    /// Whether nobody has executed what was proved to be executed up to this place, although a quorum has nothing more
-    /// to load or fetch.
+    /// Whether nobody has executed what was proved to be executed up to this sequence number, although a quorum has
+    /// nothing more to load or fetch.
     pub(crate) fn has_fallen_behind(&self, proved: u64) -> bool {
         let states = self.words.iter().flatten().map(|status| status.replica_state());
         let settled = states.filter(|state| matches!(state, Some(ReplicaState::Normal | ReplicaState::ViewChange)));

@@ -42,7 +42,7 @@ pub(super) struct Shown<'a> {
     pub(super) addresses: &'a [String],
     /// The process data of each replica that reports them.
     pub(super) vitals: &'a [Option<Vitals>],
-    /// The newest place that was proved to this client, if all replicas are behind it.
+    /// The newest sequence number that was proved to this client, if all replicas are behind it.
     pub(super) newest: Option<&'a Newest>,
     /// How full the store is, if it has a quota.
     pub(super) quota: Option<QuotaUsage>,
@@ -255,8 +255,8 @@ fn numbers(ids: &[ReplicaId]) -> Vec<u16> {
 }
 
 fn fallen_behind(newest: &Newest) -> String {
-    let (place, remedy) = (newest.place(), newest.remedy());
-    format!("FALLEN BEHIND: the cluster has lost writes that were acknowledged, up to batch {place}; {remedy}")
+    let (seq, remedy) = (newest.seq(), newest.remedy());
+    format!("FALLEN BEHIND: the cluster has lost writes that were acknowledged, up to batch {seq}; {remedy}")
 }
 
 /// The state as text, with lines of at most `width` columns if it is given.

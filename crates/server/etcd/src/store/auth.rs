@@ -148,11 +148,11 @@ impl Store<'_, '_> {
         if role != ROOT && self.role(role).is_none() {
             return Err(Error::RoleNotFound);
         }
-        if let Err(place) = user.roles.binary_search_by(|other| other.as_str().cmp(role)) {
+        if let Err(position) = user.roles.binary_search_by(|other| other.as_str().cmp(role)) {
             if user.roles.len() == MAX_USER_ROLES {
                 return Err(Error::TooManyRequests);
             }
-            user.roles.insert(place, role.to_owned());
+            user.roles.insert(position, role.to_owned());
             self.save_user(name, &user);
             self.change_auth(|_| {});
         }
@@ -164,8 +164,8 @@ impl Store<'_, '_> {
             self.spare_root(name)?;
         }
         let mut user = self.user(name).ok_or(Error::UserNotFound)?;
-        let place = user.roles.iter().position(|other| other == role).ok_or(Error::RoleNotGranted)?;
-        user.roles.remove(place);
+        let position = user.roles.iter().position(|other| other == role).ok_or(Error::RoleNotGranted)?;
+        user.roles.remove(position);
         self.save_user(name, &user);
         self.change_auth(|_| {});
         Ok(())
@@ -209,9 +209,9 @@ impl Store<'_, '_> {
         self.check_quota()?;
         let Role { mut permissions } = self.role(role).ok_or(Error::RoleNotFound)?;
         match find(&permissions, &permission.range) {
-            Ok(place) => permissions[place].kind = permission.kind,
+            Ok(position) => permissions[position].kind = permission.kind,
             Err(_) if permissions.len() == MAX_ROLE_PERMISSIONS => return Err(Error::TooManyRequests),
-            Err(place) => permissions.insert(place, permission.clone()),
+            Err(position) => permissions.insert(position, permission.clone()),
         }
         self.save_role(role, permissions);
         self.change_auth(|_| {});
@@ -220,8 +220,8 @@ impl Store<'_, '_> {
 
     fn revoke_permission(&mut self, role: &str, range: &KeyRange) -> Result<(), Error> {
         let Role { mut permissions } = self.role(role).ok_or(Error::RoleNotFound)?;
-        let place = find(&permissions, range).map_err(|_| Error::PermissionNotGranted)?;
-        permissions.remove(place);
+        let position = find(&permissions, range).map_err(|_| Error::PermissionNotGranted)?;
+        permissions.remove(position);
         self.save_role(role, permissions);
         self.change_auth(|_| {});
         Ok(())
@@ -230,6 +230,6 @@ impl Store<'_, '_> {
 
 /// Where the permission for a range is, or belongs.
 fn find(permissions: &[Permission], range: &KeyRange) -> Result<usize, usize> {
-    let place = |range: &KeyRange| (range.key.clone(), range.range_end.clone());
-    permissions.binary_search_by(|permission| place(&permission.range).cmp(&place(range)))
+    let sort_key = |range: &KeyRange| (range.key.clone(), range.range_end.clone());
+    permissions.binary_search_by(|permission| sort_key(&permission.range).cmp(&sort_key(range)))
 }

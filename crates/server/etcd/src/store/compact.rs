@@ -74,7 +74,8 @@ impl Store<'_, '_> {
 
     /// Whether the oldest revision has replaced much that is still there.
     fn has_replaced_much(&self, oldest: Revision) -> bool {
-        let changes = self.changes_from(Position::first(oldest)).take_while(|(place, _)| place.revision == oldest);
+        let changes =
+            self.changes_from(Position::first(oldest)).take_while(|(position, _)| position.revision == oldest);
         let replaced =
             changes.take(MAX_VISITED).filter_map(|(_, change)| self.tables.get(&tables::change(change.previous?)));
         replaced.map(|change| change.len()).sum::<usize>() >= REPLACED_MUCH
@@ -91,20 +92,20 @@ impl Store<'_, '_> {
             return;
         }
         let due: Vec<(Position, Change)> =
-            self.changes_from(begin).take_while(|(place, _)| *place < end).take(most).collect();
+            self.changes_from(begin).take_while(|(position, _)| *position < end).take(most).collect();
         self.tables.totals.swept = match due.last() {
             Some((last, _)) if due.len() == most => Position { index: last.index + 1, ..*last },
             Some(_) | None => end,
         };
-        for (place, Change { kind, kv, previous }) in due {
+        for (position, Change { kind, kv, previous }) in due {
             if let Some(previous) = previous {
                 self.tables.remove(&Replaced::of(&kv.key).at(previous));
                 self.tables.remove(&tables::change(previous));
             }
             if kind == EventKind::Delete {
-                self.tables.remove(&tables::change(place));
+                self.tables.remove(&tables::change(position));
                 let deleted = entry(DELETED, &[&kv.key]);
-                if self.tables.get(&deleted).is_some_and(|latest| tables::read::<Position>(latest) == place) {
+                if self.tables.get(&deleted).is_some_and(|latest| tables::read::<Position>(latest) == position) {
                     self.tables.remove(&deleted);
                 }
             }

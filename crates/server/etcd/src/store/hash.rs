@@ -66,25 +66,25 @@ impl Store<'_, '_> {
             sum.add(b"key");
         }
         let (mut bytes, mut next) = (0, None);
-        for (visited, (place, change)) in self.changes_from(request.from).enumerate() {
-            if place.revision > last {
+        for (visited, (position, change)) in self.changes_from(request.from).enumerate() {
+            if position.revision > last {
                 break;
             }
             if visited == MAX_VISITED || bytes > BYTES_MAX {
-                next = Some(place);
+                next = Some(position);
                 break;
             }
-            if place.revision > compact_revision || self.is_kept(place, &change, last) {
+            if position.revision > compact_revision || self.is_kept(position, &change, last) {
                 bytes += change.kv.key.len() + change.kv.value.len();
-                sum.add_change(place, &change);
+                sum.add_change(position, &change);
             }
         }
         Ok(HashResponse { revision, hash_revision: last, compact_revision, hash: !sum.0, next })
     }
 
     /// Whether a change is the latest of its key up to a revision, and has not deleted it.
-    fn is_kept(&self, place: Position, change: &Change, last: Revision) -> bool {
-        let replaced = self.tables.get(&Replaced::of(&change.kv.key).at(place));
+    fn is_kept(&self, position: Position, change: &Change, last: Revision) -> bool {
+        let replaced = self.tables.get(&Replaced::of(&change.kv.key).at(position));
         change.kind == EventKind::Put && replaced.is_none_or(|by| tables::read::<Revision>(by) > last)
     }
 }
@@ -100,7 +100,7 @@ impl Checksum {
         }
     }
 
-    /// Adds what etcd's database has for a change: its place, and the key in the encoding of its protocol.
+    /// Adds what etcd's database has for a change: its position, and the key in the encoding of its protocol.
     fn add_change(&mut self, Position { revision, index }: Position, Change { kind, kv, .. }: &Change) {
         self.add(&revision.get().to_be_bytes());
         self.add(b"_");

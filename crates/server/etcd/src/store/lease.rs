@@ -100,9 +100,9 @@ impl Store<'_, '_> {
         for _ in 0..(lease.keys as usize).div_ceil(DELETED_AT_ONCE) {
             let keys = self.keys_of(id, &[]).map(|key| self.latest(key).expect("a key of a lease exists"));
             let first: Vec<(Position, KeyValue)> = keys.take(DELETED_AT_ONCE).collect();
-            for (place, kv) in first {
+            for (position, kv) in first {
                 self.tables.remove(&tables::lease_key(id, &kv.key));
-                self.delete(place, &kv);
+                self.delete(position, &kv);
             }
         }
     }

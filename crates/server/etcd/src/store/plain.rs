@@ -105,8 +105,8 @@ impl Store<'_, '_> {
         let limit = usize::try_from(limit).map_or(MAX_RANGE_ENTRIES, |limit| limit.min(MAX_RANGE_ENTRIES));
         let limit = if limit == 0 { MAX_RANGE_ENTRIES } else { limit };
         let (mut entries, mut more, mut bytes) = (Vec::new(), false, RANGE_BYTES);
-        for (_, place) in self.list(KEYS, from, to) {
-            let kv = self.change(tables::read(place)).kv;
+        for (_, position) in self.list(KEYS, from, to) {
+            let kv = self.change(tables::read(position)).kv;
             bytes += 4 + kv.key.len() + 4 + kv.value.len() + 3 * 8;
             if entries.len() == limit || (!entries.is_empty() && bytes > self.room.min(MAX_RANGE_BYTES)) {
                 more = true;

@@ -26,10 +26,10 @@ pub(super) enum Written<'k> {
 }
 
 impl Written<'_> {
-    pub(super) fn place(&self) -> Position {
+    pub(super) fn position(&self) -> Position {
         match self {
-            Self::Latest(place) => tables::read(place),
-            Self::Replaced(place) => *place,
+            Self::Latest(position) => tables::read(position),
+            Self::Replaced(position) => *position,
         }
     }
 }
@@ -61,7 +61,7 @@ impl<'s, 'a> Store<'s, 'a> {
             let has_room = left.is_some()
                 && match &written {
                     Some(written) if page.is_open() => {
-                        let kv = self.change(written.place()).kv;
+                        let kv = self.change(written.position()).kv;
                         ranking = if pays_for_values { kv.value.len() / RANKED_BYTES * VISIT } else { 0 };
                         page.offer(kv)
                     }
@@ -99,8 +99,8 @@ impl<'s, 'a> Store<'s, 'a> {
         }
     }
 
-    /// The keys of a range in order, each with the place where it was written last. With a revision also those that did
-    /// not exist then, without a place.
+    /// The keys of a range in order, each with the position where it was written last. With a revision also those that
+    /// did not exist then, without a position.
     pub(super) fn keys<'k>(
         &'k self,
         range: &'k KeyRange,
@@ -129,7 +129,8 @@ impl<'s, 'a> Store<'s, 'a> {
         }))
     }
 
-    /// The keys of a table from one on and before another, if there is an end, with the places of their latest changes.
+    /// The keys of a table from one on and before another, if there is an end, with the positions of their latest
+    /// changes.
     pub(super) fn list<'t>(
         &'t self,
         table: u8,
@@ -145,21 +146,21 @@ impl<'s, 'a> Store<'s, 'a> {
         let entries = Replaced::of(key);
         let latest = entries.at(Position { revision: at, index: u32::MAX });
         let (entry, replaced_at) = self.tables.range(&latest, &entries.end()).next()?;
-        (tables::read::<Revision>(replaced_at) > at).then(|| Replaced::place(entry))
+        (tables::read::<Revision>(replaced_at) > at).then(|| Replaced::position(entry))
     }
 
-    /// What was changed at a place.
-    pub(super) fn change(&self, place: Position) -> Change {
-        tables::read(self.tables.get(&tables::change(place)).expect("what is referred to is there"))
+    /// What was changed at a position.
+    pub(super) fn change(&self, position: Position) -> Change {
+        tables::read(self.tables.get(&tables::change(position)).expect("what is referred to is there"))
     }
 
     /// What a key has, and where it was written.
     pub(super) fn latest(&self, key: &[u8]) -> Option<(Position, KeyValue)> {
-        let place = tables::read(self.tables.get(&entry(KEYS, &[key]))?);
-        Some((place, self.change(place).kv))
+        let position = tables::read(self.tables.get(&entry(KEYS, &[key]))?);
+        Some((position, self.change(position).kv))
     }
 
-    /// All changes from a place on, in order.
+    /// All changes from a position on, in order.
     pub(super) fn changes_from(&self, from: Position) -> impl Iterator<Item = (Position, Change)> + '_ {
         let from = Position { revision: from.revision.max(Revision::new(0)), ..from };
         let changes = self.tables.range(&tables::change(from), &[tables::CHANGES + 1]);
@@ -176,15 +177,15 @@ impl<'s, 'a> Store<'s, 'a> {
         let (mut events, mut next) = (Vec::new(), Position::first(revision.next()).max(from));
         // Where the latest revision begins, here and among the events.
         let (mut begin, mut before) = (from, 0);
-        for (visited, (place, change)) in self.changes_from(from).enumerate() {
-            if place.revision > begin.revision {
-                (begin, before) = (Position::first(place.revision), events.len());
+        for (visited, (position, change)) in self.changes_from(from).enumerate() {
+            if position.revision > begin.revision {
+                (begin, before) = (Position::first(position.revision), events.len());
             }
             let event = request.range.contains(&change.kv.key).then(|| self.event(change, request.prev_kv));
             let left = room.checked_sub(event.as_ref().map_or(0, Event::size)).filter(|_| visited < MAX_VISITED);
             let Some(left) = left else {
                 // Only whole revisions, unless there is none.
-                next = if begin > from { begin } else { place };
+                next = if begin > from { begin } else { position };
                 events.truncate(if begin > from { before } else { events.len() });
                 break;
             };
@@ -204,7 +205,7 @@ impl<'s, 'a> Store<'s, 'a> {
         let is_shown = prev_kv && !is_new && before >= self.tables.totals.compacted;
         // A key that was written twice at one revision had something else before.
         let previous = previous.filter(|previous| previous.revision <= before);
-        let place = if is_shown { previous.or_else(|| self.replaced(&kv.key, before)) } else { None };
-        Event { kind, kv, prev_kv: place.map(|place| self.change(place).kv) }
+        let position = if is_shown { previous.or_else(|| self.replaced(&kv.key, before)) } else { None };
+        Event { kind, kv, prev_kv: position.map(|position| self.change(position).kv) }
     }
 }

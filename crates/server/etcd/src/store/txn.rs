@@ -79,7 +79,8 @@ impl Store<'_, '_> {
         let (mut visited, mut holds, most) = (0, true, self.visits / VISIT);
         for (_, written) in self.keys(&compare.range, None) {
             visited += 1;
-            holds = visited <= most && written.is_some_and(|written| compare.holds(&self.change(written.place()).kv));
+            holds =
+                visited <= most && written.is_some_and(|written| compare.holds(&self.change(written.position()).kv));
             if !holds {
                 break;
             }

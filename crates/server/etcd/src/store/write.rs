@@ -63,19 +63,19 @@ impl Store<'_, '_> {
             self.detach(old_lease, key);
         }
         self.check_changes(1)?;
-        let place = self.advance();
-        let (create_revision, version) = old.as_ref().map_or((place.revision, Version::new(1)), |(_, kv)| {
+        let position = self.advance();
+        let (create_revision, version) = old.as_ref().map_or((position.revision, Version::new(1)), |(_, kv)| {
             (kv.create_revision, Version::new(kv.version.get() + 1))
         });
         let previous = old.map(|(previous, _)| previous);
         match previous {
-            Some(previous) => self.replace(key, previous, place),
+            Some(previous) => self.replace(key, previous, position),
             None => self.tables.remove(&entry(DELETED, &[key])),
         }
-        let mod_revision = place.revision;
+        let mod_revision = position.revision;
         let kv = KeyValue { key: key.clone(), create_revision, mod_revision, version, value, lease };
-        self.tables.set(&entry(KEYS, &[key]), &place.to_bytes());
-        self.record(place, &Change { kind: EventKind::Put, kv, previous });
+        self.tables.set(&entry(KEYS, &[key]), &position.to_bytes());
+        self.record(position, &Change { kind: EventKind::Put, kv, previous });
         Ok(())
     }
 
@@ -86,15 +86,15 @@ impl Store<'_, '_> {
         let prev_kvs = if request.prev_kv { self.show_all(&request.range)? } else { Vec::new() };
         for _ in 0..count.div_ceil(DELETED_AT_ONCE) {
             let first: Vec<(Position, KeyValue)> = self.current(&request.range).take(DELETED_AT_ONCE).collect();
-            first.iter().for_each(|(place, kv)| self.delete(*place, kv));
+            first.iter().for_each(|(position, kv)| self.delete(*position, kv));
         }
         Ok(DeleteRangeResponse { revision: self.revision(), deleted: count as u64, prev_kvs })
     }
 
     /// What the keys of a range have, and where each was written.
     fn current<'k>(&'k self, range: &'k KeyRange) -> impl Iterator<Item = (Position, KeyValue)> + 'k {
-        let places = self.keys(range, None).filter_map(|(_, written)| written).map(|written| written.place());
-        places.map(|place| (place, self.change(place).kv))
+        let positions = self.keys(range, None).filter_map(|(_, written)| written).map(|written| written.position());
+        positions.map(|position| (position, self.change(position).kv))
     }
 
     /// Puts all keys of a range into the answer, if there is room.
@@ -114,14 +114,14 @@ impl Store<'_, '_> {
 
     /// Deletes a key that has this and was written there.
     pub(super) fn delete(&mut self, previous: Position, old: &KeyValue) {
-        let place = self.advance();
+        let position = self.advance();
         let key = &old.key;
         self.detach(old.lease, key);
-        self.replace(key, previous, place);
+        self.replace(key, previous, position);
         self.tables.remove(&entry(KEYS, &[key]));
-        self.tables.set(&entry(DELETED, &[key]), &place.to_bytes());
-        let kv = KeyValue { key: key.clone(), mod_revision: place.revision, ..KeyValue::default() };
-        self.record(place, &Change { kind: EventKind::Delete, kv, previous: Some(previous) });
+        self.tables.set(&entry(DELETED, &[key]), &position.to_bytes());
+        let kv = KeyValue { key: key.clone(), mod_revision: position.revision, ..KeyValue::default() };
+        self.record(position, &Change { kind: EventKind::Delete, kv, previous: Some(previous) });
     }
 
     /// Remembers when something that was written to a key has ceased to be current.
@@ -129,7 +129,7 @@ impl Store<'_, '_> {
         self.tables.set(&Replaced::of(key).at(previous), &by.revision.to_bytes());
     }
 
-    fn record(&mut self, place: Position, change: &Change) {
-        self.tables.set(&tables::change(place), &change.to_bytes());
+    fn record(&mut self, position: Position, change: &Change) {
+        self.tables.set(&tables::change(position), &change.to_bytes());
     }
 }

@@ -1,6 +1,6 @@
 //! Elections: a queue as for locks, in which the oldest key has the leader's value.
 
-use super::queue::{Place, if_created, members, remove, transact};
+use super::queue::{QueueEntry, if_created, members, remove, transact};
 use crate::api::v3electionpb as pb;
 use crate::gateway::Gateway;
 use crate::responses::key_value;
@@ -23,13 +23,13 @@ pub(super) async fn campaign(
     request: pb::CampaignRequest,
 ) -> Result<pb::CampaignResponse, Status> {
     let pb::CampaignRequest { name, lease, value } = request;
-    let (place, before) = Place::take(gateway.clone(), &name, LeaseId::new(lease), value.clone()).await?;
-    let key = pb::LeaderKey { name, key: place.key.clone(), rev: place.created.get(), lease: place.lease.get() };
+    let (entry, before) = QueueEntry::join(gateway.clone(), &name, LeaseId::new(lease), value.clone()).await?;
+    let key = pb::LeaderKey { name, key: entry.key.clone(), rev: entry.created.get(), lease: entry.lease.get() };
     if before.is_some_and(|before| before.value != value) {
         say(&gateway, &key, value).await?;
     }
-    let revision = place.wait(&key.name).await?;
-    place.keep();
+    let revision = entry.wait(&key.name).await?;
+    entry.keep();
     Ok(pb::CampaignResponse { header: Some(gateway.header(revision)), leader: Some(key) })
 }
 

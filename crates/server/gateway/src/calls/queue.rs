@@ -14,11 +14,11 @@ use synod_etcd::{
 };
 use tonic::Status;
 
-/// How long a place lasts whose client has named no lease.
+/// How long an entry of a queue lasts if its client has named no lease.
 const TTL: Seconds = Seconds::new(60);
 
 /// A key in a queue. It is deleted when this is dropped, unless it is kept.
-pub(super) struct Place {
+pub(super) struct QueueEntry {
     gateway: Arc<Gateway>,
     pub(super) key: Bytes,
     pub(super) created: Revision,
@@ -26,7 +26,7 @@ pub(super) struct Place {
     is_kept: bool,
 }
 
-impl Drop for Place {
+impl Drop for QueueEntry {
     fn drop(&mut self) {
         if !self.is_kept {
             // The client has gone while it waited. If this fails, the lease ends some time.
@@ -60,9 +60,9 @@ pub(super) async fn transact(gateway: &Gateway, request: TxnRequest) -> Result<T
     }
 }
 
-impl Place {
-    /// Queues up. With the same lease it is the same place; what it has is returned then.
-    pub(super) async fn take(
+impl QueueEntry {
+    /// Joins the queue. If this lease has an entry already, that entry is used, and its key and value are returned.
+    pub(super) async fn join(
         gateway: Arc<Gateway>,
         name: &Bytes,
         lease: LeaseId,
@@ -118,15 +118,16 @@ impl Place {
 }
 
 pub(super) async fn lock(gateway: Arc<Gateway>, request: pb::LockRequest) -> Result<pb::LockResponse, Status> {
-    let (place, _) = Place::take(gateway.clone(), &request.name, LeaseId::new(request.lease), Bytes::new()).await?;
-    place.wait(&request.name).await?;
-    let key = place.key.clone();
+    let (entry, _) =
+        QueueEntry::join(gateway.clone(), &request.name, LeaseId::new(request.lease), Bytes::new()).await?;
+    entry.wait(&request.name).await?;
+    let key = entry.key.clone();
     let range = KeyRange::one(key.clone());
     let own = gateway.range(RangeRequest { range, ..RangeRequest::default() }).await?;
     if own.kvs.is_empty() {
         return Err(Status::unknown("mutex: session is expired"));
     }
-    place.keep();
+    entry.keep();
     Ok(pb::LockResponse { header: Some(gateway.header(own.revision)), key })
 }
 

@@ -60,18 +60,18 @@ impl History {
         if proved.is_behind() { Err(FallenBehind { proved, file: self.file.path().to_owned() }) } else { Ok(()) }
     }
 
-    /// Takes the answer to an operation that was ordered at `place`. `before` is from [`History::begin`].
-    pub(super) fn executed(&self, before: Proved, place: Seq, answer: &Answer) -> Result<(), CallError> {
-        if before.admits_execution(place) { self.read(before, place, answer) } else { self.fall_behind() }
+    /// Takes the answer to an operation that was ordered at `seq`. `before` is from [`History::begin`].
+    pub(super) fn executed(&self, before: Proved, seq: Seq, answer: &Answer) -> Result<(), CallError> {
+        if before.admits_execution(seq) { self.read(before, seq, answer) } else { self.fall_behind() }
     }
 
-    /// Takes an answer from a state that has the batch at `place`.
-    pub(super) fn read(&self, before: Proved, place: Seq, answer: &Answer) -> Result<(), CallError> {
+    /// Takes an answer that was read from a state which includes the batch at `seq`.
+    pub(super) fn read(&self, before: Proved, seq: Seq, answer: &Answer) -> Result<(), CallError> {
         let revision = answer.revision().map_or(before.revision(), |revision| revision.get().unsigned_abs());
-        if place < before.seq() || revision < before.revision() {
+        if seq < before.seq() || revision < before.revision() {
             return self.fall_behind();
         }
-        if self.add(Proved::new(place, revision)) {
+        if self.add(Proved::new(seq, revision)) {
             self.is_unsaved.store(true, Ordering::Relaxed);
         }
         self.begin().map(drop)

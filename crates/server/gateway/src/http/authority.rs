@@ -34,9 +34,9 @@ const HEADERS: u8 = 1;
 /// Its flags for one byte and for five bytes before the headers.
 const PADDED: u8 = 0x08;
 const PRIORITY: u8 = 0x20;
-/// The place of `:authority` in HPACK's static table.
+/// The index of `:authority` in HPACK's static table.
 const AUTHORITY_INDEX: usize = 1;
-/// The value that takes the place of an invalid one, with its length.
+/// The value that replaces an invalid one, with its length.
 const REPLACEMENT: &[u8] = b"\x01x";
 
 /// The filter for a connection whose preface was read.

@@ -57,12 +57,12 @@ pub(super) async fn checks(gateway: &Gateway, uri: &Uri) -> Option<Response<Body
     let (wanted, only) = path.split_once('/').map_or((path, None), |(wanted, name)| (wanted, Some(name)));
     // Side by side, because each may wait for the replicas.
     let (mut running, mut exists) = (JoinSet::new(), false);
-    for (place, (kind, name, check)) in CHECKS.into_iter().enumerate() {
+    for (position, (kind, name, check)) in CHECKS.into_iter().enumerate() {
         let is_named = kind == wanted && only.is_none_or(|only| only == name);
         exists |= is_named;
         if is_named && (only.is_some() || !is_excluded(uri, name)) {
             let gateway = gateway.itself();
-            running.spawn(async move { (place, kind, name, run(&gateway, check).await) });
+            running.spawn(async move { (position, kind, name, run(&gateway, check).await) });
         }
     }
     if !exists {

@@ -135,8 +135,8 @@ async fn a_lock_passes_to_the_next_that_still_waits() {
         gateway.call::<pb::LeaseGrantResponse>("Lease/LeaseGrant", grant).await.unwrap();
     }
     let queue = pb::RangeRequest { range_end: "l0".into(), ..get("l/") };
-    let wait_for = async |places: i64| {
-        while gateway.call::<pb::RangeResponse>("KV/Range", queue.clone()).await.unwrap().count != places {}
+    let wait_for = async |entries: i64| {
+        while gateway.call::<pb::RangeResponse>("KV/Range", queue.clone()).await.unwrap().count != entries {}
     };
     let first = lock(1).await;
     assert_eq!(first, "l/1");

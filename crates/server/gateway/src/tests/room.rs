@@ -163,7 +163,7 @@ async fn json_with_more_parts_than_any_transaction_is_refused_unread() {
 }
 
 #[tokio::test]
-async fn newcomers_that_share_the_last_place_each_get_their_turn() {
+async fn newcomers_that_compete_for_the_last_connection_each_get_their_turn() {
     let gateway = Served::within(Room { connections: 2, bytes: SHARED_BYTES }).await;
     let mut watching = super::watches::Watching::start(&gateway).await;
     watching.create(super::watches::prefix("a", "b")).await;

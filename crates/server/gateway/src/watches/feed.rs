@@ -244,26 +244,30 @@ impl Feed {
     /// Asks the store for the events of whole revisions from `from` on. Returns the revision of the store, too, and the
     /// batch of the answer.
     pub(super) async fn fetch(&self, from: Revision, wanted: Wanted) -> Result<(Batch, Revision, Seq), NoBatch> {
-        let (mut events, mut place, mut bytes) = (Vec::new(), Position::first(from), 0);
+        let (mut events, mut position, mut bytes) = (Vec::new(), Position::first(from), 0);
         let mut share = Share::default();
         loop {
             let Wanted { range, prev_kv } = wanted.clone();
-            let (answer, seq) = self.ask(Operation::Events(EventsRequest { range, from: place, prev_kv })).await?;
+            let (answer, seq) = self.ask(Operation::Events(EventsRequest { range, from: position, prev_kv })).await?;
             match answer {
                 Answer::Events(response) => {
                     let more = response.events.iter().map(size).sum::<usize>();
                     bytes += more;
                     // The message for a client needs as much again.
-                    if !self.long_answers.could_hold(2 * bytes) && place.index > 0 {
+                    if !self.long_answers.could_hold(2 * bytes) && position.index > 0 {
                         return Err(NoBatch::TooLarge);
                     }
-                    if place.index > 0 && bytes > SHORT_BYTES_MAX {
+                    if position.index > 0 && bytes > SHORT_BYTES_MAX {
                         self.long_answers.add(&mut share, more).map_err(|_| NoBatch::NoRoom)?;
                     }
                     events.extend(response.events);
-                    place = response.next;
-                    if place.index == 0 {
-                        return Ok((Batch::new(wanted, from..place.revision, events, share), response.revision, seq));
+                    position = response.next;
+                    if position.index == 0 {
+                        return Ok((
+                            Batch::new(wanted, from..position.revision, events, share),
+                            response.revision,
+                            seq,
+                        ));
                     }
                 }
                 Answer::EventsCompacted { compact_revision, .. } => return Err(NoBatch::Compacted(compact_revision)),

@@ -1,7 +1,7 @@
-//! Limits the log lines of each place in the code, because peers and clients may be able to trigger them.
+//! Limits the log lines of each call site, because peers and clients may be able to trigger them.
 //!
-//! Suppressed lines are counted, and the count is logged before the next line of the same place. Levels below `info`,
-//! which an operator has to ask for, are not limited. Memory: one entry for each place in the code that logs.
+//! Suppressed lines are counted, and the count is logged before the next line of the same call site. Levels below
+//! `info`, which an operator has to ask for, are not limited. Memory: one entry for each call site.
 
 use std::collections::HashMap;
 use std::sync::{Mutex, PoisonError};
@@ -13,20 +13,20 @@ use tracing_subscriber::filter::LevelFilter;
 use tracing_subscriber::layer::{Context, Filter};
 
 /// The length of an interval.
-const WHILE: Duration = Duration::from_secs(10);
-/// Lines of one place in an interval, at most.
+const INTERVAL: Duration = Duration::from_secs(10);
+/// Lines of one call site in an interval, at most.
 const LINES_MAX: u32 = 100;
 
 /// The filter that applies the limit.
 pub(super) struct Flood {
-    places: Mutex<HashMap<Identifier, Place>>,
-    /// Reports how many lines of a place were suppressed.
+    call_sites: Mutex<HashMap<Identifier, CallSite>>,
+    /// Reports how many lines of a call site were suppressed.
     tell: fn(u64, &Metadata<'_>),
 }
 
-/// The counters of one place in the code.
+/// The counters of one call site.
 #[derive(Debug, Default)]
-struct Place {
+struct CallSite {
     /// When the current interval began.
     since: Option<Instant>,
     written: u32,
@@ -41,10 +41,10 @@ struct Verdict {
     left_out: u64,
 }
 
-impl Place {
-    fn judge(&mut self, now: Instant) -> Verdict {
+impl CallSite {
+    fn admit(&mut self, now: Instant) -> Verdict {
         let mut left_out = 0;
-        if self.since.is_none_or(|since| now.duration_since(since) >= WHILE) {
+        if self.since.is_none_or(|since| now.duration_since(since) >= INTERVAL) {
             left_out = std::mem::take(&mut self.left_out);
             (self.since, self.written) = (Some(now), 0);
         }
@@ -61,7 +61,7 @@ impl Place {
 impl Flood {
     /// Starts without any counts.
     pub(super) fn new(tell: fn(u64, &Metadata<'_>)) -> Self {
-        Self { places: Mutex::default(), tell }
+        Self { call_sites: Mutex::default(), tell }
     }
 }
 
@@ -83,9 +83,9 @@ impl<S: Subscriber> Filter<S> for Flood {
         if *metadata.level() > Level::INFO {
             return true;
         }
-        let mut places = self.places.lock().unwrap_or_else(PoisonError::into_inner);
-        let Verdict { is_written, left_out } = places.entry(metadata.callsite()).or_default().judge(Instant::now());
-        drop(places);
+        let mut call_sites = self.call_sites.lock().unwrap_or_else(PoisonError::into_inner);
+        let Verdict { is_written, left_out } = call_sites.entry(metadata.callsite()).or_default().admit(Instant::now());
+        drop(call_sites);
         if left_out > 0 {
             (self.tell)(left_out, metadata);
         }

@@ -26,7 +26,7 @@ fn draw(chooser: &mut Seeded) -> Vec<u8> {
     ];
     let length = chooser.choose("length", 6);
     let mut piece = || match chooser.choose("piece", PIECES.len() + 1) {
-        place if place < PIECES.len() => PIECES[place].to_vec(),
+        position if position < PIECES.len() => PIECES[position].to_vec(),
         _ => vec![u8::try_from(chooser.choose("byte", 256)).unwrap()],
     };
     (0..length).flat_map(|_| piece()).collect()

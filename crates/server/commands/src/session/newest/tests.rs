@@ -15,7 +15,7 @@ fn an_answer_from_before_what_was_proved_is_refused() {
     // The answers of one command may come in any order, and so may those of two at a time.
     first.vouched(4).unwrap();
     let next = Newest::read(&folder);
-    assert_eq!(next.place(), 5);
+    assert_eq!(next.seq(), 5);
     next.vouched(6).unwrap();
     let refused = next.vouched(5).unwrap_err();
     assert_eq!(refused.cause(), Cause::Unverified);

@@ -201,8 +201,8 @@ impl People {
                 self.permissions(role)?.insert((range.key.clone(), range.range_end.clone()), *kind);
             }
             AuthRequest::RoleRevokePermission { role, range } => {
-                let place = (range.key.clone(), range.range_end.clone());
-                self.permissions(role)?.remove(&place).ok_or(Error::PermissionNotGranted)?;
+                let bounds = (range.key.clone(), range.range_end.clone());
+                self.permissions(role)?.remove(&bounds).ok_or(Error::PermissionNotGranted)?;
             }
             reading => return self.read(reading),
         }

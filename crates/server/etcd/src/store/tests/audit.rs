@@ -19,31 +19,33 @@ pub(super) fn audit(map: &MerkleMap) {
 
     let table =
         |table: u8| entries.iter().filter(move |(key, _)| key[0] == table).map(|(key, value)| (&key[1..], *value));
-    let place_of = |value| tables::read::<Position>(value);
+    let position_of = |value| tables::read::<Position>(value);
     let mut referred: BTreeSet<Position> =
-        table(KEYS).chain(table(DELETED)).map(|(_, place)| place_of(place)).collect();
+        table(KEYS).chain(table(DELETED)).map(|(_, position)| position_of(position)).collect();
     for (key, _) in entries.iter().filter(|(key, _)| key[0] == REPLACED) {
-        referred.insert(Replaced::place(key));
+        referred.insert(Replaced::position(key));
     }
     let changes: BTreeMap<Position, Change> = entries
         .iter()
         .filter(|(key, _)| key[0] == CHANGES)
         .map(|(key, change)| (tables::changed_at(key), tables::read(change)))
         .collect();
-    assert!(referred.iter().all(|place| changes.contains_key(place)), "each place has a change");
-    for (place, change) in changes.iter().filter(|(place, _)| **place < totals.swept) {
-        assert!(referred.contains(place), "{place:?} is swept and not needed");
-        assert_eq!(change.kind, EventKind::Put, "{place:?}: deletions are swept");
+    assert!(referred.iter().all(|position| changes.contains_key(position)), "each position has a change");
+    for (position, change) in changes.iter().filter(|(position, _)| **position < totals.swept) {
+        assert!(referred.contains(position), "{position:?} is swept and not needed");
+        assert_eq!(change.kind, EventKind::Put, "{position:?}: deletions are swept");
     }
-    for (place, change) in changes.iter().filter(|(place, _)| **place >= totals.swept) {
-        assert!(change.previous.is_none_or(|previous| changes.contains_key(&previous)), "{place:?}");
+    for (position, change) in changes.iter().filter(|(position, _)| **position >= totals.swept) {
+        assert!(change.previous.is_none_or(|previous| changes.contains_key(&previous)), "{position:?}");
     }
 
     for (id, lease) in table(LEASES) {
         let lease: Lease = tables::read(lease);
         let id = LeaseId::new(i64::from_be_bytes(id.try_into().unwrap()));
-        let keys: Vec<&[u8]> =
-            table(KEYS).filter(|(_, place)| changes[&place_of(place)].kv.lease == id).map(|(key, _)| key).collect();
+        let keys: Vec<&[u8]> = table(KEYS)
+            .filter(|(_, position)| changes[&position_of(position)].kv.lease == id)
+            .map(|(key, _)| key)
+            .collect();
         let prefix = tables::lease_key(id, &[]);
         let listed = entries.keys().filter_map(|key| key.strip_prefix(&prefix[..]));
         assert!(listed.eq(keys.iter().copied()), "the keys of {id}");

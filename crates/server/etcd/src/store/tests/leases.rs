@@ -42,7 +42,7 @@ fn a_chosen_name_that_is_taken_is_passed_over() {
     let Answer::LeaseGrant { id, .. } = world.grant(0, 9) else { panic!("a lease") };
     world.seq = 0;
     let Answer::LeaseGrant { id: other, .. } = world.grant(0, 9) else { panic!("a lease") };
-    assert_ne!(id, other, "the same client at the same place");
+    assert_ne!(id, other, "the same client at the same sequence number and index");
 }
 
 #[test]

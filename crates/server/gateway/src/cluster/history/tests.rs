@@ -25,7 +25,7 @@ fn history() -> (TempDir, History) {
 fn an_earlier_batch_or_revision_is_refused_and_everything_after_it() {
     type Take = fn(&History, Proved, Seq, &Answer) -> Result<(), CallError>;
     let [executed, read]: [Take; 2] = [History::executed, History::read];
-    for (take, place, answer, is_good) in [
+    for (take, seq, answer, is_good) in [
         (read, 10, at(5), true),
         (executed, 11, at(5), true),
         (executed, 11, Answer::Refused(Error::LeaseNotFound), true),
@@ -35,7 +35,7 @@ fn an_earlier_batch_or_revision_is_refused_and_everything_after_it() {
     ] {
         let (_dir, history) = history();
         let before = history.begin().unwrap();
-        assert_eq!(take(&history, before, Seq::new(place), &answer).is_ok(), is_good, "{place} {answer:?}");
+        assert_eq!(take(&history, before, Seq::new(seq), &answer).is_ok(), is_good, "{seq} {answer:?}");
         assert_eq!(history.read(before, Seq::new(100), &at(100)).is_ok(), is_good);
         assert_eq!(History::new(history.file.clone()).check().is_ok(), is_good, "after a start");
     }
