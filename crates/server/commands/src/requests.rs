@@ -1,4 +1,4 @@
-//! Groups operations into requests, and submits them when the client session has room.
+//! Groups operations into requests, and submits them when the client session has capacity.
 
 use bytes::Bytes;
 use std::time::Duration;
@@ -8,7 +8,7 @@ use tokio::time::sleep;
 
 /// Bytes of operations in one request, at most; a single larger operation is sent alone.
 pub const REQUEST_BYTES: usize = 64 << 10;
-/// How long to wait before trying again when the session has no room.
+/// How long to wait before trying again when the session has no capacity.
 const PAUSE: Duration = Duration::from_millis(20);
 
 /// Splits the items into requests of at most `at_most` items and [`REQUEST_BYTES`] bytes, keeping their order.
@@ -29,7 +29,7 @@ pub fn parted<T>(items: impl IntoIterator<Item = T>, at_most: usize, bytes_of: i
     requests
 }
 
-/// Submits operations as one request, as soon as the session has room for it.
+/// Submits operations as one request, as soon as the session has capacity for it.
 ///
 /// # Errors
 /// If the client has ended, or if the operations are not a valid request.

@@ -113,7 +113,7 @@ impl<'a> Watch<'a> {
             return Err(Failure::told(Cause::Unverified));
         }
         match assessment.writes() {
-            Writes::Ordered | Writes::AfterViewChange if assessment.have_disks_room() => Ok(()),
+            Writes::Ordered | Writes::AfterViewChange if assessment.have_disk_space() => Ok(()),
             Writes::Ordered | Writes::AfterViewChange | Writes::Stopped => Err(Failure::told(Cause::Unreachable)),
         }
     }

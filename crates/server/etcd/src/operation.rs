@@ -296,7 +296,7 @@ impl Operation {
     }
 
     /// Whether it may add to the state, so that it is refused beyond the quota. A deletion adds a record of itself, and
-    /// is not refused, because the next compaction then makes room.
+    /// is not refused, because the next compaction then frees space.
     pub fn may_grow(&self) -> bool {
         match self {
             Self::Put(_) | Self::LeaseGrant { .. } => true,

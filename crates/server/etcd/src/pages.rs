@@ -61,7 +61,7 @@ impl<'r> Pieces<'r> {
     /// How many keys the answer has so far, and the bytes of these keys and their values.
     pub fn size(&self) -> (usize, usize) {
         let keys = self.page.len();
-        (keys, usize::MAX - self.page.room - keys * KeyValue::default().size())
+        (keys, usize::MAX - self.page.bytes_left - keys * KeyValue::default().size())
     }
 
     /// The answer, as far as it has come.
@@ -145,13 +145,13 @@ pub(crate) struct Page<'r> {
     ranked: BTreeMap<(Rank, Bytes), KeyValue>,
     /// Whether a key was left out for the limit.
     more: bool,
-    /// Bytes that are left.
-    room: usize,
+    /// Bytes that further keys may take.
+    bytes_left: usize,
 }
 
 impl<'r> Page<'r> {
-    /// An empty page for this request, with so many bytes of room.
-    pub(crate) fn new(request: &'r RangeRequest, room: usize) -> Self {
+    /// An empty page for this request, which can hold `capacity` bytes.
+    pub(crate) fn new(request: &'r RangeRequest, capacity: usize) -> Self {
         let limit = usize::try_from(request.limit).ok().filter(|limit| *limit > 0).unwrap_or(usize::MAX);
         Self {
             request,
@@ -160,7 +160,7 @@ impl<'r> Page<'r> {
             listed: Vec::new(),
             ranked: BTreeMap::new(),
             more: false,
-            room,
+            bytes_left: capacity,
         }
     }
 
@@ -173,7 +173,7 @@ impl<'r> Page<'r> {
         !(self.request.count_only || self.more && self.request.is_in_key_order())
     }
 
-    /// Adds a key if it belongs to the page. Returns whether there is room; if not, the page stays as it is.
+    /// Adds a key if it belongs to the page. Returns whether it fits; if not, the page stays as it is.
     pub(crate) fn offer(&mut self, mut kv: KeyValue) -> bool {
         if !self.request.is_met(&kv) {
             return true;
@@ -182,7 +182,7 @@ impl<'r> Page<'r> {
         if self.drops_values {
             kv.value = Bytes::new();
         }
-        let mut room = self.room;
+        let mut bytes_left = self.bytes_left;
         let is_full = self.len() == self.limit;
         if is_full {
             let evicted = self.ranked.last_key_value().filter(|(last, _)| sort_key.as_ref() <= Some(last));
@@ -190,9 +190,9 @@ impl<'r> Page<'r> {
                 self.more = true;
                 return true;
             };
-            room += evicted.size();
+            bytes_left += evicted.size();
         }
-        let Some(room) = room.checked_sub(kv.size()) else { return false };
+        let Some(bytes_left) = bytes_left.checked_sub(kv.size()) else { return false };
         if is_full {
             self.ranked.pop_last();
             self.more = true;
@@ -201,7 +201,7 @@ impl<'r> Page<'r> {
             Some(sort_key) => drop(self.ranked.insert(sort_key, kv)),
             None => self.listed.push(kv),
         }
-        self.room = room;
+        self.bytes_left = bytes_left;
         true
     }
 

@@ -82,7 +82,7 @@ impl EtcdStore {
             Operation::Range(request) => Answer::Range(store.range(&request)?),
             Operation::HeldRange(request) => Answer::Range(store.held_range(&request)?),
             Operation::Put(request) => {
-                store.check_room()?;
+                store.check_space()?;
                 // As in etcd, this comes first only if the put is by itself.
                 store.check_lease(request.lease)?;
                 Answer::Put(store.put(&request)?)
@@ -121,12 +121,12 @@ impl StateMachine for EtcdStore {
         if let Some(request) = LevelRequest::parse(operation) {
             return self.levels.answer(space, (context.client, &self.clocks), &request).to_bytes().into();
         }
-        let (level, mut room) = (self.levels.of(space), context.room);
+        let (level, mut capacity) = (self.levels.of(space), context.room);
         if level >= Level::REPLICAS_RESTRICTED && self.clocks.contains(&context.client) {
             if let Err(why) = check_job(space, operation) {
                 return refused(why);
             }
-            room = room.min(ROOM_OF_REPLICAS);
+            capacity = capacity.min(REPLICA_ANSWER_BYTES_MAX);
         }
         if operation.first().is_none_or(|tag| *tag < FIRST_TAG) {
             return plain::apply(space, context.room, self.quota, operation);
@@ -138,7 +138,7 @@ impl StateMachine for EtcdStore {
         };
         let is_read_only = operation.is_read_only();
         let allowance = Allowance::of(level, space.work());
-        let mut store = Store::open(space, room, self.quota, allowance);
+        let mut store = Store::open(space, capacity, self.quota, allowance);
         let allowed = caller.map_or(Ok(()), |caller| store.authorize(&caller, &operation));
         let answer = allowed.and_then(|()| self.answer(&mut store, context, operation));
         let has_failed_late = answer.is_err() && store.changed > 0;
@@ -166,7 +166,7 @@ impl StateMachine for EtcdStore {
 }
 
 /// Bytes of a list of leases for a replica, at most: some 250 leases.
-const ROOM_OF_REPLICAS: usize = 6 << 10;
+const REPLICA_ANSWER_BYTES_MAX: usize = 6 << 10;
 
 /// Checks that an operation is part of a replica's job. A replica lists leases only once in a batch, or it could keep
 /// the others busy with that for so long that no write and no renewal is executed in time.
@@ -194,19 +194,19 @@ struct Store<'s, 'a> {
     /// Whether the operation is a transaction at a level with large operations.
     may_visit_many: bool,
     /// Bytes that keys and values may still take in the answer.
-    room: usize,
+    bytes_left: usize,
     quota: u64,
 }
 
 impl<'s, 'a> Store<'s, 'a> {
-    fn open(space: &'s mut Space<'a>, room: usize, quota: u64, allowance: Allowance) -> Self {
+    fn open(space: &'s mut Space<'a>, capacity: usize, quota: u64, allowance: Allowance) -> Self {
         Self {
             tables: Tables::open(space),
             changed: 0,
             allowance,
             visits: MAX_COUNTED,
             may_visit_many: false,
-            room,
+            bytes_left: capacity,
             quota,
         }
     }
@@ -241,9 +241,9 @@ impl<'s, 'a> Store<'s, 'a> {
         self.visits = visits;
     }
 
-    /// Puts a key into the answer, if there is room.
+    /// Puts a key into the answer, if space is left.
     fn show(&mut self, kv: &KeyValue) -> Result<(), Error> {
-        self.room = self.room.checked_sub(kv.size()).ok_or(Error::AnswerTooLarge)?;
+        self.bytes_left = self.bytes_left.checked_sub(kv.size()).ok_or(Error::AnswerTooLarge)?;
         Ok(())
     }
 

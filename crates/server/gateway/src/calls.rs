@@ -234,10 +234,10 @@ impl Call {
     {
         let Self { gateway, request, .. } = self;
         let admitted = Needs::of(request.headers()).check(&gateway);
-        let room = memory::charge_of(&request).map_or(Ok(()), |charge| charge.may_stream());
+        let may_stream = memory::charge_of(&request).map_or(Ok(()), |charge| charge.may_stream());
         serve(ProstCodec::<(), Q>::default().decoder(), STREAM_MESSAGE_BYTES_MAX, request, move |requests| {
             Box::pin(async move {
-                room?;
+                may_stream?;
                 admitted?;
                 let answers: Answers = Box::pin(method(gateway, requests).map(|answer| answer.map(Into::into)));
                 Ok(answers)

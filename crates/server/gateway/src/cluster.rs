@@ -151,7 +151,7 @@ impl Cluster {
             _ => tokio::select! {
                 biased;
                 // Replicas drop a request with one operation that may grow the state, and all others in it. Once its
-                // callers have left, it makes room for requests that they take.
+                // callers have left, it is abandoned, which frees capacity for requests that the replicas accept.
                 () = presence.disks_fill() => match is_read_only {
                     true => return self.replicas.order(operation).await.map(|(answer, _)| answer),
                     false => return Err(CallError::Unknown),
@@ -164,7 +164,7 @@ impl Cluster {
         let is_forgotten = matches!(outcome.request(), Outcome::Rejected(Refusal::ResultForgotten { .. }));
         if !(is_forgotten && is_read_only) {
             match self.replicas.accept(before, outcome.request(), outcome.index())? {
-                // The answers of a request share the room in it. Alone, this one may fit.
+                // The answers of a request share one limit on their size. Alone, this one may fit.
                 (Answer::Refused(Error::AnswerTooLarge), _) => {}
                 (answer, _) => return Ok(answer),
             }

@@ -19,7 +19,7 @@ pub(crate) struct Condition {
     pub(crate) compact_revision: Revision,
     bytes: u64,
     pub(crate) quota: u64,
-    /// The alarms that clients have raised, and that of a store without room, which ends by itself.
+    /// The alarms that clients have raised, and that of a full store, which ends by itself.
     pub(crate) alarms: Vec<Alarm>,
 }
 

@@ -1,4 +1,4 @@
-//! The open connections, and which of them makes room for a new one.
+//! The open connections, and which of them is closed to admit a new one.
 //!
 //! Only a connection without a call under way is closed: first those that never made one, then the one whose last call
 //! is longest ago. Clients connect again when they need to.

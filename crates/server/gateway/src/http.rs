@@ -180,7 +180,7 @@ impl Conversation {
         })
     }
 
-    /// Answers a request if there is room for it, which it keeps until the end of the answer.
+    /// Answers a request if there is memory for it, which it holds until the end of the answer.
     fn answer(&self, request: Request<Incoming>) -> Answered<'static, Result<Response<Body>, Infallible>> {
         let mut request = request.map(Body::new);
         self.entrance.activity.note_call();

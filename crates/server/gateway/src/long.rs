@@ -1,6 +1,6 @@
 //! Memory for long answers: ranges in several pieces, and the events of a revision that changes very many keys.
 //!
-//! These may take gigabytes, so they have a pool of their own, and never take the [room](crate::memory) of other calls.
+//! These may take gigabytes, so they have a pool of their own, and never take the [memory](crate::memory) of other calls.
 //! A client that does not read its answer keeps its share only until another client needs it.
 
 use std::collections::BTreeMap;
@@ -14,7 +14,7 @@ use tonic::Status;
 pub(crate) const ANSWER_BYTES_MAX: usize = i32::MAX as usize;
 /// An answer with more bytes is a long one.
 pub(crate) const SHORT_BYTES_MAX: usize = 4 << 20;
-/// How long an answer waits for room, if it can wait.
+/// How long an answer waits for memory, if it can wait.
 const PATIENCE: Duration = Duration::from_secs(60);
 /// From one attempt to the next meanwhile. Who waits reserves nothing, so that shorter answers can pass.
 const PAUSE: Duration = Duration::from_millis(50);

@@ -5,7 +5,7 @@
 //! wait: what it leaves unread would keep the other calls of its connection from arriving.
 //!
 //! The answer to a call that may have written is never refused. It may exceed what all share. While it does, such
-//! calls are carried out only within their connection's own room, and not at all once twice the shared bytes are used.
+//! calls are carried out only within their connection's own share, and not at all once twice the shared bytes are used.
 
 use crate::responses::refused;
 use bytes::Bytes;
@@ -76,7 +76,7 @@ fn borrowed(bytes: usize) -> usize {
 }
 
 impl Charge {
-    /// Checks that there is room for this call to be a stream. Streams leave a quarter to others: they last for days.
+    /// Checks that there is memory for this call to be a stream. Streams leave a quarter to others: they last for days.
     pub(crate) fn may_stream(&self) -> Result<(), Status> {
         self.is_within(self.account.shared.bytes - self.account.shared.bytes / 4)
     }
@@ -97,12 +97,12 @@ impl Charge {
         if is_refused { Err(refused(Error::TooManyRequests)) } else { Ok(()) }
     }
 
-    /// Charges for more bytes, if there is room.
+    /// Charges for more bytes, if they are available.
     pub(crate) fn add(&self, bytes: usize) -> Result<(), Status> {
         self.add_within(bytes, self.account.shared.bytes)
     }
 
-    /// Charges for more bytes, even if there is no room.
+    /// Charges for more bytes, even beyond the limit.
     pub(crate) fn overdraw(&self, bytes: usize) -> Result<(), Status> {
         self.add_within(bytes, usize::MAX)
     }
@@ -162,7 +162,7 @@ impl hyper::body::Body for Charged {
 
     fn poll_frame(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, Status>>> {
         let frame = ready!(Pin::new(&mut self.body).poll_frame(context));
-        // A buffer that grows has up to twice the room that it needs.
+        // A buffer that grows has up to twice the memory that it needs.
         let charge = |frame: Frame<Bytes>| self.charge.add(2 * frame.data_ref().map_or(0, Bytes::len)).map(|()| frame);
         Poll::Ready(frame.map(|frame| frame.and_then(charge)))
     }

@@ -42,7 +42,7 @@ impl Gateway {
             }
             let revision = first.revision;
             let ask = if hold.is_some() { Operation::HeldRange } else { Operation::Range };
-            // Boxed, or every call would carry the room for it.
+            // Boxed, or every call would need the memory for this future.
             let whole = Box::pin(self.other_pieces(consistency, Pieces::new(&request, first), ask)).await;
             let is_overtaken = whole.as_ref().is_err_and(|status| is_refusal(status, Error::Compacted));
             if !is_overtaken || request.revision.get() > 0 || repetitions == REPETITIONS_MAX {
@@ -78,7 +78,7 @@ impl Gateway {
     async fn piece(&self, consistency: Consistency, operation: Operation) -> Result<RangeResponse, Status> {
         let answer = match consistency {
             Consistency::Linearizable => self.call(operation).await?,
-            // Boxed, or every call would carry the room for it.
+            // Boxed, or every call would need the memory for this future.
             Consistency::Serializable => Box::pin(self.call_serializable(operation)).await?,
         };
         match answer {

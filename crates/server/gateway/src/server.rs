@@ -19,10 +19,10 @@ use tokio::task::{JoinSet, yield_now};
 use tokio::time::{Instant, sleep, timeout};
 
 /// What all clients may take. A further connection replaces an idle one, or waits until there is one.
-const CLIENTS: Room = Room { connections: 4096, bytes: SHARED_BYTES };
+const CLIENTS: Capacity = Capacity { connections: 4096, bytes: SHARED_BYTES };
 /// What monitoring may take at its own addresses, so that neither it nor the clients can crowd the other out.
-const MONITORING: Room = Room { connections: 128, bytes: 4 << 20 };
-/// How long to wait when there is no room for another connection.
+const MONITORING: Capacity = Capacity { connections: 128, bytes: 4 << 20 };
+/// How long to wait when there is no capacity for another connection.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 /// How often the log says so, at most.
 const WARNING_INTERVAL: Duration = Duration::from_secs(60);
@@ -66,7 +66,7 @@ pub struct Endpoints {
 
 /// What all connections of one audience together may take.
 #[derive(Clone, Copy)]
-pub(crate) struct Room {
+pub(crate) struct Capacity {
     pub(crate) connections: usize,
     pub(crate) bytes: usize,
 }
@@ -138,12 +138,12 @@ pub(crate) fn serve_within(
     listener: Listener,
     backend: Arc<dyn Backend>,
     options: Options,
-    room: Room,
+    capacity: Capacity,
 ) -> Answered<'static, Result<(), ServeError>> {
     Box::pin(async move {
         let url = ListenUrl { address: listener.address()?, has_tls: options.tls.is_some() };
         let endpoints = Endpoints { clients: vec![Endpoint { listener, url }], monitoring: Vec::new() };
-        run(endpoints, backend, options, room, Box::pin(pending())).await
+        run(endpoints, backend, options, capacity, Box::pin(pending())).await
     })
 }
 
@@ -151,7 +151,7 @@ async fn run(
     endpoints: Endpoints,
     backend: Arc<dyn Backend>,
     options: Options,
-    room: Room,
+    capacity: Capacity,
     told_to_stop: Answered<'static, ()>,
 ) -> Result<(), ServeError> {
     let urls: Vec<_> = endpoints.clients.iter().map(|endpoint| endpoint.url.clone()).collect();
@@ -168,7 +168,7 @@ async fn run(
     chores.spawn(gateway.itself().follow_members());
     chores.spawn(gateway.itself().follow_compactions());
     chores.spawn(compaction::run(gateway.itself()));
-    let mut clients = Acceptor::new(Audience::Clients, room);
+    let mut clients = Acceptor::new(Audience::Clients, capacity);
     let mut monitoring = Acceptor::new(Audience::Monitoring, MONITORING);
     tokio::select! {
         () = clients.accept_all(endpoints.clients, gateway.clone()) => {}
@@ -186,25 +186,25 @@ async fn run(
 /// The connections of one audience.
 struct Acceptor {
     audience: Audience,
-    room: Room,
+    capacity: Capacity,
     connections: Connections,
     warned_at: Option<Instant>,
 }
 
 impl Acceptor {
-    fn new(audience: Audience, room: Room) -> Self {
-        Self { audience, room, connections: Connections::default(), warned_at: None }
+    fn new(audience: Audience, capacity: Capacity) -> Self {
+        Self { audience, capacity, connections: Connections::default(), warned_at: None }
     }
 
     /// Never returns. The endpoints are closed when this future is dropped, and the connections stay.
     async fn accept_all(&mut self, mut endpoints: Vec<Endpoint>, gateway: Arc<Gateway>) {
-        let shared = Shared::new(self.room.bytes);
+        let shared = Shared::new(self.capacity.bytes);
         loop {
             match accept_any(&mut endpoints).await {
                 Ok((Accepted { socket, peer, local }, has_tls)) => {
-                    let most = self.room.connections;
+                    let most = self.capacity.connections;
                     while self.connections.count() >= most {
-                        self.make_room(format!("{most} are open")).await;
+                        self.free_capacity(format!("{most} are open")).await;
                     }
                     let (url, audience) = (ListenUrl { address: local, has_tls }, self.audience);
                     self.connections.add(Account::new(shared.clone()), |activity| {
@@ -214,14 +214,16 @@ impl Acceptor {
                 // No connection is closed for a client that gives up before it is accepted.
                 Err(error) if error.kind() == io::ErrorKind::ConnectionAborted => {}
                 // Mostly the process may open no more files.
-                Err(error) => self.make_room(error).await,
+                Err(error) => self.free_capacity(error).await,
             }
         }
     }
 
-    async fn make_room(&mut self, why: impl Display) {
+    async fn free_capacity(&mut self, why: impl Display) {
         if self.warned_at.is_none_or(|at| at.elapsed() >= WARNING_INTERVAL) {
-            tracing::warn!("no room for more connections: {why}; idle ones are closed, and otherwise new ones wait");
+            tracing::warn!(
+                "no capacity for more connections: {why}; idle ones are closed, and otherwise new ones wait"
+            );
             self.warned_at = Some(Instant::now());
         }
         // The socket is closed when its task has had its turn.

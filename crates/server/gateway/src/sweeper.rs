@@ -15,7 +15,7 @@ const HELD_PAUSE: Duration = Duration::from_millis(500);
 const PATIENCE: Duration = Duration::from_secs(600);
 
 impl Gateway {
-    /// Compacts with the rights of the caller. The room is freed soon after. Returns the revision of the store.
+    /// Compacts with the rights of the caller. The space is freed soon after. Returns the revision of the store.
     pub(crate) async fn compact(&self, revision: Revision) -> Result<Revision, Status> {
         let Answer::Compact { revision } = self.call(Operation::Compact { revision }).await? else {
             return Err(unexpected());
@@ -24,10 +24,10 @@ impl Gateway {
         Ok(revision)
     }
 
-    /// Returns when the room of all that is compacted now is free.
+    /// Returns when the space of all data compacted so far is free.
     pub(crate) async fn sweep(&self) -> Result<(), Status> {
         match timeout(PATIENCE, self.itself().sweep_in_steps()).await {
-            // The store is below level 2, and frees its room with later writes.
+            // The store is below level 2, and frees its space with later writes.
             Ok(Err(status)) if is_refusal(&status, Error::Malformed) => Ok(()),
             Ok(swept) => swept,
             Err(_) => Err(timed_out()),

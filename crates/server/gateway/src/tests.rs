@@ -3,6 +3,7 @@
 
 mod auth;
 mod calls;
+mod capacity;
 mod cluster;
 mod compaction;
 mod crowd;
@@ -16,7 +17,6 @@ mod members;
 mod misuse;
 mod monitoring;
 mod options;
-mod room;
 mod store;
 mod tls;
 mod vouching;

@@ -52,7 +52,7 @@ impl StateMachine for KeyValueStore {
     }
 }
 
-fn answer(space: &mut Space<'_>, operation: Operation, room: usize) -> Answer {
+fn answer(space: &mut Space<'_>, operation: Operation, capacity: usize) -> Answer {
     match operation {
         Operation::Put { key, value } => Answer::Put { revision: put(space, &key, &value) },
         Operation::Get { key } => Answer::Value { entry: get(space, &key), revision: revision(space) },
@@ -61,7 +61,7 @@ fn answer(space: &mut Space<'_>, operation: Operation, room: usize) -> Answer {
             let revision = if existed { advance(space) } else { revision(space) };
             Answer::Deleted { existed, revision }
         }
-        Operation::Range { from, to, limit } => range(space, &from, to.as_deref(), limit, room),
+        Operation::Range { from, to, limit } => range(space, &from, to.as_deref(), limit, capacity),
         Operation::CompareAndSwap { key, expected, value } => {
             let current = get(space, &key);
             if is_met(&expected, current.as_ref()) {
@@ -99,7 +99,7 @@ fn get(space: &Space<'_>, key: &Bytes) -> Option<KeyValue> {
 }
 
 /// Reads the entries of a range, as many as fit into one answer.
-fn range(space: &Space<'_>, from: &[u8], to: Option<&[u8]>, limit: u32, room: usize) -> Answer {
+fn range(space: &Space<'_>, from: &[u8], to: Option<&[u8]>, limit: u32, capacity: usize) -> Answer {
     let limit = usize::try_from(limit).map_or(MAX_RANGE_ENTRIES, |limit| limit.min(MAX_RANGE_ENTRIES));
     let limit = if limit == 0 { MAX_RANGE_ENTRIES } else { limit };
     let end = to.map_or_else(|| Vec::from([KEYS + 1]), space_key);
@@ -108,7 +108,7 @@ fn range(space: &Space<'_>, from: &[u8], to: Option<&[u8]>, limit: u32, room: us
     for (key, value) in found {
         let entry = record(value).entry(Bytes::copy_from_slice(&key[1..]));
         bytes += entry.size();
-        if entries.len() == limit || (!entries.is_empty() && bytes > room.min(MAX_RANGE_BYTES)) {
+        if entries.len() == limit || (!entries.is_empty() && bytes > capacity.min(MAX_RANGE_BYTES)) {
             more = true;
             break;
         }

@@ -71,7 +71,7 @@ impl<W: Write + AsFd> Lines<W> {
         let mut rest = &text[..];
         while !rest.is_empty() {
             let piece = &rest[..rest.len().min(PIECE_BYTES)];
-            let written = if self.has_room(deadline) { self.output.write(piece) } else { Ok(0) };
+            let written = if self.is_writable(deadline) { self.output.write(piece) } else { Ok(0) };
             match written {
                 Ok(count) if count > 0 => rest = &rest[count..],
                 Err(error) if error.kind() == ErrorKind::Interrupted => {}
@@ -98,12 +98,12 @@ impl<W: Write + AsFd> Lines<W> {
     }
 
     /// Waits until a write would not block, or would return an error.
-    fn has_room(&self, deadline: Option<Instant>) -> bool {
-        let mut room = [PollFd::new(&self.output, PollFlags::OUT)];
+    fn is_writable(&self, deadline: Option<Instant>) -> bool {
+        let mut polled = [PollFd::new(&self.output, PollFlags::OUT)];
         loop {
             let left = deadline.map(|deadline| deadline.saturating_duration_since(Instant::now()));
             let left = left.and_then(|left| Timespec::try_from(left).ok());
-            match poll(&mut room, left.as_ref()) {
+            match poll(&mut polled, left.as_ref()) {
                 Ok(ready) => return ready > 0,
                 Err(Errno::INTR) => {}
                 // Some files, such as the terminals of some systems, do not support poll; then the write simply blocks.

@@ -103,7 +103,7 @@ impl Assessment {
     }
 
     /// Whether replicas take writes: they stop when more disks are full than replicas may be faulty.
-    pub(crate) fn have_disks_room(&self) -> bool {
+    pub(crate) fn have_disk_space(&self) -> bool {
         self.disks().filter(|(_, disk)| disk.is_full).count() <= usize::from(self.membership.tolerated())
     }
 

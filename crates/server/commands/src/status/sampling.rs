@@ -20,7 +20,7 @@ const PROBE: Duration = Duration::from_millis(500);
 pub(super) struct Said {
     /// Its status.
     pub(super) status: NodeStatus,
-    /// The room on its disk; `None` if it is of a release that does not say.
+    /// The space on its disk; `None` if it is of a release that does not say.
     pub(super) disk: Option<DiskReport>,
     /// How far it has fetched a state.
     pub(super) fetched: Option<Fetched>,

@@ -28,7 +28,7 @@ pub(super) fn summary(assessment: &Assessment) -> String {
         1 => "tolerates 1 more fault".to_owned(),
         more => format!("tolerates {more} more faults"),
     };
-    let reads_only = if assessment.have_disks_room() { "" } else { "no write is taken, because disks are full; " };
+    let reads_only = if assessment.have_disk_space() { "" } else { "no write is taken, because disks are full; " };
     let ordering = match assessment.writes() {
         Writes::Stopped => format!("no write can be ordered now; {tolerates}: {counts}{}", reasons(assessment)),
         Writes::AfterViewChange => {
@@ -124,7 +124,7 @@ fn repairs(assessment: &Assessment) -> Vec<String> {
 fn full_disks(assessment: &Assessment) -> Option<String> {
     let disks = disks(assessment, |disk| disk.is_full)?;
     Some(format!(
-        "DISK FULL: {disks}. A replica without room serves reads and deletions, and takes writes again by itself: \
+        "DISK FULL: {disks}. A replica without space serves reads and deletions, and takes writes again by itself: \
          delete keys, or enlarge its disk"
     ))
 }

@@ -216,7 +216,7 @@ pub(super) fn to_json(shown: &Shown<'_>) -> Json {
         summary: summary(assessment),
         quorum: assessment.has_quorum(),
         writes: match assessment.writes() {
-            _ if !assessment.have_disks_room() => "stopped",
+            _ if !assessment.have_disk_space() => "stopped",
             Writes::Ordered => "ordered",
             Writes::AfterViewChange => "after-view-change",
             Writes::Stopped => "stopped",

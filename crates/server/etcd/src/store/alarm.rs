@@ -77,7 +77,7 @@ impl Store<'_, '_> {
     }
 
     /// Whether keys and leases may be added.
-    pub(super) fn check_room(&self) -> Result<(), Error> {
+    pub(super) fn check_space(&self) -> Result<(), Error> {
         if self.is_raised(AlarmKind::NoSpace) { Err(Error::NoSpace) } else { self.check_quota() }
     }
 

@@ -20,7 +20,7 @@ const LEASE_BYTES: usize = 3 * 8;
 
 impl Store<'_, '_> {
     pub(super) fn grant(&mut self, id: LeaseId, ttl: Seconds, context: &Context) -> Result<Answer, Error> {
-        self.check_room()?;
+        self.check_space()?;
         let id = if id == LeaseId::NONE { self.unused(context) } else { id };
         if self.lease(id).is_some() {
             return Err(Error::LeaseExists);
@@ -134,7 +134,7 @@ impl Store<'_, '_> {
         let (mut keys, mut bytes, mut more) = (Vec::new(), LEASES_BYTES, false);
         for key in self.keys_of(id, &[after, &[0]].concat()) {
             bytes += 4 + key.len();
-            more = keys.len() == USUAL_CHANGES || bytes > self.room;
+            more = keys.len() == USUAL_CHANGES || bytes > self.bytes_left;
             if more {
                 break;
             }
@@ -148,7 +148,7 @@ impl Store<'_, '_> {
 
     pub(super) fn leases(&self, after: Renewal) -> Answer {
         let first = Renewal::new(after.get().max(0).saturating_add(1));
-        let most = (self.room.saturating_sub(LEASES_BYTES) / LEASE_BYTES).min(MAX_VISITED);
+        let most = (self.bytes_left.saturating_sub(LEASES_BYTES) / LEASE_BYTES).min(MAX_VISITED);
         let mut found = self.tables.range(&tables::renewal(first), &[RENEWALS + 1]).map(|(_, id)| {
             let id = tables::read(id);
             let Lease { ttl, renewal, .. } = self.lease(id).expect("the latest renewal of a lease has it");

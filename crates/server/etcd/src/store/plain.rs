@@ -20,13 +20,13 @@ use synod_state::Space;
 /// Bytes of an encoded range without entries.
 const RANGE_BYTES: usize = 1 + 4 + 1 + 8;
 
-pub(super) fn apply(space: &mut Space<'_>, room: usize, quota: u64, operation: &Bytes) -> Bytes {
+pub(super) fn apply(space: &mut Space<'_>, capacity: usize, quota: u64, operation: &Bytes) -> Bytes {
     let operation = match Operation::parse(operation) {
         Ok(operation) => operation,
         Err(why) => return Bytes::from(Answer::Invalid(why).to_bytes()),
     };
     let is_read_only = matches!(operation, Operation::Get { .. } | Operation::Range { .. });
-    let mut store = Store::open(space, room, quota, Allowance::Small);
+    let mut store = Store::open(space, capacity, quota, Allowance::Small);
     let answer = match store.plain(operation) {
         Ok(answer) => answer.to_bytes(),
         Err(Failure::Invalid(why)) => Answer::Invalid(why).to_bytes(),
@@ -36,7 +36,7 @@ pub(super) fn apply(space: &mut Space<'_>, room: usize, quota: u64, operation: &
         store.sweep();
     }
     store.close();
-    if answer.len() <= room {
+    if answer.len() <= capacity {
         return Bytes::from(answer);
     }
     // Only the answer to a read can be this long, so nothing was changed.
@@ -91,7 +91,7 @@ impl Store<'_, '_> {
     }
 
     fn plain_put(&mut self, key: Bytes, value: Bytes) -> Result<Revision, Error> {
-        self.check_room()?;
+        self.check_space()?;
         let response = self.put(&PutRequest { key, value, ..PutRequest::default() })?;
         Ok(plain(response.revision))
     }
@@ -108,7 +108,7 @@ impl Store<'_, '_> {
         for (_, position) in self.list(KEYS, from, to) {
             let kv = self.change(tables::read(position)).kv;
             bytes += 4 + kv.key.len() + 4 + kv.value.len() + 3 * 8;
-            if entries.len() == limit || (!entries.is_empty() && bytes > self.room.min(MAX_RANGE_BYTES)) {
+            if entries.len() == limit || (!entries.is_empty() && bytes > self.bytes_left.min(MAX_RANGE_BYTES)) {
                 more = true;
                 break;
             }

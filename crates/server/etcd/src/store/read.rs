@@ -50,15 +50,15 @@ impl<'s, 'a> Store<'s, 'a> {
     }
 
     fn range_at(&mut self, at: Option<Revision>, request: &RangeRequest) -> Result<RangeResponse, Error> {
-        let room = self.room.saturating_sub(RANGE_BYTES);
+        let capacity = self.bytes_left.saturating_sub(RANGE_BYTES);
         // The key to continue from needs some, too.
-        let mut page = Page::new(request, room - (4 + MAX_KEY_BYTES).min(room / 4));
+        let mut page = Page::new(request, capacity - (4 + MAX_KEY_BYTES).min(capacity / 4));
         let pays_for_values = self.may_visit_many && request.sort_target == SortTarget::Value;
         let (mut visits, mut count, mut next) = (self.visits, 0, None);
         for (key, written) in self.keys(&request.range, at) {
             let is_counted = !page.is_open() && matches!(written, Some(Written::Latest(_)));
             let (left, mut ranking) = (visits.checked_sub(if is_counted { 1 } else { VISIT }), 0);
-            let has_room = left.is_some()
+            let fits = left.is_some()
                 && match &written {
                     Some(written) if page.is_open() => {
                         let kv = self.change(written.position()).kv;
@@ -67,7 +67,7 @@ impl<'s, 'a> Store<'s, 'a> {
                     }
                     Some(_) | None => true,
                 };
-            if !has_room {
+            if !fits {
                 next = Some(Bytes::copy_from_slice(key));
                 break;
             }
@@ -173,7 +173,7 @@ impl<'s, 'a> Store<'s, 'a> {
         if from.revision < compact_revision {
             return Ok(Answer::EventsCompacted { revision, compact_revision });
         }
-        let mut room = self.room.saturating_sub(EVENTS_BYTES);
+        let mut capacity = self.bytes_left.saturating_sub(EVENTS_BYTES);
         let (mut events, mut next) = (Vec::new(), Position::first(revision.next()).max(from));
         // Where the latest revision begins, here and among the events.
         let (mut begin, mut before) = (from, 0);
@@ -182,14 +182,14 @@ impl<'s, 'a> Store<'s, 'a> {
                 (begin, before) = (Position::first(position.revision), events.len());
             }
             let event = request.range.contains(&change.kv.key).then(|| self.event(change, request.prev_kv));
-            let left = room.checked_sub(event.as_ref().map_or(0, Event::size)).filter(|_| visited < MAX_VISITED);
+            let left = capacity.checked_sub(event.as_ref().map_or(0, Event::size)).filter(|_| visited < MAX_VISITED);
             let Some(left) = left else {
                 // Only whole revisions, unless there is none.
                 next = if begin > from { begin } else { position };
                 events.truncate(if begin > from { before } else { events.len() });
                 break;
             };
-            room = left;
+            capacity = left;
             events.extend(event);
         }
         if next == from && from.revision <= revision {

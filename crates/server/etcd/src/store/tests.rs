@@ -29,8 +29,8 @@ mod plain;
 mod random;
 mod txns;
 
-/// Enough room for any answer that fits into one reply.
-const ROOM: usize = 4 << 20;
+/// Enough capacity for any answer that fits into one reply.
+const CAPACITY: usize = 4 << 20;
 const ALICE: ClientId = ClientId::new([0xa1; 32]);
 const CLOCKS: [ClientId; 4] =
     [ClientId::new([1; 32]), ClientId::new([2; 32]), ClientId::new([3; 32]), ClientId::new([4; 32])];
@@ -56,9 +56,9 @@ impl World {
         Self { machine: self.machine.with_levels(Levels { first, ..Levels::NONE }), ..self }
     }
 
-    fn raw(&mut self, client: ClientId, room: usize, operation: &Bytes) -> Bytes {
+    fn raw(&mut self, client: ClientId, capacity: usize, operation: &Bytes) -> Bytes {
         self.seq += 1;
-        let context = Context { client, seq: Seq::new(self.seq), index: 0, room };
+        let context = Context { client, seq: Seq::new(self.seq), index: 0, room: capacity };
         let before = self.map.clone();
         let mut space = Space::new(&mut self.map);
         space.count_work(self.work);
@@ -66,18 +66,18 @@ impl World {
         if space.is_aborted() {
             self.map = before;
         }
-        assert!(result.len() <= room, "an answer keeps to its room");
+        assert!(result.len() <= capacity, "an answer stays within its capacity");
         let beyond_quota = Answer::parse(&result) == Ok(Answer::Refused(Error::NoSpace));
         assert!(!beyond_quota || self.machine.may_grow(operation), "what the quota refuses may add: {operation:?}");
         result
     }
 
     fn run_as(&mut self, client: ClientId, operation: &Operation) -> Answer {
-        Answer::parse(&self.raw(client, ROOM, &Bytes::from(operation.to_bytes()))).unwrap()
+        Answer::parse(&self.raw(client, CAPACITY, &Bytes::from(operation.to_bytes()))).unwrap()
     }
 
-    fn within(&mut self, room: usize, operation: &Operation) -> Answer {
-        Answer::parse(&self.raw(ALICE, room, &Bytes::from(operation.to_bytes()))).unwrap()
+    fn within(&mut self, capacity: usize, operation: &Operation) -> Answer {
+        Answer::parse(&self.raw(ALICE, capacity, &Bytes::from(operation.to_bytes()))).unwrap()
     }
 
     fn run(&mut self, operation: Operation) -> Answer {

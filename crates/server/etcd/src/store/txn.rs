@@ -53,7 +53,7 @@ impl Store<'_, '_> {
                     Step::Range(request)
                 }
                 RequestOp::Put(request) => {
-                    self.check_room()?;
+                    self.check_space()?;
                     self.writing(request)?;
                     Step::Put(request)
                 }

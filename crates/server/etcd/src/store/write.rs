@@ -97,13 +97,13 @@ impl Store<'_, '_> {
         positions.map(|position| (position, self.change(position).kv))
     }
 
-    /// Puts all keys of a range into the answer, if there is room.
+    /// Puts all keys of a range into the answer, if space is left.
     fn show_all(&mut self, range: &KeyRange) -> Result<Vec<KeyValue>, Error> {
         let (mut kvs, mut bytes) = (Vec::new(), 0);
         for (_, kv) in self.current(range) {
             bytes += kv.size();
             kvs.push(kv);
-            if bytes > self.room {
+            if bytes > self.bytes_left {
                 break;
             }
         }

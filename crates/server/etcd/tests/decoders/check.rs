@@ -18,7 +18,7 @@ pub(crate) fn operation(input: &[u8]) -> Verdict {
     let newest = EtcdStore::new([ClientId::new([1; 32])], 1, 1 << 20).with_levels(levels);
     let context = Context { client: CLIENT, seq: Seq::new(1), index: 0, room: 200 };
     assert!(newest.apply(&mut Space::new(&mut STORE.to_map()), &context, &bytes).len() <= context.room);
-    let refusals = [MIN_RESULT_ROOM, 200, 1 << 20].map(|room| answers(&bytes, room));
+    let refusals = [MIN_RESULT_ROOM, 200, 1 << 20].map(|capacity| answers(&bytes, capacity));
     match Request::parse(&bytes) {
         Ok(request) => {
             assert_eq!(request.operation.check(), Ok(()), "it keeps the limits");
@@ -36,8 +36,8 @@ pub(crate) fn operation(input: &[u8]) -> Verdict {
 
 const CLIENT: ClientId = ClientId::new([7; 32]);
 
-fn apply(map: &mut MerkleMap, room: usize, operation: &Bytes) -> Bytes {
-    let context = Context { client: CLIENT, seq: Seq::new(1), index: 0, room };
+fn apply(map: &mut MerkleMap, capacity: usize, operation: &Bytes) -> Bytes {
+    let context = Context { client: CLIENT, seq: Seq::new(1), index: 0, room: capacity };
     let before = map.clone();
     let mut space = Space::new(map);
     let result = EtcdStore::new([CLIENT], 1, 1 << 20).apply(&mut space, &context, operation);
@@ -63,11 +63,11 @@ static STORE: LazyLock<Snapshot> = LazyLock::new(|| {
     map.seal()
 });
 
-/// Applies an operation to a small store, with so much room for the answer. Returns why it was refused, if it was.
-fn answers(operation: &Bytes, room: usize) -> Option<Error> {
+/// Applies an operation to a small store, with this capacity for the answer. Returns why it was refused, if it was.
+fn answers(operation: &Bytes, capacity: usize) -> Option<Error> {
     let mut map = STORE.to_map();
-    let result = apply(&mut map, room, operation);
-    assert!(result.len() <= room, "the answer fits");
+    let result = apply(&mut map, capacity, operation);
+    assert!(result.len() <= capacity, "the answer fits");
     let Ok(Answer::Refused(why)) = Answer::parse(&result) else { return None };
     assert!(map.seal() == *STORE, "what is not carried out changes nothing");
     Some(why)

@@ -81,7 +81,7 @@ pub(super) async fn status(gateway: Arc<Gateway>, _: pb::StatusRequest) -> Resul
     })
 }
 
-/// Replicas have no file with holes. This waits until the room of all that is compacted is free.
+/// Replicas have no file with holes. This waits until the space of all compacted data is free.
 pub(super) async fn defragment(
     gateway: Arc<Gateway>,
     _: pb::DefragmentRequest,

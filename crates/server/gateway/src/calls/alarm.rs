@@ -1,4 +1,4 @@
-//! Alarms: those that clients raise, and that of a full store, which ends by itself as soon as there is room.
+//! Alarms: those that clients raise, and that of a full store, which ends by itself as soon as there is space.
 
 use crate::api::etcdserverpb as pb;
 use crate::condition::Condition;

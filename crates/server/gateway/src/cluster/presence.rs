@@ -154,7 +154,7 @@ impl Presence {
         if set(&self.are_disks_full, are_full) {
             match are_full {
                 true => tracing::warn!("the disks of replicas {full:?} are full: writes are refused, reads go on"),
-                false => tracing::info!("the disks of the replicas have room again: writes are taken"),
+                false => tracing::info!("the disks of the replicas have space again: writes are taken"),
             }
         }
     }

@@ -272,7 +272,7 @@ async fn monitoring_hears_of_a_replica_that_is_gone_of_the_next_view_and_of_full
     rises(r#"etcd_network_peer_sent_failures_total{To="replica-0"}"#).await;
     gateway.put("a", "1").await;
     rises("etcd_server_leader_changes_seen_total").await;
-    // The next status of any replica says that its disk has room.
+    // The next status of any replica says that its disk has space.
     let is_full = async || {
         gateway.store.fill_disks();
         gateway.get("/health").await.1.contains("ALARM NOSPACE")

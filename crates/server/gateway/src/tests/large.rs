@@ -165,7 +165,7 @@ async fn a_refusal_names_its_limit() {
 }
 
 #[tokio::test]
-async fn a_compaction_frees_its_room_although_nobody_writes() {
+async fn a_compaction_frees_its_space_although_nobody_writes() {
     for physical in [true, false] {
         let gateway = Served::start().await;
         let (_, empty) = gateway.store.status();

@@ -26,7 +26,7 @@ impl<'b> Delivery<'b> {
         })
     }
 
-    /// `answer` with all events. A long message waits for room in the pool.
+    /// `answer` with all events. A long message waits for memory in the pool.
     pub(super) async fn whole(self, answer: pb::WatchResponse, pool: &Pool) -> Result<Encoded, Status> {
         // An event takes more bytes in memory than in a message.
         let bytes = self.events.iter().copied().map(size).sum();

@@ -73,8 +73,8 @@ pub(super) enum NoBatch {
     Compacted(Revision),
     /// The events of one revision are larger than what the gateway takes.
     TooLarge,
-    /// Other long answers leave no room for them now.
-    NoRoom,
+    /// Other long answers leave no memory for them now.
+    NoMemory,
     /// The store did not answer.
     Unanswered(CallError),
 }
@@ -188,12 +188,12 @@ impl Feed {
                     quiet = if next == Some(head.next) { quiet + 1 } else { 0 };
                     next = Some(head.next);
                     if head.next <= head.revision {
-                        // There are more events than the answer had room for.
+                        // There are more events than fitted into the answer.
                         continue;
                     }
                     self.backend.news(seq, quiet)
                 }
-                Err(NoBatch::Compacted(_) | NoBatch::TooLarge | NoBatch::NoRoom) => {
+                Err(NoBatch::Compacted(_) | NoBatch::TooLarge | NoBatch::NoMemory) => {
                     // The watches notice by themselves what they have missed.
                     next = None;
                     continue;
@@ -258,7 +258,7 @@ impl Feed {
                         return Err(NoBatch::TooLarge);
                     }
                     if position.index > 0 && bytes > SHORT_BYTES_MAX {
-                        self.long_answers.add(&mut share, more).map_err(|_| NoBatch::NoRoom)?;
+                        self.long_answers.add(&mut share, more).map_err(|_| NoBatch::NoMemory)?;
                     }
                     events.extend(response.events);
                     position = response.next;

@@ -34,7 +34,7 @@ impl Follower {
                     Some(batch) => batch,
                     None => match self.feed.fetch(self.next, self.wanted.clone()).await {
                         Ok((batch, ..)) => Arc::new(batch),
-                        Err(NoBatch::Compacted(_) | NoBatch::TooLarge | NoBatch::NoRoom) => return Ok(None),
+                        Err(NoBatch::Compacted(_) | NoBatch::TooLarge | NoBatch::NoMemory) => return Ok(None),
                         Err(NoBatch::Unanswered(error)) => return Err(unanswered(error)),
                     },
                 };

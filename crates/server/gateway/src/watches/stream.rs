@@ -337,7 +337,7 @@ impl Watches {
             }
             Err(NoBatch::TooLarge) => self.give_up(id, &self.gateway.long_answers.is_full()).await?,
             // The next attempt is soon enough.
-            Err(NoBatch::Unanswered(_) | NoBatch::NoRoom) => sleep(LONGEST_PAUSE).await,
+            Err(NoBatch::Unanswered(_) | NoBatch::NoMemory) => sleep(LONGEST_PAUSE).await,
         }
         Ok(())
     }

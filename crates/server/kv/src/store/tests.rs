@@ -9,8 +9,8 @@ use synod_state::map::MerkleMap;
 
 mod model;
 
-/// Enough room for any answer that fits into one reply.
-const ROOM: usize = 4 << 20;
+/// Enough capacity for any answer that fits into one reply.
+const CAPACITY: usize = 4 << 20;
 
 #[derive(Default)]
 struct World {
@@ -18,21 +18,21 @@ struct World {
 }
 
 impl World {
-    fn raw(&mut self, operation: &Bytes, room: usize) -> Answer {
-        let context = Context { client: ClientId::new([1; 32]), seq: Seq::new(1), index: 0, room };
+    fn raw(&mut self, operation: &Bytes, capacity: usize) -> Answer {
+        let context = Context { client: ClientId::new([1; 32]), seq: Seq::new(1), index: 0, room: capacity };
         let before = self.map.len();
         let bytes = KeyValueStore.apply(&mut Space::new(&mut self.map), &context, operation);
-        assert!(bytes.len() <= room, "an answer keeps to its room");
+        assert!(bytes.len() <= capacity, "an answer stays within its capacity");
         assert!(self.map.len() <= before || KeyValueStore.may_grow(operation), "only what may add does: {operation:?}");
         Answer::parse(&bytes).unwrap()
     }
 
-    fn within(&mut self, room: usize, operation: &Operation) -> Answer {
-        self.raw(&Bytes::from(operation.to_bytes()), room)
+    fn within(&mut self, capacity: usize, operation: &Operation) -> Answer {
+        self.raw(&Bytes::from(operation.to_bytes()), capacity)
     }
 
     fn run(&mut self, operation: &Operation) -> Answer {
-        self.within(ROOM, operation)
+        self.within(CAPACITY, operation)
     }
 
     fn put(&mut self, key: &str, value: &str) -> Revision {
@@ -219,7 +219,7 @@ fn a_range_stops_at_its_limit_of_bytes_but_shows_one_entry_at_least() {
 }
 
 #[test]
-fn an_answer_beyond_its_room_is_shortened_or_says_so_and_nothing_is_lost() {
+fn an_answer_beyond_its_capacity_is_shortened_or_says_so_and_nothing_is_lost() {
     let mut world = World::default();
     fill(&mut world, "a", 1000);
     fill(&mut world, "b", 1000);
@@ -236,7 +236,7 @@ fn an_answer_beyond_its_room_is_shortened_or_says_so_and_nothing_is_lost() {
 }
 
 #[test]
-fn every_change_is_answered_in_the_least_room_there_is() {
+fn every_change_is_answered_within_the_least_capacity() {
     let mut world = World::default();
     let swap = Operation::CompareAndSwap { key: text("k"), expected: Expected::Absent, value: text("") };
     let changes = [swap, Operation::Delete { key: text("k") }, Operation::Put { key: text("k"), value: text("") }];

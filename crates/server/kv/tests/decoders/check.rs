@@ -15,7 +15,7 @@ pub(crate) fn operation(input: &[u8]) -> Verdict {
         assert_eq!(operation.to_bytes(), input, "one operation, one encoding");
     }
     let parsed = Operation::parse(&bytes);
-    let refusals = [MIN_RESULT_ROOM, 200, 1 << 20].map(|room| answers(&bytes, room));
+    let refusals = [MIN_RESULT_ROOM, 200, 1 << 20].map(|capacity| answers(&bytes, capacity));
     match parsed {
         Ok(operation) => {
             assert_eq!(operation.check(), Ok(()), "it keeps the limits");
@@ -29,8 +29,8 @@ pub(crate) fn operation(input: &[u8]) -> Verdict {
     }
 }
 
-fn apply(map: &mut MerkleMap, room: usize, operation: &Bytes) -> Bytes {
-    let context = Context { client: ClientId::new([7; 32]), seq: Seq::new(1), index: 0, room };
+fn apply(map: &mut MerkleMap, capacity: usize, operation: &Bytes) -> Bytes {
+    let context = Context { client: ClientId::new([7; 32]), seq: Seq::new(1), index: 0, room: capacity };
     KeyValueStore.apply(&mut Space::new(map), &context, operation)
 }
 
@@ -44,11 +44,11 @@ static STORE: LazyLock<Snapshot> = LazyLock::new(|| {
     map.seal()
 });
 
-/// Applies an operation to a small store, with so much room for the answer. Returns why it was refused, if it was.
-fn answers(operation: &Bytes, room: usize) -> Option<Invalid> {
+/// Applies an operation to a small store, with this capacity for the answer. Returns why it was refused, if it was.
+fn answers(operation: &Bytes, capacity: usize) -> Option<Invalid> {
     let mut map = STORE.to_map();
-    let result = apply(&mut map, room, operation);
-    assert!(result.len() <= room, "the answer fits");
+    let result = apply(&mut map, capacity, operation);
+    assert!(result.len() <= capacity, "the answer fits");
     let Ok(Answer::Invalid(why)) = Answer::parse(&result) else { return None };
     assert!(map.seal() == *STORE, "what is not carried out changes nothing");
     Some(why)

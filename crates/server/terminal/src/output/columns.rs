@@ -7,7 +7,7 @@ use std::io;
 const COLUMNS: usize = 80;
 /// Longer lines are hard to read, so wider terminals are not used in full.
 const COLUMNS_MAX: usize = 118;
-/// A narrower terminal has no room for words; there we let the terminal break the lines.
+/// A narrower terminal has too little space for words; there we let the terminal break the lines.
 const COLUMNS_MIN: usize = 40;
 
 /// The width of the terminal; `None` if standard output is not a terminal or does not report a width.

@@ -48,7 +48,7 @@ fn a_reader_who_stands_still_is_not_waited_for_and_hears_what_it_missed() {
 }
 
 #[test]
-fn a_line_longer_than_the_room_is_ended_before_the_next() {
+fn a_line_longer_than_the_free_space_is_ended_before_the_next() {
     let (mut reader, mut lines) = pipe(Some(Duration::ZERO));
     lines.format = LogFormat::Json;
     lines.write(&vec![b'x'; 1 << 22]);

@@ -88,8 +88,8 @@ impl<R: BufRead> Lines<R> {
         let (mut line, mut is_begun) = (Vec::new(), self.number > 1);
         loop {
             let length = line.len();
-            let room = (LINE_MAX + 1 - length) as u64;
-            self.input.by_ref().take(room).read_until(b'\n', &mut line).map_err(unreadable)?;
+            let bytes_left = (LINE_MAX + 1 - length) as u64;
+            self.input.by_ref().take(bytes_left).read_until(b'\n', &mut line).map_err(unreadable)?;
             let is_over = line.len() == length;
             if !is_begun {
                 is_begun = true;

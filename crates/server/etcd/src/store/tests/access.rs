@@ -11,7 +11,7 @@ use synod_kernel::chooser::Seeded;
 
 impl World {
     fn ask(&mut self, request: &Request) -> Answer {
-        Answer::parse(&self.raw(ALICE, ROOM, &Bytes::from(request.to_bytes()))).unwrap()
+        Answer::parse(&self.raw(ALICE, CAPACITY, &Bytes::from(request.to_bytes()))).unwrap()
     }
 
     fn administer(&mut self, request: AuthRequest) -> Result<AuthResponse, Error> {

@@ -30,7 +30,7 @@ fn an_alarm_stops_writes_as_in_etcd_until_it_is_disarmed() {
         let (mut world, alarm) = (World::default(), Alarm { kind, member: 7 });
         world.put("a", "1");
         assert_eq!(alarms(&mut world, AlarmRequest::Raise(alarm)), [alarm]);
-        let mut is_refused = |bytes: &Vec<u8>| world.raw(ALICE, ROOM, &bytes.clone().into()) == refused(error);
+        let mut is_refused = |bytes: &Vec<u8>| world.raw(ALICE, CAPACITY, &bytes.clone().into()) == refused(error);
         assert!(adding.iter().all(&mut is_refused));
         assert!(removing.iter().all(|bytes| is_refused(bytes) == (kind == AlarmKind::Corrupt)));
         assert!(!is_refused(&txn(RequestOp::Range(read("a", ""))).to_bytes()));

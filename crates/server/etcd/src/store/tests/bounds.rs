@@ -84,7 +84,7 @@ fn beyond_the_quota_only_what_does_not_add_is_carried_out() {
     assert_eq!(world.refusal(Operation::Txn(txn)), Error::NoSpace);
     assert_eq!(world.grant(8, 60), Answer::Refused(Error::NoSpace));
     let plain = synod_kv::Operation::Put { key: text("a"), value: text("") };
-    let answer = world.raw(ALICE, ROOM, &Bytes::from(plain.to_bytes()));
+    let answer = world.raw(ALICE, CAPACITY, &Bytes::from(plain.to_bytes()));
     assert_eq!(Answer::parse(&answer), Ok(Answer::Refused(Error::NoSpace)));
 
     let reads = TxnRequest { success: vec![RequestOp::DeleteRange(delete("x", ""))], ..TxnRequest::default() };
@@ -95,11 +95,11 @@ fn beyond_the_quota_only_what_does_not_add_is_carried_out() {
     assert!(matches!(world.compact(last + 1), Answer::Compact { .. }));
     // Refused writes help to free the space.
     let writes = (0..9).find(|_| matches!(world.run(Operation::Put(put("a", ""))), Answer::Put(_)));
-    assert!(writes.is_some(), "there is room again");
+    assert!(writes.is_some(), "there is space again");
 }
 
 #[test]
-fn reads_and_what_makes_room_do_not_add() {
+fn reads_and_operations_that_free_space_do_not_grow_the_state() {
     let machine = World::default().machine;
     let empty = || TxnRequest { success: vec![RequestOp::DeleteRange(delete("a", ""))], ..TxnRequest::default() };
     let nested = |inner: RequestOp| TxnRequest { failure: vec![inner], ..empty() };
@@ -122,7 +122,7 @@ fn reads_and_what_makes_room_do_not_add() {
 }
 
 #[test]
-fn every_change_is_answered_in_the_least_room_there_is_and_what_does_not_fit_is_undone() {
+fn every_change_is_answered_within_the_least_capacity_and_what_does_not_fit_is_undone() {
     let mut world = World::default();
     world.grant(7, 60);
     world.put("a", "a value that is too long for the answer");

@@ -104,11 +104,11 @@ fn events_of_the_future_are_waited_for_and_those_of_the_past_are_gone() {
     assert_eq!(gone, Answer::EventsCompacted { revision, compact_revision });
 }
 
-/// Asks for all events with so much room for each answer. Returns how many each answer had, and where it ended.
-fn in_pieces(world: &mut World, room: usize) -> Vec<(usize, i64, u32)> {
+/// Asks for all events with this capacity for each answer. Returns how many each answer had, and where it ended.
+fn in_pieces(world: &mut World, capacity: usize) -> Vec<(usize, i64, u32)> {
     let (mut from, mut pieces) = (Position::first(Revision::new(1)), vec![]);
     loop {
-        let Answer::Events(response) = world.within(room, &events_of("a", "\0", from)) else { panic!("events") };
+        let Answer::Events(response) = world.within(capacity, &events_of("a", "\0", from)) else { panic!("events") };
         from = response.next;
         pieces.push((response.events.len(), from.revision.get(), from.index));
         if from.revision > response.revision {

@@ -79,10 +79,10 @@ fn a_lease_with_many_keys_lists_them_in_parts_and_ends_at_once() {
     world.work = u64::MAX;
     assert!(matches!(world.run(Operation::Put(PutRequest { lease: id, ..put("x", "") })), Answer::Put(_)));
     assert_eq!(world.refusal(Operation::LeaseTimeToLive { id, keys: true }), Error::AnswerTooLarge);
-    for (room, parts) in [(ROOM, 2), (20_000, 6)] {
+    for (capacity, parts) in [(CAPACITY, 2), (20_000, 6)] {
         let (mut all, mut asked) = (Vec::<Bytes>::new(), 1);
         while let Answer::LeaseKeys { keys, more, .. } =
-            world.within(room, &Operation::LeaseKeys { id, after: all.last().cloned().unwrap_or_default() })
+            world.within(capacity, &Operation::LeaseKeys { id, after: all.last().cloned().unwrap_or_default() })
         {
             all.extend(keys);
             if !more {

@@ -36,7 +36,7 @@ fn bytes(operation: &impl Encode) -> Bytes {
 }
 
 fn raise(world: &mut World, by: ClientId, consents: &[Consent]) -> Bytes {
-    world.raw(by, ROOM, &bytes(&LevelRequest::Raise { level: ONE, consents: consents.to_vec() }))
+    world.raw(by, CAPACITY, &bytes(&LevelRequest::Raise { level: ONE, consents: consents.to_vec() }))
 }
 
 /// Every kind of change.
@@ -65,10 +65,10 @@ fn a_replica_changes_everything_at_level_0_and_nothing_at_level_1() {
     for change in changes() {
         let mut old = world(Level::default());
         let before = old.map.root();
-        old.raw(replica(3), ROOM, &change);
+        old.raw(replica(3), CAPACITY, &change);
         assert_ne!(old.map.root(), before, "{change:?}");
         let mut new = world(ONE);
-        assert_eq!(new.raw(replica(3), ROOM, &change), refused(Error::PermissionDenied), "{change:?}");
+        assert_eq!(new.raw(replica(3), CAPACITY, &change), refused(Error::PermissionDenied), "{change:?}");
         assert_eq!(new.map.root(), before, "{change:?}");
     }
 }
@@ -109,11 +109,11 @@ fn replicas_still_end_leases_together() {
 #[test]
 fn three_of_four_replicas_raise_the_level() {
     let mut world = world(Level::default());
-    let read = |world: &mut World| Level::told(&world.raw(ALICE, ROOM, &bytes(&LevelRequest::Read)));
+    let read = |world: &mut World| Level::told(&world.raw(ALICE, CAPACITY, &bytes(&LevelRequest::Read)));
     assert_eq!(read(&mut world), Some(Level::default()));
     assert_eq!(Level::told(&raise(&mut world, replica(0), &[0, 1, 2].map(consent))), Some(ONE));
     assert_eq!(read(&mut world), Some(ONE));
-    assert_eq!(world.raw(replica(3), ROOM, &changes()[0]), refused(Error::PermissionDenied));
+    assert_eq!(world.raw(replica(3), CAPACITY, &changes()[0]), refused(Error::PermissionDenied));
     assert_eq!(world.put("owner", "bob"), 3, "raising the level is no revision");
 }
 
@@ -130,7 +130,7 @@ fn anything_less_gets_the_refusal_of_the_earlier_release_and_changes_nothing() {
     }
     assert_eq!(raise(&mut world, replica(0), &[0, 1].map(consent)), refused(Error::Malformed));
     assert_eq!(raise(&mut world, ALICE, &[0, 1, 2].map(consent)), refused(Error::Malformed));
-    assert_eq!(world.raw(ALICE, ROOM, &bytes(&LevelRequest::Read)), refused(Error::Malformed));
+    assert_eq!(world.raw(ALICE, CAPACITY, &bytes(&LevelRequest::Read)), refused(Error::Malformed));
     assert_eq!(world.map.root(), before);
 }
 

@@ -39,10 +39,10 @@ fn every_history_is_answered_as_the_key_value_store_answers_it() {
                 _ => {}
             }
             let operation = Bytes::from(operation);
-            let room = [MIN_RESULT_ROOM, 100, ROOM, ROOM][chooser.choose("room", 4)];
-            let context = Context { client: ALICE, seq: Seq::new(1), index: 0, room };
+            let capacity = [MIN_RESULT_ROOM, 100, CAPACITY, CAPACITY][chooser.choose("room", 4)];
+            let context = Context { client: ALICE, seq: Seq::new(1), index: 0, room: capacity };
             let expected = KeyValueStore.apply(&mut Space::new(&mut other), &context, &operation);
-            let answer = world.raw(ALICE, room, &operation);
+            let answer = world.raw(ALICE, capacity, &operation);
             assert_eq!(answer, expected, "seed {seed}: {:?}", Plain::parse(&operation));
         }
     }
@@ -52,7 +52,7 @@ fn every_history_is_answered_as_the_key_value_store_answers_it() {
 fn both_kinds_of_operations_work_on_the_same_keys() {
     let mut world = World::default();
     let put = Plain::Put { key: text("a"), value: text("1") };
-    world.raw(ALICE, ROOM, &Bytes::from(put.to_bytes()));
+    world.raw(ALICE, CAPACITY, &Bytes::from(put.to_bytes()));
     assert_eq!(world.get("a").unwrap().value, text("1"));
 }
 
@@ -63,7 +63,7 @@ fn what_its_clients_cannot_read_is_refused_by_name() {
     world.put(&"b".repeat(513), "");
     world.put("c", &"v".repeat(synod_kv::MAX_VALUE_BYTES + 1));
     let mut ask = |operation: Plain| {
-        synod_kv::Answer::parse(&world.raw(ALICE, ROOM, &Bytes::from(operation.to_bytes()))).unwrap()
+        synod_kv::Answer::parse(&world.raw(ALICE, CAPACITY, &Bytes::from(operation.to_bytes()))).unwrap()
     };
     let range = |from| Plain::Range { from: text(from), to: None, limit: 0 };
     let synod_kv::Answer::Range { entries, more, .. } = ask(range("a")) else { panic!("a range") };

@@ -208,7 +208,7 @@ fn compare(seed: u64, operations: usize, seen: &mut Seen) {
     audit(&world.map);
 }
 
-/// Reads a range with little room for each answer, and says how many it took; `None` if that cannot be done.
+/// Reads a range with a small capacity for each answer, and says how many it took; `None` if that cannot be done.
 fn in_pieces(world: &mut World, request: &RangeRequest) -> Option<(u32, RangeResponse)> {
     let mut ask = |request: &RangeRequest| match world.within(220, &Operation::Range(request.clone())) {
         Answer::Range(response) => Some(response),

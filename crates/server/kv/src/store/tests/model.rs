@@ -126,7 +126,7 @@ fn hostile_bytes_are_answered_and_change_nothing_unless_they_are_an_operation() 
         }
         let before = world.root();
         let operation = Bytes::from(bytes);
-        match world.raw(&operation, ROOM) {
+        match world.raw(&operation, CAPACITY) {
             Answer::Invalid(why) => {
                 assert_eq!(Operation::parse(&operation), Err(why));
                 assert_eq!(world.root(), before);

@@ -6,7 +6,7 @@ use crate::Options;
 use crate::api::etcdserverpb as pb;
 use crate::gateway::CALLS_MAX;
 use crate::memory::{Account, CALL_BYTES, OWN_BYTES, SHARED_BYTES, Shared};
-use crate::server::{Room, serve_within};
+use crate::server::{Capacity, serve_within};
 use hyper::http::uri::PathAndQuery;
 use std::sync::Arc;
 use std::time::Duration;
@@ -19,10 +19,10 @@ use tonic::{Code, Request, Status};
 use tonic_prost::ProstCodec;
 
 impl Served {
-    async fn within(room: Room) -> Self {
+    async fn within(capacity: Capacity) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let (address, store, mut task) = (listener.local_addr().unwrap(), Arc::new(Memory::default()), JoinSet::new());
-        let served = serve_within(listener.into(), store.clone(), Options::default(), room);
+        let served = serve_within(listener.into(), store.clone(), Options::default(), capacity);
         task.spawn(async move { served.await.unwrap() });
         Self { address, store, channel: connect(address).await, _task: task }
     }
@@ -49,8 +49,8 @@ async fn is_answered(socket: &mut TcpStream) -> bool {
 }
 
 #[tokio::test]
-async fn idle_connections_make_room_and_those_that_never_called_go_first() {
-    let gateway = Served::within(Room { connections: 9, bytes: SHARED_BYTES }).await;
+async fn idle_connections_are_closed_for_new_ones_and_those_that_never_called_go_first() {
+    let gateway = Served::within(Capacity { connections: 9, bytes: SHARED_BYTES }).await;
     let mut used = TcpStream::connect(gateway.address).await.unwrap();
     assert!(is_answered(&mut used).await);
     let mut watching = super::watches::Watching::start(&gateway).await;
@@ -69,7 +69,7 @@ async fn idle_connections_make_room_and_those_that_never_called_go_first() {
 
 #[tokio::test]
 async fn calls_that_send_nothing_take_nobodys_turn_and_are_bounded() {
-    let gateway = Served::within(Room { connections: 8, bytes: (CALLS_MAX + 50) * CALL_BYTES }).await;
+    let gateway = Served::within(Capacity { connections: 8, bytes: (CALLS_MAX + 50) * CALL_BYTES }).await;
     let (_client, mut calls) = gateway.dawdle(CALLS_MAX + 100).await;
     let refused = calls.join_next().await.unwrap().unwrap();
     assert_eq!((refused.code(), refused.message()), (Code::ResourceExhausted, "etcdserver: too many requests"));
@@ -78,8 +78,8 @@ async fn calls_that_send_nothing_take_nobodys_turn_and_are_bounded() {
 }
 
 #[tokio::test]
-async fn long_requests_and_answers_need_room_and_give_it_back() {
-    let gateway = Served::within(Room { connections: 8, bytes: 1 << 20 }).await;
+async fn long_requests_and_answers_need_memory_and_give_it_back() {
+    let gateway = Served::within(Capacity { connections: 8, bytes: 1 << 20 }).await;
     let put = pb::PutRequest { key: "z".into(), value: vec![0; 1 << 20].into(), ..pb::PutRequest::default() };
     assert_eq!(gateway.call::<pb::PutResponse>("KV/Put", put).await.unwrap_err().code(), Code::ResourceExhausted);
     for key in ["a", "b", "c", "d", "e"] {
@@ -94,7 +94,7 @@ async fn long_requests_and_answers_need_room_and_give_it_back() {
 
 #[tokio::test]
 async fn a_packed_message_is_taken_and_counts_as_what_it_unpacks_to() {
-    let gateway = Served::within(Room { connections: 8, bytes: 1 << 20 }).await;
+    let gateway = Served::within(Capacity { connections: 8, bytes: 1 << 20 }).await;
     let put = async |bytes| {
         let mut client = gateway.client().send_compressed(tonic::codec::CompressionEncoding::Gzip);
         client.ready().await.unwrap();
@@ -110,8 +110,8 @@ async fn a_packed_message_is_taken_and_counts_as_what_it_unpacks_to() {
 }
 
 #[tokio::test]
-async fn a_streamed_range_without_room_is_refused() {
-    let gateway = Served::within(Room { connections: 8, bytes: 3 << 20 }).await;
+async fn a_streamed_range_without_memory_is_refused() {
+    let gateway = Served::within(Capacity { connections: 8, bytes: 3 << 20 }).await;
     for key in ["a", "b", "c", "d", "e", "f", "g", "h", "i", "j", "k", "l", "m", "n", "o", "p", "q", "r", "s", "t"] {
         gateway.put(key, vec![0; 1 << 20]).await;
     }
@@ -131,21 +131,21 @@ async fn a_streamed_range_without_room_is_refused() {
 }
 
 #[test]
-fn a_connection_with_unread_answers_beyond_all_room_gets_no_more_until_they_are_read() {
+fn a_connection_with_unread_answers_beyond_the_capacity_gets_no_more_until_they_are_read() {
     let shared = Shared::new(10 * CALL_BYTES);
     let (greedy, other) = (Account::new(shared.clone()), Account::new(shared));
     let (answered, waiting) = (greedy.begin_call().unwrap(), greedy.begin_call().unwrap());
     answered.overdraw(20 * CALL_BYTES).unwrap();
     assert!(waiting.may_overdraw().is_err() && greedy.begin_call().is_err());
-    assert!(other.begin_call().unwrap().may_overdraw().is_ok(), "within its own room");
+    assert!(other.begin_call().unwrap().may_overdraw().is_ok(), "within its own share");
     answered.overdraw(10 * CALL_BYTES).unwrap();
-    assert!(other.begin_call().unwrap().may_overdraw().is_err(), "beyond twice the room");
+    assert!(other.begin_call().unwrap().may_overdraw().is_err(), "beyond twice the capacity");
     drop(answered);
     assert!(waiting.may_overdraw().is_ok());
 }
 
 #[test]
-fn each_connection_has_some_room_when_all_else_is_taken() {
+fn each_connection_has_some_memory_when_all_else_is_taken() {
     let shared = Shared::new(10 * CALL_BYTES);
     let fill = |account: Arc<Account>| std::iter::from_fn(|| account.begin_call().ok()).collect::<Vec<_>>();
     let (own, greedy) = (OWN_BYTES / CALL_BYTES, fill(Account::new(shared.clone())));
@@ -164,7 +164,7 @@ async fn json_with_more_parts_than_any_transaction_is_refused_unread() {
 
 #[tokio::test]
 async fn newcomers_that_compete_for_the_last_connection_each_get_their_turn() {
-    let gateway = Served::within(Room { connections: 2, bytes: SHARED_BYTES }).await;
+    let gateway = Served::within(Capacity { connections: 2, bytes: SHARED_BYTES }).await;
     let mut watching = super::watches::Watching::start(&gateway).await;
     watching.create(super::watches::prefix("a", "b")).await;
     let mut first = TcpStream::connect(gateway.address).await.unwrap();
