@@ -2,10 +2,9 @@
 //!
 //! The files in `api` are generated from those in `proto` by the program in `generate`. Those in `proto` are
 //! our own definitions, which state only names, types and numbers. `docs/etcd` describes how the calls behave.
+//!
+//! `checks/etcd/peer` includes this file by its path, so the file may use no library but `prost`.
 #![allow(clippy::all, clippy::cast_possible_truncation, missing_docs, unreachable_pub, dead_code)]
-
-use prost_reflect::DescriptorPool;
-use std::sync::LazyLock;
 
 pub(crate) mod authpb {
     include!("api/authpb.rs");
@@ -30,8 +29,3 @@ pub(crate) mod v3electionpb {
 pub(crate) mod v3lockpb {
     include!("api/v3lockpb.rs");
 }
-
-/// The description of all calls and messages, for their translation from and to JSON and for metrics.
-pub(crate) static DESCRIPTORS: LazyLock<DescriptorPool> = LazyLock::new(|| {
-    DescriptorPool::decode(&include_bytes!("api/descriptors.bin")[..]).expect("it was generated with the messages")
-});

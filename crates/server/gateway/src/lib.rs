@@ -20,6 +20,7 @@ mod cluster;
 mod compaction;
 mod condition;
 mod connections;
+mod descriptors;
 mod duration;
 mod environment;
 mod gateway;

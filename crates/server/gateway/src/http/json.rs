@@ -2,9 +2,9 @@
 //!
 //! What a call does is the same either way, because it is the same code that answers it.
 
-use crate::api::DESCRIPTORS;
 use crate::calls::codec::Raw;
 use crate::calls::{self, ARRIVAL_TIMEOUT, limits};
+use crate::descriptors::DESCRIPTORS;
 use crate::gateway::Gateway;
 use crate::long::{Pool, Share};
 use crate::memory;

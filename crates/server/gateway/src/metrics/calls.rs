@@ -1,7 +1,7 @@
 //! Counts calls, their outcomes and their bytes, from the outside: each call that begins is counted once when it ends.
 
 use super::{Label, buckets};
-use crate::api::DESCRIPTORS;
+use crate::descriptors::DESCRIPTORS;
 use bytes::Bytes;
 use http_body_util::BodyExt;
 use hyper::body::Frame;
