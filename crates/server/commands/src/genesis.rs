@@ -31,7 +31,7 @@ pub fn run(command: &GenesisCommand) -> Result<(), Failure> {
 
 fn dev(arguments: &DevGenesis) -> Result<(), Failure> {
     let DevGenesis { protocol, faults, clients, ref dir, ref address, base_port, json, .. } = *arguments;
-    let sites = addresses::settle(address, base_port)?;
+    let sites = addresses::derive_sites(address, base_port)?;
     let replicas = replicas(arguments)?;
     let faults = faults.unwrap_or(protocol.most_faults(replicas));
     check_faults(protocol, replicas, faults)?;

@@ -71,8 +71,8 @@ async fn ask_in<T>(
     // Replicas keep no long results for a request that is repeated. A read can be made again.
     let mut repeats = if matches!(report.operation, Operation::Get { .. } | Operation::Range { .. }) { 3 } else { 0 };
     let outcome = loop {
-        let settled = session.client.submit(vec![encoded.clone()], destination).await;
-        let CompletedCall { outcome, .. } = settled.map_err(|error| Failure::new(Cause::Failed, error))?;
+        let completed = session.client.submit(vec![encoded.clone()], destination).await;
+        let CompletedCall { outcome, .. } = completed.map_err(|error| Failure::new(Cause::Failed, error))?;
         match outcome {
             Outcome::Rejected(synod_state::Refusal::ResultForgotten { .. }) if repeats > 0 => repeats -= 1,
             outcome => break outcome,

@@ -41,7 +41,7 @@ pub async fn submit(
     loop {
         match client.submit(operations.to_vec(), destination).await {
             Err(CallError::Submit(SubmitError::Busy { .. })) => sleep(PAUSE).await,
-            settled => return settled,
+            completed => return completed,
         }
     }
 }

@@ -27,7 +27,7 @@ pub struct Session {
     pub client: Client,
     folder: ClientFolder,
     /// How long to wait for the answer to one request.
-    pub patience: Duration,
+    pub request_timeout: Duration,
     /// The newest sequence number that was proved to this folder's commands.
     pub(crate) newest: Newest,
     _turn: Option<Turn>,
@@ -68,10 +68,10 @@ impl Session {
     async fn connect(folder: ClientFolder, attempt: Duration, turn: Option<Turn>) -> Self {
         let mut options = ClientOptions::new(folder.cluster().contents().protocol.number());
         options.connect_timeout = CONNECT_MAX.min(attempt / 4);
-        let patience = attempt - options.connect_timeout;
+        let request_timeout = attempt - options.connect_timeout;
         let newest = Newest::read(&folder);
-        (options.patience.deadline, options.status_timeout) = (patience, patience);
-        Self { client: Client::connect(&folder, options).await, folder, patience, newest, _turn: turn }
+        (options.patience.deadline, options.status_timeout) = (request_timeout, request_timeout);
+        Self { client: Client::connect(&folder, options).await, folder, request_timeout, newest, _turn: turn }
     }
 
     /// Says which replicas take no writes because their disks are full, if that is why a write got no answer.

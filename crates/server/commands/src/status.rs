@@ -32,7 +32,7 @@ use tokio::time::{MissedTickBehavior, interval, sleep};
 /// The pause between the two queries for a single report, which needs two for its rates.
 const BETWEEN: Duration = Duration::from_millis(250);
 /// How long to wait for the second answer, at most: the replica has just given the first.
-const SECOND_PATIENCE: Duration = Duration::from_secs(1);
+const SECOND_QUERY_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Show how many more faults the cluster tolerates, and the state of every replica
 ///
@@ -102,7 +102,7 @@ impl<'a> Watch<'a> {
         self.last = sample(&self.session, &self.addresses, self.arguments.timeout).await;
         let answers = if self.last.iter().any(Result::is_ok) {
             sleep(BETWEEN).await;
-            let second = sample(&self.session, &self.addresses, SECOND_PATIENCE.min(self.arguments.timeout)).await;
+            let second = sample(&self.session, &self.addresses, SECOND_QUERY_TIMEOUT.min(self.arguments.timeout)).await;
             // A replica that answered the first query only counts with that answer.
             second.into_iter().zip(&self.last).map(|(new, old)| new.or_else(|_| old.clone())).collect()
         } else {
@@ -123,13 +123,13 @@ impl<'a> Watch<'a> {
         let mut interrupts = Interrupts::new()?;
         let mut ticks = interval(self.arguments.interval);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        let patience = self.arguments.timeout.min(self.arguments.interval);
+        let timeout = self.arguments.timeout.min(self.arguments.interval);
         loop {
             let answers = tokio::select! {
                 _ = interrupts.next() => return Ok(()),
                 answers = async {
                     ticks.tick().await;
-                    sample(&self.session, &self.addresses, patience).await
+                    sample(&self.session, &self.addresses, timeout).await
                 } => answers,
             };
             if self.show(answers).await?.0 == Reader::Gone {

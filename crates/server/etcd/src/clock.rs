@@ -1,8 +1,8 @@
 //! Measures for one replica how long leases last, and says when they have expired.
 //!
 //! The store has no clock. Each replica measures the time by its own, from when it learns of a grant or renewal, and
-//! orders its vote that the lease has expired. f+1 such votes end a lease, so no liar can end one early, nor keep one
-//! for ever: a replica that lies about the time is one of f.
+//! orders its vote that the lease has expired. f+1 such votes end a lease, so no faulty replica can end one early, nor
+//! keep one for ever: a replica that lies about the time is one of f.
 //!
 //! A lease must not end because its renewal could not be executed. So a vote waits for three things:
 //!
@@ -11,7 +11,7 @@
 //! * for some seconds after an outage, in which holders connect again. While there are leases the clock reads every
 //!   second, so a longer time without an answer is an outage, be it of the cluster or of this process.
 //!
-//! Here is no clock and no I/O either: whoever has both asks [`LeaseClock::next`], and hands in the answers.
+//! This module reads no clock and does no I/O. Its driver calls [`LeaseClock::next`], and passes the answers in.
 
 mod hold;
 mod schedule;
@@ -27,7 +27,7 @@ use hold::Hold;
 use schedule::Schedule;
 use synod_kernel::RequestKey;
 
-/// A lease has this much more time than was granted, because clocks deviate and whoever renews may be on the way.
+/// A lease has this much more time than was granted, because clocks deviate and a renewal may be in flight.
 const MARGIN: Duration = Duration::from_secs(1);
 /// From one read to the next after news or a failure, at least.
 const PAUSE: Duration = Duration::from_millis(100);
@@ -108,7 +108,7 @@ impl LeaseClock {
             }
         }
         if self.read_at <= now {
-            (self.phase, self.cleared) = (Phase::Reading, self.hold.settled());
+            (self.phase, self.cleared) = (Phase::Reading, self.hold.cleared_until());
             return ClockStep::Read(Operation::Leases { after: self.known });
         }
         ClockStep::Wait(self.hold.next_look(&self.schedule, now).map_or(self.read_at, |look| look.min(self.read_at)))

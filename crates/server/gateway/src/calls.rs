@@ -59,7 +59,7 @@ pub(crate) async fn answer(gateway: Arc<Gateway>, request: http::Request<Body>) 
 async fn dispatch(gateway: Arc<Gateway>, request: http::Request<Body>) -> http::Response<Body> {
     let gateway = gateway.on_behalf_of(caller(&gateway, &request));
     let path = request.uri().path().to_owned();
-    let call = Call { gateway, request, is_patient: false };
+    let call = Call { gateway, request, is_blocking: false };
     if let Some(method) = path.strip_prefix("/etcdserverpb.Auth/") {
         return auth::answer(call, method).await.unwrap_or_else(|| refuse(&path).into_http());
     }
@@ -95,9 +95,9 @@ async fn dispatch(gateway: Arc<Gateway>, request: http::Request<Body>) -> http::
         "/etcdserverpb.Maintenance/Hash" => call.unary(maintenance::hash).await,
         "/etcdserverpb.Maintenance/HashKV" => call.unary(maintenance::hash_kv).await,
         "/etcdserverpb.Maintenance/MoveLeader" => call.unary(admin::move_leader).await,
-        "/v3lockpb.Lock/Lock" => call.patiently().unary(queue::lock).await,
+        "/v3lockpb.Lock/Lock" => call.blocking().unary(queue::lock).await,
         "/v3lockpb.Lock/Unlock" => call.unary(queue::unlock).await,
-        "/v3electionpb.Election/Campaign" => call.patiently().unary(election::campaign).await,
+        "/v3electionpb.Election/Campaign" => call.blocking().unary(election::campaign).await,
         "/v3electionpb.Election/Proclaim" => call.unary(election::proclaim).await,
         "/v3electionpb.Election/Leader" => call.unary(election::leader).await,
         "/v3electionpb.Election/Observe" => call.following(election::observe).await,
@@ -135,13 +135,14 @@ type Unary = Box<dyn FnOnce(Arc<Gateway>, Bytes) -> Answered<'static, Result<Enc
 struct Call {
     gateway: Arc<Gateway>,
     request: http::Request<Body>,
-    /// Whether it may wait for other clients. It then does not count as one that waits for the store.
-    is_patient: bool,
+    /// Whether the call may block on other clients, as a lock does. It then does not count among the calls that wait
+    /// for the store.
+    is_blocking: bool,
 }
 
 impl Call {
-    fn patiently(self) -> Self {
-        Self { is_patient: true, ..self }
+    fn blocking(self) -> Self {
+        Self { is_blocking: true, ..self }
     }
 
     /// Answers one message with one message.
@@ -161,9 +162,9 @@ impl Call {
     }
 
     async fn unary_in_bytes(self, method: Unary) -> http::Response<Body> {
-        let Self { gateway, request, is_patient } = self;
+        let Self { gateway, request, is_blocking } = self;
         let (headers, path) = (request.headers(), request.uri().path().to_owned());
-        let deadline = headers.get("grpc-timeout").and_then(|value| patience(value.to_str().ok()?));
+        let deadline = headers.get("grpc-timeout").and_then(|value| parse_timeout(value.to_str().ok()?));
         let admitted = Needs::of(headers).check(&gateway);
         let is_packed = headers.get("grpc-encoding").is_some_and(|encoding| encoding != "identity");
         let charge = memory::charge_of(&request);
@@ -177,15 +178,15 @@ impl Call {
                     // So far the call was charged for what has arrived, which may be a thousandth of the message.
                     charge.as_ref().filter(|_| is_packed).map_or(Ok(()), |charge| charge.add(2 * request.len()))?;
                     let permit = gateway.calls.acquire().await.expect("nobody closes it");
-                    let _permit = (!is_patient).then_some(permit);
+                    let _permit = (!is_blocking).then_some(permit);
                     // Any other call may write, and its client must hear of that.
                     let may_write = path != RANGE;
                     charge.as_ref().filter(|_| may_write).map_or(Ok(()), |charge| charge.may_overdraw())?;
                     let answer = tokio::select! {
                         answer = method(gateway.clone(), request) => answer?,
                         // What it waits for was part of a history that is lost.
-                        () = async { gateway.backend.falls_behind().await }, if is_patient => return Err(behind()),
-                        stopped = gateway.stopping.begins(), if is_patient => return Err(stopped),
+                        () = async { gateway.backend.falls_behind().await }, if is_blocking => return Err(behind()),
+                        stopped = gateway.stopping.begins(), if is_blocking => return Err(stopped),
                     };
                     let add = if may_write { Charge::overdraw } else { Charge::add };
                     charge.map_or(Ok(()), |charge| add(&charge, answer.uncounted_bytes())).map(|()| answer)
@@ -282,7 +283,7 @@ async fn only(mut requests: Streaming<Bytes>, bytes_max: usize) -> Result<Bytes,
 }
 
 /// How long a client waits, in gRPC's notation: at most eight digits and a unit.
-fn patience(value: &str) -> Option<Duration> {
+fn parse_timeout(value: &str) -> Option<Duration> {
     let (number, unit) = value.split_at_checked(value.len().checked_sub(1)?)?;
     let number = number.parse::<u32>().ok().filter(|_| number.len() <= 8)?;
     Some(match unit {

@@ -22,7 +22,7 @@ use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
 /// How long a request is repeated. Clients of the gateway stop waiting before.
-const PATIENCE: Duration = LARGE_TIMEOUT.saturating_add(Duration::from_secs(5));
+const REQUEST_TIMEOUT: Duration = LARGE_TIMEOUT.saturating_add(Duration::from_secs(5));
 /// The longest pause before it is repeated.
 const REPEAT_MAX: Duration = Duration::from_secs(2);
 /// The longest pause before a replica is dialled again. Renewals have to arrive soon after an outage.
@@ -56,7 +56,7 @@ pub struct Cluster {
     _tasks: JoinSet<()>,
 }
 
-/// The way to the replicas, and what is known of them.
+/// The client that connects to the replicas, and what is known of them.
 struct Replicas {
     client: Client,
     presence: Arc<Presence>,
@@ -76,7 +76,7 @@ impl Cluster {
         let history = Arc::new(History::new(NewestFile::of(folder)));
         history.check()?;
         let mut options = ClientOptions::new(folder.cluster().contents().protocol.number());
-        (options.patience.deadline, options.patience.widest) = (PATIENCE, REPEAT_MAX);
+        (options.patience.deadline, options.patience.widest) = (REQUEST_TIMEOUT, REPEAT_MAX);
         (options.status_timeout, options.limits.backoff_max) = (presence::SILENCE_MAX, REDIAL_MAX);
         let (members, domain) = (folder.cluster().scope().membership, folder.cluster().scope().domain);
         let (id, _) = domain.cluster.as_bytes().split_first_chunk().expect("a digest is longer");
@@ -135,7 +135,7 @@ impl Cluster {
         if is_read_only && let Some(found) = self.replicas.query(operation.clone()).await {
             (answer, _) = found?;
         }
-        // Each attempt is in a later batch, and the caller bounds their number by its patience.
+        // Each attempt is in a later batch, and the caller bounds their number by its timeout.
         while answer == POSTPONED {
             answer = self.order(&request, operation.clone()).await?;
         }
@@ -151,7 +151,7 @@ impl Cluster {
             _ => tokio::select! {
                 biased;
                 // Replicas drop a request with one operation that may grow the state, and all others in it. Once its
-                // callers have left, it is abandoned, which frees capacity for requests that the replicas accept.
+                // callers have left, its capacity is free for requests that the replicas accept.
                 () = presence.disks_fill() => match is_read_only {
                     true => return self.replicas.order(operation).await.map(|(answer, _)| answer),
                     false => return Err(CallError::Unknown),
@@ -298,10 +298,10 @@ impl Backend for Cluster {
     }
 
     fn news(&self, since: Seq, quiet: u32) -> Answered<'_, ()> {
-        let patience = if self.tells() { self.round } else { pause(quiet) };
+        let wait = if self.tells() { self.round } else { pause(quiet) };
         Box::pin(async move {
             // It is time to ask in either case.
-            let _ = timeout(patience, self.replicas.client.changed(since)).await;
+            let _ = timeout(wait, self.replicas.client.changed(since)).await;
         })
     }
 }

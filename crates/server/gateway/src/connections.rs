@@ -1,6 +1,6 @@
 //! The open connections, and which of them is closed to admit a new one.
 //!
-//! Only a connection without a call under way is closed: first those that never made one, then the one whose last call
+//! Only a connection without a call in flight is closed: first those that never made one, then the one whose last call
 //! is longest ago. Clients connect again when they need to.
 
 use crate::memory::Account;

@@ -26,7 +26,7 @@ enum Verdict {
     Refused(&'static str),
 }
 
-/// Judges a variable from which no option is taken, for a gateway that serves clients at these URLs. Returns the
+/// Checks a variable from which no option is taken, for a gateway that serves clients at these URLs. Returns the
 /// warning about it, if there is one. A warning never has the value, which may be a secret.
 ///
 /// # Errors

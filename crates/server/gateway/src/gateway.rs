@@ -38,7 +38,7 @@ const QUORUM_MISSES: u32 = 3;
 pub(crate) const CALLS_MAX: usize = 1024;
 
 /// How long a client that accepts an old answer waits for a new one, while there seems to be a quorum.
-const FRESH_PATIENCE: Duration = Duration::from_secs(1);
+const FRESH_READ_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// How long a page about the gateway itself waits for the replicas.
 pub(crate) const GLANCE: Duration = Duration::from_secs(1);
@@ -131,10 +131,10 @@ impl Gateway {
             proposal = (!matches!(operation, Operation::Gateways(_))).then(|| self.metrics.propose());
             self.quorum_is_there().await?;
         }
-        let (limited, patience) = (Limited::of(&operation), limits::timeout_of(&operation));
+        let (limited, time_limit) = (Limited::of(&operation), limits::timeout_of(&operation));
         let request = Request { caller: self.caller.clone(), operation };
         let answer = tokio::select! {
-            answer = timeout(patience, self.backend.call(request)) => answer,
+            answer = timeout(time_limit, self.backend.call(request)) => answer,
             () = self.quorum_is_lost() => return Err(if is_read_only { no_leader() } else { cut_off() }),
         };
         if let (Some(proposal), Ok(Ok(_))) = (proposal, &answer) {
@@ -161,7 +161,7 @@ impl Gateway {
         let request = Request { caller: self.caller.clone(), operation: operation.clone() };
         let mut fresh = pin!(self.call(operation));
         if self.backend.has_quorum()
-            && let Ok(answer) = timeout(FRESH_PATIENCE, &mut fresh).await
+            && let Ok(answer) = timeout(FRESH_READ_TIMEOUT, &mut fresh).await
         {
             return answer;
         }

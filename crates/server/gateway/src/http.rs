@@ -112,7 +112,8 @@ async fn answer_requests(socket: Box<dyn Connection>, entrance: Entrance) {
     }
 }
 
-/// Shakes hands, and reads as many bytes as tell the version of HTTP. The error is `None` if the client has just gone.
+/// Does the TLS handshake, and reads enough bytes to tell the version of HTTP. The error is `None` if the client has
+/// just gone.
 async fn open(
     socket: Box<dyn Connection>,
     entrance: &Entrance,

@@ -1,7 +1,7 @@
 //! Memory for long answers: ranges in several pieces, and the events of a revision that changes very many keys.
 //!
-//! These may take gigabytes, so they have a pool of their own, and never take the [memory](crate::memory) of other calls.
-//! A client that does not read its answer keeps its share only until another client needs it.
+//! These may take gigabytes, so they have a pool of their own, and never take the [memory](crate::memory) of other
+//! calls. A client that does not read its answer keeps its share only until another client needs it.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -15,7 +15,7 @@ pub(crate) const ANSWER_BYTES_MAX: usize = i32::MAX as usize;
 /// An answer with more bytes is a long one.
 pub(crate) const SHORT_BYTES_MAX: usize = 4 << 20;
 /// How long an answer waits for memory, if it can wait.
-const PATIENCE: Duration = Duration::from_secs(60);
+const MEMORY_TIMEOUT: Duration = Duration::from_secs(60);
 /// From one attempt to the next meanwhile. Who waits reserves nothing, so that shorter answers can pass.
 const PAUSE: Duration = Duration::from_millis(50);
 /// How long a client has to read an answer before its connection may be closed for the sake of others.
@@ -86,7 +86,7 @@ impl Pool {
     /// Waits for a share whose size is known.
     pub(crate) async fn wait_for(&self, bytes: usize) -> Result<Share, Status> {
         let (mut share, begun) = (Share::default(), Instant::now());
-        while self.could_hold(bytes) && begun.elapsed() < PATIENCE {
+        while self.could_hold(bytes) && begun.elapsed() < MEMORY_TIMEOUT {
             if self.add(&mut share, bytes).is_ok() {
                 return Ok(share);
             }

@@ -57,7 +57,7 @@ impl Account {
         Arc::new(Self { shared, bytes: Mutex::new(0) })
     }
 
-    /// Whether no call is under way.
+    /// Whether no call is in flight.
     pub(crate) fn is_idle(&self) -> bool {
         *self.bytes.lock().unwrap_or_else(PoisonError::into_inner) == 0
     }

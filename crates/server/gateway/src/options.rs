@@ -16,7 +16,7 @@ const PROGRESS_INTERVAL_MIN: Duration = Duration::from_millis(100);
 #[derive(Clone, Debug)]
 pub struct Options {
     /// Whether other machines may use the gateway. They then trust it as they would trust a single server of etcd, and
-    /// without TLS what they send can be read on the way. If this is `false`, [`serve`](crate::serve) refuses an
+    /// without TLS what they send can be read in transit. If this is `false`, [`serve`](crate::serve) refuses an
     /// address for clients that others can reach.
     pub is_shared: bool,
     /// How long a login lasts after its latest use.

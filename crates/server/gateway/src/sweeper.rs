@@ -11,8 +11,8 @@ use tonic::Status;
 const ROUND: Duration = Duration::from_secs(60);
 /// How long it waits before it tries again, while a gateway holds a compacted revision.
 const HELD_PAUSE: Duration = Duration::from_millis(500);
-/// How long it goes on at a time.
-const PATIENCE: Duration = Duration::from_secs(600);
+/// How long one sweep may last.
+const SWEEP_TIMEOUT: Duration = Duration::from_secs(600);
 
 impl Gateway {
     /// Compacts with the rights of the caller. The space is freed soon after. Returns the revision of the store.
@@ -26,7 +26,7 @@ impl Gateway {
 
     /// Returns when the space of all data compacted so far is free.
     pub(crate) async fn sweep(&self) -> Result<(), Status> {
-        match timeout(PATIENCE, self.itself().sweep_in_steps()).await {
+        match timeout(SWEEP_TIMEOUT, self.itself().sweep_in_steps()).await {
             // The store is below level 2, and frees its space with later writes.
             Ok(Err(status)) if is_refusal(&status, Error::Malformed) => Ok(()),
             Ok(swept) => swept,

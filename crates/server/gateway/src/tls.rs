@@ -102,8 +102,8 @@ impl Tls {
         config.clone()
     }
 
-    /// Shakes hands with a client, and says which user it is if its certificate does. The error is `None` if the client
-    /// has just gone.
+    /// Does the handshake with a client, and says which user it is if its certificate does. The error is `None` if the
+    /// client has just gone.
     pub(crate) async fn accept<S: Connection>(
         &self,
         socket: S,
@@ -145,7 +145,7 @@ fn load(files: &TlsFiles, protocols: &TlsProtocols) -> Result<Arc<ServerConfig>,
 }
 
 /// The gateway's certificates and key. The TLS library would refuse a certificate of version 1 when it compares the
-/// two, although only clients have to judge that certificate.
+/// two, although only clients have to verify that certificate.
 fn certified_key(files: &TlsFiles, protocols: &TlsProtocols) -> Result<CertifiedKey, TlsError> {
     let TlsFiles { certificate, key, .. } = files;
     let chain = certificates(certificate)?;

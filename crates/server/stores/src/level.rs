@@ -16,7 +16,7 @@ use synod_state::{Context, Space, StateMachine, plain};
 use synod_terminal::failure::{Cause, Failure};
 
 /// How long replicas have to give their consent, and how long to wait before they are asked again.
-const PATIENCE: Duration = Duration::from_secs(1);
+const CONSENT_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The levels of a cluster whose store starts at `first`.
 pub(crate) fn levels(cluster: &Cluster, first: Level) -> Levels {
@@ -89,14 +89,14 @@ async fn raise(folder: &ClientFolder, levels: &Levels) {
                 break;
             }
         }
-        tokio::time::sleep(PATIENCE).await;
+        tokio::time::sleep(CONSENT_TIMEOUT).await;
     }
     tracing::info!("the store is at level {}", Level::NEWEST);
 }
 
 /// The consents to the newest level that replicas give now. Each counts only from its own replica, and if it is valid.
 async fn gather(client: &Client, levels: &Levels, replicas: &[ClientId]) -> Vec<Consent> {
-    let answers = client.ask_each(Question::Consent { level: Level::NEWEST }.to_bytes().into(), PATIENCE).await;
+    let answers = client.ask_each(Question::Consent { level: Level::NEWEST }.to_bytes().into(), CONSENT_TIMEOUT).await;
     let valid = answers.into_iter().filter_map(|(from, answer)| {
         let consent: Consent = plain::decode(answer).ok()?;
         let is_own = replicas.get(from.index()) == Some(&consent.by);

@@ -15,7 +15,7 @@ use std::sync::{LazyLock, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 /// How long a replica waits until a line can be written; not at all if the line before was dropped.
-const PATIENCE: Duration = Duration::from_millis(200);
+const WRITE_TIMEOUT: Duration = Duration::from_millis(200);
 /// Bytes that can be written without blocking to a pipe that poll reports as writable: `PIPE_BUF` of Linux, see
 /// pipe(7).
 const PIECE_BYTES: usize = 4096;
@@ -43,14 +43,14 @@ pub fn line(text: impl Display) {
 /// that run a replica.
 pub fn go_on_without_readers(format: LogFormat) {
     let mut lines = lines();
-    (lines.patience, lines.format) = (Some(PATIENCE), format);
+    (lines.timeout, lines.format) = (Some(WRITE_TIMEOUT), format);
 }
 
 /// The writer, with the count of dropped lines.
 struct Lines<W> {
     output: W,
     /// How long to wait until a line can be written; `None` to wait forever.
-    patience: Option<Duration>,
+    timeout: Option<Duration>,
     format: LogFormat,
     /// Lines dropped since the last one that was written.
     left_out: u64,
@@ -59,15 +59,15 @@ struct Lines<W> {
 }
 
 impl<W: Write + AsFd> Lines<W> {
-    fn new(output: W, patience: Option<Duration>) -> Self {
-        Self { output, patience, format: LogFormat::Text, left_out: 0, is_torn: false }
+    fn new(output: W, timeout: Option<Duration>) -> Self {
+        Self { output, timeout, format: LogFormat::Text, left_out: 0, is_torn: false }
     }
 
     fn write(&mut self, line: &[u8]) {
         let end: &[u8] = if self.is_torn { b"\n" } else { b"" };
         let text = [end, self.note().as_bytes(), line].concat();
-        let patience = if self.left_out > 0 { self.patience.map(|_| Duration::ZERO) } else { self.patience };
-        let deadline = patience.map(|patience| Instant::now() + patience);
+        let timeout = if self.left_out > 0 { self.timeout.map(|_| Duration::ZERO) } else { self.timeout };
+        let deadline = timeout.map(|timeout| Instant::now() + timeout);
         let mut rest = &text[..];
         while !rest.is_empty() {
             let piece = &rest[..rest.len().min(PIECE_BYTES)];

@@ -106,7 +106,7 @@ fn name(text: &str) -> Result<String, String> {
 /// # Errors
 /// If two replicas have the same address, or if only some of the addresses are loopback addresses, which other machines
 /// cannot reach.
-pub(crate) fn settle(addresses: &[GivenAddress], port: u16) -> Result<Vec<Site>, Failure> {
+pub(crate) fn derive_sites(addresses: &[GivenAddress], port: u16) -> Result<Vec<Site>, Failure> {
     let refuse = |sentence| Err(Failure::new(Cause::Usage, format_args!("--address: {sentence}")));
     let given: Vec<(&Host, u16)> = addresses.iter().map(|given| (&given.host, given.port.unwrap_or(port))).collect();
     for (position, &(host, port)) in given.iter().enumerate() {

@@ -116,17 +116,17 @@ async fn write_all(
     mut lines: mpsc::Receiver<Result<Line, Failure>>,
 ) -> Result<(), Failure> {
     let mut interrupts = Interrupts::new()?;
-    let (mut under_way, mut batch, mut waiting) = (JoinSet::new(), Vec::new(), Waiting::default());
+    let (mut in_flight, mut batch, mut waiting) = (JoinSet::new(), Vec::new(), Waiting::default());
     let (mut written, mut failure, mut is_open, mut is_interrupted) = (0, None, true, false);
-    while is_open || !under_way.is_empty() || !waiting.is_empty() {
+    while is_open || !in_flight.is_empty() || !waiting.is_empty() {
         // One read can return lines for more requests than may be in flight.
-        while under_way.len() < REQUESTS_MAX
+        while in_flight.len() < REQUESTS_MAX
             && let Some(bundle) = waiting.next()
         {
             let (client, all) = (session.client.clone(), arguments.all);
-            let (attempt, timeout) = (session.patience, arguments.timeout);
+            let (attempt, timeout) = (session.request_timeout, arguments.timeout);
             let destination = if all { Destination::All } else { Destination::Primary };
-            under_way.spawn(async move { write(&client, bundle, destination, (attempt, timeout)).await });
+            in_flight.spawn(async move { write(&client, bundle, destination, (attempt, timeout)).await });
         }
         tokio::select! {
             count = lines.recv_many(&mut batch, REQUEST_LINES), if is_open && waiting.is_empty() => {
@@ -137,11 +137,11 @@ async fn write_all(
                 }
                 waiting.extend(good);
             }
-            Some(ended) = under_way.join_next(), if !under_way.is_empty() => {
+            Some(ended) = in_flight.join_next(), if !in_flight.is_empty() => {
                 let why = match ended.map_err(|error| Failure::new(Cause::Internal, error))? {
                     Ok(bundle) => {
                         written += bundle.keys.len();
-                        waiting.settle(bundle.keys.iter().map(|(key, _)| key));
+                        waiting.complete(bundle.keys.iter().map(|(key, _)| key));
                         acknowledge(&bundle, arguments)?;
                         bundle.refused.or(session.newest.vouched(bundle.seq).err())
                     }
@@ -154,7 +154,7 @@ async fn write_all(
             }
             signal = interrupts.next() => {
                 if !is_interrupted {
-                    if !under_way.is_empty() {
+                    if !in_flight.is_empty() {
                         tell!("{signal}: waiting for the writes that were sent; a second signal ends at once");
                     }
                     waiting.clear();
@@ -218,22 +218,22 @@ async fn write(
     let last = Instant::now() + timeout.saturating_sub(attempt / 2);
     let (keys, operations): (Vec<_>, Vec<_>) = bundle.into_iter().map(|line| (line.key, line.operation)).unzip();
     loop {
-        let settled = requests::submit(client, &operations, destination).await;
-        let mut settled = settled.map_err(|error| Failure::new(Cause::Failed, error))?;
-        while settled.outcome == Outcome::Unknown && Instant::now() < last {
-            settled = client.retry(settled.ticket).await.map_err(|error| Failure::new(Cause::Internal, error))?;
+        let completed = requests::submit(client, &operations, destination).await;
+        let mut completed = completed.map_err(|error| Failure::new(Cause::Failed, error))?;
+        while completed.outcome == Outcome::Unknown && Instant::now() < last {
+            completed = client.retry(completed.ticket).await.map_err(|error| Failure::new(Cause::Internal, error))?;
         }
-        let CompletedCall { outcome, .. } = settled;
+        let CompletedCall { outcome, .. } = completed;
         match outcome {
             // It was never sent, so it may be submitted again as a new request.
             Outcome::Unavailable if Instant::now() < last => {}
-            outcome => return judge(outcome, keys, timeout),
+            outcome => return interpret(outcome, keys, timeout),
         }
     }
 }
 
 /// Turns the outcome of a request into the result of its writes.
-fn judge(outcome: Outcome, keys: Vec<Vec<u8>>, timeout: Duration) -> Result<Written, Failure> {
+fn interpret(outcome: Outcome, keys: Vec<Vec<u8>>, timeout: Duration) -> Result<Written, Failure> {
     let count = keys.len();
     match outcome {
         Outcome::Committed { seq, results, .. } => {

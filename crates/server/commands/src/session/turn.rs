@@ -24,9 +24,9 @@ pub(super) struct Turn {
 }
 
 impl Turn {
-    /// Waits for a turn, for `patience` at most.
-    pub(super) async fn take(folder: &Path, patience: Duration) -> Self {
-        let until = Instant::now() + patience;
+    /// Waits for a turn, for `timeout` at most.
+    pub(super) async fn take(folder: &Path, timeout: Duration) -> Self {
+        let until = Instant::now() + timeout;
         loop {
             match look(folder) {
                 Some(turn) => return turn,

@@ -223,8 +223,8 @@ impl Assessment {
     /// nothing more to load or fetch.
     pub(crate) fn has_fallen_behind(&self, proved: u64) -> bool {
         let states = self.words.iter().flatten().map(|status| status.replica_state());
-        let settled = states.filter(|state| matches!(state, Some(ReplicaState::Normal | ReplicaState::ViewChange)));
-        settled.count() >= self.needed() && self.words.iter().flatten().all(|status| status.executed.get() < proved)
+        let caught_up = states.filter(|state| matches!(state, Some(ReplicaState::Normal | ReplicaState::ViewChange)));
+        caught_up.count() >= self.needed() && self.words.iter().flatten().all(|status| status.executed.get() < proved)
     }
 
     /// How many replicas answer.
@@ -264,10 +264,10 @@ impl Assessment {
         }
         let diverges = |id: &ReplicaId| self.diverging().iter().any(|(diverging, ..)| diverging == id);
         let faulty = self.membership.replicas().filter(|id| self.is_accused(*id) || diverges(id)).count();
-        let liars = usize::from(self.membership.tolerated()).saturating_sub(faulty);
+        let faults_left = usize::from(self.membership.tolerated()).saturating_sub(faulty);
         let strengths: Vec<usize> = self.circles_after_view_change().map(|circle| circle.strength).collect();
         let can_lead_after = |failures: usize| strengths.iter().filter(|s| **s >= self.needed() + failures).count();
-        (0..=liars).rev().find(|failures| can_lead_after(*failures) > *failures).unwrap_or_default()
+        (0..=faults_left).rev().find(|failures| can_lead_after(*failures) > *failures).unwrap_or_default()
     }
 
     /// Checkpoints for which replicas report different states.

@@ -29,9 +29,9 @@ pub(super) struct Said {
 /// What a replica reported, or why it did not answer.
 pub(super) type Answer = Result<Said, String>;
 
-/// Queries every replica, and waits for `patience` at most. The answers are in the order of the replicas.
-pub(super) async fn sample(session: &Session, addresses: &[String], patience: Duration) -> Vec<Answer> {
-    let until = Instant::now() + patience;
+/// Queries every replica, and waits for `timeout` at most. The answers are in the order of the replicas.
+pub(super) async fn sample(session: &Session, addresses: &[String], timeout: Duration) -> Vec<Answer> {
+    let until = Instant::now() + timeout;
     let mut asked = JoinSet::new();
     for (id, address) in session.cluster().scope().membership.replicas().zip(addresses) {
         let (client, address) = (session.client.clone(), address.clone());

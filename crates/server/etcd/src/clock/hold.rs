@@ -17,7 +17,7 @@ use synod_kernel::RequestKey;
 const LOOK: Duration = Duration::from_millis(50);
 /// How long requests that wait hold a vote back, at most.
 const HOLD_MAX: Duration = Duration::from_secs(60);
-/// How long a vote waits after they are gone. A client has few requests under way at a time, so it may send a renewal
+/// How long a vote waits after they are gone. A client has few requests in flight at a time, so it may send a renewal
 /// only when those that were held up have been executed.
 const AFTER_HOLDING: Duration = Duration::from_millis(500);
 
@@ -30,22 +30,22 @@ pub(super) struct Hold {
     awaited: BTreeSet<RequestKey>,
     /// Notes whose requests are gone, oldest first. They are [`LOOK`] apart, and each stays for [`AFTER_HOLDING`].
     released: VecDeque<Released>,
-    settled: Duration,
+    cleared_until: Duration,
 }
 
 #[derive(Clone, Copy, Debug)]
 struct Released {
     noted_at: Duration,
-    settles_at: Duration,
+    ends_at: Duration,
 }
 
 impl Hold {
-    /// Nothing holds back the leases that were due at this time.
-    pub(super) fn settled(&self) -> Duration {
-        self.settled
+    /// The time up to which leases that were due are no longer held back.
+    pub(super) fn cleared_until(&self) -> Duration {
+        self.cleared_until
     }
 
-    /// Looks at the requests that wait. Returns whether a later time is settled now.
+    /// Looks at the requests that wait. Returns whether [`Hold::cleared_until`] has advanced.
     pub(super) fn look(&mut self, schedule: &Schedule, waiting: &BTreeSet<RequestKey>, now: Duration) -> bool {
         if !self.awaited.is_empty() {
             let is_overdue = now.saturating_sub(self.noted_at) >= HOLD_MAX;
@@ -56,28 +56,28 @@ impl Hold {
             (self.noted_at, self.awaited) = (now, waiting.clone());
             self.release(now);
         }
-        let mut settled = self.settled;
-        while let Some(oldest) = self.released.front().filter(|oldest| oldest.settles_at <= now) {
-            settled = oldest.noted_at;
+        let mut cleared_until = self.cleared_until;
+        while let Some(oldest) = self.released.front().filter(|oldest| oldest.ends_at <= now) {
+            cleared_until = oldest.noted_at;
             self.released.pop_front();
         }
-        mem::replace(&mut self.settled, settled) != settled
+        mem::replace(&mut self.cleared_until, cleared_until) != cleared_until
     }
 
     /// When [`Hold::look`] may have something to do.
     pub(super) fn next_look(&self, schedule: &Schedule, now: Duration) -> Option<Duration> {
         let look = if self.awaited.is_empty() { self.next_note(schedule) } else { Some(now.saturating_add(LOOK)) };
-        look.into_iter().chain(self.released.front().map(|oldest| oldest.settles_at)).min()
+        look.into_iter().chain(self.released.front().map(|oldest| oldest.ends_at)).min()
     }
 
     fn next_note(&self, schedule: &Schedule) -> Option<Duration> {
         Some(schedule.due_after(self.noted_at)?.max(self.noted_at.saturating_add(LOOK)))
     }
 
-    /// Lets the latest note settle at this time, if none of its requests waits.
-    fn release(&mut self, settles_at: Duration) {
+    /// Schedules the hold of the latest note to end at `ends_at`, if none of its requests still waits.
+    fn release(&mut self, ends_at: Duration) {
         if self.awaited.is_empty() {
-            self.released.push_back(Released { noted_at: self.noted_at, settles_at });
+            self.released.push_back(Released { noted_at: self.noted_at, ends_at });
         }
     }
 }

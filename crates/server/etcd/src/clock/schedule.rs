@@ -92,7 +92,7 @@ impl Schedule {
         }
     }
 
-    /// The renewal after which a sweep reads on, if one is under way or begins now. `known` is the newest renewal.
+    /// The renewal after which a sweep reads on, if one is in progress or begins now. `known` is the newest renewal.
     pub(super) fn sweep(&mut self, known: Renewal) -> Option<Renewal> {
         if self.sweep.is_none() && self.leases.len() >= SWEEP_MIN.max(2 * self.fewest) {
             self.leases.values_mut().for_each(|lease| lease.is_marked = false);

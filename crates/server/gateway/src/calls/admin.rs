@@ -62,7 +62,7 @@ fn member(id: u64, urls: &[Url]) -> pb::Member {
 pub(super) async fn status(gateway: Arc<Gateway>, _: pb::StatusRequest) -> Result<pb::StatusResponse, Status> {
     let ((condition, reached), ()) = tokio::join!(gateway.examine(), gateway.glance_at_members());
     let condition = condition.unwrap_or_default();
-    let trouble = reached.as_ref().err().map(|why| why.message().to_owned());
+    let error = reached.as_ref().err().map(|why| why.message().to_owned());
     let index = u64::try_from(condition.revision.get()).unwrap_or_default();
     Ok(pb::StatusResponse {
         header: Some(gateway.header(condition.revision)),
@@ -76,7 +76,7 @@ pub(super) async fn status(gateway: Arc<Gateway>, _: pb::StatusRequest) -> Resul
         raft_index: index,
         raft_applied_index: index,
         raft_term: 1,
-        errors: trouble.into_iter().chain(condition.alarms.iter().map(super::alarm::as_error)).collect(),
+        errors: error.into_iter().chain(condition.alarms.iter().map(super::alarm::as_error)).collect(),
         is_learner: false,
     })
 }

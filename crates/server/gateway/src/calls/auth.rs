@@ -21,7 +21,7 @@ pub(super) async fn answer(call: Call, method: &str) -> Option<http::Response<Bo
         "AuthEnable" => call.unary(enable).await,
         "AuthDisable" => call.unary(disable).await,
         "AuthStatus" => call.unary(status).await,
-        "Authenticate" => call.patiently().unary(authenticate).await,
+        "Authenticate" => call.blocking().unary(authenticate).await,
         "UserAdd" => call.unary(user_add).await,
         "UserGet" => call.unary(user_get).await,
         "UserList" => call.unary(user_list).await,

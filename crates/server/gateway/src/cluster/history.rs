@@ -2,8 +2,9 @@
 //! older copies.
 //!
 //! Each answer is compared with what was proved *before its question was sent*, by batch and by revision, so answers
-//! may arrive in any order. Only what f+1 replicas vouch for counts, so no liar can raise the mark or fall short of it.
-//! The mark is shared with the other programs of the client's folder, and with the next start, through [`NewestFile`].
+//! may arrive in any order. Only what f+1 replicas vouch for counts, so no faulty replica can raise the mark or fall
+//! short of it. The mark is shared with the other programs of the client's folder, and with the next start, through
+//! [`NewestFile`].
 
 use crate::backend::CallError;
 use std::path::PathBuf;

@@ -2,8 +2,8 @@
 //!
 //! An open socket says nothing of a frozen process, so each replica is asked for its status all the time, and none
 //! waits for another. There is a quorum if a strong quorum says that it takes part, and f+1 of these have not been
-//! between two views for long. While the correct replicas work they are enough for both, so liars cannot take the
-//! quorum away. They cannot make one up either: it takes f+1 correct replicas that are there, and one that is in a
+//! between two views for long. While the correct replicas work they are enough for both, so faulty replicas cannot take
+//! the quorum away. They cannot make one up either: it takes f+1 correct replicas that are there, and one that is in a
 //! view.
 
 use crate::Probes;
@@ -37,15 +37,15 @@ pub(super) struct Presence {
 
 #[derive(Default)]
 struct Heard {
-    /// Of the replicas that have answered their latest question.
-    reports: BTreeMap<ReplicaId, Report>,
+    /// The status of each replica that has answered its latest probe.
+    reports: BTreeMap<ReplicaId, ReplicaHealth>,
     /// When a request was last executed.
     ordered_at: Option<Instant>,
 }
 
-/// One replica's word.
+/// What one replica says about itself in its status.
 #[derive(Clone, Copy, Debug)]
-struct Report {
+struct ReplicaHealth {
     /// Whether it may vote, and is connected to a strong quorum.
     takes_part: bool,
     /// Since when it is between two views.
@@ -113,7 +113,7 @@ impl Presence {
             let report = match status {
                 Ok(status) => {
                     let is_full = client.disk(replica).await.is_some_and(|disk| disk.is_full);
-                    Some(Report { is_full, ..Report::of(&status, &self.members, Instant::now()) })
+                    Some(ReplicaHealth { is_full, ..ReplicaHealth::of(&status, &self.members, Instant::now()) })
                 }
                 Err(_) => None,
             };
@@ -128,7 +128,7 @@ impl Presence {
     }
 
     /// Takes the word of a replica; none if it is silent.
-    fn hear(&self, replica: ReplicaId, report: Option<Report>, now: Instant) {
+    fn hear(&self, replica: ReplicaId, report: Option<ReplicaHealth>, now: Instant) {
         let reports = &mut self.heard().reports;
         let before = reports.remove(&replica);
         if let Some(report) = report {
@@ -137,7 +137,7 @@ impl Presence {
             }
             let since = before.and_then(|before| before.changes_view);
             let changes_view = report.changes_view.map(|now| since.unwrap_or(now));
-            reports.insert(replica, Report { changes_view, ..report });
+            reports.insert(replica, ReplicaHealth { changes_view, ..report });
         }
         let present = || reports.iter().filter(|(_, report)| report.takes_part);
         let in_view = present().filter(|(_, report)| report.changes_view.is_none_or(|at| now < at + VIEW_CHANGE_MAX));
@@ -165,7 +165,7 @@ fn set(flag: &watch::Sender<bool>, value: bool) -> bool {
     flag.send_if_modified(|flag| std::mem::replace(flag, value) != value)
 }
 
-impl Report {
+impl ReplicaHealth {
     fn of(status: &NodeStatus, members: &Membership, now: Instant) -> Self {
         use ReplicaState::{Recovering, Starting, TransferAndViewChange, ViewChange};
         let state = status.protocol.replica_state();

@@ -5,7 +5,7 @@ use super::*;
 use synod_kernel::Faults;
 
 #[test]
-fn a_liar_cannot_move_the_time_left_beyond_those_of_correct_replicas() {
+fn a_faulty_replica_cannot_move_the_time_left_beyond_those_of_correct_replicas() {
     let members = Membership::new(4, Faults::Byzantine(1)).unwrap();
     let said = |milliseconds: u64| Bytes::from(milliseconds.to_bytes());
     for lie in [said(0), said(u64::MAX), Bytes::from_static(b"no number")] {

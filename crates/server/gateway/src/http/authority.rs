@@ -8,7 +8,7 @@
 //! the value where the client spells it out, and later requests refer to the changed entry. The replacement is one
 //! letter, so the gateway's table never loses an entry that the client's table still has. (An empty value grows by that
 //! letter, which matters only to a table that is full to the byte.) Whatever the filter does not understand passes
-//! unchanged, for the library to judge.
+//! unchanged, for the library to check.
 
 use super::filter::Filter;
 use crate::listener::Connection;

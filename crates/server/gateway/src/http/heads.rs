@@ -1,7 +1,8 @@
 //! Bounds how long the head of a request may take to arrive over HTTP/1, from its first byte on.
 //!
 //! A connection may be idle between requests for any time, as with etcd: with a timeout there, some poller's request
-//! would cross the end of its connection. Idle connections are closed when new ones need the capacity ([`crate::connections`]).
+//! would cross the end of its connection. Idle connections are closed when new ones need the capacity
+//! ([`crate::connections`]).
 
 use super::filter::Filter;
 use crate::connections::Activity;

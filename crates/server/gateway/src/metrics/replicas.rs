@@ -27,7 +27,7 @@ pub struct Probes {
 struct Views {
     /// The view in which each replica last said that it works.
     said: BTreeMap<ReplicaId, View>,
-    /// The newest view that f+1 replicas have reached, so that no liar makes one up.
+    /// The newest view that f+1 replicas have reached, so that no faulty replica makes one up.
     vouched: Option<View>,
 }
 

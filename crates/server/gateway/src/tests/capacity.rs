@@ -60,7 +60,7 @@ async fn idle_connections_are_closed_for_new_ones_and_those_that_never_called_go
         silent.push(TcpStream::connect(gateway.address).await.unwrap());
     }
     assert_eq!(gateway.fetch_with("POST /v3/kv/put", "", r#"{"key":"YQ=="}"#).await.0, 200);
-    assert_eq!(watching.events().await.1.len(), 1, "a connection with a call under way stays");
+    assert_eq!(watching.events().await.1.len(), 1, "a connection with a call in flight stays");
     assert!(is_answered(&mut used).await, "one that was used stays");
     for socket in &mut silent[..6] {
         assert_eq!(socket.read(&mut [0]).await.unwrap(), 0);

@@ -267,7 +267,7 @@ async fn monitoring_hears_of_a_replica_that_is_gone_of_the_next_view_and_of_full
     let rises = async |series| soon(async { while gateway.metric(series).await < Some(1.0) {} }).await;
     rises(r#"etcd_network_peer_round_trip_time_seconds_count{To="replica-1"}"#).await;
     rises(r#"etcd_network_peer_round_trip_time_seconds_count{To="replica-2"}"#).await;
-    // A primary hands its view over when it ends.
+    // A primary transfers its leadership when it shuts down.
     stop(site.replicas.remove(0));
     rises(r#"etcd_network_peer_sent_failures_total{To="replica-0"}"#).await;
     gateway.put("a", "1").await;

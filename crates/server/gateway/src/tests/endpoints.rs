@@ -160,7 +160,7 @@ fn assert_stopped(status: &Status) {
 }
 
 #[tokio::test]
-async fn a_gateway_that_stops_ends_its_streams_at_once_and_answers_the_writes_under_way() {
+async fn a_gateway_that_stops_ends_its_streams_at_once_and_answers_the_writes_in_flight() {
     let (gateway, stop, mut ended) = stoppable().await;
     let mut watching = Watching::start(&gateway).await;
     watching.create(prefix("x", "y")).await;

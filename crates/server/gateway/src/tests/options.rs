@@ -23,9 +23,9 @@ async fn a_quiet_watch_hears_of_progress_as_often_as_was_asked() {
     let id = watching.create(pb::WatchCreateRequest { progress_notify: true, ..prefix("a", "b") }).await.watch_id;
     let revision = gateway.put("other", "1").await;
     loop {
-        let report = soon(watching.next()).await;
-        assert_eq!((report.watch_id, report.events.len()), (id, 0));
-        if report.header.unwrap().revision == revision {
+        let notification = soon(watching.next()).await;
+        assert_eq!((notification.watch_id, notification.events.len()), (id, 0));
+        if notification.header.unwrap().revision == revision {
             break;
         }
     }

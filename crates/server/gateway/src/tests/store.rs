@@ -36,7 +36,7 @@ impl Memory {
         Self { store: self.store.with_levels(Levels { cluster: Digest::ZERO, first, needed: 1 }), ..self }
     }
 
-    /// Another way to the same store, with the key of this client.
+    /// Another backend for the same store, with the key of this client.
     pub(super) fn as_client(&self, client: ClientId) -> Self {
         Self { store: self.store.clone(), state: self.state.clone(), is_down: AtomicBool::default(), client }
     }

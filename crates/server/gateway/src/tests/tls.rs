@@ -199,7 +199,7 @@ async fn certificates_of_plain_openssl_commands_are_accepted_or_refused_with_the
 }
 
 #[tokio::test]
-async fn the_gateways_own_certificate_is_for_clients_to_judge() {
+async fn the_gateways_own_certificate_is_for_clients_to_verify() {
     let tls = open(files("version-1.pem", "version-1.pem")).unwrap();
     assert!(shake(&tls, client(&TLS13, None)).await.unwrap_err().contains("subjectAltName of --cert-file"));
 }

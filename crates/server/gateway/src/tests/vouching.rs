@@ -19,9 +19,9 @@ use tokio::task::yield_now;
 use tokio::time::timeout;
 use tonic::{Code, Request, Streaming};
 
-/// A store with the troubles that a test gives it.
+/// A store that hangs, fails or falls behind when a test tells it to.
 #[derive(Default)]
-struct Troubled {
+struct Unreliable {
     store: Memory,
     hangs: AtomicBool,
     is_behind: watch::Sender<bool>,
@@ -30,7 +30,7 @@ struct Troubled {
     time_left: Mutex<Option<Duration>>,
 }
 
-impl Backend for Troubled {
+impl Backend for Unreliable {
     fn call(&self, request: synod_etcd::Request) -> Answered<'_, Result<Answer, CallError>> {
         match self.errors.lock().unwrap().pop() {
             Some(error) => Box::pin(async move { Err(error) }),
@@ -68,7 +68,7 @@ impl Backend for Troubled {
     }
 }
 
-async fn troubled() -> Served<Troubled> {
+async fn unreliable() -> Served<Unreliable> {
     Served::with(Arc::default()).await
 }
 
@@ -78,7 +78,7 @@ fn requiring_a_leader<T>(message: T) -> Request<T> {
     request
 }
 
-impl Served<Troubled> {
+impl Served<Unreliable> {
     async fn observe(&self, request: Request<v3electionpb::LeaderRequest>) -> Streaming<v3electionpb::LeaderResponse> {
         let (mut client, path) = (self.client(), "/v3electionpb.Election/Observe".parse().unwrap());
         client.ready().await.unwrap();
@@ -99,23 +99,23 @@ fn election() -> v3electionpb::LeaderRequest {
 
 #[tokio::test]
 async fn without_a_quorum_the_streams_end_that_require_a_leader() {
-    let gateway = troubled().await;
+    let gateway = unreliable().await;
     let mut observed = gateway.observe(requiring_a_leader(election())).await;
     let mut hasty = Watching::start_with(&gateway, requiring_a_leader).await;
-    let mut patient = Watching::start(&gateway).await;
+    let mut lenient = Watching::start(&gateway).await;
     hasty.create(prefix("a", "b")).await;
-    patient.create(prefix("a", "b")).await;
+    lenient.create(prefix("a", "b")).await;
     gateway.store.hangs.store(true, Relaxed);
     gateway.store.store.stop();
     assert_eq!(soon(hasty.answers.message()).await.unwrap_err().message(), "etcdserver: no leader");
     assert_eq!(soon(observed.message()).await.unwrap_err().message(), "etcdserver: no leader");
     gateway.store.is_behind.send_replace(true);
-    assert_eq!(soon(patient.answers.message()).await.unwrap_err().code(), Code::DataLoss, "it was open until then");
+    assert_eq!(soon(lenient.answers.message()).await.unwrap_err().code(), Code::DataLoss, "it was open until then");
 }
 
 #[tokio::test]
 async fn when_the_store_falls_behind_all_that_wait_are_told_and_so_is_monitoring() {
-    let gateway = troubled().await;
+    let gateway = unreliable().await;
     let lock = async || {
         gateway
             .call::<v3lockpb::LockResponse>("v3lockpb.Lock/Lock", v3lockpb::LockRequest { name: "l".into(), lease: 0 })
@@ -139,7 +139,7 @@ async fn when_the_store_falls_behind_all_that_wait_are_told_and_so_is_monitoring
 
 #[tokio::test]
 async fn pages_about_the_gateway_itself_do_not_wait_for_a_store_that_hangs() {
-    let gateway = troubled().await;
+    let gateway = unreliable().await;
     gateway.store.hangs.store(true, Relaxed);
     let pages = async { tokio::join!(gateway.page("/health?serializable=true"), gateway.page("/metrics")) };
     // An operation is given up after 7 s.
@@ -149,7 +149,7 @@ async fn pages_about_the_gateway_itself_do_not_wait_for_a_store_that_hangs() {
 
 #[tokio::test]
 async fn a_renewal_in_doubt_is_repeated() {
-    let (store, id, ttl) = (Arc::new(Troubled::default()), LeaseId::new(7), Seconds::new(60));
+    let (store, id, ttl) = (Arc::new(Unreliable::default()), LeaseId::new(7), Seconds::new(60));
     store.call(Operation::LeaseGrant { id, ttl }.into()).await.unwrap();
     *store.errors.lock().unwrap() = vec![CallError::Unknown, CallError::NoQuorum];
     let renewed = Arc::new(Leases::new(store)).renew(None, id).await;
@@ -158,7 +158,7 @@ async fn a_renewal_in_doubt_is_repeated() {
 
 #[tokio::test]
 async fn the_time_to_live_is_that_of_the_store_and_at_most_what_was_granted() {
-    let gateway = troubled().await;
+    let gateway = unreliable().await;
     gateway.call::<pb::LeaseGrantResponse>("Lease/LeaseGrant", pb::LeaseGrantRequest { id: 7, ttl: 60 }).await.unwrap();
     for (milliseconds, seconds) in [(Some(0), 0), (Some(4200), 5), (Some(u64::MAX), 60), (None, 60)] {
         *gateway.store.time_left.lock().unwrap() = milliseconds.map(Duration::from_millis);

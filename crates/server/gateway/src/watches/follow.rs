@@ -20,7 +20,7 @@ impl Follower {
     /// One for the changes after this revision.
     pub(crate) fn new(feed: &Arc<Feed>, range: KeyRange, after: Revision) -> Result<Self, Status> {
         let wanted = Wanted { range, prev_kv: false };
-        let registration = feed.register(wanted.clone()).ok_or_else(|| super::too_many())?;
+        let registration = feed.register(wanted.clone()).ok_or_else(super::too_many)?;
         let (feed, heads) = (feed.clone(), feed.head());
         Ok(Self { feed, wanted, next: after.next(), heads, _registration: registration })
     }

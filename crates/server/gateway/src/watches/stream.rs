@@ -85,7 +85,7 @@ struct Watch {
     without: Vec<EventKind>,
     fragment: bool,
     progress_notify: bool,
-    /// Whether there were no events since the last report.
+    /// Whether there were no events since the last progress notification.
     is_quiet: bool,
     _registration: Registration,
 }
@@ -102,8 +102,8 @@ impl Watches {
     async fn serve(&mut self, requests: &mut Streaming<pb::WatchRequest>) -> Result<std::convert::Infallible, Status> {
         let mut heads = self.gateway.feed.head();
         let interval = self.gateway.options.progress_interval;
-        let mut reports = interval_at(Instant::now() + interval, interval);
-        reports.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut notifications = interval_at(Instant::now() + interval, interval);
+        notifications.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let mut changes = self.gateway.rights.subscribe();
         let mut has_more = true;
         loop {
@@ -120,7 +120,7 @@ impl Watches {
                 _ = heads.changed() => {}
                 () = feed.answered(awaited.unwrap_or_default()), if awaited.is_some() => {}
                 () = ready(()), if is_behind => {}
-                _ = reports.tick() => self.report(head).await?,
+                _ = notifications.tick() => self.notify_progress(head).await?,
                 _ = changes.changed() => self.check_rights(head).await?,
             }
         }
@@ -275,7 +275,7 @@ impl Watches {
     }
 
     /// Tells quiet watches how far they have come.
-    async fn report(&mut self, head: Head) -> Result<(), Status> {
+    async fn notify_progress(&mut self, head: Head) -> Result<(), Status> {
         for (id, watch) in &self.watches {
             if watch.progress_notify && watch.is_quiet && watch.next == head.next && head.next > head.revision {
                 self.send_progress(*id, head).await?;

@@ -3,7 +3,7 @@
 use super::*;
 
 #[test]
-fn a_full_store_says_so_and_is_not_taken_for_a_liar() {
+fn a_full_store_says_so_and_is_not_taken_for_a_faulty_replica() {
     let told = |answer: Answer| refusal(&Bytes::from(answer.to_bytes()));
     let full = told(Answer::Refused(Error::NoSpace)).expect("it is a refusal");
     assert_eq!(full.cause(), Cause::Failed);

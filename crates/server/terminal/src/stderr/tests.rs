@@ -8,9 +8,9 @@ use std::io::{PipeReader, PipeWriter, Read};
 /// A time limit that is never reached, for tests in which somebody reads.
 const LONG: Option<Duration> = Some(Duration::from_secs(600));
 
-fn pipe(patience: Option<Duration>) -> (PipeReader, Lines<PipeWriter>) {
+fn pipe(timeout: Option<Duration>) -> (PipeReader, Lines<PipeWriter>) {
     let (reader, writer) = io::pipe().unwrap();
-    (reader, Lines::new(writer, patience))
+    (reader, Lines::new(writer, timeout))
 }
 
 #[test]

@@ -5,7 +5,7 @@ use super::*;
 
 fn sites(addresses: &[&str]) -> Result<Vec<Site>, Failure> {
     let given: Vec<GivenAddress> = addresses.iter().map(|address| address.parse().unwrap()).collect();
-    settle(&given, 7600)
+    derive_sites(&given, 7600)
 }
 
 /// For each replica, its address in the descriptor, its listen address, and the address of its admin pages.

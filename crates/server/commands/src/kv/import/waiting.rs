@@ -12,7 +12,7 @@ use std::collections::{HashSet, VecDeque};
 #[derive(Debug, Default)]
 pub(super) struct Waiting {
     requests: VecDeque<Vec<Line>>,
-    under_way: HashSet<Vec<u8>>,
+    in_flight: HashSet<Vec<u8>>,
 }
 
 impl Waiting {
@@ -23,18 +23,18 @@ impl Waiting {
 
     /// Takes the next request, which then counts as in flight; `None` if there is none or if it has to wait.
     pub(super) fn next(&mut self) -> Option<Vec<Line>> {
-        if self.requests.front()?.iter().any(|line| self.under_way.contains(&line.key)) {
+        if self.requests.front()?.iter().any(|line| self.in_flight.contains(&line.key)) {
             return None;
         }
         let request = self.requests.pop_front()?;
-        self.under_way.extend(request.iter().map(|line| line.key.clone()));
+        self.in_flight.extend(request.iter().map(|line| line.key.clone()));
         Some(request)
     }
 
     /// The request with these keys has ended.
-    pub(super) fn settle<'a>(&mut self, keys: impl IntoIterator<Item = &'a Vec<u8>>) {
+    pub(super) fn complete<'a>(&mut self, keys: impl IntoIterator<Item = &'a Vec<u8>>) {
         for key in keys {
-            self.under_way.remove(key);
+            self.in_flight.remove(key);
         }
     }
 

@@ -58,7 +58,7 @@ fn who_is_further_behind_than_the_window_does_not_count() {
 }
 
 #[test]
-fn spare_replicas_do_not_help_against_more_liars_than_f() {
+fn spare_replicas_do_not_help_against_more_faulty_replicas_than_f() {
     let six = || (0..6).map(|_| word(0, 5, &[]));
     assert_eq!(assess(1, six()).tolerates(), 1);
     let mut words: Vec<Word> = six().collect();
@@ -76,7 +76,7 @@ fn a_replica_is_accused_when_more_than_f_say_so() {
 }
 
 #[test]
-fn one_liar_cannot_make_the_others_look_left_behind() {
+fn one_faulty_replica_cannot_make_the_others_look_left_behind() {
     let boasting = assess(1, [word(9, 900, &[]), word(1, 5, &[]), word(1, 7, &[]), word(1, 6, &[])]);
     assert_eq!(boasting.view(), View::new(1));
     assert_eq!(boasting.count(Standing::TakesPart), 4);
@@ -179,7 +179,7 @@ fn who_runs_twice_counts_as_faulty_and_is_named() {
 }
 
 #[test]
-fn what_is_repaired_is_named_with_its_progress_whatever_numbers_a_liar_tells() {
+fn what_is_repaired_is_named_with_its_progress_whatever_numbers_a_faulty_replica_tells() {
     use crate::status::summary::alarms;
     let fetched = |entries, total| Some(synod_node::Fetched { entries, total });
     let words = ["normal", "recovering", "transfer", "transfer"].map(|state| doing(state, word(0, 5, &[])));

@@ -31,7 +31,7 @@ fn a_restart_and_a_clock_that_stands_still_give_no_rates() {
 }
 
 #[test]
-fn numbers_of_liars_are_shown_in_few_characters() {
+fn numbers_of_faulty_replicas_are_shown_in_few_characters() {
     let lie = Rates::between(&usage(0, 0, Some(0), 0), &usage(1, u64::MAX, Some(u64::MAX), u64::MAX)).unwrap();
     for number in [lie.operations, lie.syncs, lie.cpu_percent.unwrap(), -1.0, f64::INFINITY, f64::NAN] {
         assert!(short(number).len() <= 6, "{}", short(number));

@@ -69,14 +69,14 @@ fn the_table_shows_who_leads_who_lags_and_who_is_gone() {
 }
 
 #[test]
-fn a_liar_and_its_accusers_have_a_column() {
+fn a_faulty_replica_and_its_accusers_have_a_column() {
     let mut words = vec![status("normal", &[]), status("normal", &[0]), status("normal", &[0])];
     words.push(status("normal", &[]).map(|status| Status { digest: Digest::ZERO, ..status }));
     let text = shown(words, |shown| to_text(shown, None));
     assert!(text.contains("DIVERGED: replicas report different states at checkpoint 128"), "{text}");
     assert!(text.contains("ACCUSED BY"), "{text}");
-    let liar = text.lines().find(|line| line.starts_with("0 ")).unwrap();
-    assert!(liar.contains("ACCUSED") && liar.contains("DIFFERS") && liar.ends_with("1, 2"), "{liar}");
+    let accused = text.lines().find(|line| line.starts_with("0 ")).unwrap();
+    assert!(accused.contains("ACCUSED") && accused.contains("DIFFERS") && accused.ends_with("1, 2"), "{accused}");
 }
 
 #[test]

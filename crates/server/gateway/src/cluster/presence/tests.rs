@@ -17,12 +17,12 @@ fn four() -> Presence {
     Presence::new(Membership::new(4, Faults::Byzantine(1)).unwrap())
 }
 
-fn report(presence: &Presence, (state, peers): (&str, u16), now: Instant) -> Report {
+fn report(presence: &Presence, (state, peers): (&str, u16), now: Instant) -> ReplicaHealth {
     let (view, executed, checkpoint, digest) = (View::default(), Seq::default(), Seq::default(), Digest::ZERO);
     let protocol = Status { state: state.to_owned(), view, executed, checkpoint, digest, pending: 0, accused: vec![] };
     let link = |peer| PeerLink { replica: ReplicaId::new(peer), inbound: true, outbound: peer < peers };
     let usage = Usage { peers: (0..3).map(link).collect(), ..Usage::default() };
-    Report::of(&NodeStatus { protocol, usage }, &presence.members, now)
+    ReplicaHealth::of(&NodeStatus { protocol, usage }, &presence.members, now)
 }
 
 /// Whether there is a quorum after the replicas have said the same for so many seconds.
@@ -38,7 +38,7 @@ fn has_quorum(words: [Word; 4], seconds: u64) -> bool {
 }
 
 #[test]
-fn a_liar_cannot_take_the_quorum_away() {
+fn a_faulty_replica_cannot_take_the_quorum_away() {
     for lie in LIES {
         assert!(has_quorum([lie, Some(("normal", 2)), NORMAL, NORMAL], 9), "{lie:?}");
         assert!(has_quorum([lie, CHANGING, NORMAL, NORMAL], 9), "one has left the view early, and {lie:?}");
@@ -47,7 +47,7 @@ fn a_liar_cannot_take_the_quorum_away() {
 }
 
 #[test]
-fn a_liar_cannot_make_a_quorum_up() {
+fn a_faulty_replica_cannot_make_a_quorum_up() {
     for lie in LIES {
         for away in [None, Some(("starting", 3)), Some(("recovering", 3)), Some(("normal", 1))] {
             assert!(!has_quorum([lie, away, away, NORMAL], 0), "{lie:?} and {away:?}");
@@ -68,7 +68,7 @@ fn a_request_that_was_just_executed_counts_for_more_than_silence() {
 #[test]
 fn it_takes_two_full_disks_to_refuse_writes() {
     let (presence, now) = (four(), Instant::now());
-    let full = Some(Report { is_full: true, ..report(&presence, ("normal", 3), now) });
+    let full = Some(ReplicaHealth { is_full: true, ..report(&presence, ("normal", 3), now) });
     for (replica, word, are_full) in [(0, full, false), (0, full, false), (1, full, true), (0, None, false)] {
         presence.hear(ReplicaId::new(replica), word, now);
         assert_eq!(presence.are_disks_full(), are_full);

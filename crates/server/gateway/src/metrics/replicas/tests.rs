@@ -1,4 +1,4 @@
-//! A liar cannot raise the alert about changes of the leader.
+//! A faulty replica cannot raise the alert about changes of the leader.
 #![allow(clippy::unwrap_used)]
 
 use super::*;

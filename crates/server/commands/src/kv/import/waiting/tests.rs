@@ -9,7 +9,7 @@ fn line(key: &str, value: &'static str) -> Line {
 }
 
 #[test]
-fn a_key_is_never_under_way_twice() {
+fn a_key_is_never_in_flight_twice() {
     let mut waiting = Waiting::default();
     waiting.extend(vec![line("a", "1"), line("b", "1"), line("a", "2")]);
     waiting.extend(vec![line("c", "1")]);
@@ -19,10 +19,10 @@ fn a_key_is_never_under_way_twice() {
     let first = waiting.next().unwrap();
     assert_eq!(first, [line("a", "1"), line("b", "1"), line("a", "2")]);
     assert_eq!(waiting.next().unwrap(), [line("c", "1")]);
-    assert_eq!(waiting.next(), None, "b is under way");
-    waiting.settle(&[b"c".to_vec()]);
+    assert_eq!(waiting.next(), None, "b is in flight");
+    waiting.complete(&[b"c".to_vec()]);
     assert_eq!(waiting.next(), None);
-    waiting.settle(&first.into_iter().map(|line| line.key).collect::<Vec<_>>());
+    waiting.complete(&first.into_iter().map(|line| line.key).collect::<Vec<_>>());
     assert_eq!(waiting.next().unwrap(), [line("b", "2")]);
     assert!(!waiting.is_empty());
     waiting.clear();
