@@ -32,11 +32,11 @@ const RECORDS_MAX: usize = 8192;
 /// Forgets.
 #[derive(Clone, Debug, Hash)]
 pub struct Amnesia<P: Process> {
-    seats: BTreeMap<ReplicaId, Seat<P>>,
+    nodes: BTreeMap<ReplicaId, Node<P>>,
 }
 
 #[derive(Clone, Debug, Hash)]
-struct Seat<P: Process> {
+struct Node<P: Process> {
     /// The core as it was before it started.
     fresh: P,
     service: Service,
@@ -49,7 +49,7 @@ struct Seat<P: Process> {
 
 impl<P: Process> Default for Amnesia<P> {
     fn default() -> Self {
-        Self { seats: BTreeMap::new() }
+        Self { nodes: BTreeMap::new() }
     }
 }
 
@@ -62,7 +62,7 @@ impl<P: Process> Adversary<P> for Amnesia<P> {
         choose: &mut dyn Chooser,
         out: &mut Outbox<P>,
     ) {
-        let seat = self.seats.entry(at).or_insert_with(|| Seat {
+        let node = self.nodes.entry(at).or_insert_with(|| Node {
             fresh: byzantine.fork(at),
             service: Service::default(),
             life: 0,
@@ -72,8 +72,8 @@ impl<P: Process> Adversary<P> for Amnesia<P> {
         let mut inner = Outbox::default();
         match &input {
             Input::Done(report) => {
-                let life = seat.life;
-                if seat.service.report(report).contains(&life) {
+                let life = node.life;
+                if node.service.report(report).contains(&life) {
                     byzantine.behave(at, input, &mut inner);
                 }
             }
@@ -81,24 +81,24 @@ impl<P: Process> Adversary<P> for Amnesia<P> {
                 byzantine.behave(at, input, &mut inner);
             }
         }
-        seat.perform(byzantine, at, inner, out);
+        node.perform(byzantine, at, inner, out);
         if once_in(LOSS, "backs up", choose) {
-            seat.backup.clone_from(&seat.log);
+            node.backup.clone_from(&node.log);
         }
         if once_in(LOSS, "forgets", choose) {
             if once_in(2, "everything", choose) {
-                seat.backup.clear();
+                node.backup.clear();
             }
-            seat.log.clone_from(&seat.backup);
-            seat.life += 1;
+            node.log.clone_from(&node.backup);
+            node.life += 1;
             let mut inner = Outbox::default();
-            byzantine.rewind(at, seat.fresh.clone(), seat.backup.clone(), &mut inner);
-            seat.perform(byzantine, at, inner, out);
+            byzantine.rewind(at, node.fresh.clone(), node.backup.clone(), &mut inner);
+            node.perform(byzantine, at, inner, out);
         }
     }
 }
 
-impl<P: Process> Seat<P> {
+impl<P: Process> Node<P> {
     /// Performs the effects of the core, and what follows from reports of the service that are already known.
     fn perform(
         &mut self,

@@ -196,7 +196,7 @@ impl Setup {
         (options.load.requests, options.load.outstanding) = (0, 16);
         (options.load.widen, options.load.deadline) = (SECOND / 10, 30 * SECOND);
         (options.heal_at, options.audit_every) = (u64::MAX, 1);
-        (options.rehearse_every, options.attend_every) = (0, 0);
+        (options.trial_restart_every, options.redeliver_every) = (0, 0);
         Self { sizes: Sizes { parameters, history_bytes: 0 }, ..setup }
     }
 

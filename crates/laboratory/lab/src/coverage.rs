@@ -1,7 +1,7 @@
 //! Which known faults a campaign brought about, and how often.
 //!
-//! Faults have ids, which are the first column of the tables in docs/auditing/faults.md. An attack names those that it is about;
-//! for what the simulator does without an attacker they are here.
+//! Faults have ids, which are the first column of the tables in docs/auditing/faults.md. An attack names those that it
+//! is about; for what the simulator does without an attacker they are here.
 
 use crate::summary::Summary;
 use std::fmt;
@@ -15,7 +15,7 @@ const INJECTED: [(Count, &[&str]); 24] = [
     (Count::CrashesInDisk, &["X-06", "X-07", "S-28"]),
     (Count::TornLogs, &["S-02"]),
     (Count::PowerCuts, &["X-02", "S-17", "S-18"]),
-    (Count::Rehearsals, &["X-05"]),
+    (Count::TrialRestarts, &["X-05"]),
     (Count::Outsiders, &["X-08", "S-20"]),
     (Count::Pauses, &["X-10", "K-19", "T-05", "T-11"]),
     (Count::Partitions, &["N-01", "N-02", "V-19", "V-29"]),
@@ -33,7 +33,7 @@ const INJECTED: [(Count, &[&str]); 24] = [
     (Count::LostStates, &["S-15"]),
     (Count::LostLogs, &["S-12", "X-03"]),
     (Count::Flips, &["S-21", "K-15"]),
-    (Count::Drills, &["S-01", "S-03", "S-11"]),
+    (Count::LogDamageTrials, &["S-01", "S-03", "S-11"]),
 ];
 
 /// The faults of a document, each with what brought it about in a campaign.

@@ -89,7 +89,7 @@ fn links_that_are_cut_slow_or_come_and_go_are_survived() {
 
 #[test]
 fn copies_that_start_from_what_a_power_cut_leaves_contradict_nobody() {
-    survived_until_seen(|options| options.rehearse_every > 0, &[Count::Rehearsals]);
+    survived_until_seen(|options| options.trial_restart_every > 0, &[Count::TrialRestarts]);
 }
 
 #[test]
@@ -133,8 +133,8 @@ fn replicas_find_out_that_their_disks_are_older_copies() {
 fn a_changed_bit_in_a_log_is_noticed_or_tears_what_was_written_last() {
     // Any other effect violates a rule.
     let counters = survived_until_seen(|options| options.faults.crash_every > 0, &[Count::NoticedDamages]);
-    let (drills, noticed) = (counters.get(Count::Drills), counters.get(Count::NoticedDamages));
-    assert!(0 < noticed && noticed < drills, "{counters}");
+    let (trials, noticed) = (counters.get(Count::LogDamageTrials), counters.get(Count::NoticedDamages));
+    assert!(0 < noticed && noticed < trials, "{counters}");
 }
 
 #[test]
@@ -162,7 +162,7 @@ fn disks_that_are_slow_from_beginning_to_end_cost_time_and_nothing_else() {
 
 #[test]
 fn nothing_that_replicas_are_told_is_lost_on_them() {
-    survived_until_seen(|options| options.attend_every > 0, &[Count::Attentions]);
+    survived_until_seen(|options| options.redeliver_every > 0, &[Count::Redeliveries]);
 }
 
 #[test]

@@ -139,8 +139,8 @@ counts! {
     /// Times a replica refused to start from what its disk held.
     Refusals => "refusals to start",
     /// Times the log was damaged in a copy of the disk of a replica that was down, to see whether it notices.
-    Drills => "drills",
-    /// Drills in which the replica refused the damaged log.
+    LogDamageTrials => "drills",
+    /// Times the replica refused such a damaged log.
     NoticedDamages => "drills that were noticed",
     /// Replicas that stayed down or cut off when everything else healed.
     Outsiders => "outsiders",
@@ -149,9 +149,9 @@ counts! {
     /// Times the disk was read back to check that a vow had been recorded before it was sent.
     Audits => "audits",
     /// Times a copy of a replica was started from what a power cut would have left when a vow was sent.
-    Rehearsals => "rehearsals",
+    TrialRestarts => "rehearsals",
     /// Times a copy of a replica was given again the messages that the replica had received.
-    Attentions => "attentions",
+    Redeliveries => "attentions",
     /// Steps that were repeated on a copy, to check that they are deterministic.
     Repeats => "repeated steps",
     /// Certificates that honest replicas sent or recorded.

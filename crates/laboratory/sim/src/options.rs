@@ -70,9 +70,9 @@ pub struct Options {
     pub audit_every: u64,
     /// At every n-th vow that is sent, a copy of the replica is started from its disk, as after a power cut. Zero means
     /// never.
-    pub rehearse_every: u64,
+    pub trial_restart_every: u64,
     /// At every n-th vow that a replica receives, a copy of it is given again what it received. Zero means never.
-    pub attend_every: u64,
+    pub redeliver_every: u64,
     /// Whether steps are repeated on a copy: all of the first ones, and some of the later ones.
     pub repeat_steps: bool,
     /// Whether some replicas, as many as the cluster can do without, may stay down or cut off when everything else
@@ -236,8 +236,8 @@ impl Options {
             checkpoints: 0,
             wire: true,
             audit_every: 16,
-            rehearse_every: if chance(choose, "rehearse", 10) { 4 } else { 0 },
-            attend_every: 0,
+            trial_restart_every: if chance(choose, "rehearse", 10) { 4 } else { 0 },
+            redeliver_every: 0,
             repeat_steps: chance(choose, "repeat steps", 10),
             outsiders: chance(choose, "outsiders", 500),
             restless: chance(choose, "restless", 200),
@@ -246,7 +246,7 @@ impl Options {
         if options.faults.damage > 0 || options.faults.flip_every > 0 {
             options.draw_frail(choose);
         }
-        options.attend_every = if chance(choose, "attend", 60) { 10 } else { 0 };
+        options.redeliver_every = if chance(choose, "attend", 60) { 10 } else { 0 };
         options.load.forgetful = chance(choose, "forgetful", 250);
         if chance(choose, "slow throughout", 60) {
             options.speed.slow_down(choose);

@@ -5,38 +5,38 @@
 //! run. The world knows no protocol. It reports everything that happens to the checkers, which decide what is right and
 //! wrong.
 
+mod accusations;
 mod action;
 mod agents;
 mod amnesia;
-mod attention;
 mod chaos;
 mod churn;
 mod clients;
 mod damage;
-mod drill;
 mod effects;
-mod hand;
-mod kept;
 mod latency;
 mod liars;
-mod loss;
+mod log_damage;
+mod machine_faults;
 mod memory;
 mod network;
+mod node;
 mod old_copy;
 mod queries;
-mod rehearsal;
+mod records;
+mod redelivery;
 mod replica;
 mod rounds;
-mod seat;
 mod service;
-mod trouble;
+mod state_loss;
+mod stepping;
+mod trial_restart;
 mod wire;
-mod witness;
 
 pub use action::{Action, Schedule};
-pub use hand::{Condition, Outage};
 pub use network::MAX_IN_FLIGHT;
 pub use queries::Question;
+pub use stepping::{Condition, Outage};
 
 use crate::agent::{Agent, agent_id};
 use crate::checkers::{
@@ -47,9 +47,10 @@ use crate::counters::{Count, Counters};
 use crate::options::Options;
 use crate::scenario::{Booted, Scenario, Setting};
 use crate::transcript::{Detail, Event, Narrator, Place, Transcript};
-use attention::Heard;
+use machine_faults::MachineFaults;
 use network::Network;
-use seat::{Body, Honest, Seat};
+use node::{Body, Honest, Node};
+use redelivery::Heard;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use synod_kernel::adversary::ByzantineReplicas;
@@ -59,7 +60,6 @@ use synod_kernel::signature::{Author, KnownGood};
 use synod_kernel::symbolic::Referee;
 use synod_kernel::{ClientId, Digest, Domain, Epoch, ReplicaId, Scope, Signer};
 use synod_storage::MemoryDisk;
-use trouble::Troubles;
 
 /// Signatures that are remembered as valid: few enough that some are forgotten.
 const SIGNATURES_REMEMBERED: usize = 1000;
@@ -69,7 +69,7 @@ pub struct World<S: Scenario> {
     scenario: S,
     setting: Setting,
     referee: Referee,
-    /// Signatures that it verified lately, as the verifiers of real nodes remember them.
+    /// Signatures that were verified lately, as the verifiers of real nodes remember them.
     good: KnownGood,
     now: u64,
     /// When an honest replica last made progress.
@@ -77,7 +77,7 @@ pub struct World<S: Scenario> {
     /// Numbers the times that a timer was armed, so that only the last one counts.
     ticket: u64,
     schedule: Schedule<S::Process>,
-    seats: Vec<Seat<S>>,
+    nodes: Vec<Node<S>>,
     skews: Vec<i64>,
     byzantine: ByzantineReplicas<S::Process>,
     adversary: S::Adversary,
@@ -90,7 +90,7 @@ pub struct World<S: Scenario> {
     healed: bool,
     /// Rounds that have begun.
     rounds: u64,
-    troubles: Troubles,
+    machine_faults: MachineFaults,
     /// Which messages are lost while views change in a row, during such a period.
     churn: Option<churn::Churn>,
     /// The kinds of votes that were seen, if there are such periods in this run.
@@ -98,13 +98,13 @@ pub struct World<S: Scenario> {
     /// Replicas that stay down or cut off after everything healed.
     outsiders: Vec<ReplicaId>,
     /// The replica that lost its state to a damaged disk. There is one at most, so that enough others have the state.
-    hollow: Option<ReplicaId>,
-    /// The last messages that anybody sent, for rehearsals.
+    without_state: Option<ReplicaId>,
+    /// The last messages that anybody sent, for trial restarts.
     recent: VecDeque<(ReplicaId, Arc<Message<S::Process>>)>,
-    /// The last messages that each replica received, if attention is checked in this run.
+    /// The last messages that each replica received, if this run delivers them again to a copy.
     heard: Vec<Heard<S::Process>>,
-    /// Vows that were received in such runs.
-    attended: u64,
+    /// The number of vows that were remembered for redelivery.
+    vows_received: u64,
     outbox: Outbox<S::Process>,
     checkers: Checkers<S::Model>,
     violations: Violations,
@@ -196,7 +196,7 @@ impl<S: Scenario> World<S> {
             moved_at: 0,
             ticket: 0,
             schedule: Schedule::default(),
-            seats: Vec::new(),
+            nodes: Vec::new(),
             skews: draw_skews(options, choose),
             byzantine: ByzantineReplicas::new(setting.scope.domain, options.membership),
             adversary: scenario.adversary(&setting),
@@ -207,14 +207,14 @@ impl<S: Scenario> World<S> {
             network: Network::new(options.network.clone(), replicas),
             healed: false,
             rounds: 0,
-            troubles: Troubles::new(replicas),
+            machine_faults: MachineFaults::new(replicas),
             churn: None,
             votes: BTreeSet::new(),
             outsiders: Vec::new(),
-            hollow: None,
+            without_state: None,
             recent: VecDeque::new(),
             heard: (0..replicas).map(|_| Heard::default()).collect(),
-            attended: 0,
+            vows_received: 0,
             outbox: Outbox::default(),
             checkers: Checkers::new(&scenario, &setting),
             violations: Violations::expecting(expected),
@@ -257,10 +257,10 @@ impl<S: Scenario> World<S> {
                 let booted = self.scenario.engine(&self.setting, id, disk);
                 let Booted { engine, executed, state } = booted
                     .map_err(|error| Violation::of(Rule::Recovery, format!("replica {id} cannot start: {error}")))?;
-                self.seats.push(Seat::Puppet(Body::new(engine)));
+                self.nodes.push(Node::Byzantine(Body::new(engine)));
                 self.start(id, Vec::new(), executed, state, choose)?;
             } else {
-                self.seats.push(Seat::Honest(Box::new(Honest::new(disk))));
+                self.nodes.push(Node::Honest(Box::new(Honest::new(disk))));
                 self.boot(id, choose)?;
             }
         }
@@ -283,7 +283,7 @@ impl<S: Scenario> World<S> {
     /// # Errors
     /// The violation that ends the run.
     pub fn perform(&mut self, action: Action<S::Process>, choose: &mut dyn Chooser) -> Result<(), Violation> {
-        if let Some(until) = action.runs().and_then(|at| self.troubles.paused_until(at, self.now)) {
+        if let Some(until) = action.runs().and_then(|at| self.machine_faults.paused_until(at, self.now)) {
             self.schedule.plan(until, action);
             return Ok(());
         }
@@ -395,7 +395,7 @@ impl<S: Scenario> World<S> {
         self.transcript.tell(&self.setting.clients, &self.scenario)
     }
 
-    /// The same shortened to what matters, and at the end the rules that were broken.
+    /// The last events, shortened to what matters, and then the rules that were broken.
     pub fn play<'a>(&self, broken: impl Iterator<Item = (Rule, &'a String)>) -> Vec<String> {
         let mut narrator = Narrator::new(&self.setting.clients);
         for entry in self.transcript.since(0) {
@@ -478,7 +478,7 @@ impl<S: Scenario> World<S> {
 
     /// Whether a replica follows the protocol and remembers its vows.
     fn is_honest(&self, id: ReplicaId) -> bool {
-        is_honest(&self.seats, &self.setting.options, id)
+        is_honest(&self.nodes, &self.setting.options, id)
     }
 
     fn note(&mut self, place: Place, event: Event<S::Process>) {
@@ -492,8 +492,8 @@ impl<S: Scenario> World<S> {
 }
 
 /// Whether a replica follows the protocol and remembers its vows.
-fn is_honest<S: Scenario>(seats: &[Seat<S>], options: &Options, id: ReplicaId) -> bool {
-    matches!(seats.get(id.index()), Some(Seat::Honest(_))) && !options.frail.contains(&id)
+fn is_honest<S: Scenario>(nodes: &[Node<S>], options: &Options, id: ReplicaId) -> bool {
+    matches!(nodes.get(id.index()), Some(Node::Honest(_))) && !options.frail.contains(&id)
 }
 
 /// By how many parts per million each replica's clock is too fast.

@@ -8,7 +8,7 @@ mod toy;
 use synod_sim::{Count, Rule};
 use toy::Defect;
 use toy::engine::Wrong;
-use toy::scenario::{rehearse_seed, run_seed};
+use toy::scenario::{run_seed, run_with_trial_restarts};
 
 #[test]
 fn a_sound_toy_survives_every_seed() {
@@ -120,9 +120,10 @@ fn writing_everything_down_is_condemned() {
 
 #[test]
 fn a_copy_that_would_forget_a_promise_is_condemned_although_nothing_crashes() {
-    let failure = rehearse_seed(1, Defect::RecallsWrongly, &[Rule::NoContradiction]).failure.expect("unnoticed");
+    let failure =
+        run_with_trial_restarts(1, Defect::RecallsWrongly, &[Rule::NoContradiction]).failure.expect("unnoticed");
     assert!(failure.violation.sentence.contains("after a power cut it would say"), "{}", failure.violation);
-    assert!(rehearse_seed(1, Defect::None, &Rule::ALL).is_good());
+    assert!(run_with_trial_restarts(1, Defect::None, &Rule::ALL).is_good());
 }
 
 #[test]

@@ -52,7 +52,7 @@ pub(crate) fn run_calm(seed: u64, replicas: u16, corrupt: u16, attack: Attack) -
 /// them.
 fn shorten(options: &mut Options, replicas: u16, corrupt: u16) {
     options.load.requests = REQUESTS_SHORT.div_ceil(options.load.clients as u64);
-    (options.audit_every, options.rehearse_every, options.attend_every) = (0, 0, 0);
+    (options.audit_every, options.trial_restart_every, options.redeliver_every) = (0, 0, 0);
     options.repeat_steps = false;
     let turn = u16::try_from(options.seed % u64::from(replicas)).unwrap();
     options.corrupt = (0..corrupt).map(|id| ReplicaId::new((id + turn) % replicas)).collect();

@@ -127,7 +127,7 @@ impl Vows {
     ///
     /// # Errors
     /// If it conflicts with a vow of the replica.
-    pub fn rehearsed<V: Binding>(&self, at: ReplicaId, vow: &V) -> Result<(), Violation> {
+    pub fn sent_after_restart<V: Binding>(&self, at: ReplicaId, vow: &V) -> Result<(), Violation> {
         let (question, answer) = (vow.question(), vow.answer());
         let account = &self.replicas[at.index()];
         let known = account.answers.get(&question);
@@ -145,7 +145,7 @@ impl Vows {
     ///
     /// # Errors
     /// If the replica itself has sent no vow on this question, and is not about to.
-    pub fn heeded<V: Binding>(&self, at: ReplicaId, vow: &V, record: &[u8]) -> Result<(), Violation> {
+    pub fn sent_on_redelivery<V: Binding>(&self, at: ReplicaId, vow: &V, record: &[u8]) -> Result<(), Violation> {
         let account = &self.replicas[at.index()];
         let name = fingerprint(record);
         let is_under_way = account.written.contains(&name) || account.durable.contains(&name);

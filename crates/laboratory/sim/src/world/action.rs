@@ -105,14 +105,14 @@ pub enum Action<P: Process> {
         /// The number of the client.
         client: usize,
     },
-    /// The question of such a read arrives at a replica.
+    /// The query of an unordered read arrives at a replica.
     Ask {
         /// The receiver.
         to: ReplicaId,
         /// The question.
         question: Question,
     },
-    /// The answer to it arrives.
+    /// The answer to a query arrives at the client.
     Told {
         /// The sender.
         from: ReplicaId,
@@ -138,7 +138,7 @@ pub enum Action<P: Process> {
     Round,
     /// A replica is paused for a while.
     Pause,
-    /// View follows view for a while, and hardly a vote arrives.
+    /// A period of repeated view changes begins, in which almost all votes are lost.
     Churn,
     /// A clock jumps.
     ClockJump,

@@ -13,9 +13,9 @@ use synod_kernel::chooser::Chooser;
 use synod_kernel::{Process as _, ReplicaId};
 use synod_state::client::Destination;
 
-/// How long an agent rests that cannot go on, or need not.
+/// How long an agent pauses when it cannot send a request, or has no need to.
 const REST: u64 = 10 * MILLISECOND;
-/// Clocks deviate by parts of this.
+/// The skew of a clock is given in parts per million.
 const MILLION: u64 = 1_000_000;
 
 /// An agent, and the life of its machine in which it has begun.
@@ -42,10 +42,10 @@ impl<S: Scenario> World<S> {
         let caller = &self.callers[client];
         let Some(host) = caller.host().filter(|_| caller.is_idle()) else { return Ok(()) };
         let is_over = self.healed && self.is_served() && self.checkers.reference.unfinished().is_none();
-        let is_paused = host.is_some_and(|at| self.troubles.paused_until(at, self.now).is_some());
+        let is_paused = host.is_some_and(|at| self.machine_faults.paused_until(at, self.now).is_some());
         let (time, pace) = (self.clock(host), self.pace(host));
         let life = self.life(host).filter(|_| !is_over && !is_paused);
-        let waiting = host.and_then(|at| Some(self.seats[at.index()].running()?.process.waiting())).unwrap_or_default();
+        let waiting = host.and_then(|at| Some(self.nodes[at.index()].running()?.process.waiting())).unwrap_or_default();
         let (Some(life), Some(process)) = (life, self.callers[client].agent.as_mut()) else {
             self.plan_turn(client, REST);
             return Ok(());
@@ -80,8 +80,8 @@ impl<S: Scenario> World<S> {
     /// The life of a machine, unless it is down. What runs on none of the replicas' machines never ends.
     fn life(&mut self, host: Option<ReplicaId>) -> Option<u64> {
         let Some(at) = host else { return Some(0) };
-        let seat = &mut self.seats[at.index()];
-        seat.body().is_some().then(|| seat.life())
+        let node = &mut self.nodes[at.index()];
+        node.body().is_some().then(|| node.life())
     }
 
     /// What the clock of a machine shows, in microseconds. It deviates as the timers there do, and never jumps.
@@ -96,7 +96,7 @@ impl<S: Scenario> World<S> {
 }
 
 impl Caller {
-    /// Where it runs, if it is an agent.
+    /// The replica on whose machine the client runs, if it is an agent.
     fn host(&self) -> Option<Option<ReplicaId>> {
         self.agent.as_ref().map(|process| process.agent.host())
     }

@@ -2,11 +2,11 @@
 //! too.
 //!
 //! It has to follow every rule all the same: the checkers remember what it promised. Only one replica may have
-//! forgotten something at a time, and only if enough others are there from whom it can learn how far that reaches.
+//! forgotten something at a time, and only if enough others are there from whom it can learn how far it may have voted.
 
 use super::World;
-use super::loss::{checkpoints, is_parity};
-use super::seat::Seat;
+use super::node::Node;
+use super::state_loss::{checkpoints, is_parity};
 use crate::checkers::liars;
 use crate::counters::Count;
 use crate::draw::chance;
@@ -43,7 +43,7 @@ impl<S: Scenario> World<S> {
     /// Whether a replica has forgotten its votes, knowingly or not, and has not made up for that yet.
     pub(super) fn has_forgotten(&self, at: ReplicaId) -> bool {
         self.checkers.old_copies.is_unaware(at)
-            || matches!(&self.seats[at.index()], Seat::Honest(honest) if honest.memory.memory() == Memory::Lost)
+            || matches!(&self.nodes[at.index()], Node::Honest(honest) if honest.memory.memory() == Memory::Lost)
     }
 
     /// A replica that has not made up for what it has forgotten, although enough honest others are there.
@@ -52,7 +52,7 @@ impl<S: Scenario> World<S> {
         self.core().find(|id| has_enough && self.has_forgotten(*id))
     }
 
-    /// The same as a sentence, if the replica has had its time since everything healed.
+    /// Describes such a replica in a sentence, if its time to recover since everything healed is over.
     pub(super) fn overdue_recovery(&self) -> Option<String> {
         let due = self.setting.options.heal_at.saturating_add(self.scenario.recovery_max());
         let at = self.unrecovered().filter(|_| self.now >= due)?;
@@ -68,7 +68,7 @@ impl<S: Scenario> World<S> {
 
     /// Whether a replica may lose its state now, without being one too many.
     pub(super) fn may_lose_state(&self, at: ReplicaId) -> bool {
-        self.hollow.is_none_or(|hollow| hollow == at) && self.spare_states().is_some()
+        self.without_state.is_none_or(|without_state| without_state == at) && self.spare_states().is_some()
     }
 
     /// Tells the checkers that the log of a replica no longer holds what it has signed.
@@ -82,7 +82,7 @@ impl<S: Scenario> World<S> {
     /// crashes are tolerated: what both had accepted is proved by nothing then, and the cluster has to stop.
     pub(super) fn must_stay_whole(&self, at: ReplicaId) -> bool {
         let members = &self.setting.options.membership;
-        let lacks = |id| self.hollow == Some(id) || self.has_forgotten(id);
+        let lacks = |id| self.without_state == Some(id) || self.has_forgotten(id);
         liars(members) == 0 && members.replicas().any(|id| id != at && lacks(id))
     }
 
@@ -101,14 +101,14 @@ impl<S: Scenario> World<S> {
     pub fn forget(&mut self, at: ReplicaId, loses_state: bool) -> bool {
         let signer = Arc::new(self.referee.signer(Author::Replica(at)));
         let can_start = self.scenario.process(&self.setting, at, signer).resume(Memory::Lost, 0);
-        let Seat::Honest(honest) = &mut self.seats[at.index()] else { return false };
+        let Node::Honest(honest) = &mut self.nodes[at.index()] else { return false };
         if honest.running.is_some() || !can_start {
             return false;
         }
         let mut names = log_files(&honest.disk);
         if loses_state {
             names.extend(checkpoints(&honest.disk));
-            self.hollow = Some(at);
+            self.without_state = Some(at);
         }
         let removed = names.iter().try_for_each(|name| honest.disk.remove(name)).and_then(|()| honest.disk.sync_dir());
         removed.expect("a disk that is not in use does as it is told");
@@ -121,9 +121,9 @@ impl<S: Scenario> World<S> {
         true
     }
 
-    /// The log is durable up to here: perhaps the replica has made up for what it had forgotten.
+    /// Called after a sync of the log, which may complete the recovery of a replica that had forgotten its votes.
     pub(super) fn note_memory(&mut self, at: ReplicaId, durable: u64) {
-        if let Seat::Honest(honest) = &mut self.seats[at.index()]
+        if let Node::Honest(honest) = &mut self.nodes[at.index()]
             && honest.memory.is_over(durable)
         {
             self.counters.add(Count::Remembered);

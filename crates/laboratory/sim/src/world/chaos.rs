@@ -80,6 +80,6 @@ impl<S: Scenario> World<S> {
     /// The honest replicas that are up.
     pub(super) fn standing(&mut self) -> Vec<ReplicaId> {
         let members = self.setting.options.membership.replicas();
-        members.filter(|id| self.seats[id.index()].running().is_some()).collect()
+        members.filter(|id| self.nodes[id.index()].running().is_some()).collect()
     }
 }

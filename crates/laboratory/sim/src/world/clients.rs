@@ -20,7 +20,7 @@ use synod_kernel::{Address, ClientId, ReplicaId, Reply, Request, SessionId};
 use synod_state::Refusal;
 use synod_state::client::{Client, ClientEffect, ClientInput, ClientTimer, Destination, Outcome, Ticket, Timeouts};
 
-/// How long a client pauses that only sends requests because another one still waits.
+/// The pause between the requests of a client that only goes on because another client still waits.
 const RESTLESS_EVERY: u64 = 5_000;
 /// Requests of a client after it has lost its memory, or after other programs used its key.
 const REQUESTS_AFTERWARDS: u64 = 2;
@@ -55,7 +55,8 @@ pub(crate) struct Caller {
     /// Requests submitted so far, and those of them that were submitted by earlier programs.
     submitted: u64,
     inherited: u64,
-    /// What decides what it asks, if it is an agent. It has no share of the load then, and nobody waits for it.
+    /// The agent that chooses its requests, if there is one. Such a client has no share of the load, and the run does
+    /// not wait for it.
     pub(super) agent: Option<Process>,
 }
 

@@ -3,10 +3,10 @@
 //!
 //! A replica that notices does not start. One that does not notice may have forgotten its vows, so it counts as faulty:
 //! nothing is expected of it, and all rules have to hold for the others. Damage that every replica has to notice is in
-//! [`loss`](super::loss) and [`drill`](super::drill).
+//! [`state_loss`](super::state_loss) and [`log_damage`](super::log_damage).
 
 use super::World;
-use super::seat::Seat;
+use super::node::Node;
 use crate::counters::Count;
 use crate::draw::{chance, pick};
 use crate::scenario::Scenario;
@@ -36,8 +36,8 @@ impl<S: Scenario> World<S> {
             return;
         }
         let is_damaged = chance(choose, "damage", self.setting.options.faults.damage);
-        let Seat::Honest(honest) = &mut self.seats[at.index()] else { return };
-        let before = honest.kept.get_or_insert_with(|| honest.disk.fork());
+        let Node::Honest(honest) = &mut self.nodes[at.index()] else { return };
+        let before = honest.older_disk.get_or_insert_with(|| honest.disk.fork());
         if !is_damaged {
             return;
         }
@@ -54,7 +54,7 @@ impl<S: Scenario> World<S> {
         };
         honest.excused = true;
         // A later copy may replace the disk next time.
-        honest.kept = Some(honest.disk.fork());
+        honest.older_disk = Some(honest.disk.fork());
         self.note(Place::Replica(at), Event::World("DAMAGE", what));
     }
 }

@@ -3,9 +3,9 @@
 //! A replica may crash between any two of them. What the gate holds back is lost then.
 
 use super::damage::flip;
-use super::kept::Kept;
 use super::memory::Flip;
-use super::seat::{LOG_FILES, Seat, log_error};
+use super::node::{LOG_FILES, Node, log_error};
+use super::records::RecordSummary;
 use super::{Action, World};
 use crate::checkers::{Account, Rule, Views, Violation, accuses, repeats, weigh};
 use crate::counters::Count;
@@ -42,8 +42,8 @@ impl<S: Scenario> World<S> {
         let steps = self.counters.get(Count::Steps);
         let is_repeated =
             self.setting.options.repeat_steps && (steps < REPEATS_FIRST || steps.is_multiple_of(REPEAT_EVERY));
-        match &mut self.seats[at.index()] {
-            Seat::Honest(honest) => {
+        match &mut self.nodes[at.index()] {
+            Node::Honest(honest) => {
                 let Some(running) = honest.running.as_mut() else { return Ok(()) };
                 let had_forgotten = running.process.has_forgotten();
                 let before = is_repeated.then(|| (running.process.clone(), input.clone()));
@@ -55,7 +55,7 @@ impl<S: Scenario> World<S> {
                 self.counters.add(Count::Steps);
                 self.check_old_copy(at, choose)?;
                 let is_honest = self.is_honest(at);
-                let Seat::Honest(honest) = &mut self.seats[at.index()] else { return Ok(()) };
+                let Node::Honest(honest) = &mut self.nodes[at.index()] else { return Ok(()) };
                 let Some(running) = honest.running.as_mut() else { return Ok(()) };
                 let has_forgotten = running.process.has_forgotten();
                 if honest.memory.must_write(has_forgotten) {
@@ -70,7 +70,7 @@ impl<S: Scenario> World<S> {
                     self.violations.record(repeats(at, before, (&running.process, &self.outbox)))?;
                 }
                 self.follow(at, choose)?;
-                if let Seat::Honest(honest) = &mut self.seats[at.index()]
+                if let Node::Honest(honest) = &mut self.nodes[at.index()]
                     && let Some(running) = &mut honest.running
                 {
                     honest.memory.admitted(has_forgotten, running.gate.commanded());
@@ -79,7 +79,7 @@ impl<S: Scenario> World<S> {
                     }
                 }
             }
-            Seat::Puppet(_) => {
+            Node::Byzantine(_) => {
                 self.adversary.step(&mut self.byzantine, at, input, choose, &mut self.outbox);
                 for effect in self.outbox.take() {
                     self.act(at, effect, choose)?;
@@ -101,8 +101,8 @@ impl<S: Scenario> World<S> {
     }
 
     /// Tells an honest replica that it will be shut down.
-    pub(super) fn hand_over(&mut self, at: ReplicaId, choose: &mut dyn Chooser) -> Result<(), Violation> {
-        let Some(running) = self.seats[at.index()].running() else { return Ok(()) };
+    pub(super) fn transfer_leadership(&mut self, at: ReplicaId, choose: &mut dyn Chooser) -> Result<(), Violation> {
+        let Some(running) = self.nodes[at.index()].running() else { return Ok(()) };
         running.process.hand_over(&mut self.outbox);
         self.note(Place::Replica(at), Event::World("ENDS SOON", String::new()));
         self.follow(at, choose)
@@ -110,7 +110,7 @@ impl<S: Scenario> World<S> {
 
     /// Counts an effect towards a planned crash. Returns whether the replica is still up.
     fn burn(&mut self, at: ReplicaId, choose: &mut dyn Chooser) -> Result<bool, Violation> {
-        let Seat::Honest(honest) = &mut self.seats[at.index()] else { return Ok(true) };
+        let Node::Honest(honest) = &mut self.nodes[at.index()] else { return Ok(true) };
         match &mut honest.fuse {
             Some(0) => {
                 self.counters.add(Count::CrashesInStep);
@@ -119,24 +119,24 @@ impl<S: Scenario> World<S> {
             Some(left) => *left -= 1,
             None => {}
         }
-        Ok(self.seats[at.index()].running().is_some())
+        Ok(self.nodes[at.index()].running().is_some())
     }
 
     fn admit(&mut self, at: ReplicaId, effect: Effect<S::Process>, choose: &mut dyn Chooser) -> Result<(), Violation> {
-        let kept = if self.is_honest(at) { self.check_records(at, &effect)? } else { Kept::default() };
-        let Some(running) = self.seats[at.index()].running() else { return Ok(()) };
+        let summary = if self.is_honest(at) { self.check_records(at, &effect)? } else { RecordSummary::default() };
+        let Some(running) = self.nodes[at.index()].running() else { return Ok(()) };
         match running.gate.admit(effect) {
             Admitted::Now(effect) => self.act(at, effect, choose),
             Admitted::Log(command) => {
-                running.accounts.extend(kept.accounts);
+                running.accounts.extend(summary.accounts);
                 match command {
                     LogCommand::Append(_) => {
-                        self.checkers.disks.written(at, kept.weight);
-                        self.checkers.grounds.written(at, kept.grounds);
+                        self.checkers.disks.written(at, summary.weight);
+                        self.checkers.grounds.written(at, summary.grounds);
                     }
                     LogCommand::Replace(_) => {
-                        self.checkers.disks.replaced(at, kept.weight);
-                        self.checkers.grounds.replacing(at, kept.grounds);
+                        self.checkers.disks.replaced(at, summary.weight);
+                        self.checkers.grounds.replacing(at, summary.grounds);
                     }
                 }
                 self.write_log(at, command, choose)
@@ -153,7 +153,7 @@ impl<S: Scenario> World<S> {
             }
             LogCommand::Append(_) | LogCommand::Replace(_) => command,
         };
-        let Some(running) = self.seats[at.index()].running() else { return Ok(()) };
+        let Some(running) = self.nodes[at.index()].running() else { return Ok(()) };
         let (log, vows, damage) = (&mut running.log, &mut self.checkers.vows, &mut self.checkers.damage);
         let grounds = &mut self.checkers.grounds;
         let done = match &command {
@@ -182,7 +182,7 @@ impl<S: Scenario> World<S> {
             self.note(Place::Replica(at), Event::Compacted(records.len()));
         }
         if must_sync {
-            let life = self.seats[at.index()].life();
+            let life = self.nodes[at.index()].life();
             let latency = between(choose, "sync", self.setting.options.speed.sync_min, self.sync_max(at));
             self.schedule.plan(self.now + latency, Action::Sync { at, life });
         }
@@ -214,7 +214,7 @@ impl<S: Scenario> World<S> {
             }
             // The tasks of a faulty replica need not make sense, as when two copies of a replica share one service.
             EngineError::Broken(_) if !self.is_sound(at) => {
-                if let Some(body) = self.seats[at.index()].body() {
+                if let Some(body) = self.nodes[at.index()].body() {
                     body.ended = true;
                 }
                 Ok(())
@@ -227,10 +227,10 @@ impl<S: Scenario> World<S> {
 
     /// The log is synced, and the effects that waited for it are performed.
     pub(super) fn on_sync(&mut self, at: ReplicaId, life: u64, choose: &mut dyn Chooser) -> Result<(), Violation> {
-        if self.seats[at.index()].life() != life {
+        if self.nodes[at.index()].life() != life {
             return Ok(());
         }
-        let Some(running) = self.seats[at.index()].running() else { return Ok(()) };
+        let Some(running) = self.nodes[at.index()].running() else { return Ok(()) };
         running.syncing = false;
         if let Err(error) = running.log.sync() {
             return self.broken(at, log_error(&error), choose);
@@ -252,7 +252,7 @@ impl<S: Scenario> World<S> {
         }
         self.answer_queries(at, choose);
         self.note(Place::Replica(at), Event::Synced(commanded));
-        while let Some(effect) = self.seats[at.index()].running().and_then(|running| running.gate.release()) {
+        while let Some(effect) = self.nodes[at.index()].running().and_then(|running| running.gate.release()) {
             if !self.burn(at, choose)? {
                 return Ok(());
             }
@@ -272,7 +272,7 @@ impl<S: Scenario> World<S> {
                 Ok(())
             }
             Effect::Disarm(timer) => {
-                if let Some(body) = self.seats[at.index()].body() {
+                if let Some(body) = self.nodes[at.index()].body() {
                     body.timers.remove(&timer);
                 }
                 Ok(())
@@ -282,7 +282,7 @@ impl<S: Scenario> World<S> {
                 Ok(())
             }
             Effect::Applied(rule) => {
-                if matches!(self.seats[at.index()], Seat::Honest(_)) {
+                if matches!(self.nodes[at.index()], Node::Honest(_)) {
                     *self.rules.entry(rule).or_default() += 1;
                     self.transcript.applied(rule);
                 }
@@ -297,8 +297,8 @@ impl<S: Scenario> World<S> {
 
     fn arm(&mut self, at: ReplicaId, timer: <S::Process as Process>::Timer, after: Duration) {
         let ticket = self.next_ticket();
-        let life = self.seats[at.index()].life();
-        let Some(body) = self.seats[at.index()].body() else { return };
+        let life = self.nodes[at.index()].life();
+        let Some(body) = self.nodes[at.index()].body() else { return };
         body.timers.insert(timer, ticket);
         let micros = i64::try_from(after.as_micros()).unwrap_or(i64::MAX / 2_000_000);
         let skewed = micros.saturating_add(micros.saturating_mul(self.skews[at.index()]) / 1_000_000).max(1);
@@ -316,10 +316,10 @@ impl<S: Scenario> World<S> {
         ticket: u64,
         choose: &mut dyn Chooser,
     ) -> Result<(), Violation> {
-        if self.seats[at.index()].life() != life {
+        if self.nodes[at.index()].life() != life {
             return Ok(());
         }
-        let Some(body) = self.seats[at.index()].body() else { return Ok(()) };
+        let Some(body) = self.nodes[at.index()].body() else { return Ok(()) };
         if body.timers.get(&timer) != Some(&ticket) {
             return Ok(());
         }
@@ -332,7 +332,7 @@ impl<S: Scenario> World<S> {
 
     /// Reports what a replica says of itself to the checkers.
     pub(super) fn look_at(&mut self, at: ReplicaId) -> Result<(), Violation> {
-        let Seat::Honest(honest) = &mut self.seats[at.index()] else { return Ok(()) };
+        let Node::Honest(honest) = &mut self.nodes[at.index()] else { return Ok(()) };
         let Some(running) = &honest.running else { return Ok(()) };
         let status = running.process.status();
         if status.view > honest.view {
@@ -359,7 +359,7 @@ impl<S: Scenario> World<S> {
 
     /// Reports what an honest replica has on its disk to the checkers.
     pub(super) fn look_at_disk(&mut self, at: ReplicaId) -> Result<(), Violation> {
-        let Seat::Honest(honest) = &self.seats[at.index()] else { return Ok(()) };
+        let Node::Honest(honest) = &self.nodes[at.index()] else { return Ok(()) };
         let Ok(names) = honest.disk.list() else { return Ok(()) };
         // A checkpoint and its parity count as one.
         let files: BTreeSet<String> = names.iter().map(|name| name.replace("parity-", "checkpoint-")).collect();

@@ -2,7 +2,7 @@
 //! answered.
 
 use super::World;
-use super::seat::Seat;
+use super::node::Node;
 use crate::checkers::{Violation, liars};
 use crate::options::{MILLISECOND, Speed};
 use crate::scenario::Scenario;
@@ -30,7 +30,7 @@ impl<S: Scenario> World<S> {
 
     /// The requests that a replica waits for, if it takes part in the highest view.
     fn waiting_at(&self, at: ReplicaId) -> BTreeSet<RequestKey> {
-        let Seat::Honest(honest) = &self.seats[at.index()] else { return BTreeSet::new() };
+        let Node::Honest(honest) = &self.nodes[at.index()] else { return BTreeSet::new() };
         let process = honest.running.as_ref().map(|running| &running.process).filter(|process| {
             let status = process.status();
             status.view == self.checkers.views.highest() && status.replica_state() == Some(ReplicaState::Normal)

@@ -6,7 +6,7 @@
 //! itself is valid, and may be executed; the checkers decide whether that was right. Nobody checks what the lying
 //! clients are answered.
 
-use super::seat::Seat;
+use super::node::Node;
 use super::{Action, World};
 use crate::checkers::Violation;
 use crate::counters::Count;
@@ -143,9 +143,9 @@ impl<S: Scenario> World<S> {
 
     /// The highest view that an honest replica was seen in.
     fn view(&self) -> View {
-        let view = |id: ReplicaId| match &self.seats[id.index()] {
-            Seat::Honest(honest) => honest.view,
-            Seat::Puppet(_) => View::default(),
+        let view = |id: ReplicaId| match &self.nodes[id.index()] {
+            Node::Honest(honest) => honest.view,
+            Node::Byzantine(_) => View::default(),
         };
         self.honest().map(view).max().unwrap_or_default()
     }

@@ -4,7 +4,7 @@
 //! The replica cannot know, so it counts as faulty, and all rules have to hold for the others. One thing is expected of
 //! it: if only its state is wrong, it notices that at a checkpoint and replaces it by the right one.
 
-use super::seat::Seat;
+use super::node::Node;
 use super::{Action, World, damage};
 use crate::checkers::Violation;
 use crate::counters::Count;
@@ -39,14 +39,14 @@ impl<S: Scenario> World<S> {
         }
         let at = frail[choose.choose("victim", frail.len())];
         let flip = pick(choose, "flip", &[Flip::Message, Flip::State, Flip::State, Flip::Record]);
-        if let Seat::Honest(honest) = &mut self.seats[at.index()] {
+        if let Node::Honest(honest) = &mut self.nodes[at.index()] {
             honest.flip = Some(flip);
         }
     }
 
     /// Whether a bit flips here now. If so, that is recorded.
     pub(super) fn flips(&mut self, at: ReplicaId, here: Flip) -> bool {
-        let Seat::Honest(honest) = &mut self.seats[at.index()] else { return false };
+        let Node::Honest(honest) = &mut self.nodes[at.index()] else { return false };
         if honest.flip != Some(here) {
             return false;
         }
@@ -75,7 +75,7 @@ impl<S: Scenario> World<S> {
     /// # Errors
     /// If it stops.
     pub(super) fn take_step(&mut self, at: ReplicaId, input: Input<S::Process>) -> Result<(), Violation> {
-        let Seat::Honest(honest) = &mut self.seats[at.index()] else { return Ok(()) };
+        let Node::Honest(honest) = &mut self.nodes[at.index()] else { return Ok(()) };
         let Some(running) = honest.running.as_mut() else { return Ok(()) };
         if !honest.scrambled {
             running.process.step(input, &mut self.outbox);
@@ -90,7 +90,7 @@ impl<S: Scenario> World<S> {
     /// Records the state that a frail replica reports.
     pub(super) fn note_state(&mut self, at: ReplicaId, report: &Completion) {
         if let Completion::CheckpointTaken { seq, state } | Completion::Installed { seq, state } = report
-            && let Seat::Honest(honest) = &mut self.seats[at.index()]
+            && let Node::Honest(honest) = &mut self.nodes[at.index()]
         {
             let is_wrong = |state: &(Seq, Digest)| self.checkers.states.contradicts(state.0, state.1);
             let now = (*seq, *state);
@@ -101,11 +101,11 @@ impl<S: Scenario> World<S> {
 
     /// A replica that is up and whose last state was wrong only because of a bit in its memory.
     pub(super) fn unrepaired(&self) -> Option<ReplicaId> {
-        let is_wrong = |id: &ReplicaId| match &self.seats[id.index()] {
-            Seat::Honest(honest) if honest.running.is_some() && !honest.excused => {
+        let is_wrong = |id: &ReplicaId| match &self.nodes[id.index()] {
+            Node::Honest(honest) if honest.running.is_some() && !honest.excused => {
                 honest.state.is_some_and(|(seq, state)| self.checkers.states.contradicts(seq, state))
             }
-            Seat::Honest(_) | Seat::Puppet(_) => false,
+            Node::Honest(_) | Node::Byzantine(_) => false,
         };
         self.setting.options.frail.iter().copied().find(is_wrong)
     }

@@ -5,8 +5,8 @@
 //!
 //! In such runs peers queue their messages for a replica that is down, as real ones do, and it gets them as it starts.
 
+use super::node::Node;
 use super::replica::Survival;
-use super::seat::Seat;
 use super::{Action, World};
 use crate::checkers::Violation;
 use crate::counters::Count;
@@ -22,7 +22,7 @@ use synod_storage::MemoryDisk;
 /// Messages that are queued for a replica, at most.
 const QUEUED_MAX: usize = 256;
 
-/// A copy of the disk of a replica, and what waits for it while it is down.
+/// A copy of the disk of a replica, and the messages queued for the replica while it is down.
 pub(crate) struct Backup<P: Process> {
     copy: Option<MemoryDisk>,
     /// Syncs of its log since it started.
@@ -46,7 +46,7 @@ impl<S: Scenario> World<S> {
         if !self.has_old_copies() || self.healed || self.has_forgotten(at) {
             return;
         }
-        let Seat::Honest(honest) = &mut self.seats[at.index()] else { return };
+        let Node::Honest(honest) = &mut self.nodes[at.index()] else { return };
         honest.backup.syncs += 1;
         if honest.backup.syncs.is_power_of_two() {
             honest.backup.copy.insert(honest.disk.fork()).power_cut(|_, _| false);
@@ -57,11 +57,11 @@ impl<S: Scenario> World<S> {
     /// Perhaps puts a copy in the place of the disk of an honest replica that is about to start.
     pub(super) fn perhaps_put_back(&mut self, at: ReplicaId, choose: &mut dyn Chooser) {
         let is_spare = self.may_forget(at) && self.may_lose_state(at) && !self.has_forgotten(at);
-        let Seat::Honest(honest) = &mut self.seats[at.index()] else { return };
+        let Node::Honest(honest) = &mut self.nodes[at.index()] else { return };
         let is_time = |_: &mut MemoryDisk| is_spare && chance(choose, "old log", self.setting.options.faults.old_log);
         let Some(copy) = honest.backup.copy.take_if(is_time) else { return };
         (honest.failures, honest.disk) = (copy.failures(), copy);
-        self.hollow = Some(at);
+        self.without_state = Some(at);
         self.checkers.old_copies.put_back(at);
         self.note_forgotten(at);
         self.counters.add(Count::OldLogs);
@@ -71,7 +71,7 @@ impl<S: Scenario> World<S> {
     /// Keeps a message for a replica that is down, if this run has queues and there is room. Returns whether it has.
     pub(super) fn queue(&mut self, from: ReplicaId, to: ReplicaId, message: Arc<Message<S::Process>>) -> bool {
         let has_queues = self.has_old_copies();
-        let Seat::Honest(honest) = &mut self.seats[to.index()] else { return false };
+        let Node::Honest(honest) = &mut self.nodes[to.index()] else { return false };
         let has_room = has_queues && honest.backup.queued.len() < QUEUED_MAX;
         honest.backup.queued.extend(has_room.then_some((from, message)));
         has_room
@@ -80,7 +80,7 @@ impl<S: Scenario> World<S> {
     /// A replica starts: what was queued for it arrives before anything else.
     pub(super) fn reconnect(&mut self, to: ReplicaId) {
         self.checkers.old_copies.started(to);
-        let Seat::Honest(honest) = &mut self.seats[to.index()] else { return };
+        let Node::Honest(honest) = &mut self.nodes[to.index()] else { return };
         honest.backup.syncs = 0;
         for (from, message) in honest.backup.queued.drain(..) {
             self.schedule.plan(self.now, Action::Deliver { from, to, message });
@@ -92,11 +92,11 @@ impl<S: Scenario> World<S> {
         if !self.has_old_copies() || !self.is_honest(to) {
             return;
         }
-        let (life, their_life) = (self.seats[to.index()].life(), self.seats[from.index()].life());
+        let (life, their_life) = (self.nodes[to.index()].life(), self.nodes[from.index()].life());
         if self.scenario.answered_start(message) == Some(life) {
             self.checkers.old_copies.answered(to, (from, their_life));
         }
-        if let (Message::Vow(vow), Some(running)) = (message, self.seats[to.index()].running())
+        if let (Message::Vow(vow), Some(running)) = (message, self.nodes[to.index()].running())
             && self.scenario.is_held(&self.setting, &running.process.status(), from, vow)
         {
             self.checkers.old_copies.received(from, (to, life), &vow.question());
@@ -106,7 +106,7 @@ impl<S: Scenario> World<S> {
     /// A replica has taken a step, whose effects are not performed yet. If it begins with an older copy of its log
     /// without knowing, its operator restarts it instead.
     pub(super) fn check_old_copy(&mut self, at: ReplicaId, choose: &mut dyn Chooser) -> Result<(), Violation> {
-        let (copies, Seat::Honest(honest)) = (&mut self.checkers.old_copies, &mut self.seats[at.index()]) else {
+        let (copies, Node::Honest(honest)) = (&mut self.checkers.old_copies, &mut self.nodes[at.index()]) else {
             return Ok(());
         };
         let Some(running) = honest.running.as_ref().filter(|_| copies.is_unaware(at)) else { return Ok(()) };

@@ -4,7 +4,7 @@
 //! found out, whatever the service is. Corrupted replicas tell what fits the answers of the one that lags most, under
 //! any number, or nothing. At honest replicas reads wait in the code that nodes run: [`synod_state::query::waiting`].
 
-use super::seat::Seat;
+use super::node::Node;
 use super::{Action, World};
 use crate::checkers::{Rule, Violation};
 use crate::counters::Count;
@@ -78,7 +78,7 @@ impl Reads {
         Self { budget: Budget::default(), visible, waiting, arrived: BTreeMap::new() }
     }
 
-    /// The service has done something.
+    /// Notes how far the service has executed, according to this completion.
     pub(super) fn note(&mut self, report: &Completion) {
         if let Completion::Executed { seq, .. } = report {
             self.waiting.advance(*seq, &());
@@ -131,7 +131,7 @@ impl<S: Scenario> World<S> {
         question: Question,
         choose: &mut dyn Chooser,
     ) -> Result<(), Violation> {
-        let Seat::Honest(honest) = &mut self.seats[to.index()] else {
+        let Node::Honest(honest) = &mut self.nodes[to.index()] else {
             self.lie_about_state(to, question, choose);
             return Ok(());
         };
@@ -156,7 +156,7 @@ impl<S: Scenario> World<S> {
 
     /// An honest replica answers what it can by now, and refuses what has waited too long.
     pub(super) fn answer_queries(&mut self, at: ReplicaId, choose: &mut dyn Chooser) {
-        let Some(running) = self.seats[at.index()].running() else { return };
+        let Some(running) = self.nodes[at.index()].running() else { return };
         let (visible, reads) = (running.reads.visible.durable(running.gate.position()), &mut running.reads);
         let settled = reads.waiting.take_ready(visible, Duration::from_micros(self.now));
         for ((number, question), _) in &settled {
@@ -168,20 +168,20 @@ impl<S: Scenario> World<S> {
         }
     }
 
-    /// The time of a read is over.
+    /// The time for which a replica may hold a read is over.
     pub(super) fn on_expire(&mut self, at: ReplicaId, choose: &mut dyn Chooser) -> Result<(), Violation> {
         self.answer_queries(at, choose);
-        let oldest = self.seats[at.index()].running().and_then(|running| running.reads.arrived.values().next());
+        let oldest = self.nodes[at.index()].running().and_then(|running| running.reads.arrived.values().next());
         let Some(since) = oldest.filter(|since| **since + HELD_MAX <= self.now) else { return Ok(()) };
         let sentence = format!("replica {at} still holds a read that came at {} ms", since / 1000);
         self.violations.record(Err(Violation::of(Rule::BoundedWaiting, sentence)))
     }
 
-    /// Says so if reads cannot be answered, because more replicas than may be faulty have prepared a batch in the
-    /// present view and not executed it. They are enough to replace the primary, without waiting for a request.
+    /// Returns a sentence if reads cannot be answered, because more replicas than may be faulty have prepared a batch
+    /// in the present view and not executed it. They are enough to replace the primary, without waiting for a request.
     pub(super) fn stalled(&self) -> Option<String> {
         let is_stalled = |id: &ReplicaId| {
-            let Seat::Honest(honest) = &self.seats[id.index()] else { return false };
+            let Node::Honest(honest) = &self.nodes[id.index()] else { return false };
             honest.running.as_ref().is_some_and(|running| {
                 running.process.frontier() > Some(self.checkers.agreement.executed(*id))
                     && running.process.status().replica_state() == Some(ReplicaState::Normal)

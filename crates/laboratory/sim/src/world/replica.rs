@@ -1,8 +1,8 @@
 //! How honest replicas start, crash, and restart from their disks.
 
-use super::kept::Kept;
+use super::node::{Body, Node, Running, open_log};
 use super::queries::Reads;
-use super::seat::{Body, Running, Seat, open_log};
+use super::records::RecordSummary;
 use super::{Action, World};
 use crate::checkers::{Acceptance, Violation};
 use crate::counters::Count;
@@ -24,9 +24,9 @@ const FUSE_MAX: u64 = 40;
 /// Reads that succeed in a recovery before one fails, at most.
 const READS_MAX: u64 = 12;
 
-/// How a replica goes down.
+/// The point at which a replica crashes.
 #[derive(Clone, Copy)]
-enum Fate {
+enum CrashPoint {
     /// At once, between two inputs.
     Now,
     /// After a few more effects, perhaps in the middle of a step.
@@ -49,7 +49,7 @@ pub(super) enum Survival {
 impl<S: Scenario> World<S> {
     /// Starts an honest replica from its disk.
     pub(super) fn boot(&mut self, at: ReplicaId, choose: &mut dyn Chooser) -> Result<(), Violation> {
-        let Seat::Honest(honest) = &mut self.seats[at.index()] else { return Ok(()) };
+        let Node::Honest(honest) = &mut self.nodes[at.index()] else { return Ok(()) };
         let disk = honest.disk.clone();
         let opened = open_log::<S::Process>(&self.setting, at, &disk)
             .and_then(|opened| Ok((opened, self.scenario.engine(&self.setting, at, disk)?)));
@@ -80,7 +80,7 @@ impl<S: Scenario> World<S> {
         });
         if self.is_honest(at) {
             self.check_boot(at, executed, state, &opened.raw)?;
-            let Kept { weight, accounts, grounds } = self.kept_in(&opened.records);
+            let RecordSummary { weight, accounts, grounds } = self.summarize(&opened.records);
             self.checkers.disks.recovered(at, opened.records.len(), weight);
             self.checkers.grounds.recovered(at, grounds);
             for record in &opened.records {
@@ -125,7 +125,7 @@ impl<S: Scenario> World<S> {
     pub(super) fn crash(&mut self, at: ReplicaId, how: &'static str, choose: &mut dyn Chooser) {
         let outage_max = self.setting.options.faults.outage_max.max(1);
         let outage = if self.healed { 1 } else { between(choose, "outage", 1, outage_max) };
-        let Seat::Honest(honest) = &self.seats[at.index()] else { return };
+        let Node::Honest(honest) = &self.nodes[at.index()] else { return };
         // A disk keeps part of the unsynced writes if the machine stops while it writes.
         let everything = if honest.disk_armed { Survival::Some } else { Survival::Everything };
         let survival = pick(choose, "survival", &[everything, Survival::Nothing, Survival::Some]);
@@ -140,7 +140,7 @@ impl<S: Scenario> World<S> {
         (outage, how): (u64, &'static str),
         choose: &mut dyn Chooser,
     ) {
-        let Seat::Honest(honest) = &mut self.seats[at.index()] else { return };
+        let Node::Honest(honest) = &mut self.nodes[at.index()] else { return };
         honest.running = None;
         match survival {
             Survival::Everything => honest.disk.restart(),
@@ -149,7 +149,7 @@ impl<S: Scenario> World<S> {
         }
         let life = honest.life;
         (honest.life, honest.fuse, honest.disk_armed) = (life + 1, None, false);
-        self.troubles.crashed(at);
+        self.machine_faults.crashed(at);
         self.perhaps_damage(at, choose);
         self.counters.add(Count::Crashes);
         self.note(Place::Replica(at), Event::Crashed(how));
@@ -158,41 +158,41 @@ impl<S: Scenario> World<S> {
 
     /// Decides how and when an honest replica that is up goes down.
     pub(super) fn doom(&mut self, at: ReplicaId, choose: &mut dyn Chooser) -> Result<(), Violation> {
-        match pick(choose, "fate", &[Fate::Now, Fate::InStep, Fate::InStep, Fate::InDisk]) {
-            Fate::Now => self.crash(at, "between two inputs", choose),
-            Fate::InStep => {
+        match pick(choose, "fate", &[CrashPoint::Now, CrashPoint::InStep, CrashPoint::InStep, CrashPoint::InDisk]) {
+            CrashPoint::Now => self.crash(at, "between two inputs", choose),
+            CrashPoint::InStep => {
                 let fuse = between(choose, "fuse", 0, FUSE_MAX);
-                if let Seat::Honest(honest) = &mut self.seats[at.index()] {
+                if let Node::Honest(honest) = &mut self.nodes[at.index()] {
                     honest.fuse = Some(fuse);
                 }
                 if chance(choose, "told", self.setting.options.faults.told) {
-                    self.hand_over(at, choose)?;
+                    self.transfer_leadership(at, choose)?;
                 }
             }
-            Fate::InDisk => self.arm_disk(at, choose),
+            CrashPoint::InDisk => self.arm_disk(at, choose),
         }
         Ok(())
     }
 
     fn arm_disk(&mut self, at: ReplicaId, choose: &mut dyn Chooser) {
-        if let Seat::Honest(honest) = &mut self.seats[at.index()] {
+        if let Node::Honest(honest) = &mut self.nodes[at.index()] {
             honest.disk_armed = true;
             honest.disk.stop_after(between(choose, "disk operations", 0, DISK_OPERATIONS_MAX));
         }
     }
 
     pub(super) fn on_reboot(&mut self, at: ReplicaId, life: u64, choose: &mut dyn Chooser) -> Result<(), Violation> {
-        let Seat::Honest(honest) = &self.seats[at.index()] else { return Ok(()) };
+        let Node::Honest(honest) = &self.nodes[at.index()] else { return Ok(()) };
         if honest.life != life || honest.running.is_some() || self.is_away(at) {
             return Ok(());
         }
-        if self.drill(at, choose)? && self.perhaps_refuse(at, choose) {
+        if self.try_damaged_log(at, choose)? && self.perhaps_refuse(at, choose) {
             return Ok(());
         }
         self.perhaps_lose_state(at, choose)?;
         self.perhaps_put_back(at, choose);
         self.perhaps_forget(at, choose);
-        let Seat::Honest(honest) = &self.seats[at.index()] else { return Ok(()) };
+        let Node::Honest(honest) = &self.nodes[at.index()] else { return Ok(()) };
         // Its operator has made room before the restart.
         honest.disk.set_capacity(None);
         let fails = self.setting.options.faults.disk_every > 0 && !self.healed;
@@ -204,20 +204,20 @@ impl<S: Scenario> World<S> {
             self.arm_disk(at, choose);
         }
         self.boot(at, choose)?;
-        self.counters.add_many(Count::Reboots, u64::from(self.seats[at.index()].running().is_some()));
+        self.counters.add_many(Count::Reboots, u64::from(self.nodes[at.index()].running().is_some()));
         Ok(())
     }
 
     /// Whether the disk of a replica failed since the last call.
     pub(super) fn disk_failed(&mut self, at: ReplicaId) -> bool {
-        let Seat::Honest(honest) = &mut self.seats[at.index()] else { return false };
+        let Node::Honest(honest) = &mut self.nodes[at.index()] else { return false };
         let failures = honest.disk.failures();
         std::mem::replace(&mut honest.failures, failures) < failures
     }
 
     /// A replica notices that its disk is not as it left it, and does not start.
     pub(super) fn refuse(&mut self, at: ReplicaId, why: String) {
-        let Seat::Honest(honest) = &mut self.seats[at.index()] else { return };
+        let Node::Honest(honest) = &mut self.nodes[at.index()] else { return };
         honest.running = None;
         honest.life += 1;
         self.counters.add(Count::Refusals);
@@ -226,7 +226,7 @@ impl<S: Scenario> World<S> {
 
     /// Cancels the planned crashes of a replica, and restarts it if it is down.
     pub(super) fn revive(&mut self, at: ReplicaId, choose: &mut dyn Chooser) -> Result<(), Violation> {
-        let Seat::Honest(honest) = &mut self.seats[at.index()] else { return Ok(()) };
+        let Node::Honest(honest) = &mut self.nodes[at.index()] else { return Ok(()) };
         (honest.fuse, honest.flip) = (None, None);
         honest.disk.set_capacity(None);
         honest.disk.fail_sync_after(u64::MAX);

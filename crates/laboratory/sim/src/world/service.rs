@@ -13,11 +13,11 @@ use synod_kernel::{Batch, ReplicaId, Seq};
 
 impl<S: Scenario> World<S> {
     pub(super) fn ask(&mut self, at: ReplicaId, task: Task, choose: &mut dyn Chooser) {
-        let commanded = self.seats[at.index()].running().map_or(0, |running| running.gate.commanded());
-        if let (Task::Execute { seq, .. }, Some(running)) = (&task, self.seats[at.index()].running()) {
+        let commanded = self.nodes[at.index()].running().map_or(0, |running| running.gate.commanded());
+        if let (Task::Execute { seq, .. }, Some(running)) = (&task, self.nodes[at.index()].running()) {
             running.reads.visible.executes(*seq, commanded);
         }
-        let Some(body) = self.seats[at.index()].body().filter(|body| !body.ended) else { return };
+        let Some(body) = self.nodes[at.index()].body().filter(|body| !body.ended) else { return };
         body.tasks.push_back((commanded, task));
         if !std::mem::replace(&mut body.working, true) {
             self.plan_work(at, choose);
@@ -26,16 +26,16 @@ impl<S: Scenario> World<S> {
 
     fn plan_work(&mut self, at: ReplicaId, choose: &mut dyn Chooser) {
         let latency = between(choose, "task", 1, self.setting.options.speed.task_max);
-        let life = self.seats[at.index()].life();
+        let life = self.nodes[at.index()].life();
         self.schedule.plan(self.now + latency, Action::Work { at, life });
     }
 
     /// The next task is done.
     pub(super) fn on_work(&mut self, at: ReplicaId, life: u64, choose: &mut dyn Chooser) -> Result<(), Violation> {
-        if self.seats[at.index()].life() != life {
+        if self.nodes[at.index()].life() != life {
             return Ok(());
         }
-        let Some(body) = self.seats[at.index()].body().filter(|body| !body.ended) else { return Ok(()) };
+        let Some(body) = self.nodes[at.index()].body().filter(|body| !body.ended) else { return Ok(()) };
         body.working = false;
         if body.tasks.front().is_some_and(|(_, task)| !body.engine.can_perform(task)) {
             // The task is performed after the next save.
@@ -49,7 +49,7 @@ impl<S: Scenario> World<S> {
             self.violations.record(finding)?;
         }
         let remembered = self.remembered(at, &task, choose);
-        let Some(body) = self.seats[at.index()].body() else { return Ok(()) };
+        let Some(body) = self.nodes[at.index()].body() else { return Ok(()) };
         let report = match body.engine.perform(remembered) {
             Ok(report) => report,
             Err(error) => return self.broken(at, error, choose),
@@ -61,10 +61,10 @@ impl<S: Scenario> World<S> {
 
     /// The state that has waited longest is durable.
     pub(super) fn on_save(&mut self, at: ReplicaId, life: u64, choose: &mut dyn Chooser) -> Result<(), Violation> {
-        if self.seats[at.index()].life() != life {
+        if self.nodes[at.index()].life() != life {
             return Ok(());
         }
-        let Some(body) = self.seats[at.index()].body().filter(|body| !body.ended) else { return Ok(()) };
+        let Some(body) = self.nodes[at.index()].body().filter(|body| !body.ended) else { return Ok(()) };
         body.saving = false;
         let report = match body.engine.save() {
             Ok(report) => report,
@@ -82,7 +82,7 @@ impl<S: Scenario> World<S> {
 
     /// Plans the next task and the next save, if there are any and they are not planned.
     fn go_on(&mut self, at: ReplicaId, choose: &mut dyn Chooser) {
-        let Some(body) = self.seats[at.index()].body().filter(|body| !body.ended) else { return };
+        let Some(body) = self.nodes[at.index()].body().filter(|body| !body.ended) else { return };
         let works = body.tasks.front().is_some_and(|(_, task)| body.engine.can_perform(task)) && !body.working;
         let saves = body.engine.is_saving() && !body.saving;
         body.working |= works;
@@ -92,7 +92,7 @@ impl<S: Scenario> World<S> {
         }
         if saves {
             let latency = between(choose, "save", 1, self.setting.options.speed.save_max);
-            let life = self.seats[at.index()].life();
+            let life = self.nodes[at.index()].life();
             self.schedule.plan(self.now + latency, Action::Save { at, life });
         }
     }
@@ -107,7 +107,7 @@ impl<S: Scenario> World<S> {
         choose: &mut dyn Chooser,
     ) -> Result<(), Violation> {
         self.note_answers(at, &report);
-        if let Some(running) = self.seats[at.index()].running() {
+        if let Some(running) = self.nodes[at.index()].running() {
             running.reads.note(&report);
         }
         if self.is_sound(at) {
@@ -118,7 +118,7 @@ impl<S: Scenario> World<S> {
                 self.moved_at = self.now;
             }
             let binds = !matches!(report, Completion::Executed { .. } | Completion::Recalled { .. });
-            match self.seats[at.index()].running() {
+            match self.nodes[at.index()].running() {
                 // The result binds the replica only once the records before the task are durable, and others may see
                 // it.
                 Some(running) if asked > running.gate.position() && !binds => {

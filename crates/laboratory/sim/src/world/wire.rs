@@ -16,7 +16,7 @@ use synod_kernel::chooser::Chooser;
 use synod_kernel::process::{Input, Message, Process, Record, Shown, Target};
 use synod_kernel::{Address, ClientId, Decode, Encode, ReplicaId, Reply, Request, Seq, Unverified, Writer};
 
-use super::seat::{Seat, durable_records};
+use super::node::{Node, durable_records};
 
 /// Room for most messages.
 const FRAME_BYTES: usize = 512;
@@ -96,13 +96,13 @@ impl<S: Scenario> World<S> {
         self.violations.record(finding)?;
         let finding = self.checkers.grounds.leaves(from, vow, &self.scenario.needs(vow));
         self.violations.record(finding)?;
-        let every = self.setting.options.rehearse_every;
-        if every > 0 && self.counters.get(Count::Vows).is_multiple_of(every) { self.rehearse(from) } else { Ok(()) }
+        let every = self.setting.options.trial_restart_every;
+        if every > 0 && self.counters.get(Count::Vows).is_multiple_of(every) { self.try_restart(from) } else { Ok(()) }
     }
 
     /// Looks for the record of a vow on the disk, as a power cut would leave it.
     fn audit(&mut self, from: ReplicaId, vow: &VowOf<S>, record: &[u8]) -> Result<(), Violation> {
-        let Seat::Honest(honest) = &self.seats[from.index()] else { return Ok(()) };
+        let Node::Honest(honest) = &self.nodes[from.index()] else { return Ok(()) };
         self.counters.add(Count::Audits);
         let finding = match durable_records(&self.setting, from, &honest.disk) {
             Ok(found) => self.checkers.vows.audited(from, vow, record, &found),
@@ -242,33 +242,33 @@ impl<S: Scenario> World<S> {
         message: Arc<Message<S::Process>>,
         choose: &mut dyn Chooser,
     ) -> Result<(), Violation> {
-        if self.seats[to.index()].body().is_none() {
+        if self.nodes[to.index()].body().is_none() {
             if !self.queue(from, to, message) {
                 self.miss(Some(from), to);
             }
             return Ok(());
         }
         self.counters.add(Count::Delivered);
-        self.remember_said(from, &message);
+        self.remember_for_trial_restarts(from, &message);
         if self.is_dropped(to, &message, choose) {
             self.counters.add(Count::Needless);
             return Ok(());
         }
         self.note(Place::Replica(to), Event::Received(from, message.clone()));
         self.note_held((from, to), &message);
-        let is_asked = self.setting.options.attend_every > 0 || !self.is_honest(from);
+        let is_asked = self.setting.options.redeliver_every > 0 || !self.is_honest(from);
         let told = is_asked.then(|| message.clone());
         let executed = Seq::new(self.checkers.agreement.order().len() as u64);
         self.step(to, Input::Deliver { from, message: Arc::unwrap_or_clone(message) }, choose)?;
         let Some(told) = told else { return Ok(()) };
-        self.witness((from, to), &told, executed)?;
-        self.attend((from, to), told)
+        self.check_accusations((from, to), &told, executed)?;
+        self.redeliver((from, to), told)
     }
 
     /// Whether an honest replica drops a message that it does not need. A real replica checks that against its state
     /// after its last step or before it, so it drops only some of them, and both must be right.
     fn is_dropped(&mut self, at: ReplicaId, message: &Message<S::Process>, choose: &mut dyn Chooser) -> bool {
-        let Some(running) = self.seats[at.index()].running() else { return false };
+        let Some(running) = self.nodes[at.index()].running() else { return false };
         S::Process::is_needless(message, &running.process.settled()) && choose.choose("needless", 2) == 1
     }
 
@@ -279,7 +279,7 @@ impl<S: Scenario> World<S> {
         request: Request,
         choose: &mut dyn Chooser,
     ) -> Result<(), Violation> {
-        if self.seats[to.index()].body().is_none() {
+        if self.nodes[to.index()].body().is_none() {
             let from = match from {
                 Address::Replica(id) => Some(id),
                 Address::Client(_) => None,

@@ -79,7 +79,7 @@ pub(crate) fn options(seed: u64) -> Options {
     options.outsiders = false;
     if seed.is_multiple_of(5) {
         // Campaigns enable these checks in some runs.
-        (options.rehearse_every, options.attend_every, options.repeat_steps) = (2, 200, true);
+        (options.trial_restart_every, options.redeliver_every, options.repeat_steps) = (2, 200, true);
     }
     options
 }
@@ -90,7 +90,7 @@ pub(crate) fn run_seed(seed: u64, defect: Defect, wrong: Option<Wrong>, expected
 }
 
 /// Runs a seed without crashes, in which a copy is started at every vow.
-pub(crate) fn rehearse_seed(seed: u64, defect: Defect, expected: &[Rule]) -> Report {
-    let options = Options { faults: Faults::none(), rehearse_every: 1, ..options(seed) };
+pub(crate) fn run_with_trial_restarts(seed: u64, defect: Defect, expected: &[Rule]) -> Report {
+    let options = Options { faults: Faults::none(), trial_restart_every: 1, ..options(seed) };
     run(Toys { defect, wrong: None }, options, expected.iter().copied(), format!("toy --seed {seed}"))
 }

@@ -95,25 +95,25 @@ fn a_copy_may_repeat_and_vote_anew_and_neither_contradict_nor_return() {
     let mut vows = Vows::new(1);
     assert_eq!(say(&mut vows, vote(0, 1, 1)), None);
     assert_eq!(say(&mut vows, leave(2)), None);
-    let rehearsed = |vote| vows.rehearsed(replica(0), &vote).err().map(|violation| violation.rule);
-    assert_eq!(rehearsed(vote(0, 1, 1)), None);
-    assert_eq!(rehearsed(vote(2, 1, 3)), None);
-    assert_eq!(rehearsed(vote(0, 1, 2)), Some(Rule::NoContradiction));
-    assert_eq!(rehearsed(vote(1, 1, 1)), Some(Rule::NoContradiction), "it left that view");
+    let sent_after_restart = |vote| vows.sent_after_restart(replica(0), &vote).err().map(|violation| violation.rule);
+    assert_eq!(sent_after_restart(vote(0, 1, 1)), None);
+    assert_eq!(sent_after_restart(vote(2, 1, 3)), None);
+    assert_eq!(sent_after_restart(vote(0, 1, 2)), Some(Rule::NoContradiction));
+    assert_eq!(sent_after_restart(vote(1, 1, 1)), Some(Rule::NoContradiction), "it left that view");
     assert_eq!(say(&mut vows, vote(2, 1, 1)), None, "what a copy says binds nobody");
 }
 
 #[test]
 fn a_copy_that_hears_everything_again_promises_nothing_new() {
     let mut vows = Vows::new(1);
-    let heeded = |vows: &Vows, vow: Vote| {
-        vows.heeded(replica(0), &vow, &vow.to_bytes()).map_err(|violation| violation.rule).err()
+    let sent_on_redelivery = |vows: &Vows, vow: Vote| {
+        vows.sent_on_redelivery(replica(0), &vow, &vow.to_bytes()).map_err(|violation| violation.rule).err()
     };
-    assert_eq!(heeded(&vows, vote(0, 1, 1)), Some(Rule::Attention));
+    assert_eq!(sent_on_redelivery(&vows, vote(0, 1, 1)), Some(Rule::Attention));
     vows.written(replica(0), &vote(0, 1, 1).to_bytes());
-    assert_eq!(heeded(&vows, vote(0, 1, 1)), None, "it is on its way");
+    assert_eq!(sent_on_redelivery(&vows, vote(0, 1, 1)), None, "it is on its way");
     assert_eq!(say(&mut vows, vote(0, 2, 1)), None);
-    assert_eq!(heeded(&vows, vote(0, 2, 2)), None, "another checker condemns contradictions");
+    assert_eq!(sent_on_redelivery(&vows, vote(0, 2, 2)), None, "another checker condemns contradictions");
 }
 
 #[test]

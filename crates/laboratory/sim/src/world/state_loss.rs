@@ -6,7 +6,7 @@
 
 use super::World;
 use super::damage::{Damage, change};
-use super::seat::Seat;
+use super::node::Node;
 use crate::checkers::{Rule, Violation, liars};
 use crate::counters::Count;
 use crate::draw::{chance, pick};
@@ -48,14 +48,15 @@ impl<S: Scenario> World<S> {
     /// # Errors
     /// If it would not notice, and start from another state.
     pub(super) fn perhaps_lose_state(&mut self, at: ReplicaId, choose: &mut dyn Chooser) -> Result<(), Violation> {
-        let is_another = self.hollow.is_some_and(|hollow| hollow != at) || self.must_stay_whole(at);
+        let is_another =
+            self.without_state.is_some_and(|without_state| without_state != at) || self.must_stay_whole(at);
         if self.healed || !self.is_honest(at) || is_another || self.spare_states().is_none() {
             return Ok(());
         }
         if !chance(choose, "damaged state", self.setting.options.faults.damage) {
             return Ok(());
         }
-        let Seat::Honest(honest) = &self.seats[at.index()] else { return Ok(()) };
+        let Node::Honest(honest) = &self.nodes[at.index()] else { return Ok(()) };
         let disk = honest.disk.clone();
         let names = checkpoints(&disk);
         if names.is_empty() {
@@ -94,14 +95,14 @@ impl<S: Scenario> World<S> {
     /// # Panics
     /// If its disk fails, which no fault plans at this time.
     pub fn lose_state(&mut self, at: ReplicaId, why: &str) {
-        let Seat::Honest(honest) = &self.seats[at.index()] else { return };
+        let Node::Honest(honest) = &self.nodes[at.index()] else { return };
         if honest.running.is_some() {
             return;
         }
         let names = checkpoints(&honest.disk);
         let moved = names.iter().try_for_each(|name| honest.disk.remove(name)).and_then(|()| honest.disk.sync_dir());
         moved.expect("a disk that is not in use does as it is told");
-        self.hollow = Some(at);
+        self.without_state = Some(at);
         self.counters.add(Count::LostStates);
         self.note(Place::Replica(at), Event::World("NO STATE", format!("{why}: its checkpoints are moved away")));
     }

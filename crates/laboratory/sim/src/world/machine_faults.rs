@@ -3,7 +3,7 @@
 //!
 //! None of this makes a replica forget or lie, so the same rules apply to it as to all others.
 
-use super::seat::Seat;
+use super::node::Node;
 use super::{Action, World};
 use crate::counters::Count;
 use crate::draw::{between, between_late, pick};
@@ -19,7 +19,7 @@ const ROOM_MAX: u64 = 40 << 10;
 
 /// Which machines have which faults, and until when.
 #[derive(Clone, Debug)]
-pub(crate) struct Troubles {
+pub(crate) struct MachineFaults {
     paused_until: Vec<u64>,
     slow_until: Vec<u64>,
     /// Until when the timers of each replica fire late.
@@ -35,7 +35,7 @@ enum DiskFailure {
     Sync,
 }
 
-impl Troubles {
+impl MachineFaults {
     pub(super) fn new(replicas: usize) -> Self {
         let never = vec![0; replicas];
         let down = vec![false; replicas];
@@ -77,7 +77,7 @@ impl<S: Scenario> World<S> {
         self.plan_next(self.setting.options.faults.pause_every, Action::Pause, choose);
         let Some(at) = self.victim(choose) else { return };
         let until = self.now + between(choose, "paused", 1, self.setting.options.faults.pause_max.max(1));
-        self.troubles.paused_until[at.index()] = until;
+        self.machine_faults.paused_until[at.index()] = until;
         self.counters.add(Count::Pauses);
         self.note(Place::Replica(at), Event::World("PAUSED", format!("until {} ms", until / 1000)));
     }
@@ -88,7 +88,7 @@ impl<S: Scenario> World<S> {
         let Some(at) = self.victim(choose) else { return };
         let late = choose.choose("jump", 2) == 0;
         let by = if late { between(choose, "late", 1, self.setting.options.faults.jump_max.max(1)) } else { 0 };
-        self.troubles.late_until[at.index()] = self.now + by;
+        self.machine_faults.late_until[at.index()] = self.now + by;
         self.fire_all(at, by);
         self.counters.add(Count::ClockJumps);
         self.note(Place::Replica(at), Event::World("CLOCK", format!("its timers fire in {} ms", by / 1000)));
@@ -96,15 +96,15 @@ impl<S: Scenario> World<S> {
 
     /// Makes every timer of a replica fire after this time, whatever it was armed for.
     fn fire_all(&mut self, at: ReplicaId, by: u64) {
-        let life = self.seats[at.index()].life();
-        let armed: Vec<_> = match self.seats[at.index()].body() {
+        let life = self.nodes[at.index()].life();
+        let armed: Vec<_> = match self.nodes[at.index()].body() {
             Some(body) => body.timers.keys().copied().collect(),
             None => Vec::new(),
         };
         for timer in armed {
             // Arms the timer anew, which makes the old arming void.
             let ticket = self.next_ticket();
-            if let Some(body) = self.seats[at.index()].body() {
+            if let Some(body) = self.nodes[at.index()].body() {
                 body.timers.insert(timer, ticket);
             }
             self.schedule.plan(self.now + by, Action::Fire { at, life, timer, ticket });
@@ -115,7 +115,7 @@ impl<S: Scenario> World<S> {
         self.plan_next(self.setting.options.faults.slow_every, Action::SlowDisk, choose);
         let Some(at) = self.victim(choose) else { return };
         let until = self.now + between(choose, "slow", 1, self.setting.options.faults.slow_max.max(1));
-        self.troubles.slow_until[at.index()] = until;
+        self.machine_faults.slow_until[at.index()] = until;
         self.counters.add(Count::SlowDisks);
         self.note(Place::Replica(at), Event::World("SLOW DISK", format!("until {} ms", until / 1000)));
     }
@@ -123,7 +123,7 @@ impl<S: Scenario> World<S> {
     /// The longest time that writing and syncing takes here now.
     pub(super) fn sync_max(&self, at: ReplicaId) -> u64 {
         let options = &self.setting.options;
-        if self.troubles.is_slow(at, self.now) { options.faults.slow_sync.max(1) } else { options.speed.sync_max }
+        if self.machine_faults.is_slow(at, self.now) { options.faults.slow_sync.max(1) } else { options.speed.sync_max }
     }
 
     /// A disk is set to fail an operation soon.
@@ -131,7 +131,7 @@ impl<S: Scenario> World<S> {
         self.plan_next(self.setting.options.faults.disk_every, Action::DiskFailure, choose);
         let Some(at) = self.victim(choose) else { return };
         let failure = pick(choose, "disk failure", &[DiskFailure::Full, DiskFailure::Sync]);
-        let Seat::Honest(honest) = &self.seats[at.index()] else { return };
+        let Node::Honest(honest) = &self.nodes[at.index()] else { return };
         let what = match failure {
             DiskFailure::Sync => {
                 honest.disk.fail_sync_after(between_late(choose, "syncs", 0, SYNCS_MAX));
@@ -148,23 +148,23 @@ impl<S: Scenario> World<S> {
 
     /// Whether a replica stays down for good.
     pub(super) fn is_away(&self, at: ReplicaId) -> bool {
-        self.troubles.down[at.index()]
+        self.machine_faults.down[at.index()]
     }
 
     /// Heals all machines, except for some replicas that the cluster can do without: they stay down, or they receive
     /// nothing more, or nothing that they send arrives.
     pub(super) fn choose_core(&mut self, choose: &mut dyn Chooser) {
-        let is_late = |id: &ReplicaId| self.troubles.late_until[id.index()] > self.now;
+        let is_late = |id: &ReplicaId| self.machine_faults.late_until[id.index()] > self.now;
         let late: Vec<ReplicaId> = self.setting.options.membership.replicas().filter(is_late).collect();
         late.into_iter().for_each(|id| self.fire_all(id, 0));
-        self.troubles.heal();
+        self.machine_faults.heal();
         if !self.setting.options.outsiders {
             return;
         }
         let strong = self.setting.options.membership.strong();
         let mut honest: Vec<ReplicaId> = self.honest().collect();
         let mut spare = honest.len().saturating_sub(strong);
-        if self.hollow.is_some() {
+        if self.without_state.is_some() {
             spare = spare.min(self.spare_states().unwrap_or(0));
         }
         if self.setting.options.membership.replicas().any(|id| self.has_forgotten(id)) {
@@ -176,7 +176,7 @@ impl<S: Scenario> World<S> {
             self.outsiders.push(at);
             self.counters.add(Count::Outsiders);
             if choose.choose("stays", 2) == 0 {
-                self.troubles.down[at.index()] = true;
+                self.machine_faults.down[at.index()] = true;
                 self.crash(at, "for good", choose);
                 self.note(Place::Replica(at), Event::World("OUTSIDER", "stays down".to_owned()));
             } else {

@@ -6,7 +6,7 @@
 //! accuses.
 
 use super::World;
-use super::seat::Seat;
+use super::node::Node;
 use crate::checkers::Violation;
 use crate::scenario::Scenario;
 use synod_kernel::process::{Binding, Message, Process};
@@ -16,7 +16,7 @@ impl<S: Scenario> World<S> {
     /// An honest replica has processed a message. If it is a vow of a faulty replica that the receiver has to keep, it
     /// is compared with earlier vows of the same author. `executed` is the last batch that any replica had executed by
     /// then.
-    pub(super) fn witness(
+    pub(super) fn check_accusations(
         &mut self,
         (from, to): (ReplicaId, ReplicaId),
         message: &Message<S::Process>,
@@ -26,8 +26,8 @@ impl<S: Scenario> World<S> {
         if self.is_honest(from) || !self.is_honest(to) {
             return Ok(());
         }
-        let life = self.seats[to.index()].life();
-        let Some(running) = self.seats[to.index()].running() else { return Ok(()) };
+        let life = self.nodes[to.index()].life();
+        let Some(running) = self.nodes[to.index()].running() else { return Ok(()) };
         let status = running.process.status();
         let question = vow.question();
         let is_late = question.view.is_some() && question.seq.is_some_and(|seq| seq <= executed);
@@ -45,9 +45,9 @@ impl<S: Scenario> World<S> {
         if !self.scenario.shares_evidence() || (options.corrupt.is_empty() && options.frail.is_empty()) {
             return None;
         }
-        let accused = |id: ReplicaId| match &self.seats[id.index()] {
-            Seat::Honest(honest) => honest.running.as_ref().map(|running| (id, running.process.status().accused)),
-            Seat::Puppet(_) => None,
+        let accused = |id: ReplicaId| match &self.nodes[id.index()] {
+            Node::Honest(honest) => honest.running.as_ref().map(|running| (id, running.process.status().accused)),
+            Node::Byzantine(_) => None,
         };
         let accused: Vec<(ReplicaId, Vec<ReplicaId>)> = self.core().filter_map(accused).collect();
         accused.iter().find_map(|(by, culprits)| {

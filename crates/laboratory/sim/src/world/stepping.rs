@@ -1,11 +1,11 @@
-//! Lets a caller pick the next event of a world, as scripts do: what is needed besides [`World::perform`].
+//! Manual stepping: a caller, such as a script, picks the next event of a world and passes it to [`World::perform`].
 //!
 //! Actions that are void, such as timers that were stopped or anything from before a crash, are not offered, so the
 //! caller sees only what would make a difference.
 
 use super::clients::Caller;
+use super::node::Node;
 use super::replica::Survival;
-use super::seat::Seat;
 use super::{Action, World};
 use crate::checkers::Violation;
 use crate::scenario::Scenario;
@@ -40,15 +40,15 @@ pub enum Outage {
 impl<S: Scenario> World<S> {
     /// Every pending action that would make a difference, in the order of virtual time.
     pub fn live_actions(&self) -> Vec<&Action<S::Process>> {
-        let live = |(_, action): &(u64, &Action<S::Process>)| is_live(&self.seats, &self.callers, action);
+        let live = |(_, action): &(u64, &Action<S::Process>)| is_live(&self.nodes, &self.callers, action);
         self.schedule.in_order().into_iter().filter(live).map(|(_, action)| action).collect()
     }
 
     /// Removes the earliest action that `is_meant`, and returns it with its time. It happens only if the caller
     /// performs it.
     pub fn take(&mut self, is_meant: impl Fn(u64, &Action<S::Process>) -> bool) -> Option<(u64, Action<S::Process>)> {
-        let (seats, callers) = (&self.seats, &self.callers);
-        self.schedule.take_first(|at, action| is_live(seats, callers, action) && is_meant(at, action))
+        let (nodes, callers) = (&self.nodes, &self.callers);
+        self.schedule.take_first(|at, action| is_live(nodes, callers, action) && is_meant(at, action))
     }
 
     /// Moves virtual time forward to `until`, without any event.
@@ -81,21 +81,21 @@ impl<S: Scenario> World<S> {
     /// An honest replica that is up writes parity for its log, as a real one does within a second. Returns whether it
     /// has.
     pub fn protect_log(&mut self, at: ReplicaId) -> bool {
-        let Seat::Honest(honest) = &mut self.seats[at.index()] else { return false };
+        let Node::Honest(honest) = &mut self.nodes[at.index()] else { return false };
         honest.running.as_mut().is_some_and(|running| running.log.protect().is_ok())
     }
 
     /// The disk of an honest replica, for the caller to damage.
     pub fn disk(&self, at: ReplicaId) -> Option<&MemoryDisk> {
-        let Seat::Honest(honest) = &self.seats[at.index()] else { return None };
+        let Node::Honest(honest) = &self.nodes[at.index()] else { return None };
         Some(&honest.disk)
     }
 
     /// The condition of a replica.
     pub fn condition(&self, at: ReplicaId) -> Condition {
-        match &self.seats[at.index()] {
-            Seat::Puppet(_) => Condition::Corrupted,
-            Seat::Honest(honest) => {
+        match &self.nodes[at.index()] {
+            Node::Byzantine(_) => Condition::Corrupted,
+            Node::Honest(honest) => {
                 honest.running.as_ref().map_or(Condition::Down, |running| Condition::Up(running.process.status()))
             }
         }
@@ -118,13 +118,13 @@ impl<S: Scenario> World<S> {
 }
 
 /// Whether an action is not void.
-fn is_live<S: Scenario>(seats: &[Seat<S>], callers: &[Caller], action: &Action<S::Process>) -> bool {
-    let is_life = |at: &ReplicaId, life: &u64| seats[at.index()].life() == *life;
+fn is_live<S: Scenario>(nodes: &[Node<S>], callers: &[Caller], action: &Action<S::Process>) -> bool {
+    let is_life = |at: &ReplicaId, life: &u64| nodes[at.index()].life() == *life;
     match action {
         Action::Fire { at, life, timer, ticket } => {
-            let body = match &seats[at.index()] {
-                Seat::Puppet(body) => Some(body),
-                Seat::Honest(honest) => honest.running.as_ref().map(|running| &running.body),
+            let body = match &nodes[at.index()] {
+                Node::Byzantine(body) => Some(body),
+                Node::Honest(honest) => honest.running.as_ref().map(|running| &running.body),
             };
             is_life(at, life) && body.is_some_and(|body| body.timers.get(timer) == Some(ticket))
         }

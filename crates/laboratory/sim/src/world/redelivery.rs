@@ -7,7 +7,7 @@
 //! proof of their result: there it has good reasons to ignore them.
 
 use super::World;
-use super::seat::Seat;
+use super::node::Node;
 use crate::checkers::Violation;
 use crate::counters::Count;
 use crate::scenario::Scenario;
@@ -20,9 +20,10 @@ const HEARD_MAX: usize = 64;
 
 /// The vows that a replica received in its present state.
 pub(crate) struct Heard<P: Process> {
-    /// Its life, view, checkpoint and state when the list began. If one of them changes, the list begins anew.
+    /// The replica's life, view, checkpoint and state when the list began. If one of them changes, the list begins
+    /// anew.
     since: Option<(u64, View, Seq, String)>,
-    /// Which votes were no longer needed after the last message.
+    /// The replica's filter for stale messages, as it was after the last message.
     settled: P::Settled,
     told: Vec<(ReplicaId, Arc<Message<P>>)>,
 }
@@ -35,16 +36,16 @@ impl<P: Process> Default for Heard<P> {
 
 impl<S: Scenario> World<S> {
     /// An honest replica has processed a message. At every n-th vow, a copy receives all of them again.
-    pub(super) fn attend(
+    pub(super) fn redeliver(
         &mut self,
         (from, to): (ReplicaId, ReplicaId),
         message: Arc<Message<S::Process>>,
     ) -> Result<(), Violation> {
-        let every = self.setting.options.attend_every;
+        let every = self.setting.options.redeliver_every;
         if every == 0 || !self.is_honest(to) {
             return Ok(());
         }
-        let Seat::Honest(honest) = &self.seats[to.index()] else { return Ok(()) };
+        let Node::Honest(honest) = &self.nodes[to.index()] else { return Ok(()) };
         let Some(running) = &honest.running else { return Ok(()) };
         let status = running.process.status();
         let now = Some((honest.life, status.view, status.checkpoint, status.state));
@@ -61,11 +62,11 @@ impl<S: Scenario> World<S> {
             return Ok(());
         }
         heard.told.push((from, message));
-        self.attended += 1;
-        if !self.attended.is_multiple_of(every) {
+        self.vows_received += 1;
+        if !self.vows_received.is_multiple_of(every) {
             return Ok(());
         }
-        self.counters.add(Count::Attentions);
+        self.counters.add(Count::Redeliveries);
         let (mut copy, mut said) = (running.process.clone(), Outbox::default());
         for (from, message) in &heard.told {
             copy.step(Input::Deliver { from: *from, message: (**message).clone() }, &mut said);
@@ -73,7 +74,7 @@ impl<S: Scenario> World<S> {
         for effect in said.take() {
             if let Effect::Send { message: Message::Vow(vow), .. } = effect {
                 let record = Record::<S::Process>::Vow(vow.clone()).to_bytes();
-                let finding = self.checkers.vows.heeded(to, &vow, &record);
+                let finding = self.checkers.vows.sent_on_redelivery(to, &vow, &record);
                 self.violations.record(finding)?;
             }
         }

@@ -1,4 +1,4 @@
-//! Drills: after a replica crashed, its log is damaged in a copy of its disk, to see what a start would make of it.
+//! Checks that a replica would notice damage to its log. After a crash, the log is damaged in a copy of the disk.
 //!
 //! The copy is thrown away, so the replica stays honest and can be checked. It must refuse the damaged log, or else
 //! miss only what a crash can tear off; a single flipped bit it must put right. If it would refuse, it may really stay
@@ -7,7 +7,7 @@
 //! could say what to expect of it.
 
 use super::damage::{Damage, change};
-use super::seat::{Seat, durable_records};
+use super::node::{Node, durable_records};
 use super::{Action, World};
 use crate::checkers::{Rule, Violation};
 use crate::counters::Count;
@@ -25,8 +25,8 @@ fn is_segment(name: &str) -> bool {
 impl<S: Scenario> World<S> {
     /// Damages the log in a copy of the disk of an honest replica that is down, and reads it. Returns whether it is
     /// refused.
-    pub(super) fn drill(&mut self, at: ReplicaId, choose: &mut dyn Chooser) -> Result<bool, Violation> {
-        let Seat::Honest(honest) = &self.seats[at.index()] else { return Ok(false) };
+    pub(super) fn try_damaged_log(&mut self, at: ReplicaId, choose: &mut dyn Chooser) -> Result<bool, Violation> {
+        let Node::Honest(honest) = &self.nodes[at.index()] else { return Ok(false) };
         if self.healed || !self.is_honest(at) {
             return Ok(false);
         }
@@ -45,7 +45,7 @@ impl<S: Scenario> World<S> {
         let damage =
             pick(choose, "kind of damage", &[Damage::Flip, Damage::Flip, Damage::Astray, Damage::Lost, Damage::Cut]);
         copy.edit(&name, |bytes| _ = change(damage, bytes, None, choose));
-        self.counters.add(Count::Drills);
+        self.counters.add(Count::LogDamageTrials);
         match durable_records(&self.setting, at, &copy) {
             Ok(after) => {
                 let finding = self.checkers.damage.noticed(at, &before, &after);
@@ -71,7 +71,7 @@ impl<S: Scenario> World<S> {
         }
         let outage = between(choose, "outage", 1, faults.outage_max.max(1));
         self.refuse(at, "to start until somebody has put its damaged log right".to_owned());
-        let life = self.seats[at.index()].life();
+        let life = self.nodes[at.index()].life();
         self.schedule.plan(self.now + outage, Action::Reboot { at, life });
         true
     }

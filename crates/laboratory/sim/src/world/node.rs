@@ -1,4 +1,4 @@
-//! The state that a world keeps for each replica.
+//! A simulated node: the state that a world keeps for one replica, honest or Byzantine.
 
 use super::memory::Flip;
 use super::old_copy::Backup;
@@ -18,12 +18,12 @@ const SPARES_MAX: usize = 2;
 /// Files of a log without records, at most: a segment, spares, and a file that is about to become either.
 pub(crate) const LOG_FILES: u64 = SPARES_MAX as u64 + 2;
 
-/// A replica, honest or corrupted.
-pub(crate) enum Seat<S: Scenario> {
+/// A simulated replica, honest or Byzantine.
+pub(crate) enum Node<S: Scenario> {
     /// Follows the protocol.
     Honest(Box<Honest<S>>),
     /// Does what the adversary wants. It has no log, since nothing holds it to its vows, and it never crashes.
-    Puppet(Body<S>),
+    Byzantine(Body<S>),
 }
 
 /// A replica that follows the protocol, up or down.
@@ -37,7 +37,7 @@ pub(crate) struct Honest<S: Scenario> {
     /// Whether its disk will stop in the middle of an operation.
     pub(crate) disk_armed: bool,
     /// An older copy of its disk, if it is frail: its disk or memory may be damaged, so it counts as faulty.
-    pub(crate) kept: Option<MemoryDisk>,
+    pub(crate) older_disk: Option<MemoryDisk>,
     /// The number of disk failures that it has stopped for.
     pub(crate) failures: u64,
     /// The highest view it was seen in.
@@ -54,7 +54,7 @@ pub(crate) struct Honest<S: Scenario> {
     pub(crate) state: Option<(Seq, Digest)>,
     /// Whether it has forgotten what it promised.
     pub(crate) memory: MemoryNote,
-    /// What it takes to put an older copy of its disk back, in runs that do so.
+    /// An older copy of its disk and the messages queued for it, in runs that restore such copies.
     pub(crate) backup: Backup<S::Process>,
 }
 
@@ -70,7 +70,7 @@ pub(crate) struct Running<S: Scenario> {
     pub(crate) written: Vec<Proof>,
     /// What it accepted in these records.
     pub(crate) accepted: Vec<Acceptance>,
-    /// What these records have to do with its view-change messages.
+    /// What these records oblige its view-change messages to contain, and what those contain.
     pub(crate) accounts: Vec<Account>,
     /// What the service executed or looked up while there were such records.
     pub(crate) executed: Vec<(Option<Batch>, Completion)>,
@@ -103,7 +103,7 @@ impl<S: Scenario> Honest<S> {
             life: 0,
             fuse: None,
             disk_armed: false,
-            kept: None,
+            older_disk: None,
             failures: 0,
             view: View::default(),
             looks: 0,
@@ -123,12 +123,12 @@ impl<S: Scenario> Body<S> {
     }
 }
 
-impl<S: Scenario> Seat<S> {
+impl<S: Scenario> Node<S> {
     /// Timers and service, unless the replica is down.
     pub(crate) fn body(&mut self) -> Option<&mut Body<S>> {
         match self {
             Self::Honest(honest) => honest.running.as_mut().map(|running| &mut running.body),
-            Self::Puppet(body) => Some(body),
+            Self::Byzantine(body) => Some(body),
         }
     }
 
@@ -136,7 +136,7 @@ impl<S: Scenario> Seat<S> {
     pub(crate) fn running(&mut self) -> Option<&mut Running<S>> {
         match self {
             Self::Honest(honest) => honest.running.as_mut(),
-            Self::Puppet(_) => None,
+            Self::Byzantine(_) => None,
         }
     }
 
@@ -144,7 +144,7 @@ impl<S: Scenario> Seat<S> {
     pub(crate) fn life(&self) -> u64 {
         match self {
             Self::Honest(honest) => honest.life,
-            Self::Puppet(_) => 0,
+            Self::Byzantine(_) => 0,
         }
     }
 }

@@ -1,11 +1,12 @@
-//! Checks what would happen if the power failed at this moment: a copy of a replica starts from what is durable,
-//! receives the last messages that anybody sent, and must not send a vow that conflicts with what the replica sent.
+//! Trial restarts check what would happen if the power failed at this moment: a copy of a replica starts from what is
+//! durable, receives the last messages that anybody sent, and must not send a vow that conflicts with what the replica
+//! sent.
 //!
 //! The messages include those sent to others, as a faulty replica could repeat them here: the votes and proposals of
 //! the other side are among them. Nothing that the copy sends reaches the world.
 
 use super::World;
-use super::seat::{Seat, open_log};
+use super::node::{Node, open_log};
 use crate::checkers::{Rule, Violation};
 use crate::counters::Count;
 use crate::scenario::{Booted, Scenario};
@@ -18,9 +19,9 @@ use synod_kernel::signature::Author;
 const RECENT_MAX: usize = 64;
 
 impl<S: Scenario> World<S> {
-    /// Keeps a message for rehearsals, if there are any in this run.
-    pub(super) fn remember_said(&mut self, from: ReplicaId, message: &Arc<Message<S::Process>>) {
-        if self.setting.options.rehearse_every == 0 {
+    /// Keeps a message for trial restarts, if there are any in this run.
+    pub(super) fn remember_for_trial_restarts(&mut self, from: ReplicaId, message: &Arc<Message<S::Process>>) {
+        if self.setting.options.trial_restart_every == 0 {
             return;
         }
         if self.recent.len() == RECENT_MAX {
@@ -30,9 +31,9 @@ impl<S: Scenario> World<S> {
     }
 
     /// Starts a copy of an honest replica from its disk, as a power cut would leave it now, and checks what it sends.
-    pub(super) fn rehearse(&mut self, at: ReplicaId) -> Result<(), Violation> {
-        let Seat::Honest(honest) = &self.seats[at.index()] else { return Ok(()) };
-        self.counters.add(Count::Rehearsals);
+    pub(super) fn try_restart(&mut self, at: ReplicaId) -> Result<(), Violation> {
+        let Node::Honest(honest) = &self.nodes[at.index()] else { return Ok(()) };
+        self.counters.add(Count::TrialRestarts);
         let mut disk = honest.disk.fork();
         disk.power_cut(|_, _| false);
         let opened = open_log::<S::Process>(&self.setting, at, &disk)
@@ -56,7 +57,7 @@ impl<S: Scenario> World<S> {
         }
         for effect in said.take() {
             if let Effect::Send { message: Message::Vow(vow), .. } = effect {
-                let finding = self.checkers.vows.rehearsed(at, &vow);
+                let finding = self.checkers.vows.sent_after_restart(at, &vow);
                 self.violations.record(finding)?;
             }
         }

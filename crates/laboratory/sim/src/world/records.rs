@@ -1,4 +1,4 @@
-//! Reports what honest replicas send and record to the checkers, in terms that all protocols share.
+//! Passes the log records and certificates of honest replicas to the checkers, in terms that all protocols share.
 
 use super::{World, is_honest};
 use crate::checkers::{Acceptance, Account, Ground, Rule, Violation, weight};
@@ -9,7 +9,7 @@ use synod_kernel::process::{Effect, Proof, Record, Shown};
 
 /// The parts of log records that checkers keep track of.
 #[derive(Default)]
-pub(super) struct Kept {
+pub(super) struct RecordSummary {
     pub(super) weight: u64,
     pub(super) accounts: Vec<Account>,
     pub(super) grounds: Vec<Ground>,
@@ -42,11 +42,15 @@ impl<S: Scenario> World<S> {
     }
 
     /// Checks what an honest replica is about to write to its log, and returns what checkers keep track of.
-    pub(super) fn check_records(&mut self, at: ReplicaId, effect: &Effect<S::Process>) -> Result<Kept, Violation> {
+    pub(super) fn check_records(
+        &mut self,
+        at: ReplicaId,
+        effect: &Effect<S::Process>,
+    ) -> Result<RecordSummary, Violation> {
         let records = match effect {
             Effect::Persist(record) => std::slice::from_ref(record),
             Effect::Compact(records) => records,
-            _ => return Ok(Kept::default()),
+            _ => return Ok(RecordSummary::default()),
         };
         for record in records {
             if let Record::Vow(vow) = record {
@@ -56,7 +60,7 @@ impl<S: Scenario> World<S> {
                 }
             }
             let (proofs, accepted) = (self.scenario.proofs(Shown::Record(record)), self.acceptance_in(record));
-            let Some(running) = self.seats[at.index()].running() else { return Ok(Kept::default()) };
+            let Some(running) = self.nodes[at.index()].running() else { return Ok(RecordSummary::default()) };
             running.written.extend(proofs);
             running.accepted.extend(accepted);
             if let Some(proved) = self.scenario.proved(record) {
@@ -70,23 +74,23 @@ impl<S: Scenario> World<S> {
             let finding = self.checkers.grounds.vowed(at, vow, &self.scenario.needs(vow));
             self.violations.record(finding)?;
         }
-        Ok(self.kept_in(records))
+        Ok(self.summarize(records))
     }
 
     /// What checkers keep track of in these records.
-    pub(super) fn kept_in(&self, records: &[Record<S::Process>]) -> Kept {
+    pub(super) fn summarize(&self, records: &[Record<S::Process>]) -> RecordSummary {
         let vows = records.iter().filter_map(|record| match record {
             Record::Vow(vow) => Some(vow),
             Record::Fact(_) => None,
         });
-        Kept {
+        RecordSummary {
             weight: records.iter().map(weight).sum(),
             accounts: vows.filter_map(|vow| self.scenario.account(vow)).collect(),
             grounds: records.iter().flat_map(|record| self.scenario.grounds(record)).collect(),
         }
     }
 
-    /// Checks what an honest replica has to report in view changes, and what it does, once that is durable.
+    /// Checks that the view-change messages of an honest replica are complete, once its vows are durable.
     pub(super) fn check_accounts(&mut self, at: ReplicaId, accounts: &[Account]) -> Result<(), Violation> {
         accounts.iter().try_for_each(|account| self.violations.record(self.checkers.reports.heard(at, account)))
     }
@@ -94,7 +98,7 @@ impl<S: Scenario> World<S> {
     pub(super) fn check_proofs(&mut self, by: ReplicaId, proofs: &[Proof]) -> Result<(), Violation> {
         self.counters.add_many(Count::Proofs, proofs.len() as u64);
         let options = &self.setting.options;
-        let finding = self.checkers.proofs.shown(by, proofs, |id| is_honest(&self.seats, options, id));
+        let finding = self.checkers.proofs.shown(by, proofs, |id| is_honest(&self.nodes, options, id));
         self.violations.record(finding)
     }
 }
