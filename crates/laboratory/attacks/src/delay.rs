@@ -54,9 +54,9 @@ impl<P: Process> Adversary<P> for Delay<P> {
             }
         }
         // From the end, because `swap_remove` moves the last element to the place of the removed one.
-        for place in (0..self.held.len()).rev() {
-            if self.held[place].0 == at && once_in(32, "let go", choose) {
-                let (_, effect) = self.held.swap_remove(place);
+        for index in (0..self.held.len()).rev() {
+            if self.held[index].0 == at && once_in(32, "let go", choose) {
+                let (_, effect) = self.held.swap_remove(index);
                 out.extend([effect]);
             }
         }

@@ -50,7 +50,7 @@ pub(crate) fn keep<T>(kept: &mut Vec<T>, thing: T, most: usize, choose: &mut dyn
     if kept.len() < most {
         kept.push(thing);
     } else {
-        let place = choose.choose("what to forget", most);
-        kept[place] = thing;
+        let index = choose.choose("what to forget", most);
+        kept[index] = thing;
     }
 }

@@ -170,7 +170,7 @@ impl<P: Process> Twins<P> {
     fn arrived(&mut self, from: ReplicaId, at: ReplicaId, message: &Message<P>) -> Vec<Copy> {
         let sent =
             |(by, to, _, said): &(ReplicaId, ReplicaId, Copy, Message<P>)| (*by, *to) == (from, at) && said == message;
-        let Some((_, _, copy, _)) = self.under_way.iter().position(sent).and_then(|place| self.under_way.remove(place))
+        let Some((_, _, copy, _)) = self.under_way.iter().position(sent).and_then(|index| self.under_way.remove(index))
         else {
             return Vec::new();
         };

@@ -130,15 +130,15 @@ type Told = BTreeMap<ReplicaId, BTreeMap<(Phase, ReplicaId), Digest>>;
 
 /// What was sent about each sequence number.
 fn told(coalition: &Coalition<Equivocate>) -> BTreeMap<(View, Seq), Told> {
-    let mut places: BTreeMap<(View, Seq), Told> = BTreeMap::new();
+    let mut slots: BTreeMap<(View, Seq), Told> = BTreeMap::new();
     for (from, to, vow) in &coalition.vows {
-        let Some((place, phase, digest, signer)) = vote(vow) else { continue };
+        let Some((slot, phase, digest, signer)) = vote(vow) else { continue };
         assert_eq!(signer, *from, "votes come from who signed them");
         assert!(coalition.byzantine.contains(signer), "nobody signs but the puppets");
-        let earlier = places.entry(place).or_default().entry(*to).or_default().insert((phase, signer), digest);
+        let earlier = slots.entry(slot).or_default().entry(*to).or_default().insert((phase, signer), digest);
         assert!(earlier.is_none_or(|earlier| earlier == digest), "a victim is told one story");
     }
-    places
+    slots
 }
 
 /// Corrupted replicas that have received two requests, so that they have two batches to propose.
@@ -167,13 +167,13 @@ fn two_halves_are_told_of_two_batches_and_all_puppets_back_both() {
             let coalition = equivocating(replicas, corrupt, seed);
             let half = coalition.byzantine.honest().count() / 2;
             let mut lies = 0;
-            for (place, told) in told(&coalition) {
+            for (slot, told) in told(&coalition) {
                 let mut camps: BTreeMap<Digest, usize> = BTreeMap::new();
                 for said in told.values() {
                     let stories: BTreeSet<Digest> = said.values().copied().collect();
                     assert_eq!(stories.len(), 1, "both phases and all puppets tell a victim of one batch");
                     *camps.entry(*stories.first().unwrap()).or_default() += 1;
-                    let primary = coalition.scope.membership.primary(place.0);
+                    let primary = coalition.scope.membership.primary(slot.0);
                     let expected = coalition.byzantine.ids().flat_map(|id| {
                         [(if id == primary { Phase::Propose } else { Phase::Prepare }, id), (Phase::Commit, id)]
                     });

@@ -15,7 +15,7 @@ use synod_sim::panics;
 /// Views of a small world, at most.
 pub const VIEWS_MAX: u16 = 16;
 /// Sequence numbers of a small world, at most.
-pub const PLACES_MAX: u16 = 8;
+pub const SLOTS_MAX: u16 = 8;
 
 /// A protocol, the corrupted replicas, and the bounds of the world.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -28,8 +28,8 @@ pub struct SmallWorld {
     pub liars: BTreeSet<ReplicaId>,
     /// How many views there are, 1 to [`VIEWS_MAX`]. No replica gets beyond the last one.
     pub views: u16,
-    /// How many sequence numbers there are, 1 to [`PLACES_MAX`].
-    pub places: u16,
+    /// How many sequence numbers there are, 1 to [`SLOTS_MAX`].
+    pub slots: u16,
 }
 
 impl SmallWorld {
@@ -45,7 +45,7 @@ impl SmallWorld {
     fn explore_while(&self, limits: Limits, watch: &mut dyn FnMut(Progress) -> ControlFlow<()>) -> Found {
         panics::watch();
         assert!((1..=VIEWS_MAX).contains(&self.views), "a small world has one to {VIEWS_MAX} views");
-        assert!((1..=PLACES_MAX).contains(&self.places), "a small world has one to {PLACES_MAX} places");
+        assert!((1..=SLOTS_MAX).contains(&self.slots), "a small world has one to {SLOTS_MAX} sequence numbers");
         match self.protocol {
             Protocol::Pbft => explore_while(&SmallPbft::new(self), limits, watch),
             Protocol::ByzantinePaxos => explore_while(&SmallPbft::of(self, byzantine_paxos::config), limits, watch),

@@ -52,7 +52,7 @@ impl Plan for WithTime {
 fn both(replicas: u16, faults: u16, liars: &[u16], views: u16) -> [Found; 2] {
     let membership = Membership::new(replicas, Faults::Byzantine(faults)).unwrap();
     let liars = liars.iter().copied().map(ReplicaId::new).collect();
-    let world = SmallWorld { protocol: Protocol::Pbft, membership, liars, views, places: 1 };
+    let world = SmallWorld { protocol: Protocol::Pbft, membership, liars, views, slots: 1 };
     let limits = Limits { states: STATES, crashes: 0 };
     [explore(&SmallPbft::new(&world), limits), explore(&WithTime(SmallPbft::new(&world)), limits)]
 }

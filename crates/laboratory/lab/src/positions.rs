@@ -69,21 +69,21 @@ impl Decision {
 /// The service. It calls the function with each position and value that this replica decides, which changes nothing.
 pub struct Positions<F>(pub F);
 
-fn place(position: u64) -> Vec<u8> {
+fn key_of(position: u64) -> Vec<u8> {
     [AT, &position.to_be_bytes()].concat()
 }
 
 /// Decides about a proposal. Returns true if it filled its position.
 fn decide(space: &mut Space<'_>, proposal: &Proposal) -> (Decision, bool) {
     let next = space.get(NEXT).and_then(|next| next.as_ref().try_into().ok()).map_or(0, u64::from_be_bytes);
-    if let Some(value) = space.get(&place(proposal.position)) {
+    if let Some(value) = space.get(&key_of(proposal.position)) {
         return (Decision::Stands(value.clone()), false);
     }
     // The last possible position stays free: there is no next one to count to.
     if proposal.position > next || next == u64::MAX {
         return (Decision::Future(next), false);
     }
-    let kept = space.insert(&place(next), &proposal.value);
+    let kept = space.insert(&key_of(next), &proposal.value);
     let kept = kept.and_then(|_| space.insert(NEXT, &(next + 1).to_be_bytes()));
     assert!(kept.is_ok(), "keys and values of bounded length fit");
     (Decision::Stands(proposal.value.clone()), true)

@@ -149,8 +149,8 @@ impl Chooser for Plan {
 }
 
 impl Enumeration {
-    /// The number of the scenario at this place in the order.
-    fn at(&self, place: u64) -> u64 {
+    /// The number of the scenario with this rank in the order.
+    fn at(&self, rank: u64) -> u64 {
         let all = u128::from(self.family.len());
         let (step, start) = match self.order {
             Order::Numbers => (1, 0),
@@ -163,7 +163,7 @@ impl Enumeration {
                 (step.unwrap_or(1), start)
             }
         };
-        u64::try_from((start + u128::from(place) * step) % all).expect("below the number of scenarios")
+        u64::try_from((start + u128::from(rank) * step) % all).expect("below the number of scenarios")
     }
 
     /// How many all shards run together.
@@ -187,8 +187,8 @@ impl Series for Enumeration {
     type Chooser = Plan;
 
     fn number(&self, position: u64) -> Option<u64> {
-        let place = position.checked_mul(self.shard.of())?.checked_add(self.shard.index())?;
-        (place < self.total()).then(|| self.at(self.first + place))
+        let rank = position.checked_mul(self.shard.of())?.checked_add(self.shard.index())?;
+        (rank < self.total()).then(|| self.at(self.first + rank))
     }
 
     fn len(&self) -> Option<u64> {

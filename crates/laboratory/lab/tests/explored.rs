@@ -6,14 +6,14 @@ use synod_kernel::{Faults, Membership, ReplicaId};
 use synod_lab::Protocol;
 use synod_lab::explore::{Found, Limits, Outcome, SmallWorld};
 
-fn world(liars: &[u16], views: u16, places: u16) -> SmallWorld {
-    world_of(4, 1, liars, views, places)
+fn world(liars: &[u16], views: u16, slots: u16) -> SmallWorld {
+    world_of(4, 1, liars, views, slots)
 }
 
-fn world_of(replicas: u16, faults: u16, liars: &[u16], views: u16, places: u16) -> SmallWorld {
+fn world_of(replicas: u16, faults: u16, liars: &[u16], views: u16, slots: u16) -> SmallWorld {
     let membership = Membership::new(replicas, Faults::Byzantine(faults)).unwrap();
     let liars: BTreeSet<ReplicaId> = liars.iter().copied().map(ReplicaId::new).collect();
-    SmallWorld { protocol: Protocol::Pbft, membership, liars, views, places }
+    SmallWorld { protocol: Protocol::Pbft, membership, liars, views, slots }
 }
 
 /// Explores up to `states` states.
@@ -36,8 +36,8 @@ fn honest_replicas_that_crash_anywhere_contradict_nothing() {
 }
 
 #[test]
-fn two_places_are_more_than_one() {
-    let [one, two] = [1, 2].map(|places| look(&world(&[0], 1, places), 5_000, 0));
+fn two_sequence_numbers_give_more_states_than_one() {
+    let [one, two] = [1, 2].map(|slots| look(&world(&[0], 1, slots), 5_000, 0));
     assert!(two.levels[1] > one.levels[1], "{two}");
 }
 

@@ -151,13 +151,13 @@ fn lanes(run: &Counterexample, event: &Event, Layout { lane: width, .. }: Layout
 
 /// A step in words.
 fn words(run: &Counterexample, event: &Event) -> Pieces {
-    let name = |place: &usize| run.cast[*place].name.clone();
+    let name = |index: &usize| run.cast[*index].name.clone();
     let mut pieces = vec![(Ink::Act, name(&event.who))];
     if !event.heard.is_empty() {
         pieces.push((Ink::Plain, " receives".to_owned()));
     }
     for Messages { word, by } in &event.heard {
-        let lies = by.iter().all(|place| run.cast[*place].lies);
+        let lies = by.iter().all(|index| run.cast[*index].lies);
         let of: Vec<String> = by.iter().map(name).collect();
         pieces.push((if lies { Ink::Lie } else { Ink::Plain }, format!(" “{word}” from {},", listed(&of))));
     }

@@ -102,7 +102,7 @@ counts! {
     Needless => "needless",
     /// Partitions.
     Partitions => "partitions",
-    /// Pairs of places that were cut off from each other while others worked.
+    /// Pairs of endpoints that were cut off from each other while others worked.
     Pairs => "pairs cut",
     /// Links that became slow for a while.
     GrayLinks => "gray links",

@@ -14,7 +14,7 @@ thread_local! {
     /// Whether this thread runs a world.
     static IN_WORLD: Cell<bool> = const { Cell::new(false) };
     /// Source position of the last panic in a world.
-    static PLACE: RefCell<Option<String>> = const { RefCell::new(None) };
+    static LOCATION: RefCell<Option<String>> = const { RefCell::new(None) };
 }
 
 /// Installs a panic hook that records the position of panics inside a world silently, and reports others as before.
@@ -25,7 +25,8 @@ pub fn watch() {
         let report = panic::take_hook();
         panic::set_hook(Box::new(move |info| {
             if IN_WORLD.get() {
-                PLACE.set(info.location().map(|place| format!("{}:{}", portable(place.file()), place.line())));
+                LOCATION
+                    .set(info.location().map(|location| format!("{}:{}", portable(location.file()), location.line())));
             } else {
                 report(info);
             }
@@ -48,8 +49,8 @@ pub fn caught<T>(run: impl FnOnce() -> Result<T, Violation>) -> Result<T, Violat
     let ended = panic::catch_unwind(AssertUnwindSafe(run));
     IN_WORLD.set(outer);
     ended.unwrap_or_else(|payload| {
-        let place = PLACE.take().map_or_else(String::new, |place| format!(" at {place}"));
-        Err(Violation::of(Rule::Assertions, format!("panicked{place}: {}", message(&*payload))))
+        let location = LOCATION.take().map_or_else(String::new, |location| format!(" at {location}"));
+        Err(Violation::of(Rule::Assertions, format!("panicked{location}: {}", message(&*payload))))
     })
 }
 

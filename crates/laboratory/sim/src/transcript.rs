@@ -54,16 +54,16 @@ pub enum Event<P: Process> {
 
 /// Where an event happened.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Place {
+pub enum Location {
     /// At a replica.
     Replica(ReplicaId),
     /// At the client with this number.
     Client(usize),
-    /// Not at one of them.
+    /// At neither a replica nor a client, as when the network loses a message.
     World,
 }
 
-impl fmt::Display for Place {
+impl fmt::Display for Location {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Replica(id) => f.pad(&format!("r{id}")),
@@ -73,7 +73,7 @@ impl fmt::Display for Place {
     }
 }
 
-/// The sender and the receiver of a message. All clients together count as one place.
+/// The sender and the receiver of a message. All clients together count as one endpoint.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Route {
     /// The sender, unless it is a client.
@@ -93,13 +93,13 @@ impl fmt::Display for Route {
     }
 }
 
-/// An event with its time and place.
+/// An event with its time and location.
 #[derive(Clone, Debug)]
 pub struct Entry<P: Process> {
     /// When, in microseconds.
     pub at: u64,
     /// Where.
-    pub place: Place,
+    pub location: Location,
     /// What.
     pub event: Event<P>,
     /// The protocol's rules that were applied because of it.
@@ -130,14 +130,14 @@ impl<P: Process> Transcript<P> {
     }
 
     /// Records an event.
-    pub fn note(&mut self, at: u64, place: Place, event: Event<P>) {
-        (at, place).hash(&mut self.hash);
+    pub fn note(&mut self, at: u64, location: Location, event: Event<P>) {
+        (at, location).hash(&mut self.hash);
         event.fingerprint(&mut self.hash);
         self.total += 1;
         if self.entries.len() >= self.kept {
             self.entries.pop_front();
         }
-        self.entries.push_back(Entry { at, place, event, rules: Vec::new() });
+        self.entries.push_back(Entry { at, location, event, rules: Vec::new() });
     }
 
     /// Records that a rule was applied because of the last event.
@@ -167,9 +167,9 @@ impl<P: Process> Transcript<P> {
 
 impl<P: Process> fmt::Display for Transcript<P> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for Entry { at, place, event, rules } in &self.entries {
+        for Entry { at, location, event, rules } in &self.entries {
             let mut line = String::new();
-            write!(line, "{:>10} {place:<3} {event}", MicrosAsMillis(*at))?;
+            write!(line, "{:>10} {location:<3} {event}", MicrosAsMillis(*at))?;
             if !rules.is_empty() {
                 write!(line, "   {rules:?}")?;
             }

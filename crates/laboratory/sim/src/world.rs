@@ -46,7 +46,7 @@ use crate::checkers::{
 use crate::counters::{Count, Counters};
 use crate::options::Options;
 use crate::scenario::{Booted, Scenario, Setting};
-use crate::transcript::{Detail, Event, Narrator, Place, Transcript};
+use crate::transcript::{Detail, Event, Location, Narrator, Transcript};
 use machine_faults::MachineFaults;
 use network::Network;
 use node::{Body, Honest, Node};
@@ -461,7 +461,7 @@ impl<S: Scenario> World<S> {
         for sentence in [reference.unfinished(), self.overdue_recovery(), self.stalled()].into_iter().flatten() {
             self.violations.record(Err(Violation::of(Rule::Liveness, sentence)))?;
         }
-        let finding = self.checkers.history.end(|submission| reference.place(submission));
+        let finding = self.checkers.history.end(|submission| reference.seq_of(submission));
         self.violations.record(finding)?;
         honest.into_iter().try_for_each(|id| self.look_at(id).and_then(|()| self.look_at_disk(id)))
     }
@@ -481,8 +481,8 @@ impl<S: Scenario> World<S> {
         is_honest(&self.nodes, &self.setting.options, id)
     }
 
-    fn note(&mut self, place: Place, event: Event<S::Process>) {
-        self.transcript.note(self.now, place, event);
+    fn note(&mut self, location: Location, event: Event<S::Process>) {
+        self.transcript.note(self.now, location, event);
     }
 
     fn next_ticket(&mut self) -> u64 {

@@ -34,11 +34,11 @@ impl ClientAdversary for Garble {
 
 /// The bytes that one replica receives: undamaged in one of four cases.
 fn garbled(mut bytes: Vec<u8>, choose: &mut dyn Chooser) -> Vec<u8> {
-    let place = choose.choose("place", bytes.len());
+    let index = choose.choose("place", bytes.len());
     match choose.choose("how", 4) {
         0 => {}
-        1 => bytes[place] ^= 1 << choose.choose("bit", 8),
-        2 => bytes.truncate(place),
+        1 => bytes[index] ^= 1 << choose.choose("bit", 8),
+        2 => bytes.truncate(index),
         _ => bytes.push(0),
     }
     bytes

@@ -37,8 +37,8 @@ impl ClientAdversary for Nonsense {
             1 => vec![one.slice(..choose.choose("length", one.len().max(1))), other.clone()],
             2 => {
                 let mut changed = one.to_vec();
-                let place = choose.choose("place", changed.len().max(1));
-                changed.iter_mut().skip(place).take(1).for_each(|byte| *byte ^= 1 << choose.choose("bit", 8));
+                let index = choose.choose("place", changed.len().max(1));
+                changed.iter_mut().skip(index).take(1).for_each(|byte| *byte ^= 1 << choose.choose("bit", 8));
                 vec![changed.into()]
             }
             3 => vec![Bytes::from(vec![0xFF; 1 + choose.choose("length", 4096)])],

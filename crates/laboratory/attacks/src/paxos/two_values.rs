@@ -91,7 +91,7 @@ impl TwoValues {
         let half = victims.len() / 2;
         let lie = self.lies.entry((ballot, seq)).or_insert_with(|| {
             let told = victims.iter().enumerate();
-            let told = told.map(|(place, &id)| (id, if place < half { value.clone() } else { other.clone() }));
+            let told = told.map(|(index, &id)| (id, if index < half { value.clone() } else { other.clone() }));
             Lie { told: told.collect(), accepted: BTreeSet::new() }
         });
         for (&id, value) in &lie.told {

@@ -30,7 +30,7 @@ pub(super) const DESCRIPTION: Description = Description {
 };
 
 /// Sequence numbers whose signatures are kept, at most. The oldest are dropped first.
-const PLACES_MAX: usize = 64;
+const SLOTS_MAX: usize = 64;
 /// Batches that are kept, at most.
 const BATCHES_MAX: usize = 64;
 
@@ -53,7 +53,7 @@ impl OtherKinds {
         signatures.extend(byzantine.ids().map(|id| (id, sign(byzantine, id, about).signature())));
         signatures.insert(vote.signer(), vote.signature());
         let is_complete = before < needed && signatures.len() >= needed;
-        if self.signed.len() > PLACES_MAX {
+        if self.signed.len() > SLOTS_MAX {
             self.signed.pop_first();
         }
         is_complete.then_some(about)

@@ -31,7 +31,7 @@ pub(super) const DESCRIPTION: Description = Description {
 /// Old certificates kept, at most: of checkpoints in all, and of prepared batches for each sequence number.
 const OLD_MAX: usize = 4;
 /// Sequence numbers whose old certificates are kept, at most.
-const PLACES_MAX: usize = 64;
+const SLOTS_MAX: usize = 64;
 
 /// Sends false view-change messages.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
@@ -57,7 +57,7 @@ impl ShadeReports {
                 kept.push(proof.clone());
             }
         }
-        while self.prepared.len() > PLACES_MAX {
+        while self.prepared.len() > SLOTS_MAX {
             self.prepared.pop_first();
         }
     }

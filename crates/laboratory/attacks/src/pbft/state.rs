@@ -43,8 +43,8 @@ fn damaged(chunk: &Bytes, choose: &mut dyn Chooser) -> Bytes {
     if damaged.is_empty() || once_in(4, "cut", choose) {
         damaged.truncate(damaged.len() / 2);
     } else {
-        let place = choose.choose("byte", damaged.len());
-        damaged[place] ^= 1 << choose.choose("bit", 8);
+        let index = choose.choose("byte", damaged.len());
+        damaged[index] ^= 1 << choose.choose("bit", 8);
     }
     damaged.into()
 }
@@ -103,9 +103,9 @@ impl Adversary<Replica> for PoisonState {
             }
         }
         let is_due = |choose: &mut dyn Chooser| once_in(20, "late piece", choose);
-        for place in (0..self.late.len()).rev() {
-            if self.late[place].0 == at && is_due(choose) {
-                let (_, to, late) = self.late.swap_remove(place);
+        for index in (0..self.late.len()).rev() {
+            if self.late[index].0 == at && is_due(choose) {
+                let (_, to, late) = self.late.swap_remove(index);
                 hint(to, late, out);
             }
         }

@@ -208,14 +208,14 @@ impl Liar<'_> {
         let mut shown: Vec<Raw> = reports.iter().map(|report| Raw(report.to_bytes())).collect();
         match choose.choose("what does not follow", 5) {
             0 => {
-                let place = choose.choose("whose report", reports.len());
-                reports.remove(place);
-                shown.remove(place);
+                let index = choose.choose("whose report", reports.len());
+                reports.remove(index);
+                shown.remove(index);
                 proposals = NewView::wanted(view, &reports)?;
             }
             1 if !proposals.is_empty() => {
-                let place = choose.choose("which place", proposals.len());
-                proposals[place].digest = self.some_digest(choose);
+                let index = choose.choose("which place", proposals.len());
+                proposals[index].digest = self.some_digest(choose);
             }
             2 if !proposals.is_empty() => drop(proposals.pop()),
             3 => {
@@ -259,8 +259,8 @@ impl Liar<'_> {
     /// A request with one bit changed, if that still decodes.
     fn altered(&self, request: &Request, choose: &mut dyn Chooser) -> Option<Request> {
         let mut bytes = request.to_bytes();
-        let place = choose.choose("byte", bytes.len());
-        bytes[place] ^= 1 << choose.choose("bit", 8);
+        let index = choose.choose("byte", bytes.len());
+        bytes[index] ^= 1 << choose.choose("bit", 8);
         let scope = Scope { domain: *self.byzantine.domain(), membership: *self.members(), window: MAX_WINDOW };
         decode_own(bytes.into(), &scope).ok()
     }

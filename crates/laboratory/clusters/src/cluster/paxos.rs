@@ -93,8 +93,8 @@ impl Subject for Paxos {
         }
     }
 
-    /// The terms are those of docs/reference/limits.md, counted in entries and not in bytes of requests. They are repeated here,
-    /// so that the check does not rely on the replica's own limits.
+    /// The terms are those of docs/reference/limits.md, counted in entries and not in bytes of requests. They are
+    /// repeated here, so that the check does not rely on the replica's own limits.
     fn weight_max(setting: &Setting, sizes: &Sizes, asked: u64) -> u64 {
         let n = u64::from(setting.options.membership.size());
         let window = sizes.parameters.window;
@@ -116,8 +116,8 @@ impl Subject for Paxos {
 
     /// One promise for each ballot, and in each ballot every sequence number accepted again.
     fn log_max(_: &Setting, sizes: &Sizes) -> u64 {
-        let places = 2 * sizes.parameters.window;
-        NAME + BALLOTS * places * (2 * REPORT + NAME)
+        let slots = 2 * sizes.parameters.window;
+        NAME + BALLOTS * slots * (2 * REPORT + NAME)
     }
 
     /// Ballots of replicas that are down are skipped. And timeouts have to suit the slowest replica: it may be the only

@@ -42,7 +42,7 @@ pub struct SmallPbft {
     corrupt: BTreeSet<ReplicaId>,
     requests: Vec<Request>,
     attacker: Free,
-    places: u64,
+    slots: u64,
     last_view: View,
 }
 
@@ -54,7 +54,7 @@ impl SmallPbft {
 
     /// The same for a variant of PBFT.
     pub(super) fn of(world: &SmallWorld, configure: Configure) -> Self {
-        let (membership, places) = (world.membership, u64::from(world.places));
+        let (membership, slots) = (world.membership, u64::from(world.slots));
         let domain = Domain { cluster: Digest::of("explored", b"small world"), epoch: Epoch::new(0) };
         let client = ClientId::new([7; 32]);
         let referee = Referee::new(1, membership, [client]);
@@ -64,7 +64,7 @@ impl SmallPbft {
             Request::sign(session, id, vec![Bytes::from_static(b"x")], &domain, &signer)
                 .expect("one short operation is within every bound")
         };
-        let all: Vec<Request> = (1..=places + 1).map(request).collect();
+        let all: Vec<Request> = (1..=slots + 1).map(request).collect();
         let key = |&id: &ReplicaId| {
             let signer: Arc<dyn Signer> = Arc::new(referee.signer(Author::Replica(id)));
             (id, signer)
@@ -75,12 +75,12 @@ impl SmallPbft {
             membership,
             signers: world.liars.iter().map(key).collect(),
             batches: all.iter().map(|request| Batch::new(vec![request.clone()])).collect(),
-            places: (1..=places).map(Seq::new).collect(),
+            places: (1..=slots).map(Seq::new).collect(),
             last_view,
         };
-        let scope = Scope { domain, membership, window: places };
-        let requests = all[..usize::from(world.places)].to_vec();
-        Self { configure, scope, referee, corrupt: world.liars.clone(), requests, attacker, places, last_view }
+        let scope = Scope { domain, membership, window: slots };
+        let requests = all[..usize::from(world.slots)].to_vec();
+        Self { configure, scope, referee, corrupt: world.liars.clone(), requests, attacker, slots, last_view }
     }
 }
 
@@ -97,9 +97,9 @@ impl Plan for SmallPbft {
 
     fn process(&self, id: ReplicaId) -> Replica {
         let parameters = Parameters {
-            checkpoint_interval: self.places,
-            window: self.places,
-            pipeline: self.places,
+            checkpoint_interval: self.slots,
+            window: self.slots,
+            pipeline: self.slots,
             batch_bytes: BATCH_BYTES,
             ..Parameters::default()
         };

@@ -31,7 +31,7 @@ fn vow(vow: &Vow) -> String {
         Vow::Prepare(vote) => format!("PREPARE {}", prepare(vote.statement())),
         Vow::Commit(vote) => {
             let vote = vote.statement();
-            format!("COMMIT {}", place(vote.digest, vote.seq, vote.view))
+            format!("COMMIT {}", batch_at(vote.digest, vote.seq, vote.view))
         }
         Vow::Checkpoint(vote) => format!("CHECKPOINT {} with state {}", vote.statement().seq, vote.statement().state),
         Vow::ViewChange(departure) => {
@@ -50,7 +50,7 @@ fn hint(hint: &Hint) -> String {
         Hint::Body(batch) => format!("body of {}", batch.digest()),
         Hint::Decided { certificate, .. } => {
             let vote = certificate.statement();
-            let (what, who) = (place(vote.digest, vote.seq, vote.view), replicas(certificate.signers()));
+            let (what, who) = (batch_at(vote.digest, vote.seq, vote.view), replicas(certificate.signers()));
             format!("decided {what}: COMMITs of {who}")
         }
         Hint::Stable(certificate) => {
@@ -76,12 +76,12 @@ fn hint(hint: &Hint) -> String {
 }
 
 /// The d, n and v of the paper.
-fn place(digest: Digest, seq: Seq, view: View) -> String {
+fn batch_at(digest: Digest, seq: Seq, view: View) -> String {
     format!("{digest} as number {seq} in view {view}")
 }
 
 fn prepare(Prepare { view, seq, digest }: &Prepare) -> String {
-    place(*digest, *seq, *view)
+    batch_at(*digest, *seq, *view)
 }
 
 /// The v+1, n and P of the paper.
@@ -138,7 +138,7 @@ fn evidence(evidence: &Evidence) -> String {
         }
         Evidence::Commit(pair) => {
             let votes = [&pair.first, &pair.second].map(|vote| vote.statement());
-            let [first, second] = votes.map(|vote| place(vote.digest, vote.seq, vote.view));
+            let [first, second] = votes.map(|vote| batch_at(vote.digest, vote.seq, vote.view));
             two(format!("COMMIT {first}"), second)
         }
         Evidence::Checkpoint(pair) => {

@@ -170,7 +170,7 @@ fn clients_do_not_believe_f_replicas() {
 }
 
 #[test]
-fn two_proposals_for_one_place_are_evidence() {
+fn two_proposals_for_one_sequence_number_are_evidence() {
     withstood("equivocate", Mark::Rule("Accuse"));
 }
 
@@ -295,6 +295,6 @@ fn a_primary_that_leaves_a_gap_is_replaced() {
 }
 
 #[test]
-fn two_commits_for_one_place_are_evidence() {
+fn two_commits_for_one_sequence_number_are_evidence() {
     withstood("double-commit", Mark::Provokes("Accuse"));
 }

@@ -128,7 +128,8 @@ impl Agent for Watch {
         }
     }
 
-    /// Events come in the order of revisions, none from before the place where it continues, and none from the future.
+    /// Events come in the order of revisions, none from before the position from which the watch continues, and none
+    /// from the future.
     fn hear(&mut self, _: u64, results: &[Bytes]) -> Result<(), String> {
         let EventsRequest { range, from, .. } = &self.wanted;
         match results.first().and_then(|result| Answer::parse(result).ok()) {

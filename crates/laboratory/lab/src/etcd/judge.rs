@@ -97,9 +97,10 @@ impl Judge {
         if given != expected {
             return Err(format!("{operation:?} is answered {given:?}, and the model has {expected:?}"));
         }
-        if let (Some(next), Answer::Events(EventsResponse { next: place, .. })) = (self.watches.get_mut(&client), given)
+        if let (Some(next), Answer::Events(EventsResponse { next: position, .. })) =
+            (self.watches.get_mut(&client), given)
         {
-            *next = place.revision;
+            *next = position.revision;
         }
         Ok(())
     }

@@ -21,8 +21,8 @@ pub struct Exploration {
     pub liars: Liars,
     /// How many views there are, 1 to [`super::VIEWS_MAX`].
     pub views: u16,
-    /// How many sequence numbers there are, 1 to [`super::PLACES_MAX`].
-    pub places: u16,
+    /// How many sequence numbers there are, 1 to [`super::SLOTS_MAX`].
+    pub slots: u16,
     /// The limits for each choice of corrupted replicas.
     pub limits: Limits,
 }
@@ -70,7 +70,7 @@ impl Exploration {
                 membership: self.membership,
                 liars: choice.liars.clone(),
                 views: self.views,
-                places: self.places,
+                slots: self.slots,
             };
             let found = world.explore(self.limits, |progress| {
                 let next = watch(&choice, progress);

@@ -109,7 +109,7 @@ pub struct Step {
 impl Findings {
     /// The result before the first choice.
     pub(super) fn new(exploration: &Exploration, choices: usize) -> Self {
-        let Exploration { protocol, membership, views, places, limits, .. } = exploration;
+        let Exploration { protocol, membership, views, slots, limits, .. } = exploration;
         Self {
             version: env!("CARGO_PKG_VERSION").to_owned(),
             commit: option_env!("SYNOD_COMMIT").map(str::to_owned),
@@ -118,7 +118,7 @@ impl Findings {
             faults: membership.tolerated(),
             corrupt: exploration.corrupt(),
             beyond_f: exploration.is_beyond(),
-            bounds: Bounds { views: *views, places: *places, crashes: limits.crashes, states: limits.states },
+            bounds: Bounds { views: *views, places: *slots, crashes: limits.crashes, states: limits.states },
             choices,
             states: 0,
             steps: 0,

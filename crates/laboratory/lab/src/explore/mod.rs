@@ -14,5 +14,5 @@ mod findings;
 pub use choices::{Choice, choices};
 pub use exploration::{Exploration, Liars};
 pub use findings::{Bounds, Findings, Looked, Step, Violation};
-pub use synod_clusters::small::{PLACES_MAX, SmallWorld, VIEWS_MAX};
+pub use synod_clusters::small::{SLOTS_MAX, SmallWorld, VIEWS_MAX};
 pub use synod_sim::explore::{Found, Limits, Outcome, Progress, REPLICAS_MAX};

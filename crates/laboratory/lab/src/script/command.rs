@@ -1,7 +1,7 @@
 //! The commands of scripts, one in a line.
 
 use super::Problem;
-use super::subject::{Selector, place};
+use super::subject::{Selector, location};
 use crate::attack::Attack;
 use crate::names::UnknownName;
 use crate::protocol;
@@ -10,7 +10,7 @@ use bytes::Bytes;
 use synod_clusters::store;
 use synod_kernel::ReplicaId;
 use synod_sim::options::{MILLISECOND, NumberError};
-use synod_sim::transcript::{Detail, Place};
+use synod_sim::transcript::{Detail, Location};
 use synod_sim::world::Outage;
 
 /// The longest that can be waited, in milliseconds.
@@ -65,7 +65,7 @@ pub(super) enum Command {
     /// Nothing is held any more.
     Release,
     /// Timers fire at these replicas or clients.
-    Fire(String, Vec<Place>),
+    Fire(String, Vec<Location>),
     /// Replicas go down.
     TakeDown(Outage, Vec<ReplicaId>),
     /// Replicas that are down lose their checkpoints, and keep their logs.
@@ -106,8 +106,8 @@ impl Command {
     pub(super) fn parse(line: &str, setup: &Setup) -> Result<Self, Problem> {
         let (name, rest) = line.split_once(char::is_whitespace).unwrap_or((line, ""));
         let rest = rest.trim();
-        if let Some(Place::Client(client)) = place(name) {
-            check(setup, [Place::Client(client)])?;
+        if let Some(Location::Client(client)) = location(name) {
+            check(setup, [Location::Client(client)])?;
             return Ok(Self::Submit(client, operations(rest)?));
         }
         let Some((_, usage)) = COMMANDS.iter().find(|(known, _)| *known == name) else {
@@ -117,7 +117,7 @@ impl Command {
         let usage = Problem::Usage(usage);
         let selector = || -> Result<Selector, Problem> {
             let selector = Selector::parse(rest)?;
-            check(setup, selector.places())?;
+            check(setup, selector.locations())?;
             Ok(selector)
         };
         let bare = |command| if rest.is_empty() { Ok(command) } else { Err(usage.clone()) };
@@ -140,7 +140,7 @@ impl Command {
             }
             "fire" => {
                 let (timer, who) = rest.split_once(' ').ok_or(usage)?;
-                Ok(Self::Fire(timer.to_owned(), places(who, setup)?))
+                Ok(Self::Fire(timer.to_owned(), locations(who, setup)?))
             }
             "tell" => match rest {
                 "everything" => Ok(Self::Tell(Detail::Everything)),
@@ -166,8 +166,8 @@ pub(super) fn cluster(line: &str) -> Result<Setup, Problem> {
         options.push(part.split_once(" = ").ok_or(Problem::Usage("cluster PROTOCOL, OPTION = VALUE, …"))?);
     }
     let mut take = |name: &str| {
-        let place = options.iter().position(|(other, _)| *other == name)?;
-        Some(options.remove(place).1)
+        let index = options.iter().position(|(other, _)| *other == name)?;
+        Some(options.remove(index).1)
     };
     let number = |text: Option<&str>, default: u16| match text {
         Some(text) => text.parse().map_err(|_| Problem::Usage("replicas = 4, faults = 1")),
@@ -218,18 +218,18 @@ fn operations(text: &str) -> Result<Vec<Bytes>, Problem> {
 
 /// Some of the replicas, or `all`.
 fn replicas(text: &str, setup: &Setup) -> Result<Vec<ReplicaId>, Problem> {
-    let replica = |place| match place {
-        Place::Replica(id) => Ok(id),
-        Place::Client(_) | Place::World => Err(Problem::Usage("r0 r1 …, or all")),
+    let replica = |location| match location {
+        Location::Replica(id) => Ok(id),
+        Location::Client(_) | Location::World => Err(Problem::Usage("r0 r1 …, or all")),
     };
-    places(text, setup)?.into_iter().map(replica).collect()
+    locations(text, setup)?.into_iter().map(replica).collect()
 }
 
-fn places(text: &str, setup: &Setup) -> Result<Vec<Place>, Problem> {
+fn locations(text: &str, setup: &Setup) -> Result<Vec<Location>, Problem> {
     if text == "all" {
-        return Ok(setup.options.membership.replicas().map(Place::Replica).collect());
+        return Ok(setup.options.membership.replicas().map(Location::Replica).collect());
     }
-    let found: Vec<Place> = text.split_whitespace().filter_map(place).collect();
+    let found: Vec<Location> = text.split_whitespace().filter_map(location).collect();
     if found.is_empty() || found.len() < text.split_whitespace().count() {
         return Err(Problem::Usage("r0 r1 …, or all"));
     }
@@ -238,13 +238,13 @@ fn places(text: &str, setup: &Setup) -> Result<Vec<Place>, Problem> {
 }
 
 /// Checks that all of them exist.
-fn check(setup: &Setup, places: impl IntoIterator<Item = Place>) -> Result<(), Problem> {
-    let is_there = |place: &Place| match place {
-        Place::Replica(id) => setup.options.membership.contains(*id),
-        Place::Client(number) => *number < setup.options.load.clients,
-        Place::World => false,
+fn check(setup: &Setup, locations: impl IntoIterator<Item = Location>) -> Result<(), Problem> {
+    let is_there = |location: &Location| match location {
+        Location::Replica(id) => setup.options.membership.contains(*id),
+        Location::Client(number) => *number < setup.options.load.clients,
+        Location::World => false,
     };
-    match places.into_iter().find(|place| !is_there(place)) {
+    match locations.into_iter().find(|location| !is_there(location)) {
         Some(nobody) => Err(Problem::Nobody(nobody.to_string())),
         None => Ok(()),
     }

@@ -233,11 +233,11 @@ impl Scene {
     fn difference(&self, found: &[String]) -> Option<Difference> {
         let begins = self.begins?;
         let longer = self.expected.len().max(found.len());
-        let place = (0..longer).find(|&place| self.expected.get(place) != found.get(place))?;
+        let index = (0..longer).find(|&index| self.expected.get(index) != found.get(index))?;
         Some(Difference {
-            line: begins + place,
-            expected: self.expected.get(place).cloned(),
-            found: found.get(place).cloned(),
+            line: begins + index,
+            expected: self.expected.get(index).cloned(),
+            found: found.get(index).cloned(),
         })
     }
 

@@ -9,7 +9,7 @@ use synod_clusters::store::Store;
 use synod_kernel::chooser::Chooser;
 use synod_kernel::process::Status;
 use synod_kernel::{ReplicaId, Seq};
-use synod_sim::transcript::{Detail, Narrator, Place, in_words};
+use synod_sim::transcript::{Detail, Location, Narrator, in_words};
 use synod_sim::world::{Action, Condition, Outage, World};
 use synod_sim::{Rule, Scenario, Violation, panics};
 
@@ -120,7 +120,7 @@ impl<S: Scenario> Player<S> {
             Command::Drop(selector) => self.drop_all(&selector)?,
             Command::Hold(selector) => self.held.push((line, selector)),
             Command::Release => self.release()?,
-            Command::Fire(timer, places) => places.into_iter().try_for_each(|at| self.fire(&timer, at))?,
+            Command::Fire(timer, locations) => locations.into_iter().try_for_each(|at| self.fire(&timer, at))?,
             Command::TakeDown(outage, who) => self.take_down(outage, &who),
             Command::LoseState(who) => {
                 let is_up = |id: &ReplicaId| self.world.condition(*id) != Condition::Down;
@@ -139,7 +139,7 @@ impl<S: Scenario> Player<S> {
                 self.world.settle().map_err(panicked)?;
                 self.listen();
                 if self.broken.is_empty() {
-                    self.say(Place::World, "JUDGES    no rule was broken, and everything is finished");
+                    self.say(Location::World, "JUDGES    no rule was broken, and everything is finished");
                 }
             }
             Command::Tell(detail) => self.detail = detail,
@@ -202,8 +202,8 @@ impl<S: Scenario> Player<S> {
             return Err(selector.missing("on its way", there));
         }
         let now = self.world.now();
-        self.narrator.say(now, Place::World, &format!("LOST      {}", lost(in_words)));
-        self.of_code.say(now, Place::World, &format!("LOST      {}", lost(str::to_owned)));
+        self.narrator.say(now, Location::World, &format!("LOST      {}", lost(in_words)));
+        self.of_code.say(now, Location::World, &format!("LOST      {}", lost(str::to_owned)));
         Ok(())
     }
 
@@ -218,18 +218,18 @@ impl<S: Scenario> Player<S> {
         Ok(())
     }
 
-    fn fire(&mut self, timer: &str, place: Place) -> Result<(), Problem> {
+    fn fire(&mut self, timer: &str, location: Location) -> Result<(), Problem> {
         let armed = |action: &Action<S::Process>| match action {
-            Action::Fire { at, timer, .. } => Some((Place::Replica(*at), first_name(timer))),
-            Action::Wake { client, timer, .. } => Some((Place::Client(*client), first_name(timer))),
+            Action::Fire { at, timer, .. } => Some((Location::Replica(*at), first_name(timer))),
+            Action::Wake { client, timer, .. } => Some((Location::Client(*client), first_name(timer))),
             _ => None,
         };
         // Only the timer of this replica fires. Virtual time does not move, so other timers do not.
-        let is_meant = |action: &_| armed(action).is_some_and(|(at, name)| at == place && is_called(timer, &name));
+        let is_meant = |action: &_| armed(action).is_some_and(|(at, name)| at == location && is_called(timer, &name));
         let Some((_, action)) = self.world.take(|_, action| is_meant(action)) else {
             let there = self.world.live_actions().into_iter().filter_map(armed);
-            let there: BTreeSet<String> = there.filter(|(at, _)| *at == place).map(|(_, name)| name).collect();
-            let wanted = format!("{timer} {place}");
+            let there: BTreeSet<String> = there.filter(|(at, _)| *at == location).map(|(_, name)| name).collect();
+            let wanted = format!("{timer} {location}");
             return Err(Problem::NotThere { wanted, wherever: "armed", there: there.into_iter().collect() });
         };
         panics::caught(|| self.world.perform(action, &mut self.answers)).map_err(panicked)?;
@@ -251,13 +251,13 @@ impl<S: Scenario> Player<S> {
                 Condition::Down => "is down".to_owned(),
                 Condition::Corrupted => "lies".to_owned(),
             };
-            self.say(Place::Replica(id), &what);
+            self.say(Location::Replica(id), &what);
         }
     }
 
-    fn say(&mut self, place: Place, what: &str) {
-        self.narrator.say(self.world.now(), place, what);
-        self.of_code.say(self.world.now(), place, what);
+    fn say(&mut self, location: Location, what: &str) {
+        self.narrator.say(self.world.now(), location, what);
+        self.of_code.say(self.world.now(), location, what);
     }
 
     /// Passes new events and violations to the narrators.

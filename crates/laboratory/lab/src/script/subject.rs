@@ -5,7 +5,7 @@ use crate::names::nearest;
 use std::fmt;
 use synod_kernel::process::{Message, Process};
 use synod_kernel::{Address, ClientId, ReplicaId};
-use synod_sim::transcript::Place;
+use synod_sim::transcript::Location;
 use synod_sim::world::Action;
 
 /// The name of a pending write of a log.
@@ -17,9 +17,9 @@ pub(super) struct Subject {
     /// The name under which it is printed.
     pub(super) kind: String,
     /// The sender.
-    pub(super) from: Place,
+    pub(super) from: Location,
     /// The receiver.
-    pub(super) to: Place,
+    pub(super) to: Location,
 }
 
 /// A pattern for subjects.
@@ -27,33 +27,34 @@ pub(super) struct Subject {
 pub(super) struct Selector {
     text: String,
     kind: Option<String>,
-    from: Option<Place>,
-    to: Option<Place>,
+    from: Option<Location>,
+    to: Option<Location>,
     /// The sender or the receiver.
-    end: Option<Place>,
+    end: Option<Location>,
 }
 
 impl Subject {
     /// The subject of an action, if the action is the arrival of a message, or a write of a log.
     pub(super) fn of<P: Process>(action: &Action<P>, clients: &[ClientId]) -> Option<Self> {
-        let client = |id: &ClientId| clients.iter().position(|other| other == id).map_or(Place::World, Place::Client);
+        let client =
+            |id: &ClientId| clients.iter().position(|other| other == id).map_or(Location::World, Location::Client);
         let (kind, from, to) = match action {
             Action::Deliver { from, to, message } => {
                 let kind = match &**message {
                     Message::Vow(vow) => first_name(vow),
                     Message::Hint(hint) => first_name(hint),
                 };
-                (kind, Place::Replica(*from), Place::Replica(*to))
+                (kind, Location::Replica(*from), Location::Replica(*to))
             }
             Action::Request { from, to, .. } => {
                 let from = match from {
-                    Address::Replica(id) => Place::Replica(*id),
+                    Address::Replica(id) => Location::Replica(*id),
                     Address::Client(id) => client(id),
                 };
-                ("Request".to_owned(), from, Place::Replica(*to))
+                ("Request".to_owned(), from, Location::Replica(*to))
             }
-            Action::Reply { from, to, .. } => ("Reply".to_owned(), Place::Replica(*from), Place::Client(*to)),
-            Action::Sync { at, .. } => (SYNC.to_owned(), Place::Replica(*at), Place::Replica(*at)),
+            Action::Reply { from, to, .. } => ("Reply".to_owned(), Location::Replica(*from), Location::Client(*to)),
+            Action::Sync { at, .. } => (SYNC.to_owned(), Location::Replica(*at), Location::Replica(*at)),
             Action::Fire { .. }
             | Action::Work { .. }
             | Action::Save { .. }
@@ -104,11 +105,11 @@ pub(super) fn is_called(typed: &str, name: &str) -> bool {
 }
 
 /// A replica or a client by its name: `r1` or `c0`.
-pub(super) fn place(name: &str) -> Option<Place> {
+pub(super) fn location(name: &str) -> Option<Location> {
     let (kind, number) = name.split_at_checked(1)?;
     match kind {
-        "r" => number.parse().ok().map(|id| Place::Replica(ReplicaId::new(id))),
-        "c" => number.parse().ok().map(Place::Client),
+        "r" => number.parse().ok().map(|id| Location::Replica(ReplicaId::new(id))),
+        "c" => number.parse().ok().map(Location::Client),
         _ => None,
     }
 }
@@ -121,12 +122,12 @@ impl Selector {
         for word in text.split_whitespace() {
             let end = |name: &str| match name {
                 "" => Ok(None),
-                name => place(name).map(Some).ok_or(Problem::Usage(USAGE)),
+                name => location(name).map(Some).ok_or(Problem::Usage(USAGE)),
             };
             if let Some((from, to)) = word.split_once('>') {
                 (selector.from, selector.to) = (end(from)?, end(to)?);
-            } else if let Some(place) = place(word) {
-                selector.end = Some(place);
+            } else if let Some(location) = location(word) {
+                selector.end = Some(location);
             } else if selector.kind.replace(word.to_owned()).is_some() {
                 return Err(Problem::Usage(USAGE));
             }
@@ -136,7 +137,7 @@ impl Selector {
 
     /// Whether the pattern matches. It matches a write of a log only by its name.
     pub(super) fn covers(&self, subject: &Subject) -> bool {
-        let is = |wanted: Option<Place>, place| wanted.is_none_or(|wanted| wanted == place);
+        let is = |wanted: Option<Location>, location| wanted.is_none_or(|wanted| wanted == location);
         let is_kind = self.kind.as_ref().map_or(subject.kind != SYNC, |kind| is_called(kind, &subject.kind));
         is_kind
             && is(self.from, subject.from)
@@ -145,7 +146,7 @@ impl Selector {
     }
 
     /// The replicas and clients that are named.
-    pub(super) fn places(&self) -> impl Iterator<Item = Place> {
+    pub(super) fn locations(&self) -> impl Iterator<Item = Location> {
         [self.from, self.to, self.end].into_iter().flatten()
     }
 

@@ -91,7 +91,7 @@ fn a_transcript_that_is_cut_anywhere_is_known_as_such() {
     let whole = whole.trim_end();
     assert!(!Script::parse(whole).unwrap().is_cut_short(&performance));
     let begins = whole.find("----\n").unwrap() + "----\n".len();
-    for (end, _) in whole.char_indices().filter(|(place, _)| *place >= begins) {
+    for (end, _) in whole.char_indices().filter(|(index, _)| *index >= begins) {
         assert!(Script::parse(&whole[..end]).unwrap().is_cut_short(&performance), "{}", &whole[..end]);
     }
     let other = Script::parse(&whole.replace("put x", "get x").replacen("get x", "put x", 1)).unwrap();

@@ -200,7 +200,7 @@ fn choose_twins(membership: Membership, twins: usize, leads: &BTreeSet<ReplicaId
 /// All subsets of at most [`NODES_MAX`] replicas.
 fn subsets(things: &[ReplicaId]) -> Vec<Vec<ReplicaId>> {
     let subset = |bits: u32| {
-        let inside = |place: &(usize, &ReplicaId)| bits & (1 << place.0) != 0;
+        let inside = |member: &(usize, &ReplicaId)| bits & (1 << member.0) != 0;
         things.iter().enumerate().filter(inside).map(|(_, id)| *id).collect()
     };
     (0..1 << things.len()).map(subset).collect()

@@ -47,12 +47,12 @@ impl Partition {
         }
         let (mut number, mut used) = ([u8::MAX; NODES_MAX], 0_u8);
         let mut written = [0_u8; NODES_MAX];
-        for (place, block) in written.iter_mut().zip(placed).take(nodes) {
+        for (entry, block) in written.iter_mut().zip(placed).take(nodes) {
             let number = &mut number[usize::from(block)];
             if *number == u8::MAX {
                 (*number, used) = (used, used + 1);
             }
-            *place = *number;
+            *entry = *number;
         }
         Self(written)
     }
@@ -66,7 +66,7 @@ impl Renaming {
         Self(names)
     }
 
-    /// The same renaming, except that each node in `from` becomes the one at the same place in `to`.
+    /// The same renaming, except that each node in `from` becomes the one at the same index in `to`.
     ///
     /// # Panics
     /// If a node is not below [`NODES_MAX`].
@@ -94,9 +94,9 @@ impl Renaming {
 pub(super) fn permutations(things: &[usize]) -> Vec<Vec<usize>> {
     let Some((&first, rest)) = things.split_first() else { return vec![Vec::new()] };
     let insert = |order: Vec<usize>| {
-        (0..=order.len()).map(move |place| {
+        (0..=order.len()).map(move |index| {
             let mut longer = order.clone();
-            longer.insert(place, first);
+            longer.insert(index, first);
             longer
         })
     };

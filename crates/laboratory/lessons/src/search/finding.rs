@@ -76,7 +76,7 @@ pub struct Participant {
 /// A step of a participant.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Event {
-    /// The participant, by its place in the cast.
+    /// The participant, by its index in the cast.
     pub who: usize,
     /// The messages that it acts on.
     pub heard: Vec<Messages>,
@@ -91,7 +91,7 @@ pub struct Event {
 pub struct Messages {
     /// The message.
     pub word: String,
-    /// Its senders, by their places in the cast.
+    /// Its senders, by their indices in the cast.
     pub by: Vec<usize>,
 }
 
@@ -149,12 +149,12 @@ fn counterexample<D: Design>(
 }
 
 fn event<D: Design>(cast: &[Who], who: Who, step: &Step<'_, D>) -> Event {
-    let place = |who: Who| cast.iter().position(|other| *other == who).expect("everybody is in the cast");
+    let index_of = |who: Who| cast.iter().position(|other| *other == who).expect("everybody is in the cast");
     let mut heard = BTreeMap::<&D::Word, Vec<usize>>::new();
     for said in &step.heard {
-        heard.entry(&said.word).or_default().push(place(said.by));
+        heard.entry(&said.word).or_default().push(index_of(said.by));
     }
     let heard = heard.into_iter().map(|(word, by)| Messages { word: word.to_string(), by }).collect();
     let says = step.says.iter().map(ToString::to_string).collect();
-    Event { who: place(who), heard, does: step.does.to_owned(), says }
+    Event { who: index_of(who), heard, does: step.does.to_owned(), says }
 }

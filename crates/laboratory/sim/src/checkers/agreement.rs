@@ -87,7 +87,7 @@ impl Agreement {
         self.order.iter().map(|(batch, _)| batch)
     }
 
-    /// The batch at this place of the agreed order, if the order is known that far.
+    /// The batch at this sequence number of the agreed order, if the order is known that far.
     pub fn batch(&self, seq: Seq) -> Option<&Batch> {
         let position = usize::try_from(seq.get().checked_sub(1)?).ok()?;
         self.order.get(position).map(|(batch, _)| batch)

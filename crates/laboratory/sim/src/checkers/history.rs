@@ -84,17 +84,17 @@ impl History {
         Ok(())
     }
 
-    /// Checks the end of a run. `place` returns the sequence number of a request in the agreed order, if it has one.
+    /// Checks the end of a run. `seq_of` returns the sequence number of a request in the agreed order, if it has one.
     ///
     /// # Errors
     /// If a request with an unknown outcome comes before one that had been acknowledged when it was sent, or if a
     /// request is not where its client was told.
-    pub fn end(&self, place: impl Fn(&Submission) -> Option<Seq>) -> Result<(), Violation> {
+    pub fn end(&self, seq_of: impl Fn(&Submission) -> Option<Seq>) -> Result<(), Violation> {
         for (&submission, &reached) in &self.open {
-            place(&submission).map_or(Ok(()), |seq| after(submission, seq, reached))?;
+            seq_of(&submission).map_or(Ok(()), |seq| after(submission, seq, reached))?;
         }
         for (&submission, &told) in &self.settled {
-            if place(&submission) != Some(told) {
+            if seq_of(&submission) != Some(told) {
                 return condemn(submission, &format!("was told to stand at {told}, and does not"));
             }
         }

@@ -14,7 +14,7 @@ use synod_kernel::{Membership, ReplicaId, Seq, View};
 const TIMERS_MIN: u64 = 40;
 
 /// The view and the sequence number of a vote.
-type Place = (View, Seq);
+type Location = (View, Seq);
 
 /// What honest replicas have signed, who holds it, and who has lost it without knowing.
 #[derive(Clone, Debug)]
@@ -26,10 +26,10 @@ pub struct OldCopies {
 #[derive(Clone, Debug, Default)]
 struct Author {
     /// Its last vote, and the last one when its disk was copied.
-    signed: Place,
-    copied: Place,
+    signed: Location,
+    copied: Location,
     /// Its last vote at each honest peer, with the life in which that peer received it.
-    held: BTreeMap<ReplicaId, (u64, Place)>,
+    held: BTreeMap<ReplicaId, (u64, Location)>,
     unaware: Option<Unaware>,
 }
 
@@ -45,7 +45,7 @@ struct Unaware {
     timers: u64,
 }
 
-fn place(question: &Question) -> Option<Place> {
+fn slot(question: &Question) -> Option<Location> {
     question.view.zip(question.seq)
 }
 
@@ -58,13 +58,13 @@ impl OldCopies {
     /// An honest replica writes its answer to a question to its log.
     pub fn signed(&mut self, at: ReplicaId, question: &Question) {
         let signed = &mut self.replicas[at.index()].signed;
-        *signed = place(question).unwrap_or_default().max(*signed);
+        *signed = slot(question).unwrap_or_default().max(*signed);
     }
 
     /// An honest replica, in this life, receives a vow that it has to keep.
     pub fn received(&mut self, author: ReplicaId, (by, life): (ReplicaId, u64), question: &Question) {
         let held = self.replicas[author.index()].held.entry(by).or_default();
-        *held = (life, place(question).unwrap_or_default()).max(*held);
+        *held = (life, slot(question).unwrap_or_default()).max(*held);
     }
 
     /// The disk of a replica is copied.
@@ -76,7 +76,7 @@ impl OldCopies {
     /// The last copy is put back.
     pub fn put_back(&mut self, at: ReplicaId) {
         let author = &mut self.replicas[at.index()];
-        let later = author.held.iter().filter(|(_, (_, place))| *place > author.copied);
+        let later = author.held.iter().filter(|(_, (_, slot))| *slot > author.copied);
         let holders = later.map(|(by, (life, _))| (*by, *life)).collect();
         author.unaware = Some(Unaware { holders, ..Unaware::default() });
     }

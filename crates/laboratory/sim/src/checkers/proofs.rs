@@ -90,9 +90,9 @@ impl Proofs {
 
 /// A question in terms that all protocols share.
 fn named(Question { statement, view, seq }: &Question) -> String {
-    let place = seq.map_or_else(String::new, |seq| format!(" at {seq}"));
+    let at_seq = seq.map_or_else(String::new, |seq| format!(" at {seq}"));
     let view = view.map_or_else(String::new, |view| format!(" in view {view}"));
-    format!("statement {statement}{place}{view}")
+    format!("statement {statement}{at_seq}{view}")
 }
 
 #[cfg(test)]

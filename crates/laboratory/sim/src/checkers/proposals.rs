@@ -50,9 +50,9 @@ impl Proposals {
 
     /// Whether there is a majority that allows this value.
     fn follows(&self, Acceptance { seq, ballot, value }: Acceptance) -> bool {
-        let Some(place) = self.accepted.get(&seq) else { return true };
+        let Some(slot) = self.accepted.get(&seq) else { return true };
         // The last value that each replica accepted below this ballot.
-        let last = place.values().filter_map(|accepted| accepted.range(..ballot).next_back());
+        let last = slot.values().filter_map(|accepted| accepted.range(..ballot).next_back());
         let last: Vec<(View, Digest)> = last.map(|(&ballot, &value)| (ballot, value)).collect();
         let silent = self.members - last.len();
         let is_majority = |count: usize| 2 * count > self.members;

@@ -191,7 +191,7 @@ impl<M: Model> Reference<M> {
     }
 
     /// The sequence number of a submission in the agreed order, if it has one.
-    pub fn place(&self, submission: &Submission) -> Option<Seq> {
+    pub fn seq_of(&self, submission: &Submission) -> Option<Seq> {
         self.served.get(submission).and_then(|key| self.effects.get(key)).map(|effect| effect.seq)
     }
 

@@ -226,8 +226,8 @@ impl<P: Process> Stepped<P> {
 
 /// What an honest replica answered to questions about sequence numbers, for counting certificates.
 pub(super) fn answers<P: Process>(local: &Local<P>) -> impl Iterator<Item = (Question, Digest)> + '_ {
-    let of_places = local.answers.iter().filter(|(question, _)| question.seq.is_some());
-    of_places.map(|(question, answer)| (*question, *answer))
+    let of_slots = local.answers.iter().filter(|(question, _)| question.seq.is_some());
+    of_slots.map(|(question, answer)| (*question, *answer))
 }
 
 /// A sequence number at which two honest replicas executed different batches, if there is one.

@@ -5,7 +5,7 @@
 //! protocol: the scenario provides the wording. An event is worth telling if it is a vow, applies a rule, or changes
 //! what a client or a service knows.
 
-use super::{Entry, Event, Place, applied, terse};
+use super::{Entry, Event, Location, applied, terse};
 use crate::checkers::Rule;
 use crate::scenario::Scenario;
 use std::collections::{BTreeMap, BTreeSet};
@@ -67,7 +67,7 @@ pub struct Narrator {
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Scene {
     at: u64,
-    who: Vec<Place>,
+    who: Vec<Location>,
     /// The replicas that a client sends its request to.
     asked: Vec<ReplicaId>,
     what: String,
@@ -95,27 +95,27 @@ impl Narrator {
             return;
         }
         if let Event::Submitted(to, request) = &entry.event {
-            return self.ask(entry.at, entry.place, *to, request);
+            return self.ask(entry.at, entry.location, *to, request);
         }
         let ((verb, content), rules) = match self.voice {
             Voice::Paper => (self.line(&entry.event, scenario), applied(&entry.rules)),
             Voice::Code if entry.rules.is_empty() => (self.printed(&entry.event, scenario), String::new()),
             Voice::Code => (self.printed(&entry.event, scenario), format!("   {:?}", entry.rules)),
         };
-        let (content, is_old) = self.content(&entry.event, entry.place, &content);
+        let (content, is_old) = self.content(&entry.event, entry.location, &content);
         if is_old && detail == Detail::Story && entry.rules.is_empty() {
             return;
         }
-        self.add(entry.at, entry.place, format!("{verb:<VERB$} {content}{rules}"));
+        self.add(entry.at, entry.location, format!("{verb:<VERB$} {content}{rules}"));
     }
 
     /// One event alone, whatever was told before.
     pub(super) fn note<S: Scenario>(&mut self, entry: &Entry<S::Process>, scenario: &S) -> String {
         self.remember(entry, scenario);
         let (verb, content) = self.line(&entry.event, scenario);
-        let speaker = match (&entry.event, entry.place) {
+        let speaker = match (&entry.event, entry.location) {
             (Event::Received(from, _), _) => Some(*from),
-            (Event::Sent(..), Place::Replica(id)) => Some(id),
+            (Event::Sent(..), Location::Replica(id)) => Some(id),
             _ => None,
         };
         format!("{verb:<VERB$} {}", self.named(&terse(&content), speaker))
@@ -131,26 +131,26 @@ impl Narrator {
     }
 
     /// Adds a client's request: perhaps a repeated one, perhaps to several replicas at once.
-    fn ask(&mut self, at: u64, place: Place, to: ReplicaId, request: &Request) {
+    fn ask(&mut self, at: u64, location: Location, to: ReplicaId, request: &Request) {
         let wish = self.wishes.get(&request.key()).filter(|(_, told_at)| *told_at == at);
         let what = wish.map_or_else(|| "again".to_owned(), |(wish, _)| wish.clone());
         let what = self.named(&format!("{}: {what}", self.request(request)), None);
-        match self.scenes.last_mut().filter(|scene| scene.at == at && scene.who == [place] && scene.what == what) {
+        match self.scenes.last_mut().filter(|scene| scene.at == at && scene.who == [location] && scene.what == what) {
             Some(scene) if !scene.asked.contains(&to) => scene.asked.push(to),
-            _ => self.scenes.push(Scene { at, who: vec![place], asked: vec![to], what }),
+            _ => self.scenes.push(Scene { at, who: vec![location], asked: vec![to], what }),
         }
     }
 
     /// Adds a line of free text.
-    pub fn say(&mut self, at: u64, place: Place, what: &str) {
+    pub fn say(&mut self, at: u64, location: Location, what: &str) {
         let what = self.named(what, None);
-        self.add(at, place, what);
+        self.add(at, location, what);
     }
 
     /// Adds a violation.
     pub fn condemn(&mut self, at: u64, rule: Rule, sentence: &str) {
         let sentence = if self.voice == Voice::Paper { batches(sentence) } else { sentence.to_owned() };
-        self.say(at, Place::World, &format!("{BROKEN:<VERB$} {rule}: {sentence}"));
+        self.say(at, Location::World, &format!("{BROKEN:<VERB$} {rule}: {sentence}"));
     }
 
     /// The lines that were added since the last call.
@@ -159,32 +159,33 @@ impl Narrator {
         std::mem::take(&mut self.scenes).iter().flat_map(|scene| scene.lines(columns)).collect()
     }
 
-    /// Joins the last equal line of the same time, unless `place` did something else since then.
-    fn add(&mut self, at: u64, place: Place, what: String) {
-        let mut recent = self.scenes.iter_mut().rev().take_while(|scene| scene.at == at && !scene.who.contains(&place));
+    /// Joins the last equal line of the same time, unless `location` did something else since then.
+    fn add(&mut self, at: u64, location: Location, what: String) {
+        let mut recent =
+            self.scenes.iter_mut().rev().take_while(|scene| scene.at == at && !scene.who.contains(&location));
         match recent.find(|scene| scene.what == what) {
-            Some(scene) if place != Place::World => scene.who.push(place),
-            _ => self.scenes.push(Scene { at, who: vec![place], asked: Vec::new(), what }),
+            Some(scene) if location != Location::World => scene.who.push(location),
+            _ => self.scenes.push(Scene { at, who: vec![location], asked: Vec::new(), what }),
         }
     }
 
     /// The content with short names, as short as possible, and whether it only repeats what was said before.
-    fn content<P: Process>(&mut self, event: &Event<P>, place: Place, content: &str) -> (String, bool) {
+    fn content<P: Process>(&mut self, event: &Event<P>, location: Location, content: &str) -> (String, bool) {
         let content = terse(content);
-        match (event, place) {
-            (&Event::Received(from, _), Place::Replica(at)) => {
+        match (event, location) {
+            (&Event::Received(from, _), Location::Replica(at)) => {
                 let content = self.named(&content, Some(from));
                 let is_known = self.was_told(from, &content, Target::One(at));
                 let name = content.split(['(', ' ']).next().unwrap_or_default();
                 (if is_known && content.len() > REPEATED { format!("{name} …") } else { content }, false)
             }
-            (&Event::Sent(to, _), Place::Replica(at)) => {
+            (&Event::Sent(to, _), Location::Replica(at)) => {
                 let content = self.named(&content, Some(at));
                 let is_old = self.was_told(at, &content, to);
                 self.said.insert((at, content.clone(), to));
                 (content, is_old)
             }
-            (Event::Crashed(_), Place::Replica(at)) => {
+            (Event::Crashed(_), Location::Replica(at)) => {
                 self.said.retain(|(speaker, ..)| *speaker != at);
                 (content, false)
             }

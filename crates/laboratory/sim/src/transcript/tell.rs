@@ -16,7 +16,7 @@ impl<P: Process> Transcript<P> {
         let mut narrator = Narrator::new(clients);
         let lines = self.entries.iter().map(|entry| {
             let (what, rules) = (narrator.note(entry, scenario), applied(&entry.rules));
-            shortened(format!("{:>10} {:<3} {what}", MicrosAsMillis(entry.at), entry.place), &rules)
+            shortened(format!("{:>10} {:<3} {what}", MicrosAsMillis(entry.at), entry.location), &rules)
         });
         lines.collect()
     }

@@ -189,14 +189,14 @@ impl<P: Process> Action<P> {
 pub struct Schedule<P: Process> {
     /// Time, order, and index of the action.
     pending: BinaryHeap<Reverse<(u64, u64, usize)>>,
-    places: Vec<Option<Action<P>>>,
+    slots: Vec<Option<Action<P>>>,
     free: Vec<usize>,
     planned: u64,
 }
 
 impl<P: Process> Default for Schedule<P> {
     fn default() -> Self {
-        Self { pending: BinaryHeap::new(), places: Vec::new(), free: Vec::new(), planned: 0 }
+        Self { pending: BinaryHeap::new(), slots: Vec::new(), free: Vec::new(), planned: 0 }
     }
 }
 
@@ -204,12 +204,12 @@ impl<P: Process> Schedule<P> {
     /// Plans an action for this time.
     pub fn plan(&mut self, at: u64, action: Action<P>) {
         self.planned += 1;
-        let place = self.free.pop().unwrap_or_else(|| {
-            self.places.push(None);
-            self.places.len() - 1
+        let slot = self.free.pop().unwrap_or_else(|| {
+            self.slots.push(None);
+            self.slots.len() - 1
         });
-        self.places[place] = Some(action);
-        self.pending.push(Reverse((at, self.planned, place)));
+        self.slots[slot] = Some(action);
+        self.pending.push(Reverse((at, self.planned, slot)));
     }
 
     /// Removes the earliest action, and returns it with its time.
@@ -219,20 +219,20 @@ impl<P: Process> Schedule<P> {
     }
 
     /// Removes an action from its slot, which is free then.
-    fn take_out(&mut self, (at, _, place): (u64, u64, usize)) -> Option<(u64, Action<P>)> {
-        self.free.push(place);
-        self.places[place].take().map(|action| (at, action))
+    fn take_out(&mut self, (at, _, slot): (u64, u64, usize)) -> Option<(u64, Action<P>)> {
+        self.free.push(slot);
+        self.slots[slot].take().map(|action| (at, action))
     }
 
     /// Everything pending, with its time, in no particular order.
     pub fn actions(&self) -> impl Iterator<Item = (u64, &Action<P>)> {
-        self.pending.iter().filter_map(|&Reverse((at, _, place))| Some((at, self.places[place].as_ref()?)))
+        self.pending.iter().filter_map(|&Reverse((at, _, slot))| Some((at, self.slots[slot].as_ref()?)))
     }
 
     /// Removes the earliest action that `is_meant`, and returns it with its time.
     pub fn take_first(&mut self, is_meant: impl Fn(u64, &Action<P>) -> bool) -> Option<(u64, Action<P>)> {
-        let is_it = |at, place: usize| self.places[place].as_ref().is_some_and(|action| is_meant(at, action));
-        let meant = self.pending.iter().map(|planned| planned.0).filter(|&(at, _, place)| is_it(at, place));
+        let is_it = |at, slot: usize| self.slots[slot].as_ref().is_some_and(|action| is_meant(at, action));
+        let meant = self.pending.iter().map(|planned| planned.0).filter(|&(at, _, slot)| is_it(at, slot));
         let first = meant.min()?;
         self.pending.retain(|planned| planned.0 != first);
         self.take_out(first)
@@ -242,7 +242,7 @@ impl<P: Process> Schedule<P> {
     pub fn in_order(&self) -> Vec<(u64, &Action<P>)> {
         let mut all: Vec<(u64, u64, usize)> = self.pending.iter().map(|planned| planned.0).collect();
         all.sort_unstable();
-        all.into_iter().filter_map(|(at, _, place)| Some((at, self.places[place].as_ref()?))).collect()
+        all.into_iter().filter_map(|(at, _, slot)| Some((at, self.slots[slot].as_ref()?))).collect()
     }
 
     /// How many actions are pending.

@@ -11,7 +11,7 @@ use crate::checkers::liars;
 use crate::counters::Count;
 use crate::draw::chance;
 use crate::scenario::Scenario;
-use crate::transcript::{Event, Place};
+use crate::transcript::{Event, Location};
 use std::sync::Arc;
 use synod_kernel::chooser::Chooser;
 use synod_kernel::process::{Memory, Process};
@@ -117,7 +117,7 @@ impl<S: Scenario> World<S> {
         self.note_forgotten(at);
         self.counters.add(Count::LostLogs);
         let what = if loses_state { "its disk is empty" } else { "its log is gone" };
-        self.note(Place::Replica(at), Event::World("FORGETS", what.to_owned()));
+        self.note(Location::Replica(at), Event::World("FORGETS", what.to_owned()));
         true
     }
 

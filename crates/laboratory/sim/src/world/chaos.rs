@@ -5,7 +5,7 @@ use crate::checkers::Violation;
 use crate::counters::Count;
 use crate::draw::{between, between_late};
 use crate::scenario::Scenario;
-use crate::transcript::{Event, Place};
+use crate::transcript::{Event, Location};
 use synod_kernel::ReplicaId;
 use synod_kernel::chooser::Chooser;
 
@@ -47,7 +47,7 @@ impl<S: Scenario> World<S> {
             return Ok(());
         }
         self.counters.add(Count::PowerCuts);
-        self.note(Place::World, Event::World("POWER CUT", String::new()));
+        self.note(Location::World, Event::World("POWER CUT", String::new()));
         for victim in self.standing() {
             self.crash(victim, "with all others", choose);
         }
@@ -62,7 +62,7 @@ impl<S: Scenario> World<S> {
         let until = self.now + between(choose, "partition", 1, self.setting.options.faults.partition_max.max(1));
         let what = self.network.partition(until, &mut self.counters, choose);
         self.counters.add(Count::Partitions);
-        self.note(Place::World, Event::World("PARTITION", format!("{what} until {} ms", until / 1000)));
+        self.note(Location::World, Event::World("PARTITION", format!("{what} until {} ms", until / 1000)));
     }
 
     pub(super) fn on_heal(&mut self, choose: &mut dyn Chooser) -> Result<(), Violation> {
@@ -70,7 +70,7 @@ impl<S: Scenario> World<S> {
         self.network.heal();
         self.checkers.views.heal();
         self.end_rounds(choose);
-        self.note(Place::World, Event::World("HEAL", String::new()));
+        self.note(Location::World, Event::World("HEAL", String::new()));
         self.plan_nudge();
         self.choose_core(choose);
         let members = self.setting.options.membership.replicas();

@@ -10,7 +10,7 @@ use super::{Action, World};
 use crate::counters::Count;
 use crate::draw::{between, between_late};
 use crate::scenario::Scenario;
-use crate::transcript::{Event, Place};
+use crate::transcript::{Event, Location};
 use synod_kernel::chooser::Chooser;
 use synod_kernel::process::{Binding, Message, Process};
 use synod_kernel::{ReplicaId, View};
@@ -66,7 +66,7 @@ impl<S: Scenario> World<S> {
         self.churn = kind.map(|kind| Churn { until, witness, last, kind, calm });
         self.counters.add(Count::Churns);
         let text = format!("until view {calm} or {} ms; only r{witness} hears the last votes", until / 1000);
-        self.note(Place::World, Event::World("VIEW CHURN", text));
+        self.note(Location::World, Event::World("VIEW CHURN", text));
     }
 
     /// Whether a message is lost because views are to change. Also remembers which kinds of votes there are.

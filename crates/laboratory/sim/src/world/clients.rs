@@ -7,7 +7,7 @@ use crate::checkers::{Clients, Submission, Violation, convinces};
 use crate::counters::Count;
 use crate::draw::{between, chance};
 use crate::scenario::{Scenario, Setting};
-use crate::transcript::{Event, Place};
+use crate::transcript::{Event, Location};
 use bytes::Bytes;
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem;
@@ -329,7 +329,7 @@ impl<S: Scenario> World<S> {
                     let submission = self.callers[client].submission(client, ticket);
                     let first = self.checkers.reference.submit(submission, &request);
                     self.callers[client].sent.insert(ticket, (request.clone(), first));
-                    self.note(Place::Client(client), Event::Submitted(to, request.clone()));
+                    self.note(Location::Client(client), Event::Submitted(to, request.clone()));
                     let from = Address::Client(self.setting.clients[client]);
                     self.send_request(from, to, request, choose)?;
                 }
@@ -355,12 +355,12 @@ impl<S: Scenario> World<S> {
         outcome: Outcome,
         choose: &mut dyn Chooser,
     ) -> Result<(), Violation> {
-        let place = Place::Client(client);
+        let location = Location::Client(client);
         let submission = self.callers[client].submission(client, ticket);
         match outcome {
             Outcome::Committed { seq, results, certificate } => {
                 let key = certificate.answer().request;
-                self.note(place, Event::Learned(ticket.get(), format!("{key:?} is committed at {seq}")));
+                self.note(location, Event::Learned(ticket.get(), format!("{key:?} is committed at {seq}")));
                 let reference = &self.checkers.reference;
                 let finding = self.checkers.clients.acknowledge(submission, (key, seq), &results, reference);
                 self.violations.record(finding)?;
@@ -378,7 +378,7 @@ impl<S: Scenario> World<S> {
                 self.check_latency()?;
             }
             Outcome::Rejected(refusal) => {
-                self.note(place, Event::Learned(ticket.get(), refusal.to_string()));
+                self.note(location, Event::Learned(ticket.get(), refusal.to_string()));
                 // Perhaps replicas have forgotten the session, because many more programs used the key between request
                 // and answer.
                 let shares_key = client == 0 && self.setting.options.load.programs > 0;
@@ -393,7 +393,7 @@ impl<S: Scenario> World<S> {
                 self.counters.add(Count::Rejections);
             }
             Outcome::Unavailable => {
-                self.note(place, Event::Learned(ticket.get(), "it was not sent, and is asked for anew".to_owned()));
+                self.note(location, Event::Learned(ticket.get(), "it was not sent, and is asked for anew".to_owned()));
                 let finding = self.checkers.reference.rule_out(submission);
                 self.violations.record(finding)?;
                 self.checkers.clients.refuse(submission);
@@ -403,7 +403,7 @@ impl<S: Scenario> World<S> {
                 caller.remaining += u64::from(!caller.extra.contains(&ticket));
             }
             Outcome::Unknown => {
-                self.note(place, Event::Learned(ticket.get(), "the outcome is unknown".to_owned()));
+                self.note(location, Event::Learned(ticket.get(), "the outcome is unknown".to_owned()));
                 self.counters.add(Count::Retries);
                 let mut effects = Vec::new();
                 let held = self.callers[client].client.retry(ticket, &mut effects);

@@ -10,7 +10,7 @@ use super::node::Node;
 use crate::counters::Count;
 use crate::draw::{chance, pick};
 use crate::scenario::Scenario;
-use crate::transcript::{Event, Place};
+use crate::transcript::{Event, Location};
 use synod_kernel::ReplicaId;
 use synod_kernel::chooser::Chooser;
 use synod_storage::{Disk, MemoryDisk};
@@ -55,7 +55,7 @@ impl<S: Scenario> World<S> {
         honest.excused = true;
         // A later copy may replace the disk next time.
         honest.older_disk = Some(honest.disk.fork());
-        self.note(Place::Replica(at), Event::World("DAMAGE", what));
+        self.note(Location::Replica(at), Event::World("DAMAGE", what));
     }
 }
 
@@ -103,10 +103,10 @@ pub(super) fn change(
             "has a block where another belongs"
         }
         Damage::Lost => {
-            let place = block(choose, bytes.len());
-            match older.and_then(|older| older.get(place.clone())) {
-                Some(older) => bytes[place].copy_from_slice(older),
-                None => bytes[place].fill(0),
+            let range = block(choose, bytes.len());
+            match older.and_then(|older| older.get(range.clone())) {
+                Some(older) => bytes[range].copy_from_slice(older),
+                None => bytes[range].fill(0),
             }
             "has a block that was never written"
         }

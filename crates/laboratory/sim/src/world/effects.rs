@@ -11,7 +11,7 @@ use crate::checkers::{Account, Rule, Views, Violation, accuses, repeats, weigh};
 use crate::counters::Count;
 use crate::draw::between;
 use crate::scenario::{EngineError, Scenario};
-use crate::transcript::{Event, Place};
+use crate::transcript::{Event, Location};
 use std::collections::BTreeSet;
 use std::time::Duration;
 use synod_kernel::adversary::Adversary;
@@ -104,7 +104,7 @@ impl<S: Scenario> World<S> {
     pub(super) fn transfer_leadership(&mut self, at: ReplicaId, choose: &mut dyn Chooser) -> Result<(), Violation> {
         let Some(running) = self.nodes[at.index()].running() else { return Ok(()) };
         running.process.hand_over(&mut self.outbox);
-        self.note(Place::Replica(at), Event::World("ENDS SOON", String::new()));
+        self.note(Location::Replica(at), Event::World("ENDS SOON", String::new()));
         self.follow(at, choose)
     }
 
@@ -179,7 +179,7 @@ impl<S: Scenario> World<S> {
             grounds.replaced(at);
             damage.replaced(at, records.len());
             self.counters.add(Count::Compactions);
-            self.note(Place::Replica(at), Event::Compacted(records.len()));
+            self.note(Location::Replica(at), Event::Compacted(records.len()));
         }
         if must_sync {
             let life = self.nodes[at.index()].life();
@@ -204,7 +204,7 @@ impl<S: Scenario> World<S> {
             }
             EngineError::Broken(why) if self.disk_failed(at) => {
                 self.counters.add(Count::DiskFailures);
-                self.note(Place::Replica(at), Event::World("STOPS", why));
+                self.note(Location::Replica(at), Event::World("STOPS", why));
                 self.crash(at, "because its disk failed", choose);
                 Ok(())
             }
@@ -251,7 +251,7 @@ impl<S: Scenario> World<S> {
             self.check_report(at, batch.as_ref(), report)?;
         }
         self.answer_queries(at, choose);
-        self.note(Place::Replica(at), Event::Synced(commanded));
+        self.note(Location::Replica(at), Event::Synced(commanded));
         while let Some(effect) = self.nodes[at.index()].running().and_then(|running| running.gate.release()) {
             if !self.burn(at, choose)? {
                 return Ok(());
@@ -324,7 +324,7 @@ impl<S: Scenario> World<S> {
             return Ok(());
         }
         body.timers.remove(&timer);
-        self.note(Place::Replica(at), Event::Fired(timer));
+        self.note(Location::Replica(at), Event::Fired(timer));
         self.checkers.old_copies.waited(at);
         self.step(at, Input::Timeout(timer), choose)?;
         self.look_at(at)

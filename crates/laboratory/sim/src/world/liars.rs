@@ -13,7 +13,7 @@ use crate::counters::Count;
 use crate::draw::between;
 use crate::options::MILLISECOND;
 use crate::scenario::Scenario;
-use crate::transcript::{Event, Place};
+use crate::transcript::{Event, Location};
 use std::collections::BTreeMap;
 use std::slice;
 use synod_kernel::adversary::{Adversary, ClientAdversary, Sent, Turn};
@@ -110,10 +110,10 @@ impl<S: Scenario> World<S> {
             self.asked += 1;
         }
         let Some(to) = to else {
-            self.note(Place::Client(client), Event::World("SIGNS", format!("{request:?}, and only liars see it")));
+            self.note(Location::Client(client), Event::World("SIGNS", format!("{request:?}, and only liars see it")));
             return Ok(());
         };
-        self.note(Place::Client(client), Event::Submitted(to, request.clone()));
+        self.note(Location::Client(client), Event::Submitted(to, request.clone()));
         self.carry(from, to, &request, choose);
         Ok(())
     }

@@ -8,7 +8,7 @@ use super::{Action, World};
 use crate::counters::Count;
 use crate::draw::{between, between_late, pick};
 use crate::scenario::Scenario;
-use crate::transcript::{Event, Place};
+use crate::transcript::{Event, Location};
 use synod_kernel::ReplicaId;
 use synod_kernel::chooser::Chooser;
 
@@ -79,7 +79,7 @@ impl<S: Scenario> World<S> {
         let until = self.now + between(choose, "paused", 1, self.setting.options.faults.pause_max.max(1));
         self.machine_faults.paused_until[at.index()] = until;
         self.counters.add(Count::Pauses);
-        self.note(Place::Replica(at), Event::World("PAUSED", format!("until {} ms", until / 1000)));
+        self.note(Location::Replica(at), Event::World("PAUSED", format!("until {} ms", until / 1000)));
     }
 
     /// A clock jumps: every timer of its replica fires at once, or late.
@@ -91,7 +91,7 @@ impl<S: Scenario> World<S> {
         self.machine_faults.late_until[at.index()] = self.now + by;
         self.fire_all(at, by);
         self.counters.add(Count::ClockJumps);
-        self.note(Place::Replica(at), Event::World("CLOCK", format!("its timers fire in {} ms", by / 1000)));
+        self.note(Location::Replica(at), Event::World("CLOCK", format!("its timers fire in {} ms", by / 1000)));
     }
 
     /// Makes every timer of a replica fire after this time, whatever it was armed for.
@@ -117,7 +117,7 @@ impl<S: Scenario> World<S> {
         let until = self.now + between(choose, "slow", 1, self.setting.options.faults.slow_max.max(1));
         self.machine_faults.slow_until[at.index()] = until;
         self.counters.add(Count::SlowDisks);
-        self.note(Place::Replica(at), Event::World("SLOW DISK", format!("until {} ms", until / 1000)));
+        self.note(Location::Replica(at), Event::World("SLOW DISK", format!("until {} ms", until / 1000)));
     }
 
     /// The longest time that writing and syncing takes here now.
@@ -143,7 +143,7 @@ impl<S: Scenario> World<S> {
                 "it will be full"
             }
         };
-        self.note(Place::Replica(at), Event::World("DISK", what.to_owned()));
+        self.note(Location::Replica(at), Event::World("DISK", what.to_owned()));
     }
 
     /// Whether a replica stays down for good.
@@ -178,10 +178,10 @@ impl<S: Scenario> World<S> {
             if choose.choose("stays", 2) == 0 {
                 self.machine_faults.down[at.index()] = true;
                 self.crash(at, "for good", choose);
-                self.note(Place::Replica(at), Event::World("OUTSIDER", "stays down".to_owned()));
+                self.note(Location::Replica(at), Event::World("OUTSIDER", "stays down".to_owned()));
             } else {
                 self.network.exile(at.index(), choose);
-                self.note(Place::Replica(at), Event::World("OUTSIDER", "stays cut off".to_owned()));
+                self.note(Location::Replica(at), Event::World("OUTSIDER", "stays cut off".to_owned()));
             }
         }
     }

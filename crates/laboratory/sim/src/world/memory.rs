@@ -11,7 +11,7 @@ use crate::counters::Count;
 use crate::draw::pick;
 use crate::panics;
 use crate::scenario::{Scenario, Setting};
-use crate::transcript::{Event, Place};
+use crate::transcript::{Event, Location};
 use synod_kernel::chooser::Chooser;
 use synod_kernel::codec::decode_own;
 use synod_kernel::process::{Completion, Input, Process, Task};
@@ -54,7 +54,7 @@ impl<S: Scenario> World<S> {
         honest.scrambled |= here == Flip::Record;
         honest.excused |= here == Flip::Record;
         self.counters.add(Count::Flips);
-        self.note(Place::Replica(at), Event::World("BIT FLIP", format!("{here:?}")));
+        self.note(Location::Replica(at), Event::World("BIT FLIP", format!("{here:?}")));
         true
     }
 
@@ -114,8 +114,8 @@ impl<S: Scenario> World<S> {
 /// The batch with one bit of one operation flipped, if there is an operation.
 fn other_batch(setting: &Setting, batch: &Batch, choose: &mut dyn Chooser) -> Option<Batch> {
     let mut requests = batch.requests().to_vec();
-    let place = choose.choose("request", requests.len());
-    let request = requests.get_mut(place)?;
+    let index = choose.choose("request", requests.len());
+    let request = requests.get_mut(index)?;
     *request = other_request(setting, request, choose)?;
     Some(Batch::new(requests))
 }

@@ -1,6 +1,6 @@
 //! The network: which messages arrive, when, and how often.
 //!
-//! The clients are one more place in it, so that a partition can cut them off from replicas. A message is lost by
+//! The clients are one more endpoint in it, so that a partition can cut them off from replicas. A message is lost by
 //! chance, because its link is cut, or because too many are in flight; no message is ever altered.
 
 use crate::counters::{Count, Counters};
@@ -15,9 +15,9 @@ pub const MAX_IN_FLIGHT: usize = 200_000;
 #[derive(Clone, Debug)]
 pub(crate) struct Network {
     rates: options::Network,
-    /// The number of places: the replicas, and last the clients together.
-    places: usize,
-    /// The faults of each link: `from * places + to`.
+    /// The number of endpoints: the replicas, and last the clients together.
+    endpoints: usize,
+    /// The faults of each link: `from * endpoints + to`.
     links: Vec<Link>,
 }
 
@@ -46,13 +46,13 @@ const PERIOD_MAX: u64 = 100 * options::MILLISECOND;
 
 impl Network {
     pub(crate) fn new(rates: options::Network, replicas: usize) -> Self {
-        let places = replicas + 1;
-        Self { rates, places, links: vec![Link::default(); places * places] }
+        let endpoints = replicas + 1;
+        Self { rates, endpoints, links: vec![Link::default(); endpoints * endpoints] }
     }
 
-    /// The place of the clients.
+    /// The endpoint of the clients.
     pub(crate) fn clients(&self) -> usize {
-        self.places - 1
+        self.endpoints - 1
     }
 
     /// When the copies of a message sent now arrive: it may arrive never, once or twice.
@@ -66,7 +66,7 @@ impl Network {
     ) -> impl Iterator<Item = u64> + use<> {
         counters.add(Count::Messages);
         let mut times = [None, None];
-        let link = self.links[from * self.places + to];
+        let link = self.links[from * self.endpoints + to];
         let gray = if link.gray_until > now { link.gray } else { 0 };
         if link.is_cut(now) {
             counters.add(Count::Cut);
@@ -82,9 +82,9 @@ impl Network {
         times.into_iter().flatten()
     }
 
-    /// Whether no message gets from one place to another.
+    /// Whether no message gets from one endpoint to another.
     pub(crate) fn is_cut(&self, now: u64, from: usize, to: usize) -> bool {
-        self.links[from * self.places + to].is_cut(now)
+        self.links[from * self.endpoints + to].is_cut(now)
     }
 
     fn delay(&self, choose: &mut dyn Chooser) -> u64 {
@@ -107,28 +107,28 @@ impl Network {
             Shape::Halves,
         ];
         let shape = pick(choose, "partition", &shapes);
-        let one = choose.choose("place", self.places);
+        let one = choose.choose("place", self.endpoints);
         match shape {
             Shape::Isolate => self.cut(until, |a, b| (a == one) != (b == one)),
             Shape::Halves => {
-                let sides: Vec<bool> = (0..self.places).map(|_| choose.choose("side", 2) == 1).collect();
+                let sides: Vec<bool> = (0..self.endpoints).map(|_| choose.choose("side", 2) == 1).collect();
                 self.cut(until, |a, b| sides[a] != sides[b]);
             }
             Shape::Deaf => self.cut(until, |_, b| b == one),
             Shape::Mute => self.cut(until, |a, _| a == one),
             Shape::Pairs => self.cut_pairs(until, counters, choose),
             Shape::Link | Shape::Gray | Shape::Flap => {
-                let other = choose.choose("place", self.places);
+                let other = choose.choose("place", self.endpoints);
                 self.spoil(shape, (one, other), until, counters, choose);
             }
         }
         shape.name()
     }
 
-    /// Cuts each pair of places apart with a chance of one in three.
+    /// Cuts each pair of endpoints apart with a chance of one in three.
     fn cut_pairs(&mut self, until: u64, counters: &mut Counters, choose: &mut dyn Chooser) {
-        for one in 0..self.places {
-            for other in one + 1..self.places {
+        for one in 0..self.endpoints {
+            for other in one + 1..self.endpoints {
                 if choose.choose("pair", 3) == 2 {
                     counters.add(Count::Pairs);
                     self.cut(until, |a, b| (a, b) == (one, other) || (b, a) == (one, other));
@@ -145,7 +145,7 @@ impl Network {
         counters: &mut Counters,
         choose: &mut dyn Chooser,
     ) {
-        let link = &mut self.links[from * self.places + to];
+        let link = &mut self.links[from * self.endpoints + to];
         match shape {
             Shape::Gray => {
                 counters.add(Count::GrayLinks);
@@ -162,15 +162,15 @@ impl Network {
     }
 
     fn cut(&mut self, until: u64, affects: impl Fn(usize, usize) -> bool) {
-        for from in 0..self.places {
-            for to in (0..self.places).filter(|&to| to != from && affects(from, to)) {
-                let link = &mut self.links[from * self.places + to];
+        for from in 0..self.endpoints {
+            for to in (0..self.endpoints).filter(|&to| to != from && affects(from, to)) {
+                let link = &mut self.links[from * self.endpoints + to];
                 link.cut_until = until.max(link.cut_until);
             }
         }
     }
 
-    /// Cuts places of different blocks apart until `until`; places without a block reach everybody.
+    /// Cuts endpoints of different blocks apart until `until`; endpoints without a block reach everybody.
     pub(crate) fn part(&mut self, until: u64, block: impl Fn(usize) -> Option<usize>) {
         self.cut(until, |a, b| matches!((block(a), block(b)), (Some(one), Some(other)) if one != other));
     }
@@ -181,12 +181,12 @@ impl Network {
         self.links.fill(Link::default());
     }
 
-    /// Cuts a place off for good: it receives nothing more, or nothing that it sends arrives, or both.
-    pub(crate) fn exile(&mut self, place: usize, choose: &mut dyn Chooser) {
+    /// Cuts an endpoint off for good: it receives nothing more, or nothing that it sends arrives, or both.
+    pub(crate) fn exile(&mut self, endpoint: usize, choose: &mut dyn Chooser) {
         match choose.choose("exile", 3) {
-            0 => self.cut(u64::MAX, |a, b| (a == place) != (b == place)),
-            1 => self.cut(u64::MAX, |_, b| b == place),
-            _ => self.cut(u64::MAX, |a, _| a == place),
+            0 => self.cut(u64::MAX, |a, b| (a == endpoint) != (b == endpoint)),
+            1 => self.cut(u64::MAX, |_, b| b == endpoint),
+            _ => self.cut(u64::MAX, |a, _| a == endpoint),
         }
     }
 }

@@ -12,7 +12,7 @@ use crate::checkers::Violation;
 use crate::counters::Count;
 use crate::draw::chance;
 use crate::scenario::Scenario;
-use crate::transcript::{Event, Place};
+use crate::transcript::{Event, Location};
 use std::sync::Arc;
 use synod_kernel::ReplicaId;
 use synod_kernel::chooser::Chooser;
@@ -65,7 +65,7 @@ impl<S: Scenario> World<S> {
         self.checkers.old_copies.put_back(at);
         self.note_forgotten(at);
         self.counters.add(Count::OldLogs);
-        self.note(Place::Replica(at), Event::World("FORGETS", "an older copy of its disk is put back".to_owned()));
+        self.note(Location::Replica(at), Event::World("FORGETS", "an older copy of its disk is put back".to_owned()));
     }
 
     /// Keeps a message for a replica that is down, if this run has queues and there is room. Returns whether it has.

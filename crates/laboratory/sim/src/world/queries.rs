@@ -11,7 +11,7 @@ use crate::counters::Count;
 use crate::draw::{between, pick};
 use crate::options::SECOND;
 use crate::scenario::Scenario;
-use crate::transcript::{Event, Place};
+use crate::transcript::{Event, Location};
 use bytes::Bytes;
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -242,7 +242,7 @@ impl<S: Scenario> World<S> {
         let Some(Some(result)) = findings.results.first() else { return Ok(()) };
         let seq = Seq::new(u64::from_le_bytes(result[..].try_into().expect("a number is told")));
         self.counters.add(Count::QueriesAnswered);
-        self.note(Place::Client(query.client), Event::Learned(query.number, format!("the state after {seq}")));
+        self.note(Location::Client(query.client), Event::Learned(query.number, format!("the state after {seq}")));
         let newest = Seq::new(self.checkers.agreement.order().len() as u64);
         let finding = self.checkers.history.read((query.client, query.number), reached, (seq, newest));
         self.violations.record(finding)

@@ -8,7 +8,7 @@ use crate::checkers::{Acceptance, Violation};
 use crate::counters::Count;
 use crate::draw::{between, between_late, chance, pick};
 use crate::scenario::{Booted, Scenario};
-use crate::transcript::{Event, Place};
+use crate::transcript::{Event, Location};
 use std::sync::Arc;
 use synod_kernel::chooser::Chooser;
 use synod_kernel::gate::Gate;
@@ -104,7 +104,7 @@ impl<S: Scenario> World<S> {
         state: Digest,
         choose: &mut dyn Chooser,
     ) -> Result<(), Violation> {
-        self.note(Place::Replica(at), Event::Started(records.len(), executed, state));
+        self.note(Location::Replica(at), Event::Started(records.len(), executed, state));
         self.step(at, Input::Start { records, executed, state }, choose)
     }
 
@@ -152,7 +152,7 @@ impl<S: Scenario> World<S> {
         self.machine_faults.crashed(at);
         self.perhaps_damage(at, choose);
         self.counters.add(Count::Crashes);
-        self.note(Place::Replica(at), Event::Crashed(how));
+        self.note(Location::Replica(at), Event::Crashed(how));
         self.schedule.plan(self.now + outage, Action::Reboot { at, life: life + 1 });
     }
 
@@ -221,7 +221,7 @@ impl<S: Scenario> World<S> {
         honest.running = None;
         honest.life += 1;
         self.counters.add(Count::Refusals);
-        self.note(Place::Replica(at), Event::World("REFUSES", why));
+        self.note(Location::Replica(at), Event::World("REFUSES", why));
     }
 
     /// Cancels the planned crashes of a replica, and restarts it if it is down.

@@ -8,7 +8,7 @@
 use super::{Action, World};
 use crate::counters::Count;
 use crate::scenario::Scenario;
-use crate::transcript::{Event, Place};
+use crate::transcript::{Event, Location};
 use synod_kernel::ReplicaId;
 use synod_kernel::adversary::{Adversary, Parting};
 use synod_kernel::chooser::Chooser;
@@ -30,13 +30,13 @@ impl<S: Scenario> World<S> {
         self.rounds += 1;
         if self.rounds > rounds.count {
             self.part(1, choose);
-            self.note(Place::World, Event::World("ROUNDS", "are over".to_owned()));
+            self.note(Location::World, Event::World("ROUNDS", "are over".to_owned()));
             return;
         }
         let until = self.now + rounds.length;
         let (parting, byzantine) = self.part(rounds.blocks, choose);
-        self.network.part(until, |place| {
-            let id = u16::try_from(place).ok().map(ReplicaId::new);
+        self.network.part(until, |endpoint| {
+            let id = u16::try_from(endpoint).ok().map(ReplicaId::new);
             id.and_then(|id| parting.of(id))
         });
         self.schedule.plan(until, Action::Round);
@@ -47,7 +47,7 @@ impl<S: Scenario> World<S> {
         let blocks: Vec<&str> = blocks.iter().map(String::as_str).filter(|names| !names.is_empty()).collect();
         self.counters.add_many(Count::Partitions, u64::from(blocks.len() > 1));
         let text = format!("{} of {}: {}", self.rounds, rounds.count, blocks.join(" | "));
-        self.note(Place::World, Event::World("ROUND", text));
+        self.note(Location::World, Event::World("ROUND", text));
     }
 
     /// Ends the partition of the present round.

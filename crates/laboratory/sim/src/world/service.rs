@@ -6,7 +6,7 @@ use crate::checkers::{Model, Novelty, Violation, liars};
 use crate::counters::{Count, Counters};
 use crate::draw::between;
 use crate::scenario::{Engine, Scenario};
-use crate::transcript::{Event, Place};
+use crate::transcript::{Event, Location};
 use synod_kernel::chooser::Chooser;
 use synod_kernel::process::{Completion, Input, Recalled, Task};
 use synod_kernel::{Batch, ReplicaId, Seq};
@@ -129,7 +129,7 @@ impl<S: Scenario> World<S> {
         } else {
             self.note_state(at, &report);
         }
-        self.note(Place::Replica(at), Event::Done(report.clone()));
+        self.note(Location::Replica(at), Event::Done(report.clone()));
         self.step(at, Input::Done(report), choose)?;
         self.answer_queries(at, choose);
         Ok(())

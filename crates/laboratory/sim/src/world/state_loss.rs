@@ -11,7 +11,7 @@ use crate::checkers::{Rule, Violation, liars};
 use crate::counters::Count;
 use crate::draw::{chance, pick};
 use crate::scenario::{Booted, Scenario};
-use crate::transcript::{Event, Place};
+use crate::transcript::{Event, Location};
 use synod_kernel::ReplicaId;
 use synod_kernel::chooser::Chooser;
 use synod_storage::{Disk, MemoryDisk};
@@ -104,6 +104,6 @@ impl<S: Scenario> World<S> {
         moved.expect("a disk that is not in use does as it is told");
         self.without_state = Some(at);
         self.counters.add(Count::LostStates);
-        self.note(Place::Replica(at), Event::World("NO STATE", format!("{why}: its checkpoints are moved away")));
+        self.note(Location::Replica(at), Event::World("NO STATE", format!("{why}: its checkpoints are moved away")));
     }
 }

@@ -9,7 +9,7 @@ use super::{Action, MAX_IN_FLIGHT, World};
 use crate::checkers::{Rule, Violation};
 use crate::counters::Count;
 use crate::scenario::Scenario;
-use crate::transcript::{Event, Place, Route};
+use crate::transcript::{Event, Location, Route};
 use std::sync::Arc;
 use synod_kernel::adversary::{Adversary, Letter};
 use synod_kernel::chooser::Chooser;
@@ -52,7 +52,7 @@ impl<S: Scenario> World<S> {
             self.show(from, Shown::Message(&message))?;
         }
         let message = Arc::new(message);
-        self.note(Place::Replica(from), Event::Sent(to, message.clone()));
+        self.note(Location::Replica(from), Event::Sent(to, message.clone()));
         let members = self.setting.options.membership.replicas();
         let receives = |id: &ReplicaId| match to {
             Target::One(one) => *id == one,
@@ -63,7 +63,7 @@ impl<S: Scenario> World<S> {
                 self.counters.add(Count::Messages);
                 self.counters.add(Count::Cut);
                 let route = Route { from: Some(from), to: Some(to) };
-                self.note(Place::World, Event::Lost(route, "views are to change"));
+                self.note(Location::World, Event::Lost(route, "views are to change"));
                 continue;
             }
             let way = (Address::Replica(from), Address::Replica(to));
@@ -126,12 +126,12 @@ impl<S: Scenario> World<S> {
 
     /// Sends a request that will not be refused.
     pub(super) fn carry(&mut self, from: Address, to: ReplicaId, request: &Request, choose: &mut dyn Chooser) {
-        let place = match from {
+        let endpoint = match from {
             Address::Replica(id) => id.index(),
             Address::Client(_) => self.network.clients(),
         };
         let held = self.held_back((from, Address::Replica(to)), Letter::Request(request), choose);
-        for at in self.arrivals(place, to.index(), choose) {
+        for at in self.arrivals(endpoint, to.index(), choose) {
             self.schedule.plan(at.saturating_add(held), Action::Request { from, to, request: request.clone() });
         }
     }
@@ -195,13 +195,13 @@ impl<S: Scenario> World<S> {
     /// Records that every honest receiver refuses what a faulty sender sent.
     pub(super) fn refuse_all(&mut self, from: Address, why: &str) {
         self.counters.add(Count::Refused);
-        let place = match from {
-            Address::Replica(id) => Place::Replica(id),
+        let location = match from {
+            Address::Replica(id) => Location::Replica(id),
             Address::Client(id) => {
-                self.setting.clients.iter().position(|client| *client == id).map_or(Place::World, Place::Client)
+                self.setting.clients.iter().position(|client| *client == id).map_or(Location::World, Location::Client)
             }
         };
-        self.note(place, Event::World("REFUSED", format!("by everybody: {why}")));
+        self.note(location, Event::World("REFUSED", format!("by everybody: {why}")));
     }
 
     pub(super) fn arrivals(
@@ -219,20 +219,20 @@ impl<S: Scenario> World<S> {
                 (false, false) => "on its way",
             };
             let route = Route { from: self.replica_at(from), to: self.replica_at(to) };
-            self.note(Place::World, Event::Lost(route, why));
+            self.note(Location::World, Event::Lost(route, why));
         }
         times.filter(move |_| !full)
     }
 
-    /// The replica at this place of the network, unless it is the place of the clients.
-    fn replica_at(&self, place: usize) -> Option<ReplicaId> {
-        self.setting.options.membership.replicas().nth(place)
+    /// The replica at this endpoint of the network, unless it is the endpoint of the clients.
+    fn replica_at(&self, endpoint: usize) -> Option<ReplicaId> {
+        self.setting.options.membership.replicas().nth(endpoint)
     }
 
     /// Records that the receiver of a message is down.
     fn miss(&mut self, from: Option<ReplicaId>, to: ReplicaId) {
         self.counters.add(Count::Undeliverable);
-        self.note(Place::World, Event::Lost(Route { from, to: Some(to) }, "the receiver is down"));
+        self.note(Location::World, Event::Lost(Route { from, to: Some(to) }, "the receiver is down"));
     }
 
     pub(super) fn on_deliver(
@@ -254,7 +254,7 @@ impl<S: Scenario> World<S> {
             self.counters.add(Count::Needless);
             return Ok(());
         }
-        self.note(Place::Replica(to), Event::Received(from, message.clone()));
+        self.note(Location::Replica(to), Event::Received(from, message.clone()));
         self.note_held((from, to), &message);
         let is_asked = self.setting.options.redeliver_every > 0 || !self.is_honest(from);
         let told = is_asked.then(|| message.clone());
@@ -288,7 +288,7 @@ impl<S: Scenario> World<S> {
             return Ok(());
         }
         self.counters.add(Count::Delivered);
-        self.note(Place::Replica(to), Event::Asked(from, request.clone()));
+        self.note(Location::Replica(to), Event::Asked(from, request.clone()));
         self.step(to, Input::Request { from, request }, choose)
     }
 }

@@ -145,6 +145,6 @@ fn as_many_states_at_every_distance_as_another_explorer_finds() {
     assert_eq!(forked, [1, 6, 24, 62]);
     assert!(matches!(outcome, Outcome::Violated(path) if path.steps.len() == 4));
 
-    let (two_places, _) = levels(2, false, 10_000);
-    assert_eq!(two_places[..7], [1, 2, 14, 66, 268, 1_004, 3_474]);
+    let (two_slots, _) = levels(2, false, 10_000);
+    assert_eq!(two_slots[..7], [1, 2, 14, 66, 268, 1_004, 3_474]);
 }

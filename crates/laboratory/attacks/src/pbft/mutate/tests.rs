@@ -43,19 +43,19 @@ impl Bench {
     }
 
     /// The view-change message of a replica that leaves the first view with these sequence numbers prepared.
-    fn departure(&self, from: ReplicaId, places: &[u64]) -> JustifiedViewChange {
+    fn departure(&self, from: ReplicaId, slots: &[u64]) -> JustifiedViewChange {
         let proof =
             |&seq: &u64| self.proof(&Prepare { view: View::default(), seq: Seq::new(seq), digest: Digest::ZERO });
         let report =
-            ViewChange::new(NEXT, None, places.iter().map(proof).collect(), self.byzantine.membership()).unwrap();
+            ViewChange::new(NEXT, None, slots.iter().map(proof).collect(), self.byzantine.membership()).unwrap();
         let reason = self.proof(&Suspect { view: View::default() });
         let signer = self.referee.signer(Author::Replica(from));
         JustifiedViewChange::new(Signed::sign(report, self.byzantine.domain(), &signer), reason).unwrap()
     }
 
     /// The sequence numbers that the corrupted replica reports after a change.
-    fn reported(&self, places: &[u64], reports: &Reports, shuffle: Shuffle) -> Vec<u64> {
-        let message = Message::Vow(Vow::ViewChange(self.departure(LIAR, places)));
+    fn reported(&self, slots: &[u64], reports: &Reports, shuffle: Shuffle) -> Vec<u64> {
+        let message = Message::Vow(Vow::ViewChange(self.departure(LIAR, slots)));
         let told = reshuffled(&self.byzantine, LIAR, &message, (reports, shuffle), &mut Seeded::new(1)).unwrap();
         let Message::Vow(Vow::ViewChange(departure)) = told else { panic!("{told:?}") };
         assert_eq!(departure.vote().signer(), LIAR);

@@ -74,10 +74,10 @@ impl Claim {
         let settled = self.reports.values().map(|told| told.stable).max().unwrap_or(0);
         let prepared = || self.reports.values().flat_map(|told| told.prepared.iter().copied());
         let last = prepared().map(|(seq, ..)| seq).max().unwrap_or(0);
-        let of_place = |place: u64| {
-            let newest = prepared().filter(|(seq, ..)| *seq == place).max_by_key(|(_, view, _)| *view);
-            (place, newest.map_or(Batch::null().digest(), |(.., digest)| digest))
+        let of_slot = |slot: u64| {
+            let newest = prepared().filter(|(seq, ..)| *seq == slot).max_by_key(|(_, view, _)| *view);
+            (slot, newest.map_or(Batch::null().digest(), |(.., digest)| digest))
         };
-        (settled + 1..=last).map(of_place).collect()
+        (settled + 1..=last).map(of_slot).collect()
     }
 }

@@ -1,7 +1,7 @@
 //! The largest size of a PBFT replica's state in a simulated cluster, in bytes that go into its hash.
 //!
-//! The terms are those of docs/reference/limits.md, counted in entries and not in bytes of requests: a batch counts as its
-//! digest. They are repeated here, so that the check does not rely on the replica's own limits.
+//! The terms are those of docs/reference/limits.md, counted in entries and not in bytes of requests: a batch counts as
+//! its digest. They are repeated here, so that the check does not rely on the replica's own limits.
 
 use crate::cluster::weight::{DECISION, NAME, of_requests};
 use crate::setup::Sizes;
@@ -20,20 +20,20 @@ const RANGES: u64 = 256 * 100;
 pub(super) fn max(setting: &Setting, sizes: &Sizes, asked: u64) -> u64 {
     let n = u64::from(setting.options.membership.size());
     let (window, interval) = (sizes.parameters.window, sizes.parameters.checkpoint_interval);
-    let (places, checkpoints) = (2 * window, 2 * window / interval + 1);
+    let (slots, checkpoints) = (2 * window, 2 * window / interval + 1);
     let certificate = VOTE + n * SIGNER;
     // Three sets of votes, three certificates, and the proposal.
-    let of_place = 3 * n * VOTE + 3 * certificate + 2 * VOTE;
+    let of_slot = 3 * n * VOTE + 3 * certificate + 2 * VOTE;
     let report = 2 * VOTE + (window + 2) * certificate;
     let new_view = n * report + 3 * window * VOTE;
     let decisions = sizes.history_bytes as u64 / DECISION + 1;
     [
-        places * of_place,
+        slots * of_slot,
         // View-change messages, the proof of the view, and evidence with two view-change messages each.
         3 * n * report + new_view,
         n * EARLY * (VOTE + report / EARLY),
         checkpoints * (n * VOTE + certificate),
-        (3 * places + n * window) * NAME,
+        (3 * slots + n * window) * NAME,
         decisions * (2 * certificate + NAME),
         of_requests(setting, asked),
         RANGES + n * NAME,
@@ -52,14 +52,14 @@ const LOGGED: u64 = 9;
 pub(super) fn log_max(setting: &Setting, sizes: &Sizes) -> u64 {
     let n = u64::from(setting.options.membership.size());
     let (window, interval) = (sizes.parameters.window, sizes.parameters.checkpoint_interval);
-    let (places, checkpoints) = (2 * window, 2 * window / interval + 1);
+    let (slots, checkpoints) = (2 * window, 2 * window / interval + 1);
     let certificate = VOTE + n * SIGNER;
     // Three batches, three votes of its own or of the primary, and the prepared and the committed certificate.
-    let of_place = 3 * NAME + 3 * VOTE + 2 * certificate;
+    let of_slot = 3 * NAME + 3 * VOTE + 2 * certificate;
     let report = 2 * VOTE + (window + 2) * certificate;
     let new_view = n * report + 3 * window * VOTE;
     [
-        2 * places * of_place,
+        2 * slots * of_slot,
         LOGGED * (report + certificate),
         2 * new_view,
         2 * checkpoints * VOTE + certificate,

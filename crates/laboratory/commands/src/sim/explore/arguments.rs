@@ -6,7 +6,7 @@ use clap::Args;
 use clap::builder::RangedU64ValueParser;
 use std::collections::BTreeSet;
 use synod_kernel::{Membership, ReplicaId};
-use synod_lab::explore::{Exploration, Liars, Limits, PLACES_MAX, REPLICAS_MAX, VIEWS_MAX};
+use synod_lab::explore::{Exploration, Liars, Limits, REPLICAS_MAX, SLOTS_MAX, VIEWS_MAX};
 use synod_lab::{Protocol, protocol};
 
 /// The default limit on states, for each choice of lying replicas. They take some seconds and 300 MB.
@@ -69,7 +69,7 @@ pub(in crate::sim) struct Explore {
     #[arg(long, value_name = "V", default_value_t = 1, value_parser = number(VIEWS_MAX))]
     views: u16,
     /// How many sequence numbers to explore, with one client request for each
-    #[arg(long, value_name = "P", default_value_t = 1, value_parser = number(PLACES_MAX))]
+    #[arg(long, value_name = "P", default_value_t = 1, value_parser = number(SLOTS_MAX))]
     places: u16,
     /// How many crashes to explore in one run, at most; a replica may crash between any two effects of a step
     #[arg(long, value_name = "C", default_value_t = 0)]
@@ -107,7 +107,7 @@ impl Explore {
         let states = usize::try_from(self.states).map_err(|_| usage(format!("--states {}: too many", self.states)))?;
         let limits = Limits { states, crashes: self.crashes };
         let Self { protocol, views, places, .. } = *self;
-        let exploration = Exploration { protocol, membership, liars, views, places, limits };
+        let exploration = Exploration { protocol, membership, liars, views, slots: places, limits };
         check_liars(membership, exploration.corrupt(), self.beyond_f)?;
         Ok(exploration)
     }

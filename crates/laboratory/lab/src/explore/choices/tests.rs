@@ -36,7 +36,7 @@ fn choices_that_are_alike_have_as_many_states_at_every_distance() {
     let levels = |liar: u16, views: u16| {
         let membership = Membership::new(4, Faults::Byzantine(1)).unwrap();
         let liars = BTreeSet::from([ReplicaId::new(liar)]);
-        let world = SmallWorld { protocol: Protocol::Pbft, membership, liars, views, places: 1 };
+        let world = SmallWorld { protocol: Protocol::Pbft, membership, liars, views, slots: 1 };
         world.explore(Limits { states: 20_000, crashes: 0 }, |_| ControlFlow::Continue(())).levels
     };
     let alike = [(1, 2, 1), (1, 3, 1), (2, 3, 2)];

@@ -8,7 +8,7 @@ use synod_kernel::Faults;
 fn exploration(liars: Liars, states: usize) -> Exploration {
     let membership = Membership::new(4, Faults::Byzantine(1)).unwrap();
     let limits = Limits { states, crashes: 0 };
-    Exploration { protocol: Protocol::Pbft, membership, liars, views: 1, places: 1, limits }
+    Exploration { protocol: Protocol::Pbft, membership, liars, views: 1, slots: 1, limits }
 }
 
 fn these(liars: &[u16]) -> Liars {

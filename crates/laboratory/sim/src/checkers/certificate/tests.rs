@@ -43,7 +43,7 @@ fn verdict(certificate: &AnswerCertificate, request: &Request, seq: u64, result:
 fn only_what_was_signed_is_proved() {
     let (asked, refused) = (request(b"a"), Some(Rule::Certificates));
     assert_eq!(verdict(&certificate(0, b"r"), &asked, 3, b"r"), None);
-    assert_eq!(verdict(&certificate(0, b"r"), &asked, 4, b"r"), refused, "another place");
+    assert_eq!(verdict(&certificate(0, b"r"), &asked, 4, b"r"), refused, "another sequence number");
     assert_eq!(verdict(&certificate(0, b"r"), &asked, 3, b"s"), refused, "another result");
     assert_eq!(verdict(&certificate(0, b"r"), &request(b"b"), 3, b"r"), refused, "another request under the same key");
     assert_eq!(verdict(&certificate(1, b"r"), &asked, 3, b"r"), refused, "other keys");

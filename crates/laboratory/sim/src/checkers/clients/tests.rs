@@ -32,7 +32,7 @@ fn acknowledge(seq: u64, results: &[&'static str], executed: bool) -> Result<(),
 }
 
 #[test]
-fn an_acknowledgement_names_a_place_in_the_order_and_its_results() {
+fn an_acknowledgement_names_a_sequence_number_and_its_results() {
     assert_eq!(acknowledge(1, &["a"], true), Ok(()));
     assert_eq!(acknowledge(2, &["a"], true), Err(Rule::AcknowledgedWrites));
     assert_eq!(acknowledge(1, &["a"], false), Err(Rule::AcknowledgedWrites));

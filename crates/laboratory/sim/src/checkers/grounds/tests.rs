@@ -48,7 +48,7 @@ fn what_a_vow_rests_on_comes_first_in_the_log() {
 }
 
 #[test]
-fn a_later_proof_or_a_settled_place_is_as_good() {
+fn a_later_proof_or_a_stable_checkpoint_is_as_good() {
     let mut checker = Grounds::new(1);
     checker.written(replica(0), vec![proof(1, 2, 8), Ground::Settled(Seq::new(3))]);
     checker.synced(replica(0));

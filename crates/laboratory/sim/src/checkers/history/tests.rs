@@ -19,7 +19,7 @@ use Event::{Asked, Told};
 /// The result for a history whose final order is `order`.
 fn verdict(events: &[Event], order: &[(Submission, u64)]) -> Result<(), String> {
     let mut history = History::default();
-    let place =
+    let seq_of =
         |submission: &Submission| order.iter().find(|(one, _)| one == submission).map(|(_, seq)| Seq::new(*seq));
     let mut all = events.iter().map(|event| match *event {
         Asked(submission) => {
@@ -29,7 +29,7 @@ fn verdict(events: &[Event], order: &[(Submission, u64)]) -> Result<(), String> 
         Told(submission, seq) => history.told(submission, Seq::new(seq)),
     });
     let told = all.try_for_each(|finding| finding);
-    told.and_then(|()| history.end(place)).map_err(|violation| {
+    told.and_then(|()| history.end(seq_of)).map_err(|violation| {
         assert_eq!(violation.rule, Rule::RealTime);
         violation.sentence
     })

@@ -101,7 +101,7 @@ fn who_asks_the_same_again_word_for_word_asks_nothing_new() {
     let mut reference = after(&one);
     assert_eq!(reference.submit((0, 7), &one), (0, 1), "the first submission stands for both");
     assert_eq!(reference.submit((0, 7), &other), (0, 7), "the same key does not make it the same");
-    assert_eq!(reference.place(&(0, 7)), None);
+    assert_eq!(reference.seq_of(&(0, 7)), None);
 }
 
 #[test]

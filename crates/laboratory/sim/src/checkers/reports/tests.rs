@@ -35,7 +35,7 @@ fn what_was_accepted_is_reported_to_every_later_view() {
 }
 
 #[test]
-fn only_the_last_of_a_place_is_owed() {
+fn only_the_last_acceptance_at_a_sequence_number_is_owed() {
     assert_eq!(wrong(&[owes(1, 0, 7), owes(1, 2, 8), reports(3, 0, &[accepted(1, 2, 8)])]), None);
     assert_eq!(wrong(&[owes(1, 0, 7), owes(1, 2, 8), reports(3, 0, &[accepted(1, 0, 7)])]), Some(2));
     assert_eq!(wrong(&[owes(1, 0, 7), reports(2, 0, &[accepted(1, 1, 8)])]), None, "something later");

@@ -1,14 +1,14 @@
 //! Shared lines and short names.
 
-use super::{Narrator, Place, batches, letter, unsigned};
+use super::{Location, Narrator, batches, letter, unsigned};
 use synod_kernel::{ClientId, ReplicaId};
 
-const R1: Place = Place::Replica(ReplicaId::new(1));
-const R2: Place = Place::Replica(ReplicaId::new(2));
+const R1: Location = Location::Replica(ReplicaId::new(1));
+const R2: Location = Location::Replica(ReplicaId::new(2));
 
-fn told(said: &[(u64, Place, &str)]) -> Vec<String> {
+fn told(said: &[(u64, Location, &str)]) -> Vec<String> {
     let mut narrator = Narrator::new(&[ClientId::new([0xab; 32])]);
-    said.iter().for_each(|&(at, place, what)| narrator.say(at, place, what));
+    said.iter().for_each(|&(at, location, what)| narrator.say(at, location, what));
     narrator.take()
 }
 

@@ -58,7 +58,8 @@ fn every_shape_of_partition_leaves_some_link_and_cuts_some() {
     }
 }
 
-/// The delays of messages that were sent from place 0 to place 1 in one second, one each millisecond, and arrived.
+/// The delays of messages that were sent from endpoint 0 to endpoint 1 in one second, one each millisecond, and
+/// arrived.
 fn delays(network: &Network) -> Vec<u64> {
     let sent = (0..1000).map(|ms| ms * 1000);
     sent.flat_map(|now| {
@@ -108,11 +109,11 @@ fn an_exile_hears_nothing_or_is_not_heard() {
 }
 
 #[test]
-fn places_of_different_blocks_are_parted_both_ways_until_the_round_is_over() {
+fn endpoints_of_different_blocks_are_parted_in_both_directions_until_the_round_is_over() {
     let mut counters = Counters::default();
     let mut network = Network::new(options::Network::calm(), 3);
     // The third replica and the clients are in no block.
-    network.part(500, |place| [Some(0), Some(1), None, None][place]);
+    network.part(500, |endpoint| [Some(0), Some(1), None, None][endpoint]);
     let mut arrives = |now, from, to| arrivals(&network, now, from, to, &mut counters).len() == 1;
     assert!(!arrives(499, 0, 1) && !arrives(499, 1, 0));
     assert!(arrives(500, 0, 1) && arrives(500, 1, 0));
