@@ -71,9 +71,9 @@ impl<P: Process> Adversary<P> for Amnesia<P> {
         });
         let mut inner = Outbox::default();
         match &input {
-            Input::Done(report) => {
+            Input::Done(completion) => {
                 let life = node.life;
-                if node.service.report(report).contains(&life) {
+                if node.service.complete(completion).contains(&life) {
                     byzantine.behave(at, input, &mut inner);
                 }
             }
@@ -99,7 +99,7 @@ impl<P: Process> Adversary<P> for Amnesia<P> {
 }
 
 impl<P: Process> Node<P> {
-    /// Performs the effects of the core, and what follows from reports of the service that are already known.
+    /// Performs the effects of the core, and what follows from completions of the service that are already known.
     fn perform(
         &mut self,
         byzantine: &mut ByzantineReplicas<P>,
@@ -112,8 +112,8 @@ impl<P: Process> Node<P> {
             match effect {
                 Effect::Ask(task) => match self.service.ask(self.life, task) {
                     Asked::Pass(task) => out.ask(task),
-                    Asked::Known(report) => {
-                        byzantine.behave(at, Input::Done(report), &mut inner);
+                    Asked::Known(completion) => {
+                        byzantine.behave(at, Input::Done(completion), &mut inner);
                         effects.extend(inner.take());
                     }
                     Asked::Nothing => {}

@@ -1,16 +1,17 @@
 //! One service behind several cores of the same replica.
 //!
 //! A service executes each batch once, in order. Twins ask for it twice, and a core that forgot everything asks from
-//! the beginning. So the reports of the service are remembered here, and given to every core that asks later. A task
-//! that contradicts what the service did, as when the copies of a replica see different histories, is never answered:
-//! that copy executes nothing more, but goes on voting.
+//! the beginning. So the completions of the service are remembered here, and given to every core that asks later. A
+//! task that contradicts what the service did, as when the copies of a replica see different histories, is never
+//! answered: that copy executes nothing more, but goes on voting.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use synod_kernel::process::{KeyRange, Transfer};
 use synod_kernel::{Completion, Digest, ReplicaId, RequestKey, Seq, Task};
 
-/// Reports remembered of each kind, at most. The oldest are dropped first, and a core that needs one of them is stuck.
+/// Completions remembered of each kind, at most. The oldest are dropped first, and a core that needs one of them is
+/// stuck.
 const REMEMBERED_MAX: usize = 4096;
 
 /// The number of a core behind one replica.
@@ -20,7 +21,7 @@ pub(crate) type Copy = u64;
 pub(crate) enum Asked {
     /// The service has to perform it.
     Pass(Task),
-    /// It was performed before, with this report.
+    /// It was performed before, with this completion.
     Known(Completion),
     /// It is being performed, or never will be.
     Nothing,
@@ -31,17 +32,17 @@ pub(crate) enum Asked {
 pub(crate) struct Service {
     /// The last batch that it got, or the sequence number of the state that it got.
     at: Seq,
-    /// Batches by digest, with their reports.
+    /// Batches by digest, with their completions.
     executed: BTreeMap<Seq, (Digest, Option<Completion>)>,
-    /// Sealed states, with their reports once they are known.
+    /// Sealed states, with their completions once they are known.
     sealed: BTreeMap<Seq, Option<Completion>>,
     /// The core that fetches a state, and which.
     fetching: Option<(Copy, Seq)>,
-    /// Which core waits for which report.
+    /// Which core waits for which completion.
     waiting: Vec<(Awaited, Copy)>,
 }
 
-/// What a report is about.
+/// What a completion is about.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 enum Awaited {
     Batch(Seq),
@@ -65,7 +66,7 @@ impl Service {
                     return self.pass(who, Awaited::Batch(seq), task);
                 }
                 match self.executed.get(&seq) {
-                    Some((known, Some(report))) if *known == digest => Asked::Known(report.clone()),
+                    Some((known, Some(completion))) if *known == digest => Asked::Known(completion.clone()),
                     Some((known, None)) if *known == digest => self.wait(who, Awaited::Batch(seq)),
                     Some(_) | None => Asked::Nothing,
                 }
@@ -75,7 +76,7 @@ impl Service {
                 Asked::Pass(task)
             }
             Task::Checkpoint { seq } => match self.sealed.get(&seq) {
-                Some(Some(report)) => Asked::Known(report.clone()),
+                Some(Some(completion)) => Asked::Known(completion.clone()),
                 Some(None) if self.waiting.iter().any(|(awaited, _)| *awaited == Awaited::Checkpoint(seq)) => {
                     self.wait(who, Awaited::Checkpoint(seq))
                 }
@@ -113,7 +114,7 @@ impl Service {
             Task::Install { seq, .. } if self.fetching == Some((who, seq)) => {
                 self.fetching = None;
                 self.at = seq;
-                self.sealed.retain(|_, report| report.is_some());
+                self.sealed.retain(|_, completion| completion.is_some());
                 self.pass(who, Awaited::Installed(seq), task)
             }
             Task::EndTransfer if self.fetching.is_some_and(|(fetching, _)| fetching == who) => {
@@ -134,18 +135,18 @@ impl Service {
         Asked::Nothing
     }
 
-    /// The cores that waited for this report.
-    pub(crate) fn report(&mut self, report: &Completion) -> Vec<Copy> {
-        let awaited = match report {
+    /// The cores that waited for this completion.
+    pub(crate) fn complete(&mut self, completion: &Completion) -> Vec<Copy> {
+        let awaited = match completion {
             Completion::Executed { seq, .. } => {
                 if let Some((_, known)) = self.executed.get_mut(seq) {
-                    *known = Some(report.clone());
+                    *known = Some(completion.clone());
                 }
                 Awaited::Batch(*seq)
             }
             Completion::CheckpointTaken { seq, .. } => {
                 if let Some(known) = self.sealed.get_mut(seq) {
-                    *known = Some(report.clone());
+                    *known = Some(completion.clone());
                 }
                 Awaited::Checkpoint(*seq)
             }

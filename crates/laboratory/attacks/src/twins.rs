@@ -161,7 +161,7 @@ impl<P: Process> Twins<P> {
                 1 => [0].into(),
                 _ => [1].into(),
             },
-            Input::Done(report) => pair.service.report(report),
+            Input::Done(completion) => pair.service.complete(completion),
             Input::Start { .. } | Input::Deliver { .. } | Input::Request { .. } | Input::Timeout(_) => COPIES.into(),
         }
     }
@@ -195,7 +195,7 @@ impl<P: Process> Twins<P> {
                 match effect {
                     Effect::Ask(task) => match pair.service.ask(copy, task) {
                         Asked::Pass(task) => out.ask(task),
-                        Asked::Known(report) => inputs.push_back(Input::Done(report)),
+                        Asked::Known(completion) => inputs.push_back(Input::Done(completion)),
                         Asked::Nothing => {}
                     },
                     Effect::Send { to, message } => {

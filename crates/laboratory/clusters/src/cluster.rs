@@ -21,7 +21,7 @@ use synod_kernel::chooser::Chooser;
 use synod_kernel::descriptor::Parameters;
 use synod_kernel::process::{Message, Process, Proof, Question, Record, Shown, Status};
 use synod_kernel::{Digest, Membership, ReplicaId, Seq, Signer};
-use synod_sim::checkers::{Acceptance, Account, Ground};
+use synod_sim::checkers::{Acceptance, Account, Prerequisite};
 use synod_sim::options::{Faults, Options, Speed};
 use synod_sim::{Agent, Backend, Booted, EngineError, Model, Scenario, Setting};
 use synod_state::StateMachine;
@@ -119,11 +119,11 @@ impl<S: Subject> Scenario for Cluster<S> {
         S::RECOVERY_INTERVALS * 1000 * u64::from(self.sizes.parameters.status_interval_ms)
     }
 
-    fn grounds(&self, record: &Record<S::Process>) -> Vec<Ground> {
-        S::grounds(record)
+    fn prerequisites(&self, record: &Record<S::Process>) -> Vec<Prerequisite> {
+        S::prerequisites(record)
     }
 
-    fn needs(&self, vow: &<S::Process as Process>::Vow) -> Vec<(Seq, Ground)> {
+    fn needs(&self, vow: &<S::Process as Process>::Vow) -> Vec<(Seq, Prerequisite)> {
         S::needs(vow)
     }
 

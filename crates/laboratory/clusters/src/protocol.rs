@@ -6,7 +6,7 @@ use crate::setup::Sizes;
 use std::sync::Arc;
 use synod_kernel::process::{Binding, Message, Process, Proof, Question, Record, Shown, Status};
 use synod_kernel::{Digest, Membership, ReplicaId, Seq, Signer};
-use synod_sim::checkers::{Acceptance, Account, Ground};
+use synod_sim::checkers::{Acceptance, Account, Prerequisite};
 use synod_sim::{Count, Setting};
 
 pub use synod_kernel::Protocol;
@@ -92,10 +92,10 @@ pub(crate) trait Subject {
     }
 
     /// The parts of a log record that later vows depend on.
-    fn grounds(record: &Record<Self::Process>) -> Vec<Ground>;
+    fn prerequisites(record: &Record<Self::Process>) -> Vec<Prerequisite>;
 
     /// What has to be durable when a vow is sent, besides the vow itself, each with its sequence number.
-    fn needs(vow: &<Self::Process as Process>::Vow) -> Vec<(Seq, Ground)>;
+    fn needs(vow: &<Self::Process as Process>::Vow) -> Vec<(Seq, Prerequisite)>;
 
     /// Recomputes whether what a replica sends or records follows from its parts by the rules of the protocol.
     ///

@@ -27,10 +27,10 @@ pub struct Backend<M> {
 impl<M: StateMachine> Engine for Backend<M> {
     fn perform(&mut self, task: Task) -> Result<Option<Completion>, EngineError> {
         match self.executor.perform(task)? {
-            Performed::Done(report) => match self.executor.take_panic() {
+            Performed::Done(completion) => match self.executor.take_panic() {
                 // A real replica survives a panic of its service. Here it is a violation, like every panic.
                 Some(panic) => std::panic::resume_unwind(Box::new(panic.message)),
-                None => Ok(report),
+                None => Ok(completion),
             },
             Performed::Save(save) => {
                 self.saves.push_back(save);
@@ -49,9 +49,9 @@ impl<M: StateMachine> Engine for Backend<M> {
 
     fn save(&mut self) -> Result<Option<Completion>, EngineError> {
         let Some(save) = self.saves.pop_front() else { return Ok(None) };
-        let report = self.executor.saved(self.saver.save(save)?)?;
+        let completion = self.executor.saved(self.saver.save(save)?)?;
         self.saver.renew()?;
-        Ok(Some(report))
+        Ok(Some(completion))
     }
 }
 

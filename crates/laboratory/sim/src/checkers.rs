@@ -15,17 +15,17 @@ mod evidence;
 #[cfg(test)]
 #[allow(clippy::unwrap_used)]
 mod fixture;
-mod grounds;
 mod history;
 mod latency;
 mod memory;
 mod old_copies;
+mod prerequisites;
 mod proofs;
 mod proposals;
 mod reference;
-mod reports;
 mod sessions;
 mod states;
+mod view_changes;
 mod views;
 mod vows;
 
@@ -36,16 +36,16 @@ pub use damage::Damage;
 pub use determinism::repeats;
 pub use disk::Disks;
 pub use evidence::{Testimony, accuses};
-pub use grounds::{Ground, Grounds};
 pub use history::History;
 pub use latency::Latency;
 pub use memory::{weigh, weight};
 pub use old_copies::OldCopies;
+pub use prerequisites::{Prerequisite, Prerequisites};
 pub use proofs::Proofs;
 pub use proposals::{Acceptance, Proposals};
 pub use reference::{Effect, Model, Reference, Submission};
-pub use reports::{Account, Reports};
 pub use states::States;
+pub use view_changes::{Account, ViewChanges};
 pub use views::Views;
 pub use vows::Vows;
 
@@ -105,7 +105,7 @@ pub enum Rule {
     NoticedDamage,
     /// A replica loses no message that it received: receiving the same messages again causes no new vow.
     Attention,
-    /// A replica that leaves a view reports everything that it accepted, until that is settled.
+    /// A replica that leaves a view reports everything that it accepted, until a stable checkpoint covers it.
     CompleteReports,
     /// An older copy of a log is noticed if an honest replica that answers holds a later vote.
     NoticedOldCopy,

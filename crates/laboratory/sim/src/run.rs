@@ -178,12 +178,12 @@ fn drive<S: Scenario>(world: &mut World<S>, choose: &mut dyn Chooser) -> Result<
     for event in 0..EVENTS_MAX {
         // The check is expensive, and a few events more or less do not matter.
         let deadline = (world.moved_at().max(heal_at) + budget).min(end);
-        let is_over = world.now() > deadline || (event % 64 == 0 && world.is_healed() && world.is_settled());
+        let is_over = world.now() > deadline || (event % 64 == 0 && world.is_healed() && world.is_complete());
         if is_over || !world.advance(choose)? {
-            return world.settle();
+            return world.check_end();
         }
     }
-    world.settle().map_err(|Violation { rule, sentence }| {
+    world.check_end().map_err(|Violation { rule, sentence }| {
         Violation::of(rule, format!("the run was ended after {EVENTS_MAX} events, the most there may be: {sentence}"))
     })
 }

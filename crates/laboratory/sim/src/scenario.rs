@@ -4,7 +4,7 @@
 //! a run is in its [`Options`].
 
 use crate::agent::Agent;
-use crate::checkers::{Acceptance, Account, Ground, Model};
+use crate::checkers::{Acceptance, Account, Model, Prerequisite};
 use crate::options::Options;
 use bytes::Bytes;
 use std::fmt;
@@ -118,12 +118,12 @@ pub trait Scenario {
     }
 
     /// The parts of a log record that later vows depend on.
-    fn grounds(&self, _: &Record<Self::Process>) -> Vec<Ground> {
+    fn prerequisites(&self, _: &Record<Self::Process>) -> Vec<Prerequisite> {
         Vec::new()
     }
 
     /// What has to be durable when a vow is sent, besides the vow itself, each with its sequence number.
-    fn needs(&self, _: &<Self::Process as Process>::Vow) -> Vec<(Seq, Ground)> {
+    fn needs(&self, _: &<Self::Process as Process>::Vow) -> Vec<(Seq, Prerequisite)> {
         Vec::new()
     }
 
@@ -207,7 +207,7 @@ pub struct Booted<E> {
 
 /// A service and its checkpoint store, which perform the tasks of a replica.
 pub trait Engine {
-    /// Performs a task, except that saving a state is left to [`save`](Self::save). Not every task has a report.
+    /// Performs a task, except that saving a state is left to [`save`](Self::save). Not every task has a completion.
     ///
     /// # Errors
     /// If the disk fails.
@@ -223,7 +223,7 @@ pub trait Engine {
         false
     }
 
-    /// Saves the state that has waited longest, and returns the report of the task that asked for it.
+    /// Saves the state that has waited longest, and returns the completion of the task that asked for it.
     ///
     /// # Errors
     /// If the disk fails.

@@ -206,7 +206,7 @@ impl<P: Process> fmt::Display for Event<P> {
                     fate => write!(f, " {:?} ({fate:?})", outcome.request),
                 })
             }
-            Self::Done(report) => write!(f, "done      {report:?}"),
+            Self::Done(completion) => write!(f, "done      {completion:?}"),
             Self::Synced(position) => write!(f, "synced    up to {position}"),
             Self::Compacted(records) => write!(f, "compacted to {records} records"),
             Self::Crashed(how) => write!(f, "CRASHED   {how}"),
@@ -241,7 +241,7 @@ impl<P: Process> Event<P> {
             Self::Submitted(to, request) => (to, request).hash(hash),
             Self::Learned(number, outcome) => (number, outcome).hash(hash),
             Self::Fired(timer) => timer.hash(hash),
-            Self::Done(report) => report.hash(hash),
+            Self::Done(completion) => completion.hash(hash),
             Self::Synced(position) => position.hash(hash),
             Self::Compacted(records) => records.hash(hash),
             Self::Crashed(how) => how.hash(hash),

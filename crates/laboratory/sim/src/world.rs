@@ -40,8 +40,8 @@ pub use stepping::{Condition, Outage};
 
 use crate::agent::{Agent, agent_id};
 use crate::checkers::{
-    Agreement, Clients, Damage, Disks, Grounds, History, Latency, Model, OldCopies, Proofs, Proposals, Reference,
-    Reports, Rule, States, Testimony, Views, Violation, Violations, Vows,
+    Agreement, Clients, Damage, Disks, History, Latency, Model, OldCopies, Prerequisites, Proofs, Proposals, Reference,
+    Rule, States, Testimony, ViewChanges, Views, Violation, Violations, Vows,
 };
 use crate::counters::{Count, Counters};
 use crate::options::Options;
@@ -117,8 +117,8 @@ struct Checkers<M> {
     agreement: Agreement,
     states: States,
     vows: Vows,
-    grounds: Grounds,
-    reports: Reports,
+    prerequisites: Prerequisites,
+    view_changes: ViewChanges,
     damage: Damage,
     disks: Disks,
     testimony: Testimony,
@@ -142,8 +142,8 @@ impl<M: Model> Checkers<M> {
             agreement: Agreement::new(replicas),
             states: States::default(),
             vows: Vows::new(replicas),
-            grounds: Grounds::new(replicas),
-            reports: Reports::new(replicas),
+            prerequisites: Prerequisites::new(replicas),
+            view_changes: ViewChanges::new(replicas),
             damage: Damage::new(replicas),
             disks: Disks::new(replicas),
             testimony: Testimony::new(replicas),
@@ -422,7 +422,7 @@ impl<S: Scenario> World<S> {
 
     /// Whether there is nothing left to wait for: every request is answered, honest replicas have executed the same,
     /// none is still recovering, and there were as many checkpoints as demanded.
-    pub fn is_settled(&self) -> bool {
+    pub fn is_complete(&self) -> bool {
         self.has_converged() && self.unrecovered().is_none() && self.stalled().is_none()
     }
 
@@ -430,7 +430,7 @@ impl<S: Scenario> World<S> {
     fn has_converged(&self) -> bool {
         self.is_served()
             && self.unrepaired().is_none()
-            && self.checkers.clients.settle(self.core(), &self.checkers.agreement, self.now).is_ok()
+            && self.checkers.clients.check_end(self.core(), &self.checkers.agreement, self.now).is_ok()
             && self.checkpoints() >= self.setting.options.checkpoints
             && self.uninformed().is_none()
             && self.checkers.reference.unfinished().is_none()
@@ -446,9 +446,9 @@ impl<S: Scenario> World<S> {
     ///
     /// # Errors
     /// If something is not finished.
-    pub fn settle(&mut self) -> Result<(), Violation> {
+    pub fn check_end(&mut self) -> Result<(), Violation> {
         let honest: Vec<ReplicaId> = self.honest().collect();
-        let finding = self.checkers.clients.settle(self.core(), &self.checkers.agreement, self.now);
+        let finding = self.checkers.clients.check_end(self.core(), &self.checkers.agreement, self.now);
         self.violations.record(finding)?;
         if let Some(id) = self.unrepaired() {
             let sentence = format!("a bit changed in the memory of replica {id}, which never took the right state");

@@ -15,12 +15,12 @@ use super::kinds::{self, OtherKinds};
 use super::last::{self, LastNumbers};
 use super::mutate::{self, Nudge, Swap};
 use super::numbers::{self, WildNumbers};
-use super::reports::{self, ShadeReports};
-use super::settled::{self, RewriteSettled};
+use super::rewrite::{self, RewriteSettled};
 use super::slow::{self, SlowPrimary};
 use super::state::{self, PoisonState};
 use super::suspects::{self, SuspectAlways};
 use super::unfounded::{self, Unfounded};
+use super::view_changes::{self, ShadeReports};
 use super::views::{self, TwoNewViews};
 use super::votes::{self, VotesForAll};
 use super::withhold::{self, WithholdProposals};
@@ -53,9 +53,9 @@ pub fn catalogue() -> Vec<Attack<Replica>> {
         Attack::of::<DoubleCommit>(&commits::DESCRIPTION),
         Attack::of::<SuspectAlways>(&suspects::DESCRIPTION),
         Attack::of::<HoardSuspicions>(&hoard::DESCRIPTION),
-        Attack::of::<ShadeReports>(&reports::DESCRIPTION),
+        Attack::of::<ShadeReports>(&view_changes::DESCRIPTION),
         Attack::of::<TwoNewViews>(&views::DESCRIPTION),
-        Attack::of::<RewriteSettled>(&settled::DESCRIPTION),
+        Attack::of::<RewriteSettled>(&rewrite::DESCRIPTION),
         Attack::of::<FalseCheckpoints>(&checkpoints::DESCRIPTION),
         Attack::of::<PoisonState>(&state::DESCRIPTION),
         Attack::of::<FalseHints>(&hints::DESCRIPTION),

@@ -88,9 +88,9 @@ pub(super) fn overwrite(
     choose: &mut dyn Chooser,
     out: &mut Outbox<Replica>,
 ) {
-    let reports = message.view_changes().iter();
-    let settled = reports.map(|report| report.statement().stable_seq()).max().unwrap_or_default();
-    let last = message.proposals().last().map_or(settled, |proposal| proposal.statement().seq);
+    let view_changes = message.view_changes().iter();
+    let stable = view_changes.map(|view_change| view_change.statement().stable_seq()).max().unwrap_or_default();
+    let last = message.proposals().last().map_or(stable, |proposal| proposal.statement().seq);
     for distance in 1..=BEYOND {
         let Some(request) = any(seen, "request", choose) else { return };
         let batch = Batch::new([request.clone()].into());
@@ -115,14 +115,14 @@ pub(super) fn provoke(
 
 /// The view-change messages of all replicas. Corrupted replicas may have several for one view.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub(super) struct Reports {
+pub(super) struct ViewChanges {
     by_view: BTreeMap<View, BTreeSet<Signed<ViewChange>>>,
 }
 
-impl Reports {
+impl ViewChanges {
     /// Adds a view-change message.
-    pub(super) fn note(&mut self, departure: &JustifiedViewChange) {
-        self.by_view.entry(departure.view()).or_default().insert(departure.vote().clone());
+    pub(super) fn note(&mut self, justified: &JustifiedViewChange) {
+        self.by_view.entry(justified.view()).or_default().insert(justified.vote().clone());
         if self.by_view.len() > VIEWS_MAX {
             self.by_view.pop_first();
         }
@@ -130,8 +130,8 @@ impl Reports {
 
     /// Adds the view-change message in an input, if there is one.
     pub(super) fn hear(&mut self, input: &Input<Replica>) {
-        if let Input::Deliver { message: Message::Vow(Vow::ViewChange(departure)), .. } = input {
-            self.note(departure);
+        if let Input::Deliver { message: Message::Vow(Vow::ViewChange(justified)), .. } = input {
+            self.note(justified);
         }
     }
 
@@ -149,12 +149,12 @@ impl Reports {
         view: View,
         order: impl Fn(&Signed<ViewChange>) -> usize,
     ) -> Option<Signed<NewView>> {
-        let mut reports: Vec<&Signed<ViewChange>> = self.by_view.get(&view)?.iter().collect();
-        reports.sort_by_key(|report| order(report));
+        let mut view_changes: Vec<&Signed<ViewChange>> = self.by_view.get(&view)?.iter().collect();
+        view_changes.sort_by_key(|view_change| order(view_change));
         let mut chosen = BTreeMap::new();
-        for report in reports {
+        for view_change in view_changes {
             if chosen.len() < byzantine.membership().strong() {
-                chosen.entry(report.signer()).or_insert_with(|| report.clone());
+                chosen.entry(view_change.signer()).or_insert_with(|| view_change.clone());
             }
         }
         let chosen: Vec<Signed<ViewChange>> = chosen.into_values().collect();

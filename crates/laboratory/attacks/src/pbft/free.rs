@@ -39,7 +39,7 @@ struct Heard {
     prepares: Vec<Signed<Prepare>>,
     commits: Vec<Signed<Commit>>,
     suspicions: Vec<Signed<Suspect>>,
-    departures: Vec<Signed<ViewChange>>,
+    view_changes: Vec<Signed<ViewChange>>,
     /// Batches that some replica has asked for.
     wanted: BTreeSet<Digest>,
 }
@@ -50,7 +50,7 @@ impl Heard {
             Message::Vow(Vow::PrePrepare(proposal)) => self.prepares.push(proposal.vote().clone()),
             Message::Vow(Vow::Prepare(vote)) => self.prepares.push(vote.clone()),
             Message::Vow(Vow::Commit(vote)) => self.commits.push(vote.clone()),
-            Message::Vow(Vow::ViewChange(departure)) => self.departures.push(departure.vote().clone()),
+            Message::Vow(Vow::ViewChange(justified)) => self.view_changes.push(justified.vote().clone()),
             Message::Vow(Vow::NewView(message)) => {
                 self.prepares.extend(message.statement().proposals().iter().cloned())
             }
@@ -149,22 +149,22 @@ impl Free {
             let _ = suspicions.cast(vote);
         }
         let Some(proof) = suspicions.certificate(&Suspect { view: before }, &self.membership) else { return };
-        let mut reports: BTreeMap<ReplicaId, Vec<Signed<ViewChange>>> = BTreeMap::new();
-        for report in heard.departures.iter().filter(|report| report.statement().view() == view) {
-            reports.entry(report.signer()).or_default().push(report.clone());
+        let mut by_signer: BTreeMap<ReplicaId, Vec<Signed<ViewChange>>> = BTreeMap::new();
+        for view_change in heard.view_changes.iter().filter(|view_change| view_change.statement().view() == view) {
+            by_signer.entry(view_change.signer()).or_default().push(view_change.clone());
         }
         for (&id, signer) in &self.signers {
-            for report in self.reports(view, heard) {
-                let vote = self.sign(report, signer);
-                reports.entry(id).or_default().push(vote.clone());
-                if let Ok(departure) = JustifiedViewChange::new(vote, proof.clone()) {
-                    say(id, Message::Vow(Vow::ViewChange(departure)));
+            for view_change in self.possible_view_changes(view, heard) {
+                let vote = self.sign(view_change, signer);
+                by_signer.entry(id).or_default().push(vote.clone());
+                if let Ok(justified) = JustifiedViewChange::new(vote, proof.clone()) {
+                    say(id, Message::Vow(Vow::ViewChange(justified)));
                 }
             }
         }
         let primary = self.membership.primary(view);
         if let Some(signer) = self.signers.get(&primary) {
-            for view_changes in quorums(&reports, self.membership.strong()) {
+            for view_changes in quorums(&by_signer, self.membership.strong()) {
                 if let Some(message) = self.start(view, view_changes, signer) {
                     say(primary, Message::Vow(Vow::NewView(message)));
                 }
@@ -174,7 +174,7 @@ impl Free {
 
     /// What the corrupted replicas can report as prepared: at each sequence number nothing, or one batch with a
     /// certificate.
-    fn reports(&self, view: View, heard: &Heard) -> Vec<ViewChange> {
+    fn possible_view_changes(&self, view: View, heard: &Heard) -> Vec<ViewChange> {
         let mut claims = alloc::vec![Vec::new()];
         for &seq in &self.places {
             let proofs = self.prepared(seq, view, heard);
@@ -213,13 +213,13 @@ impl Free {
 }
 
 /// Every choice of one view-change message each of `needed` members, in the order of the members.
-fn quorums(reports: &BTreeMap<ReplicaId, Vec<Signed<ViewChange>>>, needed: usize) -> Vec<Vec<Signed<ViewChange>>> {
+fn quorums(by_signer: &BTreeMap<ReplicaId, Vec<Signed<ViewChange>>>, needed: usize) -> Vec<Vec<Signed<ViewChange>>> {
     let mut chosen = alloc::vec![Vec::new()];
-    for of_member in reports.values() {
+    for of_member in by_signer.values() {
         let with = chosen.iter().filter(|so_far| so_far.len() < needed).flat_map(|so_far| {
-            of_member.iter().map(move |report| {
+            of_member.iter().map(move |view_change| {
                 let mut longer = so_far.clone();
-                longer.push(report.clone());
+                longer.push(view_change.clone());
                 longer
             })
         });

@@ -40,7 +40,7 @@ pub struct HoardSuspicions {
 
 impl HoardSuspicions {
     /// Leaves a view, if the kept suspicions and those of the corrupted replicas prove that it may be left.
-    fn departure(
+    fn justified_view_change(
         &self,
         byzantine: &ByzantineReplicas<Replica>,
         at: ReplicaId,
@@ -53,8 +53,8 @@ impl HoardSuspicions {
             tally.cast(vote).ok()?;
         }
         let proof = tally.certificate(&statement, byzantine.membership())?;
-        let report = ViewChange::new(view.plus(1), None, Vec::new(), byzantine.membership()).ok()?;
-        JustifiedViewChange::new(sign(byzantine, at, report), proof).ok()
+        let view_change = ViewChange::new(view.plus(1), None, Vec::new(), byzantine.membership()).ok()?;
+        JustifiedViewChange::new(sign(byzantine, at, view_change), proof).ok()
     }
 }
 
@@ -80,8 +80,10 @@ impl Adversary<Replica> for HoardSuspicions {
         let current = byzantine.core(at).view();
         // Suspicions of earlier views are useless now.
         self.kept.retain(|view, _| *view >= current);
-        if let (Some(to), Some(departure)) = (victim(byzantine, choose), self.departure(byzantine, at, current)) {
-            tell(to, Vow::ViewChange(departure), out);
+        if let (Some(to), Some(justified)) =
+            (victim(byzantine, choose), self.justified_view_change(byzantine, at, current))
+        {
+            tell(to, Vow::ViewChange(justified), out);
         }
     }
 }

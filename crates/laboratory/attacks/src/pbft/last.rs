@@ -55,18 +55,18 @@ fn suspicion(byzantine: &ByzantineReplicas<Replica>, at: ReplicaId, view: View) 
 }
 
 /// The bytes of a view-change message that leaves `left`, even if that is the last view. The types cannot express it.
-fn departure(byzantine: &ByzantineReplicas<Replica>, at: ReplicaId, left: View) -> Option<Vec<u8>> {
+fn justified_view_change(byzantine: &ByzantineReplicas<Replica>, at: ReplicaId, left: View) -> Option<Vec<u8>> {
     let scope = Scope { domain: *byzantine.domain(), membership: *byzantine.membership(), window: MAX_WINDOW };
-    let report =
+    let view_change =
         |view| Some(sign(byzantine, at, ViewChange::new(view, None, Vec::new(), byzantine.membership()).ok()?));
     let first: Certificate<Suspect, Weak> =
         decode_own(suspicion(byzantine, at, View::default()).into(), &scope).ok()?;
-    let possible = JustifiedViewChange::new(report(View::new(1))?, first).ok()?;
+    let possible = JustifiedViewChange::new(view_change(View::new(1))?, first).ok()?;
     let carried = possible.to_bytes().len();
     let mut bytes = Message::<Replica>::Vow(Vow::ViewChange(possible)).to_bytes();
     // The vow comes last in a message.
     bytes.truncate(bytes.len() - carried);
-    bytes.extend(report(left.plus(1))?.to_bytes());
+    bytes.extend(view_change(left.plus(1))?.to_bytes());
     bytes.extend(suspicion(byzantine, at, left));
     Some(bytes)
 }
@@ -78,10 +78,10 @@ fn jump(
     truth: &JustifiedViewChange,
     view: View,
 ) -> Option<Vec<u8>> {
-    let report = sign(byzantine, at, ViewChange::new(view, None, Vec::new(), byzantine.membership()).ok()?);
+    let view_change = sign(byzantine, at, ViewChange::new(view, None, Vec::new(), byzantine.membership()).ok()?);
     let mut bytes = Message::<Replica>::Vow(Vow::ViewChange(truth.clone())).to_bytes();
     bytes.truncate(bytes.len() - truth.to_bytes().len());
-    bytes.extend(report.to_bytes());
+    bytes.extend(view_change.to_bytes());
     bytes.extend(truth.proof().to_bytes());
     Some(bytes)
 }
@@ -126,7 +126,7 @@ impl Adversary<Replica> for LastNumbers {
         let lie = match message {
             Message::Hint(Hint::Suspect(vote)) if vote.statement().view.plus(BELOW as u64).get() == u64::MAX => {
                 let left = Some(vote.statement().view).filter(|_| choose.choose("leave it", 2) == 0);
-                left.and_then(|left| departure(byzantine, at, left))
+                left.and_then(|left| justified_view_change(byzantine, at, left))
             }
             Message::Vow(Vow::ViewChange(truth)) if choose.choose("jump", 2) == 0 => {
                 jump(byzantine, at, truth, View::new(last("last view", choose)))

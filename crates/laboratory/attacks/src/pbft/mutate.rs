@@ -8,7 +8,7 @@
 //! [BYZZFUZZ-23]
 
 use super::catalogue::HERE;
-use super::forge::{Reports, sign, subject};
+use super::forge::{ViewChanges, sign, subject};
 use crate::description::Description;
 use crate::strings::{any, keep, once_in, receivers, say, victim, wishes};
 use alloc::vec::Vec;
@@ -48,11 +48,11 @@ const KEPT_MAX: usize = 64;
 type Change<'a> = &'a mut dyn FnMut(Prepare) -> Prepare;
 
 /// Changes the certificates in a view-change message.
-type Shuffle = fn(&ViewChange, &Reports, &mut dyn Chooser) -> Vec<Certificate<Prepare>>;
+type Shuffle = fn(&ViewChange, &ViewChanges, &mut dyn Chooser) -> Vec<Certificate<Prepare>>;
 
 /// Leaves one certificate out.
-fn less(report: &ViewChange, _: &Reports, choose: &mut dyn Chooser) -> Vec<Certificate<Prepare>> {
-    let mut prepared = report.prepared().to_vec();
+fn less(view_change: &ViewChange, _: &ViewChanges, choose: &mut dyn Chooser) -> Vec<Certificate<Prepare>> {
+    let mut prepared = view_change.prepared().to_vec();
     if !prepared.is_empty() {
         prepared.remove(choose.choose("proof", prepared.len()));
     }
@@ -60,9 +60,9 @@ fn less(report: &ViewChange, _: &Reports, choose: &mut dyn Chooser) -> Vec<Certi
 }
 
 /// Adds a certificate that another replica reported, in place of the own one for that sequence number, if there is one.
-fn others(report: &ViewChange, reports: &Reports, choose: &mut dyn Chooser) -> Vec<Certificate<Prepare>> {
-    let mut prepared = report.prepared().to_vec();
-    let told: Vec<&Certificate<Prepare>> = reports.of(report.view()).flat_map(ViewChange::prepared).collect();
+fn others(view_change: &ViewChange, view_changes: &ViewChanges, choose: &mut dyn Chooser) -> Vec<Certificate<Prepare>> {
+    let mut prepared = view_change.prepared().to_vec();
+    let told: Vec<&Certificate<Prepare>> = view_changes.of(view_change.view()).flat_map(ViewChange::prepared).collect();
     if let Some(&other) = any(&told, "proof", choose) {
         prepared.retain(|own| own.statement().seq != other.statement().seq);
         prepared.push(other.clone());
@@ -77,21 +77,21 @@ fn reshuffled(
     byzantine: &ByzantineReplicas<Replica>,
     at: ReplicaId,
     message: &Message<Replica>,
-    (reports, shuffle): (&Reports, Shuffle),
+    (view_changes, shuffle): (&ViewChanges, Shuffle),
     choose: &mut dyn Chooser,
 ) -> Option<Message<Replica>> {
     let vow = match message {
-        Message::Vow(Vow::ViewChange(departure)) => {
-            let truth = departure.vote().statement();
-            let prepared = shuffle(truth, reports, choose);
-            let report =
+        Message::Vow(Vow::ViewChange(justified)) => {
+            let truth = justified.vote().statement();
+            let prepared = shuffle(truth, view_changes, choose);
+            let view_change =
                 ViewChange::new(truth.view(), truth.stable().cloned(), prepared, byzantine.membership()).ok()?;
-            Vow::ViewChange(JustifiedViewChange::new(sign(byzantine, at, report), departure.proof().clone()).ok()?)
+            Vow::ViewChange(JustifiedViewChange::new(sign(byzantine, at, view_change), justified.proof().clone()).ok()?)
         }
         Message::Vow(Vow::NewView(message)) => {
             let avoided = victim(byzantine, choose)?;
-            let last = |report: &Signed<ViewChange>| usize::from(report.signer() == avoided);
-            Vow::NewView(reports.new_view(byzantine, at, message.statement().view(), last)?)
+            let last = |view_change: &Signed<ViewChange>| usize::from(view_change.signer() == avoided);
+            Vow::NewView(view_changes.new_view(byzantine, at, message.statement().view(), last)?)
         }
         Message::Vow(_) | Message::Hint(_) => return None,
     };
@@ -139,21 +139,21 @@ fn act(
     input: Input<Replica>,
     choose: &mut dyn Chooser,
     out: &mut Outbox<Replica>,
-    (reports, shuffle): (&mut Reports, Shuffle),
+    (view_changes, shuffle): (&mut ViewChanges, Shuffle),
     change: &mut dyn FnMut(Prepare, &mut dyn Chooser) -> Prepare,
 ) {
     const ONE_IN: usize = 10;
-    reports.hear(&input);
+    view_changes.hear(&input);
     for effect in wishes(byzantine, at, input) {
         let Effect::Send { to, message } = effect else {
             out.extend([effect]);
             continue;
         };
-        if let Message::Vow(Vow::ViewChange(departure)) = &message {
-            reports.note(departure);
+        if let Message::Vow(Vow::ViewChange(justified)) = &message {
+            view_changes.note(justified);
         }
         let mut edit = |choose: &mut dyn Chooser| {
-            let reshuffled = reshuffled(byzantine, at, &message, (reports, shuffle), choose);
+            let reshuffled = reshuffled(byzantine, at, &message, (view_changes, shuffle), choose);
             reshuffled.unwrap_or_else(|| changed(byzantine, at, message.clone(), &mut |fields| change(fields, choose)))
         };
         let for_all = once_in(ONE_IN, "change for all", choose).then(|| edit(choose));
@@ -171,7 +171,7 @@ fn act(
 /// Changes numbers by one.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Nudge {
-    reports: Reports,
+    view_changes: ViewChanges,
 }
 
 impl Adversary<Replica> for Nudge {
@@ -183,8 +183,8 @@ impl Adversary<Replica> for Nudge {
         choose: &mut dyn Chooser,
         out: &mut Outbox<Replica>,
     ) {
-        let reports = (&mut self.reports, less as Shuffle);
-        act(byzantine, at, input, choose, out, reports, &mut |fields, choose| match choose.choose("nudge", 4) {
+        let view_changes = (&mut self.view_changes, less as Shuffle);
+        act(byzantine, at, input, choose, out, view_changes, &mut |fields, choose| match choose.choose("nudge", 4) {
             0 => Prepare { view: fields.view.plus(1), ..fields },
             1 => Prepare { view: fields.view.minus(1), ..fields },
             2 => Prepare { seq: fields.seq.plus(1), ..fields },
@@ -197,7 +197,7 @@ impl Adversary<Replica> for Nudge {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Swap {
     seen: Vec<Prepare>,
-    reports: Reports,
+    view_changes: ViewChanges,
 }
 
 impl Adversary<Replica> for Swap {
@@ -214,8 +214,8 @@ impl Adversary<Replica> for Swap {
         {
             keep(&mut self.seen, fields, KEPT_MAX, choose);
         }
-        let (seen, reports) = (&self.seen, (&mut self.reports, others as Shuffle));
-        act(byzantine, at, input, choose, out, reports, &mut |fields, choose| {
+        let (seen, view_changes) = (&self.seen, (&mut self.view_changes, others as Shuffle));
+        act(byzantine, at, input, choose, out, view_changes, &mut |fields, choose| {
             let other = any(seen, "other", choose).copied().unwrap_or(fields);
             match choose.choose("field", 3) {
                 0 => Prepare { view: other.view, ..fields },

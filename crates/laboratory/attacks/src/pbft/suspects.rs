@@ -35,8 +35,8 @@ fn jump(byzantine: &ByzantineReplicas<Replica>, at: ReplicaId, view: View) -> Op
     let mut tally = Tally::<Suspect, Weak>::default();
     byzantine.ids().try_for_each(|id| tally.cast(sign(byzantine, id, statement)).ok())?;
     let proof = tally.certificate(&statement, byzantine.membership())?;
-    let report = ViewChange::new(view.plus(1), None, Vec::new(), byzantine.membership()).ok()?;
-    JustifiedViewChange::new(sign(byzantine, at, report), proof).ok()
+    let view_change = ViewChange::new(view.plus(1), None, Vec::new(), byzantine.membership()).ok()?;
+    JustifiedViewChange::new(sign(byzantine, at, view_change), proof).ok()
 }
 
 impl Adversary<Replica> for SuspectAlways {
@@ -60,8 +60,8 @@ impl Adversary<Replica> for SuspectAlways {
             1 => View::new(1 << 40),
             _ => current,
         };
-        if let Some(departure) = jump(byzantine, at, current.plus(1 << choose.choose("how far", 16))) {
-            byzantine.honest().for_each(|to| tell(to, Vow::ViewChange(departure.clone()), out));
+        if let Some(justified) = jump(byzantine, at, current.plus(1 << choose.choose("how far", 16))) {
+            byzantine.honest().for_each(|to| tell(to, Vow::ViewChange(justified.clone()), out));
         }
         let vote = sign(byzantine, at, Suspect { view });
         for to in byzantine.honest().collect::<Vec<_>>() {

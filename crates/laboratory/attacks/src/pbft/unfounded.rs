@@ -72,7 +72,9 @@ impl Adversary<Replica> for Unfounded {
             // View changes are rare, and offer more to falsify.
             Message::Vow(Vow::ViewChange(_) | Vow::NewView(_)) if once_in(5, "truth", choose) => return truth,
             Message::Vow(Vow::PrePrepare(_)) | Message::Hint(_) if !once_in(3, "lie", choose) => return truth,
-            Message::Vow(Vow::ViewChange(departure)) => (departure.to_bytes(), liar.departure(departure, choose)),
+            Message::Vow(Vow::ViewChange(justified)) => {
+                (justified.to_bytes(), liar.justified_view_change(justified, choose))
+            }
             Message::Vow(Vow::NewView(message)) if message.signer() == at => {
                 (message.to_bytes(), liar.new_view(message.statement(), choose))
             }
@@ -165,12 +167,12 @@ impl Liar<'_> {
     }
 
     /// A view-change message with a false certificate in it, or without a reason for leaving the view.
-    fn departure(&self, truth: &JustifiedViewChange, choose: &mut dyn Chooser) -> Option<Vec<u8>> {
-        let report = truth.vote().statement();
-        let low = report.stable_seq();
+    fn justified_view_change(&self, truth: &JustifiedViewChange, choose: &mut dyn Chooser) -> Option<Vec<u8>> {
+        let view_change = truth.vote().statement();
+        let low = view_change.stable_seq();
         let ahead = low.plus(1 + choose.choose("how far ahead", AHEAD_MAX) as u64);
         let mut writer = Writer::default();
-        report.view().encode(&mut writer);
+        view_change.view().encode(&mut writer);
         match choose.choose("what is unfounded", 4) {
             0 => {
                 true.encode(&mut writer);
@@ -179,16 +181,16 @@ impl Liar<'_> {
                 writer.count(0);
             }
             1 => {
-                let suspicion = Suspect { view: View::new(report.view().get().saturating_sub(1)) };
+                let suspicion = Suspect { view: View::new(view_change.view().get().saturating_sub(1)) };
                 let proof = self.proof(&suspicion, self.members().weak(), choose);
                 return Some([truth.vote().to_bytes(), proof].concat());
             }
             _ => {
-                report.stable().cloned().encode(&mut writer);
-                let view = self.below(report.view(), choose);
+                view_change.stable().cloned().encode(&mut writer);
+                let view = self.below(view_change.view(), choose);
                 let lie = Prepare { view, seq: ahead, digest: self.some_digest(choose) };
                 let mut all: Vec<(Seq, Raw)> = Vec::new();
-                let others = report.prepared().iter().filter(|proof| proof.statement().seq != ahead);
+                let others = view_change.prepared().iter().filter(|proof| proof.statement().seq != ahead);
                 all.extend(others.map(|proof| (proof.statement().seq, Raw(proof.to_bytes()))));
                 all.push((ahead, Raw(self.proof(&lie, self.members().strong(), choose))));
                 all.sort_by_key(|(seq, _)| *seq);
@@ -203,15 +205,15 @@ impl Liar<'_> {
     /// A NEW-VIEW that does not follow from its view-change messages, or with forged ones.
     fn new_view(&self, truth: &NewView, choose: &mut dyn Chooser) -> Option<Vec<u8>> {
         let view = truth.view();
-        let mut reports: Vec<Signed<ViewChange>> = truth.view_changes().to_vec();
+        let mut view_changes: Vec<Signed<ViewChange>> = truth.view_changes().to_vec();
         let mut proposals: Vec<Prepare> = truth.proposals().iter().map(|proposal| *proposal.statement()).collect();
-        let mut shown: Vec<Raw> = reports.iter().map(|report| Raw(report.to_bytes())).collect();
+        let mut shown: Vec<Raw> = view_changes.iter().map(|view_change| Raw(view_change.to_bytes())).collect();
         match choose.choose("what does not follow", 5) {
             0 => {
-                let index = choose.choose("whose report", reports.len());
-                reports.remove(index);
+                let index = choose.choose("whose report", view_changes.len());
+                view_changes.remove(index);
                 shown.remove(index);
-                proposals = NewView::wanted(view, &reports)?;
+                proposals = NewView::wanted(view, &view_changes)?;
             }
             1 if !proposals.is_empty() => {
                 let index = choose.choose("which place", proposals.len());
@@ -220,19 +222,19 @@ impl Liar<'_> {
             2 if !proposals.is_empty() => drop(proposals.pop()),
             3 => {
                 // Its own view-change message is shown as many times as a quorum needs.
-                let own = reports.iter().position(|report| report.signer() == self.at)?;
-                reports = alloc::vec![reports[own].clone(); reports.len()];
-                shown = reports.iter().map(|report| Raw(report.to_bytes())).collect();
-                proposals = NewView::wanted(view, &reports)?;
+                let own = view_changes.iter().position(|view_change| view_change.signer() == self.at)?;
+                view_changes = alloc::vec![view_changes[own].clone(); view_changes.len()];
+                shown = view_changes.iter().map(|view_change| Raw(view_change.to_bytes())).collect();
+                proposals = NewView::wanted(view, &view_changes)?;
             }
             _ => {
                 // Forged view-change messages, by which nobody else has anything to report.
                 let empty = ViewChange::new(view, None, Vec::new(), self.members()).ok()?;
-                for (report, shown) in reports.iter_mut().zip(&mut shown) {
-                    shown.0 = self.signed(ViewChange::KIND, empty.to_bytes(), report.signer());
-                    *report = sign(self.byzantine, self.at, empty.clone());
+                for (view_change, shown) in view_changes.iter_mut().zip(&mut shown) {
+                    shown.0 = self.signed(ViewChange::KIND, empty.to_bytes(), view_change.signer());
+                    *view_change = sign(self.byzantine, self.at, empty.clone());
                 }
-                proposals = NewView::wanted(view, &reports)?;
+                proposals = NewView::wanted(view, &view_changes)?;
             }
         }
         let proposals: Vec<Signed<Prepare>> =

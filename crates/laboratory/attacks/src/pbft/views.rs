@@ -6,7 +6,7 @@
 //! decided, and each half gets enough votes. [PBFT-OSDI99 §4.4]
 
 use super::catalogue::HERE;
-use super::forge::{Chorus, Reports, overhear, overwrite, provoke, sign, tell};
+use super::forge::{Chorus, ViewChanges, overhear, overwrite, provoke, sign, tell};
 use crate::description::Description;
 use crate::strings::{receivers, wishes};
 use alloc::vec::Vec;
@@ -31,18 +31,18 @@ pub(super) const DESCRIPTION: Description = Description {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct TwoNewViews {
     seen: Vec<Request>,
-    reports: Reports,
+    view_changes: ViewChanges,
     chorus: Chorus,
 }
 
 impl TwoNewViews {
     /// Remembers the view-change message of a corrupted replica, and a copy of it that reports nothing prepared.
-    fn note_both(&mut self, byzantine: &ByzantineReplicas<Replica>, at: ReplicaId, departure: &JustifiedViewChange) {
-        self.reports.note(departure);
-        if let Ok(empty) = ViewChange::new(departure.view(), None, Vec::new(), byzantine.membership())
-            && let Ok(empty) = JustifiedViewChange::new(sign(byzantine, at, empty), departure.proof().clone())
+    fn note_both(&mut self, byzantine: &ByzantineReplicas<Replica>, at: ReplicaId, justified: &JustifiedViewChange) {
+        self.view_changes.note(justified);
+        if let Ok(empty) = ViewChange::new(justified.view(), None, Vec::new(), byzantine.membership())
+            && let Ok(empty) = JustifiedViewChange::new(sign(byzantine, at, empty), justified.proof().clone())
         {
-            self.reports.note(&empty);
+            self.view_changes.note(&empty);
         }
     }
 
@@ -55,9 +55,9 @@ impl TwoNewViews {
         out: &mut Outbox<Replica>,
     ) {
         let view = message.statement().view();
-        let named = |report: &Signed<ViewChange>| report.statement().prepared().len();
-        let fullest = self.reports.new_view(byzantine, at, view, |report| usize::MAX - named(report));
-        let emptiest = self.reports.new_view(byzantine, at, view, named);
+        let named = |view_change: &Signed<ViewChange>| view_change.statement().prepared().len();
+        let fullest = self.view_changes.new_view(byzantine, at, view, |view_change| usize::MAX - named(view_change));
+        let emptiest = self.view_changes.new_view(byzantine, at, view, named);
         for to in receivers(byzantine, at, Target::Others) {
             let told = match choose.choose("which view", 5) {
                 0 => continue,
@@ -80,7 +80,7 @@ impl Adversary<Replica> for TwoNewViews {
         choose: &mut dyn Chooser,
         out: &mut Outbox<Replica>,
     ) {
-        self.reports.hear(&input);
+        self.view_changes.hear(&input);
         overhear(&mut self.seen, &input, choose);
         provoke(byzantine, at, choose, out);
         self.chorus.hear(byzantine, at, &input, out);
@@ -92,8 +92,8 @@ impl Adversary<Replica> for TwoNewViews {
                 }
                 // This hint would pass the NEW-VIEW on to replicas that are not supposed to get it.
                 Effect::Send { message: Message::Hint(Hint::NewView(_)), .. } => {}
-                Effect::Send { message: Message::Vow(Vow::ViewChange(ref departure)), .. } => {
-                    self.note_both(byzantine, at, departure);
+                Effect::Send { message: Message::Vow(Vow::ViewChange(ref justified)), .. } => {
+                    self.note_both(byzantine, at, justified);
                     out.extend([effect]);
                 }
                 effect => out.extend([effect]),

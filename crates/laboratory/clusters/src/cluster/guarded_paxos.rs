@@ -1,7 +1,7 @@
 //! Paxos behind its guard as it is tested. With a Byzantine replica no rule has to hold: the guard notices
 //! much, but not everything.
 
-use super::paxos::{Paxos, ground};
+use super::paxos::{Paxos, prerequisite};
 use crate::protocol::Subject;
 use crate::setup::Sizes;
 use crate::words;
@@ -10,7 +10,7 @@ use synod_kernel::process::{Binding, Message, Proof, Question, Quorum, Record, S
 use synod_kernel::{Certificate, Membership, Seq, Signer};
 use synod_protocols::guard::{self, Fact, Guarded, Hint, Rule, Stance, Voted};
 use synod_protocols::paxos::{Config, Replica, Timer, Vow};
-use synod_sim::checkers::{Account, Ground};
+use synod_sim::checkers::{Account, Prerequisite};
 use synod_sim::{Count, Setting};
 
 const CHOSEN: u8 = 3;
@@ -75,14 +75,14 @@ impl Subject for GuardedPaxos {
         Paxos::account(&vow.plain())
     }
 
-    fn grounds(record: &Record<Self::Process>) -> Vec<Ground> {
+    fn prerequisites(record: &Record<Self::Process>) -> Vec<Prerequisite> {
         match record {
-            Record::Fact(Fact::Core(fact)) => ground(fact).into_iter().collect(),
+            Record::Fact(Fact::Core(fact)) => prerequisite(fact).into_iter().collect(),
             Record::Fact(Fact::Evidence(_)) | Record::Vow(_) => Vec::new(),
         }
     }
 
-    fn needs(vow: &guard::Vow) -> Vec<(Seq, Ground)> {
+    fn needs(vow: &guard::Vow) -> Vec<(Seq, Prerequisite)> {
         Paxos::needs(&vow.plain())
     }
 

@@ -8,11 +8,11 @@ use std::sync::Arc;
 use synod_kernel::process::{Message, Proof, Record, Shown};
 use synod_kernel::{Membership, Seq, Signer};
 use synod_protocols::paxos::{Accepted, Config, Fact, Replica, Rule, Timer, Vow, proofs};
-use synod_sim::checkers::{Acceptance, Account, Ground};
+use synod_sim::checkers::{Acceptance, Account, Prerequisite};
 use synod_sim::{Count, Setting};
 
 /// Bytes of a ballot, a sequence number and a digest, with the keys under which they are kept.
-const REPORT: u64 = 80;
+const ACCEPTANCE: u64 = 80;
 
 /// Ballots in a log, at most, and one more that is being written.
 const BALLOTS: u64 = 9;
@@ -70,25 +70,25 @@ impl Subject for Paxos {
     fn account(vow: &Vow) -> Option<Account> {
         Some(match vow {
             Vow::Accepted(accepted) => Account::Owes(acceptance(accepted)),
-            Vow::Promise(promise) => Account::Reports {
+            Vow::Promise(promise) => Account::ViewChange {
                 view: promise.ballot.view(),
-                settled: promise.checkpoint,
+                stable: promise.checkpoint,
                 accepted: promise.accepted.iter().map(acceptance).collect(),
             },
         })
     }
 
-    fn grounds(record: &Record<Replica>) -> Vec<Ground> {
+    fn prerequisites(record: &Record<Replica>) -> Vec<Prerequisite> {
         match record {
-            Record::Fact(fact) => ground(fact).into_iter().collect(),
+            Record::Fact(fact) => prerequisite(fact).into_iter().collect(),
             Record::Vow(_) => Vec::new(),
         }
     }
 
     /// An acceptor must have the value that it accepts, so that what is chosen survives a power cut.
-    fn needs(vow: &Vow) -> Vec<(Seq, Ground)> {
+    fn needs(vow: &Vow) -> Vec<(Seq, Prerequisite)> {
         match vow {
-            Vow::Accepted(accepted) => vec![(accepted.seq, Ground::Batch(accepted.value))],
+            Vow::Accepted(accepted) => vec![(accepted.seq, Prerequisite::Batch(accepted.value))],
             Vow::Promise(_) => Vec::new(),
         }
     }
@@ -99,12 +99,12 @@ impl Subject for Paxos {
         let n = u64::from(setting.options.membership.size());
         let window = sizes.parameters.window;
         // The acceptors are named twice.
-        let chosen = 2 * REPORT + 2 * n * 8;
+        let chosen = 2 * ACCEPTANCE + 2 * n * 8;
         let decisions = sizes.history_bytes as u64 / DECISION + 1;
         [
-            3 * window * (REPORT + chosen + 2 * NAME),
+            3 * window * (ACCEPTANCE + chosen + 2 * NAME),
             // One promise of each replica, our own again, and values that were fetched.
-            (n + 1) * 2 * window * REPORT + 2 * window * NAME,
+            (n + 1) * 2 * window * ACCEPTANCE + 2 * window * NAME,
             decisions * (chosen + NAME),
             of_requests(setting, asked),
             // The progress reports of other replicas.
@@ -117,7 +117,7 @@ impl Subject for Paxos {
     /// One promise for each ballot, and in each ballot every sequence number accepted again.
     fn log_max(_: &Setting, sizes: &Sizes) -> u64 {
         let slots = 2 * sizes.parameters.window;
-        NAME + BALLOTS * slots * (2 * REPORT + NAME)
+        NAME + BALLOTS * slots * (2 * ACCEPTANCE + NAME)
     }
 
     /// Ballots of replicas that are down are skipped. And timeouts have to suit the slowest replica: it may be the only
@@ -136,10 +136,10 @@ impl Subject for Paxos {
 }
 
 /// What a fact in the log provides for later vows.
-pub(super) fn ground(fact: &Fact) -> Option<Ground> {
+pub(super) fn prerequisite(fact: &Fact) -> Option<Prerequisite> {
     match fact {
-        Fact::Value(value) => Some(Ground::Batch(value.digest())),
-        Fact::Settled(seq) => Some(Ground::Settled(*seq)),
+        Fact::Value(value) => Some(Prerequisite::Batch(value.digest())),
+        Fact::Settled(seq) => Some(Prerequisite::Stable(*seq)),
         Fact::Joined(_) => None,
     }
 }

@@ -12,7 +12,7 @@ use synod_kernel::process::{Binding, Message, Proof, Question, Record, Shown, St
 use synod_kernel::{Digest, Membership, ReplicaId, Seq, Signer};
 use synod_protocols::byzantine_paxos;
 use synod_protocols::pbft::{Config, Fact, Hint, Inquiry, Replica, Rule, Timer, Vow, promises, proofs};
-use synod_sim::checkers::{Acceptance, Account, Ground};
+use synod_sim::checkers::{Acceptance, Account, Prerequisite};
 use synod_sim::{Count, Setting};
 
 /// The protocols with replicas of PBFT.
@@ -77,11 +77,11 @@ impl Subject for Pbft {
         Some(*nonce)
     }
 
-    fn grounds(record: &Record<Replica>) -> Vec<Ground> {
-        holdings::grounds(record)
+    fn prerequisites(record: &Record<Replica>) -> Vec<Prerequisite> {
+        holdings::prerequisites(record)
     }
 
-    fn needs(vow: &Vow) -> Vec<(Seq, Ground)> {
+    fn needs(vow: &Vow) -> Vec<(Seq, Prerequisite)> {
         holdings::needs(vow)
     }
 

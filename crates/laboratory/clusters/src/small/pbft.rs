@@ -106,7 +106,7 @@ impl Plan for SmallPbft {
         Replica::new((self.configure)(self.scope, parameters, Arc::new(self.referee.signer(Author::Replica(id)))))
     }
 
-    fn settle(&self, process: &mut Replica) {
+    fn normalize(&self, process: &mut Replica) {
         process.forget_time();
     }
 

@@ -55,8 +55,8 @@ pub(super) fn accepted(Accepted { ballot, seq, value }: &Accepted) -> String {
 
 /// Message 1b, with what was accepted before.
 pub(super) fn promise(Promise { ballot, checkpoint, accepted }: &Promise) -> String {
-    let settled = if *checkpoint == Seq::default() { String::new() } else { format!(", settled up to {checkpoint}") };
-    format!("promise ballot {ballot}{settled}, accepted: {}", all(accepted.iter().map(self::accepted), "nothing"))
+    let stable = if *checkpoint == Seq::default() { String::new() } else { format!(", settled up to {checkpoint}") };
+    format!("promise ballot {ballot}{stable}, accepted: {}", all(accepted.iter().map(self::accepted), "nothing"))
 }
 
 fn chosen(chosen: &Chosen) -> String {

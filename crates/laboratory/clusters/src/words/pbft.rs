@@ -34,9 +34,9 @@ fn vow(vow: &Vow) -> String {
             format!("COMMIT {}", batch_at(vote.digest, vote.seq, vote.view))
         }
         Vow::Checkpoint(vote) => format!("CHECKPOINT {} with state {}", vote.statement().seq, vote.statement().state),
-        Vow::ViewChange(departure) => {
-            let why = replicas(departure.proof().signers());
-            format!("VIEW-CHANGE {} (primary suspected by {why})", view_change(departure.vote().statement()))
+        Vow::ViewChange(justified) => {
+            let why = replicas(justified.proof().signers());
+            format!("VIEW-CHANGE {} (primary suspected by {why})", view_change(justified.vote().statement()))
         }
         Vow::NewView(message) => new_view(message.statement()),
     }

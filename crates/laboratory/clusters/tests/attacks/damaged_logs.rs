@@ -53,7 +53,7 @@ impl Stage for Loss {
         let reads = (0..VALUES.len()).map(|key| store::parse(&format!("get k{key}")).unwrap());
         world.submit(0, reads.collect(), choose).unwrap();
         finish(&mut world, choose);
-        world.settle().unwrap();
+        world.check_end().unwrap();
         world.violations().tolerated().keys().copied().collect()
     }
 }
@@ -61,8 +61,8 @@ impl Stage for Loss {
 /// Runs until everything is answered and executed, or for five seconds. Returns whether it is.
 fn finish<S: Scenario>(world: &mut World<S>, choose: &mut Seeded) -> bool {
     let until = world.now() + 5 * SECOND;
-    while !world.is_settled() && world.now() < until && world.advance(choose).unwrap() {}
-    world.is_settled()
+    while !world.is_complete() && world.now() < until && world.advance(choose).unwrap() {}
+    world.is_complete()
 }
 
 /// Overwrites the block of the log that has each of these writes.

@@ -211,7 +211,7 @@ fn suspicions_that_were_kept_cost_a_view_change_at_most() {
 }
 
 #[test]
-fn reports_that_hide_what_prepared_lose_nothing() {
+fn view_change_messages_that_hide_what_prepared_lose_nothing() {
     withstood("shade-reports", Mark::Rule("Accuse"));
 }
 
@@ -221,7 +221,7 @@ fn a_view_that_begins_twice_decides_once() {
 }
 
 #[test]
-fn nobody_votes_where_a_view_began_settled() {
+fn nobody_votes_below_the_stable_checkpoint_with_which_a_view_began() {
     // That it makes its proposals is tested beside the attack.
     withstood("rewrite-settled", Mark::OtherRun);
 }

@@ -136,7 +136,7 @@ impl<S: Scenario> Player<S> {
             }
             Command::State => self.tell_state(),
             Command::Judge => {
-                self.world.settle().map_err(panicked)?;
+                self.world.check_end().map_err(panicked)?;
                 self.listen();
                 if self.broken.is_empty() {
                     self.say(Location::World, "JUDGES    no rule was broken, and everything is finished");

@@ -80,7 +80,7 @@ impl Clients {
     ///
     /// # Errors
     /// If a request is unanswered, or an honest replica lags behind the others.
-    pub fn settle(
+    pub fn check_end(
         &self,
         honest: impl IntoIterator<Item = ReplicaId>,
         agreement: &Agreement,

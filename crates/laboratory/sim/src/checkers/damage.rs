@@ -19,7 +19,7 @@ struct Extent {
     written: usize,
     synced: usize,
     /// Those that were synced before the last sync.
-    settled: usize,
+    synced_before: usize,
 }
 
 impl Damage {
@@ -37,18 +37,18 @@ impl Damage {
     pub fn synced(&mut self, at: ReplicaId) {
         let extent = &mut self.replicas[at.index()];
         if extent.written > extent.synced {
-            (extent.settled, extent.synced) = (extent.synced, extent.written);
+            (extent.synced_before, extent.synced) = (extent.synced, extent.written);
         }
     }
 
     /// The log was replaced by this many records. Either all of them are there, or the log has no valid start.
     pub fn replaced(&mut self, at: ReplicaId, records: usize) {
-        self.replicas[at.index()] = Extent { written: records, synced: records, settled: records };
+        self.replicas[at.index()] = Extent { written: records, synced: records, synced_before: records };
     }
 
     /// The replica restarted with this many records. How they were synced is not known any more.
     pub fn recovered(&mut self, at: ReplicaId, records: usize) {
-        self.replicas[at.index()] = Extent { written: records, synced: records, settled: 0 };
+        self.replicas[at.index()] = Extent { written: records, synced: records, synced_before: 0 };
     }
 
     /// A copy of the disk was damaged. `before` was in the log before that, `after` can still be read.
@@ -56,9 +56,9 @@ impl Damage {
     /// # Errors
     /// If there are other records, or a record is missing that a crash cannot tear.
     pub fn noticed(&self, at: ReplicaId, before: &[Vec<u8>], after: &[Vec<u8>]) -> Result<(), Violation> {
-        let settled = self.replicas[at.index()].settled;
+        let synced_before = self.replicas[at.index()].synced_before;
         // If the log was being replaced during a crash, this may be the old log or the new one.
-        let due = if settled <= before.len() { settled } else { 0 };
+        let due = if synced_before <= before.len() { synced_before } else { 0 };
         let condemn = |sentence| Err(Violation::of(Rule::NoticedDamage, sentence));
         if !before.starts_with(after) {
             return condemn(format!(

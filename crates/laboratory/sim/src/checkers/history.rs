@@ -21,7 +21,7 @@ pub struct History {
     /// For each pending request, the value of `reached` when it was sent.
     open: BTreeMap<Submission, Seq>,
     /// The sequence number of each acknowledged request.
-    settled: BTreeMap<Submission, Seq>,
+    acknowledged: BTreeMap<Submission, Seq>,
 }
 
 impl History {
@@ -35,17 +35,17 @@ impl History {
     /// # Errors
     /// If the order contradicts real time, the client was told another number before, or it never sent the request.
     pub fn told(&mut self, submission: Submission, seq: Seq) -> Result<(), Violation> {
-        if let Some(&earlier) = self.settled.get(&submission)
+        if let Some(&earlier) = self.acknowledged.get(&submission)
             && earlier != seq
         {
             return condemn(submission, &format!("is told to stand at {seq}, and was told to stand at {earlier}"));
         }
         if let Some(reached) = self.open.remove(&submission) {
             after(submission, seq, reached)?;
-        } else if !self.settled.contains_key(&submission) {
+        } else if !self.acknowledged.contains_key(&submission) {
             return condemn(submission, &format!("is told to stand at {seq}, and was never asked"));
         }
-        self.settled.insert(submission, seq);
+        self.acknowledged.insert(submission, seq);
         self.reached = self.reached.max(seq);
         Ok(())
     }
@@ -93,7 +93,7 @@ impl History {
         for (&submission, &reached) in &self.open {
             seq_of(&submission).map_or(Ok(()), |seq| after(submission, seq, reached))?;
         }
-        for (&submission, &told) in &self.settled {
+        for (&submission, &told) in &self.acknowledged {
             if seq_of(&submission) != Some(told) {
                 return condemn(submission, &format!("was told to stand at {told}, and does not"));
             }

@@ -11,7 +11,7 @@ use synod_kernel::process::{Message, Outbox, Target};
 use synod_kernel::{Batch, Digest, ReplicaId, Request, RequestId, RequestKey, Seq, View};
 
 /// Inputs that follow from one input, at most: more would mean that the process keeps itself busy forever.
-const REPORTS_MAX: usize = 64;
+const COMPLETIONS_MAX: usize = 64;
 
 /// A replica, its log, its timers and its service.
 #[derive(Clone, Debug)]
@@ -70,14 +70,14 @@ impl<P: Process> Local<P> {
         empty.step(Input::Start { records: Vec::new(), executed: Seq::default(), state: Digest::ZERO }, usize::MAX)
     }
 
-    /// The replica after an input and the reports of its service that follow. It crashes before the effect with the
+    /// The replica after an input and the completions of its service that follow. It crashes before the effect with the
     /// number `dies_before`, if there are that many.
     pub(super) fn step(&self, input: Input<P>, dies_before: usize) -> Stepped<P> {
         let said = Vec::new();
         let mut stepped = Stepped { local: self.clone(), said, rules: Vec::new(), effects: 0, wrong: None };
         let mut inputs = vec![input];
         let mut outbox = Outbox::default();
-        for _ in 0..REPORTS_MAX {
+        for _ in 0..COMPLETIONS_MAX {
             let Some(input) = inputs.pop() else { break };
             if let Input::Timeout(timer) = &input {
                 stepped.local.armed.remove(timer);
@@ -91,7 +91,7 @@ impl<P: Process> Local<P> {
                 stepped.condemn(format!("{}: {}", violation.rule, violation.sentence));
                 return stepped;
             }
-            let mut reports = Vec::new();
+            let mut completions = Vec::new();
             for effect in outbox.take() {
                 if matches!(effect, Effect::Persist(_) | Effect::Send { .. }) {
                     if stepped.effects == dies_before {
@@ -99,10 +99,10 @@ impl<P: Process> Local<P> {
                     }
                     stepped.effects += 1;
                 }
-                reports.extend(stepped.perform(effect));
+                completions.extend(stepped.perform(effect));
             }
             // The service completes its tasks in the order in which it got them.
-            inputs.splice(0..0, reports.into_iter().rev().map(Input::Done));
+            inputs.splice(0..0, completions.into_iter().rev().map(Input::Done));
         }
         assert!(inputs.is_empty(), "a process that its own service keeps busy");
         stepped
@@ -117,8 +117,8 @@ impl<P: Process> Local<P> {
     }
 
     /// Removes what the plan need not distinguish from the replica's state.
-    pub(super) fn settle(&mut self, plan: &impl Plan<Process = P>) {
-        plan.settle(&mut self.process);
+    pub(super) fn normalize(&mut self, plan: &impl Plan<Process = P>) {
+        plan.normalize(&mut self.process);
     }
 
     /// The status that an operator would see.
@@ -152,7 +152,7 @@ impl<P: Process> Local<P> {
 }
 
 impl<P: Process> Stepped<P> {
-    /// Performs an effect. Returns the report of the service, if there is one.
+    /// Performs an effect. Returns the completion of the service, if there is one.
     fn perform(&mut self, effect: Effect<P>) -> Option<Completion> {
         match effect {
             Effect::Persist(record) => {

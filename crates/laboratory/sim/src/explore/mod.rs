@@ -12,7 +12,7 @@
 //!
 //! The number of states is finite only if replicas do not keep counting repeated messages. What has to be removed from
 //! a replica's state for that after each step, and why no behaviour is lost by it, is up to the plan
-//! ([`Plan::settle`]).
+//! ([`Plan::normalize`]).
 //!
 //! A general model checker would need a second model of the protocol, and copies of the simulator's world cost tens of
 //! microseconds each, with a time that makes every state another one. Honest replicas that could be exchanged are told

@@ -23,7 +23,7 @@ pub trait Plan {
 
     /// Makes equivalent states of a replica equal, after every step. Two states may only be made equal if each can do
     /// whatever the other can do next, at once or after other steps.
-    fn settle(&self, _process: &mut Self::Process) {}
+    fn normalize(&self, _process: &mut Self::Process) {}
 
     /// The requests that clients send, at any time, to any replica.
     fn requests(&self) -> Vec<Request>;

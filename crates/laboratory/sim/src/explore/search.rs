@@ -125,7 +125,7 @@ impl<L: Plan> World for Search<'_, L> {
         let mut state = State { locals: [0; REPLICAS_MAX as usize], soup: NOTHING, crashes: self.limits.crashes };
         for &id in &self.honest.clone() {
             let Stepped { mut local, said, .. } = Local::boot(self.plan.process(id));
-            local.settle(self.plan);
+            local.normalize(self.plan);
             state.locals[id.index()] = self.locals.intern(local).0;
             let said = self.soups.set(id, said, self.plan);
             state.soup = self.soups.join(state.soup, said, self.plan);
@@ -251,7 +251,7 @@ impl<L: Plan> Search<'_, L> {
         if !self.plan.is_within(&stepped.local.status()) {
             return Made::Beyond;
         }
-        stepped.local.settle(self.plan);
+        stepped.local.normalize(self.plan);
         let (local, _) = self.locals.intern(stepped.local);
         let said = self.soups.set(at, stepped.said, self.plan);
         if local == before && said == NOTHING { Made::Nothing } else { Made::Changed { local, said } }

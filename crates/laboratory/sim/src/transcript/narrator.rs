@@ -211,8 +211,8 @@ impl Narrator {
             }
             Event::Learned(_, outcome) => ("learns".to_owned(), outcome.clone()),
             Event::Fired(timer) => ("timer".to_owned(), scenario.describe_timer(*timer)),
-            Event::Done(report) => {
-                let (verb, content) = self.done(report);
+            Event::Done(completion) => {
+                let (verb, content) = self.done(completion);
                 (verb.to_owned(), content)
             }
             Event::Synced(_) => ("synced".to_owned(), String::new()),
@@ -229,8 +229,8 @@ impl Narrator {
     }
 
     /// What the service of a replica did.
-    fn done(&self, report: &Completion) -> (&'static str, String) {
-        match report {
+    fn done(&self, completion: &Completion) -> (&'static str, String) {
+        match completion {
             Completion::Executed { seq, outcomes } => {
                 let all: Vec<String> = outcomes.iter().map(|outcome| self.outcome(outcome)).collect();
                 let all = if all.is_empty() { "nothing".to_owned() } else { all.join("; ") };
@@ -283,8 +283,8 @@ impl Narrator {
             Event::Done(Completion::Recalled { request, outcome }) => {
                 ("recalls".to_owned(), format!("{:?}: {outcome:?}", request.key()))
             }
-            Event::Done(report) if !matches!(report, Completion::Executed { .. }) => {
-                ("done".to_owned(), format!("{report:?}"))
+            Event::Done(completion) if !matches!(completion, Completion::Executed { .. }) => {
+                ("done".to_owned(), format!("{completion:?}"))
             }
             event => return self.line(event, scenario),
         };

@@ -75,7 +75,7 @@ impl<S: Scenario> World<S> {
     pub(super) fn note_forgotten(&mut self, at: ReplicaId) {
         let agreement = &self.checkers.agreement;
         self.checkers.vows.forgot(at);
-        self.checkers.reports.forgot(at, |seq| agreement.batch(seq).map(Batch::digest));
+        self.checkers.view_changes.forgot(at, |seq| agreement.batch(seq).map(Batch::digest));
     }
 
     /// Whether this replica has to keep its log and its state because another one lacks either. That is so where only

@@ -213,7 +213,7 @@ impl<S: Scenario> World<S> {
 
     /// Submits one more request if everything was answered and the run is not over yet.
     pub(super) fn on_nudge(&mut self, choose: &mut dyn Chooser) {
-        if self.is_settled() {
+        if self.is_complete() {
             return;
         }
         if self.is_served() && self.checkers.reference.unfinished().is_none() && !self.has_converged() {

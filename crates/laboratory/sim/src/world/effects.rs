@@ -132,11 +132,11 @@ impl<S: Scenario> World<S> {
                 match command {
                     LogCommand::Append(_) => {
                         self.checkers.disks.written(at, summary.weight);
-                        self.checkers.grounds.written(at, summary.grounds);
+                        self.checkers.prerequisites.written(at, summary.prerequisites);
                     }
                     LogCommand::Replace(_) => {
                         self.checkers.disks.replaced(at, summary.weight);
-                        self.checkers.grounds.replacing(at, summary.grounds);
+                        self.checkers.prerequisites.replacing(at, summary.prerequisites);
                     }
                 }
                 self.write_log(at, command, choose)
@@ -155,7 +155,7 @@ impl<S: Scenario> World<S> {
         };
         let Some(running) = self.nodes[at.index()].running() else { return Ok(()) };
         let (log, vows, damage) = (&mut running.log, &mut self.checkers.vows, &mut self.checkers.damage);
-        let grounds = &mut self.checkers.grounds;
+        let prerequisites = &mut self.checkers.prerequisites;
         let done = match &command {
             LogCommand::Append(record) => {
                 vows.written(at, record);
@@ -165,7 +165,7 @@ impl<S: Scenario> World<S> {
             // Everything before it is durable first.
             LogCommand::Replace(records) => log.sync().and_then(|_| {
                 vows.synced(at);
-                grounds.synced(at);
+                prerequisites.synced(at);
                 vows.replacing(at, records.iter().map(Vec::as_slice));
                 log.replace_all(records)
             }),
@@ -176,7 +176,7 @@ impl<S: Scenario> World<S> {
         let must_sync = !std::mem::replace(&mut running.syncing, true);
         if let LogCommand::Replace(records) = &command {
             vows.replaced(at);
-            grounds.replaced(at);
+            prerequisites.replaced(at);
             damage.replaced(at, records.len());
             self.counters.add(Count::Compactions);
             self.note(Location::Replica(at), Event::Compacted(records.len()));
@@ -238,7 +238,7 @@ impl<S: Scenario> World<S> {
         let commanded = running.gate.commanded();
         running.gate.durable(commanded);
         self.checkers.vows.synced(at);
-        self.checkers.grounds.synced(at);
+        self.checkers.prerequisites.synced(at);
         self.checkers.damage.synced(at);
         let (proofs, executed) = (std::mem::take(&mut running.written), std::mem::take(&mut running.executed));
         let (accepted, accounts) = (std::mem::take(&mut running.accepted), std::mem::take(&mut running.accounts));
@@ -247,8 +247,8 @@ impl<S: Scenario> World<S> {
         self.check_proofs(at, &proofs)?;
         self.check_accepted(at, &accepted)?;
         self.check_accounts(at, &accounts)?;
-        for (batch, report) in &executed {
-            self.check_report(at, batch.as_ref(), report)?;
+        for (batch, completion) in &executed {
+            self.check_completion(at, batch.as_ref(), completion)?;
         }
         self.answer_queries(at, choose);
         self.note(Location::Replica(at), Event::Synced(commanded));
@@ -330,7 +330,7 @@ impl<S: Scenario> World<S> {
         self.look_at(at)
     }
 
-    /// Reports what a replica says of itself to the checkers.
+    /// Passes the status of a replica to the checkers.
     pub(super) fn look_at(&mut self, at: ReplicaId) -> Result<(), Violation> {
         let Node::Honest(honest) = &mut self.nodes[at.index()] else { return Ok(()) };
         let Some(running) = &honest.running else { return Ok(()) };

@@ -118,9 +118,9 @@ impl<S: Scenario> World<S> {
         Ok(())
     }
 
-    /// Records the size of answers to lying clients in this report.
-    pub(super) fn note_answers(&mut self, at: ReplicaId, report: &Completion) {
-        let outcomes = match report {
+    /// Records the size of answers to lying clients in this completion.
+    pub(super) fn note_answers(&mut self, at: ReplicaId, completion: &Completion) {
+        let outcomes = match completion {
             Completion::Executed { outcomes, .. } => outcomes.as_slice(),
             Completion::Recalled { outcome: Recalled::Executed(outcome) | Recalled::Over(outcome), .. } => {
                 slice::from_ref(outcome)

@@ -88,8 +88,8 @@ impl<S: Scenario> World<S> {
     }
 
     /// Records the state that a frail replica reports.
-    pub(super) fn note_state(&mut self, at: ReplicaId, report: &Completion) {
-        if let Completion::CheckpointTaken { seq, state } | Completion::Installed { seq, state } = report
+    pub(super) fn note_state(&mut self, at: ReplicaId, completion: &Completion) {
+        if let Completion::CheckpointTaken { seq, state } | Completion::Installed { seq, state } = completion
             && let Node::Honest(honest) = &mut self.nodes[at.index()]
         {
             let is_wrong = |state: &(Seq, Digest)| self.checkers.states.contradicts(state.0, state.1);

@@ -79,10 +79,10 @@ impl Reads {
     }
 
     /// Notes how far the service has executed, according to this completion.
-    pub(super) fn note(&mut self, report: &Completion) {
-        if let Completion::Executed { seq, .. } = report {
+    pub(super) fn note(&mut self, completion: &Completion) {
+        if let Completion::Executed { seq, .. } = completion {
             self.waiting.advance(*seq, &());
-        } else if let Completion::Installed { seq, .. } | Completion::RolledBack { to: seq } = report {
+        } else if let Completion::Installed { seq, .. } | Completion::RolledBack { to: seq } = completion {
             self.visible = Visible::up_to(*seq);
             self.waiting.replace(*seq, &());
         }

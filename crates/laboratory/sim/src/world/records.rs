@@ -1,7 +1,7 @@
 //! Passes the log records and certificates of honest replicas to the checkers, in terms that all protocols share.
 
 use super::{World, is_honest};
-use crate::checkers::{Acceptance, Account, Ground, Rule, Violation, weight};
+use crate::checkers::{Acceptance, Account, Prerequisite, Rule, Violation, weight};
 use crate::counters::Count;
 use crate::scenario::Scenario;
 use synod_kernel::ReplicaId;
@@ -12,7 +12,7 @@ use synod_kernel::process::{Effect, Proof, Record, Shown};
 pub(super) struct RecordSummary {
     pub(super) weight: u64,
     pub(super) accounts: Vec<Account>,
-    pub(super) grounds: Vec<Ground>,
+    pub(super) prerequisites: Vec<Prerequisite>,
 }
 
 impl<S: Scenario> World<S> {
@@ -71,7 +71,7 @@ impl<S: Scenario> World<S> {
             self.violations.record(checked.map_err(condemn))?;
         }
         if let Effect::Persist(Record::Vow(vow)) = effect {
-            let finding = self.checkers.grounds.vowed(at, vow, &self.scenario.needs(vow));
+            let finding = self.checkers.prerequisites.vowed(at, vow, &self.scenario.needs(vow));
             self.violations.record(finding)?;
         }
         Ok(self.summarize(records))
@@ -86,13 +86,13 @@ impl<S: Scenario> World<S> {
         RecordSummary {
             weight: records.iter().map(weight).sum(),
             accounts: vows.filter_map(|vow| self.scenario.account(vow)).collect(),
-            grounds: records.iter().flat_map(|record| self.scenario.grounds(record)).collect(),
+            prerequisites: records.iter().flat_map(|record| self.scenario.prerequisites(record)).collect(),
         }
     }
 
     /// Checks that the view-change messages of an honest replica are complete, once its vows are durable.
     pub(super) fn check_accounts(&mut self, at: ReplicaId, accounts: &[Account]) -> Result<(), Violation> {
-        accounts.iter().try_for_each(|account| self.violations.record(self.checkers.reports.heard(at, account)))
+        accounts.iter().try_for_each(|account| self.violations.record(self.checkers.view_changes.heard(at, account)))
     }
 
     pub(super) fn check_proofs(&mut self, by: ReplicaId, proofs: &[Proof]) -> Result<(), Violation> {

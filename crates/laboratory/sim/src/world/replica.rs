@@ -80,9 +80,9 @@ impl<S: Scenario> World<S> {
         });
         if self.is_honest(at) {
             self.check_boot(at, executed, state, &opened.raw)?;
-            let RecordSummary { weight, accounts, grounds } = self.summarize(&opened.records);
+            let RecordSummary { weight, accounts, prerequisites } = self.summarize(&opened.records);
             self.checkers.disks.recovered(at, opened.records.len(), weight);
-            self.checkers.grounds.recovered(at, grounds);
+            self.checkers.prerequisites.recovered(at, prerequisites);
             for record in &opened.records {
                 self.show(at, Shown::Record(record))?;
             }

@@ -50,13 +50,13 @@ impl<S: Scenario> World<S> {
         }
         let remembered = self.remembered(at, &task, choose);
         let Some(body) = self.nodes[at.index()].body() else { return Ok(()) };
-        let report = match body.engine.perform(remembered) {
-            Ok(report) => report,
+        let completion = match body.engine.perform(remembered) {
+            Ok(completion) => completion,
             Err(error) => return self.broken(at, error, choose),
         };
         self.go_on(at, choose);
         let batch = if let Task::Execute { batch, .. } = &task { Some(batch) } else { None };
-        report.map_or(Ok(()), |report| self.reported(at, (asked, batch), report, choose))
+        completion.map_or(Ok(()), |completion| self.on_completion(at, (asked, batch), completion, choose))
     }
 
     /// The state that has waited longest is durable.
@@ -66,12 +66,12 @@ impl<S: Scenario> World<S> {
         }
         let Some(body) = self.nodes[at.index()].body().filter(|body| !body.ended) else { return Ok(()) };
         body.saving = false;
-        let report = match body.engine.save() {
-            Ok(report) => report,
+        let completion = match body.engine.save() {
+            Ok(completion) => completion,
             Err(error) => return self.broken(at, error, choose),
         };
         self.go_on(at, choose);
-        report.map_or(Ok(()), |report| self.reported(at, (0, None), report, choose))
+        completion.map_or(Ok(()), |completion| self.on_completion(at, (0, None), completion, choose))
     }
 
     /// Whether the service of a replica must behave correctly. In a cluster without Byzantine faults that includes
@@ -97,54 +97,54 @@ impl<S: Scenario> World<S> {
         }
     }
 
-    /// Handles the report of a task. `asked` log commands had been given before the task; `batch` is what it executed,
-    /// if anything.
-    fn reported(
+    /// Handles the completion of a task. `asked` log commands had been given before the task; `batch` is what it
+    /// executed, if anything.
+    fn on_completion(
         &mut self,
         at: ReplicaId,
         (asked, batch): (u64, Option<&Batch>),
-        report: Completion,
+        completion: Completion,
         choose: &mut dyn Chooser,
     ) -> Result<(), Violation> {
-        self.note_answers(at, &report);
+        self.note_answers(at, &completion);
         if let Some(running) = self.nodes[at.index()].running() {
-            running.reads.note(&report);
+            running.reads.note(&completion);
         }
         if self.is_sound(at) {
             if matches!(
-                report,
+                completion,
                 Completion::Executed { .. } | Completion::ChunkStored { .. } | Completion::Installed { .. }
             ) {
                 self.moved_at = self.now;
             }
-            let binds = !matches!(report, Completion::Executed { .. } | Completion::Recalled { .. });
+            let binds = !matches!(completion, Completion::Executed { .. } | Completion::Recalled { .. });
             match self.nodes[at.index()].running() {
                 // The result binds the replica only once the records before the task are durable, and others may see
                 // it.
                 Some(running) if asked > running.gate.position() && !binds => {
-                    running.executed.push((batch.cloned(), report.clone()))
+                    running.executed.push((batch.cloned(), completion.clone()))
                 }
-                _ => self.check_report(at, batch, &report)?,
+                _ => self.check_completion(at, batch, &completion)?,
             }
         } else {
-            self.note_state(at, &report);
+            self.note_state(at, &completion);
         }
-        self.note(Location::Replica(at), Event::Done(report.clone()));
-        self.step(at, Input::Done(report), choose)?;
+        self.note(Location::Replica(at), Event::Done(completion.clone()));
+        self.step(at, Input::Done(completion), choose)?;
         self.answer_queries(at, choose);
         Ok(())
     }
 }
 
 impl<S: Scenario> World<S> {
-    pub(super) fn check_report(
+    pub(super) fn check_completion(
         &mut self,
         at: ReplicaId,
         batch: Option<&Batch>,
-        report: &Completion,
+        completion: &Completion,
     ) -> Result<(), Violation> {
         self.checkers.reference.pass(self.now);
-        let findings = self.checkers.hear_report(at, batch, report, &mut self.counters);
+        let findings = self.checkers.hear_completion(at, batch, completion, &mut self.counters);
         findings.into_iter().try_for_each(|finding| self.violations.record(finding))
     }
 }
@@ -167,14 +167,14 @@ impl<M: Model> Checkers<M> {
     }
 
     /// An honest service performed a task.
-    fn hear_report(
+    fn hear_completion(
         &mut self,
         at: ReplicaId,
         batch: Option<&Batch>,
-        report: &Completion,
+        completion: &Completion,
         counters: &mut Counters,
     ) -> [Result<(), Violation>; 2] {
-        match report {
+        match completion {
             Completion::Executed { seq, outcomes } => {
                 let Some(batch) = batch else { return [Ok(()), Ok(())] };
                 let bound = self.bind(at, *seq, batch, counters);

@@ -94,7 +94,7 @@ impl<S: Scenario> World<S> {
         }
         let finding = self.checkers.vows.sent(from, vow, &record);
         self.violations.record(finding)?;
-        let finding = self.checkers.grounds.leaves(from, vow, &self.scenario.needs(vow));
+        let finding = self.checkers.prerequisites.leaves(from, vow, &self.scenario.needs(vow));
         self.violations.record(finding)?;
         let every = self.setting.options.trial_restart_every;
         if every > 0 && self.counters.get(Count::Vows).is_multiple_of(every) { self.try_restart(from) } else { Ok(()) }

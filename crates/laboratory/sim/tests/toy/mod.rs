@@ -335,8 +335,8 @@ impl Toy {
         out.reply(Reply::sign(View::default(), request, seq, result, &self.scope.domain, &*self.signer));
     }
 
-    fn on_report(&mut self, report: Completion, out: &mut Outbox<Self>) {
-        match report {
+    fn on_completion(&mut self, completion: Completion, out: &mut Outbox<Self>) {
+        match completion {
             Completion::Executed { outcomes, .. } => {
                 for outcome in outcomes {
                     self.seen.insert(outcome.request);
@@ -395,7 +395,7 @@ impl Process for Toy {
             Input::Deliver { from, message } => self.on_message(from, message, out),
             Input::Request { request, .. } => self.on_request(request, out),
             Input::Timeout(()) => self.on_tick(out),
-            Input::Done(report) => self.on_report(report, out),
+            Input::Done(completion) => self.on_completion(completion, out),
         }
     }
 

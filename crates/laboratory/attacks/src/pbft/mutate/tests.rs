@@ -43,49 +43,49 @@ impl Bench {
     }
 
     /// The view-change message of a replica that leaves the first view with these sequence numbers prepared.
-    fn departure(&self, from: ReplicaId, slots: &[u64]) -> JustifiedViewChange {
+    fn justified_view_change(&self, from: ReplicaId, slots: &[u64]) -> JustifiedViewChange {
         let proof =
             |&seq: &u64| self.proof(&Prepare { view: View::default(), seq: Seq::new(seq), digest: Digest::ZERO });
-        let report =
+        let view_change =
             ViewChange::new(NEXT, None, slots.iter().map(proof).collect(), self.byzantine.membership()).unwrap();
         let reason = self.proof(&Suspect { view: View::default() });
         let signer = self.referee.signer(Author::Replica(from));
-        JustifiedViewChange::new(Signed::sign(report, self.byzantine.domain(), &signer), reason).unwrap()
+        JustifiedViewChange::new(Signed::sign(view_change, self.byzantine.domain(), &signer), reason).unwrap()
     }
 
     /// The sequence numbers that the corrupted replica reports after a change.
-    fn reported(&self, slots: &[u64], reports: &Reports, shuffle: Shuffle) -> Vec<u64> {
-        let message = Message::Vow(Vow::ViewChange(self.departure(LIAR, slots)));
-        let told = reshuffled(&self.byzantine, LIAR, &message, (reports, shuffle), &mut Seeded::new(1)).unwrap();
-        let Message::Vow(Vow::ViewChange(departure)) = told else { panic!("{told:?}") };
-        assert_eq!(departure.vote().signer(), LIAR);
-        departure.vote().statement().prepared().iter().map(|proof| proof.statement().seq.get()).collect()
+    fn reported(&self, slots: &[u64], view_changes: &ViewChanges, shuffle: Shuffle) -> Vec<u64> {
+        let message = Message::Vow(Vow::ViewChange(self.justified_view_change(LIAR, slots)));
+        let told = reshuffled(&self.byzantine, LIAR, &message, (view_changes, shuffle), &mut Seeded::new(1)).unwrap();
+        let Message::Vow(Vow::ViewChange(justified)) = told else { panic!("{told:?}") };
+        assert_eq!(justified.vote().signer(), LIAR);
+        justified.vote().statement().prepared().iter().map(|proof| proof.statement().seq.get()).collect()
     }
 }
 
 #[test]
-fn a_report_lacks_one_proof() {
+fn a_view_change_message_lacks_one_proof() {
     let bench = Bench::new();
-    assert_eq!(bench.reported(&[2, 3, 5], &Reports::default(), less).len(), 2);
-    assert!(bench.reported(&[], &Reports::default(), less).is_empty());
+    assert_eq!(bench.reported(&[2, 3, 5], &ViewChanges::default(), less).len(), 2);
+    assert!(bench.reported(&[], &ViewChanges::default(), less).is_empty());
 }
 
 #[test]
-fn a_report_takes_a_proof_from_another() {
-    let (bench, mut reports) = (Bench::new(), Reports::default());
-    assert_eq!(bench.reported(&[2, 5], &reports, others), [2, 5]);
-    reports.note(&bench.departure(ReplicaId::new(3), &[4]));
-    assert_eq!(bench.reported(&[2, 5], &reports, others), [2, 4, 5]);
+fn a_view_change_message_takes_a_proof_from_another() {
+    let (bench, mut view_changes) = (Bench::new(), ViewChanges::default());
+    assert_eq!(bench.reported(&[2, 5], &view_changes, others), [2, 5]);
+    view_changes.note(&bench.justified_view_change(ReplicaId::new(3), &[4]));
+    assert_eq!(bench.reported(&[2, 5], &view_changes, others), [2, 4, 5]);
 }
 
 #[test]
-fn a_view_begins_without_one_report() {
-    let (bench, mut reports) = (Bench::new(), Reports::default());
-    bench.byzantine.membership().replicas().for_each(|id| reports.note(&bench.departure(id, &[])));
-    let begun = reports.new_view(&bench.byzantine, LIAR, NEXT, |_| 0).unwrap();
+fn a_view_begins_without_one_view_change_message() {
+    let (bench, mut view_changes) = (Bench::new(), ViewChanges::default());
+    bench.byzantine.membership().replicas().for_each(|id| view_changes.note(&bench.justified_view_change(id, &[])));
+    let begun = view_changes.new_view(&bench.byzantine, LIAR, NEXT, |_| 0).unwrap();
     let message = Message::Vow(Vow::NewView(begun));
     let left_out = (0..20).map(|seed| {
-        let told = reshuffled(&bench.byzantine, LIAR, &message, (&reports, less), &mut Seeded::new(seed)).unwrap();
+        let told = reshuffled(&bench.byzantine, LIAR, &message, (&view_changes, less), &mut Seeded::new(seed)).unwrap();
         let Message::Vow(Vow::NewView(told)) = told else { panic!("{told:?}") };
         let reporters: Vec<ReplicaId> = told.statement().view_changes().iter().map(Signed::signer).collect();
         bench.byzantine.honest().find(|id| !reporters.contains(id)).unwrap()

@@ -6,7 +6,7 @@
 use synod_kernel::process::Record;
 use synod_kernel::{Digest, Seq};
 use synod_protocols::pbft::{Commit, Fact, Prepare, Replica, Vow};
-use synod_sim::checkers::{Acceptance, Account, Ground};
+use synod_sim::checkers::{Acceptance, Account, Prerequisite};
 
 fn prepared(Prepare { view, seq, digest }: &Prepare) -> Acceptance {
     Acceptance { seq: *seq, ballot: *view, value: *digest }
@@ -20,28 +20,28 @@ fn claimed(Commit { view, seq, digest }: &Commit) -> Acceptance {
 pub(super) fn account(vow: &Vow) -> Option<Account> {
     match vow {
         Vow::Commit(vote) => Some(Account::Owes(claimed(vote.statement()))),
-        Vow::ViewChange(departure) => {
-            let report = departure.vote().statement();
-            let accepted = report.prepared().iter().map(|proof| prepared(proof.statement())).collect();
-            Some(Account::Reports { view: report.view(), settled: report.stable_seq(), accepted })
+        Vow::ViewChange(justified) => {
+            let view_change = justified.vote().statement();
+            let accepted = view_change.prepared().iter().map(|proof| prepared(proof.statement())).collect();
+            Some(Account::ViewChange { view: view_change.view(), stable: view_change.stable_seq(), accepted })
         }
         Vow::PrePrepare(_) | Vow::Prepare(_) | Vow::Checkpoint(_) | Vow::NewView(_) => None,
     }
 }
 
-/// The prepared certificates in the reports with which a view began.
+/// The prepared certificates in the view-change messages with which a view began.
 pub(super) fn proved(record: &Record<Replica>) -> Option<Vec<Acceptance>> {
     let (Record::Fact(Fact::NewView(message)) | Record::Vow(Vow::NewView(message))) = record else { return None };
-    let proofs = message.statement().view_changes().iter().flat_map(|report| report.statement().prepared());
+    let proofs = message.statement().view_changes().iter().flat_map(|view_change| view_change.statement().prepared());
     Some(proofs.map(|proof| prepared(proof.statement())).collect())
 }
 
-pub(super) fn grounds(record: &Record<Replica>) -> Vec<Ground> {
+pub(super) fn prerequisites(record: &Record<Replica>) -> Vec<Prerequisite> {
     match record {
-        Record::Fact(Fact::Body(batch)) => vec![Ground::Batch(batch.digest())],
-        Record::Vow(Vow::PrePrepare(message)) => vec![Ground::Batch(message.batch().digest())],
-        Record::Fact(Fact::Prepared(proof)) => vec![Ground::Proof(prepared(proof.statement()))],
-        Record::Fact(Fact::Stable(proof)) => vec![Ground::Settled(proof.statement().seq)],
+        Record::Fact(Fact::Body(batch)) => vec![Prerequisite::Batch(batch.digest())],
+        Record::Vow(Vow::PrePrepare(message)) => vec![Prerequisite::Batch(message.batch().digest())],
+        Record::Fact(Fact::Prepared(proof)) => vec![Prerequisite::Proof(prepared(proof.statement()))],
+        Record::Fact(Fact::Stable(proof)) => vec![Prerequisite::Stable(proof.statement().seq)],
         Record::Fact(Fact::Proposal(_) | Fact::NewView(_) | Fact::Evidence(_) | Fact::Decided(_))
         | Record::Vow(Vow::Prepare(_) | Vow::Commit(_) | Vow::Checkpoint(_) | Vow::ViewChange(_) | Vow::NewView(_)) => {
             Vec::new()
@@ -51,13 +51,13 @@ pub(super) fn grounds(record: &Record<Replica>) -> Vec<Ground> {
 
 /// The batch before PREPARE, and the prepared certificate before COMMIT. A replica that enters a view prepares all of O
 /// at once.
-pub(super) fn needs(vow: &Vow) -> Vec<(Seq, Ground)> {
-    let batch = |seq: Seq, digest: Digest| (seq, Ground::Batch(digest));
+pub(super) fn needs(vow: &Vow) -> Vec<(Seq, Prerequisite)> {
+    let batch = |seq: Seq, digest: Digest| (seq, Prerequisite::Batch(digest));
     match vow {
         Vow::Prepare(vote) => vec![batch(vote.statement().seq, vote.statement().digest)],
         Vow::Commit(vote) => {
             let Commit { seq, digest, .. } = *vote.statement();
-            vec![batch(seq, digest), (seq, Ground::Proof(claimed(vote.statement())))]
+            vec![batch(seq, digest), (seq, Prerequisite::Proof(claimed(vote.statement())))]
         }
         Vow::NewView(message) => {
             let proposals = message.statement().proposals().iter().map(|vote| vote.statement());

@@ -13,7 +13,7 @@ pub(super) struct Claim {
     pub(super) tolerated: u64,
     pub(super) view: u64,
     pub(super) primary: u64,
-    pub(super) reports: BTreeMap<u64, Told>,
+    pub(super) view_changes: BTreeMap<u64, Told>,
     /// O: sequence numbers and digests, in order.
     pub(super) proposals: Vec<(u64, Digest)>,
 }
@@ -29,13 +29,13 @@ pub(super) struct Told {
 impl Claim {
     pub(super) fn of(message: &Signed<NewView>, members: &Membership) -> Self {
         let new_view = message.statement();
-        let reports = new_view.view_changes().iter().map(|report| {
-            let prepared = report.statement().prepared().iter().map(|proof| {
+        let view_changes = new_view.view_changes().iter().map(|view_change| {
+            let prepared = view_change.statement().prepared().iter().map(|proof| {
                 let statement = proof.statement();
                 (statement.seq.get(), statement.view.get(), statement.digest)
             });
-            let told = Told { stable: report.statement().stable_seq().get(), prepared: prepared.collect() };
-            (u64::from(report.signer().get()), told)
+            let told = Told { stable: view_change.statement().stable_seq().get(), prepared: prepared.collect() };
+            (u64::from(view_change.signer().get()), told)
         });
         let proposals = new_view.proposals().iter().map(|vote| (vote.statement().seq.get(), vote.statement().digest));
         Self {
@@ -43,7 +43,7 @@ impl Claim {
             tolerated: u64::from(members.tolerated()),
             view: new_view.view().get(),
             primary: u64::from(message.signer().get()),
-            reports: reports.collect(),
+            view_changes: view_changes.collect(),
             proposals: proposals.collect(),
         }
     }
@@ -54,16 +54,19 @@ impl Claim {
     /// What is wrong, as the end of a sentence.
     pub(super) fn check(&self) -> Result<(), String> {
         let wrong = |what: String| Err(format!("a NEW-VIEW for view {} {what}", self.view));
-        let (told, needed) = (self.reports.len() as u64, (self.members + self.tolerated) / 2 + 1);
+        let (told, needed) = (self.view_changes.len() as u64, (self.members + self.tolerated) / 2 + 1);
         if told < needed {
-            return wrong(format!("with reports of {told} of {needed} replicas"));
+            return wrong(format!("with view-change messages of {told} of {needed} replicas"));
         }
         if self.primary != self.view % self.members {
             return wrong(format!("by replica {}, whose turn it is not", self.primary));
         }
         let due = self.due();
         if due != self.proposals {
-            return wrong(format!("that proposes {:?} where {due:?} follows from its reports", self.proposals));
+            return wrong(format!(
+                "that proposes {:?} where {due:?} follows from its view-change messages",
+                self.proposals
+            ));
         }
         Ok(())
     }
@@ -71,13 +74,13 @@ impl Claim {
     /// O: every number from the highest stable checkpoint to the highest prepared one, with the batch that prepared
     /// there in the highest view, or with the null request.
     fn due(&self) -> Vec<(u64, Digest)> {
-        let settled = self.reports.values().map(|told| told.stable).max().unwrap_or(0);
-        let prepared = || self.reports.values().flat_map(|told| told.prepared.iter().copied());
+        let stable = self.view_changes.values().map(|told| told.stable).max().unwrap_or(0);
+        let prepared = || self.view_changes.values().flat_map(|told| told.prepared.iter().copied());
         let last = prepared().map(|(seq, ..)| seq).max().unwrap_or(0);
         let of_slot = |slot: u64| {
             let newest = prepared().filter(|(seq, ..)| *seq == slot).max_by_key(|(_, view, _)| *view);
             (slot, newest.map_or(Batch::null().digest(), |(.., digest)| digest))
         };
-        (settled + 1..=last).map(of_slot).collect()
+        (stable + 1..=last).map(of_slot).collect()
     }
 }

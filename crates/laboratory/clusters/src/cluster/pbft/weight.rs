@@ -24,14 +24,14 @@ pub(super) fn max(setting: &Setting, sizes: &Sizes, asked: u64) -> u64 {
     let certificate = VOTE + n * SIGNER;
     // Three sets of votes, three certificates, and the proposal.
     let of_slot = 3 * n * VOTE + 3 * certificate + 2 * VOTE;
-    let report = 2 * VOTE + (window + 2) * certificate;
-    let new_view = n * report + 3 * window * VOTE;
+    let view_change = 2 * VOTE + (window + 2) * certificate;
+    let new_view = n * view_change + 3 * window * VOTE;
     let decisions = sizes.history_bytes as u64 / DECISION + 1;
     [
         slots * of_slot,
         // View-change messages, the proof of the view, and evidence with two view-change messages each.
-        3 * n * report + new_view,
-        n * EARLY * (VOTE + report / EARLY),
+        3 * n * view_change + new_view,
+        n * EARLY * (VOTE + view_change / EARLY),
         checkpoints * (n * VOTE + certificate),
         (3 * slots + n * window) * NAME,
         decisions * (2 * certificate + NAME),
@@ -56,15 +56,15 @@ pub(super) fn log_max(setting: &Setting, sizes: &Sizes) -> u64 {
     let certificate = VOTE + n * SIGNER;
     // Three batches, three votes of its own or of the primary, and the prepared and the committed certificate.
     let of_slot = 3 * NAME + 3 * VOTE + 2 * certificate;
-    let report = 2 * VOTE + (window + 2) * certificate;
-    let new_view = n * report + 3 * window * VOTE;
+    let view_change = 2 * VOTE + (window + 2) * certificate;
+    let new_view = n * view_change + 3 * window * VOTE;
     [
         2 * slots * of_slot,
-        LOGGED * (report + certificate),
+        LOGGED * (view_change + certificate),
         2 * new_view,
         2 * checkpoints * VOTE + certificate,
         // Evidence has two view-change messages each.
-        2 * n * report,
+        2 * n * view_change,
     ]
     .into_iter()
     .sum()

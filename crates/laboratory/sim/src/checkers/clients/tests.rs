@@ -67,18 +67,18 @@ fn results_are_forgotten_only_where_there_is_no_room_for_them() {
 fn in_the_end_everything_is_answered_and_everybody_is_there() {
     let mut agreement = Agreement::new(2);
     let mut clients = Clients::default();
-    let settle = |clients: &Clients, agreement: &Agreement| {
-        clients.settle([replica(0), replica(1)], agreement, 0).map_err(|violation| violation.rule)
+    let check_end = |clients: &Clients, agreement: &Agreement| {
+        clients.check_end([replica(0), replica(1)], agreement, 0).map_err(|violation| violation.rule)
     };
     clients.submit((0, 1), 0);
-    assert_eq!(settle(&clients, &agreement), Err(Rule::Liveness));
+    assert_eq!(check_end(&clients, &agreement), Err(Rule::Liveness));
     clients.refuse((0, 1));
-    assert_eq!(settle(&clients, &agreement), Ok(()));
+    assert_eq!(check_end(&clients, &agreement), Ok(()));
     let one = batch(&[&request(1, "a")]);
     agreement.execute(replica(0), Seq::new(1)).unwrap();
     agreement.bind(replica(0), Seq::new(1), &one).unwrap();
-    assert_eq!(settle(&clients, &agreement), Err(Rule::Liveness), "replica 1 lags");
+    assert_eq!(check_end(&clients, &agreement), Err(Rule::Liveness), "replica 1 lags");
     agreement.execute(replica(1), Seq::new(1)).unwrap();
     agreement.bind(replica(1), Seq::new(1), &one).unwrap();
-    assert_eq!(settle(&clients, &agreement), Ok(()));
+    assert_eq!(check_end(&clients, &agreement), Ok(()));
 }

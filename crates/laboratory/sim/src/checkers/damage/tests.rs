@@ -33,7 +33,7 @@ fn what_was_synced_last_can_be_torn_and_nothing_before_it() {
 }
 
 #[test]
-fn a_sync_of_nothing_settles_nothing() {
+fn an_empty_sync_does_not_count_as_a_later_sync() {
     let mut damage = Damage::new(2);
     damage.written(replica(0));
     damage.synced(replica(0));

@@ -5,43 +5,44 @@ use super::*;
 use crate::checkers::fixture::replica;
 use synod_kernel::View;
 
-fn proof(seq: u64, ballot: u64, value: u8) -> Ground {
-    Ground::Proof(Acceptance { seq: Seq::new(seq), ballot: View::new(ballot), value: Digest([value; 32]) })
+fn proof(seq: u64, ballot: u64, value: u8) -> Prerequisite {
+    Prerequisite::Proof(Acceptance { seq: Seq::new(seq), ballot: View::new(ballot), value: Digest([value; 32]) })
 }
 
 /// Whether a vow about this sequence number may be sent that depends on this.
-fn may_leave(checker: &Grounds, seq: u64, ground: Ground) -> bool {
-    checker.leaves(replica(0), &"a vow", &[(Seq::new(seq), ground)]).is_ok()
+fn may_leave(checker: &Prerequisites, seq: u64, prerequisite: Prerequisite) -> bool {
+    checker.leaves(replica(0), &"a vow", &[(Seq::new(seq), prerequisite)]).is_ok()
 }
 
 #[test]
 fn what_was_handed_to_the_log_counts_when_it_is_synced() {
-    let mut checker = Grounds::new(1);
-    checker.written(replica(0), vec![proof(1, 0, 7), Ground::Batch(Digest([7; 32]))]);
+    let mut checker = Prerequisites::new(1);
+    checker.written(replica(0), vec![proof(1, 0, 7), Prerequisite::Batch(Digest([7; 32]))]);
     assert!(!may_leave(&checker, 1, proof(1, 0, 7)));
-    assert!(!may_leave(&checker, 1, Ground::Batch(Digest([7; 32]))));
+    assert!(!may_leave(&checker, 1, Prerequisite::Batch(Digest([7; 32]))));
     checker.synced(replica(0));
     assert!(may_leave(&checker, 1, proof(1, 0, 7)));
-    assert!(may_leave(&checker, 1, Ground::Batch(Digest([7; 32]))));
+    assert!(may_leave(&checker, 1, Prerequisite::Batch(Digest([7; 32]))));
     assert!(!may_leave(&checker, 1, proof(1, 0, 8)), "another batch");
     assert!(!may_leave(&checker, 1, proof(1, 1, 7)), "of an older view");
-    assert!(!may_leave(&checker, 1, Ground::Batch(Digest([8; 32]))));
-    assert!(may_leave(&checker, 1, Ground::Batch(Batch::null().digest())), "everybody has the null request");
+    assert!(!may_leave(&checker, 1, Prerequisite::Batch(Digest([8; 32]))));
+    assert!(may_leave(&checker, 1, Prerequisite::Batch(Batch::null().digest())), "everybody has the null request");
 }
 
 #[test]
 fn what_a_vow_rests_on_comes_first_in_the_log() {
-    let mut checker = Grounds::new(1);
-    let may_write =
-        |checker: &Grounds, seq: u64, ground| checker.vowed(replica(0), &"a vow", &[(Seq::new(seq), ground)]).is_ok();
+    let mut checker = Prerequisites::new(1);
+    let may_write = |checker: &Prerequisites, seq: u64, prerequisite| {
+        checker.vowed(replica(0), &"a vow", &[(Seq::new(seq), prerequisite)]).is_ok()
+    };
     assert!(!may_write(&checker, 1, proof(1, 0, 7)));
-    checker.written(replica(0), vec![proof(1, 0, 7), Ground::Batch(Digest([7; 32]))]);
+    checker.written(replica(0), vec![proof(1, 0, 7), Prerequisite::Batch(Digest([7; 32]))]);
     assert!(may_write(&checker, 1, proof(1, 0, 7)));
-    assert!(may_write(&checker, 1, Ground::Batch(Digest([7; 32]))));
+    assert!(may_write(&checker, 1, Prerequisite::Batch(Digest([7; 32]))));
     assert!(!may_write(&checker, 1, proof(1, 0, 8)));
-    assert!(!may_write(&checker, 1, Ground::Batch(Digest([8; 32]))));
-    checker.written(replica(0), vec![Ground::Settled(Seq::new(1))]);
-    assert!(may_write(&checker, 1, proof(1, 0, 8)), "it is settled");
+    assert!(!may_write(&checker, 1, Prerequisite::Batch(Digest([8; 32]))));
+    checker.written(replica(0), vec![Prerequisite::Stable(Seq::new(1))]);
+    assert!(may_write(&checker, 1, proof(1, 0, 8)), "a stable checkpoint covers it");
     checker.synced(replica(0));
     assert!(may_write(&checker, 1, proof(1, 0, 8)));
     assert!(!may_write(&checker, 2, proof(2, 0, 7)));
@@ -49,8 +50,8 @@ fn what_a_vow_rests_on_comes_first_in_the_log() {
 
 #[test]
 fn a_later_proof_or_a_stable_checkpoint_is_as_good() {
-    let mut checker = Grounds::new(1);
-    checker.written(replica(0), vec![proof(1, 2, 8), Ground::Settled(Seq::new(3))]);
+    let mut checker = Prerequisites::new(1);
+    checker.written(replica(0), vec![proof(1, 2, 8), Prerequisite::Stable(Seq::new(3))]);
     checker.synced(replica(0));
     assert!(may_leave(&checker, 1, proof(1, 0, 7)));
     assert!(may_leave(&checker, 3, proof(3, 0, 7)));
@@ -58,8 +59,8 @@ fn a_later_proof_or_a_stable_checkpoint_is_as_good() {
 }
 
 #[test]
-fn what_a_log_lost_is_no_ground() {
-    let mut checker = Grounds::new(1);
+fn what_a_log_lost_meets_no_prerequisite() {
+    let mut checker = Prerequisites::new(1);
     checker.written(replica(0), vec![proof(1, 0, 7), proof(2, 0, 7)]);
     checker.synced(replica(0));
     checker.written(replica(0), vec![proof(3, 0, 7)]);

@@ -6,7 +6,7 @@
 //! and what clients were told is overwritten. [PBFT-OSDI99 §4.4]
 
 use super::catalogue::HERE;
-use super::forge::{Chorus, Reports, overhear, overwrite, provoke, sign, tell};
+use super::forge::{Chorus, ViewChanges, overhear, overwrite, provoke, sign, tell};
 use crate::description::Description;
 use crate::strings::{any, receivers, wishes};
 use alloc::collections::BTreeMap;
@@ -37,7 +37,7 @@ const SLOTS_MAX: usize = 64;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct ShadeReports {
     seen: Vec<Request>,
-    reports: Reports,
+    view_changes: ViewChanges,
     chorus: Chorus,
     checkpoints: Vec<Certificate<Checkpoint>>,
     prepared: BTreeMap<Seq, Vec<Certificate<Prepare>>>,
@@ -45,13 +45,13 @@ pub struct ShadeReports {
 
 impl ShadeReports {
     /// Keeps the certificates in a view-change message, to use them when they are old.
-    fn learn(&mut self, report: &ViewChange) {
-        if let Some(stable) = report.stable().filter(|stable| !self.checkpoints.contains(stable))
+    fn learn(&mut self, view_change: &ViewChange) {
+        if let Some(stable) = view_change.stable().filter(|stable| !self.checkpoints.contains(stable))
             && self.checkpoints.len() < OLD_MAX
         {
             self.checkpoints.push(stable.clone());
         }
-        for proof in report.prepared() {
+        for proof in view_change.prepared() {
             let kept = self.prepared.entry(proof.statement().seq).or_default();
             if kept.len() < OLD_MAX && !kept.contains(proof) {
                 kept.push(proof.clone());
@@ -98,10 +98,10 @@ impl ShadeReports {
         choose: &mut dyn Chooser,
         out: &mut Outbox<Replica>,
     ) {
-        let report = self.shade(truth.vote().statement(), byzantine, choose);
-        if let Ok(departure) = JustifiedViewChange::new(sign(byzantine, at, report), truth.proof().clone()) {
-            self.reports.note(&departure);
-            tell(to, Vow::ViewChange(departure), out);
+        let view_change = self.shade(truth.vote().statement(), byzantine, choose);
+        if let Ok(justified) = JustifiedViewChange::new(sign(byzantine, at, view_change), truth.proof().clone()) {
+            self.view_changes.note(&justified);
+            tell(to, Vow::ViewChange(justified), out);
         }
     }
 }
@@ -115,24 +115,25 @@ impl Adversary<Replica> for ShadeReports {
         choose: &mut dyn Chooser,
         out: &mut Outbox<Replica>,
     ) {
-        self.reports.hear(&input);
+        self.view_changes.hear(&input);
         overhear(&mut self.seen, &input, choose);
         provoke(byzantine, at, choose, out);
         self.chorus.hear(byzantine, at, &input, out);
-        if let Input::Deliver { message: Message::Vow(Vow::ViewChange(departure)), .. } = &input {
-            self.learn(departure.vote().statement());
+        if let Input::Deliver { message: Message::Vow(Vow::ViewChange(justified)), .. } = &input {
+            self.learn(justified.vote().statement());
         }
         for effect in wishes(byzantine, at, input) {
             match effect {
-                Effect::Send { to, message: Message::Vow(Vow::ViewChange(departure)) } => {
+                Effect::Send { to, message: Message::Vow(Vow::ViewChange(justified)) } => {
                     for to in receivers(byzantine, at, to) {
-                        self.depart(byzantine, at, to, &departure, choose, out);
+                        self.depart(byzantine, at, to, &justified, choose, out);
                     }
                 }
                 Effect::Send { to, message: Message::Vow(Vow::NewView(message)) } => {
                     let view = message.statement().view();
-                    let emptiest =
-                        self.reports.new_view(byzantine, at, view, |report| report.statement().prepared().len());
+                    let emptiest = self
+                        .view_changes
+                        .new_view(byzantine, at, view, |view_change| view_change.statement().prepared().len());
                     let message = emptiest.unwrap_or(message);
                     byzantine
                         .honest()

@@ -1,5 +1,5 @@
 //! View-change messages are complete: a replica that leaves a view reports what it accepted in it and before, until
-//! that is settled.
+//! a stable checkpoint covers that.
 //!
 //! A later view decides the same as an earlier one because it starts from the view-change messages of a quorum, which
 //! includes an honest replica that accepted what was decided. One incomplete message does no harm by itself, and others
@@ -9,8 +9,8 @@
 //! Only what is durable counts, in the order in which it was written: if a crash loses what a replica accepted, it also
 //! loses everything that the replica would have sent because of that.
 //!
-//! A replica that has lost its log owes again, once it has made up for that: what it had helped to decide, and what was
-//! proved when the view began in which it votes again.
+//! Once a replica has recovered from the loss of its log, its view-change messages must again report what it had helped
+//! to decide, and what was proved at the beginning of the view in which it votes again.
 
 use super::{Acceptance, Rule, Violation};
 use std::collections::BTreeMap;
@@ -19,30 +19,31 @@ use synod_kernel::{Digest, ReplicaId, Seq, View};
 /// How a vow relates to the view-change messages of its author.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Account {
-    /// From now on they have to report this, or something that the author accepted later at the same sequence number.
+    /// From now on these messages have to report this acceptance, or something that the author accepted later at the
+    /// same sequence number.
     Owes(Acceptance),
     /// With this vow or before it, its author has made up for a lost log, in a view that began with these proofs.
     MadeUp(Vec<Acceptance>),
-    /// It is a view-change message.
-    Reports {
+    /// The vow is a view-change message.
+    ViewChange {
         /// The view that it asks for. It has to report what was accepted in lower views.
         view: View,
-        /// Everything up to this sequence number is settled, and need not be reported.
-        settled: Seq,
-        /// What it reports.
+        /// The stable checkpoint. Nothing up to this sequence number needs to be reported.
+        stable: Seq,
+        /// The acceptances that it reports.
         accepted: Vec<Acceptance>,
     },
 }
 
-/// The last acceptance of each honest replica at each sequence number that it has not reported as settled.
+/// The last acceptance of each honest replica at each sequence number above the stable checkpoint that it has reported.
 #[derive(Clone, Debug)]
-pub struct Reports {
+pub struct ViewChanges {
     replicas: Vec<BTreeMap<Seq, Acceptance>>,
     /// What each replica had helped to decide in a log that is lost, until it has made up for that.
     lost: Vec<Vec<Acceptance>>,
 }
 
-impl Reports {
+impl ViewChanges {
     /// The checker before anything was accepted, for this many replicas.
     pub fn new(replicas: usize) -> Self {
         Self { replicas: vec![BTreeMap::new(); replicas], lost: vec![Vec::new(); replicas] }
@@ -62,7 +63,7 @@ impl Reports {
     /// If it is a view-change message that leaves something out.
     pub fn heard(&mut self, at: ReplicaId, account: &Account) -> Result<(), Violation> {
         let owed = &mut self.replicas[at.index()];
-        let (view, settled, accepted) = match account {
+        let (view, stable, accepted) = match account {
             Account::Owes(acceptance) => {
                 owe(owed, acceptance);
                 return Ok(());
@@ -71,12 +72,12 @@ impl Reports {
                 std::mem::take(&mut self.lost[at.index()]).iter().chain(proved).for_each(|due| owe(owed, due));
                 return Ok(());
             }
-            Account::Reports { view, settled, accepted } => (*view, *settled, accepted),
+            Account::ViewChange { view, stable, accepted } => (*view, *stable, accepted),
         };
         let is_told = |due: &Acceptance| {
             accepted.iter().any(|told| told == due || (told.seq == due.seq && told.ballot > due.ballot))
         };
-        let missing = owed.range(settled.next()..).map(|(_, due)| due).find(|due| due.ballot < view && !is_told(due));
+        let missing = owed.range(stable.next()..).map(|(_, due)| due).find(|due| due.ballot < view && !is_told(due));
         if let Some(Acceptance { seq, ballot, value }) = missing {
             let sentence = format!(
                 "replica {at} leaves for view {view}, and does not report that it accepted {value} at {seq} in view \
@@ -84,7 +85,7 @@ impl Reports {
             );
             return Err(Violation::of(Rule::CompleteReports, sentence));
         }
-        *owed = owed.split_off(&settled.next());
+        *owed = owed.split_off(&stable.next());
         Ok(())
     }
 }

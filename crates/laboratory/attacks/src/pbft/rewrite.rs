@@ -1,4 +1,4 @@
-//! A new primary that proposes again at sequence numbers which its NEW-VIEW shows to be settled.
+//! A new primary that proposes again at sequence numbers which the stable checkpoint in its NEW-VIEW covers.
 //!
 //! Up to min-s a strong quorum has decided, and O proposes nothing. To replicas with an older checkpoint these sequence
 //! numbers look open. Here the primary of a new view proposes other batches there, its accomplices vote for them, and
@@ -56,11 +56,11 @@ struct Lies {
 
 impl RewriteSettled {
     fn plan(&mut self, message: &NewView, choose: &mut dyn Chooser) {
-        let settled = message.view_changes().iter().map(|report| report.statement().stable_seq()).max();
-        let settled = settled.unwrap_or_default();
+        let stable = message.view_changes().iter().map(|view_change| view_change.statement().stable_seq()).max();
+        let stable = stable.unwrap_or_default();
         let mut batches = BTreeMap::new();
-        let mut seq = settled.minus(DEPTH).plus(1);
-        while seq <= settled {
+        let mut seq = stable.minus(DEPTH).plus(1);
+        while seq <= stable {
             if let Some(request) = any(&self.seen, "request", choose) {
                 batches.insert(seq, Batch::new(vec![request.clone()]));
             }
