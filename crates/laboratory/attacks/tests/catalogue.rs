@@ -7,14 +7,14 @@ use synod_protocols::pbft::Replica;
 use synod_sim::Rule;
 
 /// The descriptions of attacks by replicas, then by clients.
-fn stories() -> impl Iterator<Item = &'static Description> {
+fn descriptions() -> impl Iterator<Item = &'static Description> {
     let of_clients = clients::catalogue().into_iter().map(|attack| attack.description());
     catalogue().into_iter().map(|attack| attack.description()).chain(of_clients)
 }
 
 #[test]
-fn every_attack_tells_a_story_that_is_complete() {
-    for description in stories() {
+fn every_attack_has_a_complete_description() {
+    for description in descriptions() {
         let is_name = |c: char| c.is_ascii_lowercase() || c == '-';
         assert!(!description.name.is_empty() && description.name.chars().all(is_name), "{}", description.name);
         for sentence in [description.tells, description.withstood] {
@@ -31,7 +31,7 @@ fn every_attack_tells_a_story_that_is_complete() {
 
 #[test]
 fn names_tell_attacks_apart() {
-    let names: Vec<&str> = stories().map(|description| description.name).collect();
+    let names: Vec<&str> = descriptions().map(|description| description.name).collect();
     assert_eq!(names.iter().collect::<BTreeSet<_>>().len(), names.len(), "{names:?}");
 }
 

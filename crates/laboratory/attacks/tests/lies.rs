@@ -134,9 +134,9 @@ fn told(coalition: &Coalition<Equivocate>) -> BTreeMap<(View, Seq), Told> {
     for (from, to, vow) in &coalition.vows {
         let Some((slot, phase, digest, signer)) = vote(vow) else { continue };
         assert_eq!(signer, *from, "votes come from who signed them");
-        assert!(coalition.byzantine.contains(signer), "nobody signs but the puppets");
+        assert!(coalition.byzantine.contains(signer), "nobody signs but the Byzantine replicas");
         let earlier = slots.entry(slot).or_default().entry(*to).or_default().insert((phase, signer), digest);
-        assert!(earlier.is_none_or(|earlier| earlier == digest), "a victim is told one story");
+        assert!(earlier.is_none_or(|earlier| earlier == digest), "a victim is told of one batch");
     }
     slots
 }
@@ -161,7 +161,7 @@ fn the_silent_say_nothing_to_anybody() {
 }
 
 #[test]
-fn two_halves_are_told_of_two_batches_and_all_puppets_back_both() {
+fn two_halves_are_told_of_two_batches_and_all_byzantine_replicas_back_both() {
     for (replicas, corrupt) in [(4, 1), (4, 2), (7, 2), (7, 3)] {
         for seed in 0..5 {
             let coalition = equivocating(replicas, corrupt, seed);
@@ -170,9 +170,9 @@ fn two_halves_are_told_of_two_batches_and_all_puppets_back_both() {
             for (slot, told) in told(&coalition) {
                 let mut camps: BTreeMap<Digest, usize> = BTreeMap::new();
                 for said in told.values() {
-                    let stories: BTreeSet<Digest> = said.values().copied().collect();
-                    assert_eq!(stories.len(), 1, "both phases and all puppets tell a victim of one batch");
-                    *camps.entry(*stories.first().unwrap()).or_default() += 1;
+                    let digests: BTreeSet<Digest> = said.values().copied().collect();
+                    assert_eq!(digests.len(), 1, "both phases and all Byzantine replicas tell a victim of one batch");
+                    *camps.entry(*digests.first().unwrap()).or_default() += 1;
                     let primary = coalition.scope.membership.primary(slot.0);
                     let expected = coalition.byzantine.ids().flat_map(|id| {
                         [(if id == primary { Phase::Propose } else { Phase::Prepare }, id), (Phase::Commit, id)]

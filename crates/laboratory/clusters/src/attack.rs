@@ -38,26 +38,26 @@ impl Attack {
 
     /// The attacks that can be tried on a protocol, in the order of the catalogue.
     pub fn against(protocol: Protocol) -> Vec<Self> {
-        struct Stories;
-        impl Visitor for Stories {
+        struct Descriptions;
+        impl Visitor for Descriptions {
             type Output = Vec<&'static Description>;
             fn visit<S: Subject>(self, _: S) -> Self::Output {
                 S::catalogue().iter().map(synod_attacks::Attack::description).collect()
             }
         }
-        visit(protocol, Stories).into_iter().map(|description| Self(Some(description))).collect()
+        visit(protocol, Descriptions).into_iter().map(|description| Self(Some(description))).collect()
     }
 
     /// The attacks with which a single faulty replica breaks the protocol.
     pub fn beyond(protocol: Protocol) -> Vec<Self> {
-        struct Stories;
-        impl Visitor for Stories {
+        struct Descriptions;
+        impl Visitor for Descriptions {
             type Output = Vec<&'static Description>;
             fn visit<S: Subject>(self, _: S) -> Self::Output {
                 S::lies().iter().map(synod_attacks::Attack::description).collect()
             }
         }
-        visit(protocol, Stories).into_iter().map(|description| Self(Some(description))).collect()
+        visit(protocol, Descriptions).into_iter().map(|description| Self(Some(description))).collect()
     }
 
     /// The attacks of lying clients, which can be tried on every protocol.

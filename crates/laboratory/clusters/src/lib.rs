@@ -24,4 +24,4 @@ pub use setup::{Setup, Sizes};
 /// How operations draw keys and values.
 pub use synod_sim::draw;
 /// What a service and its clients have to do, and what came of a run.
-pub use synod_sim::{Agent, Model, Options, Report, Rule, Story};
+pub use synod_sim::{Agent, Model, Options, Report, Rule, TranscriptText};

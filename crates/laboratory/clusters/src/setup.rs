@@ -14,7 +14,7 @@ use synod_protocols::pbft::HISTORY_BYTES;
 use synod_sim::draw::pick;
 use synod_sim::options::{Lower, Number, NumberError, SECOND};
 use synod_sim::run::{run_and_tell, run_with};
-use synod_sim::{Options, Report, Rule, Scenario, Story};
+use synod_sim::{Options, Report, Rule, Scenario, TranscriptText};
 
 /// How long a run goes on after everything healed if there are too many faulty replicas, in microseconds.
 const BUDGET_BEYOND: u64 = 10 * SECOND;
@@ -249,7 +249,7 @@ impl Setup {
     }
 
     /// Performs the run, and also returns the last `events` events as text.
-    pub fn tell(&self, expected: &[Rule], events: usize, choose: &mut dyn Chooser) -> (Report, Story) {
+    pub fn tell(&self, expected: &[Rule], events: usize, choose: &mut dyn Chooser) -> (Report, TranscriptText) {
         self.tell_on(&self.subject(), expected, events, choose)
     }
 
@@ -273,7 +273,7 @@ impl Setup {
         expected: &[Rule],
         events: usize,
         choose: &mut dyn Chooser,
-    ) -> (Report, Story) {
+    ) -> (Report, TranscriptText) {
         self.meet(service, Play { expected, choose, told: Some(events) })
     }
 
@@ -322,15 +322,15 @@ struct Play<'a> {
 }
 
 impl Stage for Play<'_> {
-    type Outcome = (Report, Story);
+    type Outcome = (Report, TranscriptText);
 
-    fn play<S: Scenario>(self, scenario: S, setup: &Setup) -> (Report, Story) {
+    fn play<S: Scenario>(self, scenario: S, setup: &Setup) -> (Report, TranscriptText) {
         let Play { expected, choose, told } = self;
         let (options, expected) = (setup.options.clone(), expected.iter().copied());
         let replay = String::new();
         match told {
             Some(events) => run_and_tell(scenario, options, expected, replay, events, choose),
-            None => (run_with(scenario, options, expected, replay, choose), Story::default()),
+            None => (run_with(scenario, options, expected, replay, choose), TranscriptText::default()),
         }
     }
 }

@@ -79,18 +79,18 @@ fn catalogue() -> Vec<Picture> {
         let by_replicas = Attack::against(protocol).into_iter().chain(Attack::beyond(protocol));
         let by_clients = Attack::by_clients().into_iter().map(|attack| (attack, CLIENTS));
         let all = by_replicas.map(|attack| (attack, REPLICAS)).chain(by_clients);
-        for (story, liars) in all.filter_map(|(attack, liars)| Some((attack.description()?, liars))) {
-            match pictures.iter_mut().find(|picture| picture.name == story.name) {
+        for (description, liars) in all.filter_map(|(attack, liars)| Some((attack.description()?, liars))) {
+            match pictures.iter_mut().find(|picture| picture.name == description.name) {
                 Some(picture) => picture.protocols.push(protocol.name()),
                 None => pictures.push(Picture {
-                    name: story.name,
+                    name: description.name,
                     liars,
-                    also_called: classic_name(story.name),
-                    story: story.tells,
-                    withstood: story.withstood,
-                    breaks_beyond_f: story.breaks,
-                    sources: story.sources,
-                    rows: story.rows,
+                    also_called: classic_name(description.name),
+                    story: description.tells,
+                    withstood: description.withstood,
+                    breaks_beyond_f: description.breaks,
+                    sources: description.sources,
+                    rows: description.rows,
                     protocols: vec![protocol.name()],
                 }),
             }

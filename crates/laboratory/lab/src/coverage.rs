@@ -49,15 +49,16 @@ impl Coverage {
     /// Of the faults in this text, which has their ids in the first column of its tables.
     pub fn of(faults: &str, campaign: &Summary) -> Self {
         let causes = |id: &str| {
-            let attacks =
-                stories().into_iter().filter(|description| description.rows.contains(&id)).filter_map(|description| {
+            let attacks = descriptions().into_iter().filter(|description| description.rows.contains(&id)).filter_map(
+                |description| {
                     let seeds = [&campaign.attacks, &campaign.lying_clients]
                         .into_iter()
                         .filter_map(|all| all.get(description.name));
                     Some(seeds.sum::<u64>())
                         .filter(|seeds| *seeds > 0)
                         .map(|seeds| format!("{} ({seeds})", description.name))
-                });
+                },
+            );
             let injected = INJECTED.iter().filter(|(_, ids)| ids.contains(&id)).filter_map(|(count, _)| {
                 let times = campaign.sometimes.get(count.name()).copied().filter(|times| *times > 0);
                 times.map(|times| format!("{} ({times})", count.name()))
@@ -90,16 +91,16 @@ fn ids(faults: &str) -> impl Iterator<Item = &str> {
 }
 
 /// What is told of every attack.
-fn stories() -> Vec<&'static Description> {
+fn descriptions() -> Vec<&'static Description> {
     let of_replicas = pbft::catalogue().into_iter().map(|attack| attack.description());
     let of_paxos = paxos::catalogue().into_iter().chain(paxos::lies()).map(|attack| attack.description());
-    let mut stories: Vec<_> = of_replicas
+    let mut descriptions: Vec<_> = of_replicas
         .chain(of_paxos)
         .chain(clients::catalogue().into_iter().map(|attack| attack.description()))
         .collect();
-    stories.sort_unstable_by_key(|description| description.name);
-    stories.dedup_by_key(|description| description.name);
-    stories
+    descriptions.sort_unstable_by_key(|description| description.name);
+    descriptions.dedup_by_key(|description| description.name);
+    descriptions
 }
 
 #[cfg(test)]

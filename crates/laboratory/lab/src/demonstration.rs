@@ -75,7 +75,7 @@ pub struct Shown {
     /// The run, which can be replayed.
     pub trace: Trace,
     /// What happens in the run, as lines of text.
-    pub story: Vec<String>,
+    pub transcript: Vec<String>,
     /// Runs that were tried.
     pub runs: u64,
 }
@@ -111,7 +111,7 @@ impl Demonstration {
                 // Only a violation is worse than being stuck, and it does not need time to recover.
                 setup.options.budget = setup.options.budget.min(HASTE);
             }
-            let verdict = judge(&setup);
+            let verdict = check(&setup);
             worst.runs += 1;
             watch(worst.runs);
             if verdict > worst.verdict {
@@ -125,8 +125,8 @@ impl Demonstration {
     }
 
     /// The result of one run.
-    pub fn judge(&self, run: Run) -> Verdict {
-        judge(&self.setup(run))
+    pub fn check(&self, run: Run) -> Verdict {
+        check(&self.setup(run))
     }
 
     fn setup(&self, run: Run) -> Setup {
@@ -169,7 +169,7 @@ impl Demonstration {
     }
 }
 
-fn judge(setup: &Setup) -> Verdict {
+fn check(setup: &Setup) -> Verdict {
     panics::watch();
     Verdict::of_run(&setup.run(&[], &mut Seeded::new(setup.options.seed)))
 }
@@ -184,8 +184,8 @@ fn tell(verdict: Verdict, setup: Setup, runs: u64) -> Shown {
     }
     let replay = trace.replay(Fit::Exact);
     let broken = self::broken(&replay.report, verdict)
-        .map(|(rule, sentence)| (rule, as_told(&replay.story.play, rule).unwrap_or(sentence)));
-    Shown { verdict, accused: replay.report.accused, broken, trace, story: replay.story.play, runs }
+        .map(|(rule, sentence)| (rule, as_told(&replay.transcript.play, rule).unwrap_or(sentence)));
+    Shown { verdict, accused: replay.report.accused, broken, trace, transcript: replay.transcript.play, runs }
 }
 
 /// The first broken rule with this verdict, and how it was broken.
@@ -199,12 +199,12 @@ fn broken(report: &Report, verdict: Verdict) -> Option<(Rule, String)> {
     found.map(|(rule, sentence)| (rule, sentence.clone()))
 }
 
-/// How a rule was broken, as the story says it: with short names instead of digests.
-fn as_told(story: &[String], rule: Rule) -> Option<String> {
+/// How a rule was broken, as the transcript says it: with short names instead of digests.
+fn as_told(transcript: &[String], rule: Rule) -> Option<String> {
     let start = format!("{rule}: ");
-    let at = story.iter().position(|line| line.contains(BROKEN) && line.contains(&start))?;
-    let (_, sentence) = story[at].split_once(&start)?;
-    let wrapped = story[at + 1..].iter().take_while(|line| line.starts_with(' ')).map(|line| line.trim());
+    let at = transcript.iter().position(|line| line.contains(BROKEN) && line.contains(&start))?;
+    let (_, sentence) = transcript[at].split_once(&start)?;
+    let wrapped = transcript[at + 1..].iter().take_while(|line| line.starts_with(' ')).map(|line| line.trim());
     Some([sentence].into_iter().chain(wrapped).collect::<Vec<_>>().join(" "))
 }
 

@@ -2,17 +2,17 @@
 //! of each replica, which says when leases have expired.
 //!
 //! A corrupted replica owns its clock, too, which is a thousand times too fast or stands still, and the key of that
-//! clock, with which it can sign any request. `judge` says what is promised nevertheless.
+//! clock, with which it can sign any request. `checker` says what is promised nevertheless.
 
 mod agents;
-mod judge;
+mod checker;
 mod workload;
 
 pub use workload::harmful_operations;
 
 use agents::{Clock, Pace, Watch};
 use bytes::Bytes;
-use judge::Judge;
+use checker::Checker;
 use std::sync::Arc;
 use synod_clusters::{Agent, Model, Options, ServiceUnderTest};
 use synod_etcd::{EtcdStore, KeyRange, Level, Levels, Operation, Request};
@@ -91,7 +91,7 @@ impl ServiceUnderTest for Etcd {
         let first = usize::from(self.members.size());
         let watches = (first..first + Self::watches().len()).map(agent_id);
         let model = synod_etcd::model::Model::new(self.clocks(), self.members.weak());
-        Box::new(Judge::new(self.machine(), model, watches, self.times).with_replicas(self.clocks()))
+        Box::new(Checker::new(self.machine(), model, watches, self.times).with_replicas(self.clocks()))
     }
 
     fn agents(&self) -> Vec<Box<dyn Agent>> {

@@ -12,14 +12,14 @@ pub use error::{Problem, TraceError};
 use crate::setup::Setup;
 use synod_kernel::chooser::{Choice, Chooser, Divergence, Fit, Recording, Replaying};
 use synod_sim::transcript::EVENTS;
-use synod_sim::{Report, Rule, Story, panics};
+use synod_sim::{Report, Rule, TranscriptText, panics};
 
 /// The version of the format.
 pub const VERSION: u32 = 1;
 /// Bytes of a trace, at most.
 pub const BYTES_MAX: usize = 64 << 20;
 /// Events that a trace keeps as text, at most. Longer runs are only compared by their fingerprint.
-pub const STORY_MAX: usize = 500;
+pub const TRANSCRIPT_MAX: usize = 500;
 
 /// The note in a trace with more choices than are kept.
 const TRUNCATED: &str =
@@ -52,7 +52,7 @@ pub struct Trace {
     /// How many events there were.
     pub events: u64,
     /// Every event in a line, unless there are too many.
-    pub story: Option<Vec<String>>,
+    pub transcript: Option<Vec<String>>,
 }
 
 /// A replayed run.
@@ -61,7 +61,7 @@ pub struct Replay {
     /// The run.
     pub report: Report,
     /// What happened in it.
-    pub story: Story,
+    pub transcript: TranscriptText,
     /// The result.
     pub outcome: Outcome,
     /// How it differs from the recorded run, if it does.
@@ -110,7 +110,7 @@ impl Trace {
     pub fn record(setup: Setup, rule: Option<Rule>, choose: impl Chooser) -> Self {
         panics::watch();
         let mut recording = Recording::new(choose);
-        let (report, story) = setup.tell(&rules(&setup, rule), EVENTS, &mut recording);
+        let (report, transcript) = setup.tell(&rules(&setup, rule), EVENTS, &mut recording);
         let notes = if recording.is_whole() { Vec::new() } else { vec![TRUNCATED.to_owned()] };
         let (_, choices) = recording.into_parts();
         let expected = Outcome::of(&report).0;
@@ -127,8 +127,8 @@ impl Trace {
             expected,
             choices,
             fingerprint: report.fingerprint,
-            events: story.events,
-            story: (story.is_whole() && story.lines.len() <= STORY_MAX).then_some(story.lines),
+            events: transcript.events,
+            transcript: (transcript.is_whole() && transcript.lines.len() <= TRANSCRIPT_MAX).then_some(transcript.lines),
         }
     }
 
@@ -141,13 +141,13 @@ impl Trace {
     pub fn replay_and_tell(&self, fit: Fit, events: usize) -> Replay {
         panics::watch();
         let mut replaying = Replaying::new(&self.choices, fit);
-        let (report, story) = self.setup.tell(&rules(&self.setup, self.rule()), events, &mut replaying);
+        let (report, transcript) = self.setup.tell(&rules(&self.setup, self.rule()), events, &mut replaying);
         let outcome = Outcome::of(&report).0;
         let difference = match fit {
             Fit::Exact => self.difference(&replaying, &report),
             Fit::Near => None,
         };
-        Replay { report, story, outcome, difference }
+        Replay { report, transcript, outcome, difference }
     }
 
     /// The same run, recorded again with the present code.

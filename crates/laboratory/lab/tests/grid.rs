@@ -16,14 +16,14 @@ fn lies_do_to_paxos_what_is_written_down_and_nothing_worse() {
         for Cell { demonstration, verdict, run } in grid::cells(protocol, written).unwrap() {
             let (attack, size) = (demonstration.attack, demonstration.membership.size());
             let what = format!("{protocol}, {attack}, {size} replicas");
-            let found = demonstration.judge(run);
+            let found = demonstration.check(run);
             if verdict >= Verdict::Stuck {
                 assert_eq!(found, verdict, "{what}, {run:?}");
                 continue;
             }
             assert!(found <= verdict, "{what}, {run:?}: {found}");
             for first in demonstration.membership.replicas() {
-                let found = demonstration.judge(Run::Calm(first));
+                let found = demonstration.check(Run::Calm(first));
                 assert!(found <= verdict, "{what}, r{first} lies: {found}");
             }
         }

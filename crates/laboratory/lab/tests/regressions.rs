@@ -32,8 +32,8 @@ fn every_script_plays_as_it_is_written() {
             continue;
         }
         let replay = trace.replay(Fit::Exact);
-        if let Some(story) = &trace.story {
-            assert_eq!(replay.story.lines.join("\n"), story.join("\n"), "{name}");
+        if let Some(transcript) = &trace.transcript {
+            assert_eq!(replay.transcript.lines.join("\n"), transcript.join("\n"), "{name}");
         }
         assert_eq!((replay.outcome, replay.difference), (trace.expected, None), "{name}");
     }

@@ -18,7 +18,7 @@ fn play(path: &Path) -> Result<(), String> {
     let name = path.strip_prefix(env!("CARGO_MANIFEST_DIR")).unwrap().display();
     let text = fs::read_to_string(path).unwrap();
     if !text.starts_with("# ") {
-        return Err(format!("{name}: the first lines have to tell the story"));
+        return Err(format!("{name}: the first lines have to describe the script"));
     }
     let script = Script::parse(&text).map_err(|error| format!("{name}: {error}"))?;
     let performance = script.play().map_err(|error| format!("{name}: {error}"))?;

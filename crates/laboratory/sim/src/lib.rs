@@ -28,5 +28,5 @@ pub use backend::Backend;
 pub use checkers::{Model, Rule, Violation};
 pub use counters::{Count, Counters};
 pub use options::Options;
-pub use run::{Failure, Report, Story};
+pub use run::{Failure, Report, TranscriptText};
 pub use scenario::{Booted, Engine, EngineError, Scenario, Setting};

@@ -93,18 +93,18 @@ pub fn run_with<S: Scenario>(
     run_world(scenario, options, expected, replay, EVENTS, choose).0
 }
 
-/// What happened in a run, as text.
+/// The transcript of a run, as text.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Story {
+pub struct TranscriptText {
     /// The last events, one in a line.
     pub lines: Vec<String>,
-    /// The same shortened to what matters, with what the checkers found. Digests and clients have short names.
+    /// The same events, shortened to what matters, with what the checkers found. Digests and clients have short names.
     pub play: Vec<String>,
     /// How many events there were.
     pub events: u64,
 }
 
-impl Story {
+impl TranscriptText {
     /// Whether no event is missing in `lines`.
     pub fn is_whole(&self) -> bool {
         self.events == self.lines.len() as u64
@@ -120,14 +120,14 @@ pub fn run_and_tell<S: Scenario>(
     replay: String,
     events: usize,
     choose: &mut dyn Chooser,
-) -> (Report, Story) {
+) -> (Report, TranscriptText) {
     let (report, world) = run_world(scenario, options, expected, replay, events, choose);
-    let story = world.map_or_else(Story::default, |world| {
+    let transcript = world.map_or_else(TranscriptText::default, |world| {
         let ended = report.failure.iter().map(|Failure { violation, .. }| (violation.rule, &violation.sentence));
         let broken = ended.chain(report.tolerated.iter().map(|(rule, sentence)| (*rule, sentence)));
-        Story { lines: world.tell(), play: world.play(broken), events: world.transcript().total() }
+        TranscriptText { lines: world.tell(), play: world.play(broken), events: world.transcript().total() }
     });
-    (report, story)
+    (report, transcript)
 }
 
 fn run_world<S: Scenario>(

@@ -399,9 +399,9 @@ impl<S: Scenario> World<S> {
     pub fn play<'a>(&self, broken: impl Iterator<Item = (Rule, &'a String)>) -> Vec<String> {
         let mut narrator = Narrator::new(&self.setting.clients);
         for entry in self.transcript.since(0) {
-            narrator.hear(entry, Detail::Story, &self.scenario);
+            narrator.hear(entry, Detail::Summary, &self.scenario);
         }
-        broken.for_each(|(rule, sentence)| narrator.condemn(self.now, rule, sentence));
+        broken.for_each(|(rule, sentence)| narrator.add_violation(self.now, rule, sentence));
         narrator.take()
     }
 

@@ -56,7 +56,7 @@ fn a_sound_toy_survives_every_seed() {
 }
 
 /// Runs seeds until one violates `rule`, the only rule that is expected to hold.
-fn condemns(defect: Defect, wrong: Option<Wrong>, rule: Rule) {
+fn assert_violates(defect: Defect, wrong: Option<Wrong>, rule: Rule) {
     let found = (0..40).find_map(|seed| run_seed(seed, defect, wrong, &[rule]).failure);
     let failure = found.unwrap_or_else(|| panic!("{defect:?} and {wrong:?} went unnoticed"));
     assert_eq!(failure.violation.rule, rule);
@@ -64,62 +64,62 @@ fn condemns(defect: Defect, wrong: Option<Wrong>, rule: Rule) {
 }
 
 #[test]
-fn saying_it_before_writing_it_is_condemned() {
-    condemns(Defect::SendsFirst, None, Rule::PersistBeforeSend);
+fn saying_it_before_writing_it_is_a_violation() {
+    assert_violates(Defect::SendsFirst, None, Rule::PersistBeforeSend);
 }
 
 #[test]
-fn forgetting_a_promise_in_a_crash_is_condemned() {
-    condemns(Defect::Forgets, None, Rule::NoContradiction);
+fn forgetting_a_promise_in_a_crash_is_a_violation() {
+    assert_violates(Defect::Forgets, None, Rule::NoContradiction);
 }
 
 #[test]
-fn not_listening_is_condemned() {
-    condemns(Defect::IsElsewhere, None, Rule::Attention);
+fn not_listening_is_a_violation() {
+    assert_violates(Defect::IsElsewhere, None, Rule::Attention);
 }
 
 #[test]
-fn executing_something_else_is_condemned() {
-    condemns(Defect::ExecutesSomethingElse, None, Rule::Agreement);
+fn executing_something_else_is_a_violation() {
+    assert_violates(Defect::ExecutesSomethingElse, None, Rule::Agreement);
 }
 
 #[test]
-fn skipping_a_batch_is_condemned() {
-    condemns(Defect::Skips, None, Rule::Agreement);
+fn skipping_a_batch_is_a_violation() {
+    assert_violates(Defect::Skips, None, Rule::Agreement);
 }
 
 #[test]
-fn giving_up_is_condemned() {
-    condemns(Defect::NeverRepeats, None, Rule::Liveness);
+fn giving_up_is_a_violation() {
+    assert_violates(Defect::NeverRepeats, None, Rule::Liveness);
 }
 
 #[test]
-fn an_encoding_that_does_not_read_back_is_condemned() {
-    condemns(Defect::Garbles, None, Rule::Wire);
+fn an_encoding_that_does_not_read_back_is_a_violation() {
+    assert_violates(Defect::Garbles, None, Rule::Wire);
 }
 
 #[test]
-fn an_accusation_of_somebody_honest_is_condemned() {
-    condemns(Defect::Accuses, None, Rule::SoundEvidence);
+fn an_accusation_of_somebody_honest_is_a_violation() {
+    assert_violates(Defect::Accuses, None, Rule::SoundEvidence);
 }
 
 #[test]
-fn a_step_that_is_no_function_of_state_and_input_is_condemned() {
-    condemns(Defect::Tosses, None, Rule::Determinism);
+fn a_step_that_is_no_function_of_state_and_input_is_a_violation() {
+    assert_violates(Defect::Tosses, None, Rule::Determinism);
 }
 
 #[test]
-fn keeping_everything_is_condemned() {
-    condemns(Defect::Hoards, None, Rule::BoundedMemory);
+fn keeping_everything_is_a_violation() {
+    assert_violates(Defect::Hoards, None, Rule::BoundedMemory);
 }
 
 #[test]
-fn writing_everything_down_is_condemned() {
-    condemns(Defect::Scribbles, None, Rule::BoundedDisk);
+fn writing_everything_down_is_a_violation() {
+    assert_violates(Defect::Scribbles, None, Rule::BoundedDisk);
 }
 
 #[test]
-fn a_copy_that_would_forget_a_promise_is_condemned_although_nothing_crashes() {
+fn a_copy_that_would_forget_a_promise_is_flagged_although_nothing_crashes() {
     let failure =
         run_with_trial_restarts(1, Defect::RecallsWrongly, &[Rule::NoContradiction]).failure.expect("unnoticed");
     assert!(failure.violation.sentence.contains("after a power cut it would say"), "{}", failure.violation);
@@ -127,13 +127,13 @@ fn a_copy_that_would_forget_a_promise_is_condemned_although_nothing_crashes() {
 }
 
 #[test]
-fn a_wrong_result_is_condemned() {
-    condemns(Defect::None, Some(Wrong::Miscounts), Rule::Results);
+fn a_wrong_result_is_a_violation() {
+    assert_violates(Defect::None, Some(Wrong::Miscounts), Rule::Results);
 }
 
 #[test]
-fn a_different_state_is_condemned() {
-    condemns(Defect::None, Some(Wrong::Diverges), Rule::StateEquality);
+fn a_different_state_is_a_violation() {
+    assert_violates(Defect::None, Some(Wrong::Diverges), Rule::StateEquality);
 }
 
 #[test]

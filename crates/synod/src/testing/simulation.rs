@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 use std::{env, thread};
-use synod_clusters::{Attack, Report, Rule, ServiceUnderTest, Setup, Story};
+use synod_clusters::{Attack, Report, Rule, ServiceUnderTest, Setup, TranscriptText};
 use synod_kernel::Membership;
 use synod_kernel::chooser::Seeded;
 use synod_kernel::frozen::Protocol;
@@ -207,7 +207,7 @@ impl Plan {
         (first, lock(&failed).pop_first().map(|(_, report)| report))
     }
 
-    fn tell(&self, seed: u64, service: &Arc<dyn ServiceUnderTest>) -> (Report, Story) {
+    fn tell(&self, seed: u64, service: &Arc<dyn ServiceUnderTest>) -> (Report, TranscriptText) {
         self.setup(seed).tell_on(service, &Self::rules(), EVENTS_KEPT, &mut Seeded::new(seed))
     }
 

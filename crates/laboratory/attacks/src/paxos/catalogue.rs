@@ -60,13 +60,13 @@ trait Telling {
 fn all<T: Telling>() -> Vec<Attack<T::Process>> {
     vec![
         T::tell::<TwoValues>(&two_values::DESCRIPTION),
-        T::tell::<OwnValue>(&usurp::STORY_OWN),
-        T::tell::<EarlyCommit>(&usurp::STORY_EARLY),
-        T::tell::<HideVotes>(&forget::STORY_HIDE),
-        T::tell::<Discard>(&forget::STORY_DISCARD),
+        T::tell::<OwnValue>(&usurp::DESCRIPTION_OWN),
+        T::tell::<EarlyCommit>(&usurp::DESCRIPTION_EARLY),
+        T::tell::<HideVotes>(&forget::DESCRIPTION_HIDE),
+        T::tell::<Discard>(&forget::DESCRIPTION_DISCARD),
         T::tell::<InventVotes>(&invent::DESCRIPTION),
         T::tell::<Climb>(&climb::DESCRIPTION),
-        T::tell::<LargestBallot>(&climb::STORY_LARGEST),
+        T::tell::<LargestBallot>(&climb::DESCRIPTION_LARGEST),
         T::tell::<LyingReplies>(&replies::DESCRIPTION),
         T::tell::<Censor>(&censor::DESCRIPTION),
     ]

@@ -22,7 +22,7 @@ pub(super) const DESCRIPTION: Description = Description {
 };
 
 /// The variant that takes the largest ballot at once, so that nobody can ask for a higher one.
-pub(super) const STORY_LARGEST: Description = Description {
+pub(super) const DESCRIPTION_LARGEST: Description = Description {
     name: "largest-ballot",
     tells: "The corrupted replica asks for the largest ballot that it owns, so that nobody can ask for a higher one.",
     withstood: "A guard ignores ballots that are far above all known ones.",

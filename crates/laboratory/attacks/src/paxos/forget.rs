@@ -14,7 +14,7 @@ use synod_kernel::chooser::Chooser;
 use synod_kernel::{Effect, Input, Message, Outbox, Record, ReplicaId, Target};
 use synod_protocols::paxos::{Accepted, Hint, Promise, Replica, Vow};
 
-pub(super) const STORY_HIDE: Description = Description {
+pub(super) const DESCRIPTION_HIDE: Description = Description {
     name: "hide-votes",
     tells: "An acceptor promises a ballot as if it had never accepted anything.",
     withstood: "With a guard, every replica that has seen one of its votes can prove it faulty.",
@@ -24,7 +24,7 @@ pub(super) const STORY_HIDE: Description = Description {
     protocols: HERE,
 };
 
-pub(super) const STORY_DISCARD: Description = Description {
+pub(super) const DESCRIPTION_DISCARD: Description = Description {
     name: "discard",
     tells: "An acceptor says that it has accepted a value, and forgets it.",
     withstood: "With a guard, every replica that has seen its vote can prove it faulty when its promise omits it.",

@@ -15,7 +15,7 @@ use synod_kernel::chooser::Chooser;
 use synod_kernel::{Effect, Input, Message, Outbox, ReplicaId, Target};
 use synod_protocols::paxos::{Accepted, Chosen, Hint, Replica, Rule};
 
-pub(super) const STORY_OWN: Description = Description {
+pub(super) const DESCRIPTION_OWN: Description = Description {
     name: "own-value",
     tells: "A new leader proposes values of its own where its promises report others.",
     withstood: "With a guard, a proposal must contain the promises that it follows from, and they prove the leader \
@@ -26,7 +26,7 @@ pub(super) const STORY_OWN: Description = Description {
     protocols: HERE,
 };
 
-pub(super) const STORY_EARLY: Description = Description {
+pub(super) const DESCRIPTION_EARLY: Description = Description {
     name: "early-commit",
     tells: "A leader tells one replica that a value is chosen before anybody has accepted it.",
     withstood: "With a guard, a value counts as chosen only with the votes of a majority.",

@@ -41,7 +41,7 @@ pub fn catalogue() -> Vec<Attack<Replica>> {
     let mut attacks = generic();
     attacks.extend([
         Attack::of::<Equivocate>(&equivocate::DESCRIPTION),
-        Attack::of::<Schedule<Equivocate>>(&equivocate::STORY_KEEP_APART),
+        Attack::of::<Schedule<Equivocate>>(&equivocate::DESCRIPTION_KEEP_APART),
         Attack::of::<Conspire>(&conspire::DESCRIPTION),
         Attack::of::<WithholdProposals>(&withhold::DESCRIPTION),
         Attack::of::<WildNumbers>(&numbers::DESCRIPTION),
@@ -61,8 +61,8 @@ pub fn catalogue() -> Vec<Attack<Replica>> {
         Attack::of::<FalseHints>(&hints::DESCRIPTION),
         Attack::of::<Unfounded>(&unfounded::DESCRIPTION),
         Attack::of::<Frame>(&frame::DESCRIPTION),
-        Attack::of::<Nudge>(&mutate::STORY_NUDGE),
-        Attack::of::<Swap>(&mutate::STORY_SWAP),
+        Attack::of::<Nudge>(&mutate::DESCRIPTION_NUDGE),
+        Attack::of::<Swap>(&mutate::DESCRIPTION_SWAP),
         Attack::of::<OtherKinds>(&kinds::DESCRIPTION),
         Attack::of::<LastNumbers>(&last::DESCRIPTION),
         Attack::of::<FloodLaterViews>(&flood::DESCRIPTION),

@@ -29,7 +29,7 @@ pub(super) const DESCRIPTION: Description = Description {
 };
 
 /// The same while the adversary also controls the network.
-pub(super) const STORY_KEEP_APART: Description = Description {
+pub(super) const DESCRIPTION_KEEP_APART: Description = Description {
     name: "keep-apart",
     tells: "Like equivocate, and the corrupted replicas also decide when all messages arrive, so that one replica \
         after the other learns late that there are two batches.",

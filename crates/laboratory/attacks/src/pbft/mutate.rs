@@ -19,7 +19,7 @@ use synod_protocols::pbft::{
     Checkpoint, Commit, Hint, JustifiedViewChange, PrePrepare, Prepare, Replica, Suspect, ViewChange, Vow,
 };
 
-pub(super) const STORY_NUDGE: Description = Description {
+pub(super) const DESCRIPTION_NUDGE: Description = Description {
     name: "nudge",
     tells: "Now and then a corrupted replica changes the view or sequence number of a message by one, or leaves a \
         certificate out of a view-change message, for one replica or for all.",
@@ -30,7 +30,7 @@ pub(super) const STORY_NUDGE: Description = Description {
     protocols: HERE,
 };
 
-pub(super) const STORY_SWAP: Description = Description {
+pub(super) const DESCRIPTION_SWAP: Description = Description {
     name: "swap",
     tells: "Now and then a corrupted replica puts the view, sequence number, digest or certificate of one message into \
         another.",

@@ -36,7 +36,7 @@ fn what_follows_is_a_proof() {
 }
 
 #[test]
-fn anything_else_is_condemned() {
+fn anything_else_is_a_violation() {
     assert!(
         wrong(|claim| claim.proposals[0].1 = digest(51)).contains("follows from its view-change messages"),
         "of an older view"

@@ -2,7 +2,7 @@
 
 use super::paint::Paint;
 use super::progress::search;
-use super::verdict::{judged, meaning, told};
+use super::verdict::{check_verdict, meaning, told};
 use crate::failure::{Cause, Failure};
 use crate::output::{self, columns, fitted};
 use crate::sim;
@@ -89,7 +89,7 @@ pub(super) fn run(arguments: &Find) -> Result<(), Failure> {
     let states = usize::try_from(arguments.states).map_err(|_| usage("--states: too many".to_owned()))?;
     let interrupted = sim::interruption("ending with what was found by now")?;
     let trial = search(&Experiment { size, ..design }, states, &MultiProgress::new(), &interrupted);
-    let verdict = judged(trial.verdict, Verdict::Safe);
+    let verdict = check_verdict(trial.verdict, Verdict::Safe);
     if arguments.json {
         let (Size { servers, liars, quorum }, repaired) = (size, arguments.repaired);
         output::print_json(&Found { design: lesson.id, repaired, servers, liars, quorum, trial })?;

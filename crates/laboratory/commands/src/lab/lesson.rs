@@ -2,7 +2,7 @@
 
 use super::paint::Paint;
 use super::progress::{STATES_MAX, search};
-use super::verdict::{judged, told};
+use super::verdict::{check_verdict, told};
 use crate::failure::{Cause, Failure};
 use crate::output::{self, columns, fitted};
 use crate::sim;
@@ -62,9 +62,9 @@ pub(super) fn run(arguments: &Show) -> Result<(), Failure> {
         output::print(&design(lesson, &found, Paint::of_output()))?;
     }
     let repaired = lesson.repair.map(|repair| search(&repair.design, STATES_MAX, &bars, &interrupted));
-    let verdict = judged(found.verdict, lesson.design.expected);
+    let verdict = check_verdict(found.verdict, lesson.design.expected);
     let of_repair = match (&repaired, &lesson.repair) {
-        (Some(repaired), Some(repair)) => judged(repaired.verdict, repair.design.expected),
+        (Some(repaired), Some(repair)) => check_verdict(repaired.verdict, repair.design.expected),
         _ => Ok(()),
     };
     if arguments.json {

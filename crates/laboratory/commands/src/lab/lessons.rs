@@ -2,7 +2,7 @@
 
 use super::paint::Paint;
 use super::progress::{STATES_MAX, search};
-use super::verdict::judged;
+use super::verdict::check_verdict;
 use crate::failure::Failure;
 use crate::output::{self, columns, fitted, hanging};
 use crate::sim;
@@ -122,16 +122,16 @@ fn check(is_json: bool) -> Result<(), Failure> {
     };
     let (mut lines, parts) = (Vec::new(), check_parts(is_json)?);
     let mut found = parts.iter().filter_map(|line| line.found);
-    let mut outcome = found.try_for_each(|found| judged(found, Verdict::Safe));
+    let mut outcome = found.try_for_each(|found| check_verdict(found, Verdict::Safe));
     thread::scope(|scope| {
         (0..threads).for_each(|_| drop(scope.spawn(work)));
         for (lesson, told) in lessons().zip(&told) {
             let (found, repaired) = told.recv().expect("every lesson is looked at");
             if let (Some(found), Some(repair)) = (repaired, &lesson.repair) {
-                outcome = outcome.clone().and(judged(found, repair.design.expected));
+                outcome = outcome.clone().and(check_verdict(found, repair.design.expected));
             }
             let Lesson { id, title, design, .. } = *lesson;
-            outcome = outcome.clone().and(judged(found, design.expected));
+            outcome = outcome.clone().and(check_verdict(found, design.expected));
             if !is_json {
                 let repaired = repaired.map_or(String::new(), |verdict| format!(", repaired: {verdict}"));
                 let printed = bars.suspend(|| output::print(&format!("{id}: {found}{repaired}")));

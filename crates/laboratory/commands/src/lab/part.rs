@@ -3,7 +3,7 @@
 use super::lesson::{exercise, introduction};
 use super::paint::Paint;
 use super::progress::{STATES_MAX, search};
-use super::verdict::{judged, told};
+use super::verdict::{check_verdict, told};
 use crate::failure::{Cause, Failure};
 use crate::output::{self, columns, fitted};
 use crate::sim;
@@ -55,7 +55,7 @@ pub(super) fn run(part: &'static Part, is_json: bool) -> Result<(), Failure> {
     }
     let lesson = part.broken();
     let broken = search(&lesson.design, STATES_MAX, &MultiProgress::new(), &interrupted);
-    let of_broken = judged(broken.verdict, lesson.design.expected);
+    let of_broken = check_verdict(broken.verdict, lesson.design.expected);
     if is_json {
         let Size { servers, liars, quorum } = lesson.design.size;
         let Part { id, title, text, without, .. } = *part;

@@ -119,7 +119,7 @@ pub(super) fn run(arguments: &Run) -> Result<(), Failure> {
             rule: shown.broken.as_ref().map(|(rule, _)| rule.to_string()),
             reason,
             runs: shown.runs,
-            story: &shown.story,
+            story: &shown.transcript,
             trace: &path,
         })?;
     } else {
@@ -154,14 +154,14 @@ fn reason(shown: &Shown) -> String {
 /// The run, the verdict, and what to do next.
 fn told(demonstration: &Demonstration, shown: &Shown, path: &Path) -> String {
     let Demonstration { protocol, attack, .. } = *demonstration;
-    let mut text = opening(&shown.trace, Detail::Story);
+    let mut text = opening(&shown.trace, Detail::Summary);
     let (first, last) = LINES;
-    let left_out = shown.story.len().saturating_sub(first + last);
-    let head = if left_out > 0 { first } else { shown.story.len() };
-    shown.story[..head].iter().for_each(|line| text += &format!("{line}\n"));
+    let left_out = shown.transcript.len().saturating_sub(first + last);
+    let head = if left_out > 0 { first } else { shown.transcript.len() };
+    shown.transcript[..head].iter().for_each(|line| text += &format!("{line}\n"));
     if left_out > 0 {
         text += &format!("... {left_out} more lines ...\n");
-        shown.story[head + left_out..].iter().for_each(|line| text += &format!("{line}\n"));
+        shown.transcript[head + left_out..].iter().for_each(|line| text += &format!("{line}\n"));
     }
     let text = output::escaped(text.as_bytes(), Layout::Lines);
     let mut text = fitted(&text, columns()) + "\n" + &verdict(shown);

@@ -55,7 +55,7 @@ pub(super) fn meaning(found: &Finding, Size { servers, liars, quorum }: Size) ->
 }
 
 /// The exit code: whether the verdict is the expected one, or unknown.
-pub(super) fn judged(verdict: Verdict, expected: Verdict) -> Result<(), Failure> {
+pub(super) fn check_verdict(verdict: Verdict, expected: Verdict) -> Result<(), Failure> {
     match verdict {
         _ if verdict == expected => Ok(()),
         Verdict::Open => Err(Failure::told(Cause::Inconclusive)),

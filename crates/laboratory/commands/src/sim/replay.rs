@@ -16,8 +16,8 @@ pub(super) fn run(arguments: &Replay) -> Result<(), Failure> {
     let trace = traces::read(&arguments.file)?;
     let fit = if arguments.near { Fit::Near } else { Fit::Exact };
     let replay = trace.replay_and_tell(fit, arguments.last.map_or(EVENTS, NonZero::get));
-    let detail = if arguments.everything { Detail::Everything } else { Detail::Story };
-    output::print(&story(&trace, &replay, &arguments.file, detail))?;
+    let detail = if arguments.everything { Detail::Everything } else { Detail::Summary };
+    output::print(&describe(&trace, &replay, &arguments.file, detail))?;
     if let Some(difference) = &replay.difference {
         return Err(diverged(&trace, difference, &arguments.file));
     }
@@ -25,14 +25,14 @@ pub(super) fn run(arguments: &Replay) -> Result<(), Failure> {
 }
 
 /// The report: the cluster, the events, and the outcome.
-pub(super) fn story(trace: &Trace, replay: &trace::Replay, file: &Path, detail: Detail) -> String {
+pub(super) fn describe(trace: &Trace, replay: &trace::Replay, file: &Path, detail: Detail) -> String {
     let mut text = opening(trace, detail);
-    let story = &replay.story;
-    let left_out = story.events - story.lines.len() as u64;
+    let transcript = &replay.transcript;
+    let left_out = transcript.events - transcript.lines.len() as u64;
     if left_out > 0 {
         text += &format!("... {left_out} events before these ...\n");
     }
-    for line in if detail == Detail::Everything { &story.lines } else { &story.play } {
+    for line in if detail == Detail::Everything { &transcript.lines } else { &transcript.play } {
         text += line;
         text.push('\n');
     }
@@ -74,14 +74,14 @@ pub(crate) fn opening(trace: &Trace, detail: Detail) -> String {
         let last = clients + agents - 1;
         text += &format!("c{clients} to c{last} are the clocks of the replicas, and watches.\n");
     }
-    if let Some(story) = setup.attack.description() {
+    if let Some(description) = setup.attack.description() {
         let liars: Vec<String> = setup.options.corrupt.iter().map(|id| format!("r{id}")).collect();
-        text += &format!("The attacker owns {}. {}: {}\n", liars.join(" and "), story.name, story.tells);
+        text += &format!("The attacker owns {}. {}: {}\n", liars.join(" and "), description.name, description.tells);
     }
-    if let Some(story) = setup.clients.description() {
+    if let Some(description) = setup.clients.description() {
         let first = clients + agents;
         let liars: Vec<String> = (first..first + setup.options.load.liars).map(|client| format!("c{client}")).collect();
-        text += &format!("These clients lie: {}. {}: {}\n", liars.join(" and "), story.name, story.tells);
+        text += &format!("These clients lie: {}. {}: {}\n", liars.join(" and "), description.name, description.tells);
     }
     if !setup.options.frail.is_empty() {
         let frail: Vec<String> = setup.options.frail.iter().map(|id| format!("r{id}")).collect();
@@ -93,7 +93,7 @@ pub(crate) fn opening(trace: &Trace, detail: Detail) -> String {
     }
     text += match detail {
         Detail::Everything => "Times are milliseconds; ",
-        Detail::Story | Detail::Nothing => "Replicas that do the same at the same time share a line; ",
+        Detail::Summary | Detail::Nothing => "Replicas that do the same at the same time share a line; ",
     };
     text + "-- marks the simulated world. In brackets: the protocol's rules that were applied.\n\n"
 }

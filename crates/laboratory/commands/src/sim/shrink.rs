@@ -58,7 +58,7 @@ pub(super) fn tell(arguments: &Shrink, interrupted: &AtomicBool) -> Result<(), F
         count(trace.choices.len() as u64),
         out.display()
     );
-    output::print(&replay::story(&shrunk, &replay, &out, Detail::Story))?;
+    output::print(&replay::describe(&shrunk, &replay, &out, Detail::Summary))?;
     match &replay.difference {
         None => Ok(()),
         Some(difference) => {

@@ -12,7 +12,7 @@ const FAULTS: &str = include_str!("../../../../../docs/auditing/faults.md");
 fn every_fault_that_is_claimed_is_in_the_document() {
     let known: BTreeSet<&str> = ids(FAULTS).collect();
     let claimed = INJECTED.iter().flat_map(|(_, ids)| ids.iter());
-    for id in claimed.chain(stories().iter().flat_map(|story| story.rows)) {
+    for id in claimed.chain(descriptions().iter().flat_map(|description| description.rows)) {
         assert!(known.contains(id), "{id} is no row of docs/auditing/faults.md");
     }
 }

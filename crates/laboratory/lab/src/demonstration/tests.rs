@@ -19,7 +19,11 @@ fn shown(protocol: Protocol, attack: &str, seeds: Range<u64>) -> Shown {
 fn a_fork_is_shown_in_a_few_lines_that_play_again() {
     let shown = shown(Protocol::Paxos, "two-values", 0..1);
     assert_eq!(shown.verdict, Verdict::Violated);
-    assert!(shown.story.len() < 40 && shown.story.last().unwrap().contains("showed"), "{:#?}", shown.story);
+    assert!(
+        shown.transcript.len() < 40 && shown.transcript.last().unwrap().contains("showed"),
+        "{:#?}",
+        shown.transcript
+    );
     let (_, sentence) = shown.broken.unwrap();
     assert!(sentence.ends_with("and replica 0 had executed A"), "{sentence}");
     let again = shown.trace.replay(Fit::Exact);
@@ -44,5 +48,5 @@ fn it_finds_a_run_in_which_an_attack_does_harm() {
 fn what_is_withstood_is_shown_as_well() {
     let shown = shown(Protocol::Pbft, "silent", 0..1);
     assert_eq!((shown.verdict, shown.runs), (Verdict::Safe, 5));
-    assert!(!shown.story.is_empty());
+    assert!(!shown.transcript.is_empty());
 }

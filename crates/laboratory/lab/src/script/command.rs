@@ -74,8 +74,8 @@ pub(super) enum Command {
     Start(Vec<ReplicaId>),
     /// Prints the status of all replicas.
     State,
-    /// Checks that everything is finished.
-    Judge,
+    /// Checks that everything is finished. Its keyword is `judge`.
+    CheckEnd,
     /// Sets how much is printed from now on.
     Tell(Detail),
     /// The next time that the simulator asks this question, the answer is this one.
@@ -125,7 +125,7 @@ impl Command {
             "run" => bare(Self::Run),
             "release" => bare(Self::Release),
             "state" => bare(Self::State),
-            "judge" => bare(Self::Judge),
+            "judge" => bare(Self::CheckEnd),
             "deliver" => selector().map(Self::Deliver),
             "drop" => selector().map(Self::Drop),
             "hold" => selector().map(Self::Hold),
@@ -144,7 +144,7 @@ impl Command {
             }
             "tell" => match rest {
                 "everything" => Ok(Self::Tell(Detail::Everything)),
-                "story" => Ok(Self::Tell(Detail::Story)),
+                "story" => Ok(Self::Tell(Detail::Summary)),
                 "nothing" => Ok(Self::Tell(Detail::Nothing)),
                 _ => Err(usage),
             },

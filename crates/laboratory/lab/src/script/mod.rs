@@ -204,7 +204,7 @@ impl Script {
         text + "\n"
     }
 
-    /// The transcript as a story: each comment becomes a paragraph on one line, and commands are left out.
+    /// The transcript as prose: each comment becomes a paragraph on one line, and commands are left out.
     pub fn told(&self, performance: &Performance) -> String {
         let mut text = String::new();
         for (scene, found) in self.scenes.iter().zip(&performance.scenes) {

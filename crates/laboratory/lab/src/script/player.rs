@@ -40,7 +40,7 @@ impl Stage for Scenes {
             answers,
             narrator,
             of_code,
-            detail: Detail::Story,
+            detail: Detail::Summary,
             told: 0,
             held: Vec::new(),
             broken: BTreeSet::new(),
@@ -96,7 +96,7 @@ struct Player<S: Scenario> {
 impl<S: Scenario> Player<S> {
     fn follow(&mut self, line: usize, command: Command) -> Result<(), Problem> {
         self.is_checked = match command {
-            Command::Judge => true,
+            Command::CheckEnd => true,
             Command::State | Command::Tell(_) => self.is_checked,
             _ => false,
         };
@@ -135,7 +135,7 @@ impl<S: Scenario> Player<S> {
                 }
             }
             Command::State => self.tell_state(),
-            Command::Judge => {
+            Command::CheckEnd => {
                 self.world.check_end().map_err(panicked)?;
                 self.listen();
                 if self.broken.is_empty() {
@@ -270,8 +270,8 @@ impl<S: Scenario> Player<S> {
         self.told = world.transcript().total();
         for (rule, sentence) in world.violations().tolerated() {
             if self.broken.insert(*rule) {
-                self.narrator.condemn(world.now(), *rule, sentence);
-                self.of_code.condemn(world.now(), *rule, sentence);
+                self.narrator.add_violation(world.now(), *rule, sentence);
+                self.of_code.add_violation(world.now(), *rule, sentence);
             }
         }
     }

@@ -1,7 +1,7 @@
 //! Parses traces. Anybody may have written them, so every number has bounds, and memory is bounded whatever repetition
 //! counts a line contains.
 
-use super::{BYTES_MAX, Outcome, Problem, STORY_MAX, Trace, TraceError, VERSION};
+use super::{BYTES_MAX, Outcome, Problem, TRANSCRIPT_MAX, Trace, TraceError, VERSION};
 use crate::attack::Attack;
 use crate::protocol;
 use crate::service::{self, NamedService};
@@ -103,9 +103,9 @@ fn trace(lines: &mut Lines<'_>, bytes: usize) -> Result<Trace, Problem> {
     let fingerprint = lines.expect("fingerprint")?;
     let fingerprint = u64::from_str_radix(fingerprint, 16)
         .map_err(|_| Problem::Value { what: "fingerprint", value: short(fingerprint) })?;
-    let story = story(lines)?;
+    let transcript = transcript(lines)?;
     lines.expect("end")?;
-    Ok(Trace { made_by, notes, setup, expected, choices, fingerprint, events, story })
+    Ok(Trace { made_by, notes, setup, expected, choices, fingerprint, events, transcript })
 }
 
 /// Parses the setup. Numbers are those of its seed until they are read.
@@ -209,20 +209,20 @@ fn choices(lines: &mut Lines<'_>) -> Result<Vec<Choice>, Problem> {
     Ok(choices)
 }
 
-fn story(lines: &mut Lines<'_>) -> Result<Option<Vec<String>>, Problem> {
+fn transcript(lines: &mut Lines<'_>) -> Result<Option<Vec<String>>, Problem> {
     let said = match lines.expect("story")? {
         "none" => return Ok(None),
         number => value("number of lines", number)?,
     };
-    if said > STORY_MAX {
-        return Err(Problem::Count { what: "lines", said: STORY_MAX, found: said });
+    if said > TRANSCRIPT_MAX {
+        return Err(Problem::Count { what: "lines", said: TRANSCRIPT_MAX, found: said });
     }
-    let mut story = Vec::with_capacity(said);
+    let mut transcript = Vec::with_capacity(said);
     for found in 0..said {
         let line = lines.next.ok_or(Problem::Truncated("story"))?;
         let line = line.strip_prefix('|').ok_or(Problem::Count { what: "lines", said, found })?;
-        story.push(line.to_owned());
+        transcript.push(line.to_owned());
         lines.step();
     }
-    Ok(Some(story))
+    Ok(Some(transcript))
 }

@@ -57,7 +57,7 @@ fn what_is_written_reads_back_and_plays_the_same() {
         assert_eq!(read.to_string(), text);
         let replay = read.replay(Fit::Exact);
         assert_eq!((replay.outcome, replay.difference), (Outcome::Holds, None), "seed {seed}");
-        assert_eq!(replay.story.events, trace.events);
+        assert_eq!(replay.transcript.events, trace.events);
         assert_eq!(read.renewed(), trace);
     }
 }

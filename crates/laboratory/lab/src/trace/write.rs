@@ -48,7 +48,7 @@ impl fmt::Display for Trace {
         write_choices(&self.choices, f)?;
         writeln!(f, "events {}", self.events)?;
         writeln!(f, "fingerprint {:016x}", self.fingerprint)?;
-        match &self.story {
+        match &self.transcript {
             None => writeln!(f, "story none")?,
             Some(lines) => {
                 writeln!(f, "story {}", lines.len())?;

@@ -207,7 +207,7 @@ pub trait Design {
     /// The safety property that is violated, if one is.
     fn wrong(&self, honest: Everybody<'_, Self::Local>, heard: Heard<'_, Self::Word>) -> Option<String>;
 
-    /// Whether all progress that the design promises was made, judged by the states and messages of correct
+    /// Whether all progress that the design promises was made, according to the states and messages of correct
     /// participants. By default a design promises none.
     fn is_done(&self, _honest: Everybody<'_, Self::Local>, _said: Heard<'_, Self::Word>) -> bool {
         true

@@ -3,7 +3,7 @@
 use synod_lessons::diagram::{COLUMNS, lines, plain};
 use synod_lessons::{Counterexample, Event, Messages, Participant};
 
-fn story(events: Vec<Event>, stuck_after: Option<usize>) -> Counterexample {
+fn counterexample(events: Vec<Event>, stuck_after: Option<usize>) -> Counterexample {
     let role = |name: &str, lies| Participant { name: name.to_owned(), lies };
     let cast = vec![role("C1", false), role("S1", false), role("S2", false), role("S3", true)];
     Counterexample { cast, events, stuck_after, sentence: String::new() }
@@ -23,7 +23,7 @@ fn words_come_from_the_side_and_lies_are_marked() {
         event(0, vec![("no", vec![3])], "believes it", &[]),
     ];
     assert_eq!(
-        plain(&story(events.clone(), None), COLUMNS),
+        plain(&counterexample(events.clone(), None), COLUMNS),
         "     C1  S1  S2  S3!   S3! lies
   1  ●   │   │   │     C1 asks: “request”
   2  ○───┼──▶●   │     S2 receives “request” from C1, and answers: “yes”
@@ -33,7 +33,7 @@ fn words_come_from_the_side_and_lies_are_marked() {
 "
     );
     assert_eq!(
-        plain(&story(events, None), 120).lines().nth(3),
+        plain(&counterexample(events, None), 120).lines().nth(3),
         Some("  3  ○────▶●◀────○─────✗       S1 receives “yes” from S2 and S3, “request” from C1, and is content")
     );
 }
@@ -41,12 +41,12 @@ fn words_come_from_the_side_and_lies_are_marked() {
 #[test]
 fn where_it_is_stuck_is_said() {
     let events = vec![event(0, vec![], "asks", &[]), event(1, vec![], "answers", &[])];
-    let text = plain(&story(events.clone(), Some(1)), COLUMNS);
+    let text = plain(&counterexample(events.clone(), Some(1)), COLUMNS);
     assert_eq!(
         text.lines().nth(2),
         Some("     No progress is possible from here. What correct participants can still do:")
     );
-    let text = plain(&story(events, Some(2)), COLUMNS);
+    let text = plain(&counterexample(events, Some(2)), COLUMNS);
     assert_eq!(text.lines().last(), Some("     No correct participant can do anything any more."));
 }
 
@@ -56,12 +56,12 @@ fn every_liar_is_named_and_no_line_is_wider_than_asked_for() {
     let cast = (1..=8).map(|number| role(&format!("S{number}"), number > 4)).collect();
     let events =
         vec![event(7, vec![("a word that is repeated", vec![0, 1, 2, 3])], "does something about it", &["so"])];
-    let story = Counterexample { cast, events, stuck_after: None, sentence: String::new() };
+    let counterexample = Counterexample { cast, events, stuck_after: None, sentence: String::new() };
     for columns in [80, 100, 118] {
-        let text = plain(&story, columns);
+        let text = plain(&counterexample, columns);
         assert!(text.lines().all(|line| line.chars().count() <= columns), "{text}");
         let words: String = text.lines().map(|line| line.trim_start_matches(['│', ' ']).to_owned() + " ").collect();
         assert!(words.contains("S5!, S6!, S7! and S8! lie"), "{text}");
     }
-    assert!(lines(&story, 10).len() > 2, "a terminal may be as narrow as it likes");
+    assert!(lines(&counterexample, 10).len() > 2, "a terminal may be as narrow as it likes");
 }

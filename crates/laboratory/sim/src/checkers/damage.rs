@@ -59,15 +59,15 @@ impl Damage {
         let synced_before = self.replicas[at.index()].synced_before;
         // If the log was being replaced during a crash, this may be the old log or the new one.
         let due = if synced_before <= before.len() { synced_before } else { 0 };
-        let condemn = |sentence| Err(Violation::of(Rule::NoticedDamage, sentence));
+        let violation = |sentence| Err(Violation::of(Rule::NoticedDamage, sentence));
         if !before.starts_with(after) {
-            return condemn(format!(
+            return violation(format!(
                 "replica {at} would start from records that it never wrote, after damage to its log"
             ));
         }
         if after.len() < due {
             let (left, all) = (after.len(), before.len());
-            return condemn(format!(
+            return violation(format!(
                 "replica {at} would start from {left} of {all} records, after damage to its log; no crash can tear the \
                  first {due}"
             ));

@@ -38,12 +38,12 @@ impl History {
         if let Some(&earlier) = self.acknowledged.get(&submission)
             && earlier != seq
         {
-            return condemn(submission, &format!("is told to stand at {seq}, and was told to stand at {earlier}"));
+            return out_of_order(submission, &format!("is told to stand at {seq}, and was told to stand at {earlier}"));
         }
         if let Some(reached) = self.open.remove(&submission) {
             after(submission, seq, reached)?;
         } else if !self.acknowledged.contains_key(&submission) {
-            return condemn(submission, &format!("is told to stand at {seq}, and was never asked"));
+            return out_of_order(submission, &format!("is told to stand at {seq}, and was never asked"));
         }
         self.acknowledged.insert(submission, seq);
         self.reached = self.reached.max(seq);
@@ -72,13 +72,16 @@ impl History {
         reached: Seq,
         (seq, newest): (Seq, Seq),
     ) -> Result<(), Violation> {
-        let condemn = |rule, what| Err(Violation::of(rule, format!("query {number} of client {client} {what}")));
+        let violation = |rule, what| Err(Violation::of(rule, format!("query {number} of client {client} {what}")));
         if seq > newest {
-            return condemn(Rule::Results, format!("shows the state after {seq}, which nobody has executed for good"));
+            return violation(
+                Rule::Results,
+                format!("shows the state after {seq}, which nobody has executed for good"),
+            );
         }
         if seq < reached {
             let what = format!("shows the state after {seq}, and {reached} had been acknowledged before it began");
-            return condemn(Rule::RealTime, what);
+            return violation(Rule::RealTime, what);
         }
         self.reached = self.reached.max(seq);
         Ok(())
@@ -95,7 +98,7 @@ impl History {
         }
         for (&submission, &told) in &self.acknowledged {
             if seq_of(&submission) != Some(told) {
-                return condemn(submission, &format!("was told to stand at {told}, and does not"));
+                return out_of_order(submission, &format!("was told to stand at {told}, and does not"));
             }
         }
         Ok(())
@@ -106,10 +109,10 @@ fn after(submission: Submission, seq: Seq, reached: Seq) -> Result<(), Violation
     if seq > reached {
         return Ok(());
     }
-    condemn(submission, &format!("stands at {seq}, and was asked after {reached} had been acknowledged"))
+    out_of_order(submission, &format!("stands at {seq}, and was asked after {reached} had been acknowledged"))
 }
 
-fn condemn((client, number): Submission, what: &str) -> Result<(), Violation> {
+fn out_of_order((client, number): Submission, what: &str) -> Result<(), Violation> {
     Err(Violation::of(Rule::RealTime, format!("number {number} of client {client} {what}")))
 }
 

@@ -63,14 +63,14 @@ impl Proofs {
 
     fn unique(&mut self, by: ReplicaId, proof: &Proof) -> Result<(), Violation> {
         let Proof { question, answer, signers, quorum, promised: _ } = proof;
-        let condemn = |sentence| Err(Violation::of(Rule::UniqueCertificates, sentence));
+        let violation = |sentence| Err(Violation::of(Rule::UniqueCertificates, sentence));
         let distinct = signers.iter().filter(|signer| signer.get() < self.members).collect::<BTreeSet<_>>().len();
         let needed = match quorum {
             Quorum::Weak => self.weak,
             Quorum::Strong => self.strong,
         };
         if distinct < needed {
-            return condemn(format!(
+            return violation(format!(
                 "replica {by} shows {answer} as proved for {}, by {distinct} of {needed}",
                 named(question)
             ));
@@ -80,7 +80,7 @@ impl Proofs {
             return Ok(());
         }
         let signers: Vec<String> = signers.iter().map(ToString::to_string).collect();
-        condemn(format!(
+        violation(format!(
             "replica {by} shows {answer} as proved for {} by {}, and replica {first} showed {known}",
             named(question),
             signers.join(" and ")

@@ -88,7 +88,7 @@ impl<P: Process> Local<P> {
                 Ok(())
             });
             if let Err(violation) = taken {
-                stepped.condemn(format!("{}: {}", violation.rule, violation.sentence));
+                stepped.add_violation(format!("{}: {}", violation.rule, violation.sentence));
                 return stepped;
             }
             let mut completions = Vec::new();
@@ -201,7 +201,7 @@ impl<P: Process> Stepped<P> {
         let digest = batch.digest();
         let earlier = self.local.executed.insert(seq, digest);
         if earlier.is_some_and(|earlier| earlier != digest) {
-            self.condemn(format!("it executes another batch at {seq} than before it crashed"));
+            self.add_violation(format!("it executes another batch at {seq} than before it crashed"));
         }
         let outcomes = batch.requests().iter().map(|request| self.local.execute(seq, request)).collect();
         Completion::Executed { seq, outcomes }
@@ -211,15 +211,15 @@ impl<P: Process> Stepped<P> {
         let (question, answer) = (vow.question(), vow.answer());
         let earlier = self.local.answers.insert(question, answer);
         if earlier.is_some_and(|earlier| earlier != answer) {
-            self.condemn(format!("it contradicts itself with {vow:?}"));
+            self.add_violation(format!("it contradicts itself with {vow:?}"));
         }
         if earlier.is_none() && question.view.is_some_and(|view| view < self.local.left) {
-            self.condemn(format!("it votes in a view that it left: {vow:?}"));
+            self.add_violation(format!("it votes in a view that it left: {vow:?}"));
         }
         self.local.left = self.local.left.max(vow.leaves().unwrap_or_default());
     }
 
-    fn condemn(&mut self, sentence: String) {
+    fn add_violation(&mut self, sentence: String) {
         self.wrong.get_or_insert(sentence);
     }
 }

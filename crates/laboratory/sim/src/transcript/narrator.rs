@@ -35,7 +35,7 @@ pub enum Detail {
     /// Every event.
     Everything,
     /// Vows, applied rules, executed batches, and what clients learn.
-    Story,
+    Summary,
     /// Nothing.
     Nothing,
 }
@@ -91,7 +91,7 @@ impl Narrator {
     /// Adds an event, if `detail` includes it.
     pub fn hear<S: Scenario>(&mut self, entry: &Entry<S::Process>, detail: Detail, scenario: &S) {
         self.remember(entry, scenario);
-        if detail == Detail::Nothing || (detail == Detail::Story && !is_plot(entry)) {
+        if detail == Detail::Nothing || (detail == Detail::Summary && !is_plot(entry)) {
             return;
         }
         if let Event::Submitted(to, request) = &entry.event {
@@ -103,7 +103,7 @@ impl Narrator {
             Voice::Code => (self.printed(&entry.event, scenario), format!("   {:?}", entry.rules)),
         };
         let (content, is_old) = self.content(&entry.event, entry.location, &content);
-        if is_old && detail == Detail::Story && entry.rules.is_empty() {
+        if is_old && detail == Detail::Summary && entry.rules.is_empty() {
             return;
         }
         self.add(entry.at, entry.location, format!("{verb:<VERB$} {content}{rules}"));
@@ -148,7 +148,7 @@ impl Narrator {
     }
 
     /// Adds a violation.
-    pub fn condemn(&mut self, at: u64, rule: Rule, sentence: &str) {
+    pub fn add_violation(&mut self, at: u64, rule: Rule, sentence: &str) {
         let sentence = if self.voice == Voice::Paper { batches(sentence) } else { sentence.to_owned() };
         self.say(at, Location::World, &format!("{BROKEN:<VERB$} {rule}: {sentence}"));
     }
@@ -347,7 +347,7 @@ fn missing(transfer: &Transfer) -> &'static str {
     }
 }
 
-/// Whether an event belongs to [`Detail::Story`].
+/// Whether an event belongs to [`Detail::Summary`].
 fn is_plot<P: Process>(entry: &Entry<P>) -> bool {
     match &entry.event {
         Event::Submitted(..) | Event::Learned(..) | Event::Crashed(_) | Event::Started(..) | Event::World(..) => true,

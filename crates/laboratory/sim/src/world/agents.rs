@@ -73,8 +73,8 @@ impl<S: Scenario> World<S> {
             return Ok(());
         };
         let heard = process.agent.hear(time, results);
-        let condemn = |sentence| Violation::of(Rule::Results, format!("client {client} {sentence}"));
-        self.violations.record(heard.map_err(condemn))
+        let violation = |sentence| Violation::of(Rule::Results, format!("client {client} {sentence}"));
+        self.violations.record(heard.map_err(violation))
     }
 
     /// The life of a machine, unless it is down. What runs on none of the replicas' machines never ends.

@@ -67,8 +67,8 @@ impl<S: Scenario> World<S> {
                 running.proved = proved;
             }
             let checked = self.scenario.check(&self.setting, Shown::Record(record));
-            let condemn = |sentence| Violation::of(Rule::ViewsFollow, format!("replica {at} keeps {sentence}"));
-            self.violations.record(checked.map_err(condemn))?;
+            let violation = |sentence| Violation::of(Rule::ViewsFollow, format!("replica {at} keeps {sentence}"));
+            self.violations.record(checked.map_err(violation))?;
         }
         if let Effect::Persist(Record::Vow(vow)) = effect {
             let finding = self.checkers.prerequisites.vowed(at, vow, &self.scenario.needs(vow));

@@ -36,7 +36,7 @@ pub(super) fn text(findings: &Findings) -> String {
         findings.seconds
     );
     if let Some(violation) = &findings.violation {
-        text += &story(violation);
+        text += &counterexample(violation);
     }
     text + "\n" + &verdict(findings)
 }
@@ -79,7 +79,7 @@ fn line(looked: &Looked) -> String {
     format!("  {}{like}: {} states, {} deep, {rest}\n", who(liars), count(*states), several(*depth as u64, "step"))
 }
 
-fn story(violation: &Violation) -> String {
+fn counterexample(violation: &Violation) -> String {
     let Violation { liars, sentence, steps } = violation;
     let mut text = format!(
         "\nA shortest way to break a rule, if {}. In brackets: the protocol's rules that were applied.\n",

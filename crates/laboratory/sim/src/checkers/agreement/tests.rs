@@ -37,7 +37,7 @@ fn what_a_crash_undid_does_not_bind() {
 }
 
 #[test]
-fn gaps_and_repetitions_are_condemned() {
+fn gaps_and_repetitions_are_violations() {
     let (one, other) = two_batches();
     let mut agreement = Agreement::new(4);
     assert!(execute(&mut agreement, 0, 2, &other).is_err());
@@ -58,6 +58,6 @@ fn a_restart_changes_nothing_about_what_was_executed() {
 }
 
 #[test]
-fn a_state_from_beyond_the_order_is_condemned() {
+fn a_state_from_beyond_the_order_is_a_violation() {
     assert!(Agreement::new(4).resume(replica(0), Seq::new(1)).is_err());
 }

@@ -19,7 +19,7 @@ fn the_same_step_is_no_matter() {
 }
 
 #[test]
-fn another_step_is_condemned() {
+fn another_step_is_a_violation() {
     let violation = finding(true).unwrap_err();
     assert_eq!(violation.rule, Rule::Determinism);
     assert!(violation.sentence.contains("replica 1 and a copy of it"), "{violation}");

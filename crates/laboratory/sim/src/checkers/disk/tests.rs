@@ -6,7 +6,7 @@ use crate::checkers::Rule;
 use crate::checkers::fixture::replica;
 
 #[test]
-fn a_log_that_is_never_written_anew_is_condemned() {
+fn a_log_that_is_never_written_anew_is_flagged() {
     let mut disks = Disks::new(2);
     (0..10).for_each(|_| disks.written(replica(1), 8));
     disks.weigh(replica(1), 80).unwrap();
@@ -20,7 +20,7 @@ fn a_log_that_is_never_written_anew_is_condemned() {
 }
 
 #[test]
-fn files_that_nothing_needs_are_condemned() {
+fn files_that_nothing_needs_are_violations() {
     let mut disks = Disks::new(1);
     disks.recovered(replica(0), 2, 16);
     disks.written(replica(0), 8);

@@ -14,14 +14,14 @@ fn liars_are_accused_rightly() {
 }
 
 #[test]
-fn an_accusation_of_somebody_honest_is_condemned() {
+fn an_accusation_of_somebody_honest_is_a_violation() {
     let violation = accuses(replica(0), &[replica(2), replica(3)], |id| id != replica(2)).unwrap_err();
     assert_eq!(violation.rule, Rule::SoundEvidence);
     assert!(violation.sentence.contains("accuses replica 3"), "{violation}");
 }
 
 #[test]
-fn who_is_told_two_things_and_says_nothing_is_condemned() {
+fn a_replica_that_is_told_two_things_and_says_nothing_is_flagged() {
     let question = |seq| Question { statement: 1, view: None, seq: Some(Seq::new(seq)) };
     let (one, other) = (Digest::ZERO, Digest::of("test", b"other"));
     let mut testimony = Testimony::new(2);

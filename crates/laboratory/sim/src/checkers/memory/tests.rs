@@ -18,7 +18,7 @@ fn whatever_is_added_weighs_something() {
 }
 
 #[test]
-fn who_keeps_more_than_is_due_is_condemned() {
+fn a_replica_that_keeps_more_than_is_due_is_flagged() {
     weigh(replica(1), &[0_u8; 92].as_slice(), 100).unwrap();
     let violation = weigh(replica(1), &[0_u8; 93].as_slice(), 100).unwrap_err();
     assert_eq!(violation.rule, Rule::BoundedMemory);

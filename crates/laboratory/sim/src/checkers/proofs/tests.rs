@@ -25,7 +25,7 @@ fn one_answer_may_be_proved_by_several_quorums() {
 }
 
 #[test]
-fn two_answers_to_one_question_are_condemned() {
+fn two_answers_to_one_question_are_violations() {
     let mut checker = checker();
     checker.shown(replica(0), &[proof(None, 7, &[0, 1, 2])], |_| true).unwrap();
     let violation = checker.shown(replica(3), &[proof(None, 8, &[1, 2, 3])], |_| true).unwrap_err();

@@ -43,7 +43,7 @@ fn after(request: &Request) -> Reference<Echo> {
 }
 
 #[test]
-fn what_nobody_submitted_is_condemned() {
+fn what_nobody_submitted_is_a_violation() {
     let (one, forged) = (request(1, "a"), request(1, "b"));
     let mut reference = Reference::new(Echo);
     reference.submit((0, 1), &one);
@@ -105,7 +105,7 @@ fn who_asks_the_same_again_word_for_word_asks_nothing_new() {
 }
 
 #[test]
-fn wrong_results_and_missing_outcomes_are_condemned() {
+fn wrong_results_and_missing_outcomes_are_violations() {
     let (one, two) = (request(1, "a"), request(2, "b"));
     let reference = after(&one);
     let (at, seq, asked) = (replica(0), Seq::new(1), batch(&[&one]));

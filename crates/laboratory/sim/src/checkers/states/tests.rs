@@ -7,7 +7,7 @@ use crate::checkers::fixture::replica;
 use synod_kernel::{Digest, Seq};
 
 #[test]
-fn another_state_at_the_same_sequence_number_is_condemned() {
+fn another_state_at_the_same_sequence_number_is_a_violation() {
     let mut states = States::default();
     states.computed(replica(0), Seq::new(8), Digest([1; 32])).unwrap();
     states.computed(replica(1), Seq::new(8), Digest([1; 32])).unwrap();

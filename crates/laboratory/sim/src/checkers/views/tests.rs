@@ -7,7 +7,7 @@ use crate::checkers::fixture::replica;
 use synod_kernel::View;
 
 #[test]
-fn too_many_in_a_row_are_condemned_once_everything_is_healed() {
+fn too_many_in_a_row_are_violations_once_everything_is_healed() {
     let mut views = Views::new(3, 1);
     (1..=50).for_each(|view| views.seen(replica(0), View::new(view)).unwrap());
     views.heal();

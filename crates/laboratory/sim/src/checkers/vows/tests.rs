@@ -63,7 +63,7 @@ fn reboot(vows: &mut Vows, votes: &[Vote]) -> Option<Rule> {
 }
 
 #[test]
-fn a_second_answer_is_condemned_and_a_repetition_is_not() {
+fn a_second_answer_is_a_violation_and_a_repetition_is_not() {
     let mut vows = Vows::new(1);
     assert_eq!(say(&mut vows, vote(0, 1, 1)), None);
     assert_eq!(say(&mut vows, vote(0, 1, 1)), None);
@@ -81,7 +81,7 @@ fn a_crash_does_not_release_from_a_promise() {
 }
 
 #[test]
-fn a_new_vote_below_a_view_that_was_left_is_condemned() {
+fn a_new_vote_below_a_view_that_was_left_is_a_violation() {
     let mut vows = Vows::new(1);
     assert_eq!(say(&mut vows, vote(0, 1, 1)), None);
     assert_eq!(say(&mut vows, leave(2)), None);
@@ -113,7 +113,7 @@ fn a_copy_that_hears_everything_again_promises_nothing_new() {
     vows.written(replica(0), &vote(0, 1, 1).to_bytes());
     assert_eq!(sent_on_redelivery(&vows, vote(0, 1, 1)), None, "it is on its way");
     assert_eq!(say(&mut vows, vote(0, 2, 1)), None);
-    assert_eq!(sent_on_redelivery(&vows, vote(0, 2, 2)), None, "another checker condemns contradictions");
+    assert_eq!(sent_on_redelivery(&vows, vote(0, 2, 2)), None, "another checker reports contradictions");
 }
 
 #[test]
@@ -132,7 +132,7 @@ fn what_is_not_synced_may_not_leave() {
 }
 
 #[test]
-fn a_durable_record_that_is_gone_after_a_reboot_is_condemned() {
+fn a_durable_record_that_is_gone_after_a_reboot_is_a_violation() {
     let mut vows = Vows::new(1);
     assert_eq!(say(&mut vows, vote(0, 1, 1)), None);
     assert_eq!(reboot(&mut vows, &[]), Some(Rule::Recovery));

@@ -1,4 +1,4 @@
-//! What the store, its watches and its leases have promised.
+//! Checks what the store, its watches and its leases promise.
 //!
 //! * Every answer is that of a much simpler model, wherever the store has cut it short. So the events of a watch are
 //!   exactly those of the history of its keys: in order, each once, and none is missing.
@@ -20,11 +20,11 @@ use synod_etcd::{
 use synod_kernel::{ClientId, Request, Seq};
 use synod_state::StateMachine;
 
-/// Seconds of the longest lease that is judged by the time that it lasts. Only lying clients ask for longer ones, for
+/// Seconds of the longest lease whose duration is checked. Only lying clients ask for longer ones, for
 /// which runs are too short and clocks too different.
 const SECONDS_MAX: i64 = 10;
 
-pub(super) struct Judge {
+pub(super) struct Checker {
     /// The store on one machine, which decides where answers are cut short.
     alone: Alone,
     model: model::Model,
@@ -39,7 +39,7 @@ pub(super) struct Judge {
     overreach: Option<String>,
 }
 
-impl Judge {
+impl Checker {
     pub(super) fn new(
         machine: Box<dyn StateMachine>,
         model: model::Model,
@@ -67,7 +67,7 @@ impl Judge {
         Ok(results)
     }
 
-    fn judge(&mut self, client: ClientId, operation: &Bytes, result: &Bytes) -> Result<(), String> {
+    fn check(&mut self, client: ClientId, operation: &Bytes, result: &Bytes) -> Result<(), String> {
         let (request, given) = match (synod_etcd::Request::parse(operation), Answer::parse(result)) {
             (Ok(request), Ok(given)) => (request, given),
             (Err(why), Ok(Answer::Refused(given))) if why == given => return Ok(()),
@@ -136,14 +136,14 @@ impl Judge {
     }
 }
 
-impl Model for Judge {
+impl Model for Checker {
     fn execute(&mut self, seq: Seq, request: &Request) -> Result<Vec<Bytes>, String> {
         if self.replicas.contains(&request.key().client) && !request.operations().all(|it| is_about_leases(&it)) {
             return self.watch_replica(seq, request);
         }
         let (client, results) = (request.key().client, self.alone.execute(seq, request)?);
         let mut answered = request.operations().zip(&results);
-        answered.try_for_each(|(operation, result)| self.judge(client, &operation, result))?;
+        answered.try_for_each(|(operation, result)| self.check(client, &operation, result))?;
         self.check_ends()?;
         Ok(results)
     }
