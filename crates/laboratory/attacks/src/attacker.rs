@@ -45,7 +45,7 @@ trait Mind<P: Process>: Send {
     fn hold(
         &mut self,
         byzantine: &ByzantineReplicas<P>,
-        way: (Address, Address),
+        link: (Address, Address),
         letter: Letter<'_, P>,
         choose: &mut dyn Chooser,
     ) -> Duration;
@@ -95,11 +95,11 @@ impl<P: Process, A: Adversary<P>> Mind<P> for A {
     fn hold(
         &mut self,
         byzantine: &ByzantineReplicas<P>,
-        way: (Address, Address),
+        link: (Address, Address),
         letter: Letter<'_, P>,
         choose: &mut dyn Chooser,
     ) -> Duration {
-        self.delay(byzantine, way, letter, choose)
+        self.delay(byzantine, link, letter, choose)
     }
 
     fn lead(
@@ -159,11 +159,11 @@ impl<P: Process> Adversary<P> for Attacker<P> {
     fn delay(
         &mut self,
         byzantine: &ByzantineReplicas<P>,
-        way: (Address, Address),
+        link: (Address, Address),
         letter: Letter<'_, P>,
         choose: &mut dyn Chooser,
     ) -> Duration {
-        self.0.hold(byzantine, way, letter, choose)
+        self.0.hold(byzantine, link, letter, choose)
     }
 
     fn take_turn(

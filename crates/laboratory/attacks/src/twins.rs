@@ -34,7 +34,7 @@ pub(crate) const DESCRIPTION: Description = Description {
 const ROUND: usize = 400;
 /// Messages between corrupted replicas whose sending copy is remembered until they arrive, at most. Older ones are
 /// lost.
-const UNDER_WAY_MAX: usize = 1024;
+const IN_FLIGHT_MAX: usize = 1024;
 /// The copies of one replica.
 const COPIES: [Copy; 2] = [0, 1];
 
@@ -44,7 +44,7 @@ pub struct Twins<P: Process> {
     pairs: BTreeMap<ReplicaId, Pair<P>>,
     sides: Sides,
     /// Messages of copies to other corrupted replicas, and which copy sent them.
-    under_way: VecDeque<(ReplicaId, ReplicaId, Copy, Message<P>)>,
+    in_flight: VecDeque<(ReplicaId, ReplicaId, Copy, Message<P>)>,
 }
 
 #[derive(Clone, Debug, Hash)]
@@ -76,7 +76,7 @@ enum DrawnBy {
 impl<P: Process> Default for Twins<P> {
     fn default() -> Self {
         let sides = Sides { drawn_by: DrawnBy::Nobody, honest: BTreeMap::new(), copies: BTreeMap::new() };
-        Self { pairs: BTreeMap::new(), sides, under_way: VecDeque::new() }
+        Self { pairs: BTreeMap::new(), sides, in_flight: VecDeque::new() }
     }
 }
 
@@ -170,7 +170,7 @@ impl<P: Process> Twins<P> {
     fn arrived(&mut self, from: ReplicaId, at: ReplicaId, message: &Message<P>) -> Vec<Copy> {
         let sent =
             |(by, to, _, said): &(ReplicaId, ReplicaId, Copy, Message<P>)| (*by, *to) == (from, at) && said == message;
-        let Some((_, _, copy, _)) = self.under_way.iter().position(sent).and_then(|index| self.under_way.remove(index))
+        let Some((_, _, copy, _)) = self.in_flight.iter().position(sent).and_then(|index| self.in_flight.remove(index))
         else {
             return Vec::new();
         };
@@ -231,10 +231,10 @@ impl<P: Process> Twins<P> {
         out: &mut Outbox<P>,
     ) {
         if byzantine.contains(to) {
-            if self.under_way.len() == UNDER_WAY_MAX {
-                self.under_way.pop_front();
+            if self.in_flight.len() == IN_FLIGHT_MAX {
+                self.in_flight.pop_front();
             }
-            self.under_way.push_back((at, to, copy, message.clone()));
+            self.in_flight.push_back((at, to, copy, message.clone()));
         } else if !self.is_together((at, copy), to) {
             return;
         }

@@ -28,7 +28,7 @@ use synod_state::StateMachine;
 use synod_storage::MemoryDisk;
 
 /// The longest delay of a message after everything healed, in microseconds.
-const WAY: u64 = 1_000;
+const DELAY_MAX: u64 = 1_000;
 
 /// Checkpoints that are partly fetched and have files on the disk, at most.
 const STAGED_MAX: u64 = 3;
@@ -164,9 +164,9 @@ impl<S: Subject> Scenario for Cluster<S> {
         let Speed { sync_max, task_max, save_max, .. } = setting.options.speed;
         // A request takes three syncs, a task and six message delays. A replica may have to restart before, and other
         // requests may be ahead of it. Delays are short after everything healed.
-        let needed = 20 * (sync_max + task_max + save_max + WAY);
-        let patience = 1000 * u64::from(self.sizes.parameters.view_timeout_ms.max(1));
-        let doublings = u64::from(needed.div_ceil(patience).next_power_of_two().trailing_zeros());
+        let needed = 20 * (sync_max + task_max + save_max + DELAY_MAX);
+        let timeout = 1000 * u64::from(self.sizes.parameters.view_timeout_ms.max(1));
+        let doublings = u64::from(needed.div_ceil(timeout).next_power_of_two().trailing_zeros());
         let (absent, members) = (absent_max(&setting.options), &setting.options.membership);
         // One more primary may still be fetching the state, and may ask a faulty or absent replica for it first.
         let fetching = u64::from(members.weak() > 1 || absent > u64::from(members.tolerated()));

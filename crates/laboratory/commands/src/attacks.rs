@@ -106,16 +106,19 @@ fn text(pictures: &[Picture]) -> String {
 /// One line for each attack: its name, and as much of its description as fits.
 fn brief(pictures: &[Picture], columns: usize) -> String {
     let width = pictures.iter().map(|picture| picture.name.len()).max().unwrap_or_default();
-    let room = columns.saturating_sub(width + 2);
-    pictures.iter().map(|picture| format!("{:width$}  {}\n", picture.name, beginning(picture.story, room))).collect()
+    let width_max = columns.saturating_sub(width + 2);
+    pictures
+        .iter()
+        .map(|picture| format!("{:width$}  {}\n", picture.name, beginning(picture.story, width_max)))
+        .collect()
 }
 
-/// The first words of `text`, `room` characters at most.
-fn beginning(text: &str, room: usize) -> String {
-    if text.chars().count() <= room {
+/// The first words of `text`, `width_max` characters at most.
+fn beginning(text: &str, width_max: usize) -> String {
+    if text.chars().count() <= width_max {
         return text.to_owned();
     }
-    let cut: String = text.chars().take(room.saturating_sub(1)).collect();
+    let cut: String = text.chars().take(width_max.saturating_sub(1)).collect();
     let words = cut.rsplit_once(' ').map_or(cut.as_str(), |(words, _)| words);
     format!("{}…", words.trim_end_matches(|letter: char| letter.is_ascii_punctuation()))
 }

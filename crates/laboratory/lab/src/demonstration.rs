@@ -24,9 +24,9 @@ const ATTEMPTS_MAX: u64 = 1_500;
 /// The time to recover doubles with each corrupted replica, up to this many.
 const DOUBLINGS_MAX: u16 = 6;
 /// How long the additional faults last, in microseconds.
-const TROUBLE: u64 = 300 * MILLISECOND;
+const FAULT_PERIOD: u64 = 300 * MILLISECOND;
 /// How long the cluster may take to recover from them. With a guard, a faulty replica can waste some seconds.
-const PATIENCE: u64 = 60 * SECOND;
+const RECOVERY_TIMEOUT: u64 = 60 * SECOND;
 /// The same once a run is known in which it does not recover.
 const HASTE: u64 = SECOND;
 /// In how many more runs a violation is looked for then, while somebody waits for the result.
@@ -49,7 +49,7 @@ pub enum Run {
     /// There are no faults except the attack. This is the first corrupted replica.
     Calm(ReplicaId),
     /// There are more faults for a short time. The seed decides which.
-    Troubled(u64),
+    WithFaults(u64),
 }
 
 /// The worst result that was found.
@@ -103,7 +103,7 @@ impl Demonstration {
     pub fn worst(&self, seeds: Range<u64>, mut seeds_stuck: u64, mut watch: impl FnMut(u64)) -> Worst {
         let calm = self.membership.replicas().map(Run::Calm);
         let mut worst = Worst { verdict: Verdict::Safe, run: Run::Calm(ReplicaId::new(0)), runs: 0 };
-        for run in calm.chain(seeds.map(Run::Troubled)) {
+        for run in calm.chain(seeds.map(Run::WithFaults)) {
             let mut setup = self.setup(run);
             if worst.verdict == Verdict::Stuck {
                 let Some(rest) = seeds_stuck.checked_sub(1) else { break };
@@ -132,7 +132,7 @@ impl Demonstration {
     fn setup(&self, run: Run) -> Setup {
         match run {
             Run::Calm(first) => self.calm(first),
-            Run::Troubled(seed) => self.troubled(seed),
+            Run::WithFaults(seed) => self.with_faults(seed),
         }
     }
 
@@ -155,16 +155,16 @@ impl Demonstration {
     }
 
     /// A run with more faults for a short time, and then time to recover.
-    fn troubled(&self, seed: u64) -> Setup {
+    fn with_faults(&self, seed: u64) -> Setup {
         let size = u64::from(self.membership.size());
         let mut setup = self.calm(ReplicaId::new(u16::try_from(seed % size).expect("it is below the size")));
         let options = &mut setup.options;
         options.seed = seed;
         options.network.delay_max = MILLISECOND;
         options.network.loss = 50 * (seed / size % 4);
-        (options.faults.crash_every, options.faults.outage_max) = (TROUBLE / 3, TROUBLE);
-        (options.faults.partition_every, options.faults.partition_max) = (TROUBLE / 3, TROUBLE);
-        (options.heal_at, options.budget) = (TROUBLE, PATIENCE);
+        (options.faults.crash_every, options.faults.outage_max) = (FAULT_PERIOD / 3, FAULT_PERIOD);
+        (options.faults.partition_every, options.faults.partition_max) = (FAULT_PERIOD / 3, FAULT_PERIOD);
+        (options.heal_at, options.budget) = (FAULT_PERIOD, RECOVERY_TIMEOUT);
         setup
     }
 }

@@ -25,9 +25,9 @@ use synod_state::{Context, Space, StateMachine};
 /// Bytes that the state may take: no run has so many.
 const QUOTA: u64 = 1 << 30;
 /// Bytes of the answer to a read, at most: so few that ranges and events often come in parts. In every fourth batch
-/// there is more room, so that watches catch up with clients that write hundreds of keys at once.
-const ROOM: usize = 300;
-const AMPLE_ROOM: usize = 16 << 10;
+/// the limit is higher, so that watches catch up with clients that write hundreds of keys at once.
+const ANSWER_BYTES: usize = 300;
+const LARGE_ANSWER_BYTES: usize = 16 << 10;
 /// A run that heals later than this is a long one with little load.
 const DENSE_MAX: u64 = 10 * SECOND;
 
@@ -113,14 +113,14 @@ impl ServiceUnderTest for Etcd {
     }
 }
 
-/// The store with little room for the answers that it may cut short.
+/// The store with a low limit on the size of the answers that it may cut short.
 struct Cramped(EtcdStore);
 
 impl StateMachine for Cramped {
     fn apply(&self, space: &mut Space<'_>, context: &Context, operation: &Bytes) -> Bytes {
         let request = Request::parse(operation).map(|request| request.operation);
         let may_stop = matches!(request, Ok(Operation::Range(_) | Operation::Events(_) | Operation::Leases { .. }));
-        let most = if context.seq.get().is_multiple_of(4) { AMPLE_ROOM } else { ROOM };
+        let most = if context.seq.get().is_multiple_of(4) { LARGE_ANSWER_BYTES } else { ANSWER_BYTES };
         let room = if may_stop { context.room.min(most) } else { context.room };
         self.0.apply(space, &Context { room, ..*context }, operation)
     }

@@ -46,7 +46,7 @@ pub fn line(demonstration: &Demonstration, worst: &Worst) -> String {
     let Demonstration { attack, membership, .. } = demonstration;
     let run = match worst.run {
         Run::Calm(first) => format!("calm {first}"),
-        Run::Troubled(seed) => format!("seed {seed}"),
+        Run::WithFaults(seed) => format!("seed {seed}"),
     };
     format!("{attack} {} {} {run}\n", membership.size(), worst.verdict)
 }
@@ -66,7 +66,7 @@ pub fn cells(protocol: Protocol, written: &str) -> Result<Vec<Cell>, String> {
             let all = [Verdict::Safe, Verdict::Detected, Verdict::Stuck, Verdict::Violated];
             let run = match kind {
                 "calm" => Run::Calm(ReplicaId::new(number.parse().ok()?)),
-                "seed" => Run::Troubled(number.parse().ok()?),
+                "seed" => Run::WithFaults(number.parse().ok()?),
                 _ => return None,
             };
             let verdict = all.into_iter().find(|known| known.to_string() == verdict)?;

@@ -101,7 +101,7 @@ struct Best {
 struct Cost {
     events: u64,
     /// Corrupted and frail replicas, and digits of options that could be lower.
-    trouble: u64,
+    faults: u64,
     /// Answers other than 0.
     answers: usize,
     choices: usize,
@@ -120,7 +120,7 @@ impl Cost {
         let liars = (setup.options.corrupt.len() + setup.options.frail.len()) as u64;
         Self {
             events,
-            trouble: liars + numbers.iter().map(over).sum::<u64>(),
+            faults: liars + numbers.iter().map(over).sum::<u64>(),
             answers: choices.iter().filter(|choice| choice.answer > 0).count(),
             choices: choices.len(),
             size: choices.iter().map(|choice| bits(choice.answer as u64)).sum(),

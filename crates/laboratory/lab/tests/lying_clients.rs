@@ -89,7 +89,7 @@ fn old_requests_are_answered_from_memory() {
 }
 
 #[test]
-fn of_a_flood_no_more_is_kept_than_has_room() {
+fn a_flood_is_kept_only_up_to_the_capacity() {
     withstood("flood", &[Mark::Rule("IgnoreFlood"), Mark::Only(Count::LiesExecuted)]);
 }
 

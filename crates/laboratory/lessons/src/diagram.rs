@@ -11,7 +11,7 @@ const WIDE: usize = 110;
 /// Characters before the first participant.
 const MARGIN: usize = 5;
 /// Characters for the description of a step, however narrow the terminal is.
-const ROOM_MIN: usize = 20;
+const TEXT_WIDTH_MIN: usize = 20;
 
 /// What a piece of a diagram is, so that it can be given a colour.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -44,8 +44,8 @@ impl Layout {
     }
 
     /// Characters for text beside the lanes.
-    fn room(self, run: &Counterexample) -> usize {
-        self.columns.saturating_sub(MARGIN + self.lane * run.cast.len() + 2).max(ROOM_MIN)
+    fn text_width(self, run: &Counterexample) -> usize {
+        self.columns.saturating_sub(MARGIN + self.lane * run.cast.len() + 2).max(TEXT_WIDTH_MIN)
     }
 
     /// Lanes in which nothing happens.
@@ -109,7 +109,7 @@ fn row(run: &Counterexample, number: usize, event: &Event, layout: Layout) -> Ve
 /// Text to the right of lanes, on as many lines as it takes.
 fn beside(lanes: Pieces, words: Pieces, run: &Counterexample, layout: Layout) -> Vec<Pieces> {
     let (mut lines, mut first) = (Vec::new(), Some(lanes));
-    for text in wrapped(words, layout.room(run)) {
+    for text in wrapped(words, layout.text_width(run)) {
         let mut pieces = first.take().unwrap_or_else(|| layout.empty(run));
         pieces.push((Ink::Plain, "  ".to_owned()));
         pieces.extend(text);
@@ -179,13 +179,13 @@ fn listed(names: &[String]) -> String {
 }
 
 /// Text on as many lines as it takes, with this many characters on each.
-fn wrapped(pieces: Pieces, room: usize) -> Vec<Pieces> {
+fn wrapped(pieces: Pieces, text_width: usize) -> Vec<Pieces> {
     let mut lines = vec![Pieces::new()];
     let mut used = 0;
     for (ink, text) in pieces {
         for part in text.split_inclusive(' ') {
             let length = part.chars().count();
-            if used > 0 && used + part.trim_end().chars().count() > room {
+            if used > 0 && used + part.trim_end().chars().count() > text_width {
                 lines.push(Pieces::new());
                 used = 0;
             }

@@ -1,6 +1,7 @@
 //! Draws numbers and chances from a [`Chooser`], so that every decision of a run is one of its answers.
 //!
-//! Answer 0 always stands for the choice that causes least trouble. So ranges and lists begin with what harms least.
+//! Answer 0 always stands for the choice that causes the fewest faults. So ranges and lists begin with what harms
+//! least.
 
 use synod_kernel::chooser::Chooser;
 

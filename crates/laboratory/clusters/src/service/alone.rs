@@ -55,8 +55,8 @@ impl Alone {
 }
 
 impl Model for Alone {
-    /// The position of an operation and the room for its result depend on the requests before it in the batch, so these
-    /// are executed again.
+    /// The position of an operation and the size limit of its result depend on the requests before it in the batch, so
+    /// these are executed again.
     fn execute(&mut self, seq: Seq, request: &Request) -> Result<Vec<Bytes>, String> {
         if seq != self.seq {
             (self.before, self.seq) = (self.after.clone(), seq);
@@ -67,7 +67,7 @@ impl Model for Alone {
         let outcomes = self.after.execute(seq, &Batch::new(self.requests.clone()));
         let answer = outcomes.last().and_then(|outcome| plain::decode::<Resolution>(outcome.result.clone()).ok());
         let Some(Resolution { body: ReplyBody::Executed(results), .. }) = answer else {
-            let why = "one of them is longer than its room, or a key or a value is too long to be written";
+            let why = "one of them is longer than its limit, or a key or a value is too long to be written";
             return Err(format!("the service has no results for {request:?} at {seq}: {why}"));
         };
         let broken = |why| format!("after {request:?} at {seq} the invariant of the service {why}");

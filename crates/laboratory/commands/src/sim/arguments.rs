@@ -18,7 +18,7 @@ pub(super) const FAILURES: &str = "synod-sim-failures";
 /// The number of seeds if neither a number nor a duration is given.
 const SEEDS: u64 = 1000;
 /// How long a simulation runs on a terminal, at most, if neither a number of seeds nor a duration is given.
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIME_LIMIT: Duration = Duration::from_secs(60);
 
 /// Who waits for the result.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -337,7 +337,7 @@ impl CampaignArguments {
         let is_thorough = self.complete || fail_fast || shrink || json || shard != Shard::WHOLE;
         match (self.minutes, self.seeds.or(self.seed), audience) {
             (Some(minutes), _, _) => Some(Duration::from_secs(60 * minutes)),
-            (None, None, Audience::Person) if !is_thorough => Some(PATIENCE),
+            (None, None, Audience::Person) if !is_thorough => Some(TIME_LIMIT),
             (None, _, Audience::Person | Audience::Script) => None,
         }
     }

@@ -64,7 +64,7 @@ fn ended(line: usize, violation: &Violation) -> ScriptError {
     ScriptError { line, problem: Problem::Ended(violation.to_string()) }
 }
 
-/// Gives the answers that the script chose, and otherwise 0, which causes least trouble.
+/// Gives the answers that the script chose, and otherwise 0, which causes the fewest faults.
 #[derive(Clone, Debug, Default)]
 struct Answers(BTreeMap<String, (usize, usize)>);
 
@@ -114,7 +114,7 @@ impl<S: Scenario> Player<S> {
                 let clients = self.world.setting().clients.clone();
                 let is_meant = |_, action: &_| Subject::of(action, &clients).is_some_and(|it| selector.covers(&it));
                 if !self.perform_first(is_meant)? {
-                    return Err(selector.missing("on its way", self.under_way()));
+                    return Err(selector.missing("in flight", self.in_flight()));
                 }
             }
             Command::Drop(selector) => self.drop_all(&selector)?,
@@ -168,8 +168,8 @@ impl<S: Scenario> Player<S> {
 
     /// Performs the earliest action that `is_meant`. Returns whether there was one.
     fn perform_first(&mut self, is_meant: impl Fn(u64, &Action<S::Process>) -> bool) -> Result<bool, Problem> {
-        let under_way = self.under_way();
-        self.seen.extend(under_way);
+        let in_flight = self.in_flight();
+        self.seen.extend(in_flight);
         let Some((at, action)) = self.world.take(is_meant) else { return Ok(false) };
         if !matches!(action, Action::Reboot { .. }) {
             self.world.pass(at);
@@ -179,14 +179,14 @@ impl<S: Scenario> Player<S> {
         Ok(true)
     }
 
-    fn under_way(&self) -> Vec<Subject> {
+    fn in_flight(&self) -> Vec<Subject> {
         let clients = &self.world.setting().clients;
         self.world.live_actions().into_iter().filter_map(|action| Subject::of(action, clients)).collect()
     }
 
     fn drop_all(&mut self, selector: &Selector) -> Result<(), Problem> {
         let clients = self.world.setting().clients.clone();
-        let there = self.under_way();
+        let there = self.in_flight();
         let subject = |action: &_| Subject::of(action, &clients).filter(|it| selector.covers(it));
         let mut dropped = Vec::new();
         while let Some((_, action)) = self.world.take(|_, action| subject(action).is_some()) {
@@ -199,7 +199,7 @@ impl<S: Scenario> Player<S> {
             _ => kinds.iter().map(|(kind, times)| format!("{times} {}", called(kind))).collect::<Vec<_>>().join(", "),
         };
         if dropped.is_empty() {
-            return Err(selector.missing("on its way", there));
+            return Err(selector.missing("in flight", there));
         }
         let now = self.world.now();
         self.narrator.say(now, Location::World, &format!("LOST      {}", lost(in_words)));
@@ -209,7 +209,7 @@ impl<S: Scenario> Player<S> {
 
     /// Releases everything that is held. A `hold` that never held anything is probably a typing error.
     fn release(&mut self) -> Result<(), Problem> {
-        self.seen.extend(self.under_way());
+        self.seen.extend(self.in_flight());
         for (_, selector) in std::mem::take(&mut self.held) {
             if !self.seen.iter().any(|subject| selector.covers(subject)) {
                 return Err(selector.missing("ever held", self.seen.iter().cloned().collect()));

@@ -52,9 +52,9 @@ fn what_cannot_happen_is_refused_with_what_could() {
     let cases = [
         (
             "hold Commit\nc0 get x\nrun\ndeliver Comit",
-            "line 10: nothing like `Comit` is on its way; there are: Commit r0>r1, ",
+            "line 10: nothing like `Comit` is in flight; there are: Commit r0>r1, ",
         ),
-        ("drop", "line 7: nothing like `` is on its way"),
+        ("drop", "line 7: nothing like `` is in flight"),
         ("fire Statsu r1", "line 7: nothing like `Statsu r1` is armed; there are: Status"),
         ("hold Comit\nc0 get x\nrun", "line 7: nothing like `Comit` is ever held; there are: Commit "),
         ("choose what = 1", "line 7: nothing like `what` is ever asked"),

@@ -8,12 +8,12 @@ use synod_kernel::ReplicaId;
 use synod_kernel::chooser::{Choice, Seeded};
 use synod_sim::options::{Lower, MILLISECOND};
 
-/// Seeds that are tried in each small world in which only corrupted replicas cause trouble.
+/// Seeds that are tried in each small world whose only faults are corrupted replicas.
 const CALM_SEEDS: u64 = 20;
 /// Seeds that are tried in each small world with all faults of the original run.
-const TROUBLED_SEEDS: u64 = 250;
+const FAULTY_SEEDS: u64 = 250;
 /// How long a small world has faults, in microseconds.
-const TROUBLED: u64 = 200 * MILLISECOND;
+const FAULT_PERIOD: u64 = 200 * MILLISECOND;
 /// Options that cause faults besides the periodic ones.
 const CALM: [&str; 6] = ["loss", "duplicate", "spike", "damage", "outsiders", "skew"];
 /// The number of blocks into which the choices are divided at first.
@@ -43,19 +43,19 @@ impl<W: FnMut(&Progress) -> Next> Search<W> {
     pub(super) fn start_small(&mut self) {
         let mut small = self.best.setup.clone();
         lower_to(&mut small, &[("clients", 1), ("operations at most", 1), ("outstanding", 1)]);
-        lower_to(&mut small, &[("heal at", TROUBLED), ("pause at most", 10 * MILLISECOND)]);
+        lower_to(&mut small, &[("heal at", FAULT_PERIOD), ("pause at most", 10 * MILLISECOND)]);
         rename(&mut small);
         let mut calm = small.clone();
         for number in small.numbers().iter().filter(|number| number.lower == Lower::OnlyZeroIsCalmer) {
             // The faults of a long run have to fit into a short one.
-            lower_to(&mut small, &[(number.name, TROUBLED / 2)]);
+            lower_to(&mut small, &[(number.name, FAULT_PERIOD / 2)]);
             lower_to(&mut calm, &[(number.name, 0)]);
         }
         calm.options.frail.clear();
         lower_to(&mut calm, &CALM.map(|name| (name, 0)));
         lower_to(&mut calm, &[("delay at most", MILLISECOND)]);
         for requests in [1, 2, 4, 8] {
-            for (world, seeds) in [(&calm, CALM_SEEDS), (&small, TROUBLED_SEEDS)] {
+            for (world, seeds) in [(&calm, CALM_SEEDS), (&small, FAULTY_SEEDS)] {
                 let mut world = world.clone();
                 lower_to(&mut world, &[("requests", requests)]);
                 if (0..seeds).any(|seed| self.attempt_with(&world, Seeded::new(seed))) {

@@ -109,12 +109,12 @@ pub fn explore<D: Design>(
     let (verdict, story) = match end {
         End::Complete => (Verdict::Safe, None),
         End::Incomplete => (Verdict::Open, None),
-        End::Wrong { sentence, way } => (Verdict::Violated, Some(counterexample(&model, &way, None, sentence))),
-        End::Stuck { mut way, rest } => {
-            let after = way.len();
-            way.extend(rest);
+        End::Wrong { sentence, path } => (Verdict::Violated, Some(counterexample(&model, &path, None, sentence))),
+        End::Stuck { mut path, rest } => {
+            let after = path.len();
+            path.extend(rest);
             let sentence = "no progress is possible any more, although all correct participants run".to_owned();
-            (Verdict::Stuck, Some(counterexample(&model, &way, Some(after), sentence)))
+            (Verdict::Stuck, Some(counterexample(&model, &path, Some(after), sentence)))
         }
     };
     let lying =
@@ -136,12 +136,12 @@ impl Finding {
 
 fn counterexample<D: Design>(
     model: &Model<'_, D>,
-    way: &[(State, Move)],
+    path: &[(State, Move)],
     stuck_after: Option<usize>,
     sentence: String,
 ) -> Counterexample {
     let cast: Vec<Who> = model.design.cast().into_iter().map(|(who, _)| who).collect();
-    let events = way.iter().map(|(state, how)| model.describe(state, *how, |who, step| event(&cast, who, step)));
+    let events = path.iter().map(|(state, how)| model.describe(state, *how, |who, step| event(&cast, who, step)));
     let events = events.collect();
     let cast =
         cast.iter().map(|who| Participant { name: who.to_string(), lies: model.faulty.contains(*who) }).collect();

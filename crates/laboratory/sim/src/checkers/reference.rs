@@ -244,7 +244,7 @@ impl<M: Model> Reference<M> {
         };
         let wrong = match body {
             ReplyBody::Refused(Refusal::ResultForgotten { seq }) if !self.may_forget(key, seq) => {
-                "has forgotten, although there is room, the results of"
+                "has forgotten, although there is space, the results of"
             }
             ReplyBody::Refused(Refusal::DifferentBody) if effect.request == request => "takes for another request",
             ReplyBody::Refused(_) => return Ok(()),

@@ -148,8 +148,8 @@ impl Vows {
     pub fn sent_on_redelivery<V: Binding>(&self, at: ReplicaId, vow: &V, record: &[u8]) -> Result<(), Violation> {
         let account = &self.replicas[at.index()];
         let name = fingerprint(record);
-        let is_under_way = account.written.contains(&name) || account.durable.contains(&name);
-        if is_under_way || account.answers.contains_key(&vow.question()) {
+        let is_written = account.written.contains(&name) || account.durable.contains(&name);
+        if is_written || account.answers.contains_key(&vow.question()) {
             return Ok(());
         }
         let sentence = format!("replica {at} would send {vow:?} if it received the same messages again");

@@ -109,7 +109,7 @@ pub fn explore_while<L: Plan>(plan: &L, limits: Limits, watch: impl FnMut(Progre
     let outcome = match end {
         End::Complete => Outcome::Complete,
         End::Incomplete => Outcome::Incomplete,
-        End::Wrong { sentence, way } => Outcome::Violated(search.path(&way, &sentence)),
+        End::Wrong { sentence, path } => Outcome::Violated(search.path(&path, &sentence)),
         End::Stuck { .. } => unreachable!("a plan wants nothing"),
     };
     let (messages, soups) = search.soups.sizes();

@@ -81,12 +81,12 @@ pub enum End<S, M> {
         /// The violation.
         sentence: String,
         /// The path.
-        way: Vec<(S, M)>,
+        path: Vec<(S, M)>,
     },
     /// There is no violation, but the goal can become unreachable.
     Stuck {
         /// A shortest path to such a state.
-        way: Vec<(S, M)>,
+        path: Vec<(S, M)>,
         /// What honest participants can still do from there, until nothing is left.
         rest: Vec<(S, M)>,
     },
@@ -169,9 +169,9 @@ impl<W: World> Walk<'_, W> {
             self.world.next(&self.states[next], &mut moves);
             for Next { how, leads, is_honest } in moves.drain(..) {
                 if let Err(sentence) = self.follow(next, &how, leads, is_honest) {
-                    let mut way = self.way(next);
-                    way.push((self.states[next].clone(), how));
-                    return (End::Wrong { sentence, way }, depth + 1);
+                    let mut path = self.path(next);
+                    path.push((self.states[next].clone(), how));
+                    return (End::Wrong { sentence, path }, depth + 1);
                 }
             }
             if self.states.len() > states_max {
@@ -216,15 +216,15 @@ impl<W: World> Walk<'_, W> {
     }
 
     /// The path to a state.
-    fn way(&self, mut to: usize) -> Vec<(W::State, W::Move)> {
-        let mut way = Vec::new();
+    fn path(&self, mut to: usize) -> Vec<(W::State, W::Move)> {
+        let mut path = Vec::new();
         while to > 0 {
             let Origin { from, how } = &self.origins[to - 1];
             to = *from as usize;
-            way.push((self.states[to].clone(), how.clone()));
+            path.push((self.states[to].clone(), how.clone()));
         }
-        way.reverse();
-        way
+        path.reverse();
+        path
     }
 }
 

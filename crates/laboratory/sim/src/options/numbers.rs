@@ -45,7 +45,7 @@ pub struct Number {
 pub enum Lower {
     /// A calmer or shorter run of the same kind.
     Calmer,
-    /// More trouble, as an interval gets shorter; except for zero, which means never.
+    /// More faults, as an interval gets shorter; except for zero, which means never.
     OnlyZeroIsCalmer,
     /// A different run, which need not be calmer.
     Different,

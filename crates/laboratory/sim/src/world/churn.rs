@@ -70,7 +70,7 @@ impl<S: Scenario> World<S> {
     }
 
     /// Whether a message is lost because views are to change. Also remembers which kinds of votes there are.
-    pub(super) fn is_lost_in_churn(&mut self, way: (ReplicaId, ReplicaId), message: &Message<S::Process>) -> bool {
+    pub(super) fn is_lost_in_churn(&mut self, link: (ReplicaId, ReplicaId), message: &Message<S::Process>) -> bool {
         if self.setting.options.faults.churn_every == 0 {
             return false;
         }
@@ -78,6 +78,6 @@ impl<S: Scenario> World<S> {
         let Some(churn) = self.churn.as_ref().filter(|churn| churn.until > self.now && !self.healed) else {
             return false;
         };
-        churn.loses(self.checkers.views.highest(), way, message)
+        churn.loses(self.checkers.views.highest(), link, message)
     }
 }

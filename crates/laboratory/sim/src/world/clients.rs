@@ -99,8 +99,8 @@ fn client(setting: &Setting, referee: &Referee, id: ClientId, session: SessionId
     let load = &setting.options.load;
     let widen = Duration::from_micros(load.widen);
     let deadline = Duration::from_micros(load.deadline);
-    let patience = Timeouts { widen, result: widen / 6, widest: 8 * widen, deadline };
-    Client::new(setting.scope, Arc::new(referee.signer(Author::Client(id))), session, patience)
+    let timeouts = Timeouts { widen, result: widen / 6, widest: 8 * widen, deadline };
+    Client::new(setting.scope, Arc::new(referee.signer(Author::Client(id))), session, timeouts)
 }
 
 impl Caller {
@@ -137,7 +137,7 @@ impl Caller {
 
     /// A client that is done may be replaced by another program with its key, and after the last of them by the first
     /// program. Each must find a session of its own, whatever its clock says, and none is refused.
-    fn perhaps_make_way(&mut self, start: impl FnOnce() -> Client) {
+    fn perhaps_switch_program(&mut self, start: impl FnOnce() -> Client) {
         if !self.is_done() {
             return;
         }
@@ -413,7 +413,7 @@ impl<S: Scenario> World<S> {
         }
         self.callers[client].perhaps_forget();
         let (setting, referee, id) = (&self.setting, &self.referee, self.setting.clients[client]);
-        self.callers[client].perhaps_make_way(|| {
+        self.callers[client].perhaps_switch_program(|| {
             let clock = between(choose, "clock", 1, CLOCK_MAX);
             self::client(setting, referee, id, SessionId::new(clock))
         });

@@ -15,7 +15,7 @@ use synod_kernel::chooser::Chooser;
 /// Syncs that succeed before one fails, at most.
 const SYNCS_MAX: u64 = 12;
 /// Bytes that are left on a disk that will be full soon, at most.
-const ROOM_MAX: u64 = 40 << 10;
+const FREE_BYTES_MAX: u64 = 40 << 10;
 
 /// Which machines have which faults, and until when.
 #[derive(Clone, Debug)]
@@ -138,8 +138,8 @@ impl<S: Scenario> World<S> {
                 "a sync will fail"
             }
             DiskFailure::Full => {
-                let room = between(choose, "room", 0, ROOM_MAX);
-                honest.disk.set_capacity(Some(honest.disk.used() + ROOM_MAX - room));
+                let taken = between(choose, "room", 0, FREE_BYTES_MAX);
+                honest.disk.set_capacity(Some(honest.disk.used() + FREE_BYTES_MAX - taken));
                 "it will be full"
             }
         };

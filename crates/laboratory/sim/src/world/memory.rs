@@ -1,5 +1,5 @@
 //! Flipped bits in the memory of frail replicas: in a request that is about to be executed, so that the replica has a
-//! wrong state from then on; in a record on its way to the log; in a message on its way out.
+//! wrong state from then on; in a record that is about to be written; in a message that is about to be sent.
 //!
 //! The replica cannot know, so it counts as faulty, and all rules have to hold for the others. One thing is expected of
 //! it: if only its state is wrong, it notices that at a checkpoint and replaces it by the right one.

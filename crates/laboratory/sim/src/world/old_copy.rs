@@ -68,13 +68,14 @@ impl<S: Scenario> World<S> {
         self.note(Location::Replica(at), Event::World("FORGETS", "an older copy of its disk is put back".to_owned()));
     }
 
-    /// Keeps a message for a replica that is down, if this run has queues and there is room. Returns whether it has.
+    /// Keeps a message for a replica that is down, if this run has queues and its queue is not full. Returns whether it
+    /// has.
     pub(super) fn queue(&mut self, from: ReplicaId, to: ReplicaId, message: Arc<Message<S::Process>>) -> bool {
         let has_queues = self.has_old_copies();
         let Node::Honest(honest) = &mut self.nodes[to.index()] else { return false };
-        let has_room = has_queues && honest.backup.queued.len() < QUEUED_MAX;
-        honest.backup.queued.extend(has_room.then_some((from, message)));
-        has_room
+        let has_space = has_queues && honest.backup.queued.len() < QUEUED_MAX;
+        honest.backup.queued.extend(has_space.then_some((from, message)));
+        has_space
     }
 
     /// A replica starts: what was queued for it arrives before anything else.

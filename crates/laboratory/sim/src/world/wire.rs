@@ -1,4 +1,4 @@
-//! Messages on their way: encoded by their sender, decoded and verified as by a real receiver, once for all receivers.
+//! Messages in flight: encoded by their sender, decoded and verified as by a real receiver, once for all receivers.
 //!
 //! Decoding and verifying are functions of the bytes, so every receiver would come to the same result. What an honest
 //! sender sends must arrive as it was sent; what a corrupted one sends may be refused, and is dropped then.
@@ -18,7 +18,7 @@ use synod_kernel::{Address, ClientId, Decode, Encode, ReplicaId, Reply, Request,
 
 use super::node::{Node, durable_records};
 
-/// Room for most messages.
+/// The initial capacity of the buffer for a message, which is enough for most.
 const FRAME_BYTES: usize = 512;
 
 impl<S: Scenario> World<S> {
@@ -66,8 +66,8 @@ impl<S: Scenario> World<S> {
                 self.note(Location::World, Event::Lost(route, "views are to change"));
                 continue;
             }
-            let way = (Address::Replica(from), Address::Replica(to));
-            let held = self.held_back(way, Letter::Message(&message), choose);
+            let link = (Address::Replica(from), Address::Replica(to));
+            let held = self.held_back(link, Letter::Message(&message), choose);
             for at in self.arrivals(from.index(), to.index(), choose) {
                 self.schedule.plan(at.saturating_add(held), Action::Deliver { from, to, message: message.clone() });
             }
@@ -76,11 +76,11 @@ impl<S: Scenario> World<S> {
     }
 
     /// How much longer the adversary delays this. Nothing is delayed after everything healed.
-    fn held_back(&mut self, way: (Address, Address), letter: Letter<'_, S::Process>, choose: &mut dyn Chooser) -> u64 {
+    fn held_back(&mut self, link: (Address, Address), letter: Letter<'_, S::Process>, choose: &mut dyn Chooser) -> u64 {
         if self.healed || self.setting.options.corrupt.is_empty() {
             return 0;
         }
-        let held = self.adversary.delay(&self.byzantine, way, letter, choose);
+        let held = self.adversary.delay(&self.byzantine, link, letter, choose);
         let left = self.setting.options.heal_at.saturating_sub(self.now);
         u64::try_from(held.as_micros()).unwrap_or(u64::MAX).min(left)
     }

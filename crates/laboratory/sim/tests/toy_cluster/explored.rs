@@ -101,7 +101,7 @@ fn a_limit_ends_it_and_is_told() {
 }
 
 #[test]
-fn forgetting_a_promise_in_a_crash_is_found_by_the_shortest_way() {
+fn forgetting_a_promise_in_a_crash_is_found_by_the_shortest_path() {
     let found = Toys::new(Defect::Forgets, 2).explore(Limits { states: 100_000, crashes: 1 });
     let Outcome::Violated(path) = &found.outcome else { panic!("{found}") };
     assert!(path.sentence.contains("it contradicts itself"), "{path}");

@@ -48,7 +48,7 @@ fn only_a_client_that_forgot_what_it_asked_is_refused() {
 }
 
 #[test]
-fn results_are_forgotten_only_where_there_is_no_room_for_them() {
+fn results_are_forgotten_only_where_there_is_no_space_for_them() {
     let large: &'static str = "x".repeat(64 << 10).leak();
     for (operation, seq, expected) in [("a", 1, Err(Rule::Results)), (large, 1, Ok(())), (large, 2, Err(Rule::Results))]
     {

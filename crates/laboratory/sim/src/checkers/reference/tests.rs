@@ -138,7 +138,7 @@ fn what_its_session_keeps_out_has_no_effect_although_it_is_ordered() {
 }
 
 #[test]
-fn a_replica_forgets_no_results_for_which_there_is_room() {
+fn a_replica_forgets_no_results_for_which_there_is_space() {
     let one = request(1, "a");
     let forgotten = ReplyBody::Refused(Refusal::ResultForgotten { seq: Seq::new(1) });
     let found = after(&one).check_repetition(replica(0), &outcome(&one, 1, &forgotten));

@@ -38,7 +38,7 @@ fn older_sessions_take_effect_as_long_as_they_are_live() {
         (1..=64).chain([1, 65]).zip((1..=64).map(|_| 1).chain([2, 1])).map(|(session, id)| key(session, id)).collect();
     let sessions = after(&many);
     assert!(sessions.admit(&key(1, 3)), "it was used again");
-    assert!(!sessions.admit(&key(2, 2)), "it made room");
+    assert!(!sessions.admit(&key(2, 2)), "it was evicted");
 }
 
 #[test]

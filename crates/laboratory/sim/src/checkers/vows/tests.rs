@@ -111,7 +111,7 @@ fn a_copy_that_hears_everything_again_promises_nothing_new() {
     };
     assert_eq!(sent_on_redelivery(&vows, vote(0, 1, 1)), Some(Rule::Attention));
     vows.written(replica(0), &vote(0, 1, 1).to_bytes());
-    assert_eq!(sent_on_redelivery(&vows, vote(0, 1, 1)), None, "it is on its way");
+    assert_eq!(sent_on_redelivery(&vows, vote(0, 1, 1)), None, "it is written, and will be sent");
     assert_eq!(say(&mut vows, vote(0, 2, 1)), None);
     assert_eq!(sent_on_redelivery(&vows, vote(0, 2, 2)), None, "another checker reports contradictions");
 }

@@ -11,10 +11,10 @@ use synod_kernel::{Digest, ReplicaId};
 
 impl<L: Plan> Search<'_, L> {
     /// The path to a violation.
-    pub(super) fn path(&self, way: &[(State, Move)], sentence: &str) -> Path {
-        let steps = way.iter().map(|(state, how)| self.tell(state.locals[how.at().index()], *how)).collect();
+    pub(super) fn path(&self, path: &[(State, Move)], sentence: &str) -> Path {
+        let steps = path.iter().map(|(state, how)| self.tell(state.locals[how.at().index()], *how)).collect();
         let mut sentences = vec![self.named(sentence)];
-        sentences.extend(way.last().into_iter().flat_map(|(state, _)| self.splits(state)));
+        sentences.extend(path.last().into_iter().flat_map(|(state, _)| self.splits(state)));
         Path { sentence: sentences.join("\n"), steps }
     }
 

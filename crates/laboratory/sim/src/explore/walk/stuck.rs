@@ -22,7 +22,7 @@ impl<W: World> Walk<'_, W> {
         }
         let stuck = can_finish.iter().position(|can| !can)?;
         let rest = self.rest(number(stuck), &Edges::new(self.states.len(), moves.iter().copied()));
-        Some(End::Stuck { way: self.way(stuck), rest })
+        Some(End::Stuck { path: self.path(stuck), rest })
     }
 
     /// What honest participants can do from a state until nothing is left, by a shortest path.
@@ -44,7 +44,7 @@ impl<W: World> Walk<'_, W> {
     }
 
     fn between(&mut self, mut to: u32, origins: &HashMap<u32, u32>) -> Vec<(W::State, W::Move)> {
-        let mut way = Vec::new();
+        let mut path = Vec::new();
         while origins[&to] != to {
             let from = origins[&to];
             let (state, target) = (self.states[from as usize].clone(), &self.states[to as usize]);
@@ -54,11 +54,11 @@ impl<W: World> Walk<'_, W> {
                 next.is_honest && next.leads.as_ref().is_ok_and(|leads| leads == target)
             };
             let how = moves.into_iter().find(leads).expect("a move that was there before").how;
-            way.push((state, how));
+            path.push((state, how));
             to = from;
         }
-        way.reverse();
-        way
+        path.reverse();
+        path
     }
 }
 

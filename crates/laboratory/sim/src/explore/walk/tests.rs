@@ -37,10 +37,10 @@ fn end(mut numbers: Numbers) -> End<u8, u8> {
 }
 
 #[test]
-fn the_shortest_way_to_what_is_wrong_is_told() {
+fn the_shortest_path_to_a_violation_is_returned() {
     let moves = &[(0, 1, false), (1, 2, false), (2, 3, false), (0, 2, true), (3, 9, false), (2, 9, false)];
     let found = end(Numbers { moves, wrong: Some(9), done: None });
-    assert_eq!(found, End::Wrong { sentence: "9 is wrong".to_owned(), way: vec![(0, 2), (2, 9)] });
+    assert_eq!(found, End::Wrong { sentence: "9 is wrong".to_owned(), path: vec![(0, 2), (2, 9)] });
 }
 
 #[test]
@@ -53,7 +53,7 @@ fn nothing_is_stuck_where_the_honest_can_always_finish() {
 fn what_only_a_liar_could_finish_is_stuck() {
     let moves = &[(0, 1, true), (1, 2, false), (2, 4, false), (2, 3, true), (0, 3, false)];
     let found = end(Numbers { moves, wrong: None, done: Some(3) });
-    assert_eq!(found, End::Stuck { way: vec![(0, 1)], rest: vec![(1, 2), (2, 4)] });
+    assert_eq!(found, End::Stuck { path: vec![(0, 1)], rest: vec![(1, 2), (2, 4)] });
 }
 
 #[test]
