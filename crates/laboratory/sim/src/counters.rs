@@ -44,7 +44,7 @@ counts! {
     Nudges => "nudges",
     /// Reads that clients asked for without having them ordered.
     Queries => "queries",
-    /// Those that replicas answered.
+    /// Unordered reads that replicas answered.
     QueriesAnswered => "queries answered",
     /// Batches that were agreed on.
     Batches => "batches",
@@ -130,7 +130,7 @@ counts! {
     OldLogs => "old logs",
     /// Times a replica found out by itself that its log was an older copy.
     Forgot => "older logs found",
-    /// Times a replica made up for what it had forgotten.
+    /// Times a replica that had forgotten its votes completed its recovery.
     Remembered => "recoveries",
     /// Bits that flipped in the memory of replicas.
     Flips => "bit flips",

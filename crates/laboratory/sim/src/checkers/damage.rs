@@ -18,7 +18,7 @@ pub struct Damage {
 struct Extent {
     written: usize,
     synced: usize,
-    /// Those that were synced before the last sync.
+    /// The number of records that were synced before the last sync.
     synced_before: usize,
 }
 

@@ -14,7 +14,7 @@ use synod_kernel::{Membership, ReplicaId, Seq, View};
 const TIMERS_MIN: u64 = 40;
 
 /// The view and the sequence number of a vote.
-type Location = (View, Seq);
+type Slot = (View, Seq);
 
 /// What honest replicas have signed, who holds it, and who has lost it without knowing.
 #[derive(Clone, Debug)]
@@ -26,10 +26,10 @@ pub struct OldCopies {
 #[derive(Clone, Debug, Default)]
 struct Author {
     /// Its last vote, and the last one when its disk was copied.
-    signed: Location,
-    copied: Location,
+    signed: Slot,
+    copied: Slot,
     /// Its last vote at each honest peer, with the life in which that peer received it.
-    held: BTreeMap<ReplicaId, (u64, Location)>,
+    held: BTreeMap<ReplicaId, (u64, Slot)>,
     unaware: Option<Unaware>,
 }
 
@@ -38,14 +38,14 @@ struct Author {
 struct Unaware {
     /// The peers that hold a later vote, with their lives.
     holders: BTreeSet<(ReplicaId, u64)>,
-    /// Who has answered since it started, and a holder among them.
+    /// The peers that have answered since it started, and one of them that holds a later vote.
     answered: BTreeSet<ReplicaId>,
     shown_by: Option<ReplicaId>,
     /// Its timers that have fired since it started.
     timers: u64,
 }
 
-fn slot(question: &Question) -> Option<Location> {
+fn slot(question: &Question) -> Option<Slot> {
     question.view.zip(question.seq)
 }
 
@@ -123,7 +123,7 @@ impl OldCopies {
         Err(Violation::of(Rule::NoticedOldCopy, sentence))
     }
 
-    /// A replica that does not know begins to take part.
+    /// A replica that does not know that its log is an older copy begins to take part.
     ///
     /// # Errors
     /// If too few have answered.

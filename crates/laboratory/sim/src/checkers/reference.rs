@@ -37,7 +37,7 @@ pub trait Model {
     }
 }
 
-/// For worlds that are compiled once for all services.
+/// A boxed model lets one instantiation of the world serve all services.
 impl Model for Box<dyn Model> {
     fn execute(&mut self, seq: Seq, request: &Request) -> Result<Vec<Bytes>, String> {
         (**self).execute(seq, request)
@@ -60,14 +60,14 @@ impl Model for Box<dyn Model> {
 /// it was proved that the request with the earlier key will never take effect.
 pub type Submission = (usize, u64);
 
-/// What the agreed order has to lead to.
+/// The checker of results, which executes the agreed order on a model of the service.
 #[derive(Clone, Debug)]
 pub struct Reference<M> {
     model: M,
     submitted: BTreeMap<RequestKey, BTreeMap<Digest, Submission>>,
     /// The clients whose keys corrupted replicas have. Whatever these keys sign counts as submitted.
     surrendered: BTreeSet<ClientId>,
-    /// Numbers these submissions.
+    /// The counter from which these submissions take their numbers.
     seized: u64,
     served: BTreeMap<Submission, RequestKey>,
     /// Submissions that, as their clients were told, will never take effect.
@@ -170,7 +170,7 @@ impl<M: Model> Reference<M> {
         Ok(repetitions)
     }
 
-    /// It is `now`, in microseconds of virtual time.
+    /// Advances virtual time to `now`, in microseconds.
     pub fn pass(&mut self, now: u64) {
         self.model.pass(now);
     }

@@ -27,7 +27,7 @@ pub(super) struct Sessions(BTreeMap<ClientId, BTreeMap<SessionId, Session>>);
 struct Session {
     /// The highest request that took effect.
     highest: RequestId,
-    /// The last sequence number at which one took effect.
+    /// The last sequence number at which a request took effect.
     last: Seq,
     /// Bytes of all results so far.
     bytes: usize,

@@ -238,7 +238,7 @@ pub(super) fn disagreement<P: Process>(one: &Local<P>, other: &Local<P>) -> Opti
         .map(|(seq, _)| *seq)
 }
 
-/// What a replica executed, for a violation.
+/// Describes what a replica executed, for the text of a violation.
 pub(super) fn executed<P: Process>(id: ReplicaId, local: &Local<P>) -> String {
     let batches: Vec<String> = local.executed.iter().map(|(seq, digest)| format!("{digest} at {seq}")).collect();
     if batches.is_empty() {

@@ -31,7 +31,7 @@ enum Event {
     Arrives(u32),
     /// A request arrives.
     Asked(u32),
-    /// The n-th of the timers that may fire does.
+    /// A timer fires. The number is its index among the timers that may fire.
     Fires(u32),
 }
 

@@ -18,7 +18,7 @@ pub const BROKEN: &str = "BROKEN";
 
 /// Columns of a line, at most: those of an ordinary terminal, because scripts contain this text.
 const COLUMNS: usize = 80;
-/// The same in [`Voice::Code`].
+/// The width of a line in [`Voice::Code`].
 const COLUMNS_OF_CODE: usize = 118;
 /// Width of the column that says who.
 const WHO: usize = 12;
@@ -74,7 +74,7 @@ struct Scene {
 }
 
 impl Narrator {
-    /// For a world with these clients.
+    /// A narrator for a world with these clients.
     pub fn new(clients: &[ClientId]) -> Self {
         let null = (Batch::null().digest().to_string(), "null".to_owned());
         let digests = BTreeMap::from([null]);
@@ -269,7 +269,7 @@ impl Narrator {
         }
     }
 
-    /// The same in [`Voice::Code`].
+    /// The verb and the rest of the line of an event, in [`Voice::Code`].
     fn printed<S: Scenario>(&self, event: &Event<S::Process>, scenario: &S) -> (String, String) {
         let said = |message: &Message<S::Process>| match message {
             Message::Vow(vow) => format!("{vow:?}"),
