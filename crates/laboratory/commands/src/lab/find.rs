@@ -30,7 +30,7 @@ Examples:
 Exit codes:
   0   all states were visited, and nothing is wrong
   1   safety can be violated, or progress become impossible
-  2   inconclusive: the limit on states was reached, or the search was interrupted
+  2   inconclusive: the search reached the limit on states, or was interrupted
   64  the command line makes no sense")]
 pub(super) struct Find {
     /// The design of this lesson: `synod lab lessons` lists them

@@ -50,27 +50,29 @@ Examples:
       synod sim --attack any
       synod sim --attack any --seeds 1000
 
-  Does the cluster tolerate a lying primary? And what happens if two of four replicas lie?
+  Is a lying primary tolerated? What happens if two of four replicas lie?
       synod sim --attack equivocate --seeds 10000
       synod sim --attack equivocate --corrupt 2 --beyond-f --seeds 100
 
-  Simulate a cluster over a long time, with an operation per second and a fault per minute:
+  Simulate a long time, with an operation per second and a fault per minute:
       synod sim --attack any --load steady
 
-  Run for ten minutes on all cores; run the second of four shards; merge the results of all four:
+  Run for ten minutes; run the second of four shards; merge all four shards:
       synod sim --attack any --minutes 10
       synod sim --attack any --seeds 1000000 --shard 1/4 --json > 1.json
       synod sim merge 0.json 1.json 2.json 3.json
 
-  Does any seed break a rule? Shorten the first run that does, and show what happened:
+  Does any seed break a rule? Shorten the first run that does, and show it:
       synod sim --attack any --shrink
 
 Exit codes:
   0   as expected: no rule was broken; with --beyond-f: a rule was broken
-  1   not as expected: a rule was broken; with --beyond-f: no rule was broken, so the attack does no harm
-  2   inconclusive: interrupted, or no run finished in time; with --complete: some expected event never happened
+  1   not as expected: a rule was broken; with --beyond-f: no rule was broken
+  2   inconclusive: interrupted, or no run finished in time;
+      with --complete: some expected event never happened
   64  the command line or a file is not valid
-  70  a bug in the simulator: a seed gave two different runs, or a run that did too little to be a test"
+  70  a bug in the simulator: a seed gave two different runs,
+      or a run that did too little to be a test"
 )]
 pub struct Sim {
     #[command(subcommand)]
@@ -131,7 +133,7 @@ Example:
 Exit codes:
   0   the events are the ones written in the script
   1   the events are other ones
-  64  the file is not a script, or a command in it is impossible at that point")]
+  64  the file is not a script, or one of its commands cannot be carried out")]
 pub(super) struct Script {
     /// The script file
     pub(super) file: PathBuf,

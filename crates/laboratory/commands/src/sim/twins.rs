@@ -33,7 +33,8 @@ Exit codes:
   1   not as expected: a rule was broken; with --beyond-f: no rule was broken
   2   inconclusive: interrupted, or there was no scenario to run
   64  the command line is not valid
-  70  a bug in the simulator: a scenario gave two different runs, or a run that did too little to be a test")]
+  70  a bug in the simulator: a scenario gave two different runs,
+      or a run that did too little to be a test")]
 pub(super) struct Twins {
     /// The protocol to test
     #[arg(long, value_name = "NAME", default_value_t = Protocol::Pbft, value_parser = protocol::parse)]

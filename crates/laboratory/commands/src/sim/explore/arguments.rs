@@ -27,7 +27,7 @@ const STATES_MAX: u64 = 1 << 31;
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
-  One of four replicas lies, in one view: can it do harm, in any order of events?
+  One of four replicas lies, in one view: can any order of events do harm?
       synod sim explore
 
   Two of four replicas lie: show a shortest way to break a rule
@@ -37,15 +37,19 @@ Examples:
       synod sim explore --views 2 --crashes 1 --liars 0 --states 10000000
 
 Exit codes:
-  0   as expected: every state was explored and no rule is broken; with --beyond-f: a rule is broken
-  1   not as expected: a rule is broken; with --beyond-f: every state was explored and no rule is broken
-  2   inconclusive: the limit on states was reached, or the command was interrupted; no rule is broken so far
+  0   as expected: every state was explored and no rule is broken;
+      with --beyond-f: a rule is broken
+  1   not as expected: a rule is broken;
+      with --beyond-f: every state was explored and no rule is broken
+  2   inconclusive: the limit on states was reached, or the command was
+      interrupted; no rule is broken so far
   64  the command line is not valid
   70  a bug in the explorer
 
-Expect 2 for all but the smallest clusters. It means that no rule is broken within the reported number of steps, so
-scripts may treat 2 as success and 1 as failure. A million states take some seconds and 300 MB, for each choice of lying
-replicas.")]
+Expect 2 for all but the smallest clusters. It means that no rule is broken
+within the reported number of steps, so scripts may treat 2 as success and 1 as
+failure. A million states take some seconds and 300 MB, for each choice of
+lying replicas.")]
 pub(in crate::sim) struct Explore {
     /// The protocol to explore
     #[arg(long, value_name = "NAME", default_value_t = Protocol::Pbft, value_parser = protocol::parse)]
