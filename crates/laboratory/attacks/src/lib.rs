@@ -6,9 +6,9 @@
 //! shows that a test of the first means something.
 //!
 //! Attacks that do not look inside messages work on every protocol, and are listed by [`generic`]. Those in [`pbft`]
-//! know its messages, and [`pbft::catalogue`] lists all attacks that PBFT has to tolerate. [`paxos::catalogue`] has those
-//! that look like crashes, as Paxos tolerates nothing else; [`paxos::lies`] has those that break it. [`clients`] has
-//! attacks of lying clients.
+//! know its messages, and [`pbft::catalogue`] lists all attacks that PBFT has to tolerate. [`paxos::catalogue`] has
+//! those that look like crashes, as Paxos tolerates nothing else; [`paxos::lies`] has those that break it. [`clients`]
+//! has attacks of lying clients.
 #![cfg_attr(not(test), no_std)]
 
 extern crate alloc;

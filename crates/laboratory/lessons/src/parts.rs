@@ -1,7 +1,7 @@
 //! The parts of PBFT as lessons: what each is for, how replicas play it, and what goes wrong without it.
 //!
-//! The messages are not written here: a script of `crates/laboratory/lab/scripts` directs simulated replicas. The design that
-//! lacks something of the part is that of another lesson.
+//! The messages are not written here: a script of `crates/laboratory/lab/scripts` directs simulated replicas. The
+//! design that lacks something of the part is that of another lesson.
 
 use crate::lessons::{Lesson, lesson};
 use synod_lab::script::{self, Performance, Script};

@@ -49,8 +49,8 @@ impl Role {
     }
 }
 
-/// Like [`run_state_machine`](synod_replica::run_state_machine), for a replica that may lie. An attack that does not exist for
-/// the protocol is none: see [`Role::suits`].
+/// Like [`run_state_machine`](synod_replica::run_state_machine), for a replica that may lie. An attack that does not
+/// exist for the protocol is none: see [`Role::suits`].
 ///
 /// # Errors
 /// As [`run_replica`].

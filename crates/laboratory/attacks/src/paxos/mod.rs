@@ -1,8 +1,8 @@
 //! Attacks on Paxos.
 //!
 //! Paxos tolerates replicas that are silent, slow, ignore others or repeat themselves, but never send anything wrong:
-//! [`catalogue`]. A single replica that lies is enough to break it: [`lies`]. With a [guard](synod_protocols::guard) most
-//! of these attacks fail, and their authors are proved faulty: [`lies_to_guarded`] runs them there.
+//! [`catalogue`]. A single replica that lies is enough to break it: [`lies`]. With a [guard](synod_protocols::guard)
+//! most of these attacks fail, and their authors are proved faulty: [`lies_to_guarded`] runs them there.
 
 mod ambition;
 mod behind;
