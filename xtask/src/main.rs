@@ -1,6 +1,6 @@
 //! The repository's own checks. `cargo xtask ci` is all that CI runs, so whoever has a checkout can run what CI runs.
 //!
-//! It depends on no crate of ours: it must be able to judge them when they do not compile.
+//! It depends on no crate of ours: it must be able to check them when they do not compile.
 
 mod api;
 mod mutants;

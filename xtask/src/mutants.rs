@@ -1,9 +1,9 @@
 //! `cargo xtask mutants`: weakens the protocols in one way after the other and looks whether the simulator notices.
 //!
-//! Each file under `mutants/` is a patch with a story. The default campaign has to find a violation in what comes of
-//! it; a mutant that survives is a gap in the tester. The unchanged sources are tried with the same seeds, to see that
-//! it is the mutation that was noticed. Building takes longer than most trials, so one program holds all mutants that
-//! only change function bodies, and `SYNOD_MUTANT` says which of them is active.
+//! Each file under `mutants/` is a patch with a description. The default campaign has to find a violation in what comes
+//! of it; a mutant that survives is a gap in the tester. The unchanged sources are tried with the same seeds, to see
+//! that it is the mutation that was noticed. Building takes longer than most trials, so one program holds all mutants
+//! that only change function bodies, and `SYNOD_MUTANT` says which of them is active.
 
 mod bodies;
 mod copy;
@@ -96,7 +96,7 @@ pub(crate) fn run(root: &Path, options: &Options) -> io::Result<bool> {
 const HUNT: &[&str] = &["--package", "synod-lab", "--example", "hunt"];
 
 /// Characters of a line about a mutant; the rest is in the JSON.
-const STORY_MAX: usize = 200;
+const DESCRIPTION_MAX: usize = 200;
 
 fn choose<'a>(all: &'a BTreeMap<String, Patch>, only: &[String]) -> io::Result<Vec<&'a Patch>> {
     if only.is_empty() {
@@ -132,10 +132,10 @@ fn line(row: &Value) -> String {
     let text = |key: &str| row[key].as_str().unwrap_or_default().to_owned();
     let verdict = if row["noticed"] == true { "noticed" } else { "UNNOTICED" };
     let after = format!("{:.1} s, seed {}", row["seconds"].as_f64().unwrap_or_default(), row["seed"]);
-    let story = ["weakening", "rule", "sentence"].map(text);
-    let story: Vec<String> = story.into_iter().filter(|part| !part.is_empty()).collect();
-    let story: String = story.join(": ").chars().take(STORY_MAX).collect();
-    format!("{:<6} {verdict:<9} {after:<20} {story}", text("id"))
+    let description = ["weakening", "rule", "sentence"].map(text);
+    let description: Vec<String> = description.into_iter().filter(|part| !part.is_empty()).collect();
+    let description: String = description.join(": ").chars().take(DESCRIPTION_MAX).collect();
+    format!("{:<6} {verdict:<9} {after:<20} {description}", text("id"))
 }
 
 fn tell(rows: &[Value], sound: &BTreeMap<&str, Value>, is_json: bool) {

@@ -126,7 +126,7 @@ fn regex(pattern: &str) -> Regex {
     Regex::new(pattern).expect("it is written here")
 }
 
-/// The line, from 1 on, of a place in a text.
+/// The number of the line that contains an offset in a text, counted from 1.
 fn line_at(text: &str, offset: usize) -> usize {
     text[..offset].matches('\n').count() + 1
 }

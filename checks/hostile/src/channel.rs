@@ -21,7 +21,7 @@ const HANDSHAKE_MAX: Duration = Duration::from_secs(6);
 
 /// How a connection ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Fate {
+pub(crate) enum Outcome {
     /// The replica closed it.
     Closed,
     /// We closed it.
@@ -73,9 +73,9 @@ pub(crate) fn shrink(stream: &TcpStream) -> io::Result<()> {
     SockRef::from(stream).set_recv_buffer_size(1)
 }
 
-/// Reads and discards data until the other side closes the connection, or `patience` has passed.
-pub(crate) async fn drain<R: AsyncRead + Unpin>(stream: &mut R, patience: Duration) -> Fate {
+/// Reads and discards data until the other side closes the connection, or `limit` has passed.
+pub(crate) async fn drain<R: AsyncRead + Unpin>(stream: &mut R, limit: Duration) -> Outcome {
     let mut buffer = vec![0; 4096];
     let read_all = async { while matches!(stream.read(&mut buffer).await, Ok(bytes) if bytes > 0) {} };
-    timeout(patience, read_all).await.map_or(Fate::Left, |()| Fate::Closed)
+    timeout(limit, read_all).await.map_or(Outcome::Left, |()| Outcome::Closed)
 }

@@ -4,7 +4,7 @@ use crate::folder::Folder;
 use crate::frame::REPLY;
 use crate::line::{Heard, Lines, Listener};
 use crate::reply::{Answer, Body, Reply};
-use crate::request::{Place, Request};
+use crate::request::{Request, RequestId};
 use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
@@ -16,7 +16,7 @@ use tokio::time::{Instant, timeout_at};
 const WIDEN: Duration = Duration::from_millis(300);
 const WIDEST: Duration = Duration::from_secs(10);
 /// How long to wait for an answer.
-const PATIENCE: Duration = Duration::from_secs(30);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A session number that is larger than all earlier ones.
 pub(crate) fn new_session() -> u64 {
@@ -55,10 +55,10 @@ impl Client {
     /// The same, but also returns refusals, and the request.
     pub(crate) async fn ask(&mut self, operations: &[Vec<u8>]) -> io::Result<(Request, Body)> {
         self.id += 1;
-        let place = Place { session: self.session, id: self.id };
-        let request = Request::sign(&self.folder, place, operations);
+        let request_id = RequestId { session: self.session, id: self.id };
+        let request = Request::sign(&self.folder, request_id, operations);
         let frame = request.frame(&self.folder);
-        let until = Instant::now() + PATIENCE;
+        let until = Instant::now() + REQUEST_TIMEOUT;
         // Replies arrive on established connections, so all connections are opened before the first request is sent to
         // the primary alone.
         let mut primary_alone = self.lines.made > 0;

@@ -4,7 +4,7 @@ use crate::codec::{In, Out, malformed};
 use crate::descriptor::verify;
 use crate::digest::{Statement, digest};
 use crate::folder::Folder;
-use crate::request::{Place, Request};
+use crate::request::{Request, RequestId};
 use std::io;
 
 /// Bytes of a result, at most.
@@ -16,7 +16,7 @@ const ANSWERS_MAX: u16 = 1024;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Answer {
     pub(crate) client: [u8; 32],
-    pub(crate) place: Place,
+    pub(crate) request_id: RequestId,
     pub(crate) seq: u64,
     pub(crate) result: [u8; 32],
 }
@@ -50,7 +50,7 @@ impl Reply {
     pub(crate) fn read(folder: &Folder, from: usize, bytes: &[u8]) -> io::Result<Self> {
         let mut input = In::new(bytes);
         let (view, client) = (input.u64()?, input.array()?);
-        let (place, seq) = (Place { session: input.u64()?, id: input.u64()? }, input.u64()?);
+        let (request_id, seq) = (RequestId { session: input.u64()?, id: input.u64()? }, input.u64()?);
         let (result, resolution) = match input.u8()? {
             0 => (input.array()?, None),
             1 => {
@@ -59,7 +59,7 @@ impl Reply {
             }
             _ => return Err(malformed("neither a digest nor a result")),
         };
-        let answer = Answer { client, place, seq, result };
+        let answer = Answer { client, request_id, seq, result };
         let replica = input.u16()?;
         let signed = signed(&answer, &mut input)?;
         let signature = input.array::<64>()?;
@@ -74,9 +74,9 @@ impl Reply {
 
     /// Whether it answers this particular request.
     pub(crate) fn is_about(&self, folder: &Folder, request: &Request) -> bool {
-        let Answer { client, place, .. } = self.answer;
+        let Answer { client, request_id, .. } = self.answer;
         client == folder.identity
-            && place == request.place
+            && request_id == request.request_id
             && self.resolution.as_ref().is_some_and(|resolution| resolution.request == request.digest)
     }
 }
@@ -86,10 +86,10 @@ impl Reply {
 fn signed(answer: &Answer, input: &mut In<'_>) -> io::Result<Vec<u8>> {
     let (index, count) = (input.u16()?, input.u16()?);
     if count > ANSWERS_MAX || index >= count {
-        return Err(malformed("a place that is not among the answers"));
+        return Err(malformed("an index that is not among the answers"));
     }
-    let Answer { client, place, seq, result } = answer;
-    let encoding = Out::default().raw(client).u64(place.session).u64(place.id).u64(*seq).raw(result).done();
+    let Answer { client, request_id, seq, result } = answer;
+    let encoding = Out::default().raw(client).u64(request_id.session).u64(request_id.id).u64(*seq).raw(result).done();
     let mut root = digest("synod answer v1", &encoding);
     let (mut index, mut last) = (index, count - 1);
     while last > 0 {

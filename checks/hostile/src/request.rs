@@ -7,7 +7,7 @@ use crate::frame::{Header, REQUEST};
 
 /// The session and the id of a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Place {
+pub(crate) struct RequestId {
     pub(crate) session: u64,
     pub(crate) id: u64,
 }
@@ -18,7 +18,7 @@ pub(crate) const EVERYONE: u16 = u16::MAX;
 /// A signed request.
 #[derive(Clone, Debug)]
 pub(crate) struct Request {
-    pub(crate) place: Place,
+    pub(crate) request_id: RequestId,
     pub(crate) digest: [u8; 32],
     content: Vec<u8>,
     pub(crate) signature: [u8; 64],
@@ -26,17 +26,17 @@ pub(crate) struct Request {
 
 impl Request {
     /// Signs operations.
-    pub(crate) fn sign(folder: &Folder, place: Place, operations: &[Vec<u8>]) -> Self {
-        let content = Out::default().raw(&folder.identity).u64(place.session).u64(place.id).u16(EVERYONE);
+    pub(crate) fn sign(folder: &Folder, request_id: RequestId, operations: &[Vec<u8>]) -> Self {
+        let content = Out::default().raw(&folder.identity).u64(request_id.session).u64(request_id.id).u16(EVERYONE);
         let content = content.list(operations, |out, operation| out.bytes(operation)).done();
-        Self::sign_content(folder, place, content)
+        Self::sign_content(folder, request_id, content)
     }
 
     /// Signs any bytes as the content of a request.
-    pub(crate) fn sign_content(folder: &Folder, place: Place, content: Vec<u8>) -> Self {
+    pub(crate) fn sign_content(folder: &Folder, request_id: RequestId, content: Vec<u8>) -> Self {
         let digest = folder.domain.statement(Statement::Request, &content);
         let signature = folder.key.sign(&digest).into();
-        Self { place, digest, content, signature }
+        Self { request_id, digest, content, signature }
     }
 
     /// The frame with this request.

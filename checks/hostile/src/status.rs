@@ -9,7 +9,7 @@ use tokio::io::AsyncWriteExt;
 use tokio::time::timeout;
 
 /// How long to wait for the answer.
-const PATIENCE: Duration = Duration::from_secs(5);
+const STATUS_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The fields in the order of the document.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -94,5 +94,5 @@ pub(crate) async fn ask(folder: &Folder, replica: usize) -> io::Result<Status> {
             }
         }
     };
-    timeout(PATIENCE, asking).await.map_err(|_| io::Error::from(io::ErrorKind::TimedOut))?
+    timeout(STATUS_TIMEOUT, asking).await.map_err(|_| io::Error::from(io::ErrorKind::TimedOut))?
 }

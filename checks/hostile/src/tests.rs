@@ -8,7 +8,7 @@ use crate::folder::Folder;
 use crate::frame::{CHANGED, FOLLOW, Header, STATUS_QUERY};
 use crate::kv::{self, Answer};
 use crate::reply::{Body, Reply};
-use crate::request::{Place, Request};
+use crate::request::{Request, RequestId};
 use crate::status::Status;
 use clap::ValueEnum;
 use std::collections::BTreeMap;
@@ -41,7 +41,7 @@ fn folder() -> Folder {
 }
 
 fn request(folder: &Folder) -> Request {
-    Request::sign(folder, Place { session: 7, id: 1 }, &[kv::put(b"hello", b"world")])
+    Request::sign(folder, RequestId { session: 7, id: 1 }, &[kv::put(b"hello", b"world")])
 }
 
 #[test]

@@ -79,8 +79,8 @@ fn stay_up() -> (Child, u16, TempDir) {
 /// Waits until the logs of all replicas of the demonstration in this folder are unlocked, which is when their processes
 /// have ended.
 fn wait_until_replicas_are_gone(folder: &Path) {
-    let place = folder.read_dir().unwrap().next().unwrap().unwrap().path();
-    let locks: Vec<_> = (0..4).map(|id| place.join(format!("cluster/replica-{id}/data/log.lock"))).collect();
+    let temporary = folder.read_dir().unwrap().next().unwrap().unwrap().path();
+    let locks: Vec<_> = (0..4).map(|id| temporary.join(format!("cluster/replica-{id}/data/log.lock"))).collect();
     let (sender, gone) = mpsc::channel();
     for lock in locks {
         let (file, sender) = (File::open(&lock).unwrap(), sender.clone());

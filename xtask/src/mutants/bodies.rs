@@ -71,7 +71,7 @@ impl Woven {
     }
 }
 
-/// A file, and the bodies that mutants have for its functions, with their numbers, by the place of the function.
+/// A file, and the bodies that mutants have for its functions, with their numbers, by the position of the function.
 struct Source {
     text: String,
     bodies: Vec<Body>,
@@ -92,8 +92,8 @@ impl Source {
         Ok(Self { bodies: finder.found, text, others: BTreeMap::new() })
     }
 
-    /// What a mutant makes of this file, if that is nothing but other bodies for some functions: their places, and the
-    /// bodies.
+    /// What a mutant makes of this file, if that is nothing but other bodies for some functions: their positions, and
+    /// the bodies.
     fn difference(&self, text: &str) -> Option<Vec<(usize, String)>> {
         let mutant = Self::parse(text.to_owned()).ok()?;
         if mutant.without_bodies() != self.without_bodies() {
@@ -102,21 +102,23 @@ impl Source {
         let pairs = self.bodies.iter().zip(&mutant.bodies).enumerate();
         let differ = |old: &Body, new: &Body| self.text[old.range.clone()] != text[new.range.clone()];
         let changed = pairs.filter(|(_, (old, new))| differ(old, new));
-        changed.map(|(place, (old, new))| old.is_free.then(|| (place, text[new.range.clone()].to_owned()))).collect()
+        changed
+            .map(|(position, (old, new))| old.is_free.then(|| (position, text[new.range.clone()].to_owned())))
+            .collect()
     }
 
     fn add(&mut self, mutant: usize, changed: Vec<(usize, String)>) {
-        for (place, body) in changed {
-            self.others.entry(place).or_default().push((mutant, body));
+        for (position, body) in changed {
+            self.others.entry(position).or_default().push((mutant, body));
         }
     }
 
-    /// The text with something else in place of each body.
+    /// The text with something else instead of each body.
     fn replaced(&self, body: impl Fn(usize, &str) -> String) -> String {
         let (mut text, mut done) = (String::new(), 0);
-        for (place, Body { range, .. }) in self.bodies.iter().enumerate() {
+        for (position, Body { range, .. }) in self.bodies.iter().enumerate() {
             text += &self.text[done..range.start];
-            text += &body(place, &self.text[range.clone()]);
+            text += &body(position, &self.text[range.clone()]);
             done = range.end;
         }
         text + &self.text[done..]
@@ -128,7 +130,7 @@ impl Source {
 
     /// The file with everything that was added to it.
     fn woven(&self) -> String {
-        self.replaced(|place, sound| match self.others.get(&place) {
+        self.replaced(|position, sound| match self.others.get(&position) {
             None => sound.to_owned(),
             Some(others) => {
                 let arms: String = others.iter().map(|(mutant, body)| format!(" {mutant} => {body}")).collect();

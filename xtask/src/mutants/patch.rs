@@ -1,4 +1,4 @@
-//! A mutant as it is written down: its id and what it weakens in the first line, its story below, then the patch.
+//! A mutant as it is written down: its id and what it weakens in the first line, its description below, then the patch.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};

@@ -128,8 +128,8 @@ async fn start(options: &Options, shared: &Shared) -> Result<JoinSet<()>, Proble
     for (position, endpoint) in (0..u64::from(options.clients)).zip(options.endpoints.iter().cycle()) {
         let kv = Kv::connect(endpoint).await?;
         for slot in 0..u64::from(options.outstanding) {
-            let place = position * u64::from(options.outstanding) + slot;
-            let workload = Workload::new(place, options.keys, options.value_size);
+            let task = position * u64::from(options.outstanding) + slot;
+            let workload = Workload::new(task, options.keys, options.value_size);
             tasks.spawn(ask(kv.clone(), workload, options.gets, shared.clone()));
         }
     }

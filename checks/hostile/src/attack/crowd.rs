@@ -1,7 +1,7 @@
 //! Attacks that consist of many connections, all of which do the same.
 
 use super::Tally;
-use crate::channel::Fate;
+use crate::channel::Outcome;
 use crate::folder::Folder;
 use crate::pace::Pace;
 use std::future::Future;
@@ -27,9 +27,9 @@ impl Member {
         self.number % self.folder.replicas()
     }
 
-    /// Chooses one of `ways` variants; it changes after each round over the replicas.
-    pub(super) fn way(&self, ways: usize) -> usize {
-        self.number / self.folder.replicas() % ways
+    /// Chooses a number below `variants`. The choice changes after each round over the replicas.
+    pub(super) fn variant(&self, variants: usize) -> usize {
+        self.number / self.folder.replicas() % variants
     }
 }
 
@@ -43,7 +43,7 @@ impl Crowd {
     /// Runs `one` at the given pace, for at most a certain number of connections at once, until the time is over.
     pub(super) async fn run<F>(&self, mut pace: Pace, tally: &mut Tally, one: fn(Member) -> F) -> io::Result<()>
     where
-        F: Future<Output = io::Result<Fate>> + Send + 'static,
+        F: Future<Output = io::Result<Outcome>> + Send + 'static,
     {
         let mut members = JoinSet::new();
         let mut number = 0;

@@ -8,7 +8,7 @@ use crate::kv;
 use crate::line::Lines;
 use crate::pace::Pace;
 use crate::reply::Body;
-use crate::request::{Place, Request};
+use crate::request::{Request, RequestId};
 use std::io;
 use std::sync::Arc;
 use tokio::task::JoinSet;
@@ -37,7 +37,7 @@ pub(super) async fn duplicates(folder: Arc<Folder>, mut pace: Pace, tally: &mut 
             let ids = (id + 1..=id + 4).rev();
             id += 4;
             let frames: Vec<_> = ids
-                .map(|id| Request::sign(&folder, Place { session, id }, &operation(id, "again")).frame(&folder))
+                .map(|id| Request::sign(&folder, RequestId { session, id }, &operation(id, "again")).frame(&folder))
                 .collect();
             for frame in frames.iter().chain(&frames).chain(frames.iter().rev()) {
                 for replica in 0..folder.replicas() {
@@ -76,7 +76,7 @@ pub(super) async fn two_bodies(folder: Arc<Folder>, mut pace: Pace, tally: &mut 
             id += 1;
             for replica in 0..folder.replicas() {
                 let value = if (replica + usize::try_from(id).unwrap_or_default()) % 2 == 0 { "one" } else { "other" };
-                let request = Request::sign(&folder, Place { session, id }, &operation(id, value));
+                let request = Request::sign(&folder, RequestId { session, id }, &operation(id, value));
                 send(&mut lines, tally, replica, &request.frame(&folder)).await;
             }
         }
@@ -90,7 +90,7 @@ pub(super) async fn backups_only(folder: Arc<Folder>, mut pace: Pace, tally: &mu
     while let Some(portion) = pace.portion().await {
         for _ in 0..portion {
             id += 1;
-            let request = Request::sign(&folder, Place { session, id }, &operation(id, "backup")).frame(&folder);
+            let request = Request::sign(&folder, RequestId { session, id }, &operation(id, "backup")).frame(&folder);
             for replica in 1..folder.replicas() {
                 send(&mut lines, tally, replica, &request).await;
             }
@@ -105,7 +105,7 @@ pub(super) async fn flood(folder: Arc<Folder>, mut pace: Pace, tally: &mut Tally
     while let Some(portion) = pace.portion().await {
         for _ in 0..portion {
             id += 1;
-            let request = Request::sign(&folder, Place { session, id }, &operation(id, "flood")).frame(&folder);
+            let request = Request::sign(&folder, RequestId { session, id }, &operation(id, "flood")).frame(&folder);
             send(&mut lines, tally, 0, &request).await;
         }
     }
@@ -134,12 +134,12 @@ pub(super) async fn extreme_ids(folder: Arc<Folder>, mut pace: Pace, tally: &mut
         for _ in 0..portion {
             // The largest session comes last, because no other can be opened after it.
             let sessions = [session, 0, 1, u64::MAX - 1, u64::MAX];
-            let place = Place {
+            let request_id = RequestId {
                 session: sessions[(next / extremes.len()).min(sessions.len() - 1)],
                 id: extremes[next % extremes.len()],
             };
             next += 1;
-            let frame = Request::sign(&folder, place, &operation(0, "extreme")).frame(&folder);
+            let frame = Request::sign(&folder, request_id, &operation(0, "extreme")).frame(&folder);
             for replica in 0..folder.replicas() {
                 send(&mut lines, tally, replica, &frame).await;
             }

@@ -1,6 +1,6 @@
 //! The counts of an attack, and whether it took place: an attack that reached no replica tests nothing.
 
-use crate::channel::Fate;
+use crate::channel::Outcome;
 use std::io;
 
 /// The counts of an attack.
@@ -37,10 +37,10 @@ pub(super) enum Mark {
 
 impl Tally {
     /// Counts a connection that has ended or could not be established.
-    pub(super) fn count(&mut self, fate: io::Result<Fate>) {
-        match fate {
-            Ok(Fate::Closed) => self.closed += 1,
-            Ok(Fate::Left) => self.left += 1,
+    pub(super) fn count(&mut self, outcome: io::Result<Outcome>) {
+        match outcome {
+            Ok(Outcome::Closed) => self.closed += 1,
+            Ok(Outcome::Left) => self.left += 1,
             Err(_) => self.failed += 1,
         }
     }

@@ -126,11 +126,11 @@ impl NodeArguments {
         let stance = if self.guard { Stance::Guarding } else { Stance::Trusting };
         let attack = attack_by_nodes(protocol, self.attack.as_deref())?;
         check_victims(protocol, tolerated, attack, "--attack")?;
-        Ok((attack.description().map(|story| story.name.to_owned()), stance))
+        Ok((attack.description().map(|description| description.name.to_owned()), stance))
     }
 }
 
-/// Run a coordinator and its nodes on this machine, attack them, and judge the result
+/// Run a coordinator and its nodes on this machine, attack them, and check the result
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:

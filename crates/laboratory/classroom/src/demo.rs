@@ -29,9 +29,9 @@ const GATHERING_MAX: Duration = Duration::from_secs(60);
 /// Positions that are filled. For each, two nodes propose different values at once.
 const POSITIONS: u64 = 6;
 /// How long the answers to both proposals may take: many times as long as a change of leaders.
-const PATIENCE: Duration = Duration::from_secs(15);
+const OUTCOME_TIMEOUT: Duration = Duration::from_secs(15);
 /// How long replicas may take in the end to catch up with others.
-const SETTLING: Duration = Duration::from_secs(5);
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The report of `--json`.
 #[derive(Serialize)]
@@ -193,7 +193,7 @@ async fn show(
             break;
         }
     }
-    stage.let_settle(&mut nodes).await;
+    stage.wait_for_catch_up(&mut nodes).await;
     Ok((nodes, stage.tell()?))
 }
 
@@ -265,10 +265,10 @@ impl Stage<'_> {
                 self.record.open(order, position);
             }
         }
-        let until = Instant::now() + PATIENCE;
-        while !self.record.is_settled() && self.record.fork().is_none() {
+        let until = Instant::now() + OUTCOME_TIMEOUT;
+        while !self.record.is_complete() && self.record.fork().is_none() {
             if !matches!(self.hear(nodes, until).await, Ok(true)) {
-                self.say(&format!("position {position}: no outcome after {} seconds", PATIENCE.as_secs()));
+                self.say(&format!("position {position}: no outcome after {} seconds", OUTCOME_TIMEOUT.as_secs()));
                 return false;
             }
         }
@@ -276,8 +276,8 @@ impl Stage<'_> {
     }
 
     /// Waits until honest replicas have caught up.
-    async fn let_settle(&mut self, nodes: &mut Nodes) {
-        let until = Instant::now() + SETTLING;
+    async fn wait_for_catch_up(&mut self, nodes: &mut Nodes) {
+        let until = Instant::now() + CATCH_UP_TIMEOUT;
         while !self.record.lacking(self.honest()).is_empty() && matches!(self.hear(nodes, until).await, Ok(true)) {}
     }
 

@@ -17,7 +17,7 @@ use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
-/// Reports that wait to be handled, at most. Nodes wait for room.
+/// Reports that wait to be handled, at most. Nodes wait while the queue is full.
 const REPORTS_MAX: usize = 1024;
 /// Connections on which no node has registered yet, at most.
 const CONNECTIONS_MAX: usize = 64;
@@ -103,7 +103,7 @@ impl Gathering {
         let (mut members, mut connections) = (Members::new(), 0);
         while members.len() < size {
             tokio::select! {
-                // A node that has left makes room first: the next one may be the same, started again.
+                // A node that has left is removed first, because the next one may be the same node, restarted.
                 biased;
                 Some((connection, report)) = reports.recv() => {
                     remove(&mut members, connection, report).map_or(Ok(()), &mut hear)?;
@@ -112,11 +112,11 @@ impl Gathering {
                     let refused = |error| Failure::new(Cause::Disk, format_args!("cannot accept: {error}"));
                     let knock = knock.map_err(refused)?;
                     // A task of its own, so that a slow node keeps no other one waiting.
-                    let place = registered.clone().reserve_owned().await;
-                    let place = place.map_err(|_| Failure::new(Cause::Internal, "nobody waits for nodes"))?;
+                    let permit = registered.clone().reserve_owned().await;
+                    let permit = permit.map_err(|_| Failure::new(Cause::Internal, "nobody waits for nodes"))?;
                     let (protocol, tolerated) = (self.protocol.name().to_owned(), self.membership.tolerated());
                     let welcome = Order::Welcome { protocol, tolerated };
-                    tokio::spawn(async move { place.send(register(knock, welcome).await) });
+                    tokio::spawn(async move { permit.send(register(knock, welcome).await) });
                 }
                 registration = registrations.recv() => {
                     let Some(Some((registration, channel))) = registration else { continue };
@@ -293,17 +293,17 @@ impl Nodes {
         loop {
             let (connection, report) = self.reports.recv().await?;
             // It may be from a node that left before all were there.
-            let Some(place) = self.connections.iter().position(|other| *other == connection) else { continue };
+            let Some(position) = self.connections.iter().position(|other| *other == connection) else { continue };
             if report.is_none() {
-                self.senders[place] = None;
+                self.senders[position] = None;
             }
-            return Some((u16::try_from(place).expect("as many as replicas"), report));
+            return Some((u16::try_from(position).expect("as many as replicas"), report));
         }
     }
 
     /// Tells all nodes to end, and waits for that at most so long. Returns those that still run.
-    pub(crate) async fn end(&mut self, patience: Duration) -> Vec<u16> {
-        let ended = timeout(patience, async {
+    pub(crate) async fn end(&mut self, limit: Duration) -> Vec<u16> {
+        let ended = timeout(limit, async {
             for node in 0..self.count() {
                 self.order(node, &Order::Exit).await;
             }

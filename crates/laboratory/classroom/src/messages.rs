@@ -61,7 +61,7 @@ pub(crate) enum Order {
     Join { position: u16, descriptor: String },
     /// The first message: the protocol of the cluster, and how many faulty nodes it tolerates.
     Welcome { protocol: String, tolerated: u16 },
-    /// There is no place for this node, for this reason.
+    /// The coordinator does not admit this node, for this reason.
     Refuse(String),
     /// Propose this value at this position. `order` names the answer.
     Propagate { order: u64, position: u64, value: String },

@@ -31,7 +31,7 @@ use tempfile::TempDir;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::{MissedTickBehavior, interval, timeout};
 
-/// Reports that wait to be sent, at most. The replica waits for room.
+/// Reports that wait to be sent, at most. The replica waits while the queue is full.
 const REPORTS_MAX: usize = 1024;
 /// How long connecting to the other nodes may take.
 const CONNECT_MAX: Duration = Duration::from_secs(20);
@@ -87,7 +87,7 @@ pub fn run(arguments: &NodeArguments, replica: RunReplica) -> Result<(), Failure
     let events = reports.clone();
     stderr::go_on_without_readers(arguments.log_format);
     logging::start_overheard(arguments.log_format, "info", move |line| {
-        // A line for which there is no room is lost: the log is only for people to read.
+        // A line is dropped if the queue is full: the log is only for people to read.
         let _ = events.try_send(Report::Event(line));
     })?;
     runtime::block_on(async {
@@ -130,7 +130,7 @@ async fn live(
     };
     let home = TempDir::with_prefix("synod-node-");
     let home = home.map_err(|error| Failure::new(Cause::Disk, format_args!("cannot make a folder: {error}")))?;
-    let (folder, client) = settle(home.path(), position, &descriptor, &keys, address)?;
+    let (folder, client) = write_folders(home.path(), position, &descriptor, &keys, address)?;
     if folder.cluster().contents().protocol != protocol {
         return Err(Failure::new(Cause::Unverified, "the coordinator tells of a cluster with another protocol"));
     }
@@ -197,7 +197,7 @@ async fn connect(arguments: &NodeArguments) -> Result<(Sender, Receiver), Failur
 }
 
 /// Writes the folders of the replica and of the client, and checks that the cluster has this node as a member.
-fn settle(
+fn write_folders(
     home: &Path,
     position: u16,
     descriptor: &str,
@@ -232,7 +232,7 @@ fn start(
     let (ending, ended) = oneshot::channel();
     let machine = Box::new(Positions(move |position, value: &Bytes| {
         let value = String::from_utf8_lossy(value).into_owned();
-        // The replica waits for room, so that no value is lost. An error means that the node is ending.
+        // The replica waits while the queue is full, so that no value is lost. An error means that the node is ending.
         let _ = reports.blocking_send(Report::Decided { position, value });
     }));
     let run = move || drop(ending.send(replica(&folder, behaviour, machine, options, shutdown)));
@@ -250,15 +250,15 @@ fn replica_ended(ended: Result<Result<(), RunError>, oneshot::error::RecvError>)
 }
 
 /// Sends reports to the coordinator, in order, up to the reason for ending. Fails if the coordinator is gone, or
-/// accepts no report for longer than `patience`, because the replica must not wait for ever.
-async fn report(sender: &mut Sender, mut waiting: mpsc::Receiver<Report>, patience: Duration) -> Result<(), Failure> {
+/// accepts no report for longer than `limit`, because the replica must not wait for ever.
+async fn report(sender: &mut Sender, mut waiting: mpsc::Receiver<Report>, limit: Duration) -> Result<(), Failure> {
     while let Some(report) = waiting.recv().await {
-        match timeout(patience, sender.send(&report)).await {
+        match timeout(limit, sender.send(&report)).await {
             Ok(Ok(())) if matches!(report, Report::Failed(_)) => return Ok(()),
             Ok(Ok(())) => {}
             Ok(Err(_)) => return Err(vanished()),
             Err(_) => {
-                let sentence = format!("the coordinator stands still, and has taken nothing for {patience:?}");
+                let sentence = format!("the coordinator has accepted no report for {limit:?}");
                 return Err(Failure::new(Cause::Unreachable, sentence));
             }
         }

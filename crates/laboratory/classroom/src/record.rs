@@ -88,8 +88,8 @@ impl Record {
             return None;
         }
         let values = self.values.entry(position).or_default();
-        let has_room = values.len() < VALUES_MAX || values.contains_key(value);
-        has_room.then(|| values.entry(value.to_owned()).or_default())
+        let has_capacity = values.len() < VALUES_MAX || values.contains_key(value);
+        has_capacity.then(|| values.entry(value.to_owned()).or_default())
     }
 
     /// A proposal of this number was sent for a position.
@@ -98,7 +98,7 @@ impl Record {
     }
 
     /// Whether every proposal was answered.
-    pub(crate) fn is_settled(&self) -> bool {
+    pub(crate) fn is_complete(&self) -> bool {
         self.open.is_empty()
     }
 
@@ -127,7 +127,7 @@ impl Record {
     pub(crate) fn verdict(&self, honest: impl Iterator<Item = u16>) -> Verdict {
         if self.fork().is_some() {
             Verdict::Violated
-        } else if !self.is_settled() || !self.lacking(honest).is_empty() {
+        } else if !self.is_complete() || !self.lacking(honest).is_empty() {
             Verdict::Stuck
         } else if !self.accused.is_empty() {
             Verdict::Detected

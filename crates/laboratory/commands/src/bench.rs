@@ -38,17 +38,17 @@ pub fn run(arguments: &Bench) -> Result<(), Failure> {
     verdict(report.counts())
 }
 
-/// Loads the cluster and measures it. Failed operations are in the report, for [`verdict`] to judge.
+/// Loads the cluster and measures it. Failed operations are in the report, which [`verdict`] checks.
 pub(crate) async fn measure(arguments: &Bench) -> Result<Report, Failure> {
-    let place = probe::near(&arguments.dir);
-    let probe = Probe::run(&place)?;
+    let folder = probe::near(&arguments.dir);
+    let probe = Probe::run(&folder)?;
     let recorder = Arc::new(Recorder::default());
     let load = Load::start(arguments, &recorder).await?;
     let progress = Progress::new();
     progress.run(Duration::from_secs(arguments.warmup), &recorder, "warming up").await;
 
     let before = Snapshot::take(&load).await;
-    let beside = Beside::start(&place)?;
+    let beside = Beside::start(&folder)?;
     recorder.restart();
     let begun = Instant::now();
     progress.run(Duration::from_secs(arguments.seconds), &recorder, "").await;
@@ -61,7 +61,7 @@ pub(crate) async fn measure(arguments: &Bench) -> Result<Report, Failure> {
     let replicas = load.membership().size();
     load.end(arguments.timeout).await;
     let used = usage::between(&before, &after);
-    Ok(Report::new(arguments, replicas, &tally, took, used, (&place, probes)))
+    Ok(Report::new(arguments, replicas, &tally, took, used, (&folder, probes)))
 }
 
 /// Whether a measurement with these counts is a success, and otherwise why not.

@@ -19,7 +19,7 @@ pub use arguments::Demo;
 
 use crate::failure::{Cause, Failure};
 use crate::interrupts::Interrupts;
-use crate::local::{self, Network, Place, Replicas};
+use crate::local::{self, ClusterFolder, Network, Replicas};
 use crate::stderr::tell;
 use gateway::Gateway;
 use load::Load;
@@ -36,27 +36,27 @@ use synod_server::session::{self, Session};
 use watcher::{Seen, Watcher};
 
 /// How long to wait for one request before sending it again.
-const PATIENCE: Duration = Duration::from_secs(40);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(40);
 
 /// Runs the demonstration, and leaves the cluster up afterwards unless `--exit` is given.
 pub fn run(arguments: &Demo) -> Result<(), Failure> {
     let scene = Scene::new(arguments)?;
-    let place = Place::new(arguments.dir.as_deref())?;
+    let folder = ClusterFolder::new(arguments.dir.as_deref())?;
     let has_prompt = arguments.prompt || (!arguments.exit && !arguments.json && is_at_terminal());
     // The replicas of a folder that is kept can also be started without these relays, so they must not need them.
-    let has_network = has_prompt && place.is_temporary() && Network::is_possible();
-    let made = genesis::make_for_etcd(place.path(), scene.options(), |position| {
+    let has_network = has_prompt && folder.is_temporary() && Network::is_possible();
+    let made = genesis::make_for_etcd(folder.path(), scene.options(), |position| {
         if has_network { Network::settings(scene.options(), position) } else { ReplicaSettings::default() }
     })?;
     let network = has_network.then(|| Network::start(scene.options())).transpose()?;
     let narrator = Narrator::new(arguments.json);
     session::block_on(async {
         let mut interrupts = Interrupts::new()?;
-        narrator.opening(&scene, &place);
+        narrator.opening(&scene, &folder);
         let shown = tokio::select! {
             shown = show(&scene, &made, network, &narrator) => shown.inspect_err(|_| {
                 narrator.clear();
-                tell!("folders and logs are kept in {}", place.keep().display());
+                tell!("folders and logs are kept in {}", folder.keep().display());
             })?,
             signal = interrupts.next() => {
                 narrator.clear();
@@ -75,7 +75,7 @@ pub fn run(arguments: &Demo) -> Result<(), Failure> {
                 prompt.run(Lines::open()?, &mut interrupts).await?;
             }
             Some(gateway) => {
-                narrator.invite(&made, &place, gateway);
+                narrator.invite(&made, &folder, gateway);
                 interrupts.next().await;
             }
             None => {}
@@ -84,13 +84,13 @@ pub fn run(arguments: &Demo) -> Result<(), Failure> {
         if is_good {
             return Ok(());
         }
-        let kept = place.keep();
+        let kept = folder.keep();
         let sentence = format!("the cluster did not keep its promises; its folders and logs are in {}", kept.display());
         Err(Failure::new(Cause::Failed, sentence))
     })
 }
 
-/// The cluster after the demonstration, and what became of it.
+/// The cluster after the demonstration, and the results.
 struct Shown {
     replicas: Replicas,
     session: Session,
@@ -108,7 +108,7 @@ async fn show(
     let mut replicas = Replicas::start_in(network, &made.replicas, scene.liar())?;
     local::wait_until_connected(&mut replicas, made).await?;
     narrator.say("every replica is connected to every other, over TLS with pinned keys");
-    let session = Session::open(&made.client, PATIENCE).await?;
+    let session = Session::open(&made.client, REQUEST_TIMEOUT).await?;
     let watcher = Watcher::start(&session.client, scene, narrator);
 
     narrator.writing(scene);
@@ -120,7 +120,7 @@ async fn show(
         None => None,
     };
     let read = load.read_all(&written).await?;
-    let seen = watcher.settle().await;
+    let seen = watcher.final_observations().await;
     let report = Report::new(scene, &written, &read, recovered, &seen);
     drop(watcher);
     Ok(Shown { replicas, session, seen, report })

@@ -57,8 +57,8 @@ impl Draw {
     }
 
     fn of<T: Copy, const N: usize>(&mut self, options: [T; N]) -> T {
-        let place = self.below(N as u64);
-        options[usize::try_from(place).unwrap_or_default()]
+        let position = self.below(N as u64);
+        options[usize::try_from(position).unwrap_or_default()]
     }
 
     /// A small number.

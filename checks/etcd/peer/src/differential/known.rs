@@ -1,4 +1,5 @@
-//! Differences that are meant. Each is a row of the manual, in these words: what etcd does, and what the gateway does.
+//! Intended differences between etcd and the gateway. Each text says what etcd does and what the gateway does, and the
+//! table in docs/etcd/clients.md has to quote it verbatim.
 
 use crate::answer::Answer;
 use crate::api::etcdserverpb as pb;
@@ -11,9 +12,10 @@ const HASH: &str =
     "counts forgotten changes in `HashKV` after a compaction, or tells an old checksum | counts what can be read";
 const COMPACTED: &str = "cancels a watch from a compacted revision | sends the events that it still has";
 const DELETIONS: &str = "leaves deletions at a compacted revision out of a watch from there | sends them";
-const MISTAKES: &str = "reports one of several mistakes, by rules of its version | by those of 3.6";
+const MISTAKES: &str = "reports one of several errors in a request, depending on its version | \
+                        reports the error that etcd 3.6 would report";
 
-/// What explains that the answers of a release of etcd and of the gateway differ, if that is known.
+/// The intended difference, if any, that explains why this release of etcd and the gateway answer differently.
 pub(crate) fn known(release: &str, request: &Request, etcd: &Answer, gateway: &Answer) -> Option<&'static str> {
     if let (Request::Txn(_), Answer::Refused(..), Answer::Refused(..)) = (request, etcd, gateway) {
         return (!release.starts_with("3.6.")).then_some(MISTAKES);
@@ -34,7 +36,7 @@ pub(crate) fn known(release: &str, request: &Request, etcd: &Answer, gateway: &A
     is_sorted_in_part.then_some(SORTED)
 }
 
-/// The same for a watch.
+/// Like [`known`], for a watch.
 pub(crate) fn known_of_watch(
     request: &pb::WatchCreateRequest,
     etcd: &Answer,

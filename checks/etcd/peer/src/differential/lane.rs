@@ -86,12 +86,12 @@ impl Lane {
         let (etcd, gateway) = tokio::join!(self.etcd.ask(request.clone()), self.gateway.ask(request.clone()));
         let etcd = etcd.map_err(|status| format!("etcd has not answered {request:?}: {status}"))?;
         let gateway = gateway.map_err(|status| format!("the gateway has not answered {request:?}: {status}"))?;
-        self.judge(&request, known(&self.release, &request, &etcd, &gateway), &etcd, &gateway);
+        self.compare_answers(&request, known(&self.release, &request, &etcd, &gateway), &etcd, &gateway);
         Ok(())
     }
 
     /// Counts answers that are equal, or whose difference is known. Keeps others.
-    fn judge(&mut self, request: &dyn Debug, known: Option<&'static str>, etcd: &Answer, gateway: &Answer) {
+    fn compare_answers(&mut self, request: &dyn Debug, known: Option<&'static str>, etcd: &Answer, gateway: &Answer) {
         if etcd == gateway {
             *self.tally.answers.entry(etcd.name().to_owned()).or_default() += 1;
         } else if let Some(row) = known {
@@ -107,7 +107,7 @@ impl Lane {
         let (etcd, gateway) = tokio::try_join!(self.etcd.watch(request.clone()), self.gateway.watch(request.clone()))?;
         self.ask(self.draw.mark()).await?;
         let (etcd, gateway) = tokio::try_join!(self.etcd.events(etcd), self.gateway.events(gateway))?;
-        self.judge(&request, known_of_watch(&request, &etcd, &gateway), &etcd, &gateway);
+        self.compare_answers(&request, known_of_watch(&request, &etcd, &gateway), &etcd, &gateway);
         Ok(())
     }
 

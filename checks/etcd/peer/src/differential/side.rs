@@ -22,8 +22,8 @@ const CHOSEN: i64 = 1 << 31;
 
 pub(crate) struct Side {
     pub(crate) store: Store,
-    /// The revisions of the task's own writes, if others write as well. A revision is then called by its place here,
-    /// counted from 1.
+    /// The revisions of the task's own writes, if others write as well. A revision is then named by its position in
+    /// this list, counted from 1.
     own: Option<Vec<i64>>,
     /// The latest revision that was seen.
     now: i64,
@@ -51,8 +51,8 @@ impl Side {
     /// What the server calls a revision. Names that no revision has stay as they are.
     fn own_name(&self, revision: i64) -> i64 {
         let Some(own) = &self.own else { return revision };
-        let place = usize::try_from(revision).ok().and_then(|place| place.checked_sub(1));
-        place.and_then(|place| own.get(place)).copied().unwrap_or(revision)
+        let position = usize::try_from(revision).ok().and_then(|position| position.checked_sub(1));
+        position.and_then(|position| own.get(position)).copied().unwrap_or(revision)
     }
 
     pub(crate) async fn ask(&mut self, mut request: Request) -> Result<Answer, Status> {
@@ -102,10 +102,10 @@ impl Side {
             }
         }
         let (now, latest) = (self.now, self.latest());
-        for (place, header) in headers.iter_mut().enumerate() {
+        for (position, header) in headers.iter_mut().enumerate() {
             let revision = match &self.own {
                 None => header.revision,
-                Some(_) if place > 0 && header.revision > 0 => 1 + now - header.revision,
+                Some(_) if position > 0 && header.revision > 0 => 1 + now - header.revision,
                 Some(_) if has_written => latest,
                 // That of a read is only not to go back.
                 Some(_) => i64::from(now < before),
@@ -116,7 +116,7 @@ impl Side {
             for kv in answer.key_values() {
                 for revision in [&mut kv.create_revision, &mut kv.mod_revision] {
                     // One that no write of this task has made shows as negative.
-                    *revision = own.binary_search(revision).map_or(-*revision, |place| number(place + 1));
+                    *revision = own.binary_search(revision).map_or(-*revision, |position| number(position + 1));
                 }
             }
         }
@@ -150,7 +150,7 @@ async fn next(answers: &mut Streaming<pb::WatchResponse>) -> Result<pb::WatchRes
     answer.ok_or_else(|| Status::unavailable("a watch has ended"))
 }
 
-/// A place as a revision.
-fn number(place: usize) -> i64 {
-    i64::try_from(place).unwrap_or(i64::MAX)
+/// Converts a position to the type of revisions.
+fn number(position: usize) -> i64 {
+    i64::try_from(position).unwrap_or(i64::MAX)
 }

@@ -10,7 +10,7 @@ use tonic_prost::ProstCodec;
 
 use crate::api::etcdserverpb as pb;
 
-/// Bytes that may be on their way to us. As many small answers may come at once as this lets our side take.
+/// Bytes that may be in flight to us. This also limits how many small answers can arrive at once.
 const WINDOW: u32 = 16 << 20;
 
 /// A connection. Clones share it.

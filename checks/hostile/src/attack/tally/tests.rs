@@ -46,8 +46,8 @@ fn what_failed_for_the_most_part_is_none() {
 #[test]
 fn every_connection_is_counted_as_it_ended() {
     let mut tally = Tally::default();
-    for fate in [Ok(Fate::Closed), Ok(Fate::Left), Ok(Fate::Left), Err(io::ErrorKind::TimedOut.into())] {
-        tally.count(fate);
+    for outcome in [Ok(Outcome::Closed), Ok(Outcome::Left), Ok(Outcome::Left), Err(io::ErrorKind::TimedOut.into())] {
+        tally.count(outcome);
     }
     assert_eq!((tally.closed, tally.left, tally.failed, tally.actions), (1, 2, 1, 0));
 }

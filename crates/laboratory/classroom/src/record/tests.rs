@@ -61,6 +61,6 @@ fn a_node_that_says_too_much_fills_no_memory() {
 }
 
 #[test]
-fn nodes_have_their_place_in_a_sentence() {
+fn nodes_are_listed_as_in_a_sentence() {
     assert_eq!([&[2][..], &[1, 2], &[0, 1, 2]].map(named), ["node 2", "nodes 1 and 2", "nodes 0, 1 and 2"]);
 }

@@ -8,7 +8,7 @@ use super::report::milliseconds;
 use super::{Bench, Report, measure, verdict};
 use crate::failure::{Cause, Failure};
 use crate::interrupts::Interrupts;
-use crate::local::{self, Liar, Place, Replicas};
+use crate::local::{self, ClusterFolder, Liar, Replicas};
 use crate::output;
 use crate::sim::report::count;
 use crate::stderr::tell;
@@ -83,16 +83,16 @@ async fn measure_all(arguments: &Bench) -> Result<Table, Failure> {
 
 /// Starts a cluster, measures it and ends it. If that fails, its folders are kept.
 async fn measure_under(attack: Attack, arguments: &Bench) -> Result<Report, Failure> {
-    let place = Place::new(None)?;
-    let measured = measure_in(&place, attack, arguments).await;
-    measured.inspect_err(|_| tell!("folders and logs are kept in {}", place.keep().display()))
+    let folder = ClusterFolder::new(None)?;
+    let measured = measure_in(&folder, attack, arguments).await;
+    measured.inspect_err(|_| tell!("folders and logs are kept in {}", folder.keep().display()))
 }
 
-async fn measure_in(place: &Place, attack: Attack, arguments: &Bench) -> Result<Report, Failure> {
+async fn measure_in(folder: &ClusterFolder, attack: Attack, arguments: &Bench) -> Result<Report, Failure> {
     let protocol = Protocol::Pbft;
     let replicas = protocol.usual_replicas();
     let options = local::options(protocol, replicas, protocol.most_faults(replicas), None)?;
-    let made = genesis::make(place.path(), &options)?;
+    let made = genesis::make(folder.path(), &options)?;
     let liar = (attack != Attack::NONE).then(|| Liar { id: ReplicaId::new(0), lie: attack.name() });
     let mut replicas = Replicas::start(&made.replicas, liar)?;
     local::wait_until_connected(&mut replicas, &made).await?;

@@ -57,8 +57,8 @@ impl Load {
         for (position, client) in (0_u64..).zip(&clients) {
             let bundler = Bundler::new(client.clone(), arguments.bundles.into());
             for slot in 0..u64::from(arguments.outstanding) {
-                let place = position * u64::from(arguments.outstanding) + slot;
-                let workload = Workload::new(place, arguments.keys, arguments.read_percent, arguments.value_size);
+                let task = position * u64::from(arguments.outstanding) + slot;
+                let workload = Workload::new(task, arguments.keys, arguments.read_percent, arguments.value_size);
                 tasks.spawn(ask((client.clone(), bundler.clone()), workload, recorder.clone(), is_over.clone()));
             }
         }
@@ -83,11 +83,11 @@ impl Load {
         })
     }
 
-    /// Starts no more operations, and waits for those in flight, for `patience` at most.
-    pub(super) async fn end(mut self, patience: Duration) {
+    /// Starts no more operations, and waits for those in flight, for `limit` at most.
+    pub(super) async fn end(mut self, limit: Duration) {
         self.is_over.store(true, Ordering::Relaxed);
         // Operations without an outcome by then are abandoned; the cluster may still execute them.
-        let _ = timeout(patience, async { while self.tasks.join_next().await.is_some() {} }).await;
+        let _ = timeout(limit, async { while self.tasks.join_next().await.is_some() {} }).await;
     }
 }
 
@@ -103,8 +103,8 @@ async fn ask(
         let begun = Instant::now();
         let found = if sort == Sort::Get { client.query(operation.clone()).await } else { None };
         let ended = match found {
-            Some(found) => judge_result(sort, Some(&found.result), false),
-            None => judge(sort, bundler.call(operation).await),
+            Some(found) => classify_result(sort, Some(&found.result), false),
+            None => classify(sort, bundler.call(operation).await),
         };
         recorder.record(begun.elapsed(), ended);
         if !matches!(ended, Ended::Acknowledged { .. }) {
@@ -114,10 +114,10 @@ async fn ask(
 }
 
 /// Classifies the outcome of an operation.
-pub(super) fn judge(sort: Sort, outcome: Result<OperationOutcome, CallError>) -> Ended {
+pub(super) fn classify(sort: Sort, outcome: Result<OperationOutcome, CallError>) -> Ended {
     let Ok(outcome) = outcome else { return Ended::NotSent };
     match outcome.request() {
-        Outcome::Committed { .. } => judge_result(sort, outcome.result(), outcome.index() == 0),
+        Outcome::Committed { .. } => classify_result(sort, outcome.result(), outcome.index() == 0),
         Outcome::Rejected(_) => Ended::Refused,
         Outcome::Unavailable => Ended::NotSent,
         Outcome::Unknown => Ended::Unknown,
@@ -125,7 +125,7 @@ pub(super) fn judge(sort: Sort, outcome: Result<OperationOutcome, CallError>) ->
 }
 
 /// Classifies the result of an operation that was executed. `first` says whether a request begins with it.
-fn judge_result(sort: Sort, result: Option<&Bytes>, first: bool) -> Ended {
+fn classify_result(sort: Sort, result: Option<&Bytes>, first: bool) -> Ended {
     match (sort, result.map(Answer::parse)) {
         (Sort::Put, Some(Ok(Answer::Put { .. }))) | (Sort::Get, Some(Ok(Answer::Value { .. }))) => {
             Ended::Acknowledged { first }

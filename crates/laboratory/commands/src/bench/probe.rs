@@ -48,14 +48,14 @@ pub(super) struct Probes {
 pub(super) struct Beside {
     stop: Sender<()>,
     thread: JoinHandle<io::Result<Vec<Duration>>>,
-    place: PathBuf,
+    folder: PathBuf,
 }
 
 impl Probe {
-    /// Measures on an idle machine: writes and syncs one block after the other in a temporary file in `place`.
-    pub(super) fn run(place: &Path) -> Result<Self, Failure> {
-        let measured = measure(place, |begun| begun.elapsed() < TIME_MAX);
-        measured.map(Self::of).map_err(|error| failed(place, &error))
+    /// Measures on an idle machine: writes and syncs one block after the other in a temporary file in `folder`.
+    pub(super) fn run(folder: &Path) -> Result<Self, Failure> {
+        let measured = measure(folder, |begun| begun.elapsed() < TIME_MAX);
+        measured.map(Self::of).map_err(|error| failed(folder, &error))
     }
 
     fn of(mut times: Vec<Duration>) -> Self {
@@ -67,13 +67,13 @@ impl Probe {
 
 impl Beside {
     /// Starts the thread.
-    pub(super) fn start(place: &Path) -> Result<Self, Failure> {
+    pub(super) fn start(folder: &Path) -> Result<Self, Failure> {
         let (stop, stopped) = mpsc::channel();
-        let (folder, place) = (place.to_owned(), place.to_owned());
+        let (measured, folder) = (folder.to_owned(), folder.to_owned());
         let goes_on = move |_: Instant| stopped.recv_timeout(PAUSE) == Err(RecvTimeoutError::Timeout);
-        let thread = thread::Builder::new().name("probe".to_owned()).spawn(move || measure(&folder, goes_on));
-        let thread = thread.map_err(|error| failed(&place, &error))?;
-        Ok(Self { stop, thread, place })
+        let thread = thread::Builder::new().name("probe".to_owned()).spawn(move || measure(&measured, goes_on));
+        let thread = thread.map_err(|error| failed(&folder, &error))?;
+        Ok(Self { stop, thread, folder })
     }
 
     /// Stops the thread and returns its measurement.
@@ -81,19 +81,19 @@ impl Beside {
         // The thread may have ended with an error, which `join` returns.
         let _ = self.stop.send(());
         let measured = self.thread.join().unwrap_or_else(|_| Err(io::Error::other("its thread panicked")));
-        measured.map(Probe::of).map_err(|error| failed(&self.place, &error))
+        measured.map(Probe::of).map_err(|error| failed(&self.folder, &error))
     }
 }
 
-fn failed(place: &Path, error: &io::Error) -> Failure {
-    Failure::new(Cause::Disk, format_args!("{}: cannot measure its fsync: {error}", place.display()))
+fn failed(folder: &Path, error: &io::Error) -> Failure {
+    Failure::new(Cause::Disk, format_args!("{}: cannot measure its fsync: {error}", folder.display()))
 }
 
 /// Times writes of one block, each with its sync, as long as `goes_on` returns true. The file is filled beforehand, as
 /// the log fills its segments, so that a sync need not allocate space.
-fn measure(place: &Path, goes_on: impl Fn(Instant) -> bool) -> io::Result<Vec<Duration>> {
-    let folder = tempfile::Builder::new().prefix("synod-bench-").tempdir_in(place)?;
-    let file = OpenOptions::new().create_new(true).write(true).open(folder.path().join("probe"))?;
+fn measure(folder: &Path, goes_on: impl Fn(Instant) -> bool) -> io::Result<Vec<Duration>> {
+    let temporary = tempfile::Builder::new().prefix("synod-bench-").tempdir_in(folder)?;
+    let file = OpenOptions::new().create_new(true).write(true).open(temporary.path().join("probe"))?;
     let block = [0x5a; BLOCK_BYTES];
     let blocks = vec![0; BLOCK_BYTES * usize::try_from(BLOCKS).map_err(io::Error::other)?];
     file.write_all_at(&blocks, 0)?;
@@ -109,9 +109,9 @@ fn measure(place: &Path, goes_on: impl Fn(Instant) -> bool) -> io::Result<Vec<Du
     }
 }
 
-fn sync_one(file: &File, block: &[u8], place: u64) -> io::Result<Duration> {
+fn sync_one(file: &File, block: &[u8], position: u64) -> io::Result<Duration> {
     let begun = Instant::now();
-    file.write_all_at(block, place * block.len() as u64)?;
+    file.write_all_at(block, position * block.len() as u64)?;
     file.sync_data()?;
     Ok(begun.elapsed())
 }

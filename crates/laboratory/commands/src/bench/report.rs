@@ -76,7 +76,7 @@ impl Report {
         tally: &Tally,
         took: Duration,
         used: Used,
-        (place, probes): (&Path, Probes),
+        (folder, probes): (&Path, Probes),
     ) -> Self {
         let counts = tally.counts;
         let operations = counts.acknowledged;
@@ -111,7 +111,7 @@ impl Report {
             bundles_in_flight: arguments.bundles,
             fsync_p50_us: probes.beside.p50_us,
             fsync_idle_p50_us: probes.before.p50_us,
-            fsync_measured_in: place.display().to_string(),
+            fsync_measured_in: folder.display().to_string(),
             silent_replicas: used.silent,
             counts,
         }
@@ -130,13 +130,13 @@ impl Report {
     pub(super) fn text(&self) -> String {
         let mut text = self.load() + "\n\n" + &align(&self.rows());
         let Counts { refused, not_sent, unknown, nonsense, .. } = self.counts;
-        let troubles = [
+        let failures = [
             (refused, "WERE REFUSED"),
-            (not_sent, "WERE NEVER SENT: no replica could be reached, or the session had no room"),
+            (not_sent, "WERE NEVER SENT: no replica could be reached, or the session was full"),
             (unknown, "HAVE AN UNKNOWN OUTCOME: too few replicas answered alike in time"),
             (nonsense, "WERE ANSWERED WITH WHAT CANNOT BE THEIR RESULT, by f+1 replicas"),
         ];
-        for (count, what) in troubles.into_iter().filter(|(count, _)| *count > 0) {
+        for (count, what) in failures.into_iter().filter(|(count, _)| *count > 0) {
             text += &format!("\n{count} operations {what}.\n");
         }
         if !self.silent_replicas.is_empty() {

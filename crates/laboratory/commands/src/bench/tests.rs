@@ -2,7 +2,7 @@
 #![allow(clippy::unwrap_used)]
 
 use super::*;
-use crate::bench::load::judge;
+use crate::bench::load::classify;
 use crate::bench::recorder::Ended;
 use crate::bench::workload::{Sort, Workload};
 use bytes::Bytes;
@@ -53,7 +53,7 @@ fn the_most_clients_and_the_observer_may_all_be_connected() {
 
 #[test]
 fn what_was_not_submitted_is_not_unknown() {
-    assert_eq!(judge(Sort::Put, Err(CallError::Ended)), Ended::NotSent);
+    assert_eq!(classify(Sort::Put, Err(CallError::Ended)), Ended::NotSent);
 }
 
 #[test]

@@ -30,7 +30,7 @@ pub(super) struct Used {
     pub(super) syncs: Option<u64>,
     /// Messages from replicas to replicas.
     pub(super) messages_among_replicas: Option<u64>,
-    /// Messages between replicas and clients, both ways.
+    /// Messages between replicas and clients, in both directions.
     pub(super) messages_with_clients: Option<u64>,
     /// Signatures that replicas and clients made.
     pub(super) signatures_made: Option<u64>,

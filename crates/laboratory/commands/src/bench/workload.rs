@@ -23,7 +23,7 @@ pub(super) enum Sort {
 impl Workload {
     pub(super) fn new(task: u64, keys: u32, read_percent: u8, value_size: u32) -> Self {
         let mut workload = Self { state: task.wrapping_mul(0xa076_1d64_78bd_642f), keys, read_percent, value: vec![] };
-        // Random bytes, so that no compression along the way makes them smaller.
+        // Random bytes, so that they cannot be compressed.
         let words = (0..value_size.div_ceil(8)).flat_map(|_| workload.draw().to_le_bytes());
         workload.value = words.collect();
         workload.value.truncate(value_size as usize);

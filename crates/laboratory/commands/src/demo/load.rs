@@ -57,7 +57,7 @@ pub(crate) struct Load<'a> {
     scene: &'a Scene,
     narrator: &'a Narrator,
     /// How many writes were acknowledged or given up.
-    settled: watch::Sender<usize>,
+    completed: watch::Sender<usize>,
 }
 
 /// The operations on a range of the entries, sent as one request.
@@ -69,13 +69,13 @@ struct Bundle {
 impl<'a> Load<'a> {
     /// Creates the load, without sending anything yet.
     pub(crate) fn new(client: &'a Client, scene: &'a Scene, narrator: &'a Narrator) -> Self {
-        Self { client, scene, narrator, settled: watch::Sender::new(0) }
+        Self { client, scene, narrator, completed: watch::Sender::new(0) }
     }
 
     /// Waits until `count` writes were acknowledged or given up.
     pub(crate) async fn reached(&self, count: usize) {
-        let mut settled = self.settled.subscribe();
-        settled.wait_for(|settled| *settled >= count).await.expect("the sender is in self");
+        let mut completed = self.completed.subscribe();
+        completed.wait_for(|completed| *completed >= count).await.expect("the sender is in self");
     }
 
     /// Writes every entry.
@@ -123,9 +123,11 @@ impl<'a> Load<'a> {
                 read.unread += range.len();
                 return false;
             };
-            for (place, answer) in range.zip(answers) {
+            for (position, answer) in range.zip(answers) {
                 match answer {
-                    Answer::Value { entry: Some(found), .. } if found.value == entries[acknowledged[place]].value => {
+                    Answer::Value { entry: Some(found), .. }
+                        if found.value == entries[acknowledged[position]].value =>
+                    {
                         read.right += 1;
                     }
                     Answer::Value { entry: None, .. } => read.lost += 1,
@@ -152,22 +154,22 @@ impl<'a> Load<'a> {
     ) -> Result<Pace, Failure> {
         self.narrator.begin(what, indices.len());
         let mut bundles = bundles(indices, self.scene.bundle(), operation).into_iter();
-        let mut under_way = JoinSet::new();
+        let mut in_flight = JoinSet::new();
         let (mut done, mut pace, mut looks) = (0, Pace::default(), 0_u64);
         let mut look = interval_at(Instant::now() + LOOK, LOOK);
         look.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
-            while under_way.len() < REQUESTS_MAX
+            while in_flight.len() < REQUESTS_MAX
                 && let Some(Bundle { entries, operations }) = bundles.next()
             {
                 let client = self.client.clone();
-                under_way.spawn(async move {
+                in_flight.spawn(async move {
                     let begun = Instant::now();
                     (entries, order(&client, operations).await, begun.elapsed())
                 });
             }
             let ended = tokio::select! {
-                ended = under_way.join_next() => ended,
+                ended = in_flight.join_next() => ended,
                 _ = look.tick() => {
                     looks += 1;
                     let line = if looks.is_multiple_of(LOOKS_PER_LINE) { Line::Due } else { Line::TooEarly };
@@ -182,7 +184,7 @@ impl<'a> Load<'a> {
                 pace.done(Instant::now(), range.len(), took);
             }
             if handle(range, result) {
-                self.settled.send_replace(done);
+                self.completed.send_replace(done);
             }
             self.narrator.advance(done);
         }
@@ -210,15 +212,15 @@ fn bundles(indices: &[usize], size: usize, operation: impl Fn(usize) -> Operatio
 
 /// Executes operations as one request, and returns answers that f+1 replicas have signed.
 async fn order(client: &Client, operations: Vec<Bytes>) -> Result<Vec<Answer>, String> {
-    let settled = requests::submit(client, &operations, Destination::Primary).await;
-    let mut settled = settled.map_err(|error| error.to_string())?;
+    let completed = requests::submit(client, &operations, Destination::Primary).await;
+    let mut completed = completed.map_err(|error| error.to_string())?;
     for _ in 0..RETRIES {
-        if settled.outcome != Outcome::Unknown {
+        if completed.outcome != Outcome::Unknown {
             break;
         }
-        settled = client.retry(settled.ticket).await.map_err(|error| error.to_string())?;
+        completed = client.retry(completed.ticket).await.map_err(|error| error.to_string())?;
     }
-    match settled.outcome {
+    match completed.outcome {
         Outcome::Committed { results, .. } => {
             let refused = |result| refusal(result).and_then(|why| why.message().map(str::to_owned));
             let answer =
@@ -228,7 +230,7 @@ async fn order(client: &Client, operations: Vec<Bytes>) -> Result<Vec<Answer>, S
         Outcome::Rejected(refusal) => Err(format!("the cluster refused a request: {refusal}")),
         Outcome::Unavailable => Err("no replica could be reached".to_owned()),
         Outcome::Unknown => {
-            client.forget(settled.ticket).await;
+            client.forget(completed.ticket).await;
             Err("too few replicas answered in time".to_owned())
         }
     }

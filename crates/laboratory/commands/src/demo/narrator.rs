@@ -6,7 +6,7 @@ use super::arguments::Attack;
 use super::gateway::Gateway;
 use super::pace::Recent;
 use super::scene::Scene;
-use crate::local::Place;
+use crate::local::ClusterFolder;
 use crate::output;
 use crate::stderr::tell;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
@@ -95,16 +95,16 @@ impl Narrator {
     }
 
     /// Introduces the cluster and the attack.
-    pub(crate) fn opening(&self, scene: &Scene, place: &Place) {
+    pub(crate) fn opening(&self, scene: &Scene, folder: &ClusterFolder) {
         let (replicas, faults) = (scene.replicas(), scene.faults());
         let replicas = if replicas == 1 { "1 replica".to_owned() } else { format!("{replicas} replicas") };
         let faults = if faults == 0 { "none".to_owned() } else { faults.to_string() };
         let fail = if scene.protocol().survives_lies() { "lie" } else { "crash" };
-        let folder = if place.is_temporary() { "removed in the end; --dir keeps one" } else { "it is kept" };
+        let lifetime = if folder.is_temporary() { "removed in the end; --dir keeps one" } else { "it is kept" };
         self.tell(&format!(
             "A cluster of {replicas}, each a process of its own; {faults} of them may {fail}.\n\
-             Keys, data and logs are in {}\n({folder}).",
-            place.path().display()
+             Keys, data and logs are in {}\n({lifetime}).",
+            folder.path().display()
         ));
         match scene.attack() {
             Attack::None => {}
@@ -125,11 +125,11 @@ impl Narrator {
     }
 
     /// Prints commands with which the user can go on from another terminal.
-    pub(crate) fn invite(&self, made: &DevCluster, place: &Place, gateway: &Gateway) {
+    pub(crate) fn invite(&self, made: &DevCluster, folder: &ClusterFolder, gateway: &Gateway) {
         let client = output::typed(&made.client);
         let program = output::program();
         let admin = &made.cluster.contents().replicas[made.replicas.len() - 1].admin;
-        let replica = place.path().join(format!("replica-{}.log", made.replicas.len() - 1));
+        let replica = folder.path().join(format!("replica-{}.log", made.replicas.len() - 1));
         self.tell(&format!(
             "\nThe cluster stays up until Ctrl-C. From another terminal:\n  \
              {}\n  \

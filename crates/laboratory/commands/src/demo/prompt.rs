@@ -1,4 +1,4 @@
-//! The prompt of a demonstration that stays up: the store, and what can happen to its replicas.
+//! The prompt of a demonstration that stays up. Its commands use the store, and inject faults into the replicas.
 
 mod command;
 mod lines;
@@ -33,14 +33,14 @@ pub(crate) struct Prompt<'a> {
     replicas: &'a mut Replicas,
     /// Asks the replicas for their status.
     client: &'a Client,
-    /// What they have said so far.
+    /// What the replicas have reported so far.
     seen: Seen,
     /// The replicas that are cut off from the others.
     apart: BTreeSet<ReplicaId>,
 }
 
 impl<'a> Prompt<'a> {
-    /// A prompt for the cluster of a demonstration, of which so much was seen.
+    /// A prompt for the cluster of a demonstration, given what the replicas have reported so far.
     pub(crate) fn new(
         scene: &Scene,
         made: &'a DevCluster,
@@ -152,8 +152,9 @@ impl<'a> Prompt<'a> {
         self.replicas.corrupt(id, Some(attack));
         self.replicas.restart(id)?;
         say(&format!("replica {id} lies from now on"))?;
-        let story = Attack::named(attack, self.protocol).ok().and_then(Attack::description);
-        story.map_or(Ok(()), |story| say(&format!("{attack}: {} {}", story.tells, story.withstood)))?;
+        let description = Attack::named(attack, self.protocol).ok().and_then(Attack::description);
+        description
+            .map_or(Ok(()), |description| say(&format!("{attack}: {} {}", description.tells, description.withstood)))?;
         self.warn()
     }
 

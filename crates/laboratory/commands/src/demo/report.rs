@@ -105,7 +105,7 @@ impl Report {
         }
     }
 
-    /// The same report, where this gateway serves the cluster, if any does.
+    /// Adds the address of the gateway to the report, if there is a gateway.
     pub(crate) fn at(self, gateway: Option<&Gateway>) -> Self {
         Self { gateway: gateway.map(Gateway::url), ..self }
     }
@@ -117,38 +117,38 @@ impl Report {
 
     /// Prints the report.
     pub(crate) fn tell(&self, narrator: &Narrator) -> Result<(), Failure> {
-        if narrator.is_json() { output::print_json(self) } else { output::print(&self.story()) }
+        if narrator.is_json() { output::print_json(self) } else { output::print(&self.summary()) }
     }
 
-    fn story(&self) -> String {
+    fn summary(&self) -> String {
         let Self { acknowledged, lost, wrong, unread, unacknowledged, .. } = self;
-        let mut story = format!("\n{acknowledged} acknowledged, {lost} lost, {wrong} wrong");
+        let mut text = format!("\n{acknowledged} acknowledged, {lost} lost, {wrong} wrong");
         if *unread > 0 {
-            story += &format!(", {unread} COULD NOT BE READ");
+            text += &format!(", {unread} COULD NOT BE READ");
         }
         if *unacknowledged > 0 {
             let why = self.complaint.as_deref().unwrap_or("the store refused them");
-            story += &format!("; {unacknowledged} NOT ACKNOWLEDGED: {why}");
+            text += &format!("; {unacknowledged} NOT ACKNOWLEDGED: {why}");
         }
-        story.push('\n');
+        text.push('\n');
         if let Some(latency) = self.latency {
-            story += &format!("{:.0} writes a second, {latency}\n", self.ops_per_second);
+            text += &format!("{:.0} writes a second, {latency}\n", self.ops_per_second);
         }
         match self.view_changes {
-            0 => story += "The primary was never replaced.\n",
-            1 => story += "The primary was replaced once.\n",
-            more => story += &format!("The primary was replaced {more} times.\n"),
+            0 => text += "The primary was never replaced.\n",
+            1 => text += "The primary was replaced once.\n",
+            more => text += &format!("The primary was replaced {more} times.\n"),
         }
         for Accused { replica, held_by } in &self.accused {
             let holders = held_by.iter().map(u16::to_string).collect::<Vec<_>>().join(", ");
-            story += &format!(
+            text += &format!(
                 "Replica {replica} is proved to have lied: by its own signatures, which replicas {holders} hold.\n"
             );
         }
         if self.attack == "silent" {
-            story += "Silence proves nothing, so nobody is accused: a silent replica may only be slow.\n";
+            text += "Silence proves nothing, so nobody is accused: a silent replica may only be slow.\n";
         }
-        story
+        text
     }
 }
 

@@ -15,7 +15,7 @@ use tokio::time::{sleep, timeout};
 
 const LOOK: Duration = Duration::from_millis(100);
 /// How long to wait for one answer.
-const PATIENCE: Duration = Duration::from_secs(1);
+const STATUS_TIMEOUT: Duration = Duration::from_secs(1);
 /// How long a restarted replica may take to catch up.
 const RECOVERY: Duration = Duration::from_secs(60);
 /// How long to wait for the view change and the evidence that the lie must lead to.
@@ -92,7 +92,7 @@ impl Watcher {
 
     /// All observations, including events just before this call. This needs a poll that starts after the call; one may
     /// be running already, so we wait for the second to end.
-    pub(crate) async fn settle(&self) -> Seen {
+    pub(crate) async fn final_observations(&self) -> Seen {
         let enough = self.seen.borrow().looks + 2;
         self.wait_for(|seen| seen.looks >= enough).await;
         // A lying primary is replaced, and there is evidence against it if it contradicts itself. If that takes too
@@ -156,7 +156,7 @@ async fn ask(client: &Client, replicas: &[ReplicaId]) -> BTreeMap<ReplicaId, Sta
     let mut asked = JoinSet::new();
     for id in replicas.iter().copied() {
         let client = client.clone();
-        asked.spawn(async move { Some((id, timeout(PATIENCE, client.status(id)).await.ok()?.ok()?.protocol)) });
+        asked.spawn(async move { Some((id, timeout(STATUS_TIMEOUT, client.status(id)).await.ok()?.ok()?.protocol)) });
     }
     asked.join_all().await.into_iter().flatten().collect()
 }

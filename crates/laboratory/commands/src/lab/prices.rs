@@ -9,7 +9,7 @@ mod quantities;
 use crate::bench::{self, Bench, Report};
 use crate::failure::{Cause, Failure};
 use crate::interrupts::Interrupts;
-use crate::local::{self, Place, Replicas};
+use crate::local::{self, ClusterFolder, Replicas};
 use crate::stderr::tell;
 use clap::Args;
 use list::{PriceList, Priced};
@@ -140,14 +140,14 @@ async fn measure_all(arguments: &Prices) -> Result<PriceList, Failure> {
 
 /// Starts a service, measures it and ends it. If that fails, its folders are kept.
 async fn measure(service: Service, arguments: &Prices) -> Result<Report, Failure> {
-    let place = Place::new(None)?;
-    let measured = measure_in(&place, service, arguments).await;
-    measured.inspect_err(|_| tell!("folders and logs are kept in {}", place.keep().display()))
+    let folder = ClusterFolder::new(None)?;
+    let measured = measure_in(&folder, service, arguments).await;
+    measured.inspect_err(|_| tell!("folders and logs are kept in {}", folder.keep().display()))
 }
 
-async fn measure_in(place: &Place, service: Service, arguments: &Prices) -> Result<Report, Failure> {
+async fn measure_in(folder: &ClusterFolder, service: Service, arguments: &Prices) -> Result<Report, Failure> {
     let Service { protocol, replicas, faults } = service;
-    let made = genesis::make(place.path(), &local::options(protocol, replicas, faults, None)?)?;
+    let made = genesis::make(folder.path(), &local::options(protocol, replicas, faults, None)?)?;
     let mut replicas = Replicas::start(&made.replicas, None)?;
     local::wait_until_connected(&mut replicas, &made).await?;
     let report = bench::measure(&load(arguments, made.client)).await?;

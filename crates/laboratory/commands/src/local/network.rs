@@ -1,4 +1,4 @@
-//! The network between the replicas of a local cluster, which can be parted.
+//! The network between the replicas of a local cluster, which can be partitioned.
 //!
 //! Whoever connects to a replica meets a relay at the address in the descriptor. Each replica listens at a loopback
 //! address of its own and connects from there, so relays know replicas from one another and from clients. What a
@@ -157,7 +157,7 @@ async fn carry(
         outgoing.set_nodelay(true)?;
         copy_bidirectional_with_sizes(&mut incoming, &mut outgoing, PIECE, PIECE).await
     };
-    // How a connection ends is for its two sides to judge.
+    // The relay ignores errors, because both ends of the connection notice them.
     tokio::select! {
         biased;
         _ = until(&mut links, |links| !links.carry(from, to)) => {}

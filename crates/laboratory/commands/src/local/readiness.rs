@@ -10,10 +10,10 @@ use tokio::net::TcpStream;
 use tokio::time::{Instant, sleep, timeout};
 
 /// How long to wait for all replicas.
-const PATIENCE: Duration = Duration::from_secs(60);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(60);
 const LOOK: Duration = Duration::from_millis(50);
 /// How long to wait for one page.
-const PAGE_PATIENCE: Duration = Duration::from_secs(2);
+const PAGE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The part of the page that we need.
 #[derive(Deserialize)]
@@ -23,19 +23,21 @@ struct Readiness {
 
 /// Waits until all replicas are connected to each other.
 pub(crate) async fn wait_until_connected(replicas: &mut Replicas, made: &DevCluster) -> Result<(), Failure> {
-    let until = Instant::now() + PATIENCE;
+    let until = Instant::now() + CONNECT_TIMEOUT;
     for (position, entry) in made.cluster.contents().replicas.iter().enumerate() {
         loop {
             replicas.check()?;
-            let missing = timeout(PAGE_PATIENCE, ask(&entry.admin)).await.ok().flatten();
+            let missing = timeout(PAGE_TIMEOUT, ask(&entry.admin)).await.ok().flatten();
             if missing.as_ref().is_some_and(Vec::is_empty) {
                 break;
             }
             if Instant::now() > until {
                 let sentence = match missing {
-                    None => format!("replica {position} did not answer on {} for {PATIENCE:?}", entry.admin),
+                    None => format!("replica {position} did not answer on {} for {CONNECT_TIMEOUT:?}", entry.admin),
                     Some(missing) => {
-                        format!("replica {position} was not connected to replicas {missing:?} after {PATIENCE:?}")
+                        format!(
+                            "replica {position} was not connected to replicas {missing:?} after {CONNECT_TIMEOUT:?}"
+                        )
                     }
                 };
                 return Err(Failure::new(Cause::Unreachable, sentence));

@@ -18,7 +18,7 @@ use std::time::{Duration, Instant};
 use synod_kernel::ReplicaId;
 
 /// How long replicas may take to shut down before they are killed.
-const FAREWELL: Duration = Duration::from_secs(5);
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(5);
 const LOOK: Duration = Duration::from_millis(10);
 /// How many lines of its log are shown if a replica ends unexpectedly.
 const LINES_SHOWN: usize = 5;
@@ -35,11 +35,11 @@ pub(crate) struct Liar {
 /// The running replicas of a local cluster.
 pub(crate) struct Replicas {
     program: PathBuf,
-    seats: Vec<Seat>,
+    nodes: Vec<Node>,
     network: Option<Network>,
 }
 
-struct Seat {
+struct Node {
     folder: PathBuf,
     /// The name of its attack; `None` if it is honest.
     lie: Option<&'static str>,
@@ -52,18 +52,18 @@ impl Replicas {
         Self::start_in(None, folders, liar)
     }
 
-    /// The same in a network that can be parted, if there is one.
+    /// Like [`Self::start`], but behind the relays of `network`, if one is given.
     pub(crate) fn start_in(network: Option<Network>, folders: &[PathBuf], liar: Option<Liar>) -> Result<Self, Failure> {
         let program = env::current_exe().map_err(|error| {
             Failure::new(Cause::Disk, format_args!("cannot find this program to start replicas with: {error}"))
         })?;
-        let seat = |(id, folder): (ReplicaId, &PathBuf)| Seat {
+        let node = |(id, folder): (ReplicaId, &PathBuf)| Node {
             folder: folder.clone(),
             lie: liar.filter(|liar| liar.id == id).map(|liar| liar.lie),
             child: None,
         };
         let ids = (0..).map(ReplicaId::new);
-        let mut replicas = Self { program, seats: ids.clone().zip(folders).map(seat).collect(), network };
+        let mut replicas = Self { program, nodes: ids.clone().zip(folders).map(node).collect(), network };
         for id in ids.take(folders.len()) {
             replicas.restart(id)?;
         }
@@ -72,23 +72,23 @@ impl Replicas {
 
     /// Starts a replica that is not running.
     pub(crate) fn restart(&mut self, id: ReplicaId) -> Result<(), Failure> {
-        let seat = &mut self.seats[id.index()];
+        let node = &mut self.nodes[id.index()];
         let refused = |what: &dyn fmt::Display, error: io::Error| {
             Failure::new(Cause::Disk, format_args!("{what}: cannot start replica {id}: {error}"))
         };
-        let log_path = log_path(&seat.folder);
+        let log_path = log_path(&node.folder);
         let log = OpenOptions::new().create(true).append(true).open(&log_path);
         let log = log.map_err(|error| refused(&log_path.display(), error))?;
         let log_too = log.try_clone().map_err(|error| refused(&log_path.display(), error))?;
-        let child = command(&self.program, seat, log, log_too).spawn();
-        seat.child = Some(child.map_err(|error| refused(&self.program.display(), error))?);
+        let child = command(&self.program, node, log, log_too).spawn();
+        node.child = Some(child.map_err(|error| refused(&self.program.display(), error))?);
         self.network.iter().for_each(|network| network.join(id));
         Ok(())
     }
 
     /// Lets a replica carry out the attack of this name from its next start on, or none.
     pub(crate) fn corrupt(&mut self, id: ReplicaId, lie: Option<&'static str>) {
-        self.seats[id.index()].lie = lie;
+        self.nodes[id.index()].lie = lie;
     }
 
     /// Cuts these replicas off from the others, and ends any other partition. Returns whether that is possible.
@@ -99,12 +99,12 @@ impl Replicas {
 
     /// Whether a replica runs, as far as we know.
     pub(crate) fn is_running(&self, id: ReplicaId) -> bool {
-        self.seats[id.index()].child.is_some()
+        self.nodes[id.index()].child.is_some()
     }
 
     /// Whether a replica lies, or will when it is started.
     pub(crate) fn is_liar(&self, id: ReplicaId) -> bool {
-        self.seats[id.index()].lie.is_some()
+        self.nodes[id.index()].lie.is_some()
     }
 
     /// This program, as which the replicas run.
@@ -114,7 +114,7 @@ impl Replicas {
 
     /// Kills a replica with SIGKILL.
     pub(crate) fn kill(&mut self, id: ReplicaId) -> Result<(), Failure> {
-        let Some(mut child) = self.seats[id.index()].child.take() else { return Ok(()) };
+        let Some(mut child) = self.nodes[id.index()].child.take() else { return Ok(()) };
         let killed = child.kill().and_then(|()| child.wait());
         killed.map_err(|error| Failure::new(Cause::Disk, format_args!("cannot kill replica {id}: {error}")))?;
         self.network.iter().for_each(|network| network.leave(id));
@@ -123,11 +123,11 @@ impl Replicas {
 
     /// Fails if a replica has ended unexpectedly. It then counts as one that does not run.
     pub(crate) fn check(&mut self) -> Result<(), Failure> {
-        for (id, seat) in (0..).map(ReplicaId::new).zip(&mut self.seats) {
-            if let Some(status) = seat.child.as_mut().and_then(|child| child.try_wait().ok().flatten()) {
-                seat.child = None;
+        for (id, node) in (0..).map(ReplicaId::new).zip(&mut self.nodes) {
+            if let Some(status) = node.child.as_mut().and_then(|child| child.try_wait().ok().flatten()) {
+                node.child = None;
                 self.network.iter().for_each(|network| network.leave(id));
-                let log = fs::read_to_string(log_path(&seat.folder)).unwrap_or_default();
+                let log = fs::read_to_string(log_path(&node.folder)).unwrap_or_default();
                 let lines: Vec<&str> = log.lines().collect();
                 let last = lines[lines.len().saturating_sub(LINES_SHOWN)..].join("\n  ");
                 let sentence = format!("replica {id} ended ({status}); the last it said was\n  {last}");
@@ -139,10 +139,10 @@ impl Replicas {
 
     /// Shuts the replicas down in an orderly way.
     pub(crate) fn end(mut self) {
-        let children: Vec<&mut Child> = self.seats.iter_mut().filter_map(|seat| seat.child.as_mut()).collect();
+        let children: Vec<&mut Child> = self.nodes.iter_mut().filter_map(|node| node.child.as_mut()).collect();
         let mut waiting = children;
         waiting.iter_mut().for_each(|child| drop(child.stdin.take()));
-        let until = Instant::now() + FAREWELL;
+        let until = Instant::now() + SHUTDOWN_TIMEOUT;
         while !waiting.is_empty() && Instant::now() < until {
             waiting.retain_mut(|child| matches!(child.try_wait(), Ok(None)));
             thread::sleep(LOOK);
@@ -152,7 +152,7 @@ impl Replicas {
 
 impl Drop for Replicas {
     fn drop(&mut self) {
-        for child in self.seats.iter_mut().filter_map(|seat| seat.child.as_mut()) {
+        for child in self.nodes.iter_mut().filter_map(|node| node.child.as_mut()) {
             // The replica may have ended already, so an error is ignored.
             let _ = child.kill();
             let _ = child.wait();
@@ -165,10 +165,10 @@ pub(crate) fn log_path(folder: &Path) -> PathBuf {
     folder.with_extension("log")
 }
 
-fn command(program: &Path, seat: &Seat, output: File, errors: File) -> Command {
+fn command(program: &Path, node: &Node, output: File, errors: File) -> Command {
     let mut command = Command::new(program);
-    command.arg("start").arg("--dir").arg(&seat.folder).arg("--until-stdin-closes");
-    if let Some(lie) = seat.lie {
+    command.arg("start").arg("--dir").arg(&node.folder).arg("--until-stdin-closes");
+    if let Some(lie) = node.lie {
         command.args(["--lie", lie]);
     }
     // In its own process group, so that Ctrl-C signals only us and we shut the replicas down.

@@ -21,8 +21,8 @@ fn report(more: &[&str], failed: &[Ended], used: Used) -> Report {
     }
     failed.iter().for_each(|ended| recorder.record(Duration::from_secs(1), *ended));
     let probes = Probes { before: Probe { p50_us: 100 }, beside: Probe { p50_us: 1000 } };
-    let place = (Path::new("somewhere"), probes);
-    Report::new(&arguments(more), 4, &recorder.finish(), Duration::from_millis(500), used, place)
+    let probed = (Path::new("somewhere"), probes);
+    Report::new(&arguments(more), 4, &recorder.finish(), Duration::from_millis(500), used, probed)
 }
 
 fn used() -> Used {

@@ -1,6 +1,6 @@
 //! What can be typed at the prompt.
 //!
-//! A backslash begins what is about the replicas. All else is for the store, as `synod kv` takes it.
+//! Commands that concern the replicas begin with a backslash. Every other line is passed to `synod kv`.
 
 use crate::output;
 use crate::start::check_lie;
@@ -25,7 +25,7 @@ pub(super) enum Command {
     Lie(ReplicaId, &'static str),
     /// Cuts these replicas off from the others.
     Partition(BTreeSet<ReplicaId>),
-    /// Ends all of this.
+    /// Starts all replicas as correct ones, and ends any partition.
     Heal,
     /// Ends the cluster.
     Quit,

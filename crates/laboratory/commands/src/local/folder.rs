@@ -22,7 +22,7 @@ const OWNER_TO_BE: &str = "owner.unlocked";
 const CLUSTER: &str = "cluster";
 
 /// The folder of a local cluster.
-pub(crate) struct Place {
+pub(crate) struct ClusterFolder {
     path: PathBuf,
     /// Removes the folder when dropped.
     temporary: RefCell<Option<TempDir>>,
@@ -30,7 +30,7 @@ pub(crate) struct Place {
     _owner: Option<File>,
 }
 
-impl Place {
+impl ClusterFolder {
     /// Uses the given folder, or creates a temporary one. In the latter case it also removes the temporary folders of
     /// commands that were killed.
     pub(crate) fn new(dir: Option<&Path>) -> Result<Self, Failure> {
