@@ -81,15 +81,10 @@ impl TryFrom<String> for Key {
 
 /// Decodes lowercase hexadecimal digits.
 pub(crate) fn from_hexadecimal<const N: usize>(digits: &str) -> Option<[u8; N]> {
-    let is_digit = |byte: u8| byte.is_ascii_digit() || (b'a'..=b'f').contains(&byte);
-    if digits.len() != 2 * N || !digits.bytes().all(is_digit) {
-        return None;
-    }
     let mut bytes = [0; N];
-    for (byte, position) in bytes.iter_mut().zip((0..).step_by(2)) {
-        *byte = u8::from_str_radix(&digits[position..position + 2], 16).ok()?;
-    }
-    Some(bytes)
+    hex::decode_to_slice(digits, &mut bytes).ok()?;
+    // The library also accepts capital letters, which the format does not allow.
+    (hex::encode(bytes) == digits).then_some(bytes)
 }
 
 fn bad(why: &str) -> io::Error {

@@ -27,10 +27,7 @@ fn vectors() -> BTreeMap<&'static str, Vec<u8>> {
     for line in block("vectors").lines() {
         match line.strip_prefix("  ") {
             None => name = line.split_once(',').unwrap().0,
-            Some(digits) => {
-                let bytes = (0..digits.len()).step_by(2).map(|at| u8::from_str_radix(&digits[at..at + 2], 16).unwrap());
-                vectors.entry(name).or_insert_with(Vec::new).extend(bytes);
-            }
+            Some(digits) => vectors.entry(name).or_insert_with(Vec::new).extend(hex::decode(digits).unwrap()),
         }
     }
     vectors

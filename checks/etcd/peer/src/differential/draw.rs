@@ -1,6 +1,8 @@
 //! Random requests that often have something to do with each other, and sometimes make no sense.
 
 use prost::bytes::Bytes;
+use rand_xoshiro::SplitMix64;
+use rand_xoshiro::rand_core::{Rng, SeedableRng};
 
 use crate::api::etcdserverpb as pb;
 use crate::request::Request;
@@ -21,7 +23,7 @@ pub(crate) struct Draw {
     pub(crate) scope: Scope,
     /// What all keys begin with.
     prefix: String,
-    state: u64,
+    random: SplitMix64,
     /// The name of the latest revision.
     pub(crate) latest: i64,
 }
@@ -37,19 +39,12 @@ impl Draw {
             Scope::Whole => (String::new(), 0),
             Scope::Lane(lane) => (format!("lane-{lane:04}/"), u64::from(lane) + 1),
         };
-        Self { scope, prefix, state: seed ^ lane.wrapping_mul(0xa076_1d64_78bd_642f), latest: 1 }
-    }
-
-    /// A step of SplitMix64.
-    fn next(&mut self) -> u64 {
-        self.state = self.state.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mixed = (self.state ^ (self.state >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        let mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        mixed ^ (mixed >> 31)
+        let random = SplitMix64::seed_from_u64(seed ^ lane.wrapping_mul(0xa076_1d64_78bd_642f));
+        Self { scope, prefix, random, latest: 1 }
     }
 
     fn below(&mut self, options: u64) -> u64 {
-        self.next() % options
+        self.random.next_u64() % options
     }
 
     pub(crate) fn is_one_in(&mut self, options: u64) -> bool {
