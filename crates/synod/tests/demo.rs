@@ -4,7 +4,7 @@ use crate::support::{Ended, command, free_ports, post, synod, text};
 use serde_json::{Value, json};
 use std::fs::File;
 use std::io::{BufRead, BufReader, Write};
-use std::net::TcpStream;
+use std::net::{TcpListener, TcpStream};
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::sync::mpsc;
@@ -181,9 +181,10 @@ fn the_first_minutes_at_the_prompt_are_as_the_manual_says() {
 }
 
 #[test]
-fn a_demonstration_that_stays_up_serves_etcds_clients() {
+fn a_demonstration_that_stays_up_serves_etcds_clients_at_the_chosen_port() {
     let folder = tempfile::tempdir().unwrap();
-    let mut demo = command(&["demo", "--ops", "10", "--json"]);
+    let port = free_ports(1).to_string();
+    let mut demo = command(&["demo", "--ops", "10", "--json", "--gateway-port", &port]);
     let demo = demo.env("TMPDIR", folder.path()).stdout(Stdio::piped()).stderr(Stdio::null());
     let mut demo = demo.spawn().unwrap();
     let lines = BufReader::new(demo.stdout.take().unwrap()).lines().map_while(Result::ok);
@@ -197,9 +198,26 @@ fn a_demonstration_that_stays_up_serves_etcds_clients() {
     let report: Value = serde_json::from_str(&report).unwrap();
     assert_eq!(report["service"], "etcd");
     let address = report["gateway"].as_str().unwrap().strip_prefix("http://").unwrap();
+    assert_eq!(address, format!("127.0.0.1:{port}"));
     // "a" and "b" in base64.
     post(address, "/v3/kv/put", &json!({ "key": "YQ==", "value": "Yg==" }));
     assert_eq!(post(address, "/v3/kv/range", &json!({ "key": "YQ==" }))["kvs"][0]["value"], "Yg==");
     let told = Command::new("kill").args(["-TERM", &demo.id().to_string()]).status().unwrap();
     assert!(told.success() && demo.wait().unwrap().success());
+}
+
+#[test]
+fn a_port_that_is_taken_is_refused_before_anything_is_made() {
+    let folder = tempfile::tempdir().unwrap();
+    let dir = folder.path().join("cluster");
+    let first = free_ports(8);
+    let taken = TcpListener::bind(("127.0.0.1", first)).unwrap();
+    let sentence = format!("{} is taken", taken.local_addr().unwrap());
+    for flag in ["--base-port", "--gateway-port"] {
+        synod(&["demo", "--dir", text(&dir), flag, &first.to_string()]).expect(1, &[&sentence, flag]);
+    }
+    let both =
+        ["demo", "--dir", text(&dir), "--base-port", &first.to_string(), "--gateway-port", &(first + 7).to_string()];
+    synod(&both).expect(64, &["the replicas need the 8 ports", "--gateway-port"]);
+    assert!(!dir.exists());
 }

@@ -21,7 +21,7 @@ use crate::failure::{Cause, Failure};
 use crate::interrupts::Interrupts;
 use crate::local::{self, ClusterFolder, Network, Replicas};
 use crate::stderr::tell;
-use gateway::Gateway;
+use gateway::{Gateway, ReservedPort};
 use load::Load;
 use narrator::Narrator;
 use prompt::{Lines, Prompt, is_at_terminal};
@@ -40,6 +40,7 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(40);
 
 /// Runs the demonstration, and leaves the cluster up afterwards unless `--exit` is given.
 pub fn run(arguments: &Demo) -> Result<(), Failure> {
+    let port = arguments.gateway_port.map(ReservedPort::new).transpose()?;
     let scene = Scene::new(arguments)?;
     let folder = ClusterFolder::new(arguments.dir.as_deref())?;
     let has_prompt = arguments.prompt || (!arguments.exit && !arguments.json && is_at_terminal());
@@ -66,7 +67,7 @@ pub fn run(arguments: &Demo) -> Result<(), Failure> {
         };
         let Shown { mut replicas, session, seen, report } = shown;
         let is_good = report.is_good();
-        let gateway = if is_good && !arguments.exit { Some(Gateway::start(&made.client).await?) } else { None };
+        let gateway = if is_good && !arguments.exit { Some(Gateway::start(&made.client, port).await?) } else { None };
         report.at(gateway.as_ref()).tell(&narrator)?;
         match &gateway {
             Some(gateway) if has_prompt => {

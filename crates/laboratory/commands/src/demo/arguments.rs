@@ -53,6 +53,9 @@ pub struct Demo {
     /// free ports]
     #[arg(long, value_name = "PORT", value_parser = clap::value_parser!(u16).range(1..))]
     pub(crate) base_port: Option<u16>,
+    /// The port at which the gateway serves etcd's clients [default: 2379, or the next free port]
+    #[arg(long, value_name = "PORT", value_parser = clap::value_parser!(u16).range(1..), conflicts_with = "exit")]
+    pub(crate) gateway_port: Option<u16>,
 }
 
 /// How the first primary lies.

@@ -27,12 +27,20 @@ pub(crate) struct Scene {
 impl Scene {
     /// Checks the arguments and makes the plan.
     pub(crate) fn new(arguments: &Demo) -> Result<Self, Failure> {
-        let Demo { protocol, replicas, ops, ref input, attack, base_port, .. } = *arguments;
+        let Demo { protocol, replicas, ops, ref input, attack, base_port, gateway_port, .. } = *arguments;
         let replicas = replicas.unwrap_or(protocol.usual_replicas());
         let faults = protocol.most_faults(replicas);
         if faults == 0 && attack != Attack::None {
             let enough = protocol.usual_replicas();
             let sentence = format!("{replicas} replicas tolerate no liar; an attack takes --replicas {enough} or more");
+            return Err(Failure::new(Cause::Usage, sentence));
+        }
+        if let (Some(first), Some(port)) = (base_port, gateway_port)
+            && port.checked_sub(first).is_some_and(|offset| offset < 2 * replicas)
+        {
+            let count = 2 * replicas;
+            let sentence =
+                format!("the replicas need the {count} ports from {first} on; choose another --gateway-port");
             return Err(Failure::new(Cause::Usage, sentence));
         }
         attack.lie().map_or(Ok(()), |lie| check_lie(protocol, lie))?;
