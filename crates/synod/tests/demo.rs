@@ -1,5 +1,7 @@
 //! `synod demo`, end to end: processes, TLS, disks, attacks.
 
+mod terminal;
+
 use crate::support::{Ended, command, free_ports, post, synod, text};
 use serde_json::{Value, json};
 use std::fs::File;

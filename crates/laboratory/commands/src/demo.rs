@@ -69,17 +69,19 @@ pub fn run(arguments: &Demo) -> Result<(), Failure> {
         let is_good = report.is_good();
         let gateway = if is_good && !arguments.exit { Some(Gateway::start(&made.client, port).await?) } else { None };
         report.at(gateway.as_ref()).tell(&narrator)?;
-        match &gateway {
-            Some(gateway) if has_prompt => {
+        // Dropping this restores the terminal, which has to be the last thing that happens to it.
+        let mut lines = (has_prompt && gateway.is_some()).then(Lines::open).transpose()?;
+        match (&gateway, &mut lines) {
+            (Some(gateway), Some(lines)) => {
                 narrator.invite_to_prompt(gateway);
                 let prompt = Prompt::new(&scene, &made, &mut replicas, &session.client, seen);
-                prompt.run(Lines::open()?, &mut interrupts).await?;
+                prompt.run(lines, &mut interrupts).await?;
             }
-            Some(gateway) => {
+            (Some(gateway), None) => {
                 narrator.invite(&made, &folder, gateway);
                 interrupts.next().await;
             }
-            None => {}
+            (None, _) => {}
         }
         replicas.end();
         if is_good {

@@ -1,6 +1,7 @@
 //! The prompt of a demonstration that stays up. Its commands use the store, and inject faults into the replicas.
 
 mod command;
+mod editor;
 mod lines;
 
 pub(crate) use lines::{Lines, is_at_terminal};
@@ -53,11 +54,12 @@ impl<'a> Prompt<'a> {
     }
 
     /// Carries out what is typed, until the user or a signal ends it.
-    pub(crate) async fn run(mut self, mut lines: Lines, interrupts: &mut Interrupts) -> Result<(), Failure> {
+    pub(crate) async fn run(mut self, lines: &mut Lines, interrupts: &mut Interrupts) -> Result<(), Failure> {
         loop {
             let line = tokio::select! {
-                line = lines.next() => line?,
+                biased;
                 _ = interrupts.next() => None,
+                line = lines.next() => line?,
             };
             let Some(line) = line else { return output::print("") };
             let command = match parse(&line, self.protocol, &self.membership) {
@@ -69,7 +71,7 @@ impl<'a> Prompt<'a> {
                     continue;
                 }
             };
-            let mut carried_out = std::pin::pin!(self.carry_out(command, &lines));
+            let mut carried_out = std::pin::pin!(self.carry_out(command, lines));
             let done = loop {
                 tokio::select! {
                     done = &mut carried_out => break done,

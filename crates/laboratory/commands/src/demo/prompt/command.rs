@@ -59,6 +59,8 @@ What can happen to the replicas, which are numbered from 0:
 
   \status              who takes part, and how many more faults are tolerated
   \quit                end the cluster; so do Ctrl-C and Ctrl-D
+
+Up and Down recall earlier lines, and Ctrl-R searches them.
 ";
 
 /// Reads a line; `None` if there is nothing in it. An error says what to type instead.

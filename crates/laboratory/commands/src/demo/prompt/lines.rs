@@ -1,5 +1,7 @@
-//! Reads what is typed, each line when it is asked for: between two lines a command has the terminal.
+//! Reads the prompt's input. A line is read only when it is asked for, because between two lines a command has the
+//! terminal.
 
+use super::editor::{Editor, Restorer};
 use crate::failure::{Cause, Failure};
 use crate::output;
 use std::io::{self, BufRead, IsTerminal};
@@ -16,6 +18,8 @@ pub(crate) struct Lines {
     wanted: blocking::Sender<()>,
     read: mpsc::Receiver<io::Result<Vec<u8>>>,
     are_typed: bool,
+    /// `None` if lines are read without the editor.
+    restorer: Option<Restorer>,
 }
 
 impl Lines {
@@ -23,15 +27,22 @@ impl Lines {
     pub(crate) fn open() -> Result<Self, Failure> {
         let (wanted, requests) = blocking::channel();
         let (sender, read) = mpsc::channel(1);
+        let are_typed = io::stdin().is_terminal();
+        let opened = (are_typed && io::stdout().is_terminal()).then(Editor::open);
+        let (mut editor, restorer) = opened.transpose().map_err(unreadable)?.unzip();
         let run = move || {
             while requests.recv().is_ok() {
-                if sender.blocking_send(read_line(io::stdin().lock())).is_err() {
+                let line = match &mut editor {
+                    Some(editor) => editor.read_line(PROMPT).and_then(bounded),
+                    None => read_line(io::stdin().lock()),
+                };
+                if sender.blocking_send(line).is_err() {
                     return;
                 }
             }
         };
         thread::Builder::new().name("stdin".to_owned()).spawn(run).map_err(unreadable)?;
-        Ok(Self { wanted, read, are_typed: io::stdin().is_terminal() })
+        Ok(Self { wanted, read, are_typed, restorer })
     }
 
     /// Whether somebody types them at a terminal.
@@ -41,7 +52,7 @@ impl Lines {
 
     /// The next line; `None` at the end.
     pub(super) async fn next(&mut self) -> Result<Option<Vec<u8>>, Failure> {
-        if self.are_typed {
+        if self.are_typed && self.restorer.is_none() {
             output::show(PROMPT)?;
         }
         // The thread is there as long as both channels are.
@@ -55,7 +66,11 @@ impl Lines {
 fn read_line(input: impl BufRead) -> io::Result<Vec<u8>> {
     let mut line = Vec::new();
     input.take(LINE_BYTES_MAX as u64).read_until(b'\n', &mut line)?;
-    if line.len() == LINE_BYTES_MAX { Err(io::Error::other("a line is longer than 4 MiB")) } else { Ok(line) }
+    bounded(line)
+}
+
+fn bounded(line: Vec<u8>) -> io::Result<Vec<u8>> {
+    if line.len() >= LINE_BYTES_MAX { Err(io::Error::other("a line is longer than 4 MiB")) } else { Ok(line) }
 }
 
 fn unreadable(error: io::Error) -> Failure {
