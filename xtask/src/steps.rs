@@ -60,8 +60,8 @@ const PYTHON_TESTS: &str = "if command -v python3 >/dev/null; then python3 -B -m
 const BENCH: &str = "--manifest-path checks/etcd/peer/Cargo.toml";
 const FUZZ: &str = "--manifest-path fuzz/Cargo.toml";
 
-/// Builds both commands as the tests did, by building one of them. `cargo build` would build its dependencies anew, with
-/// other features.
+/// Builds both commands as the tests did, by building their tests. `cargo build` would build their dependencies anew,
+/// with other features.
 const BUILD_SYNOD: &str = "cargo test -q --locked --workspace --no-run --test all";
 const SYNOD: &str = "\"${CARGO_TARGET_DIR:-target}/debug/synod\"";
 

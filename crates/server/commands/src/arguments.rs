@@ -8,7 +8,7 @@ const DURATIONS: RangeInclusive<Duration> = Duration::from_millis(1)..=Duration:
 
 /// Reads a duration in the notation of [`humantime`], such as `500ms`, `30s` or `1h30m`.
 pub fn parse_duration(text: &str) -> Result<Duration, String> {
-    let duration = humantime::parse_duration(text).map_err(|_| "write a number and a unit, like 500ms, 30s or 2m")?;
+    let duration = read(text).ok_or("write a number and a unit, like 500ms, 30s or 2m")?;
     if !DURATIONS.contains(&duration) {
         return Err("a time between 1ms and one day is needed".to_owned());
     }
@@ -18,7 +18,7 @@ pub fn parse_duration(text: &str) -> Result<Duration, String> {
 /// Reads whole seconds, `10`, `10s` or `2m`, and checks that they are in the range `allowed`.
 pub fn parse_seconds(text: &str, allowed: RangeInclusive<u64>) -> Result<u64, String> {
     // humantime accepts neither a plus sign nor a number without a unit.
-    let with_unit = || humantime::parse_duration(text.strip_prefix('+').unwrap_or(text)).ok();
+    let with_unit = || read(text.strip_prefix('+').unwrap_or(text));
     let duration = text.parse().ok().map(Duration::from_secs).or_else(with_unit);
     let whole = duration.filter(|duration| duration.subsec_nanos() == 0);
     let seconds = whole.ok_or("write whole seconds or minutes, like 10, 10s or 2m")?.as_secs();
@@ -26,6 +26,11 @@ pub fn parse_seconds(text: &str, allowed: RangeInclusive<u64>) -> Result<u64, St
         return Ok(seconds);
     }
     Err(format!("between {} and {} seconds are possible", allowed.start(), allowed.end()))
+}
+
+/// humantime panics if a sum exceeds 2^64 seconds by a fraction. That takes a longer text than any valid duration.
+fn read(text: &str) -> Option<Duration> {
+    Some(text).filter(|text| text.len() <= 20).and_then(|text| humantime::parse_duration(text).ok())
 }
 
 #[cfg(test)]

@@ -1,5 +1,6 @@
 //! The tasks and effects of release 0.2.0, and what hands them out. The successors explain each variant.
 #![allow(missing_docs, reason = "the successors have the documentation")]
+#![allow(clippy::result_large_err, reason = "an effect that is given back is as large as one that is converted")]
 
 use crate::digest::Digest;
 use crate::gate::{self, LogCommand};

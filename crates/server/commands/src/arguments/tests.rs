@@ -37,3 +37,9 @@ fn seconds_are_whole_and_bounded() {
         assert!(parse(far).unwrap_err().contains("between 1 and 3600 seconds"), "{far:?}");
     }
 }
+
+#[test]
+fn a_sum_that_overflows_is_refused() {
+    let sum = "18446744073709551615s 1000ms";
+    assert!(parse_duration(sum).is_err() && parse_seconds(sum, 1..=10).is_err());
+}
