@@ -46,19 +46,24 @@ pub use compat::{kernel, node, protocols, state, storage};
 /// Descriptors and folders of clusters, and the names of their members.
 pub mod cluster {
     pub use crate::compat::genesis::{DevOptions, dev_for_service};
-    pub use synod_kernel::descriptor::{ClientEntry, Cluster, OperatorEntry, ReplicaEntry, ServiceName};
+    pub use synod_kernel::descriptor::{
+        BadServiceName, ClientEntry, Cluster, DescriptorError, OperatorEntry, ReplicaEntry, ServiceName,
+    };
+    pub use synod_kernel::ed25519::SecretKey;
     pub use synod_kernel::frozen::{Descriptor, Parameters, Protocol};
-    pub use synod_kernel::{ClientId, ReplicaId};
+    pub use synod_kernel::membership::MembershipError;
+    pub use synod_kernel::{ClientId, Digest, Faults, Membership, ReplicaId, Signature};
     pub use synod_node::files::ReplicaSettings;
     pub use synod_node::genesis::{Endpoints, GenesisError};
-    pub use synod_node::{ClientFolder, ClientOptions, FileError, ReplicaFolder};
+    pub use synod_node::{ClientFolder, ClientOptions, FileError, FileProblem, ReplicaFolder};
     pub use synod_state::client::Timeouts;
 }
 
 /// Replicas of a state machine whose operations and answers are bytes. A [`Service`] is simpler.
 pub mod machine {
     pub use synod_kernel::Seq;
-    pub use synod_node::{ReplicaOptions, RunError, Shutdown, ShutdownHandle, shutdown};
+    pub use synod_node::{Limits, ReplicaOptions, RunError, Shutdown, ShutdownHandle, shutdown};
     pub use synod_replica::run_state_machine;
+    pub use synod_state::map::{MapError, MerkleMap};
     pub use synod_state::{Context, StateMachine};
 }

@@ -120,3 +120,15 @@ fn options_and_descriptors_keep_every_field_on_their_way_through_their_successor
     assert_eq!((&file.descriptor, descriptor.clients.len()), (descriptor, 2));
     assert_eq!(file.descriptor.digest(), made.cluster.scope().domain.cluster);
 }
+
+#[test]
+fn a_file_without_a_field_for_the_service_does_not_drop_it() {
+    use synod::cluster::{DevOptions, ServiceName, dev_for_service};
+    use synod::node::files::DescriptorFile;
+    let (folder, locks) = (tempfile::tempdir().unwrap(), ServiceName::new("locks/1").unwrap());
+    let options = DevOptions::local(4, 1, 7000, 7100).unwrap();
+    let made = dev_for_service(&folder.path().join("c"), &options, locks.clone(), |_| Default::default()).unwrap();
+    let path = made.client.join("descriptor.toml");
+    assert!(DescriptorFile::read(&path).unwrap_err().to_string().contains("locks/1"));
+    assert_eq!(DescriptorFile::open(&path).unwrap().service(), Some(&locks));
+}

@@ -111,7 +111,7 @@ impl<P: Process> Node<P> {
         while let Some(effect) = effects.pop_front() {
             match effect {
                 Effect::Ask(task) => match self.service.ask(self.life, task) {
-                    Asked::Pass(task) => out.ask(task),
+                    Asked::Pass(task) => out.assign(task),
                     Asked::Known(completion) => {
                         byzantine.behave(at, Input::Done(completion), &mut inner);
                         effects.extend(inner.take());
@@ -121,7 +121,7 @@ impl<P: Process> Node<P> {
                 Effect::Persist(record) if self.log.len() < RECORDS_MAX => self.log.push(record),
                 Effect::Persist(_) => {}
                 Effect::Compact(records) => self.log = records,
-                effect => out.extend([effect]),
+                effect => out.append([effect]),
             }
         }
     }

@@ -45,7 +45,7 @@ impl<P: Process> Adversary<P> for Censor {
         for effect in wishes(byzantine, at, input) {
             match effect {
                 Effect::Reply { to, .. } if Some(to) == self.ignored => {}
-                effect => out.extend([effect]),
+                effect => out.append([effect]),
             }
         }
     }

@@ -50,14 +50,14 @@ impl<P: Process> Adversary<P> for Delay<P> {
                 {
                     self.held.push((at, effect));
                 }
-                effect => out.extend([effect]),
+                effect => out.append([effect]),
             }
         }
         // From the end, because `swap_remove` moves the last element to the place of the removed one.
         for index in (0..self.held.len()).rev() {
             if self.held[index].0 == at && once_in(32, "let go", choose) {
                 let (_, effect) = self.held.swap_remove(index);
-                out.extend([effect]);
+                out.append([effect]);
             }
         }
     }

@@ -59,7 +59,7 @@ impl<P: Process> Adversary<P> for Misroute {
         for effect in wishes(byzantine, at, input) {
             match effect {
                 Effect::Forward { request, .. } => scatter(byzantine, &request, choose, out),
-                effect => out.extend([effect]),
+                effect => out.append([effect]),
             }
         }
     }

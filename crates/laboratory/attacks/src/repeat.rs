@@ -37,7 +37,7 @@ impl<P: Process> Adversary<P> for Repeat {
         for effect in wishes(byzantine, at, input) {
             let is_said = matches!(effect, Effect::Send { .. } | Effect::Forward { .. } | Effect::Reply { .. });
             let times = if is_said { 1 + choose.choose("times", TIMES_MAX) } else { 1 };
-            out.extend(core::iter::repeat_n(effect, times));
+            out.append(core::iter::repeat_n(effect, times));
         }
     }
 }

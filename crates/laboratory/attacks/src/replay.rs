@@ -56,7 +56,7 @@ impl<P: Process> Adversary<P> for Replay<P> {
             if let Effect::Send { message, .. } = &effect {
                 keep(&mut self.messages, message.clone(), KEPT_MAX, choose);
             }
-            out.extend([effect]);
+            out.append([effect]);
         }
         let Some(to) = victim(byzantine, choose).filter(|_| once_in(4, "repeat", choose)) else { return };
         if let Some(message) = any(&self.messages, "which message", choose) {

@@ -51,7 +51,7 @@ impl<P: Process> Adversary<P> for LyingReplies {
         for effect in wishes(byzantine, at, input) {
             match effect {
                 Effect::Reply { reply, .. } => lie(byzantine, at, &reply).into_iter().for_each(|lie| out.reply(lie)),
-                effect => out.extend([effect]),
+                effect => out.append([effect]),
             }
         }
     }

@@ -59,7 +59,7 @@ impl<P: Process> Adversary<P> for Selective {
                     heard.for_each(|to| say(to, message.clone(), out));
                 }
                 Effect::Forward { to, .. } if ignored.contains(&to) => {}
-                effect => out.extend([effect]),
+                effect => out.append([effect]),
             }
         }
     }

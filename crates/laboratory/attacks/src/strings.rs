@@ -26,7 +26,7 @@ pub(crate) fn receivers<P: Process>(byzantine: &ByzantineReplicas<P>, at: Replic
 
 /// Sends a message to one replica. It is not recorded: the log of a corrupted replica need not match what it sends.
 pub(crate) fn say<P: Process>(to: ReplicaId, message: Message<P>, out: &mut Outbox<P>) {
-    out.extend([Effect::Send { to: Target::One(to), message }]);
+    out.append([Effect::Send { to: Target::One(to), message }]);
 }
 
 /// True with a chance of one in `options`.

@@ -194,7 +194,7 @@ impl<P: Process> Twins<P> {
             for effect in inner.take() {
                 match effect {
                     Effect::Ask(task) => match pair.service.ask(copy, task) {
-                        Asked::Pass(task) => out.ask(task),
+                        Asked::Pass(task) => out.assign(task),
                         Asked::Known(completion) => inputs.push_back(Input::Done(completion)),
                         Asked::Nothing => {}
                     },
@@ -205,12 +205,12 @@ impl<P: Process> Twins<P> {
                     }
                     Effect::Forward { to, request } => {
                         if byzantine.contains(to) || self.is_together((at, copy), to) {
-                            out.extend([Effect::Forward { to, request }]);
+                            out.append([Effect::Forward { to, request }]);
                         }
                     }
                     // The other copy may still need the timer.
                     Effect::Disarm(_) | Effect::Persist(_) | Effect::Compact(_) => {}
-                    effect => out.extend([effect]),
+                    effect => out.append([effect]),
                 }
             }
         }

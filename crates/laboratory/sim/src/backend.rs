@@ -26,7 +26,7 @@ pub struct Backend<M> {
 
 impl<M: StateMachine> Engine for Backend<M> {
     fn perform(&mut self, task: Task) -> Result<Option<Completion>, EngineError> {
-        match self.executor.perform(task)? {
+        match self.executor.carry_out(task)? {
             Performed::Done(completion) => match self.executor.take_panic() {
                 // A real replica survives a panic of its service. Here it is a violation, like every panic.
                 Some(panic) => std::panic::resume_unwind(Box::new(panic.message)),
@@ -39,8 +39,8 @@ impl<M: StateMachine> Engine for Backend<M> {
         }
     }
 
-    fn can_perform(&self, task: &Task) -> bool {
-        self.saves.len() < SAVES_MAX && self.executor.can_perform(task)
+    fn is_ready_for(&self, task: &Task) -> bool {
+        self.saves.len() < SAVES_MAX && self.executor.is_ready_for(task)
     }
 
     fn is_saving(&self) -> bool {

@@ -214,7 +214,7 @@ pub trait Engine {
     fn perform(&mut self, task: Task) -> Result<Option<Completion>, EngineError>;
 
     /// Whether a task can be performed before another state is saved.
-    fn can_perform(&self, _: &Task) -> bool {
+    fn is_ready_for(&self, _: &Task) -> bool {
         true
     }
 

@@ -326,7 +326,7 @@ impl<P: Process, A: Adversary<P>> Process for Corrupted<P, A> {
     fn step(&mut self, input: Input<Self>, out: &mut Outbox<Self>) {
         let mut inner = Outbox::default();
         self.adversary.step(&mut self.byzantine, self.id, input.cast(), &mut self.chooser, &mut inner);
-        out.extend(inner.take().into_iter().map(|effect| effect.cast()));
+        out.append(inner.take().into_iter().map(|effect| effect.cast()));
     }
 
     fn rule_names() -> Vec<&'static str> {

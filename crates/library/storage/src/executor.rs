@@ -211,11 +211,8 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
 
     /// Whether a task can be performed now. Tasks that replace the state have to wait until all states are saved, and
     /// all tasks have to wait for an installation. The answer changes only with [`Executor::saved`].
-    pub fn can_perform(&self, task: &(impl Clone + Into<Task>)) -> bool {
-        self.is_ready_for(&task.clone().into())
-    }
-
-    fn is_ready_for(&self, task: &Task) -> bool {
+    #[doc(hidden)]
+    pub fn is_ready_for(&self, task: &Task) -> bool {
         match (self.saving.back(), task) {
             (None, _) => true,
             (Some((_, Purpose::Installation)), _)
@@ -233,8 +230,8 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
     /// If the task cannot be performed now, or if the protocol violates its contract: it executes a batch out of order,
     /// seals a state that is not the current one, stores a chunk of a state that is not being fetched, or installs a
     /// state that was not fetched.
-    pub fn perform(&mut self, task: impl Into<Task>) -> Result<Performed, ExecutorError> {
-        let task = task.into();
+    #[doc(hidden)]
+    pub fn carry_out(&mut self, task: Task) -> Result<Performed, ExecutorError> {
         assert!(self.is_ready_for(&task), "whoever drives the executor waits for what is being saved");
         let completion = match task {
             Task::Checkpoint { seq } => return Ok(self.checkpoint(seq)),

@@ -11,6 +11,7 @@
 pub mod checkpoint;
 mod disk;
 mod executor;
+mod frozen;
 mod identity;
 mod inspection;
 pub mod log;

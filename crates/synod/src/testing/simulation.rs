@@ -87,7 +87,7 @@ impl<S: Service<Operation: Debug>> Simulation<S> {
     }
 
     /// Another protocol: with [`Protocol::Paxos`], replicas crash and none lies. Call this before
-    /// [`Simulation::traitor`].
+    /// [`Simulation::byzantine`].
     pub fn protocol(mut self, protocol: Protocol) -> Self {
         self.plan.protocol = protocol.into();
         self

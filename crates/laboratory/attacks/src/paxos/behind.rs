@@ -45,7 +45,7 @@ impl<A: Adversary<Replica>> Adversary<Guarded<Replica>> for Behind<A> {
         byzantine
             .core(at)
             .step_by(input, &mut said, &mut |_, input, out| adversary.step(cores, at, input, choose, out));
-        out.extend(said.take().into_iter().filter(|effect| !is_evidence(effect)));
+        out.append(said.take().into_iter().filter(|effect| !is_evidence(effect)));
     }
 }
 

@@ -56,7 +56,7 @@ pub(super) fn promise_otherwise(
                 out.vow(to, Vow::Promise(lie(promise)));
             }
             Effect::Persist(Record::Vow(Vow::Promise(_))) => {}
-            effect => out.extend([effect]),
+            effect => out.append([effect]),
         }
     }
 }

@@ -72,7 +72,7 @@ impl Adversary<Replica> for TwoValues {
                 // Each side is told about its own value instead.
                 Effect::Send { message: Message::Hint(Hint::Chosen(chosen)), .. }
                     if self.lies.contains_key(&(chosen.accepted.ballot, chosen.accepted.seq)) => {}
-                effect => out.extend([effect]),
+                effect => out.append([effect]),
             }
         }
     }

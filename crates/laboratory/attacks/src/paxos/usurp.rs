@@ -71,7 +71,7 @@ impl Adversary<Replica> for OwnValue {
                     inherits = (inherits || rule == Rule::Lead) && rule != Rule::Propose;
                     out.applied(rule);
                 }
-                effect => out.extend([effect]),
+                effect => out.append([effect]),
             }
         }
     }
@@ -101,7 +101,7 @@ impl Adversary<Replica> for EarlyCommit {
                     let told = Hint::Learned { chosen, value, more: false };
                     victim.into_iter().for_each(|id| out.hint(Target::One(id), told.clone()));
                 }
-                effect => out.extend([effect]),
+                effect => out.append([effect]),
             }
         }
     }

@@ -66,9 +66,9 @@ impl Adversary<Replica> for OddBatches {
                     let Prepare { view, seq, .. } = *message.vote().statement();
                     let batch = self.oddly(message.batch().requests(), choose);
                     let message = Message::Vow(proposal(byzantine, at, view, seq, batch));
-                    out.extend([Effect::Send { to, message }]);
+                    out.append([Effect::Send { to, message }]);
                 }
-                effect => out.extend([effect]),
+                effect => out.append([effect]),
             }
         }
     }

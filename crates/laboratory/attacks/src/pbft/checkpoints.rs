@@ -50,7 +50,7 @@ impl Adversary<Replica> for FalseCheckpoints {
         }
         for effect in wishes(byzantine, at, input) {
             let Effect::Send { to, message: Message::Vow(Vow::Checkpoint(vote)) } = effect else {
-                out.extend([effect]);
+                out.append([effect]);
                 continue;
             };
             let Checkpoint { seq, .. } = *vote.statement();

@@ -37,12 +37,12 @@ impl Adversary<Replica> for DoubleCommit {
     ) {
         for effect in wishes(byzantine, at, input) {
             let Effect::Send { to, message: Message::Vow(Vow::Commit(vote)) } = &effect else {
-                out.extend([effect]);
+                out.append([effect]);
                 continue;
             };
             let other = sign(byzantine, at, Commit { digest: Digest::ZERO, ..*vote.statement() });
             let second = Effect::Send { to: *to, message: Message::Vow(Vow::Commit(other)) };
-            out.extend([effect, second]);
+            out.append([effect, second]);
         }
     }
 }

@@ -86,7 +86,7 @@ impl Adversary<Replica> for Equivocate {
                 Effect::Send { message: Message::Vow(vow), .. } if self.is_about_a_lie(&vow) => {}
                 // The log of a corrupted replica need not match what it sends.
                 Effect::Persist(Record::Vow(Vow::PrePrepare(_))) => {}
-                effect => out.extend([effect]),
+                effect => out.append([effect]),
             }
         }
         self.back_the_lies(byzantine, at, out);
@@ -140,7 +140,7 @@ impl Equivocate {
         // The accomplices need an input before they can vote.
         for accomplice in byzantine.ids().filter(|&id| id != at) {
             let message = Message::Vow(Vow::PrePrepare(proposal.clone()));
-            out.extend([Effect::Send { to: Target::One(accomplice), message }]);
+            out.append([Effect::Send { to: Target::One(accomplice), message }]);
         }
     }
 
@@ -171,7 +171,7 @@ impl Equivocate {
                 };
                 let commit = Vow::Commit(Signed::sign(Commit { view, seq, digest }, domain, signer));
                 let to = Target::One(victim);
-                out.extend([vote, commit].map(|vow| Effect::Send { to, message: Message::Vow(vow) }));
+                out.append([vote, commit].map(|vow| Effect::Send { to, message: Message::Vow(vow) }));
             }
         }
     }

@@ -46,12 +46,12 @@ impl Adversary<Replica> for AskForViews {
         let is_time = matches!(input, Input::Timeout(Timer::Status));
         for effect in wishes(byzantine, at, input) {
             let is_proposal = matches!(&effect, Effect::Send { message: Message::Vow(Vow::PrePrepare(_)), .. });
-            if is_proposal && self.held.len() < HELD_MAX { self.held.push((at, effect)) } else { out.extend([effect]) }
+            if is_proposal && self.held.len() < HELD_MAX { self.held.push((at, effect)) } else { out.append([effect]) }
         }
         if !is_time {
             return;
         }
-        out.extend(self.held.extract_if(.., |(holder, _)| *holder == at).map(|(_, effect)| effect));
+        out.append(self.held.extract_if(.., |(holder, _)| *holder == at).map(|(_, effect)| effect));
         let view = byzantine.core(at).view();
         if !byzantine.contains(byzantine.membership().primary(view)) {
             let backups = (1..).map(|later| byzantine.membership().primary(view.plus(later)));

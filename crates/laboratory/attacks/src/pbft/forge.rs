@@ -95,7 +95,7 @@ pub(super) fn overwrite(
         let Some(request) = any(seen, "request", choose) else { return };
         let batch = Batch::new([request.clone()].into());
         let message = Message::Vow(proposal(byzantine, at, message.view(), last.plus(distance), batch));
-        out.extend([Effect::Send { to: Target::Others, message }]);
+        out.append([Effect::Send { to: Target::Others, message }]);
     }
 }
 

@@ -58,14 +58,14 @@ impl Adversary<Replica> for LeaveGap {
                     self.last.insert(at, (message.clone(), 0));
                 }
             }
-            out.extend([effect]);
+            out.append([effect]);
         }
         let Some((last, idle)) = self.last.get_mut(&at).filter(|_| is_time) else { return };
         *idle += 1;
         if *idle >= IDLE {
             let vote = *last.vote().statement();
             let behind = proposal(byzantine, at, vote.view, vote.seq.plus(2), last.batch().clone());
-            out.extend([Effect::Send { to: Target::Others, message: Message::Vow(behind) }]);
+            out.append([Effect::Send { to: Target::Others, message: Message::Vow(behind) }]);
             self.spoiled = Some(vote.view);
             self.last.remove(&at);
         }

@@ -106,7 +106,7 @@ impl Adversary<Replica> for FalseHints {
         overhear(&mut self.seen, &input, choose);
         for effect in wishes(byzantine, at, input) {
             let Effect::Send { to, message: Message::Hint(truth) } = effect else {
-                out.extend([effect]);
+                out.append([effect]);
                 continue;
             };
             for to in receivers(byzantine, at, to) {

@@ -146,7 +146,7 @@ fn act(
     view_changes.hear(&input);
     for effect in wishes(byzantine, at, input) {
         let Effect::Send { to, message } = effect else {
-            out.extend([effect]);
+            out.append([effect]);
             continue;
         };
         if let Message::Vow(Vow::ViewChange(justified)) = &message {

@@ -67,7 +67,7 @@ impl Adversary<Replica> for WildNumbers {
                 Effect::Send { message: Message::Vow(Vow::PrePrepare(message)), .. } if once_in(3, "wild", choose) => {
                     seen = Some(message);
                 }
-                effect => out.extend([effect]),
+                effect => out.append([effect]),
             }
         }
         let Some(message) = seen else { return };

@@ -89,7 +89,7 @@ impl Adversary<Replica> for RewriteSettled {
             {
                 self.plan(message.statement(), choose);
             }
-            out.extend([effect]);
+            out.append([effect]);
         }
         if !once_in(4, "lie now", choose) {
             return;

@@ -46,11 +46,11 @@ impl Adversary<Replica> for SlowPrimary {
         let gives_in = is_suspected || once_in(300, "gives in", choose);
         for effect in wishes(byzantine, at, input) {
             let is_proposal = matches!(&effect, Effect::Send { message: Message::Vow(Vow::PrePrepare(_)), .. });
-            if is_proposal && self.held.len() < HELD_MAX { self.held.push((at, effect)) } else { out.extend([effect]) }
+            if is_proposal && self.held.len() < HELD_MAX { self.held.push((at, effect)) } else { out.append([effect]) }
         }
         if gives_in {
             let ours = self.held.extract_if(.., |(holder, _)| *holder == at);
-            out.extend(ours.map(|(_, effect)| effect).collect::<Vec<_>>());
+            out.append(ours.map(|(_, effect)| effect).collect::<Vec<_>>());
         }
     }
 }

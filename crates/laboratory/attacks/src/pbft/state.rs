@@ -99,7 +99,7 @@ impl Adversary<Replica> for PoisonState {
                 }
                 // Decisions would make the state transfer unnecessary.
                 Effect::Send { message: Message::Hint(Hint::Decided { .. }), .. } => {}
-                effect => out.extend([effect]),
+                effect => out.append([effect]),
             }
         }
         let is_due = |choose: &mut dyn Chooser| once_in(20, "late piece", choose);

@@ -138,10 +138,10 @@ impl Adversary<Replica> for ShadeReports {
                     byzantine
                         .honest()
                         .for_each(|to| self.chorus.back_all(byzantine, (at, to), message.statement(), out));
-                    out.extend([Effect::Send { to, message: Message::Vow(Vow::NewView(message.clone())) }]);
+                    out.append([Effect::Send { to, message: Message::Vow(Vow::NewView(message.clone())) }]);
                     overwrite(byzantine, at, message.statement(), &self.seen, choose, out);
                 }
-                effect => out.extend([effect]),
+                effect => out.append([effect]),
             }
         }
     }

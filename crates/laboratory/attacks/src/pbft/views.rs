@@ -94,9 +94,9 @@ impl Adversary<Replica> for TwoNewViews {
                 Effect::Send { message: Message::Hint(Hint::NewView(_)), .. } => {}
                 Effect::Send { message: Message::Vow(Vow::ViewChange(ref justified)), .. } => {
                     self.note_both(byzantine, at, justified);
-                    out.extend([effect]);
+                    out.append([effect]);
                 }
-                effect => out.extend([effect]),
+                effect => out.append([effect]),
             }
         }
     }

@@ -46,7 +46,7 @@ impl Adversary<Replica> for WithholdProposals {
                     heard.into_iter().for_each(|to| say(to, message.clone(), out));
                 }
                 Effect::Send { message: Message::Hint(Hint::Body(_) | Hint::Decided { .. }), .. } => {}
-                effect => out.extend([effect]),
+                effect => out.append([effect]),
             }
         }
     }

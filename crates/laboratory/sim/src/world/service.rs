@@ -37,7 +37,7 @@ impl<S: Scenario> World<S> {
         }
         let Some(body) = self.nodes[at.index()].body().filter(|body| !body.ended) else { return Ok(()) };
         body.working = false;
-        if body.tasks.front().is_some_and(|(_, task)| !body.engine.can_perform(task)) {
+        if body.tasks.front().is_some_and(|(_, task)| !body.engine.is_ready_for(task)) {
             // The task is performed after the next save.
             return Ok(());
         }
@@ -83,7 +83,7 @@ impl<S: Scenario> World<S> {
     /// Plans the next task and the next save, if there are any and they are not planned.
     fn go_on(&mut self, at: ReplicaId, choose: &mut dyn Chooser) {
         let Some(body) = self.nodes[at.index()].body().filter(|body| !body.ended) else { return };
-        let works = body.tasks.front().is_some_and(|(_, task)| body.engine.can_perform(task)) && !body.working;
+        let works = body.tasks.front().is_some_and(|(_, task)| body.engine.is_ready_for(task)) && !body.working;
         let saves = body.engine.is_saving() && !body.saving;
         body.working |= works;
         body.saving |= saves;

@@ -198,7 +198,7 @@ impl Toy {
     fn say(&self, vow: Vow, out: &mut Outbox<Self>) {
         if self.defect == Defect::SendsFirst {
             let message = Message::Vow(vow.clone());
-            out.extend([Effect::Send { to: Target::Others, message }, Effect::Persist(Record::Vow(vow))]);
+            out.append([Effect::Send { to: Target::Others, message }, Effect::Persist(Record::Vow(vow))]);
         } else {
             out.vow(Target::Others, vow);
         }
@@ -235,10 +235,10 @@ impl Toy {
             }
             let altered = odd && self.defect == Defect::ExecutesSomethingElse;
             let batch = if altered { Batch::null() } else { self.decided[&seq].clone() };
-            out.ask(Task::Execute { seq, batch });
+            out.assign(Task::Execute { seq, batch });
             if seq.get().is_multiple_of(CHECKPOINT_EVERY) {
-                out.ask(Task::Seal { seq });
-                out.ask(Task::Checkpoint { seq });
+                out.assign(Task::Seal { seq });
+                out.assign(Task::Checkpoint { seq });
             }
         }
     }
@@ -266,7 +266,7 @@ impl Toy {
 
     fn on_request(&mut self, request: Request, out: &mut Outbox<Self>) {
         if self.seen.contains(&request.key()) {
-            out.ask(Task::Recall { request });
+            out.assign(Task::Recall { request });
         } else if self.id != PRIMARY {
             out.forward(PRIMARY, request);
         } else {

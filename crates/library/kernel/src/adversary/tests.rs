@@ -131,7 +131,7 @@ fn nobody_elses_key_is_to_be_had() {
 fn effects_of_the_service_pass_through_unchanged() {
     let mut out = Outbox::<Tiny>::default();
     let task = Effect::Ask(Task::Checkpoint { seq: Seq::new(1) });
-    out.extend([task.clone()]);
+    out.append([task.clone()]);
     assert_eq!(out.take(), [task]);
 }
 

@@ -135,10 +135,18 @@ impl<P: Process> PartialEq for Effect<P> {
 impl<P: Process> Eq for Effect<P> {}
 
 impl<P: Process> Outbox<P> {
+    pub fn ask(&mut self, task: Task) {
+        self.assign(task.into());
+    }
+
+    pub fn extend(&mut self, effects: impl IntoIterator<Item = Effect<P>>) {
+        self.append(effects.into_iter().map(Into::into));
+    }
+
     /// Takes out the effects that release 0.2.0 knows. Newer effects stay in the outbox, for its driver.
     pub fn drain(&mut self) -> Vec<Effect<P>> {
         let effects = self.take().into_iter();
-        effects.filter_map(|effect| Effect::of(effect).map_err(|new| self.extend([new])).ok()).collect()
+        effects.filter_map(|effect| Effect::of(effect).map_err(|new| self.append([new])).ok()).collect()
     }
 }
 

@@ -56,8 +56,9 @@ impl<P: Process> Outbox<P> {
         self.effects.push(Effect::Disarm(timer));
     }
     /// Has the service do something.
-    pub fn ask(&mut self, task: impl Into<Task>) {
-        self.effects.push(Effect::Ask(task.into()));
+    #[doc(hidden)]
+    pub fn assign(&mut self, task: Task) {
+        self.effects.push(Effect::Ask(task));
     }
     /// Replaces the log by what is still needed.
     pub fn compact(&mut self, keep: Vec<Record<P>>) {
@@ -82,7 +83,8 @@ impl<P: Process> Outbox<P> {
         core::mem::take(&mut self.effects)
     }
     /// Puts effects back in: for whoever stands between a process and its driver, as an adversary does.
-    pub fn extend(&mut self, effects: impl IntoIterator<Item = impl Into<Effect<P>>>) {
-        self.effects.extend(effects.into_iter().map(Into::into));
+    #[doc(hidden)]
+    pub fn append(&mut self, effects: impl IntoIterator<Item = Effect<P>>) {
+        self.effects.extend(effects);
     }
 }

@@ -22,7 +22,7 @@ fn every_effect() -> Vec<Effect<Tiny>> {
         out.reply(reply());
         out.arm(4, Duration::from_millis(10));
         out.disarm(4);
-        out.ask(Task::Seal { seq: Seq::new(1) });
+        out.assign(Task::Seal { seq: Seq::new(1) });
         out.compact(vec![Record::Vow(vote(1, 1))]);
         out.applied("Repeat");
         out.note(Note { topic: "test", chapter: Chapter::Begins, sentence: "so it begins".into() });

@@ -6,7 +6,7 @@
 //! of the file is what counts; its content only says which identity it belongs to. A damaged marker is therefore as
 //! good as an intact one, and is rewritten.
 //!
-//! Programs up to commit fd3ae41 know no levels of a store, and would replay an upgraded log with other results.
+//! Programs up to release 0.2.0 know no levels of a store, and would replay an upgraded log with other results.
 //! They do refuse the marker of another identity. So a marker can be *fenced*: it then has the cluster's name with all
 //! bits inverted.
 
@@ -123,7 +123,7 @@ pub(crate) fn mark_as_voted(folder: &Path, cluster: &Cluster, id: ReplicaId) -> 
     durable::write_new(&path(folder), MODE, &Mark::new(cluster, id).render())
 }
 
-/// Makes programs up to commit fd3ae41 refuse a folder that has been used, because they would misread its data.
+/// Makes programs up to release 0.2.0 refuse a folder that has been used, because they would misread its data.
 ///
 /// # Errors
 /// If the marker belongs to another identity, or cannot be read or written.

@@ -200,7 +200,7 @@ impl<M: StateMachine, D: Disk> Worker<M, D> {
 
     /// Performs the tasks that no longer need to wait.
     fn perform_held(&mut self) -> Ended {
-        while self.held.front().is_some_and(|(_, task)| self.executor.can_perform(task)) {
+        while self.held.front().is_some_and(|(_, task)| self.executor.is_ready_for(task)) {
             if self.stop.load(Ordering::Relaxed) {
                 break;
             }
@@ -228,7 +228,7 @@ impl<M: StateMachine, D: Disk> Worker<M, D> {
         };
         self.differences.note(&task, |seq| self.executor.checkpoint_digest(seq), &self.metrics);
         let begun = self.meter.waited(since, Instant::now());
-        let performed = self.executor.perform(task)?;
+        let performed = self.executor.carry_out(task)?;
         let done = self.meter.worked(begun);
         self.notifier.changed(self.executor.service().written());
         match performed {

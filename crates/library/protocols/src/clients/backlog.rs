@@ -164,7 +164,7 @@ impl<W: Copy> Backlog<W> {
     fn ask_service<P: Process>(&mut self, out: &mut Outbox<P>) {
         while let Some(key) = self.questions.ask() {
             let entry = self.entries.get(&key).expect("questions go with their requests");
-            out.ask(Task::Recall { request: entry.request.clone() });
+            out.assign(Task::Recall { request: entry.request.clone() });
         }
     }
 

@@ -19,7 +19,7 @@ impl<P: PaxosLike> Guarded<P> {
                 if let Record::Vow(vow) = &record {
                     self.note_own(vow);
                 }
-                out.extend([Effect::Persist(record)]);
+                out.append([Effect::Persist(record)]);
             }
             Effect::Compact(records) => {
                 let mut kept: Vec<Record<Self>> = records.into_iter().map(|record| self.seal_record(record)).collect();
@@ -28,7 +28,7 @@ impl<P: PaxosLike> Guarded<P> {
             }
             Effect::Send { to, message: Message::Vow(vow) } => {
                 let message = Message::Vow(self.seal(vow));
-                out.extend([Effect::Send { to, message }]);
+                out.append([Effect::Send { to, message }]);
             }
             Effect::Send { to, message: Message::Hint(hint) } => self.utter_hint(to, hint, out),
             Effect::Forward { to, request } => out.forward(to, request),
@@ -39,7 +39,7 @@ impl<P: PaxosLike> Guarded<P> {
                 if let Task::Execute { seq, .. } = &task {
                     self.slots.execute(*seq, self.config.window());
                 }
-                out.ask(task);
+                out.assign(task);
             }
             Effect::Applied(rule) => {
                 out.applied(Rule::Core(rule));

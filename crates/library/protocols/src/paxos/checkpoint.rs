@@ -45,7 +45,7 @@ impl Replica {
         self.miss_leader();
         out.arm(Timer::Status, self.config.status_interval());
         if executed > Seq::default() {
-            out.ask(Task::Discard { before: executed });
+            out.assign(Task::Discard { before: executed });
         }
         self.tell_progress(Target::Others, out);
         self.stand_if_due(out);
@@ -81,7 +81,7 @@ impl Replica {
             }
         }
         self.compact(out);
-        out.ask(Task::Discard { before: seq });
+        out.assign(Task::Discard { before: seq });
     }
 
     /// Writes the log anew, with what it still has to hold.

@@ -218,7 +218,7 @@ impl Replica {
             self.served.iter().filter(|(_, idle)| **idle > SERVED_MAX).map(|(&id, _)| id).collect();
         for peer in gone {
             self.served.remove(&peer);
-            out.ask(Task::Release { to: peer });
+            out.assign(Task::Release { to: peer });
         }
     }
 

@@ -45,10 +45,10 @@ impl Replica {
             let Some((_, batch)) = self.slots.get(&seq).and_then(|slot| slot.chosen.clone()) else { break };
             self.learned = seq;
             out.applied(if batch.is_null() { Rule::ExecuteNoOp } else { Rule::Execute });
-            out.ask(Task::Execute { seq, batch });
+            out.assign(Task::Execute { seq, batch });
             if self.config.is_checkpoint(seq) {
-                out.ask(Task::Seal { seq });
-                out.ask(Task::Checkpoint { seq });
+                out.assign(Task::Seal { seq });
+                out.assign(Task::Checkpoint { seq });
             }
         }
         self.ask_on(out);

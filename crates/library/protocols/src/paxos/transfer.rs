@@ -57,7 +57,7 @@ impl Replica {
         let Some((seq, root, from)) = self.newest_checkpoint().filter(|_| self.transfer.is_none()) else { return };
         out.applied(Rule::StartTransfer);
         self.transfer = Some(Transfer { seq, root, from, stage: Stage::Checking, idle: 0 });
-        out.ask(Task::BeginTransfer { seq, root });
+        out.assign(Task::BeginTransfer { seq, root });
     }
 
     /// The service says what is missing.
@@ -78,12 +78,12 @@ impl Replica {
             // It was reached without the state.
             Progressed::Complete if self.learned >= seq => {
                 self.transfer = None;
-                out.ask(Task::EndTransfer);
+                out.assign(Task::EndTransfer);
             }
             Progressed::Complete => {
                 transfer.stage = Stage::Installing;
                 let root = transfer.root;
-                out.ask(Task::Install { seq, root });
+                out.assign(Task::Install { seq, root });
             }
             Progressed::Refused => self.leave_peer(out),
         }
@@ -100,7 +100,7 @@ impl Replica {
         };
         let Some(chunk) = chunk else { return self.leave_peer(out) };
         (transfer.stage, transfer.idle) = (Stage::Checking, 0);
-        out.ask(Task::StoreChunk { from, seq, root: transfer.root, range, chunk });
+        out.assign(Task::StoreChunk { from, seq, root: transfer.root, range, chunk });
     }
 
     /// The peer has nothing more to give: begins again with the newest state there is by now, perhaps the same one from
@@ -110,7 +110,7 @@ impl Replica {
         if let Some(transfer) = self.transfer.take() {
             self.peers.remove(&transfer.from);
             if self.newest_checkpoint().is_none() {
-                out.ask(Task::EndTransfer);
+                out.assign(Task::EndTransfer);
             }
         }
         self.start_transfer(out);
@@ -124,7 +124,7 @@ impl Replica {
         };
         if learned >= transfer.seq {
             self.transfer = None;
-            return out.ask(Task::EndTransfer);
+            return out.assign(Task::EndTransfer);
         }
         transfer.idle += 1;
         match &transfer.stage {
@@ -155,7 +155,7 @@ impl Replica {
     /// A peer wants a piece of a checkpoint. One at a time is read for it; it repeats a question that is left out.
     pub(super) fn on_fetch_chunk(&mut self, from: ReplicaId, seq: Seq, range: KeyRange, out: &mut Out) {
         match self.reading.insert(from) {
-            true => out.ask(Task::ReadChunk { to: from, seq, range }),
+            true => out.assign(Task::ReadChunk { to: from, seq, range }),
             false => out.applied(Rule::IgnoreUnwanted),
         }
     }

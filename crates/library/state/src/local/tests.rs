@@ -1,4 +1,4 @@
-//! Local questions and answers have the bytes that WIRE.md says, and their bound.
+//! Local questions and answers have the bytes that docs/reference/wire.md says, and their bound.
 
 use super::*;
 use crate::plain;

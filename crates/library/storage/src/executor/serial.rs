@@ -26,9 +26,10 @@ impl<M: StateMachine, D: Disk> SerialExecutor<M, D> {
     /// [`ExecutorError`], which is final.
     ///
     /// # Panics
-    /// As [`Executor::perform`], except that every task can be performed at any time.
-    pub fn perform(&mut self, task: impl Into<Task>) -> Result<Option<Completion>, ExecutorError> {
-        match self.executor.perform(task)? {
+    /// As [`Executor::carry_out`], except that every task can be performed at any time.
+    #[doc(hidden)]
+    pub fn carry_out(&mut self, task: Task) -> Result<Option<Completion>, ExecutorError> {
+        match self.executor.carry_out(task)? {
             Performed::Done(completion) => Ok(completion),
             Performed::Save(save) => {
                 let completion = self.executor.saved(self.saver.save(save)?)?;

@@ -43,21 +43,21 @@ pub(super) fn requested(id: u64, operations: &[&'static [u8]]) -> Batch {
 }
 
 fn run(executor: &mut SerialExecutor<Shelf, MemoryDisk>, seq: u64, operation: &'static [u8]) {
-    let completion = executor.perform(Task::Execute { seq: Seq::new(seq), batch: batch(seq, operation) }).unwrap();
+    let completion = executor.carry_out(Task::Execute { seq: Seq::new(seq), batch: batch(seq, operation) }).unwrap();
     assert!(matches!(completion, Some(Completion::Executed { outcomes, .. }) if outcomes.len() == 1));
 }
 
 fn checkpoint(executor: &mut SerialExecutor<Shelf, MemoryDisk>, seq: u64) -> Digest {
     let seq = Seq::new(seq);
-    assert_eq!(executor.perform(Task::Seal { seq }).unwrap(), None);
-    match executor.perform(Task::Checkpoint { seq }).unwrap() {
+    assert_eq!(executor.carry_out(Task::Seal { seq }).unwrap(), None);
+    match executor.carry_out(Task::Checkpoint { seq }).unwrap() {
         Some(Completion::CheckpointTaken { state, .. }) => state,
         other => panic!("{other:?}"),
     }
 }
 
 fn discard(executor: &mut SerialExecutor<Shelf, MemoryDisk>, before: u64) {
-    assert_eq!(executor.perform(Task::Discard { before: Seq::new(before) }).unwrap(), None);
+    assert_eq!(executor.carry_out(Task::Discard { before: Seq::new(before) }).unwrap(), None);
 }
 
 /// The data from which operations are taken; each starts with another key.
@@ -72,7 +72,7 @@ static VALUES: [u8; 4096] = {
 
 fn read(executor: &mut SerialExecutor<Shelf, MemoryDisk>, seq: Seq, range: &KeyRange) -> Option<Bytes> {
     let task = Task::ReadChunk { to: ReplicaId::new(1), seq, range: range.clone() };
-    match executor.perform(task).unwrap() {
+    match executor.carry_out(task).unwrap() {
         Some(Completion::ChunkRead { chunk, .. }) => chunk,
         other => panic!("{other:?}"),
     }
@@ -103,12 +103,12 @@ fn a_checkpoint_is_of_the_sealed_state_whatever_was_executed_since() {
     let (mut executor, _, _) = open(&disk);
     run(&mut executor, 1, b"a1");
     let sealed = executor.service().root();
-    executor.perform(Task::Seal { seq: Seq::new(1) }).unwrap();
+    executor.carry_out(Task::Seal { seq: Seq::new(1) }).unwrap();
     run(&mut executor, 2, b"a2");
-    let completion = executor.perform(Task::Checkpoint { seq: Seq::new(1) }).unwrap();
+    let completion = executor.carry_out(Task::Checkpoint { seq: Seq::new(1) }).unwrap();
     assert_eq!(completion, Some(Completion::CheckpointTaken { seq: Seq::new(1), state: sealed }));
-    executor.perform(Task::Seal { seq: Seq::new(2) }).unwrap();
-    executor.perform(Task::Rollback { to: Seq::new(1) }).unwrap();
+    executor.carry_out(Task::Seal { seq: Seq::new(2) }).unwrap();
+    executor.carry_out(Task::Rollback { to: Seq::new(1) }).unwrap();
     assert_eq!((executor.executed(), executor.service().root()), (Seq::new(1), sealed));
 }
 
@@ -124,7 +124,7 @@ fn state_moves_piece_by_piece_and_a_bad_piece_changes_nothing() {
     run(&mut target, 1, b"wrong");
     checkpoint(&mut target, 1);
     let (seq, from) = (Seq::new(3), ReplicaId::new(1));
-    let begun = target.perform(Task::BeginTransfer { seq, root }).unwrap();
+    let begun = target.carry_out(Task::BeginTransfer { seq, root }).unwrap();
     let Some(Completion::TransferBegun { transfer: Transfer::Missing(missing), .. }) = begun else {
         panic!("{begun:?}")
     };
@@ -134,10 +134,10 @@ fn state_moves_piece_by_piece_and_a_bad_piece_changes_nothing() {
     *bad.last_mut().unwrap() ^= 1;
     let store = |chunk: Bytes| Task::StoreChunk { from, seq, root, range: range.clone(), chunk };
     let stored = |transfer| Some(Completion::ChunkStored { from, seq, range: range.clone(), transfer });
-    assert_eq!(target.perform(store(bad.into())).unwrap(), stored(Transfer::Refused));
-    assert_eq!(target.perform(store(chunk)).unwrap(), stored(Transfer::Complete));
+    assert_eq!(target.carry_out(store(bad.into())).unwrap(), stored(Transfer::Refused));
+    assert_eq!(target.carry_out(store(chunk)).unwrap(), stored(Transfer::Complete));
     let installed = Some(Completion::Installed { seq, state: root });
-    assert_eq!(target.perform(Task::Install { seq, root }).unwrap(), installed);
+    assert_eq!(target.carry_out(Task::Install { seq, root }).unwrap(), installed);
     run(&mut target, 4, b"d");
     drop(target);
     let (reopened, at, state) = open(&target_disk);
@@ -157,9 +157,9 @@ fn a_wrong_newer_checkpoint_is_replaced_by_what_is_installed() {
     }
     let (seq, from, range) = (Seq::new(1), ReplicaId::new(1), KeyRange::all());
     let chunk = read(&mut source, seq, &range).unwrap();
-    target.perform(Task::BeginTransfer { seq, root }).unwrap();
-    target.perform(Task::StoreChunk { from, seq, root, range, chunk }).unwrap();
-    target.perform(Task::Install { seq, root }).unwrap();
+    target.carry_out(Task::BeginTransfer { seq, root }).unwrap();
+    target.carry_out(Task::StoreChunk { from, seq, root, range, chunk }).unwrap();
+    target.carry_out(Task::Install { seq, root }).unwrap();
     drop(target);
     assert_eq!(open(&target_disk).1, seq);
 }
@@ -187,7 +187,7 @@ fn a_checkpoint_that_is_fetched_is_kept_until_the_peer_is_released() {
     assert!(read(&mut executor, Seq::new(4), &KeyRange::all()).is_some(), "one for each peer, so the first one goes");
     (7..=9).for_each(|seq| take(&mut executor, seq));
     assert!(!is_there(&mut executor, 1) && is_there(&mut executor, 4));
-    assert_eq!(executor.perform(Task::Release { to: ReplicaId::new(1) }).unwrap(), None);
+    assert_eq!(executor.carry_out(Task::Release { to: ReplicaId::new(1) }).unwrap(), None);
     assert_eq!(executor.executor.durable.keys().copied().collect::<Vec<_>>(), [7, 8, 9].map(Seq::new));
 }
 
@@ -216,7 +216,7 @@ fn checkpoints_are_kept_through_crashes_until_they_are_discarded() {
     assert_eq!(executed, Seq::new(10));
     assert!(all(&executor).ends_with(&before), "{:?}", all(&executor));
     assert!(read(&mut executor, Seq::new(4), &KeyRange::all()).is_some());
-    assert_eq!(executor.perform(Task::Release { to: ReplicaId::new(1) }).unwrap(), None);
+    assert_eq!(executor.carry_out(Task::Release { to: ReplicaId::new(1) }).unwrap(), None);
     discard(&mut executor, 10);
     assert_eq!(all(&executor), before[4..]);
     take(&mut executor, 11);

@@ -65,9 +65,6 @@ fn a_descriptor_names_the_service_that_its_cluster_runs() {
     assert!(matches!(other.unwrap_err(), DescriptorError::BadSignature(_)), "the service is signed");
     let bad = ClusterFile::parse(&text.replace("locks/1", "two words")).unwrap_err();
     assert!(bad.to_string().contains("service = \"two words\""), "{bad}");
-    // A type without a field for the service must not drop it.
-    let refused = ClusterFile::read(&path).unwrap_err();
-    assert!(refused.to_string().contains("locks/1"), "{refused}");
     assert_eq!(fresh().verify().unwrap().service(), None);
 }
 

@@ -206,11 +206,11 @@ async fn an_installation_waits_for_what_is_being_saved_and_everything_waits_for_
     let Opened { executor, saver, .. } = Executor::open(MemoryDisk::new(), IDENTITY, Arc::new(Counter)).unwrap();
     let mut source = SerialExecutor::new(executor, saver);
     let (seq, from, range) = (Seq::new(3), ReplicaId::new(1), KeyRange::all());
-    let root = match (1..=2).map(execution).chain(advance(3)).map(|task| source.perform(task).unwrap()).last() {
+    let root = match (1..=2).map(execution).chain(advance(3)).map(|task| source.carry_out(task).unwrap()).last() {
         Some(Some(Completion::CheckpointTaken { state, .. })) => state,
         other => panic!("{other:?}"),
     };
-    let chunk = match source.perform(Task::ReadChunk { to: from, seq, range: range.clone() }).unwrap() {
+    let chunk = match source.carry_out(Task::ReadChunk { to: from, seq, range: range.clone() }).unwrap() {
         Some(Completion::ChunkRead { chunk: Some(chunk), .. }) => chunk,
         other => panic!("{other:?}"),
     };

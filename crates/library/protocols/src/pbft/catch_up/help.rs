@@ -130,7 +130,7 @@ impl Help {
             (served.idle, served.age) = (served.idle + 1, served.age + 1);
             let is_kept = served.idle <= IDLE_MAX && served.age <= SERVED_MAX;
             if !is_kept {
-                out.ask(Task::Release { to: peer });
+                out.assign(Task::Release { to: peer });
             }
             is_kept
         });
@@ -181,7 +181,7 @@ impl Replica {
             return self.help.send_piece(peer, seq, &range, None, out);
         }
         self.help.reading.insert(peer);
-        out.ask(Task::ReadChunk { to: peer, seq, range });
+        out.assign(Task::ReadChunk { to: peer, seq, range });
     }
 
     /// The service read a piece for a peer, if it has that checkpoint.

@@ -92,7 +92,7 @@ impl Replica {
         // The state may have been lost.
         self.checkpoints.restore_target(self.slots.stable().cloned());
         if low > Seq::default() {
-            out.ask(Task::Discard { before: low });
+            out.assign(Task::Discard { before: low });
         }
         self.slots.seqs().into_iter().for_each(|seq| self.advance(seq, out));
         self.ask_for_help(Target::Others, out);

@@ -228,7 +228,7 @@ impl Replica {
             plain: BTreeSet::new(),
         });
         self.transfer.beginning += 1;
-        out.ask(Task::BeginTransfer { seq, root });
+        out.assign(Task::BeginTransfer { seq, root });
     }
 
     /// A strong quorum has another state than this replica: fetches theirs.
@@ -257,7 +257,7 @@ impl Replica {
         if is_moot {
             self.stop_asking(out);
             self.transfer.current = None;
-            out.ask(Task::EndTransfer);
+            out.assign(Task::EndTransfer);
         }
         is_moot
     }
@@ -353,7 +353,7 @@ impl Replica {
                 if !range.is_all() || transfer.has_nothing() {
                     transfer.checking.insert((from, range.clone()));
                     let root = transfer.certificate.statement().state;
-                    out.ask(Task::StoreChunk { from, seq, root, range, chunk });
+                    out.assign(Task::StoreChunk { from, seq, root, range, chunk });
                 }
                 self.ask_peers(out);
             }
@@ -405,7 +405,7 @@ impl Replica {
         let Some(transfer) = &mut self.transfer.current else { return };
         transfer.stage = Stage::Installing;
         let Checkpoint { seq, state: root } = *transfer.certificate.statement();
-        out.ask(Task::Install { seq, root });
+        out.assign(Task::Install { seq, root });
     }
 
     /// The fetched state is ours, durably.

@@ -94,7 +94,7 @@ impl Replica {
         self.history.keep_stable(certificate);
         self.adopt_proposals();
         self.compact(out);
-        out.ask(Task::Discard { before: seq });
+        out.assign(Task::Discard { before: seq });
         // Numbers that were beyond the window are within it now.
         self.slots.seqs().into_iter().for_each(|seq| self.advance(seq, out));
         self.execute_ready(out);

@@ -47,11 +47,11 @@ impl Replica {
             self.execution.ordered = seq;
             out.applied(if batch.is_null() { Rule::ExecuteNull } else { Rule::Execute });
             self.help.note_batch(&batch);
-            out.ask(Task::Execute { seq, batch });
+            out.assign(Task::Execute { seq, batch });
             if self.config.is_checkpoint(seq) {
                 self.remember_decisions(seq, out);
-                out.ask(Task::Seal { seq });
-                out.ask(Task::Checkpoint { seq });
+                out.assign(Task::Seal { seq });
+                out.assign(Task::Checkpoint { seq });
             }
         }
         self.ask_helper_on(out);

@@ -47,7 +47,7 @@ fn open(disk: &MemoryDisk) -> (Replica, Digest) {
 }
 
 fn execute(replica: &mut Replica, seq: u64, batch: Batch) -> Executed {
-    match replica.perform(Task::Execute { seq: Seq::new(seq), batch }).unwrap() {
+    match replica.carry_out(Task::Execute { seq: Seq::new(seq), batch }).unwrap() {
         Some(Completion::Executed { mut outcomes, .. }) => outcomes.pop().unwrap(),
         other => panic!("{other:?}"),
     }
@@ -63,8 +63,8 @@ fn body(outcome: &Executed) -> ReplyBody {
 
 fn checkpoint(replica: &mut Replica, seq: u64) -> Digest {
     let seq = Seq::new(seq);
-    replica.perform(Task::Seal { seq }).unwrap();
-    match replica.perform(Task::Checkpoint { seq }).unwrap() {
+    replica.carry_out(Task::Seal { seq }).unwrap();
+    match replica.carry_out(Task::Checkpoint { seq }).unwrap() {
         Some(Completion::CheckpointTaken { state, .. }) => state,
         other => panic!("{other:?}"),
     }
@@ -117,11 +117,11 @@ fn a_replica_that_executes_again_or_fetches_the_state_comes_to_the_same() {
 
     let (mut fetching, _) = open(&MemoryDisk::new());
     let (from, range) = (ReplicaId::new(1), KeyRange::all());
-    let read = replica.perform(Task::ReadChunk { to: from, seq, range: range.clone() }).unwrap();
+    let read = replica.carry_out(Task::ReadChunk { to: from, seq, range: range.clone() }).unwrap();
     let Some(Completion::ChunkRead { chunk: Some(chunk), .. }) = read else { panic!("{read:?}") };
-    fetching.perform(Task::BeginTransfer { seq, root }).unwrap();
-    fetching.perform(Task::StoreChunk { from, seq, root, range, chunk }).unwrap();
-    fetching.perform(Task::Install { seq, root }).unwrap();
+    fetching.carry_out(Task::BeginTransfer { seq, root }).unwrap();
+    fetching.carry_out(Task::StoreChunk { from, seq, root, range, chunk }).unwrap();
+    fetching.carry_out(Task::Install { seq, root }).unwrap();
     let repeated = execute(&mut fetching, 4, batches[2].clone());
     assert_eq!(repeated, Executed { fate: ExecutionOutcome::Repeated, ..first[1].clone() });
     assert_eq!(execute(&mut replica, 4, batches[2].clone()), repeated);

@@ -18,14 +18,14 @@ type ShelfExecutor = Executor<Shelf, MemoryDisk>;
 const OPERATIONS: [&[u8]; 4] = [b"a1", b"b2", b"a3", b"c4"];
 
 fn done(executor: &mut ShelfExecutor, task: Task) -> Option<Completion> {
-    match executor.perform(task).unwrap() {
+    match executor.carry_out(task).unwrap() {
         Performed::Done(completion) => completion,
         Performed::Save(save) => panic!("{save:?}"),
     }
 }
 
 fn asked(executor: &mut ShelfExecutor, task: Task) -> Save {
-    match executor.perform(task).unwrap() {
+    match executor.carry_out(task).unwrap() {
         Performed::Save(save) => save,
         Performed::Done(completion) => panic!("{completion:?}"),
     }
@@ -125,13 +125,13 @@ fn what_replaces_the_state_waits_for_what_is_being_saved() {
     let stored = done(&mut executor, Task::StoreChunk { from, seq, root, range, chunk });
     assert!(matches!(stored, Some(Completion::ChunkStored { transfer: Transfer::Complete, .. })));
     let install = Task::Install { seq, root };
-    assert!(!executor.can_perform(&install) && !executor.can_perform(&Task::Rollback { to }));
-    assert!(executor.can_perform(&execution(2)));
+    assert!(!executor.is_ready_for(&install) && !executor.is_ready_for(&Task::Rollback { to }));
+    assert!(executor.is_ready_for(&execution(2)));
     executor.saved(saver.save(save).unwrap()).unwrap();
-    assert!(executor.can_perform(&install) && executor.can_perform(&Task::Rollback { to }));
+    assert!(executor.is_ready_for(&install) && executor.is_ready_for(&Task::Rollback { to }));
 
     let save = asked(&mut executor, install);
-    assert!(!executor.can_perform(&execution(2)) && !executor.can_perform(&Task::Release { to: from }));
+    assert!(!executor.is_ready_for(&execution(2)) && !executor.is_ready_for(&Task::Release { to: from }));
     assert_eq!(executor.executed(), to);
     let completion = executor.saved(saver.save(save).unwrap()).unwrap();
     assert_eq!(completion, Completion::Installed { seq, state: root });
@@ -210,7 +210,7 @@ fn states_are_not_saved_in_another_order() {
 fn a_state_is_not_returned_to_while_one_is_being_saved() {
     let Opened { mut executor, .. } = opened(&MemoryDisk::new());
     let _save = advance(&mut executor, 1);
-    drop(executor.perform(Task::Rollback { to: Seq::new(1) }));
+    drop(executor.carry_out(Task::Rollback { to: Seq::new(1) }));
 }
 
 /// A state that makes all earlier ones superfluous.
