@@ -7,7 +7,7 @@ use crate::failure::{Cause, Failure};
 use crate::logging::{self, LogFormat};
 use crate::output::{self, Layout};
 use crate::stderr::tell;
-use clap::Parser;
+use clap::{Command, Parser};
 use std::backtrace::{Backtrace, BacktraceStatus};
 use std::process::{self, ExitCode};
 use std::{panic, thread};
@@ -36,7 +36,10 @@ pub fn after_help(examples: &str) -> String {
 /// Reads the command line, runs the command, and reports how it has ended.
 pub fn main<Cli: Parser>(run: impl FnOnce(Cli) -> Result<(), Failure>) -> ExitCode {
     end_on_panic();
-    let cli = match Cli::try_parse() {
+    let command = Cli::command();
+    let name = command.get_name().to_owned();
+    let matches = with_examples_for(&name, command).try_get_matches();
+    let cli = match matches.and_then(|matches| Cli::from_arg_matches(&matches)) {
         Ok(cli) => cli,
         Err(error) => {
             let code = if error.use_stderr() { Cause::Usage.code() } else { 0 };
@@ -50,6 +53,12 @@ pub fn main<Cli: Parser>(run: impl FnOnce(Cli) -> Result<(), Failure>) -> ExitCo
         tell!("error: {message}");
     }
     ExitCode::from(failure.cause().code())
+}
+
+/// Has the examples in the help of every command begin with the name of this program.
+fn with_examples_for(name: &str, command: Command) -> Command {
+    let help = command.get_after_help().map(|help| help.to_string().replace("  synod ", &format!("  {name} ")));
+    help.into_iter().fold(command, Command::after_help).mut_subcommands(|inner| with_examples_for(name, inner))
 }
 
 /// Runs a command that logs nothing unless `SYNOD_LOG` asks for that. Servers start their logs themselves.

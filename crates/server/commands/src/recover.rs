@@ -42,7 +42,7 @@ pub fn run(arguments: &Recover) -> Result<(), Failure> {
     output::print(&format!(
         "Replica {} will recover. Start it as always:\n  {start}\nWhile {} others run, it fetches what it lacks and \
          votes again by itself. Until then it counts as faulty: never do this to more than {} at a time.\n\
-         If its data has all its votes after all, remove this file before you start it:\n  {}\n",
+         If you find its complete and current data, remove this file before you start it:\n  {}\n",
         folder.id(),
         if protocol == Protocol::Paxos { usize::from(members.size()) - 1 } else { members.strong() },
         members.tolerated(),

@@ -27,3 +27,9 @@ fn it_cannot_be_told_to_lie_and_has_no_code_for_that() {
     assert!(text.contains("synod_protocols"), "the program has the names of its crates");
     assert!(!text.contains("synod_attacks") && !text.contains("synod_sim"));
 }
+
+#[test]
+fn its_examples_name_it() {
+    let help = Command::new(PROGRAM).args(["genesis", "dev", "--help"]).output().unwrap().stdout;
+    assert!(String::from_utf8(help).unwrap().contains("  synod-server genesis dev"));
+}

@@ -19,7 +19,7 @@ async fn a_coordinator_that_stands_still_does_not_hold_the_node_for_ever() {
     let (reports, waiting) = mpsc::channel(1);
     let talk = tokio::spawn(async move { while reports.send(Report::Event("x".repeat(1 << 19))).await.is_ok() {} });
     let failure = report(&mut ours.sender, waiting, Duration::from_millis(50)).await.unwrap_err();
-    assert!(failure.message().unwrap().contains("stands still"), "{failure:?}");
+    assert!(failure.message().unwrap().contains("has accepted no report"), "{failure:?}");
     talk.await.unwrap();
 }
 

@@ -76,7 +76,7 @@ fn what_is_refused_late_counts_as_work_so_that_it_cannot_be_repeated_for_nothing
 fn a_lease_with_many_keys_lists_them_in_parts_and_ends_at_once() {
     let mut world = filled(USUAL_CHANGES, 7).at(Level::LARGE_OPERATIONS);
     let id = LeaseId::new(7);
-    world.work = u64::MAX;
+    world.work = u64::MAX / 2;
     assert!(matches!(world.run(Operation::Put(PutRequest { lease: id, ..put("x", "") })), Answer::Put(_)));
     assert_eq!(world.refusal(Operation::LeaseTimeToLive { id, keys: true }), Error::AnswerTooLarge);
     for (capacity, parts) in [(CAPACITY, 2), (20_000, 6)] {

@@ -12,7 +12,7 @@ fn long_lines_are_broken_between_words_and_short_ones_stay() {
 fn a_word_that_fits_nowhere_has_a_line_of_its_own() {
     assert_eq!(
         fitted("see crates/laboratory/lab/scripts/pbft/normal_case.txt now\n", 20),
-        "see\ncrates/lab/scripts/pbft/normal_case.txt\nnow\n"
+        "see\ncrates/laboratory/lab/scripts/pbft/normal_case.txt\nnow\n"
     );
 }
 
