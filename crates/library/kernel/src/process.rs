@@ -154,8 +154,7 @@ pub trait Process: Clone + Debug + Hash + Send + 'static {
     /// Whether the default of [`later_kind`](Self::later_kind) sends this hint in a frame of the kind
     /// [`RECOVERY_HINT`](crate::frame::RECOVERY_HINT), which release 0.1.0 drops.
     ///
-    /// This method remains only for programs of others that implement it. The protocols of synod implement `later_kind`
-    /// instead, and drivers call only `later_kind`.
+    /// Released programs implement and call this method. The drivers of synod call only `later_kind`.
     fn is_later(_hint: &Self::Hint) -> bool {
         false
     }

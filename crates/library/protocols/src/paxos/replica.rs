@@ -290,10 +290,13 @@ impl Process for Replica {
         self.amnesia.is_some()
     }
 
+    fn is_later(hint: &Hint) -> bool {
+        matches!(hint, Hint::AskLatest { .. } | Hint::Latest { .. })
+    }
+
     fn later_kind(hint: &Hint) -> Option<u8> {
         let has_base = matches!(hint, Hint::FetchChunk { range, .. } | Hint::Chunk { range, .. } if range.has_base());
-        let is_recovery = matches!(hint, Hint::AskLatest { .. } | Hint::Latest { .. });
-        if has_base { Some(frame::DELTA_HINT) } else { is_recovery.then_some(frame::RECOVERY_HINT) }
+        if has_base { Some(frame::DELTA_HINT) } else { Self::is_later(hint).then_some(frame::RECOVERY_HINT) }
     }
 
     fn hand_over(&mut self, out: &mut Out) -> bool {

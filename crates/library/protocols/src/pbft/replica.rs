@@ -243,10 +243,13 @@ impl Process for Replica {
         self.past.is_forgotten()
     }
 
+    fn is_later(hint: &Hint) -> bool {
+        matches!(hint, Hint::Inquiry(_))
+    }
+
     fn later_kind(hint: &Hint) -> Option<u8> {
         let has_base = matches!(hint, Hint::FetchChunk { range, .. } | Hint::Chunk { range, .. } if range.has_base());
-        let is_recovery = matches!(hint, Hint::Inquiry(_));
-        if has_base { Some(frame::DELTA_HINT) } else { is_recovery.then_some(frame::RECOVERY_HINT) }
+        if has_base { Some(frame::DELTA_HINT) } else { Self::is_later(hint).then_some(frame::RECOVERY_HINT) }
     }
 
     fn rule_names() -> Vec<&'static str> {
