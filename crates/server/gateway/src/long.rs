@@ -16,7 +16,7 @@ pub(crate) const ANSWER_BYTES_MAX: usize = i32::MAX as usize;
 pub(crate) const SHORT_BYTES_MAX: usize = 4 << 20;
 /// How long an answer waits for memory, if it can wait.
 const MEMORY_TIMEOUT: Duration = Duration::from_secs(60);
-/// From one attempt to the next meanwhile. Who waits reserves nothing, so that shorter answers can pass.
+/// The pause between attempts. A waiting answer reserves no memory, so that shorter answers can pass it.
 const PAUSE: Duration = Duration::from_millis(50);
 /// How long a client has to read an answer before its connection may be closed for the sake of others.
 pub(crate) const READING_TIME: Duration = Duration::from_secs(30);
