@@ -99,6 +99,8 @@ pub(crate) fn all(root: &Path, runner: Runner) -> io::Result<Vec<Step>> {
                 [
                     ("pbft", 40),
                     ("pbft --service etcd", 10),
+                    ("speculative-pbft", 40),
+                    ("linear-pbft", 15),
                     ("byzantine-paxos", 20),
                     ("paxos", 20),
                     ("guarded-paxos", 20),

@@ -17,6 +17,9 @@ pub mod kv;
 #[doc(hidden)]
 pub mod node;
 mod parameters;
+mod pbft;
+#[cfg(feature = "testing")]
+mod pbft_attacks;
 #[doc(hidden)]
 pub mod protocols;
 #[doc(hidden)]

@@ -39,6 +39,8 @@ impl Patch {
         match self.id.split_once('-') {
             Some(("MX", _)) => "--protocol paxos",
             Some(("MB", _)) => "--protocol byzantine-paxos",
+            Some(("MS", _)) => "--protocol speculative-pbft",
+            Some(("ML", _)) => "--protocol linear-pbft",
             Some(("ME", _)) => "--protocol pbft --service etcd",
             Some(("MC", _)) => EPOCHS,
             _ => "--protocol pbft",

@@ -28,13 +28,21 @@ use synod_kernel::adversary::Adversary;
 /// An attack that can be run against the protocol `P`.
 pub struct Attack<P: Process> {
     description: &'static Description,
-    make: fn() -> Attacker<P>,
+    /// What `make` is called with.
+    number: usize,
+    make: fn(usize) -> Attacker<P>,
 }
 
 impl<P: Process> Attack<P> {
     /// An attack whose adversary needs no parameters.
     pub(crate) fn of<A: Adversary<P> + Default>(description: &'static Description) -> Self {
-        Self { description, make: || Attacker::new(A::default()) }
+        Self::numbered(description, 0, |_| Attacker::new(A::default()))
+    }
+
+    /// An attack whose adversary is that of a list with this number.
+    #[doc(hidden)]
+    pub fn numbered(description: &'static Description, number: usize, make: fn(usize) -> Attacker<P>) -> Self {
+        Self { description, number, make }
     }
 
     /// The description of the attack.
@@ -49,7 +57,7 @@ impl<P: Process> Attack<P> {
 
     /// A new adversary for one run.
     pub fn adversary(&self) -> Attacker<P> {
-        (self.make)()
+        (self.make)(self.number)
     }
 }
 

@@ -5,7 +5,7 @@
 //! task that contradicts what the service did, as when the copies of a replica see different histories, is never
 //! answered: that copy executes nothing more, but goes on voting.
 
-use alloc::collections::BTreeMap;
+use alloc::collections::{BTreeMap, VecDeque};
 use alloc::vec::Vec;
 use synod_kernel::process::{KeyRange, Transfer};
 use synod_kernel::{Completion, Digest, ReplicaId, RequestKey, Seq, Task};
@@ -34,6 +34,10 @@ pub(crate) struct Service {
     at: Seq,
     /// Batches by digest, with their completions.
     executed: BTreeMap<Seq, (Digest, Option<Completion>)>,
+    /// The batches after `at` that it has executed speculatively.
+    ahead: VecDeque<Digest>,
+    /// For each batch that it has yet to report, the core that has asked if it is a speculative one.
+    speculators: VecDeque<Option<Copy>>,
     /// Sealed states, with their completions once they are known.
     sealed: BTreeMap<Seq, Option<Completion>>,
     /// The core that fetches a state, and which.
@@ -62,6 +66,10 @@ impl Service {
                 let digest = batch.digest();
                 if seq == self.at.plus(1) {
                     self.at = seq;
+                    if self.ahead.pop_front() != Some(digest) {
+                        self.ahead.clear();
+                    }
+                    self.speculators.push_back(None);
                     remember(&mut self.executed, seq, (digest, None));
                     return self.pass(who, Awaited::Batch(seq), task);
                 }
@@ -70,6 +78,16 @@ impl Service {
                     Some((known, None)) if *known == digest => self.wait(who, Awaited::Batch(seq)),
                     Some(_) | None => Asked::Nothing,
                 }
+            }
+            Task::Speculate { seq, ref batch, .. }
+                if self.at < seq && seq <= self.at.plus(self.ahead.len() as u64 + 1) =>
+            {
+                while self.at.plus(self.ahead.len() as u64) >= seq {
+                    self.ahead.pop_back();
+                }
+                self.ahead.push_back(batch.digest());
+                self.speculators.push_back(Some(who));
+                Asked::Pass(task)
             }
             Task::Seal { seq } if seq == self.at && !self.sealed.contains_key(&seq) => {
                 remember(&mut self.sealed, seq, None);
@@ -92,7 +110,11 @@ impl Service {
                 self.ask_state(who, task)
             }
             // These are dropped, because the other core may still need what they would remove.
-            Task::Seal { .. } | Task::Discard { .. } | Task::Release { .. } | Task::Rollback { .. } => Asked::Nothing,
+            Task::Speculate { .. }
+            | Task::Seal { .. }
+            | Task::Discard { .. }
+            | Task::Release { .. }
+            | Task::Rollback { .. } => Asked::Nothing,
         }
     }
 
@@ -114,6 +136,7 @@ impl Service {
             Task::Install { seq, .. } if self.fetching == Some((who, seq)) => {
                 self.fetching = None;
                 self.at = seq;
+                self.ahead.clear();
                 self.sealed.retain(|_, completion| completion.is_some());
                 self.pass(who, Awaited::Installed(seq), task)
             }
@@ -139,6 +162,9 @@ impl Service {
     pub(crate) fn complete(&mut self, completion: &Completion) -> Vec<Copy> {
         let awaited = match completion {
             Completion::Executed { seq, .. } => {
+                if let Some(Some(who)) = self.speculators.pop_front() {
+                    return Vec::from([who]);
+                }
                 if let Some((_, known)) = self.executed.get_mut(seq) {
                     *known = Some(completion.clone());
                 }

@@ -76,7 +76,7 @@ pub struct NodeArguments {
 pub fn guarded(protocol: Protocol) -> Result<Protocol, Failure> {
     match protocol {
         Protocol::Paxos | Protocol::GuardedPaxos => Ok(Protocol::GuardedPaxos),
-        Protocol::Pbft | Protocol::ByzantinePaxos => {
+        Protocol::Pbft | Protocol::ByzantinePaxos | Protocol::SpeculativePbft | Protocol::LinearPbft => {
             let sentence = format!("--guard: {protocol} tolerates replicas that lie, so there is nothing to guard");
             Err(Failure::new(Cause::Usage, sentence))
         }

@@ -147,7 +147,8 @@ impl Gathering {
             key: registration.client.to_bytes(),
             transport_key: registration.client_transport.to_bytes(),
         };
-        let parameters = Parameters { view_timeout_ms: VIEW_TIMEOUT_MS, ..Parameters::suited_to(&self.membership) };
+        let parameters =
+            Parameters { view_timeout_ms: VIEW_TIMEOUT_MS, ..Parameters::suited_to(self.protocol, &self.membership) };
         let descriptor = Descriptor {
             dev: true,
             governance: None,

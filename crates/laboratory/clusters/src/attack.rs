@@ -41,8 +41,8 @@ impl Attack {
         struct Descriptions;
         impl Visitor for Descriptions {
             type Output = Vec<&'static Description>;
-            fn visit<S: Subject>(self, _: S) -> Self::Output {
-                S::catalogue().iter().map(synod_attacks::Attack::description).collect()
+            fn visit<S: Subject>(self, subject: S) -> Self::Output {
+                subject.catalogue().iter().map(synod_attacks::Attack::description).collect()
             }
         }
         visit(protocol, Descriptions).into_iter().map(|description| Self(Some(description))).collect()

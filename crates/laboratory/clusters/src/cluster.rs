@@ -103,6 +103,14 @@ impl<S: Subject> Scenario for Cluster<S> {
         S::account(vow)
     }
 
+    fn speculates(&self) -> bool {
+        self.subject.speculates()
+    }
+
+    fn speculative_account(&self, record: &Record<S::Process>) -> Option<Account> {
+        S::speculative_account(record)
+    }
+
     fn proved(&self, record: &Record<S::Process>) -> Option<Vec<Acceptance>> {
         S::proved(record)
     }
@@ -132,11 +140,11 @@ impl<S: Subject> Scenario for Cluster<S> {
     }
 
     fn weight_max(&self, setting: &Setting, asked: u64) -> u64 {
-        S::weight_max(setting, &self.sizes, asked)
+        self.subject.weight_max(setting, &self.sizes, asked)
     }
 
     fn log_max(&self, setting: &Setting) -> u64 {
-        S::log_max(setting, &self.sizes)
+        self.subject.log_max(setting, &self.sizes)
     }
 
     /// The chain of files of the last stable checkpoint, one file for each later checkpoint, one that is being written,

@@ -33,9 +33,6 @@ pub(crate) trait Subject {
     /// A replica.
     type Process: Process;
 
-    /// Counts that are always zero for this protocol, so that a summary does not report them as missing.
-    const NEVER: &[Count];
-
     /// Whether replicas share their evidence of faulty replicas until all have it.
     const SHARES_EVIDENCE: bool = false;
 
@@ -51,11 +48,19 @@ pub(crate) trait Subject {
         1
     }
 
+    /// Counts that are always zero for this protocol, so that a summary does not report them as missing.
+    fn never(&self) -> &'static [Count];
+
+    /// Whether clients may ask for speculative answers.
+    fn speculates(&self) -> bool {
+        false
+    }
+
     /// The names of the rules that it can apply.
     fn rules(&self) -> Vec<&'static str>;
 
     /// The attacks that it has to tolerate.
-    fn catalogue() -> Vec<synod_attacks::Attack<Self::Process>>;
+    fn catalogue(&self) -> Vec<synod_attacks::Attack<Self::Process>>;
 
     /// The attacks with which a single replica breaks it.
     fn lies() -> Vec<synod_attacks::Attack<Self::Process>> {
@@ -80,6 +85,11 @@ pub(crate) trait Subject {
 
     /// How a vow relates to the view-change messages of its author.
     fn account(vow: &<Self::Process as Process>::Vow) -> Option<Account>;
+
+    /// The same for what only replicas that speculate record.
+    fn speculative_account(_: &Record<Self::Process>) -> Option<Account> {
+        None
+    }
 
     /// What was proved to have been accepted before a view began, if this is the record of its beginning.
     fn proved(_: &Record<Self::Process>) -> Option<Vec<Acceptance>> {
@@ -106,10 +116,10 @@ pub(crate) trait Subject {
     }
 
     /// The largest size of a replica's state after `asked` requests.
-    fn weight_max(setting: &Setting, sizes: &Sizes, asked: u64) -> u64;
+    fn weight_max(&self, setting: &Setting, sizes: &Sizes, asked: u64) -> u64;
 
     /// The largest size of its log.
-    fn log_max(setting: &Setting, sizes: &Sizes) -> u64;
+    fn log_max(&self, setting: &Setting, sizes: &Sizes) -> u64;
 
     /// Whether a replica with this status has to notice a later vow of the same author that conflicts with this one.
     /// Never, for protocols without evidence.
@@ -140,6 +150,8 @@ pub(crate) trait Visitor {
 pub(crate) fn visit<V: Visitor>(protocol: Protocol, visitor: V) -> V::Output {
     match protocol {
         Protocol::Pbft => visitor.visit(Pbft::Pbft),
+        Protocol::SpeculativePbft => visitor.visit(Pbft::Speculative),
+        Protocol::LinearPbft => visitor.visit(Pbft::Linear),
         Protocol::Paxos => visitor.visit(Paxos),
         Protocol::ByzantinePaxos => visitor.visit(Pbft::ByzantinePaxos),
         Protocol::GuardedPaxos => visitor.visit(GuardedPaxos),
@@ -151,8 +163,8 @@ pub fn never(protocol: Protocol) -> &'static [Count] {
     struct Never;
     impl Visitor for Never {
         type Output = &'static [Count];
-        fn visit<S: Subject>(self, _: S) -> Self::Output {
-            S::NEVER
+        fn visit<S: Subject>(self, subject: S) -> Self::Output {
+            subject.never()
         }
     }
     visit(protocol, Never)

@@ -304,7 +304,7 @@ impl<T: Stage> Visitor for Match<'_, T> {
 
     fn visit<S: Subject>(self, subject: S) -> T::Outcome {
         let Self { setup, service, stage } = self;
-        let mut known = S::catalogue().into_iter().chain(S::lies());
+        let mut known = subject.catalogue().into_iter().chain(S::lies());
         let its = known.find(|attack| Some(attack.description()) == setup.attack.description());
         let adversary = its.map_or_else(|| Attacker::new(Honest), |attack| attack.adversary());
         let (sizes, clients, service) = (setup.sizes, setup.clients, Arc::clone(service));

@@ -36,7 +36,7 @@ impl SmallWorld {
     /// Visits every state within the limits, unless `watch` ends the exploration.
     ///
     /// # Panics
-    /// If a number is out of its bounds, or the protocol tolerates no Byzantine replicas.
+    /// If a number is out of its bounds, or the protocol is neither plain PBFT nor Byzantine Paxos.
     pub fn explore(&self, limits: Limits, mut watch: impl FnMut(Progress) -> ControlFlow<()>) -> Found {
         self.explore_while(limits, &mut watch)
     }
@@ -49,6 +49,9 @@ impl SmallWorld {
         match self.protocol {
             Protocol::Pbft => explore_while(&SmallPbft::new(self), limits, watch),
             Protocol::ByzantinePaxos => explore_while(&SmallPbft::of(self, byzantine_paxos::config), limits, watch),
+            Protocol::SpeculativePbft | Protocol::LinearPbft => {
+                panic!("the liars of small worlds know plain PBFT only")
+            }
             Protocol::Paxos | Protocol::GuardedPaxos => {
                 panic!("small worlds are full of liars, and Paxos is up against none")
             }

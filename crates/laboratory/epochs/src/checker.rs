@@ -70,6 +70,8 @@ pub(crate) struct Checker {
     /// The hosts that have held each state.
     holders: BTreeMap<Seq, BTreeSet<usize>>,
     vows: BTreeMap<(usize, usize, Question), Digest>,
+    /// What clients have believed speculatively, of batches that are not executed yet.
+    pub(crate) beliefs: Vec<(RequestKey, Seq, Option<Bytes>)>,
     /// The newest batch that a client has seen the effect of.
     pub(crate) reached: Seq,
 }
@@ -79,7 +81,17 @@ impl Checker {
         let origin = plan.past.as_ref().map(|past| (past.origin.seq, past.origin.state));
         let (first, roots) = (origin.map_or(Seq::default(), |(seq, _)| seq), origin.into_iter().collect());
         let (batches, held, holders, vows) = Default::default();
-        Self { model: Model::new(plan), first, batches, roots, held, holders, vows, reached: first }
+        Self {
+            model: Model::new(plan),
+            first,
+            batches,
+            roots,
+            held,
+            holders,
+            vows,
+            beliefs: Vec::new(),
+            reached: first,
+        }
     }
 
     /// The last batch that was executed.
@@ -109,7 +121,7 @@ impl Checker {
         );
         self.model.execute(plan, seq, batch, &done.2)?;
         self.batches.push(done);
-        Ok(())
+        self.check_beliefs()
     }
 
     /// A correct replica holds a state durably.
@@ -190,9 +202,22 @@ impl Checker {
         Ok(())
     }
 
+    /// The same because of speculative answers: it is checked when the batch is executed.
+    pub(crate) fn believed(&mut self, key: RequestKey, seq: Seq, result: Option<Bytes>) -> Verdict {
+        self.reached = self.reached.max(seq);
+        self.beliefs.push((key, seq, result));
+        self.check_beliefs()
+    }
+
+    fn check_beliefs(&mut self) -> Verdict {
+        let last = self.last();
+        let due: Vec<_> = self.beliefs.extract_if(.., |(_, seq, _)| *seq <= last).collect();
+        due.into_iter().try_for_each(|(key, seq, result)| self.acknowledged(key, seq, result.as_ref()))
+    }
+
     /// A client believes the result of a read, which it began when `floor` was reached.
     pub(crate) fn read(&mut self, (client, counter): (usize, u8), floor: Seq, result: &Bytes) -> Verdict {
-        let states = || (floor.get()..).zip(&self.model.history[self.index(floor)..]);
+        let states = || (floor.get()..).zip(self.model.history.iter().skip(self.index(floor)));
         ensure!(states().any(|(_, state)| state.may_read(client)), Rights, "client {client} reads without the right");
         let seen = states().find(|(_, state)| state.may_read(client) && state.shown(counter) == result);
         let Some((seq, _)) = seen else {

@@ -98,7 +98,9 @@ pub(crate) fn create(
     // Half of the replicas keep no history, so that those who lag have to fetch states.
     let history = if id.get().is_multiple_of(2) { 0 } else { 16 << 10 };
     let config = match cluster.contents().protocol {
-        Protocol::Pbft => pbft::Config::of(scope, parameters, signer.clone()),
+        mode @ (Protocol::Pbft | Protocol::SpeculativePbft | Protocol::LinearPbft) => {
+            pbft::Config::of(scope, parameters, signer.clone()).in_mode(mode)
+        }
         Protocol::ByzantinePaxos => byzantine_paxos::config(scope, parameters, signer.clone()),
         Protocol::Paxos | Protocol::GuardedPaxos => {
             let config = paxos::Config::of(scope, parameters, signer).with_history(history);

@@ -114,8 +114,14 @@ pub(crate) struct Plan {
 impl Plan {
     pub(crate) fn draw(dice: &mut Dice) -> Self {
         let has_liars = dice.percent(55);
-        let all = &[Protocol::Pbft, Protocol::ByzantinePaxos, Protocol::Paxos];
-        let protocols = if has_liars { &all[..2] } else { &all[..] };
+        let all = &[
+            Protocol::Pbft,
+            Protocol::ByzantinePaxos,
+            Protocol::SpeculativePbft,
+            Protocol::LinearPbft,
+            Protocol::Paxos,
+        ];
+        let protocols = if has_liars { &all[..4] } else { &all[..] };
         let is_format_1 = dice.percent(30);
         let mut plan = Self {
             shapes: Vec::new(),

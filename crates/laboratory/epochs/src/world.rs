@@ -250,7 +250,11 @@ impl World {
         let client = (0..CLIENTS).find(|it| self.checker.model.is_listed(*it) && !self.users[*it].is_finished());
         let host = host.map(|host| format!("host {host} neither runs the last epoch nor leaves"));
         let backup = self.backups.current.as_ref().map(|_| "a backup does not end".to_owned());
-        host.or(client.map(|client| format!("a request of client {client} does not end"))).or(backup)
+        host.or(client.map(|client| format!("a request of client {client} does not end"))).or(backup).or(self
+            .checker
+            .beliefs
+            .first()
+            .map(|(key, seq, _)| format!("{key:?} was believed at {seq}, and is never executed")))
     }
 
     fn story(&self) -> Vec<String> {

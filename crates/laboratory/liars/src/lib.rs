@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use std::sync::Arc;
 use synod_attacks::paxos as on_paxos;
-use synod_attacks::pbft::catalogue as pbft_attacks;
+use synod_attacks::pbft::catalogue_of as pbft_attacks;
 use synod_attacks::{Attack, Attacker};
 use synod_kernel::adversary::{ByzantineReplicas, Corrupted};
 use synod_kernel::descriptor::Cluster;
@@ -41,7 +41,9 @@ impl Role {
             attacks.iter().any(|attack| attack.description().name == name)
         }
         self.attack.as_deref().is_none_or(|name| match protocol {
-            Protocol::Pbft | Protocol::ByzantinePaxos => is_in(&pbft_attacks(), name),
+            Protocol::Pbft | Protocol::ByzantinePaxos | Protocol::SpeculativePbft | Protocol::LinearPbft => {
+                is_in(&pbft_attacks(protocol), name)
+            }
             Protocol::Paxos => is_in(&on_trusting(), name),
             Protocol::GuardedPaxos => is_in(&on_guarded(), name),
         })
@@ -106,8 +108,10 @@ fn run_epoch(instance: Instance<'_>, role: &Role, harmful: &[Bytes]) -> Result<(
     let client = folder.own_client().ok().map(|client| client.signer().clone());
     let loot = Loot { client, harmful: harmful.to_vec() };
     match protocol {
-        Protocol::Pbft => instance.run(corrupted(run::pbft, pbft_attacks(), name, loot)),
-        Protocol::ByzantinePaxos => instance.run(corrupted(run::byzantine_paxos, pbft_attacks(), name, loot)),
+        Protocol::Pbft | Protocol::SpeculativePbft | Protocol::LinearPbft => {
+            instance.run(corrupted(run::pbft, pbft_attacks(protocol), name, loot))
+        }
+        Protocol::ByzantinePaxos => instance.run(corrupted(run::byzantine_paxos, pbft_attacks(protocol), name, loot)),
         Protocol::Paxos => instance.run(corrupted(run::paxos, on_trusting(), name, loot)),
         Protocol::GuardedPaxos => {
             // A replica that carries out an attack does not check others.

@@ -6,6 +6,7 @@
 //! break, and a run that shows this is worth as much as one in which nothing breaks.
 
 mod agreement;
+mod beliefs;
 mod certificate;
 mod clients;
 mod damage;
@@ -30,6 +31,7 @@ mod views;
 mod vows;
 
 pub use agreement::{Agreement, Novelty};
+pub use beliefs::{Belief, Beliefs};
 pub use certificate::convinces;
 pub use clients::Clients;
 pub use damage::Damage;

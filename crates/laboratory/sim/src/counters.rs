@@ -33,6 +33,8 @@ counts! {
     Runs => "runs",
     /// Operations that clients know to be committed.
     Operations => "operations",
+    /// Requests whose outcomes clients believed because of speculative answers.
+    Beliefs => "speculative outcomes",
     /// Requests that clients know to be refused.
     Rejections => "rejections",
     /// Times a client moved to a later session because of what replicas answered.

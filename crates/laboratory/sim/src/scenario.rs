@@ -97,6 +97,16 @@ pub trait Scenario {
         None
     }
 
+    /// Whether clients may ask for speculative answers.
+    fn speculates(&self) -> bool {
+        false
+    }
+
+    /// The same as [`Self::account`] for what only replicas that speculate record.
+    fn speculative_account(&self, _: &Record<Self::Process>) -> Option<Account> {
+        None
+    }
+
     /// What was proved to have been accepted before a view began, if this is the record of its beginning.
     fn proved(&self, _: &Record<Self::Process>) -> Option<Vec<Acceptance>> {
         None

@@ -42,8 +42,8 @@ pub(crate) use watching::Sighting;
 
 use crate::agent::{Agent, agent_id};
 use crate::checkers::{
-    Agreement, Clients, Damage, Disks, History, Latency, Model, OldCopies, Prerequisites, Proofs, Proposals, Reference,
-    Rule, States, Testimony, ViewChanges, Views, Violation, Violations, Vows,
+    Agreement, Beliefs, Clients, Damage, Disks, History, Latency, Model, OldCopies, Prerequisites, Proofs, Proposals,
+    Reference, Rule, States, Testimony, ViewChanges, Views, Violation, Violations, Vows,
 };
 use crate::counters::{Count, Counters};
 use crate::options::Options;
@@ -119,6 +119,7 @@ pub struct World<S: Scenario> {
 
 struct Checkers<M> {
     agreement: Agreement,
+    beliefs: Beliefs,
     states: States,
     vows: Vows,
     prerequisites: Prerequisites,
@@ -144,6 +145,7 @@ impl<M: Model> Checkers<M> {
         let leap = if crate::checkers::liars(members) == 0 { u64::MAX } else { 1 };
         Self {
             agreement: Agreement::new(replicas),
+            beliefs: Beliefs::new(replicas),
             states: States::default(),
             vows: Vows::new(replicas),
             prerequisites: Prerequisites::new(replicas),

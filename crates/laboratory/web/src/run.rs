@@ -75,7 +75,9 @@ impl Run {
         };
         let of_paxos = of(paxos::Rule::NAMES, paxos::Rule::EXPLANATIONS);
         let rules = match setup.protocol {
-            Protocol::Pbft | Protocol::ByzantinePaxos => of(pbft::Rule::NAMES, pbft::Rule::EXPLANATIONS).collect(),
+            Protocol::Pbft | Protocol::ByzantinePaxos | Protocol::SpeculativePbft | Protocol::LinearPbft => {
+                of(pbft::Rule::NAMES, pbft::Rule::EXPLANATIONS).collect()
+            }
             Protocol::Paxos => of_paxos.collect(),
             Protocol::GuardedPaxos => of_paxos.chain(of(guard::Rule::NAMES, guard::Rule::EXPLANATIONS)).collect(),
         };

@@ -30,6 +30,9 @@ use core::fmt;
 
 /// The widest window there may be.
 pub const MAX_WINDOW: u64 = 4096;
+/// Batches that one round of votes covers in speculative PBFT, at most.
+pub const MAX_ROUND: usize = 16;
+
 /// Operators, replicas or clients in one descriptor, at most.
 pub const MAX_ENTRIES: usize = 10_000;
 
@@ -363,6 +366,9 @@ impl Descriptor {
         let replicas = u16::try_from(self.replicas.len()).map_err(|_| DescriptorError::TooManyEntries)?;
         let membership = self.protocol.membership(replicas, self.faults).map_err(DescriptorError::Membership)?;
         self.parameters.check(&membership)?;
+        if self.protocol.speculates() && !self.parameters.fit_speculation(&membership) {
+            return Err(DescriptorError::Parameter("window is too large for this many replicas that speculate"));
+        }
         let keys = self.parse_keys()?;
         self.governance.iter().try_for_each(|governance| governance.check(&self))?;
         let digest = self.digest_with(service.as_ref());
@@ -414,9 +420,11 @@ struct Keys {
 impl Parameters {
     /// The default for such a cluster: the larger it is, the narrower its window, so that its messages fit their
     /// frames.
-    pub fn suited_to(membership: &Membership) -> Self {
+    pub fn suited_to(protocol: Protocol, membership: &Membership) -> Self {
         let mut parameters = Self::default();
-        while parameters.checkpoint_interval > 1 && parameters.check(membership).is_err() {
+        let fit =
+            |it: &Self| it.check(membership).is_ok() && (!protocol.speculates() || it.fit_speculation(membership));
+        while parameters.checkpoint_interval > 1 && !fit(&parameters) {
             parameters.checkpoint_interval /= 2;
             parameters.window = 2 * parameters.checkpoint_interval;
             parameters.pipeline = parameters.pipeline.min(parameters.window);
@@ -431,6 +439,12 @@ impl Parameters {
         let certificate = size * 66 + 64;
         let view_change = window.saturating_mul(certificate).saturating_add(certificate + 256);
         size.saturating_mul(view_change).saturating_add(window.saturating_mul(3 * 128))
+    }
+
+    /// Whether a NEW-VIEW fits its frame if each VIEW-CHANGE has a whole round and an acceptance for every number.
+    fn fit_speculation(&self, membership: &Membership) -> bool {
+        let reports = u64::from(membership.size()) * self.window * (32 * MAX_ROUND as u64 + 80);
+        self.new_view_bytes(membership) + reports < self.frame_max(membership) as u64
     }
 
     /// Bytes of one frame between replicas of such a cluster, at most: a piece of state, a batch with what proves it,

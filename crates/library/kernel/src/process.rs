@@ -131,6 +131,16 @@ pub trait Process: Clone + Debug + Hash + Send + 'static {
         None
     }
 
+    /// Whether this replica puts off a decision that reads wait for, and would not if it were [hurried](Self::hurry).
+    #[doc(hidden)]
+    fn can_hurry(&self) -> bool {
+        false
+    }
+
+    /// A read waits for everything up to the [frontier](Self::frontier). Nothing may depend on being told.
+    #[doc(hidden)]
+    fn hurry(&mut self, _out: &mut Outbox<Self>) {}
+
     /// Leadership transfer. This replica is about to shut down: the method writes what lets the others go on without a
     /// pause, and returns whether they can do without it now.
     ///
@@ -249,6 +259,20 @@ pub enum Task {
         /// What to execute.
         batch: Batch,
     },
+    /// Execute a batch that is not decided yet, on a copy of the state: the state after the batches that were executed,
+    /// and after the speculative ones below this number. Speculative batches from this number on are forgotten.
+    ///
+    /// Nothing else sees the copy. It becomes the state when the same batch is executed, and is dropped when another
+    /// one is. The completion is [`Completion::Executed`], which the process tells from others by the order of its
+    /// tasks.
+    Speculate {
+        /// Its sequence number.
+        seq: Seq,
+        /// What to execute.
+        batch: Batch,
+        /// Whether the task waits for the log, so that its completion also tells that all earlier records are durable.
+        awaits_log: bool,
+    },
     /// Keep the state after the batch executed last, which is this one, to checkpoint it or to return to it.
     /// It has no completion.
     Seal {
@@ -316,7 +340,7 @@ pub enum Task {
         /// Its root.
         root: Digest,
     },
-    /// Return to a sealed state at or after the last checkpoint. (Speculative execution.)
+    /// Return to a sealed state at or after the last checkpoint.
     Rollback {
         /// The sealed state's sequence number.
         to: Seq,
@@ -324,10 +348,11 @@ pub enum Task {
 }
 
 impl Task {
-    /// Whether it changes what states are durable, so that C2 holds it back like a message.
+    /// Whether C2 holds it back like a message: it changes what states are durable, or asks to be held.
     pub fn is_outward(&self) -> bool {
         match self {
             Self::Checkpoint { .. } | Self::Discard { .. } | Self::Install { .. } => true,
+            Self::Speculate { awaits_log, .. } => *awaits_log,
             Self::Execute { .. }
             | Self::Seal { .. }
             | Self::Recall { .. }

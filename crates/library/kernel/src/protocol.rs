@@ -18,11 +18,16 @@ pub enum Protocol {
     ByzantinePaxos,
     /// Paxos with a guard that detects faulty replicas.
     GuardedPaxos,
+    /// PBFT whose clients may believe all replicas after one round, before any vote.
+    SpeculativePbft,
+    /// PBFT whose votes go through the primary, so that a batch takes a number of messages that is linear in n.
+    LinearPbft,
 }
 
 impl Protocol {
     /// All of them.
-    pub const ALL: [Self; 4] = [Self::Pbft, Self::Paxos, Self::ByzantinePaxos, Self::GuardedPaxos];
+    pub const ALL: [Self; 6] =
+        [Self::Pbft, Self::Paxos, Self::ByzantinePaxos, Self::GuardedPaxos, Self::SpeculativePbft, Self::LinearPbft];
 
     /// As it is typed and printed.
     pub const fn name(self) -> &'static str {
@@ -31,6 +36,8 @@ impl Protocol {
             Self::Paxos => "paxos",
             Self::ByzantinePaxos => "byzantine-paxos",
             Self::GuardedPaxos => "guarded-paxos",
+            Self::SpeculativePbft => "speculative-pbft",
+            Self::LinearPbft => "linear-pbft",
         }
     }
 
@@ -46,13 +53,15 @@ impl Protocol {
             Self::Paxos => 2,
             Self::ByzantinePaxos => 3,
             Self::GuardedPaxos => 4,
+            Self::SpeculativePbft => 5,
+            Self::LinearPbft => 6,
         }
     }
 
     /// What it tolerates, if that is `count` replicas.
     pub const fn faults(self, count: u16) -> Faults {
         match self {
-            Self::Pbft | Self::ByzantinePaxos => Faults::Byzantine(count),
+            Self::Pbft | Self::ByzantinePaxos | Self::SpeculativePbft | Self::LinearPbft => Faults::Byzantine(count),
             Self::Paxos | Self::GuardedPaxos => Faults::Crash(count),
         }
     }
@@ -60,6 +69,16 @@ impl Protocol {
     /// Whether it tolerates Byzantine faults, and not only crashes.
     pub const fn survives_lies(self) -> bool {
         matches!(self.faults(0), Faults::Byzantine(_))
+    }
+
+    /// Whether it is PBFT, or one of its modes.
+    pub const fn is_pbft(self) -> bool {
+        matches!(self, Self::Pbft | Self::SpeculativePbft | Self::LinearPbft)
+    }
+
+    /// Whether replicas answer before a batch is committed, if a request asks for that.
+    pub const fn speculates(self) -> bool {
+        matches!(self, Self::SpeculativePbft)
     }
 
     /// What the faulty replicas that it tolerates may do, to be said after "may".

@@ -13,6 +13,10 @@
 //! purposes, so neither passes for the other; the number of answers is signed with the root, and together with an
 //! index it determines how long the path is and on which side of each step it stands. A reader is not told the root:
 //! it computes it, and what it computes is what must have been signed.
+//!
+//! A *speculative* answer is given before its batch is committed, and is not signed. It names the view in which the
+//! replica has accepted the batch, and the digest of the history that led to it. A client believes it only if all
+//! replicas say the same, each on its own connection. It never becomes part of a certificate. [ZYZZYVA-07]
 
 use crate::codec::{Decode, Encode, Malformed, Reader, Writer};
 use crate::digest::Digest;
@@ -121,15 +125,23 @@ impl Decode for Voucher {
     }
 }
 
-/// One replica's answer. The view is a hint about where to send the next request; it proves nothing.
+/// What stands behind an answer.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+enum Backing {
+    /// A signature, because the batch is committed. Shared, because replies are kept as well as sent.
+    Voucher(Arc<Voucher>),
+    /// The digest of the batches that the replica has executed or accepted, up to the one that it answers.
+    History(Digest),
+}
+
+/// One replica's answer. Unless that is speculative, the view is only a hint about where to send the next request.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Reply {
     view: View,
     answer: Answer,
     result: Option<Bytes>,
     signer: ReplicaId,
-    /// Shared, because replies are kept as well as sent.
-    voucher: Arc<Voucher>,
+    backing: Backing,
 }
 
 impl Reply {
@@ -172,9 +184,39 @@ impl Reply {
         let signed = Signed::sign(AnswerRoot { count, root: tree.root() }, domain, signer);
         let reply = |(index, (answer, result)): (u16, (Answer, Bytes))| {
             let voucher = Voucher { index, count, path: tree.path(index.into()), signature: signed.signature() };
-            Self { view, answer, result: Some(result), signer: signed.signer(), voucher: Arc::new(voucher) }
+            let backing = Backing::Voucher(Arc::new(voucher));
+            Self { view, answer, result: Some(result), signer: signed.signer(), backing }
         };
         (0..count).zip(answers).map(reply).collect()
+    }
+
+    /// The answer of replica `by` to a request in a batch that it has accepted in `view`, at the end of this history.
+    #[doc(hidden)]
+    pub fn speculative(
+        by: ReplicaId,
+        (view, history): (View, Digest),
+        request: RequestKey,
+        seq: Seq,
+        result: Bytes,
+    ) -> Self {
+        let answer = Answer { request, seq, result: result_digest(&result) };
+        Self { view, answer, result: Some(result), signer: by, backing: Backing::History(history) }
+    }
+
+    /// The history of a speculative answer; none if the answer is signed.
+    #[doc(hidden)]
+    pub fn history(&self) -> Option<Digest> {
+        match self.backing {
+            Backing::Voucher(_) => None,
+            Backing::History(history) => Some(history),
+        }
+    }
+
+    fn voucher(&self) -> Option<&Arc<Voucher>> {
+        match &self.backing {
+            Backing::Voucher(voucher) => Some(voucher),
+            Backing::History(_) => None,
+        }
     }
 
     /// The same without the result, unless that is no larger than [`INLINE_RESULT_BYTES`].
@@ -205,9 +247,9 @@ impl Reply {
         self.signer
     }
 
-    /// The signature, which other answers may share.
+    /// The signature, which other answers may share. That of a speculative answer is all zeros, and proves nothing.
     pub fn signature(&self) -> Signature {
-        self.voucher.signature
+        self.voucher().map_or(Signature([0; 64]), |voucher| voucher.signature)
     }
 
     /// The result, if it came along: the one that the answer names by digest.
@@ -218,44 +260,54 @@ impl Reply {
 
 const BY_DIGEST: u8 = 0;
 const IN_FULL: u8 = 1;
+/// Added to either for a speculative answer.
+const SPECULATIVE: u8 = 2;
 
 impl Encode for Reply {
     fn encode(&self, writer: &mut Writer) {
         self.view.encode(writer);
         self.answer.request.encode(writer);
         self.answer.seq.encode(writer);
+        let kind = if self.history().is_some() { SPECULATIVE } else { 0 };
         match &self.result {
             // It stands for its digest, so the two cannot differ.
             Some(result) => {
-                IN_FULL.encode(writer);
+                (kind | IN_FULL).encode(writer);
                 writer.bytes(result);
             }
             None => {
-                BY_DIGEST.encode(writer);
+                (kind | BY_DIGEST).encode(writer);
                 self.answer.result.encode(writer);
             }
         }
         self.signer.encode(writer);
-        self.voucher.encode(writer);
+        match &self.backing {
+            Backing::Voucher(voucher) => voucher.encode(writer),
+            Backing::History(history) => history.encode(writer),
+        }
     }
 }
 
 impl Decode for Reply {
     fn decode(reader: &mut Reader<'_>) -> Result<Self, Malformed> {
         let (view, request, seq) = (View::decode(reader)?, RequestKey::decode(reader)?, Seq::decode(reader)?);
-        let (digest, result) = match u8::decode(reader)? {
+        let tag = u8::decode(reader)?;
+        let (digest, result) = match tag & !SPECULATIVE {
             BY_DIGEST => (Digest::decode(reader)?, None),
             IN_FULL => {
                 let result = reader.bytes("result", MAX_RESULT_BYTES)?;
                 (result_digest(&result), Some(result))
             }
-            tag => return Err(Malformed::UnknownTag { what: "result", tag }),
+            _ => return Err(Malformed::UnknownTag { what: "result", tag }),
         };
         let (answer, signer) = (Answer { request, seq, result: digest }, ReplicaId::decode(reader)?);
+        if tag & SPECULATIVE != 0 {
+            return Ok(Self { view, answer, result, signer, backing: Backing::History(Digest::decode(reader)?) });
+        }
         let voucher = Voucher::decode(reader)?;
         let Check { author, digest, signature } = voucher.check(signer, &answer, &reader.scope().domain);
         reader.expect(author, digest, signature);
-        Ok(Self { view, answer, result, signer, voucher: Arc::new(voucher) })
+        Ok(Self { view, answer, result, signer, backing: Backing::Voucher(Arc::new(voucher)) })
     }
 }
 

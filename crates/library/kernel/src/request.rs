@@ -67,6 +67,19 @@ impl Replier {
     /// On the wire, in the place of a replica's number, which is far below.
     const EVERYONE: u16 = u16::MAX;
 
+    /// On the wire, added to a replica's number by a request that asks for speculative answers.
+    const SPECULATIVE: u16 = 1 << 14;
+
+    /// The replier that this stands for in a request, and whether that request asks for speculative answers.
+    fn split(self) -> (Self, bool) {
+        match self {
+            Self::One(id) if id.get() / Self::SPECULATIVE == 1 => {
+                (Self::One(ReplicaId::new(id.get() - Self::SPECULATIVE)), true)
+            }
+            Self::One(_) | Self::Everyone => (self, false),
+        }
+    }
+
     /// Whether this replica answers in full.
     pub fn includes(self, id: ReplicaId) -> bool {
         match self {
@@ -103,6 +116,7 @@ pub struct Request(Arc<RequestBody>);
 /// byte takes five, not a handle with every one of them.
 struct RequestBody {
     key: RequestKey,
+    /// As it stands on the wire.
     replier: Replier,
     /// The encoding of key, replier and operations, well-formed.
     signed: Bytes,
@@ -226,6 +240,27 @@ impl Request {
         Ok(Self(Arc::new(RequestBody { key, replier, signed, count, digest, signature: signer.sign(&digest) })))
     }
 
+    /// Signs operations as one request that asks for [speculative answers](crate::Reply::speculative). A protocol that
+    /// gives none treats it like any other request.
+    #[doc(hidden)]
+    pub fn sign_speculative(
+        replier: ReplicaId,
+        session: SessionId,
+        id: RequestId,
+        operations: Vec<Bytes>,
+        domain: &Domain,
+        signer: &dyn Signer,
+    ) -> Result<Self, RequestError> {
+        let replier = Replier::One(ReplicaId::new(replier.get() | Replier::SPECULATIVE));
+        Self::sign_for(replier, session, id, operations, domain, signer)
+    }
+
+    /// Whether it asks for speculative answers.
+    #[doc(hidden)]
+    pub fn is_speculative(&self) -> bool {
+        self.0.replier.split().1
+    }
+
     /// Whose, and which one.
     pub fn key(&self) -> RequestKey {
         self.0.key
@@ -233,7 +268,7 @@ impl Request {
 
     /// Who answers it in full.
     pub fn replier(&self) -> Replier {
-        self.0.replier
+        self.0.replier.split().0
     }
 
     /// What to do, in order.
@@ -312,6 +347,8 @@ pub struct Batch(Arc<BatchBody>);
 struct BatchBody {
     requests: Vec<Request>,
     digest: Digest,
+    /// How many of the requests ask for speculative answers.
+    speculative: usize,
 }
 
 impl Batch {
@@ -327,7 +364,8 @@ impl Batch {
             hasher.update(request.digest().as_bytes());
         }
         let digest = hasher.finish();
-        Self(Arc::new(BatchBody { requests, digest }))
+        let speculative = requests.iter().filter(|request| request.is_speculative()).count();
+        Self(Arc::new(BatchBody { requests, digest, speculative }))
     }
 
     /// The null request.
@@ -343,6 +381,12 @@ impl Batch {
     /// The requests.
     pub fn requests(&self) -> &[Request] {
         &self.0.requests
+    }
+
+    /// How many of its requests ask for speculative answers.
+    #[doc(hidden)]
+    pub fn speculative_requests(&self) -> usize {
+        self.0.speculative
     }
 
     /// What votes name it by.

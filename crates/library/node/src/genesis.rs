@@ -75,7 +75,7 @@ impl DevOptions {
             admin: format!("127.0.0.1:{}", admin_port + position),
         });
         let membership = protocol.membership(replicas, faults).map_err(DescriptorError::Membership)?;
-        let parameters = Parameters::suited_to(&membership);
+        let parameters = Parameters::suited_to(protocol, &membership);
         Ok(Self { protocol, faults, endpoints: endpoints.collect(), parameters, clients: 1 })
     }
 }

@@ -51,3 +51,8 @@ pub use replica::{Questions, WaitingRequests, waiting_requests};
 pub use resources::{group_memory, machine_memory};
 pub use status::{Fetched, NodeStatus, Usage};
 pub use transport::{FrameError, FrameReader, Limits};
+
+/// Whether the cluster runs a mode of the protocol with this number.
+fn is_mode_of(cluster: &synod_kernel::descriptor::Cluster, protocol: u8) -> bool {
+    synod_kernel::frozen::Protocol::from(cluster.contents().protocol).number() == protocol
+}

@@ -60,7 +60,9 @@ pub fn verify(file: &Bytes, trusted: &Chain) -> Result<Verified, EvidenceError> 
     }
     let cluster = chain.current();
     let (culprit, contradiction) = match cluster.contents().protocol {
-        Protocol::Pbft => pbft::describe(&checked(evidence, cluster)?, cluster, &pbft::PBFT),
+        Protocol::Pbft | Protocol::SpeculativePbft | Protocol::LinearPbft => {
+            pbft::describe(&checked(evidence, cluster)?, cluster, &pbft::PBFT)
+        }
         Protocol::ByzantinePaxos => pbft::describe(&checked(evidence, cluster)?, cluster, &pbft::BYZANTINE_PAXOS),
         Protocol::GuardedPaxos => guard::describe(&checked(evidence, cluster)?),
         Protocol::Paxos => return Err(EvidenceError::Protocol(Protocol::Paxos)),

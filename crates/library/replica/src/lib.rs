@@ -69,16 +69,19 @@ pub fn run_services(
 pub fn run_epoch(instance: Instance<'_>, stance: Stance) -> Result<(), RunError> {
     log_start(instance.folder().cluster());
     match instance.folder().cluster().contents().protocol {
-        Protocol::Pbft => instance.run(|cluster, _, signer| pbft(cluster, signer)),
+        Protocol::Pbft | Protocol::SpeculativePbft | Protocol::LinearPbft => {
+            instance.run(|cluster, _, signer| pbft(cluster, signer))
+        }
         Protocol::ByzantinePaxos => instance.run(|cluster, _, signer| byzantine_paxos(cluster, signer)),
         Protocol::Paxos => instance.run(|cluster, _, signer| paxos(cluster, signer)),
         Protocol::GuardedPaxos => instance.run(|cluster, _, signer| guarded(cluster, signer, stance)),
     }
 }
 
-/// An honest replica of PBFT in this cluster.
+/// An honest replica of PBFT in this cluster, in the mode that its descriptor names.
 pub fn pbft(cluster: &Cluster, signer: Arc<dyn Signer>) -> pbft::Replica {
-    let config = pbft::Config::of(*cluster.scope(), cluster.contents().parameters, signer);
+    let config =
+        pbft::Config::of(*cluster.scope(), cluster.contents().parameters, signer).in_mode(cluster.contents().protocol);
     pbft::Replica::new(config.with_replica_clients(&replica_clients(cluster.contents())))
 }
 
@@ -124,7 +127,11 @@ pub fn log_start(cluster: &Cluster) {
 fn memory_max(cluster: &Cluster) -> u64 {
     let (descriptor, members) = (cluster.contents(), &cluster.scope().membership);
     let protocol = match descriptor.protocol {
-        Protocol::Pbft | Protocol::ByzantinePaxos => pbft::memory_max(&descriptor.parameters, members),
+        Protocol::Pbft | Protocol::ByzantinePaxos | Protocol::LinearPbft => {
+            pbft::memory_max(&descriptor.parameters, members)
+        }
+        Protocol::SpeculativePbft => pbft::memory_max(&descriptor.parameters, members)
+            .saturating_add(pbft::speculation_memory_max(&descriptor.parameters, members)),
         Protocol::Paxos => paxos::memory_max(&descriptor.parameters, members),
         Protocol::GuardedPaxos => guard::memory_max(&descriptor.parameters, members),
     };

@@ -9,6 +9,8 @@
 //!
 //! * An outcome is accepted when f+1 distinct replicas give the same answer, so that at least one of them is
 //!   correct. [PBFT-OSDI99 §4.1]
+//! * A request that asks for it also has its outcome when *all* replicas give the same speculative answer, in one view
+//!   and after one history. The two kinds of answers are never counted together. [ZYZZYVA-07]
 //! * The id of a request is never used for other operations. A request with an unknown outcome is sent again under the
 //!   same key, and the sessions on the replicas ensure that it is executed at most once. The one exception is a session
 //!   that was certified to have never been opened: no request in it was or will be executed, so its requests are signed
@@ -34,6 +36,8 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use core::fmt;
 use core::hash::{Hash, Hasher};
+use core::time::Duration;
+pub use paths::Paths;
 use pending::{Heard, Pending, Phase};
 pub use repliers::Repliers;
 use session::{INQUIRY, Standing};
@@ -43,9 +47,11 @@ use synod_kernel::{ClientId, ReplicaId, Reply, Request, RequestId, Scope, Sessio
 
 mod complete;
 mod inquiry;
+mod paths;
 mod pending;
 mod repliers;
 mod session;
+mod speculative;
 mod vocabulary;
 
 pub use vocabulary::{
@@ -143,13 +149,26 @@ impl Client {
         destination: Destination,
         out: &mut Vec<ClientEffect>,
     ) -> Result<Ticket, SubmitError> {
+        self.submit_with(operations, destination, None, out)
+    }
+
+    /// The same. With `patience` the request asks for speculative answers, and for signed ones only after that time.
+    /// The certificate of a speculative outcome has no signers. Replies must come from authenticated connections.
+    #[doc(hidden)]
+    pub fn submit_with(
+        &mut self,
+        operations: Vec<Bytes>,
+        destination: Destination,
+        patience: Option<Duration>,
+        out: &mut Vec<ClientEffect>,
+    ) -> Result<Ticket, SubmitError> {
         self.ensure_capacity()?;
         let id = self.issued.next();
-        let (request, replier) = self.sign(id, operations)?;
+        let (request, replier) = self.sign(id, operations, patience.is_some())?;
         self.issued = id;
         self.last_ticket = self.last_ticket.next();
         let ticket = self.last_ticket;
-        self.pending.insert(ticket, Pending::new(request, replier, destination));
+        self.pending.insert(ticket, Pending::new(request, replier, destination, patience));
         self.release(out);
         out.push(ClientEffect::Arm { timer: ClientTimer::Deadline(ticket), after: self.timeouts.deadline });
         Ok(ticket)
@@ -264,10 +283,17 @@ impl Client {
     }
 
     /// Signs a request for the current session. Also returns the replica that it names to send the result.
-    fn sign(&mut self, id: RequestId, operations: Vec<Bytes>) -> Result<(Request, ReplicaId), RequestError> {
-        let replier = self.repliers.choose(&self.scope.membership);
-        let (domain, named) = (&self.scope.domain, Replier::One(replier));
-        let request = Request::sign_for(named, self.session, id, operations, domain, &*self.signer)?;
+    fn sign(
+        &mut self,
+        id: RequestId,
+        operations: Vec<Bytes>,
+        is_speculative: bool,
+    ) -> Result<(Request, ReplicaId), RequestError> {
+        let (replier, domain) = (self.repliers.choose(&self.scope.membership), &self.scope.domain);
+        let request = match is_speculative {
+            true => Request::sign_speculative(replier, self.session, id, operations, domain, &*self.signer)?,
+            false => Request::sign_for(Replier::One(replier), self.session, id, operations, domain, &*self.signer)?,
+        };
         Ok((request, replier))
     }
 
@@ -325,7 +351,8 @@ impl Client {
 
     fn on_retransmit(&mut self, ticket: Ticket, out: &mut Vec<ClientEffect>) {
         if let Some(pending) = self.pending.get_mut(&ticket).filter(|pending| !pending.lacks_result()) {
-            pending.attempt += 1;
+            // Who has only waited for speculative answers has not repeated itself yet.
+            pending.attempt += u32::from(pending.patience.take().is_none());
         }
         self.ask_everyone(ticket, out);
     }

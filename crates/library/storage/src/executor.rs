@@ -17,6 +17,7 @@ mod panics;
 mod renewal;
 mod saver;
 mod serial;
+mod speculation;
 
 use crate::checkpoint::{CheckpointError, CheckpointStore, Replayed};
 use crate::{Disk, Identity};
@@ -26,6 +27,7 @@ pub use panics::{ServicePanic, is_service_panic, migrate, read};
 use saver::Purpose;
 pub use saver::{Save, Saved, Saver};
 pub use serial::SerialExecutor;
+use speculation::Speculation;
 use std::collections::{BTreeMap, VecDeque};
 use std::fmt;
 use std::mem;
@@ -48,6 +50,8 @@ const SEALED_MAX: usize = 4096;
 pub struct Executor<M, D: Disk> {
     service: Service<M>,
     executed: Seq,
+    /// The states after batches that are not decided yet.
+    speculation: Speculation<M>,
     disk: D,
     identity: Identity,
     /// Sealed states that may become checkpoints or rollback targets.
@@ -172,6 +176,7 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
         let mut executor = Self {
             service: Service::new(machine),
             executed: Seq::default(),
+            speculation: Speculation::default(),
             disk,
             identity,
             sealed: BTreeMap::new(),
@@ -238,14 +243,18 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
             Task::Checkpoint { seq } => return Ok(self.checkpoint(seq)),
             Task::Install { seq, root } => return Ok(self.install(seq, root)),
             // What is ordered behind a switch is dropped. Its clients repeat it in the next epoch.
-            Task::Execute { .. } | Task::Seal { .. } if self.service.is_closed() => None,
+            Task::Execute { .. } | Task::Speculate { .. } | Task::Seal { .. } if self.service.is_closed() => None,
             Task::Execute { seq, batch } => {
                 assert!(seq == self.executed.next(), "batches are executed in order and without gaps");
-                let (outcomes, panicked) = panics::execute(&mut self.service, seq, &batch);
+                let (outcomes, panicked) = self.speculation.decide(&mut self.service, seq, &batch);
                 (self.executed, self.panicked) = (seq, panicked);
                 if self.service.is_closed() {
                     self.sealed.insert(seq, self.service.seal());
                 }
+                Some(Completion::Executed { seq, outcomes })
+            }
+            Task::Speculate { seq, batch, .. } => {
+                let outcomes = self.speculation.extend((&self.service, self.executed), seq, &batch);
                 Some(Completion::Executed { seq, outcomes })
             }
             Task::Seal { seq } => {
@@ -407,6 +416,7 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
     fn return_to(&mut self, seq: Seq, map: MerkleMap) {
         self.service = self.service.with_state(Some(map));
         self.executed = seq;
+        self.speculation = Speculation::default();
         self.sealed.retain(|&sealed, _| sealed <= seq);
     }
 }

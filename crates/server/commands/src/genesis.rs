@@ -46,7 +46,8 @@ fn dev(arguments: &DevGenesis) -> Result<(), Failure> {
     let options = if sites.is_empty() {
         options(protocol, replicas, faults, base_port)?
     } else {
-        let (endpoints, parameters) = (sites.iter().map(Site::endpoints).collect(), Parameters::suited_to(&members));
+        let (endpoints, parameters) =
+            (sites.iter().map(Site::endpoints).collect(), Parameters::suited_to(protocol, &members));
         DevOptions { protocol, faults, endpoints, parameters, clients }
     };
     let parameters = parameters(arguments, options.parameters, &members)?;

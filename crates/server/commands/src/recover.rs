@@ -52,6 +52,5 @@ pub fn run(arguments: &Recover) -> Result<(), Failure> {
 
 /// Whether the protocol has rules for a replica without its log, and the others can be a strong quorum.
 pub(crate) fn can_recover(protocol: Protocol, members: &Membership) -> bool {
-    matches!(protocol, Protocol::Pbft | Protocol::ByzantinePaxos | Protocol::Paxos)
-        && usize::from(members.size()) > members.strong()
+    protocol != Protocol::GuardedPaxos && usize::from(members.size()) > members.strong()
 }

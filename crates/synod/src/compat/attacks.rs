@@ -25,9 +25,10 @@ pub mod paxos {
 }
 
 pub mod pbft {
+    pub use crate::compat::pbft_attacks::{Free, gallery};
     pub use synod_attacks::pbft::{
-        CONSPIRE, Conspire, Equivocate, FalseCheckpoints, FalseHints, FloodLaterViews, Frame, Free, HoardSuspicions,
+        CONSPIRE, Conspire, Equivocate, FalseCheckpoints, FalseHints, FloodLaterViews, Frame, HoardSuspicions,
         LastNumbers, NAME, Nudge, OddBatches, OtherKinds, PoisonState, RewriteSettled, ShadeReports, SlowPrimary,
-        SuspectAlways, Swap, TwoNewViews, Unfounded, VotesForAll, WildNumbers, WithholdProposals, catalogue as gallery,
+        SuspectAlways, Swap, TwoNewViews, Unfounded, VotesForAll, WildNumbers, WithholdProposals,
     };
 }

@@ -2,8 +2,9 @@
 
 pub mod byzantine_paxos {
     pub use crate::compat::parameters::config;
+    pub use crate::compat::pbft::Replica;
     pub use synod_protocols::byzantine_paxos::{
-        Checkpoint, Commit, Config, NewView, PROTOCOL, PrePrepare, Prepare, Replica, Suspect, ViewChange,
+        Checkpoint, Commit, Config, NewView, PROTOCOL, PrePrepare, Prepare, Suspect, ViewChange,
     };
 }
 
@@ -91,9 +92,9 @@ pub mod paxos {
 
 pub mod pbft {
     pub use crate::compat::parameters::pbft as memory_max;
+    pub use crate::compat::pbft::{Fact, Hint, Replica, Rule, Timer, proofs};
     pub use synod_protocols::pbft::{
-        Checkpoint, Commit, Config, Evidence, Fact, HISTORY_BYTES, Hint, Inquiry, JustifiedViewChange as Departure,
-        Members, NewView, PROTOCOL, PrePrepare, Prepare, Progress, Replica, Rule, Settled, Suspect, Timer, ViewChange,
-        Vow, promises, proofs,
+        Checkpoint, Commit, Config, Evidence, HISTORY_BYTES, Inquiry, JustifiedViewChange as Departure, Members,
+        NewView, PROTOCOL, PrePrepare, Prepare, Progress, Settled, Suspect, ViewChange, Vow, promises,
     };
 }

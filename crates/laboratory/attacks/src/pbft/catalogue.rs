@@ -2,6 +2,7 @@
 
 use super::batches::{self, OddBatches};
 use super::checkpoints::{self, FalseCheckpoints};
+use super::collector::{self, WithholdCertificates};
 use super::commits::{self, DoubleCommit};
 use super::conspire::{self, Conspire};
 use super::equivocate::{self, Equivocate};
@@ -17,6 +18,7 @@ use super::mutate::{self, Nudge, Swap};
 use super::numbers::{self, WildNumbers};
 use super::rewrite::{self, RewriteSettled};
 use super::slow::{self, SlowPrimary};
+use super::speculation;
 use super::state::{self, PoisonState};
 use super::suspects::{self, SuspectAlways};
 use super::unfounded::{self, Unfounded};
@@ -28,6 +30,7 @@ use crate::catalogue::{Attack, generic};
 use crate::description::Protocols;
 use crate::schedule::Schedule;
 use alloc::vec::Vec;
+use synod_kernel::Protocol;
 use synod_protocols::pbft::Replica;
 
 /// The name of the protocol in descriptions.
@@ -67,5 +70,15 @@ pub fn catalogue() -> Vec<Attack<Replica>> {
         Attack::of::<LastNumbers>(&last::DESCRIPTION),
         Attack::of::<FloodLaterViews>(&flood::DESCRIPTION),
     ]);
+    attacks
+}
+
+/// The same, and the attacks on what this protocol adds to PBFT.
+pub fn catalogue_of(protocol: Protocol) -> Vec<Attack<Replica>> {
+    let mut attacks = catalogue();
+    attacks.extend(speculation::catalogue().into_iter().filter(|_| protocol.speculates()));
+    attacks.extend(
+        (protocol == Protocol::LinearPbft).then(|| Attack::of::<WithholdCertificates>(&collector::DESCRIPTION)),
+    );
     attacks
 }

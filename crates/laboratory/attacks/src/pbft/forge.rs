@@ -135,6 +135,11 @@ impl ViewChanges {
         }
     }
 
+    /// A message of one replica for this view.
+    pub(super) fn by(&self, view: View, author: ReplicaId) -> Option<&Signed<ViewChange>> {
+        self.by_view.get(&view)?.iter().find(|message| message.signer() == author)
+    }
+
     /// Those for this view.
     pub(super) fn of(&self, view: View) -> impl Iterator<Item = &ViewChange> + '_ {
         self.by_view.get(&view).into_iter().flatten().map(Signed::statement)
@@ -158,8 +163,10 @@ impl ViewChanges {
             }
         }
         let chosen: Vec<Signed<ViewChange>> = chosen.into_values().collect();
-        let proposals =
-            NewView::wanted(view, &chosen)?.into_iter().map(|proposal| sign(byzantine, at, proposal)).collect();
+        let proposals = NewView::wanted_of(view, &chosen, byzantine.membership())?
+            .into_iter()
+            .map(|proposal| sign(byzantine, at, proposal))
+            .collect();
         let message = NewView::new(view, chosen, proposals, byzantine.membership()).ok()?;
         Some(sign(byzantine, at, message))
     }

@@ -206,7 +206,10 @@ impl Free {
         view_changes: Vec<Signed<ViewChange>>,
         signer: &Arc<dyn Signer>,
     ) -> Option<Signed<NewView>> {
-        let proposals = NewView::wanted(view, &view_changes)?.into_iter().map(|vote| self.sign(vote, signer)).collect();
+        let proposals = NewView::wanted_of(view, &view_changes, &self.membership)?
+            .into_iter()
+            .map(|vote| self.sign(vote, signer))
+            .collect();
         let message = NewView::new(view, view_changes, proposals, &self.membership).ok()?;
         Some(self.sign(message, signer))
     }

@@ -84,12 +84,22 @@ impl FalseHints {
                 Hint::Body(other.unwrap_or(truth))
             }
             Hint::Decided { certificate, batch, .. } => Hint::Decided { certificate, batch, more: true },
+            Hint::DecidedInRound { proof, batch, .. } => Hint::DecidedInRound { proof, batch, more: true },
             Hint::FetchChunk { seq: truth, range } => Hint::FetchChunk { seq: seq(truth, choose), range },
             Hint::Chunk { seq, range, .. } => Hint::Chunk { seq, range, chunk: None },
             Hint::Evidence(_) => return None,
             Hint::Inquiry(_) if once_in(4, "no answer", choose) => return None,
             Hint::Inquiry(truth) => Hint::Inquiry(inquiry(truth, choose)),
-            Hint::Proposal(_) | Hint::Fetch(_) | Hint::Stable(_) | Hint::NewView(_) | Hint::Suspect(_) => truth,
+            Hint::Offer { .. }
+            | Hint::Round { .. }
+            | Hint::Prepares(_)
+            | Hint::Commits(_)
+            | Hint::Bypass
+            | Hint::Proposal(_)
+            | Hint::Fetch(_)
+            | Hint::Stable(_)
+            | Hint::NewView(_)
+            | Hint::Suspect(_) => truth,
         })
     }
 }

@@ -3,6 +3,7 @@
 mod batches;
 mod catalogue;
 mod checkpoints;
+mod collector;
 mod commits;
 mod conspire;
 mod equivocate;
@@ -20,6 +21,7 @@ mod mutate;
 mod numbers;
 mod rewrite;
 mod slow;
+mod speculation;
 mod state;
 mod suspects;
 mod unfounded;
@@ -29,7 +31,7 @@ mod votes;
 mod withhold;
 
 pub use batches::OddBatches;
-pub use catalogue::{NAME, catalogue};
+pub use catalogue::{NAME, catalogue, catalogue_of};
 pub use checkpoints::FalseCheckpoints;
 pub use commits::DoubleCommit;
 pub use conspire::{CONSPIRE, Conspire};

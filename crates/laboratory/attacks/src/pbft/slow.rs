@@ -45,7 +45,10 @@ impl Adversary<Replica> for SlowPrimary {
         let is_suspected = matches!(&input, Input::Deliver { message: Message::Hint(Hint::Suspect(_)), .. });
         let gives_in = is_suspected || once_in(300, "gives in", choose);
         for effect in wishes(byzantine, at, input) {
-            let is_proposal = matches!(&effect, Effect::Send { message: Message::Vow(Vow::PrePrepare(_)), .. });
+            let is_proposal = matches!(
+                &effect,
+                Effect::Send { message: Message::Vow(Vow::PrePrepare(_)) | Message::Hint(Hint::Offer { .. }), .. }
+            );
             if is_proposal && self.held.len() < HELD_MAX { self.held.push((at, effect)) } else { out.append([effect]) }
         }
         if gives_in {

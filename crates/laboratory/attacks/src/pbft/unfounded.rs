@@ -213,7 +213,7 @@ impl Liar<'_> {
                 let index = choose.choose("whose report", view_changes.len());
                 view_changes.remove(index);
                 shown.remove(index);
-                proposals = NewView::wanted(view, &view_changes)?;
+                proposals = NewView::wanted_of(view, &view_changes, self.members())?;
             }
             1 if !proposals.is_empty() => {
                 let index = choose.choose("which place", proposals.len());
@@ -225,7 +225,7 @@ impl Liar<'_> {
                 let own = view_changes.iter().position(|view_change| view_change.signer() == self.at)?;
                 view_changes = alloc::vec![view_changes[own].clone(); view_changes.len()];
                 shown = view_changes.iter().map(|view_change| Raw(view_change.to_bytes())).collect();
-                proposals = NewView::wanted(view, &view_changes)?;
+                proposals = NewView::wanted_of(view, &view_changes, self.members())?;
             }
             _ => {
                 // Forged view-change messages, by which nobody else has anything to report.
@@ -234,7 +234,7 @@ impl Liar<'_> {
                     shown.0 = self.signed(ViewChange::KIND, empty.to_bytes(), view_change.signer());
                     *view_change = sign(self.byzantine, self.at, empty.clone());
                 }
-                proposals = NewView::wanted(view, &view_changes)?;
+                proposals = NewView::wanted_of(view, &view_changes, self.members())?;
             }
         }
         let proposals: Vec<Signed<Prepare>> =

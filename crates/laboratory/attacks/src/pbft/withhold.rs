@@ -37,7 +37,10 @@ impl Adversary<Replica> for WithholdProposals {
     ) {
         for effect in wishes(byzantine, at, input) {
             match effect {
-                Effect::Send { to, message: message @ Message::Vow(Vow::PrePrepare(_)) } => {
+                Effect::Send {
+                    to,
+                    message: message @ (Message::Vow(Vow::PrePrepare(_)) | Message::Hint(Hint::Offer { .. })),
+                } => {
                     let mut heard: Vec<ReplicaId> = receivers(byzantine, at, to);
                     for _ in 0..usize::from(byzantine.membership().tolerated()).min(heard.len()) {
                         let dark = choose.choose("in the dark", heard.len());
@@ -45,7 +48,10 @@ impl Adversary<Replica> for WithholdProposals {
                     }
                     heard.into_iter().for_each(|to| say(to, message.clone(), out));
                 }
-                Effect::Send { message: Message::Hint(Hint::Body(_) | Hint::Decided { .. }), .. } => {}
+                Effect::Send {
+                    message: Message::Hint(Hint::Body(_) | Hint::Decided { .. } | Hint::DecidedInRound { .. }),
+                    ..
+                } => {}
                 effect => out.append([effect]),
             }
         }

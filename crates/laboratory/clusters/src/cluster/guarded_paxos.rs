@@ -24,18 +24,22 @@ impl Subject for GuardedPaxos {
     type Process = Guarded<Replica>;
 
     /// As for Paxos. Besides, if one of three replicas lost its state, the other two could not vouch for it.
-    const NEVER: &[Count] = &[
-        Count::Rollbacks,
-        Count::Damages,
-        Count::OldDisks,
-        Count::OldLogs,
-        Count::Forgot,
-        Count::Flips,
-        Count::Repairs,
-        Count::Needless,
-        Count::FalseAnswers,
-        Count::LostStates,
-    ];
+    fn never(&self) -> &'static [Count] {
+        &[
+            Count::Beliefs,
+            Count::Rollbacks,
+            Count::Damages,
+            Count::OldDisks,
+            Count::OldLogs,
+            Count::Forgot,
+            Count::Flips,
+            Count::Repairs,
+            Count::Needless,
+            Count::FalseAnswers,
+            Count::LostStates,
+        ]
+    }
+
     const SHARES_EVIDENCE: bool = true;
 
     /// Nothing proves a state, and as many replicas as are tolerated may lie about it.
@@ -49,7 +53,7 @@ impl Subject for GuardedPaxos {
         Rule::names().filter(|name| !of_lies.contains(name)).collect()
     }
 
-    fn catalogue() -> Vec<synod_attacks::Attack<Self::Process>> {
+    fn catalogue(&self) -> Vec<synod_attacks::Attack<Self::Process>> {
         synod_attacks::like_crashes()
     }
 
@@ -86,12 +90,12 @@ impl Subject for GuardedPaxos {
         Paxos::needs(&vow.plain())
     }
 
-    fn log_max(setting: &Setting, sizes: &Sizes) -> u64 {
-        FACTOR * Paxos::log_max(setting, sizes)
+    fn log_max(&self, setting: &Setting, sizes: &Sizes) -> u64 {
+        FACTOR * Paxos.log_max(setting, sizes)
     }
 
-    fn weight_max(setting: &Setting, sizes: &Sizes, asked: u64) -> u64 {
-        FACTOR * Paxos::weight_max(setting, sizes, asked)
+    fn weight_max(&self, setting: &Setting, sizes: &Sizes, asked: u64) -> u64 {
+        FACTOR * Paxos.weight_max(setting, sizes, asked)
     }
 
     fn views_each(members: &Membership) -> u64 {

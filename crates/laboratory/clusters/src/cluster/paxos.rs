@@ -25,24 +25,27 @@ impl Subject for Paxos {
 
     /// Paxos executes nothing before it is chosen, and notices all damage to its disks. Its memory has no faults here,
     /// and no replica lies to clients.
-    const NEVER: &[Count] = &[
-        Count::Rollbacks,
-        Count::Damages,
-        Count::OldDisks,
-        Count::OldLogs,
-        Count::Forgot,
-        Count::Flips,
-        Count::Repairs,
-        Count::Needless,
-        Count::FalseAnswers,
-    ];
+    fn never(&self) -> &'static [Count] {
+        &[
+            Count::Beliefs,
+            Count::Rollbacks,
+            Count::Damages,
+            Count::OldDisks,
+            Count::OldLogs,
+            Count::Forgot,
+            Count::Flips,
+            Count::Repairs,
+            Count::Needless,
+            Count::FalseAnswers,
+        ]
+    }
 
     fn rules(&self) -> Vec<&'static str> {
         // Only a Byzantine leader proposes two values in one ballot.
         Rule::NAMES.iter().copied().filter(|name| *name != "IgnoreConflict").collect()
     }
 
-    fn catalogue() -> Vec<synod_attacks::Attack<Replica>> {
+    fn catalogue(&self) -> Vec<synod_attacks::Attack<Replica>> {
         synod_attacks::paxos::catalogue()
     }
 
@@ -95,7 +98,7 @@ impl Subject for Paxos {
 
     /// The terms are those of docs/reference/limits.md, counted in entries and not in bytes of requests. They are
     /// repeated here, so that the check does not rely on the replica's own limits.
-    fn weight_max(setting: &Setting, sizes: &Sizes, asked: u64) -> u64 {
+    fn weight_max(&self, setting: &Setting, sizes: &Sizes, asked: u64) -> u64 {
         let n = u64::from(setting.options.membership.size());
         let window = sizes.parameters.window;
         // The acceptors are named twice.
@@ -115,7 +118,7 @@ impl Subject for Paxos {
     }
 
     /// One promise for each ballot, and in each ballot every sequence number accepted again.
-    fn log_max(_: &Setting, sizes: &Sizes) -> u64 {
+    fn log_max(&self, _: &Setting, sizes: &Sizes) -> u64 {
         let slots = 2 * sizes.parameters.window;
         NAME + BALLOTS * slots * (2 * ACCEPTANCE + NAME)
     }

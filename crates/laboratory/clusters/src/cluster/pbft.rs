@@ -9,7 +9,7 @@ use crate::setup::Sizes;
 use crate::words;
 use std::sync::Arc;
 use synod_kernel::process::{Binding, Message, Proof, Question, Record, Shown, Status};
-use synod_kernel::{Digest, Membership, ReplicaId, Seq, Signer};
+use synod_kernel::{Digest, Membership, Protocol, ReplicaId, Seq, Signer};
 use synod_protocols::byzantine_paxos;
 use synod_protocols::pbft::{Config, Fact, Hint, Inquiry, Replica, Rule, Timer, Vow, promises, proofs};
 use synod_sim::checkers::{Acceptance, Account, Prerequisite};
@@ -22,34 +22,66 @@ pub(crate) enum Pbft {
     Pbft,
     /// Byzantine Paxos.
     ByzantinePaxos,
+    /// PBFT with answers after one round.
+    Speculative,
+    /// PBFT with a collector.
+    Linear,
+}
+
+/// The rules of speculation, and those of the collector.
+const OF_SPECULATION: [&str; 5] = ["Offer", "Accept", "Speculate", "Undo", "StartRound"];
+const OF_COLLECTOR: [&str; 2] = ["Collect", "Bypass"];
+
+impl Pbft {
+    fn protocol(self) -> Protocol {
+        match self {
+            Self::Pbft => Protocol::Pbft,
+            Self::ByzantinePaxos => Protocol::ByzantinePaxos,
+            Self::Speculative => Protocol::SpeculativePbft,
+            Self::Linear => Protocol::LinearPbft,
+        }
+    }
 }
 
 impl Subject for Pbft {
     type Process = Replica;
 
-    /// Nothing is executed before it is decided.
-    const NEVER: &[Count] = &[Count::Rollbacks];
     const SHARES_EVIDENCE: bool = true;
     const NOTICES_OLD_COPIES: bool = true;
     /// Faulty replicas can use up the favours. Then the next one comes after 600 intervals.
     const RECOVERY_INTERVALS: u64 = 700;
 
+    /// Speculative states are kept apart, so the service never returns to an earlier one.
+    fn never(&self) -> &'static [Count] {
+        if self.speculates() { &[Count::Rollbacks] } else { &[Count::Rollbacks, Count::Beliefs] }
+    }
+
+    fn speculates(&self) -> bool {
+        *self == Self::Speculative
+    }
+
     fn rules(&self) -> Vec<&'static str> {
         let never: &[&str] = match self {
             // Leaders of PBFT need not ask for a ballot. And the simulator fires no timer that was disarmed.
-            Self::Pbft => &["AwaitBallot", "IgnoreStaleTimer"],
+            Self::Pbft | Self::Speculative | Self::Linear => &["AwaitBallot", "IgnoreStaleTimer"],
             Self::ByzantinePaxos => &[],
         };
-        Rule::NAMES.iter().copied().filter(|name| !never.contains(name)).collect()
+        let is_of_mode = |name: &&str| {
+            (self.speculates() || !OF_SPECULATION.contains(name))
+                && (*self == Self::Linear || !OF_COLLECTOR.contains(name))
+        };
+        Rule::NAMES.iter().copied().filter(|name| !never.contains(name)).filter(is_of_mode).collect()
     }
 
-    fn catalogue() -> Vec<synod_attacks::Attack<Replica>> {
-        synod_attacks::pbft::catalogue()
+    fn catalogue(&self) -> Vec<synod_attacks::Attack<Replica>> {
+        synod_attacks::pbft::catalogue_of(self.protocol())
     }
 
     fn replica(&self, setting: &Setting, sizes: &Sizes, signer: Arc<dyn Signer>) -> Replica {
         let config = match self {
-            Self::Pbft => Config::of(setting.scope, sizes.parameters, signer),
+            Self::Pbft | Self::Speculative | Self::Linear => {
+                Config::of(setting.scope, sizes.parameters, signer).in_mode(self.protocol())
+            }
             Self::ByzantinePaxos => byzantine_paxos::config(setting.scope, sizes.parameters, signer),
         };
         let of_replicas: Vec<_> = setting.hosted.iter().map(|(client, _)| *client).collect();
@@ -66,6 +98,10 @@ impl Subject for Pbft {
 
     fn account(vow: &Vow) -> Option<Account> {
         holdings::account(vow)
+    }
+
+    fn speculative_account(record: &Record<Replica>) -> Option<Account> {
+        holdings::speculative_account(record)
     }
 
     fn proved(record: &Record<Replica>) -> Option<Vec<Acceptance>> {
@@ -94,12 +130,12 @@ impl Subject for Pbft {
         }
     }
 
-    fn weight_max(setting: &Setting, sizes: &Sizes, asked: u64) -> u64 {
-        weight::max(setting, sizes, asked)
+    fn weight_max(&self, setting: &Setting, sizes: &Sizes, asked: u64) -> u64 {
+        weight::max(setting, sizes, asked) + u64::from(self.speculates()) * weight::of_speculation(setting, sizes)
     }
 
-    fn log_max(setting: &Setting, sizes: &Sizes) -> u64 {
-        weight::log_max(setting, sizes)
+    fn log_max(&self, setting: &Setting, sizes: &Sizes) -> u64 {
+        weight::log_max(setting, sizes) + u64::from(self.speculates()) * weight::log_of_speculation(setting, sizes)
     }
 
     /// These must be kept: votes within the window in the present view, votes for checkpoints, and view-change messages

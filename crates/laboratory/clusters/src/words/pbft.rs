@@ -20,7 +20,8 @@ pub fn timer(timer: Timer) -> String {
         Timer::NewView(view) => format!("new view {view} does not come"),
         Timer::Status => "status report is due".to_owned(),
         Timer::Piece(seq, from) => format!("piece of the state at {seq} does not come from r{from}"),
-        Timer::GATHER => "clients that the next batch waits for do not ask".to_owned(),
+        Timer::Gather => "clients that the next batch waits for do not ask".to_owned(),
+        Timer::Round => "offered batches have waited for their round".to_owned(),
         Timer::Transfer(seq) => format!("transfer of the state at {seq} is tried again"),
     }
 }
@@ -46,6 +47,24 @@ fn hint(hint: &Hint) -> String {
     match hint {
         Hint::Progress(progress) => self::progress(progress),
         Hint::Proposal(vote) => format!("proposal of r{}: {}", vote.signer(), prepare(vote.statement())),
+        Hint::Offer { view, seq, batch } => format!("OFFER {}", batch_at(batch.digest(), *seq, *view)),
+        Hint::Round { vote, round } => {
+            let batches = all(round.batches().map(|(seq, batch)| format!("{batch} as number {seq}")), "nothing");
+            format!("ROUND {} in view {}: {batches}", round.digest(), vote.statement().view)
+        }
+        Hint::DecidedInRound { proof, .. } => {
+            let (what, who) =
+                (batch_at(proof.batch(), proof.seq(), proof.view()), replicas(proof.certificate().signers()));
+            format!("decided {what}: COMMITs of {who} for its round")
+        }
+        Hint::Prepares(certificate) => {
+            format!("PREPAREs of {} for {}", replicas(certificate.signers()), prepare(certificate.statement()))
+        }
+        Hint::Commits(certificate) => {
+            let vote = certificate.statement();
+            format!("COMMITs of {} for {}", replicas(certificate.signers()), batch_at(vote.digest, vote.seq, vote.view))
+        }
+        Hint::Bypass => "send me your votes directly".to_owned(),
         Hint::Fetch(digest) => format!("fetch {digest}"),
         Hint::Body(batch) => format!("body of {}", batch.digest()),
         Hint::Decided { certificate, .. } => {
@@ -86,13 +105,15 @@ fn prepare(Prepare { view, seq, digest }: &Prepare) -> String {
 
 /// The v+1, n and P of the paper.
 fn view_change(message: &ViewChange) -> String {
-    let prepared = message.prepared().iter().map(|certificate| prepare(certificate.statement()));
+    let prepared = message.all_prepared().map(|proof| batch_at(proof.batch(), proof.seq(), proof.view()));
     let stable = match message.stable_seq().get() {
         0 => String::new(),
         seq => format!(" after checkpoint {seq}"),
     };
     let prepared = all(prepared.map(|what| format!("prepared {what}")), "nothing prepared");
-    format!("to view {}{stable}, {prepared}", message.view())
+    let accepted =
+        message.reports().accepted.iter().map(|it| format!(", accepted {}", batch_at(it.digest, it.seq, it.view)));
+    format!("to view {}{stable}, {prepared}{}", message.view(), accepted.collect::<String>())
 }
 
 /// A question as text.

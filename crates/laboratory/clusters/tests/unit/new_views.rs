@@ -8,7 +8,11 @@ fn digest(number: u8) -> Digest {
 }
 
 fn told(stable: u64, prepared: &[(u64, u64, u8)]) -> Told {
-    Told { stable, prepared: prepared.iter().map(|&(seq, view, batch)| (seq, view, digest(batch))).collect() }
+    Told {
+        stable,
+        prepared: prepared.iter().map(|&(seq, view, batch)| (seq, view, digest(batch))).collect(),
+        accepted: Vec::new(),
+    }
 }
 
 /// Three of four replicas send view-change messages. At 5 batches prepared in two views, at 6 none, and at 7 one.

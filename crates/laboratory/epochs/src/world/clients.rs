@@ -108,13 +108,19 @@ impl World {
 
     fn submit_load(&mut self, client: usize) -> Verdict {
         let operation = vec![self.dice.pick(&[ADD, ADD, ADD, GET]), self.draw_counter()];
-        self.submit(client, operation.into())
+        // Speculative requests also go to epochs that do not speculate, as those do that are sent across a switch.
+        let patience = self.dice.percent(60).then_some(Duration::from_millis(50));
+        self.submit_with(client, operation.into(), patience)
     }
 
     pub(super) fn submit(&mut self, client: usize, operation: Bytes) -> Verdict {
+        self.submit_with(client, operation, None)
+    }
+
+    fn submit_with(&mut self, client: usize, operation: Bytes, patience: Option<Duration>) -> Verdict {
         let (user, mut effects) = (&mut self.users[client], Vec::new());
         let destination = self.dice.pick(&[Destination::Primary, Destination::All]);
-        if let Ok(ticket) = user.logic.submit(vec![operation.clone()], destination, &mut effects) {
+        if let Ok(ticket) = user.logic.submit_with(vec![operation.clone()], destination, patience, &mut effects) {
             user.pending.insert(ticket, (operation, epoch_of(&user.chain)));
         }
         self.act(client, effects)
@@ -226,6 +232,10 @@ impl World {
         }
         let Some((operation, submitted_in)) = user.pending.remove(&ticket) else { return Ok(()) };
         match outcome {
+            Outcome::Committed { seq, results, certificate } if certificate.signers().len() == 0 => {
+                self.count("requests acknowledged speculatively");
+                self.checker.believed(certificate.answer().request, seq, results.first().cloned())?;
+            }
             Outcome::Committed { seq, results, certificate } => {
                 self.count("requests acknowledged");
                 if submitted_in < epoch_of(&self.users[client].chain) {

@@ -205,6 +205,7 @@ impl World {
             // Two copies of a liar share one executor, which would panic.
             return Ok(());
         }
+        let is_speculative = matches!(task, Task::Speculate { .. });
         let batch = if let Task::Execute { batch, .. } = &task { Some(batch.clone()) } else { None };
         match executor.carry_out(task) {
             Ok(Performed::Done(None)) => {
@@ -212,6 +213,10 @@ impl World {
                     self.count("batches dropped behind a switch");
                 }
                 Ok(())
+            }
+            Ok(Performed::Done(Some(completion))) if is_speculative => {
+                let closed = executor.closed();
+                self.step(host, Stimulus::Done(completion, closed))
             }
             Ok(Performed::Done(Some(completion))) => {
                 if let (Completion::Executed { seq, outcomes }, Some(batch)) = (&completion, batch) {

@@ -46,7 +46,7 @@ pub fn choices(protocol: Protocol, membership: Membership, corrupt: u16, views: 
 fn is_blind_to_names(protocol: Protocol, membership: Membership, corrupt: u16) -> bool {
     match protocol {
         // Byzantine Paxos counts votes by the same rules, and reports to the next leader.
-        Protocol::Pbft | Protocol::ByzantinePaxos => {
+        Protocol::Pbft | Protocol::ByzantinePaxos | Protocol::SpeculativePbft | Protocol::LinearPbft => {
             let others = usize::from(membership.size()).saturating_sub(2);
             others <= membership.weak() && corrupt <= membership.tolerated()
         }

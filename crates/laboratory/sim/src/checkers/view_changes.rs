@@ -16,7 +16,7 @@ use super::{Acceptance, Rule, Violation};
 use std::collections::BTreeMap;
 use synod_kernel::{Digest, ReplicaId, Seq, View};
 
-/// How a vow relates to the view-change messages of its author.
+/// How a record relates to the view-change messages of its author.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Account {
     /// From now on these messages have to report this acceptance, or something that the author accepted later at the
@@ -24,6 +24,17 @@ pub enum Account {
     Owes(Acceptance),
     /// With this vow or before it, its author has made up for a lost log, in a view that began with these proofs.
     MadeUp(Vec<Acceptance>),
+    /// Its author has accepted a batch speculatively. That has to be reported besides any certificate.
+    Accepts(Acceptance),
+    /// What a view-change message reports of such acceptances.
+    Reports {
+        /// The view that it asks for.
+        view: View,
+        /// The stable checkpoint.
+        stable: Seq,
+        /// The acceptances.
+        accepted: Vec<Acceptance>,
+    },
     /// The vow is a view-change message.
     ViewChange {
         /// The view that it asks for. It has to report what was accepted in lower views.
@@ -73,6 +84,7 @@ impl ViewChanges {
                 return Ok(());
             }
             Account::ViewChange { view, stable, accepted } => (*view, *stable, accepted),
+            Account::Accepts(_) | Account::Reports { .. } => return Ok(()),
         };
         let is_told = |due: &Acceptance| {
             accepted.iter().any(|told| told == due || (told.seq == due.seq && told.ballot > due.ballot))

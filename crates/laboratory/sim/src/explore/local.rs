@@ -193,7 +193,7 @@ impl<P: Process> Stepped<P> {
             Task::Seal { .. } | Task::Checkpoint { .. } | Task::Discard { .. } => None,
             Task::ReadChunk { .. } | Task::Release { .. } => None,
             Task::BeginTransfer { .. } | Task::StoreChunk { .. } | Task::EndTransfer => None,
-            Task::Install { .. } | Task::Rollback { .. } => None,
+            Task::Install { .. } | Task::Rollback { .. } | Task::Speculate { .. } => None,
         }
     }
 

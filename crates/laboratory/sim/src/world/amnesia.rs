@@ -75,6 +75,7 @@ impl<S: Scenario> World<S> {
     pub(super) fn note_forgotten(&mut self, at: ReplicaId) {
         let agreement = &self.checkers.agreement;
         self.checkers.vows.forgot(at);
+        self.checkers.beliefs.forgot(at);
         self.checkers.view_changes.forgot(at, |seq| agreement.batch(seq).map(Batch::digest));
     }
 

@@ -3,7 +3,7 @@
 use super::agents::Process;
 use super::{Action, World};
 use crate::agent::Agent;
-use crate::checkers::{Clients, Submission, Violation, convinces};
+use crate::checkers::{Belief, Clients, Submission, Violation, convinces};
 use crate::counters::Count;
 use crate::draw::{between, chance};
 use crate::scenario::{Scenario, Setting};
@@ -16,7 +16,7 @@ use std::time::Duration;
 use synod_kernel::chooser::Chooser;
 use synod_kernel::signature::Author;
 use synod_kernel::symbolic::Referee;
-use synod_kernel::{Address, ClientId, ReplicaId, Reply, Request, SessionId};
+use synod_kernel::{Address, ClientId, ReplicaId, Reply, Request, Seq, SessionId};
 use synod_state::Refusal;
 use synod_state::client::{Client, ClientEffect, ClientInput, ClientTimer, Destination, Outcome, Ticket, Timeouts};
 
@@ -263,9 +263,12 @@ impl<S: Scenario> World<S> {
         destination: Destination,
         choose: &mut dyn Chooser,
     ) -> Result<Option<Ticket>, Violation> {
+        let patience = self.draw_patience(choose);
         let (caller, count) = (&mut self.callers[client], operations.len() as u64);
         let mut effects = Vec::new();
-        let Ok(ticket) = caller.client.submit(operations, destination, &mut effects) else { return Ok(None) };
+        let Ok(ticket) = caller.client.submit_with(operations, destination, patience, &mut effects) else {
+            return Ok(None);
+        };
         self.asked += 1;
         caller.operations += count;
         caller.open.insert(ticket, count);
@@ -279,6 +282,33 @@ impl<S: Scenario> World<S> {
         self.checkers.history.asked(submission);
         self.perform_client(client, effects, choose)?;
         Ok(Some(ticket))
+    }
+
+    /// For how long a request waits for speculative answers, if it asks for them. In every third run all requests do.
+    fn draw_patience(&self, choose: &mut dyn Chooser) -> Option<Duration> {
+        let options = &self.setting.options;
+        let asks = self.scenario.speculates() && (options.seed % 3 == 2 || choose.choose("signed answers", 3) != 1);
+        asks.then(|| Duration::from_micros(options.load.widen / 2))
+    }
+
+    /// Compares what clients have believed speculatively with the agreed order, as far as that is known.
+    pub(super) fn check_beliefs(&mut self) -> Result<(), Violation> {
+        let agreed = Seq::new(self.checkers.agreement.order().len() as u64);
+        self.checkers.beliefs.take_agreed(agreed).iter().try_for_each(|belief| self.acknowledge(belief))
+    }
+
+    fn acknowledge(&mut self, Belief { submission, key, seq, results }: &Belief) -> Result<(), Violation> {
+        let finding = self.checkers.clients.acknowledge(*submission, (*key, *seq), results, &self.checkers.reference);
+        self.violations.record(finding)
+    }
+
+    /// A client believes speculative answers. Its request counts as open until its batch is committed.
+    fn believe_early(&mut self, belief: Belief) -> Result<(), Violation> {
+        self.counters.add(Count::Beliefs);
+        let agreed = Seq::new(self.checkers.agreement.order().len() as u64);
+        let honest: Vec<ReplicaId> = self.honest().collect();
+        self.violations.record(self.checkers.beliefs.believe(belief, agreed, &honest))?;
+        self.check_beliefs()
     }
 
     pub(super) fn on_wake(
@@ -360,18 +390,21 @@ impl<S: Scenario> World<S> {
         match outcome {
             Outcome::Committed { seq, results, certificate } => {
                 let key = certificate.answer().request;
-                self.note(location, Event::Learned(ticket.get(), format!("{key:?} is committed at {seq}")));
-                let reference = &self.checkers.reference;
-                let finding = self.checkers.clients.acknowledge(submission, (key, seq), &results, reference);
-                self.violations.record(finding)?;
                 let (sent, first) = self.callers[client].sent.remove(&ticket).expect("what is committed was sent");
+                let is_speculative = sent.is_speculative() && certificate.signers().len() == 0;
+                let how = if is_speculative { "answered by all replicas" } else { "committed" };
+                self.note(location, Event::Learned(ticket.get(), format!("{key:?} is {how} at {seq}")));
+                let belief = Belief { submission, key, seq, results: results.clone() };
+                if is_speculative { self.believe_early(belief) } else { self.acknowledge(&belief) }?;
                 if first != submission {
                     self.checkers.history.dismissed(submission);
                 }
                 let finding = self.checkers.history.told(first, seq);
                 self.violations.record(finding)?;
                 let shown = (&sent, seq, &results[..]);
-                self.violations.record(convinces(&certificate, shown, &self.setting.scope, &self.referee))?;
+                if !is_speculative {
+                    self.violations.record(convinces(&certificate, shown, &self.setting.scope, &self.referee))?;
+                }
                 let count = self.callers[client].open.remove(&ticket).unwrap_or(0);
                 self.counters.add_many(Count::Operations, count);
                 self.tell_agent(client, &results)?;

@@ -93,7 +93,7 @@ impl<S: Scenario> World<S> {
     }
 
     /// Performs the effects of an honest replica's step, until it crashes.
-    fn follow(&mut self, at: ReplicaId, choose: &mut dyn Chooser) -> Result<(), Violation> {
+    pub(super) fn follow(&mut self, at: ReplicaId, choose: &mut dyn Chooser) -> Result<(), Violation> {
         for effect in self.outbox.take() {
             if !self.burn(at, choose)? {
                 return Ok(());

@@ -150,6 +150,10 @@ impl<S: Scenario> World<S> {
             let sentence = format!("replica {to} may have forgotten what it prepared, and answers a read");
             self.violations.record(Err(Violation::of(Rule::SilentRecovery, sentence)))?;
         }
+        if running.process.can_hurry() {
+            running.process.hurry(&mut self.outbox);
+            self.follow(to, choose)?;
+        }
         self.answer_queries(to, choose);
         Ok(())
     }

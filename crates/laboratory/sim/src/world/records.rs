@@ -79,20 +79,23 @@ impl<S: Scenario> World<S> {
 
     /// What checkers keep track of in these records.
     pub(super) fn summarize(&self, records: &[Record<S::Process>]) -> RecordSummary {
-        let vows = records.iter().filter_map(|record| match record {
-            Record::Vow(vow) => Some(vow),
-            Record::Fact(_) => None,
+        let accounts = records.iter().flat_map(|record| {
+            let of_vow = if let Record::Vow(vow) = record { self.scenario.account(vow) } else { None };
+            of_vow.into_iter().chain(self.scenario.speculative_account(record))
         });
         RecordSummary {
             weight: records.iter().map(weight).sum(),
-            accounts: vows.filter_map(|vow| self.scenario.account(vow)).collect(),
+            accounts: accounts.collect(),
             prerequisites: records.iter().flat_map(|record| self.scenario.prerequisites(record)).collect(),
         }
     }
 
     /// Checks that the view-change messages of an honest replica are complete, once its vows are durable.
     pub(super) fn check_accounts(&mut self, at: ReplicaId, accounts: &[Account]) -> Result<(), Violation> {
-        accounts.iter().try_for_each(|account| self.violations.record(self.checkers.view_changes.heard(at, account)))
+        accounts.iter().try_for_each(|account| {
+            self.violations.record(self.checkers.view_changes.heard(at, account))?;
+            self.violations.record(self.checkers.beliefs.heard(at, account))
+        })
     }
 
     pub(super) fn check_proofs(&mut self, by: ReplicaId, proofs: &[Proof]) -> Result<(), Violation> {

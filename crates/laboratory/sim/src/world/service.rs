@@ -55,6 +55,11 @@ impl<S: Scenario> World<S> {
             Err(error) => return self.broken(at, error, choose),
         };
         self.go_on(at, choose);
+        if let (Task::Speculate { seq, .. }, Some(completion)) = (&task, &completion) {
+            // It binds nobody, and no read sees it. The checkers learn of it when a client believes an answer.
+            self.note(Location::Replica(at), Event::World("TRIES", format!("batch {seq} on a copy of its state")));
+            return self.step(at, Input::Done(completion.clone()), choose);
+        }
         let batch = if let Task::Execute { batch, .. } = &task { Some(batch) } else { None };
         completion.map_or(Ok(()), |completion| self.on_completion(at, (asked, batch), completion, choose))
     }
@@ -145,7 +150,8 @@ impl<S: Scenario> World<S> {
     ) -> Result<(), Violation> {
         self.checkers.reference.pass(self.now);
         let findings = self.checkers.hear_completion(at, batch, completion, &mut self.counters);
-        findings.into_iter().try_for_each(|finding| self.violations.record(finding))
+        findings.into_iter().try_for_each(|finding| self.violations.record(finding))?;
+        self.check_beliefs()
     }
 }
 
@@ -178,6 +184,7 @@ impl<M: Model> Checkers<M> {
             Completion::Executed { seq, outcomes } => {
                 let Some(batch) = batch else { return [Ok(()), Ok(())] };
                 let bound = self.bind(at, *seq, batch, counters);
+                let bound = bound.and(self.beliefs.keeps(at, "executes", *seq, batch.digest()));
                 [bound, self.reference.check(at, *seq, batch, outcomes)]
             }
             Completion::CheckpointTaken { seq, state } => {

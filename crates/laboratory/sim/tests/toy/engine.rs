@@ -126,6 +126,7 @@ impl Engine for Counter {
             }
             Task::Discard { .. } | Task::Release { .. } | Task::EndTransfer => None,
             Task::Install { seq, root } => Some(Completion::Installed { seq, state: root }),
+            Task::Speculate { .. } => unreachable!("the toy protocol rolls back instead"),
             Task::Rollback { to } => Some(Completion::RolledBack { to }),
         })
     }

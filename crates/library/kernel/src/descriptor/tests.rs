@@ -248,7 +248,7 @@ fn a_window_fits_the_frames_of_its_cluster() {
 fn every_cluster_size_has_suitable_parameters() {
     for size in 1..=MAX_REPLICAS {
         let members = Membership::new(size, crate::Faults::Byzantine((size - 1) / 3)).unwrap();
-        let parameters = Parameters::suited_to(&members);
+        let parameters = Parameters::suited_to(Protocol::Pbft, &members);
         assert_eq!(parameters.check(&members), Ok(()), "{size} replicas");
         assert!(size > 50 || parameters == Parameters::default(), "{size} replicas");
     }

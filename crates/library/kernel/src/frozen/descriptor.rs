@@ -79,7 +79,7 @@ impl Default for Parameters {
 impl Parameters {
     /// The default for such a cluster: the larger it is, the narrower its window.
     pub fn suited_to(membership: &Membership) -> Self {
-        successor::Parameters::suited_to(membership).into()
+        successor::Parameters::suited_to(crate::Protocol::Pbft, membership).into()
     }
 
     /// Bytes of one frame between replicas of such a cluster, at most.

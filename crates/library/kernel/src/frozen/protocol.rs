@@ -78,7 +78,9 @@ impl From<Protocol> for successor::Protocol {
 impl From<successor::Protocol> for Protocol {
     fn from(protocol: successor::Protocol) -> Self {
         match protocol {
-            successor::Protocol::Pbft => Self::Pbft,
+            successor::Protocol::Pbft | successor::Protocol::SpeculativePbft | successor::Protocol::LinearPbft => {
+                Self::Pbft
+            }
             successor::Protocol::Paxos => Self::Paxos,
             successor::Protocol::ByzantinePaxos => Self::ByzantinePaxos,
             successor::Protocol::GuardedPaxos => Self::GuardedPaxos,

@@ -5,7 +5,7 @@ use crate::certificate::{Threshold, Weak};
 use crate::codec::{Decode, Encode, Malformed, Reader, Writer};
 use crate::id::ReplicaId;
 use crate::membership::{MAX_REPLICAS, Membership};
-use crate::signature::{Check, Invalid, Verifier};
+use crate::signature::{Author, Check, Invalid, Verifier};
 use crate::statement::Domain;
 use alloc::collections::BTreeMap;
 use alloc::sync::Arc;
@@ -28,8 +28,16 @@ impl AnswerCertificate {
         members: &Membership,
     ) -> Option<Self> {
         let agreeing = replies.into_iter().filter(|reply| reply.answer == *answer && members.contains(reply.signer));
-        let vouchers: BTreeMap<_, _> = agreeing.map(|reply| (reply.signer, reply.voucher.clone())).collect();
+        let vouchers: BTreeMap<_, _> =
+            agreeing.filter_map(|reply| Some((reply.signer, reply.voucher()?.clone()))).collect();
         (vouchers.len() >= Weak::size(members)).then_some(Self { answer: *answer, vouchers })
+    }
+
+    /// Stands in for the proof of an answer that all replicas gave speculatively. It has no signers, does not verify,
+    /// and its encoding does not decode.
+    #[doc(hidden)]
+    pub fn unsigned(answer: Answer) -> Self {
+        Self { answer, vouchers: BTreeMap::new() }
     }
 
     /// What is proved.
@@ -51,8 +59,11 @@ impl AnswerCertificate {
     /// [`Unverified`](crate::Unverified), which checks them.)
     ///
     /// # Errors
-    /// [`Invalid`], if one is not good.
+    /// [`Invalid`], if one is not good, or there is none.
     pub fn verify(&self, domain: &Domain, verifier: &dyn Verifier) -> Result<(), Invalid> {
+        if self.vouchers.is_empty() {
+            return Err(Invalid::BadSignature(Author::Replica(ReplicaId::new(0))));
+        }
         verifier.verify(&self.checks(domain))
     }
 

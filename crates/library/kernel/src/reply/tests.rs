@@ -45,7 +45,7 @@ fn answers_beyond_a_batch_are_not_signed() {
 fn an_answer_with_the_path_of_another_was_signed_by_nobody() {
     let replies = sign_all(answers(5, 10));
     for (one, other) in [(0, 1), (1, 2), (4, 0)] {
-        let mixed = Reply { voucher: replies[other].voucher.clone(), ..replies[one].clone() };
+        let mixed = Reply { backing: replies[other].backing.clone(), ..replies[one].clone() };
         let verdict = read::<Reply>(&mixed.to_bytes()).unwrap().verify(&referee());
         assert_eq!(verdict, Err(Invalid::BadSignature(Author::Replica(ReplicaId::new(1)))));
     }

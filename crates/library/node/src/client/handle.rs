@@ -105,7 +105,8 @@ impl Client {
 
     /// The same for a client that proves its outcomes to nobody else, which is cheaper. It believes the same outcomes:
     /// those that f+1 replicas give. But it knows them by the connections to them, and does not check what they sign:
-    /// the certificate of an outcome may contain bad signatures of faulty replicas.
+    /// the certificate of an outcome may contain bad signatures of faulty replicas. Where the cluster speculates, it
+    /// also believes what all replicas say before they vote, and the certificate has no signatures then.
     ///
     /// # Panics
     /// As [`Client::connect`].

@@ -14,6 +14,7 @@ mod options;
 mod queries;
 mod receipts;
 mod replies;
+mod speculation;
 mod stale;
 mod worker;
 

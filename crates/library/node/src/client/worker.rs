@@ -7,6 +7,7 @@ use super::options::ClientOptions;
 use super::queries::{self, Queries};
 use super::receipts::{self, Receipts};
 use super::replies::Heard;
+use super::speculation::Speculation;
 use super::stale::{self, StaleReads};
 use crate::disk_space::DiskReport;
 use crate::files::ClientFolder;
@@ -75,6 +76,8 @@ pub(super) struct Worker {
     stale: StaleReads,
     local: LocalQuestions,
     receipts: Receipts,
+    /// None if the replicas give no speculative answers, or this client needs their signatures.
+    speculation: Option<Speculation>,
     /// The callers that wait, by the ticket of their request. The client logic bounds the number of requests.
     calls: BTreeMap<Ticket, (Purpose, Answer)>,
     /// When a request was last known to be executed.
@@ -120,13 +123,21 @@ fn new_logic(folder: &ClientFolder, timeouts: Timeouts, metrics: &Metrics) -> Lo
     Logic::new(*folder.cluster().scope(), signer, session, timeouts).with_stride(stride).asking_first()
 }
 
+fn new_speculation(folder: &ClientFolder, proofs: Proofs) -> Option<Speculation> {
+    (folder.cluster().contents().protocol.speculates() && proofs == Proofs::Unchecked).then(Speculation::default)
+}
+
 impl Worker {
     pub(super) fn new(
         folder: &ClientFolder,
-        (options, proofs): (ClientOptions, Proofs),
+        (mut options, proofs): (ClientOptions, Proofs),
         metrics: Arc<Metrics>,
         commands: mpsc::Receiver<Command>,
     ) -> Self {
+        // Programs for earlier releases take every mode of PBFT for PBFT.
+        if crate::is_mode_of(folder.cluster(), options.protocol) {
+            options.protocol = folder.cluster().contents().protocol.number();
+        }
         let (scope, timeouts) = (*folder.cluster().scope(), options.patience);
         let logic = new_logic(folder, timeouts, &metrics);
         let session = logic.session();
@@ -143,6 +154,7 @@ impl Worker {
             stale: StaleReads::new(scope.membership),
             local: LocalQuestions::default(),
             receipts: Receipts::new(folder.chain().clone()),
+            speculation: new_speculation(folder, proofs),
             calls: BTreeMap::new(),
             executed: Instant::now(),
             queries: BTreeMap::new(),
@@ -175,6 +187,7 @@ impl Worker {
         self.current.send_replace(connections.current.clone());
         self.connections = connections;
         self.receipts.enter(folder.chain().clone());
+        self.speculation = new_speculation(folder, self.options.1);
         self.logic.enter(scope, out);
     }
 
@@ -247,10 +260,11 @@ impl Worker {
     fn on_command(&mut self, command: Command, out: &mut Vec<ClientEffect>) {
         match command {
             Command::Submit { operations, to, purpose, answer } => {
-                self.on_submit(operations, to, (purpose, answer), out);
+                let patience = self.patience(to);
+                self.on_submit(operations, (to, patience), (purpose, answer), out);
             }
             Command::SubmitForReceipt { operations, to, answer, receipt } => {
-                if let Some(ticket) = self.on_submit(operations, to, (Purpose::Write, answer), out) {
+                if let Some(ticket) = self.on_submit(operations, (to, None), (Purpose::Write, answer), out) {
                     self.receipts.want(ticket, receipt);
                 }
             }
@@ -281,11 +295,18 @@ impl Worker {
         }
     }
 
+    /// For how long the next request waits for speculative answers. It asks for none while a replica is missing.
+    fn patience(&mut self, to: Destination) -> Option<Duration> {
+        let speculation = self.speculation.as_mut().filter(|_| to == Destination::Primary)?;
+        let are_all_there = self.connections.current.connectivity.outbound_up().len() == self.connections.origins.len();
+        are_all_there.then(|| speculation.choose()).flatten()
+    }
+
     /// Submits a request for a caller. Returns its ticket, unless the caller was told why it has none.
     fn on_submit(
         &mut self,
         operations: Vec<Bytes>,
-        to: Destination,
+        to: (Destination, Option<Duration>),
         (purpose, answer): (Purpose, Answer),
         out: &mut Vec<ClientEffect>,
     ) -> Option<Ticket> {
@@ -307,10 +328,10 @@ impl Worker {
     fn submit(
         &mut self,
         operations: Vec<Bytes>,
-        to: Destination,
+        (to, patience): (Destination, Option<Duration>),
         out: &mut Vec<ClientEffect>,
     ) -> Result<Ticket, SubmitError> {
-        let submitted = self.logic.submit(operations.clone(), to, out);
+        let submitted = self.logic.submit_with(operations.clone(), to, patience, out);
         let Err(SubmitError::Busy { .. }) = submitted else { return submitted };
         self.calls.retain(|ticket, (_, caller)| {
             let is_abandoned = caller.is_closed();
@@ -319,7 +340,7 @@ impl Worker {
             }
             !is_abandoned
         });
-        self.logic.submit(operations, to, out)
+        self.logic.submit_with(operations, to, patience, out)
     }
 
     /// Performs the effects of the client logic. Results that are known at once are passed back to it.
@@ -329,6 +350,7 @@ impl Worker {
             match effect {
                 ClientEffect::Send { ticket, to, request } => {
                     self.receipts.on_sent(ticket, &request);
+                    self.speculation.iter_mut().for_each(|speculation| speculation.on_sent(ticket, &request));
                     if !self.send(to, &request) {
                         self.logic.step(ClientInput::Unreachable { ticket }, out);
                         effects.extend(out.drain(..));
@@ -347,6 +369,7 @@ impl Worker {
             self.executed = Instant::now();
         }
         self.receipts.on_outcome(ticket, &outcome);
+        self.speculation.iter_mut().for_each(|speculation| speculation.on_outcome(ticket, &outcome));
         let caller = self.calls.remove(&ticket);
         let told = caller.is_some_and(|(_, caller)| caller.send(Ok(CompletedCall { ticket, outcome })).is_ok());
         if is_unknown && !told {

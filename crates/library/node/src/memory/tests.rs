@@ -7,7 +7,7 @@ use synod_protocols::pbft;
 
 fn of(replicas: u16, faults: u16, clients: usize) -> MemoryMax {
     let members = Membership::new(replicas, Faults::Byzantine(faults)).unwrap();
-    let parameters = Parameters::suited_to(&members);
+    let parameters = Parameters::suited_to(synod_kernel::Protocol::Pbft, &members);
     let protocol = pbft::memory_max(&parameters, &members);
     memory_max(&parameters, &Limits::default(), &members, clients, protocol)
 }

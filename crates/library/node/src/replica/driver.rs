@@ -144,6 +144,7 @@ impl<P: Process> Driver<P> {
                         self.step(Input::Timeout(timer))?;
                     }
                 }
+                () = self.queries.awaited() => self.hurry(),
                 answer = self.questions.next() => drop(answer.send(self.core.waiting())),
                 Some(()) = self.inline.verify_next(), if for_messages => {
                     // Before the next one is verified, which this one may make needless.
@@ -245,7 +246,7 @@ impl<P: Process> Driver<P> {
         self.stages.order.time(|| self.core.step(input, &mut out));
         self.inputs.set_stale_filter(self.core.settled());
         // Before any message leaves, so that nobody knows of a decision that this replica helped to make before this.
-        self.queries.prepared(self.core.frontier().map(|seq| self.epochs.numbering.of_cluster(seq)));
+        self.publish();
         let has_forgotten = self.core.has_forgotten();
         if self.memory.must_write(has_forgotten) {
             self.marker.write()?;
@@ -253,6 +254,20 @@ impl<P: Process> Driver<P> {
         self.admit(out);
         self.memory.admitted(has_forgotten, self.gate.commanded());
         Ok(())
+    }
+
+    /// Tells reads what they have to wait for.
+    fn publish(&self) {
+        let frontier = self.core.frontier().map(|seq| self.epochs.numbering.of_cluster(seq));
+        self.queries.prepared(frontier, self.core.can_hurry());
+    }
+
+    /// A read waits for a decision that the protocol has put off.
+    fn hurry(&mut self) {
+        let mut out = Outbox::default();
+        self.core.hurry(&mut out);
+        self.publish();
+        self.admit(out);
     }
 
     /// Whether the replica can end: the protocol has handed over, or too few replicas are left to take over.
@@ -309,8 +324,10 @@ impl<P: Process> Driver<P> {
             Effect::Arm { timer, after } => self.timers.arm(timer, Instant::now(), after),
             Effect::Disarm(timer) => self.timers.disarm(timer),
             Effect::Ask(task) => {
-                if let Task::Execute { seq, batch } = &task {
+                if let Task::Execute { batch, .. } | Task::Speculate { batch, .. } = &task {
                     self.stages.decided(batch);
+                }
+                if let Task::Execute { seq, .. } = &task {
                     self.queries.executes(*seq, position, self.durable);
                 }
                 self.executor.ask(task);

@@ -235,7 +235,8 @@ impl<M: StateMachine, D: Disk + 'static> Worker<M, D> {
     fn perform(&mut self, task: Task, since: Instant) -> Ended {
         let sizes = match &task {
             Task::Execute { batch, .. } => batch.requests().iter().map(|request| request.operations().len()).collect(),
-            Task::Seal { .. }
+            Task::Speculate { .. }
+            | Task::Seal { .. }
             | Task::Checkpoint { .. }
             | Task::Discard { .. }
             | Task::Recall { .. }
@@ -247,6 +248,7 @@ impl<M: StateMachine, D: Disk + 'static> Worker<M, D> {
             | Task::Install { .. }
             | Task::Rollback { .. } => Vec::new(),
         };
+        let is_decided = matches!(task, Task::Execute { .. });
         self.differences.note(&task, |seq| self.executor.checkpoint_digest(seq), &self.metrics);
         let begun = self.meter.waited(since, Instant::now());
         let performed = self.executor.carry_out(task)?;
@@ -258,7 +260,7 @@ impl<M: StateMachine, D: Disk + 'static> Worker<M, D> {
                     self.metrics.service_panics.inc_by(panic.count);
                     tracing::error!("{panic}");
                 }
-                if let Some(Completion::Executed { outcomes, .. }) = &completion {
+                if let Some(Completion::Executed { outcomes, .. }) = completion.as_ref().filter(|_| is_decided) {
                     self.metrics.execute_batch_seconds.observe(done.duration_since(begun).as_secs_f64());
                     self.count(outcomes, &sizes);
                     self.answering.advance(self.executor.executed(), self.executor.service());

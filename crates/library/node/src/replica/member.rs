@@ -188,7 +188,8 @@ impl Member {
             let (path, problem) = (self.folder.path().to_owned(), crate::FileProblem::Value { place, why });
             return Err(crate::FileError { path, problem }.into());
         }
-        if !self.folder.chain().links().is_empty() {
+        // Programs for earlier releases take every mode of PBFT for PBFT.
+        if !self.folder.chain().links().is_empty() || crate::is_mode_of(cluster, self.options.protocol) {
             self.options.protocol = cluster.contents().protocol.number();
         }
         self.services.start(&self.folder, &mut self.options)

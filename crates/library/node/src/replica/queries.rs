@@ -18,7 +18,8 @@ use synod_kernel::frame::{FrameKind, Header, QUERY};
 use synod_kernel::{Address, ClientId, Domain, ReplicaId, Seq};
 use synod_state::plain;
 use synod_state::query::waiting::{Budget, Need, Visible};
-use synod_state::query::{Query, Seen, Told};
+use synod_state::query::{NEWEST, Query, Seen, Told};
+use tokio::sync::Notify;
 
 /// Bytes that a read takes in memory besides its frame, about, and that each of its operations takes.
 const READ_BYTES: usize = 512;
@@ -34,6 +35,9 @@ pub(super) struct Queries {
     shown: AtomicU64,
     /// Whether questions wait for a state that may be shown.
     is_awaited: AtomicBool,
+    /// Whether the protocol puts off a decision, and wants to know when a read waits for it.
+    can_hurry: AtomicBool,
+    hurry: Notify,
     service: OnceLock<mpsc::Sender<Work>>,
     budget: Arc<Mutex<Budget>>,
     /// The instant from which time is counted.
@@ -84,6 +88,8 @@ impl Queries {
             frontier: AtomicU64::new(NOTHING),
             shown: AtomicU64::new(0),
             is_awaited: AtomicBool::new(false),
+            can_hurry: AtomicBool::new(false),
+            hurry: Notify::new(),
             service: OnceLock::new(),
             budget: Arc::default(),
             begun: Instant::now(),
@@ -136,6 +142,9 @@ impl Queries {
             tell(origin, &self.header, &query, None);
             return Ok(());
         };
+        if query.at != Some(NEWEST) && self.can_hurry.load(Ordering::Relaxed) {
+            self.hurry.notify_one();
+        }
         let (header, id, origin) = (self.header, self.id, origin.clone());
         // Fails only when the replica ends.
         let _ = service.send(Work::Answer(Question { client, query, need, id, header, origin, _share: share }));
@@ -155,8 +164,14 @@ impl Progress {
     }
 
     /// Everything up to here may have been decided with the help of this replica.
-    pub(super) fn prepared(&self, frontier: Option<Seq>) {
+    pub(super) fn prepared(&self, frontier: Option<Seq>, can_hurry: bool) {
+        self.queries.can_hurry.store(can_hurry, Ordering::Relaxed);
         self.queries.prepared(frontier);
+    }
+
+    /// Waits until a read has come that the protocol can hurry for. Cancel-safe.
+    pub(super) async fn awaited(&self) {
+        self.queries.hurry.notified().await;
     }
 
     /// A batch is handed to the service, after so many log commands.

@@ -38,6 +38,7 @@ impl Differences {
             | Task::StoreChunk { .. }
             | Task::EndTransfer
             | Task::Install { .. }
+            | Task::Speculate { .. }
             | Task::Rollback { .. } => return,
         };
         if own(seq).is_none() {

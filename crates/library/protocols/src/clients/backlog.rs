@@ -34,7 +34,8 @@ pub(crate) enum Stage<W> {
 #[derive(Clone, Debug, Hash)]
 struct Entry<W> {
     request: Request,
-    path: Path,
+    /// The path whose capacity it takes up, until it is released.
+    path: Option<Path>,
     asked: Asked,
     stage: Stage<W>,
     /// Status intervals for which it has been up to the primary.
@@ -134,7 +135,7 @@ impl<W: Copy> Backlog<W> {
             }
             Some(_) => (Arrival::Refused, Rule::IgnoreDifferentBody),
             None if self.loads.admit(key.client, path, request.size()) => {
-                let (request, stage) = (request.clone(), Stage::Idle);
+                let (request, path, stage) = (request.clone(), Some(path), Stage::Idle);
                 self.entries.insert(key, Entry { request, path, asked, stage, intervals: 0, remind_after: 1 });
                 (Arrival::New, Rule::AcceptRequest)
             }
@@ -197,8 +198,18 @@ impl<W: Copy> Backlog<W> {
             self.queue.remove(position);
         }
         self.questions.forget(key);
-        self.loads.release(key.client, path, request.size());
+        path.into_iter().for_each(|path| self.loads.release(key.client, path, request.size()));
         true
+    }
+
+    /// A request that was proposed takes up no capacity any more. The protocol's window bounds such requests, and they
+    /// are forgotten when the primary changes.
+    pub(crate) fn release(&mut self, key: &RequestKey) {
+        if let Some(entry) = self.entries.get_mut(key)
+            && let Some(path) = entry.path.take()
+        {
+            self.loads.release(key.client, path, entry.request.size());
+        }
     }
 
     /// It is up to the primary to have a request executed, unless it was so before. Returns whether it was not.
@@ -227,6 +238,10 @@ impl<W: Copy> Backlog<W> {
 
     /// The primary is another one from now on: nothing was done about any request under it.
     pub(crate) fn restart(&mut self) {
+        let released = self.entries.iter().filter(|(_, entry)| entry.path.is_none()).map(|(key, _)| *key);
+        for key in released.collect::<Vec<RequestKey>>() {
+            self.remove(&key);
+        }
         self.entries.values_mut().for_each(|entry| entry.start(Stage::Idle));
         self.queue.clear();
     }

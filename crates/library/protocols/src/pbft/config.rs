@@ -5,7 +5,7 @@ use crate::config;
 use alloc::sync::Arc;
 use core::ops::Deref;
 use synod_kernel::descriptor::Parameters;
-use synod_kernel::{ClientId, Executed, ExecutionOutcome, Scope, Signer};
+use synod_kernel::{ClientId, Executed, ExecutionOutcome, Protocol, Scope, Signer};
 
 /// Everything about a replica that does not change while it runs.
 #[derive(Clone)]
@@ -13,6 +13,7 @@ pub struct Config {
     common: config::Config,
     succession: &'static dyn Succession,
     replica_clients: Arc<[ClientId]>,
+    protocol: Protocol,
 }
 
 impl Config {
@@ -23,7 +24,7 @@ impl Config {
     #[doc(hidden)]
     pub fn of(scope: Scope, parameters: Parameters, signer: Arc<dyn Signer>) -> Self {
         let common = config::Config::of(scope, parameters, signer);
-        Self { common, succession: &Spontaneous, replica_clients: Arc::default() }
+        Self { common, succession: &Spontaneous, replica_clients: Arc::default(), protocol: Protocol::Pbft }
     }
 
     /// Keeps so many bytes of what was decided lately, in place of [`HISTORY_BYTES`](super::HISTORY_BYTES).
@@ -38,6 +39,23 @@ impl Config {
     #[doc(hidden)]
     pub fn with_replica_clients(self, clients: &[ClientId]) -> Self {
         Self { replica_clients: clients.into(), ..self }
+    }
+
+    /// Runs the mode of PBFT that has this name.
+    #[must_use]
+    #[doc(hidden)]
+    pub fn in_mode(self, protocol: Protocol) -> Self {
+        Self { protocol, ..self }
+    }
+
+    /// Whether replicas answer before they vote.
+    pub(crate) fn speculates(&self) -> bool {
+        self.protocol.speculates()
+    }
+
+    /// Whether votes go through the primary.
+    pub(crate) fn collects(&self) -> bool {
+        self.protocol == Protocol::LinearPbft
     }
 
     /// Whether this outcome is work that a primary has done: a request of a real client, executed for the first time.

@@ -15,6 +15,8 @@ use synod_kernel::request::{MAX_BATCH_REQUESTS, MAX_REQUEST_SIZE, REQUEST_MEMORY
 const REQUEST_MIN: usize = 122;
 /// Batches that one slot can name: what was proposed, what was prepared before, what was decided.
 const OF_SLOT: usize = 3;
+/// Those that it can name besides where replicas speculate: what was offered, and what was accepted before.
+const OF_SPECULATION: usize = 2;
 /// Bytes of a signed vote in memory, about.
 const VOTE_BYTES: usize = 256;
 
@@ -37,6 +39,13 @@ pub fn memory_max(parameters: &Parameters, members: &Membership) -> u64 {
     let history = HISTORY_BYTES + HISTORY_BYTES / REQUEST_MIN * REQUEST_MEMORY;
     let parts = [waiting_bytes_max(replicas), ANSWERED_BYTES, bodies, votes, view_changes, early, pieces, history];
     parts.into_iter().fold(0_u64, |sum, part| sum.saturating_add(part as u64))
+}
+
+/// Bytes that a replica which speculates keeps besides, at most: more batches in each slot, and those that f+1
+/// view-change messages report. The service's speculative states are not counted, as its data is not.
+pub fn speculation_memory_max(parameters: &Parameters, members: &Membership) -> u64 {
+    let batches = 2 * OF_SPECULATION + usize::from(members.size()) / members.weak();
+    parameters.window.saturating_mul(batches as u64).saturating_mul(batch_bytes(parameters) as u64)
 }
 
 /// A batch that is as large as agreed, or a single request that is larger.

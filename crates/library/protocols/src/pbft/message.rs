@@ -1,7 +1,8 @@
 //! The vocabulary of the protocol: what binds, what is remembered, what is merely said.
 
 use super::evidence::{Evidence, Members};
-use super::statement::{Checkpoint, Commit, NewView, Prepare, Suspect, ViewChange};
+use super::speculation::round::{Certified, Round};
+use super::statement::{Acceptance, Checkpoint, Commit, NewView, Prepare, Suspect, ViewChange};
 use super::view_change::justified::JustifiedViewChange;
 use alloc::boxed::Box;
 use alloc::vec::Vec;
@@ -77,9 +78,34 @@ pub enum Fact {
     Evidence(Evidence),
     /// committed-local(m, v, n) of a batch that is part of a durable checkpoint: others may need the proof.
     Decided(Certificate<Commit>),
+    /// This replica has accepted a batch, and may have answered its clients.
+    Accepted(Acceptance),
+    /// The batches on which a round votes.
+    Round {
+        /// The view of the round.
+        view: View,
+        /// The round.
+        round: Round,
+    },
+    /// As [`Fact::Prepared`], for a batch of a round.
+    PreparedInRound(Certified<Prepare>),
+    /// As [`Fact::Decided`], for a batch of a round.
+    DecidedInRound(Certified<Commit>),
 }
 
-/// What costs only time if it is lost. Nothing here is believed because of who says it.
+impl From<Certified<Prepare>> for Fact {
+    fn from(proof: Certified<Prepare>) -> Self {
+        if proof.round().is_some() { Self::PreparedInRound(proof) } else { Self::Prepared(proof.certificate().clone()) }
+    }
+}
+
+impl From<Certified<Commit>> for Fact {
+    fn from(proof: Certified<Commit>) -> Self {
+        if proof.round().is_some() { Self::DecidedInRound(proof) } else { Self::Decided(proof.certificate().clone()) }
+    }
+}
+
+/// What costs only time if it is lost.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Hint {
     /// How far the sender is; others send what it lacks. [PBFT-TOCS02]
@@ -125,6 +151,47 @@ pub enum Hint {
     Evidence(Box<Evidence>),
     /// What replicas ask each other when one of them has started. The first releases do not know it.
     Inquiry(Inquiry),
+    /// The primary proposes a batch without a signature, to be executed before anybody votes.
+    Offer {
+        /// v
+        view: View,
+        /// n
+        seq: Seq,
+        /// m
+        batch: Batch,
+    },
+    /// The primary's vote for the batches that it has offered.
+    Round {
+        /// The vote.
+        vote: Signed<Prepare>,
+        /// The round that it names.
+        round: Round,
+    },
+    /// As [`Hint::Decided`], for a batch of a round.
+    DecidedInRound {
+        /// The proof.
+        proof: Certified<Commit>,
+        /// The batch it names.
+        batch: Batch,
+        /// The sender has more and stopped here: ask again.
+        more: bool,
+    },
+    /// The PREPAREs that the primary has collected.
+    Prepares(Certificate<Prepare>),
+    /// The COMMITs that the primary has collected.
+    Commits(Certificate<Commit>),
+    /// The sender waits for the collector in vain, and asks to be sent votes directly.
+    Bypass,
+}
+
+impl Hint {
+    /// The proof of a decision with its batch, in the form that the proof needs.
+    pub(crate) fn decided(proof: Certified<Commit>, batch: Batch, more: bool) -> Self {
+        match proof.round() {
+            Some(_) => Self::DecidedInRound { proof, batch, more },
+            None => Self::Decided { certificate: proof.certificate().clone(), batch, more },
+        }
+    }
 }
 
 /// A replica that has started asks what the others hold of it: perhaps its log is an older copy.
@@ -256,6 +323,10 @@ wire!(enum Fact("fact") {
     5 => NewView(message),
     6 => Evidence(evidence),
     7 => Decided(certificate),
+    8 => Accepted(acceptance),
+    9 => Round { view, round },
+    10 => PreparedInRound(proof),
+    11 => DecidedInRound(proof),
 });
 wire!(struct Progress { view, active, stable, ordered, stuck, accused });
 
@@ -264,7 +335,7 @@ wire!(enum Hint("hint") {
     2 => Proposal(vote),
     3 => Fetch(digest),
     4 => Body(batch),
-    5 => Decided { certificate, batch => is_decided(&certificate, &batch), more },
+    5 => Decided { certificate, batch => is_decided(Certificate::<Commit>::statement(&certificate).digest, &batch), more },
     6 => Stable(certificate),
     7 => NewView(message),
     8 => FetchChunk { seq, range },
@@ -272,14 +343,27 @@ wire!(enum Hint("hint") {
     10 => Suspect(vote),
     11 => Evidence(evidence),
     12 => Inquiry(inquiry),
+    13 => Offer { view, seq, batch },
+    14 => Round { vote, round => names_round(&vote, &round) },
+    15 => DecidedInRound { proof, batch => is_decided(Certified::<Commit>::batch(&proof), &batch), more },
+    16 => Prepares(certificate),
+    17 => Commits(certificate),
+    18 => Bypass,
 });
 wire!(enum Inquiry("inquiry") {
     1 => Ask { nonce, view, wanted },
     2 => Tell { nonce, view, is_sure, held: list("statements held", HELD_MAX) },
 });
 
-fn is_decided(certificate: &Certificate<Commit>, batch: &Batch) -> Result<(), Malformed> {
-    if certificate.statement().digest != batch.digest() {
+fn names_round(vote: &Signed<Prepare>, round: &Round) -> Result<(), Malformed> {
+    if (vote.statement().seq, vote.statement().digest) != (round.last(), round.digest()) {
+        return Err(Malformed::Inconsistent("a vote that names another round"));
+    }
+    Ok(())
+}
+
+fn is_decided(named: Digest, batch: &Batch) -> Result<(), Malformed> {
+    if named != batch.digest() {
         return Err(Malformed::Inconsistent("a decision that names another batch"));
     }
     Ok(())

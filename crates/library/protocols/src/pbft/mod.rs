@@ -37,6 +37,8 @@
 //! | What does the new primary send, and when is a view entered? | §4.4 | `view_change::enter` |
 //! | Where is a NEW-VIEW message checked? | §4.4 | [`NewView::new`], by `view_change::new_view` |
 //! | What becomes of a client's request, and who is answered? | §4.1 | `clients` |
+//! | When is a client answered before any vote? | | `speculation` |
+//! | When do votes go through the primary? | | `normal::collector` |
 //! | How does a replica get what it missed? | TOCS | `catch_up` |
 //! | What is in the log, and what happens after a crash? | | `catch_up::recovery` |
 //!
@@ -63,8 +65,8 @@
 //! * Reads that are not ordered wait for what was prepared, and not only for f+1 equal answers: see `reads`.
 //!
 //! # What this does not do
-//! No I/O, no clock, no execution, no verification: drivers and the service do. No authenticators (MACs), no
-//! speculation, no change of members.
+//! No I/O, no clock, no execution, no verification: drivers and the service do. No authenticators (MACs), and
+//! no change of members.
 
 mod catch_up;
 mod checkpoints;
@@ -78,6 +80,7 @@ mod proofs;
 mod reads;
 mod replica;
 mod rule;
+mod speculation;
 mod stale;
 mod statement;
 mod timeless;
@@ -90,11 +93,12 @@ pub(crate) use view_change::succession::Succession;
 pub use crate::config::HISTORY_BYTES;
 pub use config::Config;
 pub use evidence::{Evidence, Members};
-pub use memory::memory_max;
+pub use memory::{memory_max, speculation_memory_max};
 pub use message::{Fact, Hint, Inquiry, PrePrepare, Progress, Vow};
 pub use proofs::{promises, proofs};
 pub use replica::Replica;
 pub use rule::{Rule, Timer};
+pub use speculation::round::{Certified, Round, Vote};
 pub use stale::Settled;
-pub use statement::{Checkpoint, Commit, NewView, PROTOCOL, Prepare, Suspect, ViewChange};
+pub use statement::{Acceptance, Checkpoint, Commit, NewView, PROTOCOL, Prepare, Reports, Suspect, ViewChange};
 pub use view_change::justified::JustifiedViewChange;

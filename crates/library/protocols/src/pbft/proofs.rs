@@ -6,11 +6,16 @@
 
 use super::message::{Fact, Hint, Vow};
 use super::replica::Replica;
+use super::speculation::round::{Certified, Vote};
 use super::statement::{Checkpoint, Commit, NewView, Prepare, Suspect, ViewChange};
 use alloc::vec::Vec;
 use synod_kernel::certificate::Weak;
 use synod_kernel::process::{Binding, Message, Proof, Question, Quorum, Record, Shown};
 use synod_kernel::{Certificate, Digest, Seq, Signed, Statement, View};
+
+/// Added to the number of PREPARE for the question which batch a round has at a number. The plain question at its last
+/// number is answered by the round itself.
+const IN_ROUND: u8 = 100;
 
 /// The certificates in a message or record.
 pub fn proofs(shown: Shown<'_, Replica>) -> Vec<Proof> {
@@ -53,8 +58,10 @@ fn of_fact(fact: &Fact, found: &mut Vec<Proof>) {
         Fact::Stable(certificate) => found.push(stable(certificate)),
         Fact::Decided(certificate) => found.push(decided(certificate)),
         Fact::NewView(message) => of_new_view(message, found),
+        Fact::PreparedInRound(proof) => of_round(proof, Some(proof.view()), found),
+        Fact::DecidedInRound(proof) => of_round(proof, None, found),
         // What liars signed proves nothing but that they lie.
-        Fact::Evidence(_) | Fact::Body(_) | Fact::Proposal(_) => {}
+        Fact::Evidence(_) | Fact::Body(_) | Fact::Proposal(_) | Fact::Accepted(_) | Fact::Round { .. } => {}
     }
 }
 
@@ -63,7 +70,13 @@ fn of_hint(hint: &Hint, found: &mut Vec<Proof>) {
         Hint::Decided { certificate, .. } => found.push(decided(certificate)),
         Hint::Stable(certificate) => found.push(stable(certificate)),
         Hint::NewView(message) => of_new_view(message, found),
-        Hint::Progress(_)
+        Hint::DecidedInRound { proof, .. } => of_round(proof, None, found),
+        Hint::Prepares(certificate) => found.push(prepared(certificate)),
+        Hint::Commits(certificate) => found.push(decided(certificate)),
+        Hint::Offer { .. }
+        | Hint::Round { .. }
+        | Hint::Bypass
+        | Hint::Progress(_)
         | Hint::Proposal(_)
         | Hint::Fetch(_)
         | Hint::Body(_)
@@ -82,6 +95,16 @@ fn of_new_view(message: &Signed<NewView>, found: &mut Vec<Proof>) {
 fn of_view_change(view_change: &ViewChange, found: &mut Vec<Proof>) {
     found.extend(view_change.stable().map(stable));
     found.extend(view_change.prepared().iter().map(prepared));
+    view_change.reports().prepared.iter().for_each(|proof| of_round(proof, Some(proof.view()), found));
+}
+
+/// What a certificate for a round proves: that its signers have voted for the round, and which batch is prepared in
+/// `view`, or decided in all views, at one sequence number.
+fn of_round<S: Vote>(certified: &Certified<S>, view: Option<View>, found: &mut Vec<Proof>) {
+    let (certificate, (voted_in, last, round)) = (certified.certificate(), certified.certificate().statement().parts());
+    let mut batch = Proof { promised: None, ..proof(certificate, (view, certified.seq()), None, certified.batch()) };
+    batch.question.statement += if view.is_some() { IN_ROUND } else { 0 };
+    found.extend([proof(certificate, (Some(voted_in), last), Some(voted_in), round), batch]);
 }
 
 fn prepared(certificate: &Certificate<Prepare>) -> Proof {

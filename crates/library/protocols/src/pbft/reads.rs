@@ -30,12 +30,16 @@
 //! exception, or a read could wait for ever: a certificate of an earlier view for a number above all proposals that
 //! began this view. If that batch had been decided, it would be among them, so it never was, and never will be.
 //!
+//! Where replicas speculate, a write is acknowledged as soon as all have accepted it. So what a replica has accepted
+//! counts, too, with the same exception. Reads are still answered from committed states only: they wait for the next
+//! round of votes, which the primary starts at once when a read waits there.
+//!
 //! A replica that may have forgotten what it prepared answers nobody. With checkpoints and certificates fetched from
 //! the others it is like any other again: see [`amnesia`](super::catch_up::amnesia).
 
 use super::replica::Replica;
-use super::statement::Prepare;
-use synod_kernel::{Certificate, Seq, Signed};
+use super::speculation::round::Certified;
+use synod_kernel::{Seq, View};
 
 impl Replica {
     /// The highest number up to which something may have been decided with the help of this replica. None if it may
@@ -44,18 +48,11 @@ impl Replica {
         if self.is_asking() || self.past.is_forgotten() {
             return None;
         }
-        let began = self.view.proof().map(Signed::statement).filter(|_| self.is_active());
-        let is_void = |seq: Seq, certificate: &Certificate<Prepare>| {
-            began.filter(|message| certificate.statement().view < message.view()).is_some_and(|message| {
-                let last = message.proposals().last().map_or(self.view.min_s(), |proposal| proposal.statement().seq);
-                seq > last
-            })
-        };
-        let prepared = self
-            .slots
-            .range(..)
-            .rev()
-            .find(|(seq, slot)| slot.prepared().is_some_and(|certificate| !is_void(*seq, certificate)));
+        let is_void = |seq: Seq, view: View| self.is_active() && view < self.view() && seq > self.view.max_s();
+        let prepared = self.slots.range(..).rev().find(|(seq, slot)| {
+            let views = [slot.prepared().map(Certified::view), slot.accepted().map(|accepted| accepted.view)];
+            views.into_iter().flatten().any(|view| !is_void(*seq, view))
+        });
         Some(prepared.map_or(self.slots.low(), |(seq, _)| seq))
     }
 }

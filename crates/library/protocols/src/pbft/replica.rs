@@ -15,11 +15,14 @@ use super::config::Config;
 use super::evidence::Accusations;
 use super::message::{Fact, Hint, Vow};
 use super::normal::batches::Batches;
+use super::normal::collector::Collector;
 use super::normal::early::EarlyVotes;
 use super::normal::execution::Execution;
 use super::normal::gathering::Gathering;
 use super::normal::slots::Slots;
 use super::rule::{Rule, Timer};
+use super::speculation::answer::Speculation;
+use super::speculation::vote::Rounds;
 use super::stale::Settled;
 use super::view_change::excuses::Excuses;
 use super::view_change::favours::Favours;
@@ -58,6 +61,12 @@ pub struct Replica {
     pub(super) gathering: Gathering,
     /// How far the service is.
     pub(super) execution: Execution,
+    /// What it has executed beyond that, speculatively.
+    pub(super) speculation: Speculation,
+    /// When the primary asks for votes on what it has offered.
+    pub(super) rounds: Rounds,
+    /// Who gets votes although there is a collector.
+    pub(super) collector: Collector,
     /// CHECKPOINT messages, and our own states.
     pub(super) checkpoints: Checkpoints,
     /// Who suspects the primary of this view.
@@ -104,6 +113,9 @@ impl Replica {
             early_votes: EarlyVotes::default(),
             gathering: Gathering::default(),
             execution: Execution::default(),
+            speculation: Speculation::default(),
+            rounds: Rounds::default(),
+            collector: Collector::default(),
             checkpoints: Checkpoints::default(),
             suspicions: Suspicions::default(),
             view_changes: JustifiedViewChanges::default(),
@@ -172,9 +184,14 @@ impl Replica {
             Hint::Fetch(digest) => self.on_fetch(from, digest, out),
             Hint::Body(batch) => self.on_batch(batch, out),
             Hint::Decided { certificate, batch, more } => {
-                let helper = more.then_some(from);
-                self.on_decided(certificate, batch, helper, out);
+                self.on_decided(certificate.into(), batch, more.then_some(from), out)
             }
+            Hint::DecidedInRound { proof, batch, more } => self.on_decided(proof, batch, more.then_some(from), out),
+            Hint::Offer { view, seq, batch } => self.on_offer(from, (view, seq), batch, out),
+            Hint::Round { vote, round } => self.on_round(from, &vote, round, out),
+            Hint::Prepares(certificate) => self.on_collected(&certificate, Vow::Prepare, out),
+            Hint::Commits(certificate) => self.on_collected(&certificate, Vow::Commit, out),
+            Hint::Bypass => self.on_bypass(from),
             Hint::Stable(certificate) => self.learn_stable(certificate, out),
             Hint::NewView(message) => self.on_new_view(message, out),
             Hint::Suspect(vote) => self.on_suspect(vote, out),
@@ -191,7 +208,8 @@ impl Replica {
             Timer::NewView(view) => self.on_new_view_timeout(view, out),
             Timer::Status => self.on_status_timeout(out),
             Timer::Piece(seq, peer) => self.on_piece_timeout(seq, peer, out),
-            Timer::GATHER => self.on_gather_timeout(out),
+            Timer::Gather => self.on_gather_timeout(out),
+            Timer::Round => self.on_round_timeout(out),
             Timer::Transfer(seq) => self.on_transfer_timeout(seq, out),
         }
     }
@@ -207,7 +225,7 @@ impl Replica {
                 self.on_chunk_stored(from, seq, range, transfer, out);
             }
             Completion::Installed { seq, state } => self.on_installed(seq, state, out),
-            // This protocol does not speculate, so it never asks for a rollback.
+            // Speculative states are kept apart, so this protocol never asks for a rollback.
             Completion::RolledBack { .. } => out.applied(Rule::IgnoreUnwanted),
         }
     }
@@ -287,6 +305,17 @@ impl Process for Replica {
 
     fn frontier(&self) -> Option<Seq> {
         self.prepared_up_to()
+    }
+
+    fn can_hurry(&self) -> bool {
+        self.puts_round_off()
+    }
+
+    fn hurry(&mut self, out: &mut Out) {
+        if self.puts_round_off() {
+            self.hurry_round(out);
+            self.note_signed(out);
+        }
     }
 
     fn hand_over(&mut self, out: &mut Out) -> bool {

@@ -94,6 +94,20 @@ rules! {
         IgnoreStaleTimer,
         /// Something asked for that this replica does not have or need.
         IgnoreUnwanted,
+        /// The primary gives a batch a sequence number without a signature, and puts the votes off. [ZYZZYVA-07]
+        Offer,
+        /// A replica accepts a batch durably, and will report that in every view change. [SBFT-19]
+        Accept,
+        /// An accepted batch is executed on a copy of the state, before it is committed. [ZYZZYVA-07]
+        Speculate,
+        /// Another batch is committed than the one that was executed speculatively: the copies are dropped.
+        Undo,
+        /// The primary asks for votes on all batches that it has offered since the last round.
+        StartRound,
+        /// The primary sends a certificate of the votes that it has collected. [SBFT-19]
+        Collect,
+        /// The collector is late: a backup asks for the votes of the others directly.
+        Bypass,
     }
 }
 
@@ -110,14 +124,10 @@ pub enum Timer {
     Status,
     /// A peer has not sent a piece of this checkpoint.
     Piece(Seq, ReplicaId),
-    /// Nobody had a piece of this checkpoint: time to ask again. With 0 it is [`Timer::GATHER`].
+    /// Nobody had a piece of this checkpoint: time to ask again.
     Transfer(Seq),
-}
-
-impl Timer {
     /// Clients that the next batch waits for have not asked again.
-    ///
-    /// It is no variant of its own, because programs for earlier releases match all of them. No checkpoint has the
-    /// number 0, so no transfer uses this timer.
-    pub const GATHER: Self = Self::Transfer(Seq::new(0));
+    Gather,
+    /// Batches that were offered have waited long enough for their round.
+    Round,
 }

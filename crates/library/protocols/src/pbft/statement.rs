@@ -5,9 +5,13 @@
 //! checked while decoding: a view-change message with an impossible certificate, or a new-view message whose O
 //! does not follow from its V, is not a value of these types.
 
+use super::speculation::round::Certified;
 use super::view_change::new_view;
 use alloc::vec::Vec;
-use synod_kernel::{Certificate, Digest, Kind, Malformed, Membership, Seq, Signed, Statement, View, wire};
+use synod_kernel::{
+    Certificate, Decode, Digest, Encode, Kind, Malformed, Membership, Reader, Seq, Signed, Statement, View, Writer,
+    wire,
+};
 
 /// PBFT's number on the wire.
 pub const PROTOCOL: u8 = synod_kernel::Protocol::Pbft.number();
@@ -51,12 +55,33 @@ pub struct Suspect {
     pub view: View,
 }
 
+/// "I have accepted this batch at n in view v." It is never signed by itself.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct Acceptance {
+    /// v
+    pub view: View,
+    /// n
+    pub seq: Seq,
+    /// D(m)
+    pub digest: Digest,
+}
+
+/// What a VIEW-CHANGE message says besides, where replicas speculate. Both lists are ascending.
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct Reports {
+    /// The part of P that was prepared in rounds.
+    pub prepared: Vec<Certified<Prepare>>,
+    /// What its author has accepted last at each sequence number. A faulty one can invent that.
+    pub accepted: Vec<Acceptance>,
+}
+
 /// `<VIEW-CHANGE, v+1, n, C, P, i>`. [PBFT-OSDI99 §4.4]
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ViewChange {
     view: View,
     stable: Option<Certificate<Checkpoint>>,
     prepared: Vec<Certificate<Prepare>>,
+    reports: Reports,
 }
 
 /// `<NEW-VIEW, v+1, V, O>`. [PBFT-OSDI99 §4.4]
@@ -75,22 +100,69 @@ impl ViewChange {
         prepared: Vec<Certificate<Prepare>>,
         members: &Membership,
     ) -> Result<Self, Malformed> {
-        let mut last = stable.as_ref().map_or(Seq::default(), |stable| stable.statement().seq);
-        for certificate in &prepared {
-            let Prepare { view: prepared_in, seq, .. } = *certificate.statement();
+        let message = Self { view, stable, prepared, reports: Reports::default() };
+        message.check_certificates(message.prepared.iter().map(|proof| (proof.statement().seq, proof)), members)?;
+        Ok(message)
+    }
+
+    /// The same message with these reports. Fails if the parts contradict each other.
+    #[doc(hidden)]
+    pub fn with_reports(self, reports: Reports, members: &Membership) -> Result<Self, Malformed> {
+        self.check_certificates(reports.prepared.iter().map(|proof| (proof.seq(), proof.certificate())), members)?;
+        self.check_order("acceptances", reports.accepted.iter().map(|accepted| (accepted.view, accepted.seq)))?;
+        Ok(Self { reports, ..self })
+    }
+
+    fn check_certificates<'a>(
+        &self,
+        mut certificates: impl Iterator<Item = (Seq, &'a Certificate<Prepare>)> + Clone,
+        members: &Membership,
+    ) -> Result<(), Malformed> {
+        self.check_order("prepared certificates", certificates.clone().map(|(seq, it)| (it.statement().view, seq)))?;
+        // "Pre-prepared" is part of "prepared": the primary's own word belongs to it. [PBFT-OSDI99 §4.2]
+        if !certificates.all(|(_, it)| it.has_signer(members.primary(it.statement().view))) {
+            return Err(Malformed::Inconsistent("a prepared certificate without the primary's pre-prepare"));
+        }
+        Ok(())
+    }
+
+    /// Entries ascend from the stable checkpoint, so that none counts twice, and are of views that were left.
+    fn check_order(&self, what: &'static str, entries: impl Iterator<Item = (View, Seq)>) -> Result<(), Malformed> {
+        let mut last = self.stable_seq();
+        for (view, seq) in entries {
             if seq <= last {
-                return Err(Malformed::OutOfOrder { what: "prepared certificates" });
+                return Err(Malformed::OutOfOrder { what });
             }
-            if prepared_in >= view {
+            if view >= self.view {
                 return Err(Malformed::Inconsistent("prepared in a view that is not left yet"));
-            }
-            // "Pre-prepared" is part of "prepared": the primary's own word belongs to it. [PBFT-OSDI99 §4.2]
-            if !certificate.has_signer(members.primary(prepared_in)) {
-                return Err(Malformed::Inconsistent("a prepared certificate without the primary's pre-prepare"));
             }
             last = seq;
         }
-        Ok(Self { view, stable, prepared })
+        Ok(())
+    }
+
+    /// What it says besides, where replicas speculate.
+    #[doc(hidden)]
+    pub fn reports(&self) -> &Reports {
+        &self.reports
+    }
+
+    /// Whether it says anything besides.
+    pub(crate) fn has_reports(&self) -> bool {
+        self.reports != Reports::default()
+    }
+
+    /// All of P, whether it was prepared alone or in rounds.
+    #[doc(hidden)]
+    pub fn all_prepared(&self) -> impl Iterator<Item = Certified<Prepare>> + '_ {
+        self.prepared.iter().cloned().map(Certified::from).chain(self.reports.prepared.iter().cloned())
+    }
+
+    /// The view, the sequence number and the batch of each entry of P.
+    pub(crate) fn proved(&self) -> impl Iterator<Item = Prepare> + '_ {
+        let in_rounds =
+            self.reports.prepared.iter().map(|it| Prepare { view: it.view(), seq: it.seq(), digest: it.batch() });
+        self.prepared.iter().map(|certificate| *certificate.statement()).chain(in_rounds)
     }
 
     /// The view asked for.
@@ -131,7 +203,7 @@ impl NewView {
             return Err(Malformed::Inconsistent("a view-change message for another view"));
         }
         let too_wide = Malformed::Inconsistent("prepared certificates span more than any window");
-        let wanted = Self::wanted(view, &view_changes).ok_or(too_wide)?;
+        let wanted = Self::wanted_of(view, &view_changes, members).ok_or(too_wide)?;
         let given = proposals.iter().map(Signed::statement);
         if !given.eq(wanted.iter()) {
             return Err(Malformed::Inconsistent("O does not follow from V"));
@@ -142,10 +214,16 @@ impl NewView {
         Ok(Self { view, view_changes, proposals })
     }
 
-    /// The O that follows from V: what the primary of `view` has to propose again, ascending. None if it would span
+    /// The O that follows from the certificates in V: what the primary of `view` has to propose again, ascending. None if it would span
     /// more than any window. [PBFT-OSDI99 §4.4]
     pub fn wanted(view: View, view_changes: &[Signed<ViewChange>]) -> Option<Vec<Prepare>> {
-        new_view::proposals(view, view_changes)
+        new_view::proposals(view, view_changes, usize::MAX)
+    }
+
+    /// The same where replicas may have speculated, in a cluster of these members.
+    #[doc(hidden)]
+    pub fn wanted_of(view: View, view_changes: &[Signed<ViewChange>], members: &Membership) -> Option<Vec<Prepare>> {
+        new_view::proposals(view, view_changes, members.weak())
     }
 
     /// The view it starts.
@@ -196,13 +274,45 @@ impl Statement for ViewChange {
     }
 }
 
-// What prepared lies within a window above the stable checkpoint, and does after a crash, too: the log holds the
-// checkpoint before anything that prepared because of it.
-wire!(struct ViewChange in scope {
-    view,
-    stable,
-    prepared: list("prepared certificates", scope.windows(1)),
-} => Self::new(view, stable, prepared, &scope.membership));
+/// Flags in the byte that stands before C.
+const HAS_STABLE: u8 = 1;
+const HAS_REPORTS: u8 = 2;
+
+impl Encode for ViewChange {
+    fn encode(&self, writer: &mut Writer) {
+        self.view.encode(writer);
+        ((u8::from(self.stable.is_some()) * HAS_STABLE) | (u8::from(self.has_reports()) * HAS_REPORTS)).encode(writer);
+        self.stable.iter().for_each(|stable| stable.encode(writer));
+        writer.list(self.prepared.iter());
+        if self.has_reports() {
+            writer.list(self.reports.prepared.iter());
+            writer.list(self.reports.accepted.iter());
+        }
+    }
+}
+
+// What prepared or was accepted lies within a window above the stable checkpoint, and does after a crash, too: the log
+// holds the checkpoint before anything that prepared because of it.
+impl Decode for ViewChange {
+    fn decode(reader: &mut Reader<'_>) -> Result<Self, Malformed> {
+        let (members, window) = (reader.scope().membership, reader.scope().windows(1));
+        let (view, flags) = (View::decode(reader)?, u8::decode(reader)?);
+        if flags > HAS_STABLE | HAS_REPORTS {
+            return Err(Malformed::UnknownTag { what: "view-change message", tag: flags });
+        }
+        let stable = (flags & HAS_STABLE != 0).then(|| Certificate::decode(reader)).transpose()?;
+        let message = Self::new(view, stable, reader.list("prepared certificates", window)?, &members)?;
+        if flags & HAS_REPORTS == 0 {
+            return Ok(message);
+        }
+        let prepared = reader.list("prepared certificates", window - message.prepared.len())?;
+        let message =
+            message.with_reports(Reports { prepared, accepted: reader.list("acceptances", window)? }, &members)?;
+        Some(message).filter(Self::has_reports).ok_or(Malformed::Inconsistent("reports that say nothing"))
+    }
+}
+
+wire!(struct Acceptance { view, seq, digest });
 
 impl Statement for NewView {
     const KIND: Kind = Kind { protocol: PROTOCOL, statement: 5 };

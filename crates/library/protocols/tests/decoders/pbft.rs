@@ -6,7 +6,9 @@ use crate::verdict::Verdict;
 use std::sync::LazyLock;
 use synod_kernel::process::Binding;
 use synod_kernel::{Certificate, Statement};
-use synod_protocols::pbft::{Evidence, Fact, Hint, Inquiry, NewView, Replica, ViewChange, Vow};
+use synod_protocols::pbft::{
+    Certified, Evidence, Fact, Hint, Inquiry, NewView, Replica, Reports, Round, ViewChange, Vote, Vow,
+};
 
 pub(crate) mod samples;
 
@@ -48,13 +50,31 @@ fn assert_vow(vow: &Vow) {
 
 fn assert_fact(fact: &Fact) {
     match fact {
-        Fact::Body(_) | Fact::Proposal(_) => {}
+        Fact::Body(_) | Fact::Proposal(_) | Fact::Accepted(_) => {}
+        Fact::Round { round, .. } => assert_round(round),
+        Fact::PreparedInRound(proof) => assert_certified(proof),
+        Fact::DecidedInRound(proof) => assert_certified(proof),
         Fact::Prepared(certificate) => assert_strong(certificate),
         Fact::Stable(certificate) => assert_strong(certificate),
         Fact::Decided(certificate) => assert_strong(certificate),
         Fact::NewView(message) => assert_new_view(message.statement()),
         Fact::Evidence(evidence) => assert_evidence(evidence),
     }
+}
+
+fn assert_round(round: &Round) {
+    assert!((1..=16).contains(&round.batches().count()) && round.first().get() > 0);
+    assert_eq!(round.batches().last().map(|(seq, _)| seq), Some(round.last()));
+}
+
+/// The certificate names the batch at that number, or a round that has it there.
+fn assert_certified<S: Vote>(proof: &Certified<S>) {
+    assert_strong(proof.certificate());
+    let (_, last, digest) = proof.certificate().statement().parts();
+    let Some(round) = proof.round() else { return assert_eq!((proof.seq(), proof.batch()), (last, digest)) };
+    assert_round(round);
+    assert_eq!((round.last(), round.digest()), (last, digest));
+    assert!(round.batches().any(|entry| entry == (proof.seq(), proof.batch())));
 }
 
 fn assert_evidence(evidence: &Evidence) {
@@ -79,7 +99,17 @@ fn assert_hint(hint: &Hint) {
         Hint::Chunk { range, chunk, .. } => assert_piece(range, chunk.as_ref()),
         Hint::Evidence(evidence) => assert_evidence(evidence),
         Hint::Inquiry(Inquiry::Tell { held, .. }) => held.iter().for_each(assert_vow),
-        Hint::Inquiry(Inquiry::Ask { .. }) => {}
+        Hint::Round { vote, round } => {
+            assert_round(round);
+            assert_eq!((vote.statement().seq, vote.statement().digest), (round.last(), round.digest()));
+        }
+        Hint::DecidedInRound { proof, batch, .. } => {
+            assert_certified(proof);
+            assert_eq!(proof.batch(), batch.digest(), "it names its batch");
+        }
+        Hint::Prepares(certificate) => assert_strong(certificate),
+        Hint::Commits(certificate) => assert_strong(certificate),
+        Hint::Inquiry(Inquiry::Ask { .. }) | Hint::Offer { .. } | Hint::Bypass => {}
         Hint::Progress(_) | Hint::Suspect(_) | Hint::Proposal(_) | Hint::Fetch(_) | Hint::Body(_) => {}
     }
 }
@@ -87,7 +117,10 @@ fn assert_hint(hint: &Hint) {
 /// P ascends above C, was prepared in earlier views, and each of it with the word of the primary.
 fn assert_view_change(message: &ViewChange) {
     message.stable().into_iter().for_each(assert_strong);
-    message.prepared().iter().for_each(assert_strong);
+    message.all_prepared().for_each(|proof| assert_certified(&proof));
+    let accepted = &message.reports().accepted;
+    assert!(accepted.is_sorted_by(|a, b| a.seq < b.seq), "no acceptance counts twice");
+    assert!(accepted.iter().all(|it| it.seq > message.stable_seq() && it.view < message.view()));
     let seqs: Vec<_> = message.prepared().iter().map(|certificate| certificate.statement().seq).collect();
     assert!(seqs.is_sorted_by(|a, b| a < b) && seqs.first().is_none_or(|&first| first > message.stable_seq()));
     for certificate in message.prepared() {
@@ -106,6 +139,10 @@ fn assert_new_view(message: &NewView) {
     for view_change in view_changes {
         assert_eq!(view_change.statement().view(), message.view());
         assert_view_change(view_change.statement());
+    }
+    if view_changes.iter().any(|it| *it.statement().reports() != Reports::default()) {
+        // The simulator computes such an O a second time.
+        return;
     }
     let prepared =
         || view_changes.iter().flat_map(|view_change| view_change.statement().prepared()).map(Certificate::statement);

@@ -39,11 +39,11 @@ impl Crowd {
     }
 
     fn timer(&self) -> Option<Duration> {
-        self.cluster.nodes[0].timers.get(&Timer::GATHER).copied()
+        self.cluster.nodes[0].timers.get(&Timer::Gather).copied()
     }
 
     fn time_out(&mut self) {
-        self.cluster.fire(0, Timer::GATHER);
+        self.cluster.fire(0, Timer::Gather);
         self.cluster.deliver_all();
     }
 

@@ -171,7 +171,7 @@ fn pbft_4_5_2_any_kind_of_message_may_be_lost_for_a_while() {
                 (_, Some(Hint::Chunk { .. } | Hint::FetchChunk { .. })) => 10,
                 (_, Some(Hint::NewView(_) | Hint::Proposal(_))) => 11,
                 (_, Some(Hint::Suspect(_) | Hint::Evidence(_) | Hint::Inquiry(_))) => 12,
-                (None, None) => unreachable!("a message is one of the two"),
+                (None, _) => unreachable!("plain PBFT sends nothing else"),
             };
             number == kind
         });

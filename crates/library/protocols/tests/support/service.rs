@@ -208,7 +208,7 @@ impl Service {
                 self.sealed = self.kept.clone();
                 Some(Completion::Installed { seq, state: root })
             }
-            Task::Rollback { .. } => panic!("PBFT does not speculate"),
+            Task::Rollback { .. } | Task::Speculate { .. } => panic!("plain PBFT does not speculate"),
         }
     }
 

@@ -9,12 +9,14 @@
 //! included in every answer are kept once for each different answer. Until f+1 replicas agree, these are at most f
 //! false ones and the right one; afterwards the false ones are dropped. [PBFT-TOCS02 "digest replies"]
 
+use super::speculative::SpeculativeAnswers;
 use super::{ClientEffect, ClientTimer, Destination, Outcome, Ticket, Timeouts};
 use crate::plain;
 use crate::reply::{ReplyBody, Resolution};
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use bytes::Bytes;
+use core::time::Duration;
 use synod_kernel::reply::{Answer, AnswerCertificate, INLINE_RESULT_BYTES};
 use synod_kernel::{Membership, ReplicaId, Reply, Request, SessionId};
 
@@ -31,9 +33,12 @@ pub(super) struct Pending {
     pub(super) is_sent: bool,
     /// Messages with the request that may have reached a replica.
     pub(super) in_doubt: u64,
+    /// How long it waits for speculative answers before it asks for signed ones; none once it has.
+    pub(super) patience: Option<Duration>,
+    speculative: SpeculativeAnswers,
     /// Whether a replica has answered.
     heard: bool,
-    /// The latest answer of each replica.
+    /// The latest signed answer of each replica.
     replies: BTreeMap<ReplicaId, Reply>,
     /// The answer that f+1 replicas have signed and whose result is missing.
     lacking: Option<Answer>,
@@ -45,7 +50,7 @@ pub(super) struct Pending {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Heard {
     Nothing,
-    /// f+1 replicas agree: the certificate, and its content.
+    /// Enough replicas agree: the certificate, and its content.
     Agreed(AnswerCertificate, ReplyBody),
     /// f+1 replicas agree on the digest of a result, but the replica that has to send it has not answered yet.
     ResultMissing,
@@ -66,7 +71,12 @@ pub(super) enum Phase {
 }
 
 impl Pending {
-    pub(super) fn new(request: Request, replier: ReplicaId, destination: Destination) -> Self {
+    pub(super) fn new(
+        request: Request,
+        replier: ReplicaId,
+        destination: Destination,
+        patience: Option<Duration>,
+    ) -> Self {
         Self {
             request,
             replier,
@@ -75,6 +85,8 @@ impl Pending {
             attempt: 0,
             is_sent: false,
             in_doubt: 0,
+            patience,
+            speculative: SpeculativeAnswers::default(),
             heard: false,
             replies: BTreeMap::new(),
             lacking: None,
@@ -104,6 +116,7 @@ impl Pending {
     pub(super) fn forget_answers(&mut self) {
         self.attempt = 0;
         self.replies.clear();
+        self.speculative = SpeculativeAnswers::default();
         self.lacking = None;
         self.asked_in_full = false;
     }
@@ -120,7 +133,8 @@ impl Pending {
         self.is_sent = true;
         self.in_doubt += targets.len() as u64;
         out.extend(targets.iter().map(|&to| ClientEffect::Send { ticket, to, request: self.request.clone() }));
-        let after = timeouts.pause(self.attempt);
+        let pause = timeouts.pause(self.attempt);
+        let after = self.patience.map_or(pause, |patience| patience.min(pause));
         out.push(ClientEffect::Arm { timer: ClientTimer::Retransmit(ticket), after });
     }
 
@@ -138,6 +152,12 @@ impl Pending {
             }
         }
         self.heard = true;
+        if reply.history().is_some() {
+            let agreed = self.request.is_speculative().then(|| self.speculative.hear(reply, self.replier, members));
+            return agreed.flatten().map_or(Heard::Nothing, |(answer, result)| {
+                Heard::Agreed(AnswerCertificate::unsigned(answer), body_in(result))
+            });
+        }
         let (answer, signer) = (*reply.answer(), reply.signer());
         if self.replies.get(&signer).is_some_and(|known| known.answer().seq > answer.seq) {
             return Heard::Nothing;
@@ -168,9 +188,7 @@ impl Pending {
     }
 
     fn body_of(&self, answer: &Answer) -> Option<ReplyBody> {
-        let result = self.results_of(answer).next()?;
-        let resolution = plain::decode::<Resolution>(result.clone());
-        Some(resolution.expect("a result is read before it is kept").body)
+        self.results_of(answer).next().cloned().map(body_in)
     }
 
     /// f+1 replicas have signed an answer whose result nobody has sent.
@@ -206,4 +224,8 @@ impl Pending {
     pub(super) fn lacks_result(&self) -> bool {
         self.lacking.is_some() && !self.asked_in_full
     }
+}
+
+fn body_in(result: Bytes) -> ReplyBody {
+    plain::decode::<Resolution>(result).expect("a result is read before it is kept").body
 }

@@ -103,7 +103,7 @@ impl Client {
     pub(super) fn sign_anew(&mut self, ticket: Ticket) {
         let operations = self.pending[&ticket].request.operations().collect();
         self.issued = self.issued.next();
-        let signed = self.sign(self.issued, operations);
+        let signed = self.sign(self.issued, operations, self.pending[&ticket].request.is_speculative());
         let (request, replier) = signed.expect("the same operations were within the bounds before");
         self.pending.get_mut(&ticket).expect("it was there just now").replace(request, replier);
     }
@@ -169,7 +169,7 @@ impl Client {
     /// Processes an answer, if it belongs to the client's inquiry.
     pub(super) fn on_finding(&mut self, reply: &Reply, out: &mut Vec<ClientEffect>) {
         let Standing::Asked(inquiry) = &mut self.standing else { return };
-        if inquiry.request.key() != reply.answer().request {
+        if inquiry.request.key() != reply.answer().request || reply.history().is_some() {
             return;
         }
         let Some(finding) = inquiry.hear(reply, &self.scope.membership) else { return };

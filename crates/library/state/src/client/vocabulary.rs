@@ -148,7 +148,8 @@ pub enum Outcome {
         /// A result for each operation, in order.
         results: Vec<Bytes>,
         /// A proof that anybody can verify, if the driver has checked the signatures of replies: f+1 replicas have
-        /// signed the digest of the encoded [`Resolution`](crate::Resolution).
+        /// signed the digest of the encoded [`Resolution`](crate::Resolution). It has no signers if the driver has
+        /// asked for speculative answers, and all replicas have given one.
         certificate: AnswerCertificate,
     },
     /// f+1 replicas have signed this refusal, which says whether the request may have been executed.

@@ -42,6 +42,7 @@ impl Numbering {
     pub fn task(&mut self, mut task: Task) -> Task {
         match &mut task {
             Task::Execute { seq, .. }
+            | Task::Speculate { seq, .. }
             | Task::Seal { seq }
             | Task::Checkpoint { seq }
             | Task::Discard { before: seq }

@@ -63,6 +63,7 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
     #[doc(hidden)]
     pub fn enter(&mut self, cluster: Arc<Cluster>, machine: Arc<M>) {
         self.keep_from = cluster.start();
+        self.speculation = super::Speculation::default();
         self.service = Service::restore(machine, self.service.seal().to_map()).in_epoch(cluster);
         self.trim();
     }

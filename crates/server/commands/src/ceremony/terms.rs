@@ -96,7 +96,7 @@ impl Terms {
         })?;
         let is_usable = |before: &&Descriptor| before.parameters.check(&membership).is_ok();
         let parameters = before.filter(is_usable).map(|before| before.parameters).unwrap_or_else(|| {
-            let Parameters { checkpoint_interval, window, pipeline, .. } = Parameters::suited_to(&membership);
+            let Parameters { checkpoint_interval, window, pipeline, .. } = Parameters::suited_to(protocol, &membership);
             Parameters { checkpoint_interval, window, pipeline, ..descriptor.parameters }
         });
         let kept = before.filter(|before| before.operators.len() == usize::from(operators)).and_then(|before| {

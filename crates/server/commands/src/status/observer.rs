@@ -13,8 +13,8 @@ use bytes::Bytes;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
+use synod_kernel::Encode;
 use synod_kernel::descriptor::Cluster;
-use synod_kernel::{Encode, Protocol};
 use synod_kv::Operation;
 use synod_stores::level;
 use synod_stores::quota::QuotaUsage;
@@ -126,7 +126,7 @@ impl Observer {
     }
 
     async fn probe(&self) -> Probe {
-        if self.cluster.contents().protocol != Protocol::Pbft || Store::of(&self.cluster).is_err() {
+        if !self.cluster.contents().protocol.is_pbft() || Store::of(&self.cluster).is_err() {
             return Probe::Impossible;
         }
         let begun = Instant::now();

@@ -5,11 +5,25 @@
 
 use synod_kernel::process::Record;
 use synod_kernel::{Digest, Seq};
-use synod_protocols::pbft::{Commit, Fact, Prepare, Replica, Vow};
+use synod_protocols::pbft::{Certified, Commit, Fact, Prepare, Replica, Vow};
 use synod_sim::checkers::{Acceptance, Account, Prerequisite};
 
 fn prepared(Prepare { view, seq, digest }: &Prepare) -> Acceptance {
     Acceptance { seq: *seq, ballot: *view, value: *digest }
+}
+
+/// The batch that a certificate proves at one sequence number.
+fn batch_of(proof: &Certified<Prepare>) -> Acceptance {
+    Acceptance { seq: proof.seq(), ballot: proof.view(), value: proof.batch() }
+}
+
+/// What the votes in a certificate name, which may be a round, if they stand at its sequence number.
+fn votes_of(proof: &Certified<Prepare>) -> Option<Acceptance> {
+    Some(prepared(proof.certificate().statement())).filter(|votes| votes.seq == proof.seq())
+}
+
+fn accepted(acceptance: &synod_protocols::pbft::Acceptance) -> Acceptance {
+    Acceptance { seq: acceptance.seq, ballot: acceptance.view, value: acceptance.digest }
 }
 
 /// What a COMMIT says is prepared.
@@ -22,18 +36,38 @@ pub(super) fn account(vow: &Vow) -> Option<Account> {
         Vow::Commit(vote) => Some(Account::Owes(claimed(vote.statement()))),
         Vow::ViewChange(justified) => {
             let view_change = justified.vote().statement();
-            let accepted = view_change.prepared().iter().map(|proof| prepared(proof.statement())).collect();
+            let accepted = view_change
+                .all_prepared()
+                .flat_map(|proof| votes_of(&proof).into_iter().chain([batch_of(&proof)]))
+                .collect();
             Some(Account::ViewChange { view: view_change.view(), stable: view_change.stable_seq(), accepted })
         }
         Vow::PrePrepare(_) | Vow::Prepare(_) | Vow::Checkpoint(_) | Vow::NewView(_) => None,
     }
 }
 
-/// The prepared certificates in the view-change messages with which a view began.
+/// Acceptances and their reports, and the batches of a round, which a COMMIT for that round does not name.
+pub(super) fn speculative_account(record: &Record<Replica>) -> Option<Account> {
+    match record {
+        Record::Fact(Fact::Accepted(acceptance)) => Some(Account::Accepts(accepted(acceptance))),
+        Record::Fact(Fact::PreparedInRound(proof)) => Some(Account::Owes(batch_of(proof))),
+        Record::Vow(Vow::ViewChange(justified)) => {
+            let message = justified.vote().statement();
+            let accepted = message.reports().accepted.iter().map(accepted).collect();
+            Some(Account::Reports { view: message.view(), stable: message.stable_seq(), accepted })
+        }
+        Record::Fact(_) | Record::Vow(_) => None,
+    }
+}
+
+/// The prepared certificates in the view-change messages with which a view began, for the batches that it began with.
 pub(super) fn proved(record: &Record<Replica>) -> Option<Vec<Acceptance>> {
     let (Record::Fact(Fact::NewView(message)) | Record::Vow(Vow::NewView(message))) = record else { return None };
-    let proofs = message.statement().view_changes().iter().flat_map(|view_change| view_change.statement().prepared());
-    Some(proofs.map(|proof| prepared(proof.statement())).collect())
+    let proofs =
+        message.statement().view_changes().iter().flat_map(|view_change| view_change.statement().all_prepared());
+    let proposals = || message.statement().proposals().iter().map(|proposal| proposal.statement());
+    let is_proposed = |proved: &Acceptance| proposals().any(|it| (it.seq, it.digest) == (proved.seq, proved.value));
+    Some(proofs.map(|proof| batch_of(&proof)).filter(is_proposed).collect())
 }
 
 pub(super) fn prerequisites(record: &Record<Replica>) -> Vec<Prerequisite> {
@@ -42,7 +76,18 @@ pub(super) fn prerequisites(record: &Record<Replica>) -> Vec<Prerequisite> {
         Record::Vow(Vow::PrePrepare(message)) => vec![Prerequisite::Batch(message.batch().digest())],
         Record::Fact(Fact::Prepared(proof)) => vec![Prerequisite::Proof(prepared(proof.statement()))],
         Record::Fact(Fact::Stable(proof)) => vec![Prerequisite::Stable(proof.statement().seq)],
-        Record::Fact(Fact::Proposal(_) | Fact::NewView(_) | Fact::Evidence(_) | Fact::Decided(_))
+        Record::Fact(Fact::Round { round, .. }) => vec![Prerequisite::Batch(round.digest())],
+        Record::Fact(Fact::PreparedInRound(proof)) => {
+            vec![Prerequisite::Proof(votes_of(proof).unwrap_or(batch_of(proof)))]
+        }
+        Record::Fact(
+            Fact::Proposal(_)
+            | Fact::NewView(_)
+            | Fact::Evidence(_)
+            | Fact::Decided(_)
+            | Fact::Accepted(_)
+            | Fact::DecidedInRound(_),
+        )
         | Record::Vow(Vow::Prepare(_) | Vow::Commit(_) | Vow::Checkpoint(_) | Vow::ViewChange(_) | Vow::NewView(_)) => {
             Vec::new()
         }

@@ -24,17 +24,19 @@ pub(super) struct Told {
     pub(super) stable: u64,
     /// Sequence number, view and digest of each prepared batch.
     pub(super) prepared: Vec<(u64, u64, Digest)>,
+    /// The same of each batch that its author has accepted last.
+    pub(super) accepted: Vec<(u64, u64, Digest)>,
 }
 
 impl Claim {
     pub(super) fn of(message: &Signed<NewView>, members: &Membership) -> Self {
         let new_view = message.statement();
         let view_changes = new_view.view_changes().iter().map(|view_change| {
-            let prepared = view_change.statement().prepared().iter().map(|proof| {
-                let statement = proof.statement();
-                (statement.seq.get(), statement.view.get(), statement.digest)
-            });
-            let told = Told { stable: view_change.statement().stable_seq().get(), prepared: prepared.collect() };
+            let message = view_change.statement();
+            let prepared = message.all_prepared().map(|proof| (proof.seq().get(), proof.view().get(), proof.batch()));
+            let accepted = message.reports().accepted.iter().map(|it| (it.seq.get(), it.view.get(), it.digest));
+            let told =
+                Told { stable: message.stable_seq().get(), prepared: prepared.collect(), accepted: accepted.collect() };
             (u64::from(view_change.signer().get()), told)
         });
         let proposals = new_view.proposals().iter().map(|vote| (vote.statement().seq.get(), vote.statement().digest));
@@ -71,15 +73,24 @@ impl Claim {
         Ok(())
     }
 
-    /// O: every number from the highest stable checkpoint to the highest prepared one, with the batch that prepared
-    /// there in the highest view, or with the null request.
+    /// O: every number from the highest stable checkpoint to the highest one with a certificate or with f+1 acceptances.
+    /// Each has the batch of the highest view, a certificate's before any other, or the null request.
     fn due(&self) -> Vec<(u64, Digest)> {
         let stable = self.view_changes.values().map(|told| told.stable).max().unwrap_or(0);
-        let prepared = || self.view_changes.values().flat_map(|told| told.prepared.iter().copied());
-        let last = prepared().map(|(seq, ..)| seq).max().unwrap_or(0);
+        let prepared = self.view_changes.values().flat_map(|told| told.prepared.iter().copied());
+        let accepted = || self.view_changes.values().flat_map(|told| told.accepted.iter().copied());
+        let is_supported = |&(seq, view, digest): &(u64, u64, Digest)| {
+            accepted().filter(|other| (other.0, other.2) == (seq, digest) && other.1 >= view).count() as u64
+                > self.tolerated
+        };
+        let mut supported: Vec<(u64, u64, Digest)> = accepted().filter(is_supported).collect();
+        supported.sort_by_key(|(.., digest)| *digest);
+        let candidates: Vec<(u64, u64, Digest)> = prepared.chain(supported).collect();
+        let last = candidates.iter().map(|(seq, ..)| *seq).max().unwrap_or(0);
         let of_slot = |slot: u64| {
-            let newest = prepared().filter(|(seq, ..)| *seq == slot).max_by_key(|(_, view, _)| *view);
-            (slot, newest.map_or(Batch::null().digest(), |(.., digest)| digest))
+            let first_of_highest =
+                candidates.iter().rev().filter(|(seq, ..)| *seq == slot).max_by_key(|(_, view, _)| *view);
+            (slot, first_of_highest.map_or(Batch::null().digest(), |(.., digest)| *digest))
         };
         (stable + 1..=last).map(of_slot).collect()
     }

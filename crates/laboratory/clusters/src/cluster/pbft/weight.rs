@@ -69,3 +69,22 @@ pub(super) fn log_max(setting: &Setting, sizes: &Sizes) -> u64 {
     .into_iter()
     .sum()
 }
+
+/// Bytes of a round: the digests of sixteen batches, or of a whole checkpoint interval, with its own and its number.
+fn round(sizes: &Sizes) -> u64 {
+    (sizes.parameters.checkpoint_interval.min(16) + 3) * 32
+}
+
+/// What speculation adds to a replica's state: in each slot three rounds, an acceptance and what the service is given;
+/// a round with each decision; and in each view-change message a round and an acceptance for every number.
+pub(super) fn of_speculation(setting: &Setting, sizes: &Sizes) -> u64 {
+    let (n, window) = (u64::from(setting.options.membership.size()), sizes.parameters.window);
+    let decisions = sizes.history_bytes as u64 / DECISION + 1;
+    2 * window * (3 * round(sizes) + 3 * VOTE) + decisions * round(sizes) + 4 * n * window * (round(sizes) + VOTE)
+}
+
+/// What speculation adds to the log: the same in each slot, and in each view-change message that the log may hold.
+pub(super) fn log_of_speculation(setting: &Setting, sizes: &Sizes) -> u64 {
+    let (n, window) = (u64::from(setting.options.membership.size()), sizes.parameters.window);
+    4 * window * (3 * round(sizes) + 2 * VOTE) + (LOGGED + 4 * n) * window * (round(sizes) + VOTE)
+}

@@ -106,6 +106,13 @@ impl Explore {
     pub(super) fn exploration(&self) -> Result<Exploration, Failure> {
         let usage = |sentence: String| Failure::new(Cause::Usage, sentence);
         check_lies(self.protocol, "synod sim explore")?;
+        if matches!(self.protocol, Protocol::SpeculativePbft | Protocol::LinearPbft) {
+            return Err(usage(format!(
+                "--protocol {}: the explorer knows the messages of plain PBFT only. `synod lab lesson certificates-first` \
+                 searches a model of speculation, and `synod sim` runs this protocol itself",
+                self.protocol
+            )));
+        }
         let membership = membership(self.protocol, self.replicas, self.faults)?;
         let liars = self.who(membership).map_err(usage)?;
         let states = usize::try_from(self.states).map_err(|_| usage(format!("--states {}: too many", self.states)))?;

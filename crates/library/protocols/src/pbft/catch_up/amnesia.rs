@@ -28,6 +28,10 @@
 //! alone, or by ones that it sent before it forgot. What was decided below is proved in them, because a strong quorum
 //! had prepared it. From then on this replica includes these proofs in its VIEW-CHANGE messages as if it had kept them.
 //!
+//! Where replicas speculate, it has by then accepted all of O in that view, like any replica. O has whatever a client
+//! has believed, because the reports in V are those of others. It never takes over what others report to have accepted:
+//! a liar's invention would have f+1 authors then.
+//!
 //! # What it costs
 //! The others begin a view for it when it asks, once it has caught up: otherwise it would not count until one begins by
 //! itself, and could not help to begin one. [`favours`](crate::pbft::view_change::favours) keeps a faulty replica from
@@ -38,12 +42,13 @@ use super::old_copy::Inquest;
 use crate::pbft::message::{Hint, Inquiry};
 use crate::pbft::replica::{Out, Replica};
 use crate::pbft::rule::{Rule, Timer};
+use crate::pbft::speculation::round::Certified;
 use crate::pbft::statement::Prepare;
 use crate::pbft::view_change::new_view;
 use alloc::collections::BTreeMap;
-use alloc::vec::Vec;
+
 use synod_kernel::process::Memory;
-use synod_kernel::{Certificate, Digest, ReplicaId, Seq, Signed, Target, View};
+use synod_kernel::{Digest, ReplicaId, Seq, Signed, Target, View};
 
 /// After so many status intervals a replica that still waits for answers says again how many are missing: half a
 /// minute.
@@ -240,13 +245,17 @@ impl Replica {
         if low < self.view.min_s() || !proposals.all(is_there) {
             return;
         }
-        let proved = new_view::newest_prepared(message.statement().view_changes()).into_values();
-        let proved: Vec<Certificate<_>> = proved.filter(|proof| proof.statement().seq > low).cloned().collect();
-        for certificate in proved {
-            let slot = self.slots.at(certificate.statement().seq);
-            if slot.prepared().is_none_or(|known| known.statement().view < certificate.statement().view) {
-                slot.note_prepared(certificate);
-            }
+        // Where acceptances have won against a certificate, its batch was not decided, and need not be here.
+        let proposed: BTreeMap<Seq, Digest> = message
+            .statement()
+            .proposals()
+            .iter()
+            .map(|vote| (vote.statement().seq, vote.statement().digest))
+            .collect();
+        let is_kept =
+            |proof: &Certified<Prepare>| proof.seq() > low && proposed.get(&proof.seq()) == Some(&proof.batch());
+        for (seq, proof) in new_view::newest_prepared(message.statement().view_changes(), is_kept) {
+            self.slots.at(seq).note_prepared(proof);
         }
         self.past.stage = Stage::Known;
         self.tell_made_up(out);

@@ -2,25 +2,26 @@
 //! transfer is worth, or that come out of one while the others went on.
 
 use crate::decisions::{DECISIONS_MAX, Decisions};
+use crate::pbft::speculation::round::Certified;
 use crate::pbft::statement::{Checkpoint, Commit};
 use alloc::collections::BTreeMap;
 use synod_kernel::{Batch, Certificate, Seq};
 
 /// A batch with the proof that it was decided.
-pub(crate) type Decision = (Certificate<Commit>, Batch);
+pub(crate) type Decision = (Certified<Commit>, Batch);
 
 /// Decisions at and below the last stable checkpoint, and what proved the checkpoints among them.
 #[derive(Clone, Debug, Default, Hash)]
 pub(crate) struct History {
-    decisions: Decisions<Certificate<Commit>>,
+    decisions: Decisions<Certified<Commit>>,
     /// Checkpoints that were stable, not older than the oldest decision; the last one, if there is none.
     stable: BTreeMap<Seq, Certificate<Checkpoint>>,
 }
 
 impl History {
     /// Keeps a decision, and forgets the oldest ones beyond so many bytes.
-    pub(crate) fn keep(&mut self, (certificate, batch): Decision, bytes_max: usize) {
-        self.decisions.keep(certificate.statement().seq, (certificate, batch), bytes_max);
+    pub(crate) fn keep(&mut self, (proof, batch): Decision, bytes_max: usize) {
+        self.decisions.keep(proof.seq(), (proof, batch), bytes_max);
     }
 
     /// Keeps the proof of a checkpoint, after the decisions up to it. At most one comes with every checkpoint interval.

@@ -241,8 +241,10 @@ impl Replica {
         held.extend(self.view.proof().filter(is_signed_by_it).cloned().map(Vow::NewView));
         for (_, slot) in self.slots.range(..) {
             // A vote in a certificate may be of an earlier view than the vote beside it.
-            let prepares = [slot.prepare_of(id).cloned(), slot.prepared().and_then(|proof| proof.vote_of(id))];
-            let commits = [slot.commit_of(id).cloned(), slot.committed().and_then(|proof| proof.vote_of(id))];
+            let prepares =
+                [slot.prepare_of(id).cloned(), slot.prepared().and_then(|proof| proof.certificate().vote_of(id))];
+            let commits =
+                [slot.commit_of(id).cloned(), slot.committed().and_then(|proof| proof.certificate().vote_of(id))];
             held.extend(prepares.into_iter().flatten().map(Vow::Prepare));
             held.extend(commits.into_iter().flatten().map(Vow::Commit));
         }

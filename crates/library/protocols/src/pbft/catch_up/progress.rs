@@ -96,6 +96,7 @@ impl Replica {
         self.peers.grace = self.peers.grace.saturating_sub(1);
         self.note_lag();
         self.renew_shares(out);
+        self.watch_collector(out);
         self.answers.repeat_deferred(self.view.number(), out);
         self.abandon_transfer(out);
         if is_stuck {

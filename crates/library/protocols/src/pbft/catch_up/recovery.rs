@@ -43,10 +43,12 @@ impl Replica {
 
     fn record_slot(&self, slot: &Slot, records: &mut Vec<Record<Self>>) {
         let own = self.config.id();
+        records.extend(slot.accepted().map(|acceptance| Record::Fact(Fact::Accepted(acceptance))));
+        records.extend(slot.round().map(|round| Record::Fact(Fact::Round { view: self.view(), round: round.clone() })));
         records.extend(slot.proposal().map(|vote| Record::Fact(Fact::Proposal(vote.clone()))));
         records.extend(slot.prepare_of(own).map(|vote| Record::Vow(self.own_prepare(vote))));
-        records.extend(slot.prepared().map(|proof| Record::Fact(Fact::Prepared(proof.clone()))));
-        records.extend(slot.committed().map(|proof| Record::Fact(Fact::Decided(proof.clone()))));
+        records.extend(slot.prepared().map(|proof| Record::Fact(proof.clone().into())));
+        records.extend(slot.committed().map(|proof| Record::Fact(proof.clone().into())));
         records.extend(slot.commit_of(own).map(|vote| Record::Vow(Vow::Commit(vote.clone()))));
     }
 
@@ -109,6 +111,7 @@ impl Replica {
                 self.batches.insert(message.batch().clone());
                 self.recall_proposal(message.vote().clone());
             }
+            Vow::Prepare(vote) if self.config.is_primary(vote.statement().view) => self.recall_proposal(vote),
             Vow::Prepare(vote) => {
                 if self.is_voting_in(vote.statement().view) {
                     let slot = self.slots.at(vote.statement().seq);
@@ -150,16 +153,25 @@ impl Replica {
         match fact {
             Fact::Body(batch) => self.batches.insert(batch),
             Fact::Proposal(vote) => self.recall_proposal(vote),
-            Fact::Prepared(proof) => {
-                let slot = self.slots.at(proof.statement().seq);
-                if slot.prepared().is_none_or(|known| known.statement().view <= proof.statement().view) {
-                    slot.note_prepared(proof);
+            Fact::Prepared(certificate) => self.recall_fact(Fact::PreparedInRound(certificate.into())),
+            Fact::PreparedInRound(proof) => drop(self.slots.at(proof.seq()).note_prepared(proof)),
+            Fact::Accepted(acceptance) => {
+                let (is_current, slot) = (self.is_voting_in(acceptance.view), self.slots.at(acceptance.seq));
+                slot.note_accepted(acceptance);
+                if is_current {
+                    slot.offer(acceptance.view, acceptance.digest);
+                }
+            }
+            Fact::Round { view, round } => {
+                if self.is_voting_in(view) {
+                    self.slots.open(view, round);
                 }
             }
             // It stands before everything else: the log was written anew when it became stable.
             Fact::Stable(proof) => drop(self.slots.move_to(proof)),
             Fact::NewView(message) => self.recall_new_view(message),
-            Fact::Decided(proof) => self.slots.at(proof.statement().seq).note_committed(proof),
+            Fact::Decided(certificate) => self.recall_fact(Fact::DecidedInRound(certificate.into())),
+            Fact::DecidedInRound(proof) => self.slots.at(proof.seq()).note_committed(proof),
             Fact::Evidence(evidence) => self.evidence.restore(evidence),
         }
     }

@@ -7,6 +7,7 @@ use crate::pbft::message::{Hint, Progress, Vow};
 use crate::pbft::normal::slot::Slot;
 use crate::pbft::replica::{Out, Replica};
 use crate::pbft::rule::Rule;
+use crate::pbft::speculation::round::Certified;
 use crate::pbft::statement::Commit;
 use crate::pbft::view_change::view::Mode;
 use alloc::boxed::Box;
@@ -86,11 +87,11 @@ impl Replica {
         let end = seqs.last().copied();
         for seq in seqs {
             match self.decision(seq) {
-                Some((certificate, batch)) if bytes < HELP_BYTES_MAX && self.help.has_share(from) => {
+                Some((proof, batch)) if bytes < HELP_BYTES_MAX && self.help.has_share(from) => {
                     bytes += weight(&batch);
                     self.help.charge(from, weight(&batch));
                     let more = bytes >= HELP_BYTES_MAX || Some(seq) == end || !self.help.has_share(from);
-                    out.hint(Target::One(from), Hint::Decided { certificate, batch, more });
+                    out.hint(Target::One(from), Hint::decided(proof, batch, more));
                 }
                 Some(_) => return,
                 None if theirs.view == self.view()
@@ -110,17 +111,17 @@ impl Replica {
     /// A peer proves that a batch is committed: views do not matter any more. If it has more of them, it is the helper.
     pub(crate) fn on_decided(
         &mut self,
-        certificate: Certificate<Commit>,
+        proof: Certified<Commit>,
         batch: Batch,
         helper: Option<ReplicaId>,
         out: &mut Out,
     ) {
-        let seq = certificate.statement().seq;
+        let seq = proof.seq();
         if !self.slots.keep(seq) || seq <= self.execution.ordered() {
             return out.applied(Rule::IgnoreUnwanted);
         }
         out.applied(Rule::LearnDecision);
-        self.slots.at(seq).note_committed(certificate);
+        self.slots.at(seq).note_committed(proof);
         if let Some(helper) = helper {
             self.peers.note_helper(helper, seq);
         }
@@ -148,8 +149,8 @@ impl Replica {
 
     fn decision(&self, seq: Seq) -> Option<Decision> {
         let Some(slot) = self.slots.get(seq) else { return self.history.decision(seq) };
-        let certificate = slot.committed()?.clone();
-        let batch = self.batches.get(certificate.statement().digest)?;
-        Some((certificate, batch))
+        let proof = slot.committed()?.clone();
+        let batch = self.batches.get(proof.batch())?;
+        Some((proof, batch))
     }
 }

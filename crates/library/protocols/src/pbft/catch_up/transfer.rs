@@ -16,6 +16,7 @@
 use crate::pbft::message::{CHUNK_MAX, Hint};
 use crate::pbft::replica::{Out, Replica};
 use crate::pbft::rule::{Rule, Timer};
+use crate::pbft::speculation::answer::Speculation;
 use crate::pbft::statement::Checkpoint;
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
@@ -413,6 +414,7 @@ impl Replica {
         let Some(transfer) = self.transfer.current.take() else { return out.applied(Rule::IgnoreUnwanted) };
         out.applied(Rule::FinishTransfer);
         self.execution.restart_after(seq);
+        self.speculation = Speculation::default();
         self.checkpoints.restart_after(seq, state);
         self.recall_waiting(out);
         let newer = self.checkpoints.take_target();

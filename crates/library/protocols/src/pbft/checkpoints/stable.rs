@@ -84,7 +84,7 @@ impl Replica {
         out.applied(Rule::StableCheckpoint);
         for slot in self.slots.move_to(certificate.clone()) {
             let decision = slot.committed().cloned();
-            let decision = decision.and_then(|proof| Some((self.batches.get(proof.statement().digest)?, proof)));
+            let decision = decision.and_then(|proof| Some((self.batches.get(proof.batch())?, proof)));
             if let Some((batch, proof)) = decision {
                 self.history.keep((proof, batch), self.config.history_bytes());
             }

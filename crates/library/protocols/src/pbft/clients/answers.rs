@@ -9,8 +9,15 @@ use alloc::vec::Vec;
 use synod_kernel::{Batch, Executed, ExecutionOutcome};
 
 impl Replica {
-    /// Answers the requests of a batch that was executed, with one signature, and stops waiting for them.
-    pub(crate) fn answer_batch(&mut self, batch: Option<&Batch>, outcomes: Vec<Executed>, out: &mut Out) {
+    /// Answers the requests of a batch that was executed, with one signature, and stops waiting for them. If the
+    /// batch `was_answered` speculatively, a client that asked for that gets the signed answer only when it asks again.
+    pub(crate) fn answer_batch(
+        &mut self,
+        batch: Option<&Batch>,
+        outcomes: Vec<Executed>,
+        was_answered: bool,
+        out: &mut Out,
+    ) {
         let of_outcome = |outcome: &Executed| (outcome.fate, self.requests.backlog.asked(&outcome.request));
         let executions: Vec<(ExecutionOutcome, Asked)> = outcomes.iter().map(of_outcome).collect();
         outcomes.iter().for_each(|outcome| self.stop_waiting_for(outcome, out));
@@ -23,6 +30,9 @@ impl Replica {
             };
             if execution == ExecutionOutcome::Executed {
                 self.answers.keep(request, reply.clone());
+                if was_answered && request.is_speculative() && asked == Asked::Elsewhere {
+                    continue;
+                }
                 let is_in_full = request.replier().includes(self.config.id());
                 out.reply(if is_in_full { reply } else { reply.abridged() });
             } else {

@@ -65,6 +65,11 @@ impl Requests {
         self.backlog.has_large_batch(bytes_max)
     }
 
+    /// These requests were offered. Their clients may ask for more before they are committed.
+    pub(crate) fn release(&mut self, batch: &Batch) {
+        batch.requests().iter().for_each(|request| self.backlog.release(&request.key()));
+    }
+
     /// Takes the next requests to propose; none if nothing waits.
     pub(crate) fn next_batch(&mut self, bytes_max: usize) -> Option<Batch> {
         self.backlog.next_batch(bytes_max)
@@ -84,8 +89,15 @@ impl Replica {
             Address::Replica(backup) if self.is_active_primary() => Path::Forwarded(backup),
             Address::Replica(_) => Path::Relayed,
         };
-        if self.requests.backlog.admit(&request, (path, asked), out) == Arrival::Refused {
+        // A client that sends its request to the primary once is content with speculative answers.
+        let is_speculative = self.config.speculates() && request.is_speculative() && self.is_active_primary();
+        let stage = self.requests.backlog.stage(&key);
+        let noted = if is_speculative && stage.is_none() { Asked::Elsewhere } else { asked };
+        if self.requests.backlog.admit(&request, (path, noted), out) == Arrival::Refused {
             return;
+        }
+        if is_speculative && stage == Some(Stage::Proposed) {
+            return self.hurry_round(out);
         }
         if asked == Asked::Here && self.is_active_primary() {
             // If it is an old one, it takes its client's own turns.

@@ -7,7 +7,7 @@ use crate::pbft::rule::Rule;
 use alloc::collections::{BTreeMap, BTreeSet};
 use synod_kernel::{Batch, Digest, Seq, Target};
 
-/// Batches that are durable here: at most three per slot, one per prepared certificate in the view-change messages that
+/// Batches that are durable here: at most five per slot, those that the view-change messages name which
 /// this replica holds, and what was proposed in the view left last, until a view is entered.
 #[derive(Clone, Debug, Default, Hash)]
 pub(crate) struct Batches {
@@ -74,7 +74,7 @@ impl Replica {
         }
         let digest = batch.digest();
         let is_named = || !self.slots.naming(digest).is_empty();
-        let is_in_view_change = || self.prepared_in_view_changes().any(|proof| proof.statement().digest == digest);
+        let is_in_view_change = || self.named_in_view_changes().any(|named| named == digest);
         if self.batches.contain(digest) || !(is_named() || is_in_view_change()) {
             return out.applied(Rule::IgnoreUnwanted);
         }
@@ -85,8 +85,8 @@ impl Replica {
     /// one is correct. The primary is not asked first, because it should have sent it. If nobody answers, everybody is
     /// asked with the next progress reports.
     pub(crate) fn fetch_committed(&self, seq: Seq, out: &mut Out) {
-        let Some(certificate) = self.slots.get(seq).and_then(Slot::committed) else { return };
-        let digest = certificate.statement().digest;
+        let Some(proof) = self.slots.get(seq).and_then(Slot::committed) else { return };
+        let (certificate, digest) = (proof.certificate(), proof.batch());
         if seq <= self.execution.ordered() || self.batches.contain(digest) {
             return;
         }
@@ -108,7 +108,7 @@ impl Replica {
     /// when its view is left: whoever puts a certificate into a view-change message holds the batch.
     pub(crate) fn forget_batches(&mut self) {
         let mut named: BTreeSet<Digest> = self.slots.range(..).flat_map(|(_, slot)| slot.digests()).collect();
-        named.extend(self.prepared_in_view_changes().map(|certificate| certificate.statement().digest));
+        named.extend(self.named_in_view_changes());
         self.batches.retain(&named);
     }
 }

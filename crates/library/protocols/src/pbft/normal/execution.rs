@@ -2,9 +2,10 @@
 //! [PBFT-OSDI99 §4.2]
 
 use super::slot::Slot;
-use crate::pbft::message::Fact;
+
 use crate::pbft::replica::{Out, Replica};
 use crate::pbft::rule::Rule;
+use crate::pbft::speculation::answer::Purpose;
 use alloc::vec::Vec;
 use synod_kernel::{Executed, ExecutionOutcome, Seq, Task};
 
@@ -41,12 +42,14 @@ impl Replica {
             return;
         }
         loop {
+            self.speculate(out);
             let seq = self.execution.ordered.next();
             let Some(digest) = self.slots.get(seq).and_then(Slot::decided) else { break };
             let Some(batch) = self.batches.get(digest) else { break };
             self.execution.ordered = seq;
             out.applied(if batch.is_null() { Rule::ExecuteNull } else { Rule::Execute });
             self.help.note_batch(&batch);
+            self.follow_commit(seq, digest, out);
             out.assign(Task::Execute { seq, batch });
             if self.config.is_checkpoint(seq) {
                 self.remember_decisions(seq, out);
@@ -64,24 +67,30 @@ impl Replica {
     fn remember_decisions(&self, seq: Seq, out: &mut Out) {
         let first = seq.minus(self.config.checkpoint_interval() - 1);
         let decisions = self.slots.range(first..=seq).filter_map(|(_, slot)| slot.committed().cloned());
-        decisions.for_each(|certificate| out.remember(Fact::Decided(certificate)));
+        decisions.for_each(|proof| out.remember(proof.into()));
     }
 
     /// The service executed a batch.
     pub(crate) fn on_executed(&mut self, seq: Seq, outcomes: Vec<Executed>, out: &mut Out) {
-        if seq <= self.execution.executed {
+        let was_answered = match self.purpose_of(seq) {
+            Some(Purpose::Accepted(view, history, batch)) => {
+                return self.answer_speculatively((seq, &batch), (view, history), outcomes, out);
+            }
+            Some(Purpose::Committed { was_answered }) if seq > self.execution.executed => was_answered,
             // Reported before state was installed over it.
-            return out.applied(Rule::IgnoreUnwanted);
-        }
+            Some(Purpose::Committed { .. }) | None => return out.applied(Rule::IgnoreUnwanted),
+        };
         self.execution.executed = seq;
         self.tell_first_execution(seq, out);
-        self.gather_answered(seq, out);
+        if seq > self.speculation.answered() {
+            self.gather_answered(seq, out);
+        }
         if self.is_active() && outcomes.iter().any(|outcome| outcome.fate == ExecutionOutcome::Executed) {
             self.view.note_progress();
             self.pace.note_executed(outcomes.iter().filter(|outcome| self.config.is_work(outcome)).count());
         }
         let batch = self.slots.get(seq).and_then(Slot::decided).and_then(|digest| self.batches.get(digest));
         self.requests.note_work(&outcomes, batch.as_ref(), &self.config);
-        self.answer_batch(batch.as_ref(), outcomes, out);
+        self.answer_batch(batch.as_ref(), outcomes, was_answered, out);
     }
 }

@@ -94,7 +94,7 @@ impl Replica {
     pub(super) fn gather_after(&mut self, seq: Seq, batch: &Batch, out: &mut Out) {
         let gathering = &mut self.gathering;
         if core::mem::take(&mut gathering.is_timed) {
-            out.disarm(Timer::GATHER);
+            out.disarm(Timer::Gather);
             gathering.pause = PAUSE_MIN.max(gathering.pause / 2);
         }
         gathering.recent.retain(|_, (last, _)| last.plus(PROMPT_WITHIN) >= seq);
@@ -111,7 +111,7 @@ impl Replica {
     }
 
     /// The clients of this batch get their answers: the wait for them begins now at the latest.
-    pub(super) fn gather_answered(&mut self, seq: Seq, out: &mut Out) {
+    pub(crate) fn gather_answered(&mut self, seq: Seq, out: &mut Out) {
         if seq != self.gathering.last || self.gathering.is_timed {
             return;
         }
@@ -124,7 +124,7 @@ impl Replica {
 
     fn time_gathering(&mut self, out: &mut Out) {
         if self.gathering.is_waiting() && !core::mem::replace(&mut self.gathering.is_timed, true) {
-            out.arm(Timer::GATHER, WAIT_MAX.min(self.config.view_timeout(0) / TIMEOUT_PARTS));
+            out.arm(Timer::Gather, WAIT_MAX.min(self.config.view_timeout(0) / TIMEOUT_PARTS));
         }
     }
 

@@ -5,11 +5,13 @@
 //! * [`propose`]: when the primary proposes, and what.
 //! * [`gathering`]: a small batch waits a moment for clients that are about to ask again.
 //! * [`phases`]: what a replica does with a PRE-PREPARE, a PREPARE and a COMMIT.
+//! * [`collector`]: votes that go through the primary.
 //! * [`early`]: votes that arrive before the new-view message of their view.
 //! * [`batches`]: the batches that votes name by digest.
 //! * [`execution`]: committed batches go to the service.
 
 pub(crate) mod batches;
+pub(crate) mod collector;
 pub(crate) mod early;
 pub(crate) mod execution;
 pub(crate) mod gathering;

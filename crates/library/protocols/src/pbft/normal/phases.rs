@@ -9,8 +9,10 @@ use crate::pbft::evidence::Evidence;
 use crate::pbft::message::{Fact, Hint, PrePrepare, Vow};
 use crate::pbft::replica::{Out, Replica};
 use crate::pbft::rule::Rule;
+use crate::pbft::speculation::round::Certified;
 use crate::pbft::statement::{Commit, Prepare};
-use synod_kernel::{ReplicaId, Seq, Signed, Target, View};
+use alloc::vec::Vec;
+use synod_kernel::{Digest, ReplicaId, Seq, Signed, Target, View};
 
 impl Replica {
     /// A vote of one of the three phases.
@@ -56,7 +58,7 @@ impl Replica {
     }
 
     /// Notes what the primary proposes. False if it is not the primary's, or another one stands.
-    fn accept_proposal(&mut self, vote: &Signed<Prepare>, out: &mut Out) -> bool {
+    pub(crate) fn accept_proposal(&mut self, vote: &Signed<Prepare>, out: &mut Out) -> bool {
         let Prepare { view, seq, digest } = *vote.statement();
         if vote.signer() != self.config.primary(view) {
             out.applied(Rule::IgnoreNotPrimary);
@@ -79,7 +81,7 @@ impl Replica {
     }
 
     /// Counts a PREPARE. False if its author said something else before: that is evidence.
-    fn count_prepare(&mut self, vote: Signed<Prepare>, out: &mut Out) -> bool {
+    pub(crate) fn count_prepare(&mut self, vote: Signed<Prepare>, out: &mut Out) -> bool {
         match self.slots.at(vote.statement().seq).count_prepare(vote) {
             Ok(()) => true,
             Err(equivocation) => {
@@ -114,7 +116,7 @@ impl Replica {
             return out.applied(Rule::IgnoreOutsideWindow);
         }
         if self.accept_proposal(&vote, out) {
-            if !self.batches.contain(digest) {
+            if !self.batches.contain(digest) && self.slots.at(seq).round().is_none() {
                 out.hint(Target::One(from), Hint::Fetch(digest));
             }
             self.advance(seq, out);
@@ -122,88 +124,148 @@ impl Replica {
     }
 
     fn on_commit(&mut self, vote: Signed<Commit>, out: &mut Out) {
-        let seq = vote.statement().seq;
+        let (from, seq) = (vote.signer(), vote.statement().seq);
+        let is_new = self.slots.at(seq).commit_of(from).is_none();
         if let Err(equivocation) = self.slots.at(seq).count_commit(vote) {
             out.applied(Rule::IgnoreConflict);
             return self.evidence.accuse(Evidence::Commit(equivocation), out);
         }
         self.advance(seq, out);
+        if is_new && self.slots.at(seq).newly_committed(self.config.membership()).is_some() {
+            // Something is committed of which this replica does not know whether it is a batch or a round.
+            self.ask_for_help(Target::One(from), out);
+        }
     }
 
     /// Applies every rule whose condition holds at `seq`, until none does.
     pub(crate) fn advance(&mut self, seq: Seq, out: &mut Out) {
-        if self.is_active() && self.floor() < seq && seq <= self.slots.high() {
+        self.accept(seq, out);
+        self.count_votes(seq, out);
+        self.slots.rounds_over(seq).into_iter().for_each(|last| self.count_votes(last, out));
+        self.execute_ready(out);
+    }
+
+    /// Whether this replica takes part in what its view decides at this number.
+    pub(crate) fn may_vote(&self, seq: Seq) -> bool {
+        self.is_active() && self.floor() < seq && seq <= self.slots.high()
+    }
+
+    fn count_votes(&mut self, seq: Seq, out: &mut Out) {
+        if self.may_vote(seq) {
             self.prepare(seq, out);
             self.note_prepared(seq, out);
             self.commit(seq, out);
         }
-        let slot = self.slots.at(seq);
-        if let Some(certificate) = slot.newly_committed(self.config.membership()) {
-            out.applied(Rule::Committed);
-            slot.note_committed(certificate);
-            self.fetch_committed(seq, out);
-        }
-        self.execute_ready(out);
+        self.note_committed(seq, out);
     }
 
-    /// The PREPARE of a backup that has the proposal and its batch. [PBFT-OSDI99 §4.2]
+    /// The batches that the proposal at `seq` names, with their numbers, if all of them are here.
+    fn proposed_batches(&self, seq: Seq) -> Option<Vec<(Seq, Digest)>> {
+        let slot = self.slots.get(seq)?;
+        let batches = match slot.round() {
+            Some(round) => round.batches().collect(),
+            None => Vec::from([(seq, slot.signed()?)]),
+        };
+        batches.iter().all(|(_, digest)| self.batches.contain(*digest)).then_some(batches)
+    }
+
+    /// Whether another batch is committed at one of these numbers.
+    fn is_decided_otherwise(&self, mut batches: impl Iterator<Item = (Seq, Digest)>) -> bool {
+        batches.any(|(seq, digest)| self.slots.get(seq).is_some_and(|slot| slot.is_decided_otherwise(digest)))
+    }
+
+    /// The PREPARE of a backup that has the proposal and its batches. [PBFT-OSDI99 §4.2]
     fn prepare(&mut self, seq: Seq, out: &mut Out) {
         let view = self.view();
-        let Some(digest) = self.slots.get(seq).and_then(Slot::proposed) else { return };
-        if !self.batches.contain(digest) || self.config.is_primary(view) {
-            return;
-        }
-        let slot = self.slots.at(seq);
-        if slot.is_decided_otherwise(digest) {
+        let Some(batches) = self.proposed_batches(seq).filter(|_| !self.config.is_primary(view)) else { return };
+        if self.is_decided_otherwise(batches.iter().copied()) {
             return out.applied(Rule::KeepDecision);
         }
+        let slot = self.slots.at(seq);
+        let Some(digest) = slot.signed() else { return };
         if let Some(own) = slot.prepare_of(self.config.id()) {
             if own.statement().digest != digest {
                 out.applied(Rule::KeepEarlierVow);
             }
             return;
         }
+        let is_accepted =
+            |&(seq, batch): &(Seq, Digest)| self.slots.get(seq).and_then(|slot| slot.accepted_in(view)) == Some(batch);
+        if self.config.speculates() && !batches.iter().all(is_accepted) {
+            return out.applied(Rule::KeepEarlierVow);
+        }
         let vote = self.config.sign(Prepare { view, seq, digest });
         if self.count_prepare(vote.clone(), out) {
-            out.vow(Target::Others, Vow::Prepare(vote));
+            self.cast(Vow::Prepare(vote), out);
         }
     }
 
     /// prepared(m, v, n, i), durably. [PBFT-OSDI99 §4.2]
     fn note_prepared(&mut self, seq: Seq, out: &mut Out) {
-        let view = self.view();
         let Some(slot) = self.slots.get(seq) else { return };
-        let has_batch = slot.proposed().is_some_and(|digest| self.batches.contain(digest));
-        let certificate = slot.newly_prepared(view, self.config.membership());
-        let Some(certificate) = certificate.filter(|_| has_batch) else { return };
+        let certificate = slot.newly_prepared(self.view(), self.config.membership());
+        let Some(certificate) = certificate.filter(|_| self.proposed_batches(seq).is_some()) else { return };
         out.applied(Rule::Prepared);
-        out.remember(Fact::Prepared(certificate.clone()));
-        self.slots.at(seq).note_prepared(certificate);
+        self.publish(|| Hint::Prepares(certificate.clone()), out);
+        // The record for `seq` comes last, and COMMIT depends on that one: after a crash all are there, or no COMMIT.
+        for proof in Certified::each(certificate, slot.round()) {
+            if self.slots.at(proof.seq()).note_prepared(proof.clone()) {
+                out.remember(proof.into());
+            }
+        }
     }
 
     /// The COMMIT of a replica that holds the prepared certificate of this view: by now, or since before a crash
     /// that came between the two. [PBFT-OSDI99 §4.2]
     fn commit(&mut self, seq: Seq, out: &mut Out) {
         let view = self.view();
-        let slot = self.slots.at(seq);
-        let prepared = slot.prepared().map(|certificate| *certificate.statement());
-        let Some(Prepare { digest, .. }) = prepared.filter(|prepared| prepared.view == view) else { return };
-        if slot.commit_of(self.config.id()).is_some() {
-            return;
-        }
-        if slot.is_decided_otherwise(digest) {
+        let Some(slot) = self.slots.get(seq).filter(|slot| slot.commit_of(self.config.id()).is_none()) else { return };
+        let Some(prepared) = slot.prepared().filter(|prepared| prepared.view() == view) else { return };
+        let Some(digest) = prepared.voted_here() else { return };
+        let is_decided_otherwise = match prepared.round() {
+            Some(round) => self.is_decided_otherwise(round.batches()),
+            None => slot.is_decided_otherwise(digest),
+        };
+        if is_decided_otherwise {
             return out.applied(Rule::KeepDecision);
         }
         let vote = self.config.sign(Commit { view, seq, digest });
-        slot.count_commit(vote.clone()).expect("the first commit of our own in this view");
-        out.vow(Target::Others, Vow::Commit(vote));
+        self.slots.at(seq).count_commit(vote.clone()).expect("the first commit of our own in this view");
+        self.cast(Vow::Commit(vote), out);
+    }
+
+    /// committed-local(m, v, n, i). [PBFT-OSDI99 §4.2]
+    fn note_committed(&mut self, seq: Seq, out: &mut Out) {
+        let slot = self.slots.at(seq);
+        let Some(certificate) = slot.newly_committed(self.config.membership()) else { return };
+        let digest = certificate.statement().digest;
+        let round = slot.round().filter(|round| round.digest() == digest).cloned();
+        // Where there are rounds, only the batch itself shows that the digest is that of a batch.
+        if round.is_none() && self.config.speculates() && !self.batches.contain(digest) {
+            return;
+        }
+        out.applied(Rule::Committed);
+        self.publish(|| Hint::Commits(certificate.clone()), out);
+        for proof in Certified::each(certificate, round.as_ref()) {
+            let seq = proof.seq();
+            if self.slots.at(seq).committed().is_none() {
+                self.slots.at(seq).note_committed(proof);
+                self.fetch_committed(seq, out);
+            }
+        }
     }
 
     /// Everything this replica said about `seq` in its view, again: for a peer that lacks it.
     pub(crate) fn repeat_votes(&self, seq: Seq, to: Target, out: &mut Out) {
         let own = self.config.id();
         let Some(slot) = self.slots.get(seq).filter(|_| self.is_active()) else { return };
-        if let Some(vote) = slot.prepare_of(own) {
+        let offered = slot.offered().filter(|_| self.is_active_primary());
+        if let Some(batch) = offered.and_then(|digest| self.batches.get(digest)) {
+            out.hint(to, Hint::Offer { view: self.view(), seq, batch });
+        }
+        if let Some((vote, round)) = slot.proposal().zip(slot.round()).filter(|_| self.is_active_primary()) {
+            out.hint(to, Hint::Round { vote: vote.clone(), round: round.clone() });
+        } else if let Some(vote) = slot.prepare_of(own) {
             let is_proposal = slot.proposal() == Some(vote);
             match self.batches.stored(vote.statement().digest).filter(|_| is_proposal) {
                 Some(batch) => out.vow(to, Vow::PrePrepare(PrePrepare::new(vote.clone(), batch.clone()))),

@@ -3,7 +3,8 @@
 //! Votes are those of the current view; certificates outlive views. The predicates are the paper's, asked anew
 //! whenever something was added, so the order in which messages arrive cannot matter.
 
-use crate::pbft::statement::{Commit, Prepare};
+use crate::pbft::speculation::round::{Certified, Round};
+use crate::pbft::statement::{Acceptance, Commit, Prepare};
 use synod_kernel::{Certificate, Digest, Equivocation, Membership, ReplicaId, Signed, Tally, View};
 
 /// Everything about one sequence number above the last stable checkpoint.
@@ -11,14 +12,20 @@ use synod_kernel::{Certificate, Digest, Equivocation, Membership, ReplicaId, Sig
 pub(crate) struct Slot {
     /// What the primary of the current view proposed here, once accepted.
     proposal: Option<Signed<Prepare>>,
+    /// The batch that it offered here without a signature, by itself or in a round.
+    offered: Option<Digest>,
+    /// Its round that ends here: the proposal, and the votes, may name that in place of a batch.
+    round: Option<Round>,
     /// Prepares of the current view, the proposal among them.
     prepares: Tally<Prepare>,
     /// Commits of the current view.
     commits: Tally<Commit>,
     /// The prepared certificate of the highest view.
-    prepared: Option<Certificate<Prepare>>,
+    prepared: Option<Certified<Prepare>>,
     /// Proof that a batch is committed here, in whatever view.
-    committed: Option<Certificate<Commit>>,
+    committed: Option<Certified<Commit>>,
+    /// What was accepted last, in whatever view. Only replicas that speculate keep that.
+    accepted: Option<Acceptance>,
 }
 
 #[allow(clippy::result_large_err, reason = "evidence is rare")]
@@ -42,9 +49,50 @@ impl Slot {
         self.proposal = Some(proposal);
     }
 
-    /// Forgets what belonged to the view that was left. Certificates stay.
+    /// Notes what the primary of `view` offers, unless something else stands. Returns whether this batch stands now.
+    pub(crate) fn offer(&mut self, view: View, digest: Digest) -> bool {
+        let accepted = self.accepted_in(view);
+        *self.offered.get_or_insert(accepted.unwrap_or(digest)) == digest
+    }
+
+    /// Notes the round that ends here.
+    pub(crate) fn note_round(&mut self, round: Round) {
+        self.round = Some(round);
+    }
+
+    /// Notes that a batch is accepted here.
+    pub(crate) fn note_accepted(&mut self, acceptance: Acceptance) {
+        self.accepted = Some(acceptance);
+    }
+
+    /// What was accepted last.
+    pub(crate) fn accepted(&self) -> Option<Acceptance> {
+        self.accepted
+    }
+
+    /// The batch that was accepted in this view.
+    pub(crate) fn accepted_in(&self, view: View) -> Option<Digest> {
+        self.accepted.filter(|accepted| accepted.view == view).map(|accepted| accepted.digest)
+    }
+
+    /// The round that ends here, if the proposal names it.
+    pub(crate) fn round(&self) -> Option<&Round> {
+        self.round.as_ref().filter(|round| self.signed() == Some(round.digest()))
+    }
+
+    /// The batch that was offered here, unless the primary has proposed it by itself, with a signature.
+    pub(crate) fn offered(&self) -> Option<Digest> {
+        self.offered.filter(|offered| self.signed() != Some(*offered))
+    }
+
+    /// What the proposal names: a batch or a round.
+    pub(crate) fn signed(&self) -> Option<Digest> {
+        self.proposal.as_ref().map(|vote| vote.statement().digest)
+    }
+
+    /// Forgets what belonged to the view that was left. Certificates stay, and so does what was accepted.
     pub(crate) fn leave_view(&mut self) {
-        self.proposal = None;
+        (self.proposal, self.offered, self.round) = (None, None, None);
         self.prepares = Tally::default();
         self.commits = Tally::default();
     }
@@ -54,9 +102,9 @@ impl Slot {
         self.proposal.as_ref()
     }
 
-    /// The digest of that batch.
+    /// The batch that it has offered or proposed.
     pub(crate) fn proposed(&self) -> Option<Digest> {
-        self.proposal.as_ref().map(|vote| vote.statement().digest)
+        self.offered.or(self.signed())
     }
 
     /// The PREPARE of one replica in the current view.
@@ -77,7 +125,7 @@ impl Slot {
     /// prepared(m, v, n, i) for the current view, if it holds and was not noted yet: the proposal and a strong
     /// quorum of prepares that agree with it. [PBFT-OSDI99 §4.2]
     pub(crate) fn newly_prepared(&self, view: View, members: &Membership) -> Option<Certificate<Prepare>> {
-        if self.prepared.as_ref().is_some_and(|certificate| certificate.statement().view >= view) {
+        if self.prepared.as_ref().is_some_and(|proof| proof.view() >= view) {
             return None;
         }
         let proposal = self.proposal.as_ref()?;
@@ -95,29 +143,33 @@ impl Slot {
         self.commits.votes().find_map(|vote| self.commits.certificate(vote.statement(), members))
     }
 
-    /// Notes that a batch is prepared here.
-    pub(crate) fn note_prepared(&mut self, certificate: Certificate<Prepare>) {
-        self.prepared = Some(certificate);
+    /// Notes that a batch is prepared here, unless one of this view or a later one is. Returns whether it is new.
+    pub(crate) fn note_prepared(&mut self, proof: Certified<Prepare>) -> bool {
+        let is_new = self.prepared.as_ref().is_none_or(|known| known.view() < proof.view());
+        if is_new {
+            self.prepared = Some(proof);
+        }
+        is_new
     }
 
     /// Notes that a batch is committed here.
-    pub(crate) fn note_committed(&mut self, certificate: Certificate<Commit>) {
-        self.committed = Some(certificate);
+    pub(crate) fn note_committed(&mut self, proof: Certified<Commit>) {
+        self.committed = Some(proof);
     }
 
     /// The prepared certificate of the highest view.
-    pub(crate) fn prepared(&self) -> Option<&Certificate<Prepare>> {
+    pub(crate) fn prepared(&self) -> Option<&Certified<Prepare>> {
         self.prepared.as_ref()
     }
 
     /// The proof that a batch is committed here.
-    pub(crate) fn committed(&self) -> Option<&Certificate<Commit>> {
+    pub(crate) fn committed(&self) -> Option<&Certified<Commit>> {
         self.committed.as_ref()
     }
 
     /// The batch that is committed here.
     pub(crate) fn decided(&self) -> Option<Digest> {
-        self.committed.as_ref().map(|certificate| certificate.statement().digest)
+        self.committed.as_ref().map(Certified::batch)
     }
 
     /// Whether another batch than this is committed here.
@@ -127,20 +179,19 @@ impl Slot {
 
     /// The batch for which no more prepares of the current view are needed: it is prepared, and nobody voted otherwise.
     pub(crate) fn stale_prepares(&self, view: View) -> Option<Digest> {
-        let prepared = self.prepared.as_ref().map(Certificate::statement).filter(|prepared| prepared.view == view);
-        let digest = prepared?.digest;
+        let digest = self.prepared.as_ref().filter(|proof| proof.view() == view)?.voted_here()?;
         self.dissenters(digest).next().is_none().then_some(digest)
     }
 
     /// The batch for which no more commits are needed: it is committed, and nobody voted otherwise.
     pub(crate) fn stale_commits(&self) -> Option<Digest> {
-        let digest = self.decided()?;
+        let digest = self.committed.as_ref()?.voted_here()?;
         self.commits.votes().all(|vote| vote.statement().digest == digest).then_some(digest)
     }
 
     /// Every batch that something here names.
     pub(crate) fn digests(&self) -> impl Iterator<Item = Digest> + '_ {
-        let prepared = self.prepared.as_ref().map(|certificate| certificate.statement().digest);
-        self.proposed().into_iter().chain(prepared).chain(self.decided())
+        let (prepared, accepted) = (self.prepared.as_ref().map(Certified::batch), self.accepted.map(|it| it.digest));
+        [self.offered, self.signed(), accepted, prepared, self.decided()].into_iter().flatten()
     }
 }

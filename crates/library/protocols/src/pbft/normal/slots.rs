@@ -2,11 +2,13 @@
 //! [PBFT-OSDI99 §4.2, §4.3]
 
 use super::slot::Slot;
-use crate::pbft::statement::{Checkpoint, Prepare};
+use crate::pbft::speculation::round::Round;
+use crate::pbft::statement::{Checkpoint, Prepare, Reports};
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::ops::RangeBounds;
-use synod_kernel::{Certificate, Digest, Seq};
+use synod_kernel::descriptor::MAX_ROUND;
+use synod_kernel::{Certificate, Digest, Seq, View};
 
 /// The watermarks, and a [`Slot`] for each sequence number above h that something is known about.
 #[derive(Clone, Debug, Hash)]
@@ -73,9 +75,27 @@ impl Slots {
         self.range(..).filter(|(_, slot)| names(slot)).map(|(seq, _)| seq).collect()
     }
 
-    /// The certificates of everything prepared above h, ascending: P. [PBFT-OSDI99 §4.4]
-    pub(crate) fn prepared(&self) -> Vec<Certificate<Prepare>> {
-        self.slots.values().filter_map(|slot| slot.prepared().cloned()).collect()
+    /// What a view-change message says about the numbers above h, ascending: P, and where replicas speculate the rest.
+    /// [PBFT-OSDI99 §4.4]
+    pub(crate) fn reports(&self) -> (Vec<Certificate<Prepare>>, Reports) {
+        let prepared = self.slots.values().filter_map(|slot| slot.prepared().cloned());
+        let (in_rounds, alone): (Vec<_>, Vec<_>) = prepared.partition(|proof| proof.round().is_some());
+        let accepted = self.slots.values().filter_map(Slot::accepted).collect();
+        (alone.iter().map(|proof| proof.certificate().clone()).collect(), Reports { prepared: in_rounds, accepted })
+    }
+
+    /// Notes a round of the current view, and that its batches are offered.
+    pub(crate) fn open(&mut self, view: View, round: Round) {
+        for (seq, batch) in round.batches() {
+            self.at(seq).offer(view, batch);
+        }
+        self.at(round.last()).note_round(round);
+    }
+
+    /// Where the rounds end that have this sequence number and go on after it.
+    pub(crate) fn rounds_over(&self, seq: Seq) -> Vec<Seq> {
+        let later = self.range(seq.next()..seq.plus(MAX_ROUND as u64));
+        later.filter(|(_, slot)| slot.round().is_some_and(|round| round.first() <= seq)).map(|(last, _)| last).collect()
     }
 
     /// Forgets the votes and proposals of a view that was left.

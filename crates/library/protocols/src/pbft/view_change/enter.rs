@@ -14,7 +14,7 @@ use crate::pbft::rule::{Rule, Timer};
 use crate::pbft::statement::{NewView, Prepare, ViewChange};
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
-use synod_kernel::{Certificate, Digest, ReplicaId, Signed, Target, View};
+use synod_kernel::{Digest, ReplicaId, Signed, Target, View};
 
 /// Batches asked for at once from the author of one view-change message, at most.
 const FETCH_MAX: usize = 32;
@@ -36,8 +36,8 @@ impl Replica {
             return;
         }
         let Ok(view_changes) = self.usable_view_changes(view) else { return };
-        let proposals =
-            new_view::proposals(view, &view_changes).expect("genuine certificates lie within three windows");
+        let proposals = NewView::wanted_of(view, &view_changes, self.config.membership())
+            .expect("genuine certificates lie within three windows");
         let proposals = proposals.into_iter().map(|proposal| self.config.sign(proposal)).collect();
         let message = NewView::new(view, view_changes, proposals, &members).expect("O was computed from this V");
         let message = self.config.sign(message);
@@ -46,12 +46,16 @@ impl Replica {
         self.enter_view(message, out);
     }
 
-    /// Everything above h that prepared according to those who asked for the view that this replica is about to start.
-    pub(crate) fn prepared_in_view_changes(&self) -> impl Iterator<Item = &Certificate<Prepare>> {
+    /// The batches above h that the view may have to begin with which this replica is about to start, according to those
+    /// who asked for it.
+    pub(crate) fn named_in_view_changes(&self) -> impl Iterator<Item = Digest> {
         let starts = !self.is_active() && self.config.is_primary(self.view());
-        let view_changes = self.view_changes.asking_for(self.view()).filter(move |_| starts);
-        let prepared = view_changes.flat_map(|justified| justified.vote().statement().prepared());
-        prepared.filter(|certificate| certificate.statement().seq > self.slots.low())
+        let messages =
+            || self.view_changes.asking_for(self.view()).filter(move |_| starts).map(|it| it.vote().statement());
+        let accepted = new_view::supported(messages(), self.config.membership().weak());
+        let named = messages().flat_map(ViewChange::proved).map(|it| (it.seq, it.digest));
+        let named = named.chain(accepted.into_iter().map(|it| (it.seq, it.digest)));
+        named.filter(|(seq, _)| *seq > self.slots.low()).map(|(_, digest)| digest)
     }
 
     /// V, if there is one by now: a strong quorum of view-change messages such that every batch O needs is here. A
@@ -64,16 +68,17 @@ impl Replica {
             view_changes.map(|justified| justified.vote().clone()).collect();
         let mut lacking = Vec::new();
         while view_changes.len() >= self.config.membership().strong() {
-            let proposals =
-                new_view::proposals(view, &view_changes).expect("genuine certificates lie within three windows");
+            let proposals = NewView::wanted_of(view, &view_changes, self.config.membership())
+                .expect("genuine certificates lie within three windows");
             let is_missing = |p: &&Prepare| p.seq > self.slots.low() && !self.batches.contain(p.digest);
             let missing: BTreeSet<Digest> = proposals.iter().filter(is_missing).map(|p| p.digest).collect();
             if missing.is_empty() {
                 return Ok(view_changes);
             }
             view_changes.retain(|message| {
-                let named = message.statement().prepared().iter().map(|proof| proof.statement().digest);
-                let unbacked: Vec<Digest> = named.filter(|digest| missing.contains(digest)).collect();
+                let accepted = message.statement().reports().accepted.iter().map(|accepted| accepted.digest);
+                let named = message.statement().proved().map(|proved| proved.digest).chain(accepted);
+                let unbacked: BTreeSet<Digest> = named.filter(|digest| missing.contains(digest)).collect();
                 lacking.extend(unbacked.iter().take(FETCH_MAX).map(|&digest| (message.signer(), digest)));
                 unbacked.is_empty()
             });
@@ -98,6 +103,9 @@ impl Replica {
         let is_news = view > self.view() || (view == self.view() && !self.is_active());
         if !is_news || message.signer() != self.config.primary(view) {
             return out.applied(Rule::IgnoreOldView);
+        }
+        if !message.statement().view_changes().iter().all(|it| self.understands(it.statement())) {
+            return out.applied(Rule::IgnoreUnwanted);
         }
         if !self.past.allows(view) {
             return self.follow_view(view, out);
@@ -138,6 +146,7 @@ impl Replica {
     pub(crate) fn adopt_view(&mut self, message: Signed<NewView>) {
         self.view.enter(message);
         self.slots.leave_view();
+        self.speculation.begin_view();
         // None of them asks for a later view, or this replica would have left for that one.
         self.view_changes.clear();
         self.suspicions.clear();

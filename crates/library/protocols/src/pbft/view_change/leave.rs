@@ -35,8 +35,9 @@ impl Replica {
             self.find_first_view(out);
             return self.try_new_view(out);
         }
-        let (stable, prepared) = (self.slots.stable().cloned(), self.slots.prepared());
+        let (stable, (prepared, reports)) = (self.slots.stable().cloned(), self.slots.reports());
         let message = ViewChange::new(target, stable, prepared, self.config.membership())
+            .and_then(|message| message.with_reports(reports, self.config.membership()))
             .expect("our own certificates are above our own checkpoint, of views below, and include the primary");
         let justified = JustifiedViewChange::new(self.config.sign(message), proof).expect("about the view before");
         self.view_changes.insert(justified.clone());
@@ -53,11 +54,20 @@ impl Replica {
         out.arm(Timer::NewView(self.view().next()), self.view_timeout());
     }
 
+    /// Whether a message may say what it says. Where nobody speculates, reports come from liars only, and would make a
+    /// NEW-VIEW message that earlier releases cannot read.
+    pub(super) fn understands(&self, message: &ViewChange) -> bool {
+        self.config.speculates() || !message.has_reports()
+    }
+
     /// Another replica left, and shows that it had to: so do we. [PBFT-OSDI99 §4.4, §4.5.2]
     pub(crate) fn on_view_change(&mut self, justified: JustifiedViewChange, out: &mut Out) {
         let (from, view) = (justified.vote().signer(), justified.view());
         if view < self.view() || (view == self.view() && self.is_active()) {
             return out.applied(Rule::IgnoreOldView);
+        }
+        if !self.understands(justified.vote().statement()) {
+            return out.applied(Rule::IgnoreUnwanted);
         }
         if let Some(earlier) = self.view_changes.of(from) {
             let differs = earlier.vote().statement() != justified.vote().statement();

@@ -206,7 +206,7 @@ impl Replica {
     /// A batch was executed: the first that was decided in this view, if none was told of.
     pub(crate) fn tell_first_execution(&mut self, seq: Seq, out: &mut Out) {
         let committed = self.slots.get(seq).and_then(Slot::committed);
-        if committed.is_some_and(|proof| self.view.is_told(proof.statement().view)) {
+        if committed.is_some_and(|proof| self.view.is_told(proof.view())) {
             let view = self.view();
             tell(Chapter::Ends, format!("batch {seq} is executed, the first that view {view} has decided"), out);
         }

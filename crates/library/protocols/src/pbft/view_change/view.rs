@@ -64,6 +64,12 @@ impl CurrentView {
         self.proof.as_ref().map(|message| new_view::min_s(message.statement().view_changes())).unwrap_or_default()
     }
 
+    /// max-s of that message: O ends there, unless it is empty. [PBFT-OSDI99 §4.4]
+    pub(crate) fn max_s(&self) -> Seq {
+        let last = self.proof.as_ref().and_then(|message| message.statement().proposals().last());
+        last.map_or_else(|| self.min_s(), |proposal| proposal.statement().seq)
+    }
+
     /// View changes since a request was last executed.
     pub(crate) fn attempts(&self) -> u32 {
         self.attempts

@@ -6,8 +6,8 @@ use bytes::Bytes;
 use synod_kernel::certificate::Weak;
 use synod_kernel::{Batch, Certificate, Digest, Message, Record, ReplicaId, Seq, Tally, View};
 use synod_protocols::pbft::{
-    Checkpoint, Commit, Evidence, Fact, Hint, Inquiry, JustifiedViewChange, NewView, PrePrepare, Prepare, Progress,
-    Replica, Suspect, ViewChange, Vow,
+    Acceptance, Certified, Checkpoint, Commit, Evidence, Fact, Hint, Inquiry, JustifiedViewChange, NewView, PrePrepare,
+    Prepare, Progress, Replica, Reports, Round, Suspect, ViewChange, Vow,
 };
 
 pub(crate) fn prepare(view: u64, seq: u64, digest: Digest) -> Prepare {
@@ -66,6 +66,29 @@ fn justified(signer: u16, statement: ViewChange) -> JustifiedViewChange {
     JustifiedViewChange::new(signed(signer, statement), suspicion(0)).expect("about the view before")
 }
 
+/// Two batches, at 129 and 130.
+fn round() -> Round {
+    Round::new(Seq::new(130), vec![batch().digest(), Digest::ZERO]).expect("two batches")
+}
+
+fn acceptance() -> Acceptance {
+    Acceptance { view: View::new(0), seq: Seq::new(131), digest: batch().digest() }
+}
+
+fn prepared_in_round() -> Vec<Certified<Prepare>> {
+    Certified::each(certificate(&prepare(0, 130, round().digest()), [0, 2, 3]), Some(&round()))
+}
+
+fn decided_in_round() -> Certified<Commit> {
+    Certified::each(certificate(&commit(130, round().digest()), [1, 2, 3]), Some(&round())).remove(0)
+}
+
+/// A view-change message of a replica that speculates.
+fn reporting() -> ViewChange {
+    let reports = Reports { prepared: prepared_in_round(), accepted: vec![acceptance()] };
+    view_change(Some(stable()), Vec::new()).with_reports(reports, &checker::scope().membership).expect("consistent")
+}
+
 /// Every kind of vow.
 fn vows() -> Vec<(&'static str, Vow)> {
     let digest = batch().digest();
@@ -78,6 +101,7 @@ fn vows() -> Vec<(&'static str, Vow)> {
         ("checkpoint", Vow::Checkpoint(signed(3, checkpoint(b"state")))),
         ("view-change", Vow::ViewChange(justified(2, view_change(Some(stable()), vec![prepared(129), prepared(131)])))),
         ("empty-view-change", Vow::ViewChange(justified(3, view_change(None, Vec::new())))),
+        ("view-change-with-reports", Vow::ViewChange(justified(2, reporting()))),
         ("new-view", Vow::NewView(signed(1, new_view()))),
         ("empty-new-view", Vow::NewView(signed(1, empty_new_view()))),
     ]
@@ -104,7 +128,13 @@ fn hints() -> Vec<(&'static str, Hint)> {
         ("suspect", Hint::Suspect(signed(2, Suspect { view: View::new(0) }))),
         ("fetch", Hint::Fetch(digest)),
         ("body", Hint::Body(batch())),
+        ("commits", Hint::Commits(certificate.clone())),
         ("decided", Hint::Decided { certificate, batch: batch(), more: true }),
+        ("offer", Hint::Offer { view: View::new(0), seq: ordered, batch: batch() }),
+        ("round", Hint::Round { vote: signed(0, prepare(0, 130, round().digest())), round: round() }),
+        ("decided-in-round", Hint::DecidedInRound { proof: decided_in_round(), batch: batch(), more: false }),
+        ("prepares", Hint::Prepares(prepared(129))),
+        ("bypass", Hint::Bypass),
         ("stable", Hint::Stable(stable())),
         ("shown-new-view", Hint::NewView(signed(1, new_view()))),
         ("fetch-chunk", Hint::FetchChunk { seq, range: range.clone() }),
@@ -142,6 +172,10 @@ pub(crate) fn records() -> Vec<(&'static str, Record<Replica>)> {
         ("prepared", Fact::Prepared(prepared(129))),
         ("decided", Fact::Decided(certificate(&commit(129, batch().digest()), [1, 2, 3]))),
         ("stable", Fact::Stable(stable())),
+        ("accepted", Fact::Accepted(acceptance())),
+        ("round", Fact::Round { view: View::new(0), round: round() }),
+        ("prepared-in-round", Fact::PreparedInRound(prepared_in_round().remove(0))),
+        ("decided-in-round", Fact::DecidedInRound(decided_in_round())),
         ("new-view", Fact::NewView(signed(1, new_view()))),
     ];
     let evidence = evidence().into_iter().map(|(name, evidence)| (name, Fact::Evidence(evidence)));

@@ -34,7 +34,7 @@ fn decision(seq: u64, bytes: usize) -> Decision {
     let operations = vec![Bytes::from(vec![1; bytes])];
     let request = Request::sign(SessionId::new(1), RequestId::new(seq), operations, &domain, &signer).unwrap();
     let batch = Batch::new(vec![request]);
-    (proof(Commit { view: View::default(), seq: Seq::new(seq), digest: batch.digest() }), batch)
+    (proof(Commit { view: View::default(), seq: Seq::new(seq), digest: batch.digest() }).into(), batch)
 }
 
 #[test]

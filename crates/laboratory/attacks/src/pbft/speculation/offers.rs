@@ -1,0 +1,143 @@
+//! A primary that offers different batches to different replicas, while all corrupted replicas agree with every answer.
+//!
+//! With f: a client needs all replicas and one history, so it believes nothing from the first split on until that is
+//! decided. With f+1: both sides get a quorum for their own rounds, and the service forks. [ZYZZYVA-07]
+
+use super::HERE;
+use crate::description::Description;
+use crate::material::Material;
+use crate::pbft::forge::{Chorus, hint, sign};
+use crate::strings::{receivers, wishes};
+use alloc::collections::BTreeMap;
+use alloc::vec::Vec;
+use core::time::Duration;
+use synod_kernel::adversary::{Adversary, ByzantineReplicas, Letter};
+use synod_kernel::chooser::Chooser;
+use synod_kernel::reply::Answer;
+use synod_kernel::{Address, Batch, Effect, Input, Message, Outbox, ReplicaId, Reply, Seq, View};
+use synod_protocols::pbft::{Hint, Prepare, Replica, Round};
+
+pub(super) const DESCRIPTION: Description = Description {
+    name: "split-offers",
+    tells: "A primary offers one batch to some replicas and another to the rest, and starts a round for each side. The \
+            corrupted replicas vote with both sides, and repeat every speculative answer that they see.",
+    withstood: "Replicas that have accepted different batches name different histories, so no client believes them. \
+                Only one side can get a quorum.",
+    breaks: &["Agreement"],
+    sources: &["ZYZZYVA-07"],
+    rows: &["L-27", "L-01"],
+    protocols: HERE,
+};
+
+/// Offers and answers remembered, at most. The oldest are dropped first.
+const REMEMBERED_MAX: usize = 1024;
+
+/// Offers different batches.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub(super) struct SplitOffers {
+    material: Material,
+    /// What each replica was offered in place of the core's batch.
+    others: BTreeMap<(View, Seq), BTreeMap<ReplicaId, Batch>>,
+    chorus: Chorus,
+    /// Answers of honest replicas, in the names of corrupted ones that have yet to send them.
+    echoes: Vec<Reply>,
+}
+
+impl SplitOffers {
+    /// Decides once for each offer who gets another batch. Every second offer is honest, and so is a script's.
+    fn split(
+        &mut self,
+        byzantine: &ByzantineReplicas<Replica>,
+        slot: (View, Seq),
+        batch: &Batch,
+        choose: &mut dyn Chooser,
+    ) {
+        if self.others.contains_key(&slot) {
+            return;
+        }
+        let other = self.material.another(batch).filter(|_| choose.choose("splits", 2) == 1);
+        let told =
+            byzantine.honest().filter_map(|id| Some((id, other.clone().filter(|_| choose.choose("side", 2) == 0)?)));
+        self.others.insert(slot, told.collect());
+        if self.others.len() > REMEMBERED_MAX {
+            self.others.pop_first();
+        }
+    }
+
+    fn other(&self, slot: (View, Seq), to: ReplicaId) -> Option<&Batch> {
+        self.others.get(&slot)?.get(&to)
+    }
+
+    /// Sends one replica the round of the batches that it was offered, and votes for that.
+    fn start_round(
+        &mut self,
+        byzantine: &ByzantineReplicas<Replica>,
+        (at, to): (ReplicaId, ReplicaId),
+        (view, truth): (View, &Round),
+        out: &mut Outbox<Replica>,
+    ) {
+        let batches = truth.batches().map(|(seq, batch)| self.other((view, seq), to).map_or(batch, Batch::digest));
+        let Ok(round) = Round::new(truth.last(), batches.collect()) else { return };
+        let about = Prepare { view, seq: round.last(), digest: round.digest() };
+        if byzantine.membership().primary(view) == at {
+            hint(to, Hint::Round { vote: sign(byzantine, at, about), round }, out);
+        }
+        self.chorus.back(byzantine, (at, to), about, out);
+    }
+}
+
+impl Adversary<Replica> for SplitOffers {
+    fn step(
+        &mut self,
+        byzantine: &mut ByzantineReplicas<Replica>,
+        at: ReplicaId,
+        input: Input<Replica>,
+        choose: &mut dyn Chooser,
+        out: &mut Outbox<Replica>,
+    ) {
+        self.material.note(&input);
+        self.echoes.extract_if(.., |echo| echo.signer() == at).for_each(|echo| out.reply(echo));
+        if let Input::Deliver { from, message: Message::Hint(Hint::Round { vote, round }) } = &input
+            && byzantine.contains(*from)
+        {
+            byzantine
+                .honest()
+                .for_each(|to| self.start_round(byzantine, (at, to), (vote.statement().view, round), out));
+        }
+        for effect in wishes(byzantine, at, input) {
+            match effect {
+                Effect::Send { to, message: Message::Hint(Hint::Offer { view, seq, batch }) } => {
+                    self.split(byzantine, (view, seq), &batch, choose);
+                    for to in receivers(byzantine, at, to) {
+                        let batch = self.other((view, seq), to).unwrap_or(&batch).clone();
+                        hint(to, Hint::Offer { view, seq, batch }, out);
+                    }
+                }
+                Effect::Send { to, message: Message::Hint(Hint::Round { vote, round }) } => {
+                    for to in receivers(byzantine, at, to) {
+                        self.start_round(byzantine, (at, to), (vote.statement().view, &round), out);
+                    }
+                }
+                effect => out.append([effect]),
+            }
+        }
+    }
+
+    fn delay(
+        &mut self,
+        byzantine: &ByzantineReplicas<Replica>,
+        _: (Address, Address),
+        letter: Letter<'_, Replica>,
+        _: &mut dyn Chooser,
+    ) -> Duration {
+        if let Letter::Reply(reply) = letter
+            && let Some((history, result)) = reply.history().zip(reply.result())
+            && !byzantine.contains(reply.signer())
+            && self.echoes.len() < REMEMBERED_MAX
+        {
+            let (Answer { request, seq, .. }, basis) = (*reply.answer(), (reply.view(), history));
+            self.echoes.extend(byzantine.ids().map(|by| Reply::speculative(by, basis, request, seq, result.clone())));
+        }
+        Duration::ZERO
+    }
+}

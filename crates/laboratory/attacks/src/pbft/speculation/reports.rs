@@ -1,0 +1,164 @@
+//! False reports in view changes, which are how Zyzzyva was made to fork. [ABRAHAM-17]
+//!
+//! The corrupted replicas split their offers, keep rounds from most replicas, and provoke view changes, so that views end
+//! while replicas differ in what they have accepted and prepared. Then they report nothing, or claim to have accepted
+//! whatever others have, in the latest view, or pass the certificate of a round off as that of a batch. With f: f+1
+//! reports of a batch include a true one. With f+1: they make a new view replace what a client has believed.
+
+use super::HERE;
+use super::offers::SplitOffers;
+use crate::description::Description;
+use crate::pbft::forge::{ViewChanges, sign, tell};
+use crate::strings::{any, keep, receivers, say};
+use alloc::collections::BTreeMap;
+use alloc::vec::Vec;
+use core::time::Duration;
+use synod_kernel::adversary::{Adversary, ByzantineReplicas, Letter};
+use synod_kernel::chooser::Chooser;
+use synod_kernel::{Address, Digest, Effect, Input, Message, Outbox, ReplicaId, Seq, Target};
+use synod_protocols::pbft::{Acceptance, Hint, JustifiedViewChange, Replica, Reports, Suspect, ViewChange, Vow};
+
+pub(super) const DESCRIPTION: Description = Description {
+    name: "false-acceptances",
+    tells: "In their view-change messages the corrupted replicas hide what they have accepted, or claim to have \
+            accepted other batches in the latest view. As primaries they split their offers and withhold rounds.",
+    withstood: "A batch that all replicas have accepted is reported by f+1 honest ones, and any other batch by f \
+                replicas at most.",
+    breaks: &["AcknowledgedWrites"],
+    sources: &["ABRAHAM-17", "SBFT-19"],
+    rows: &["V-31", "V-32", "V-33"],
+    protocols: HERE,
+};
+
+/// Batches remembered for each sequence number, and sequence numbers, at most.
+const BATCHES_MAX: usize = 4;
+const SLOTS_MAX: usize = 64;
+
+/// Sequence numbers after its stable checkpoint that a report may name: every window has as many.
+const REPORTED: u64 = 2;
+
+/// Lies about what it has accepted. Where every choice is the first, as in scripts, it only reports nothing.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub(super) struct FalseAcceptances {
+    offers: SplitOffers,
+    view_changes: ViewChanges,
+    /// The batches that anybody was offered or has reported.
+    seen: BTreeMap<Seq, Vec<Digest>>,
+}
+
+impl FalseAcceptances {
+    fn learn(&mut self, message: &Message<Replica>, choose: &mut dyn Chooser) {
+        let named: Vec<(Seq, Digest)> = match message {
+            Message::Hint(Hint::Offer { seq, batch, .. }) => [(*seq, batch.digest())].into(),
+            Message::Vow(Vow::ViewChange(justified)) => {
+                justified.vote().statement().reports().accepted.iter().map(|it| (it.seq, it.digest)).collect()
+            }
+            Message::Hint(_) | Message::Vow(_) => return,
+        };
+        for (seq, digest) in named {
+            let known = self.seen.entry(seq).or_default();
+            if !known.contains(&digest) {
+                keep(known, digest, BATCHES_MAX, choose);
+            }
+        }
+        while self.seen.len() > SLOTS_MAX {
+            self.seen.pop_first();
+        }
+    }
+
+    fn falsify(
+        &self,
+        truth: &ViewChange,
+        byzantine: &ByzantineReplicas<Replica>,
+        choose: &mut dyn Chooser,
+    ) -> Option<ViewChange> {
+        let (view, stable, members) = (truth.view(), truth.stable_seq(), byzantine.membership());
+        let (mut alone, mut reports) = (Vec::new(), Reports::default());
+        match choose.choose("report", 4) {
+            0 => {}
+            1 => {
+                let lasts = truth.all_prepared().filter(|proof| proof.certificate().statement().seq == proof.seq());
+                alone = lasts.map(|proof| proof.certificate().clone()).collect();
+            }
+            _ => {
+                let last = truth.reports().accepted.last().map_or(stable, |last| last.seq).max(stable.plus(REPORTED));
+                for (&seq, batches) in self.seen.range(stable.next()..=last) {
+                    let digest = *any(batches, "claimed", choose)?;
+                    reports.accepted.push(Acceptance { view: view.minus(1), seq, digest });
+                }
+            }
+        }
+        ViewChange::new(view, truth.stable().cloned(), alone, members).ok()?.with_reports(reports, members).ok()
+    }
+
+    fn depart(
+        &mut self,
+        byzantine: &ByzantineReplicas<Replica>,
+        (at, to): (ReplicaId, ReplicaId),
+        truth: &JustifiedViewChange,
+        choose: &mut dyn Chooser,
+        out: &mut Outbox<Replica>,
+    ) {
+        let told = self.view_changes.by(truth.view(), at).cloned();
+        let lie =
+            told.or_else(|| Some(sign(byzantine, at, self.falsify(truth.vote().statement(), byzantine, choose)?)));
+        if let Some(justified) = lie.and_then(|lie| JustifiedViewChange::new(lie, truth.proof().clone()).ok()) {
+            self.view_changes.note(&justified);
+            tell(to, Vow::ViewChange(justified), out);
+        }
+    }
+}
+
+impl Adversary<Replica> for FalseAcceptances {
+    fn step(
+        &mut self,
+        byzantine: &mut ByzantineReplicas<Replica>,
+        at: ReplicaId,
+        input: Input<Replica>,
+        choose: &mut dyn Chooser,
+        out: &mut Outbox<Replica>,
+    ) {
+        self.view_changes.hear(&input);
+        if let Input::Deliver { message, .. } = &input {
+            self.learn(message, choose);
+        }
+        if choose.choose("provoke", 40) == 39 {
+            let view = byzantine.core(at).view();
+            out.hint(Target::Others, Hint::Suspect(sign(byzantine, at, Suspect { view })));
+        }
+        let mut split = Outbox::default();
+        self.offers.step(byzantine, at, input, choose, &mut split);
+        for effect in split.take() {
+            let Effect::Send { to, message } = effect else {
+                out.append([effect]);
+                continue;
+            };
+            self.learn(&message, choose);
+            for to in receivers(byzantine, at, to) {
+                match &message {
+                    Message::Vow(Vow::ViewChange(truth)) => self.depart(byzantine, (at, to), truth, choose, out),
+                    Message::Vow(Vow::NewView(truth)) => {
+                        // Its own false report counts first.
+                        let is_honest =
+                            |report: &synod_kernel::Signed<_>| usize::from(!byzantine.contains(report.signer()));
+                        let lie = self.view_changes.new_view(byzantine, at, truth.statement().view(), is_honest);
+                        tell(to, Vow::NewView(lie.unwrap_or_else(|| truth.clone())), out);
+                    }
+                    Message::Hint(Hint::Round { .. }) | Message::Vow(Vow::Commit(_))
+                        if choose.choose("withholds", 2) == 1 => {}
+                    Message::Hint(_) | Message::Vow(_) => say(to, message.clone(), out),
+                }
+            }
+        }
+    }
+
+    fn delay(
+        &mut self,
+        byzantine: &ByzantineReplicas<Replica>,
+        link: (Address, Address),
+        letter: Letter<'_, Replica>,
+        choose: &mut dyn Chooser,
+    ) -> Duration {
+        self.offers.delay(byzantine, link, letter, choose)
+    }
+}

@@ -1,0 +1,98 @@
+//! Rounds and offers that no correct primary makes: from backups, overlapping, across checkpoints, over what the view
+//! began with, with null batches, and far ahead.
+//!
+//! With f or more: a replica accepts one batch for each number in a view, and votes only for what it has accepted, so
+//! all rounds that prepare agree wherever they overlap.
+
+use super::HERE;
+use crate::description::Description;
+use crate::pbft::forge::{Chorus, hint, overhear, provoke, sign};
+use crate::strings::{any, keep, once_in, victim, wishes};
+use alloc::vec::Vec;
+use synod_kernel::adversary::{Adversary, ByzantineReplicas};
+use synod_kernel::chooser::Chooser;
+use synod_kernel::{Batch, Digest, Effect, Input, Message, Outbox, Process, ReplicaId, Request, Seq};
+use synod_protocols::pbft::{Hint, Prepare, Replica, Round};
+
+pub(super) const DESCRIPTION: Description = Description {
+    name: "odd-rounds",
+    tells: "The corrupted replicas send offers and rounds out of turn: as backups, for numbers that are taken or far \
+            ahead, overlapping each other, and across checkpoints.",
+    withstood: "A replica accepts only the primary's first batch for a free number, and votes only for what it has \
+                accepted.",
+    breaks: &[],
+    sources: &["SBFT-19"],
+    rows: &["L-27"],
+    protocols: HERE,
+};
+
+/// Offers remembered, at most.
+const OFFERS_MAX: usize = 32;
+
+/// Sends rounds and offers out of turn.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub(super) struct OddRounds {
+    seen: Vec<Request>,
+    offered: Vec<(Seq, Digest)>,
+    chorus: Chorus,
+}
+
+impl OddRounds {
+    /// Sends a round of some numbers near `near`, each with the batch that was offered there or with another one.
+    fn invent(
+        &mut self,
+        byzantine: &mut ByzantineReplicas<Replica>,
+        (at, near): (ReplicaId, Seq),
+        choose: &mut dyn Chooser,
+        out: &mut Outbox<Replica>,
+    ) -> Option<()> {
+        let view = byzantine.core(at).view();
+        let first = near.plus(*any(&[0, 1, 2, 3, 4, 40], "first", choose)?).minus(2).max(Seq::new(1));
+        let (mut hints, mut batches) = (Vec::new(), Vec::new());
+        for seq in (0..=choose.choose("length", 4) as u64).map(|index| first.plus(index)) {
+            let known =
+                self.offered.iter().rfind(|(offered, _)| *offered == seq).filter(|_| !once_in(4, "other", choose));
+            if let Some((_, digest)) = known {
+                batches.push(*digest);
+                continue;
+            }
+            let request = any(&self.seen, "request", choose).filter(|_| !once_in(8, "null", choose));
+            let batch = Batch::new(request.into_iter().cloned().collect());
+            batches.push(batch.digest());
+            hints.push(Hint::Offer { view, seq, batch });
+        }
+        let round = Round::new(first.plus(batches.len() as u64 - 1), batches).ok()?;
+        let about = Prepare { view, seq: round.last(), digest: round.digest() };
+        hints.push(Hint::Round { vote: sign(byzantine, at, about), round });
+        let spared = victim(byzantine, choose).filter(|_| once_in(2, "spares", choose));
+        for to in byzantine.honest().filter(|to| Some(*to) != spared) {
+            hints.iter().for_each(|told| hint(to, told.clone(), out));
+            self.chorus.back(byzantine, (at, to), about, out);
+        }
+        Some(())
+    }
+}
+
+impl Adversary<Replica> for OddRounds {
+    fn step(
+        &mut self,
+        byzantine: &mut ByzantineReplicas<Replica>,
+        at: ReplicaId,
+        input: Input<Replica>,
+        choose: &mut dyn Chooser,
+        out: &mut Outbox<Replica>,
+    ) {
+        overhear(&mut self.seen, &input, choose);
+        provoke(byzantine, at, choose, out);
+        for effect in wishes(byzantine, at, input) {
+            if let Effect::Send { message: Message::Hint(Hint::Offer { seq, batch, .. }), .. } = &effect {
+                keep(&mut self.offered, (*seq, batch.digest()), OFFERS_MAX, choose);
+            }
+            out.append([effect]);
+        }
+        if once_in(16, "odd round", choose) {
+            let near = byzantine.core(at).status().executed;
+            self.invent(byzantine, (at, near), choose, out);
+        }
+    }
+}

@@ -1,0 +1,112 @@
+//! Nothing that a client believes is ever undone, even if it believes before anything is committed.
+//!
+//! A fork of a speculative protocol takes three views and a liar that times its reports well, so random runs would
+//! rarely show one. This checker therefore does not wait for the fork. When a client believes a speculative answer, each
+//! batch up to that answer must be in the agreed order, or all honest replicas must have accepted it durably in one
+//! view. From then on no honest replica may accept or execute another batch there. And an honest replica that leaves a
+//! view has to report what it has accepted last.
+
+use super::{Acceptance, Account, Rule, ViewChanges, Violation};
+use bytes::Bytes;
+use std::collections::{BTreeMap, BTreeSet};
+use synod_kernel::{Digest, ReplicaId, RequestKey, Seq, View};
+
+/// An outcome that a client believes.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Belief {
+    /// The client's number and that of its submission.
+    pub submission: super::Submission,
+    /// The request.
+    pub key: RequestKey,
+    /// The batch in which it was executed.
+    pub seq: Seq,
+    /// Its results.
+    pub results: Vec<Bytes>,
+}
+
+/// What honest replicas have accepted durably, and what clients believe because of that.
+#[derive(Clone, Debug)]
+pub struct Beliefs {
+    accepted: BTreeMap<Seq, BTreeMap<(View, Digest), BTreeSet<ReplicaId>>>,
+    /// The batches on which beliefs rest, each with the view in which all have accepted it.
+    fixed: BTreeMap<Seq, (View, Digest)>,
+    /// The beliefs whose batches are not in the agreed order yet.
+    open: Vec<Belief>,
+    reports: ViewChanges,
+}
+
+impl Beliefs {
+    /// The checker before anything was accepted, for this many replicas.
+    pub fn new(replicas: usize) -> Self {
+        Self {
+            accepted: BTreeMap::new(),
+            fixed: BTreeMap::new(),
+            open: Vec::new(),
+            reports: ViewChanges::new(replicas),
+        }
+    }
+
+    /// A record of an honest replica is durable.
+    ///
+    /// # Errors
+    /// If it accepts another batch where a client relies on one, or leaves a view without reporting an acceptance.
+    pub fn heard(&mut self, at: ReplicaId, account: &Account) -> Result<(), Violation> {
+        match account {
+            Account::Accepts(acceptance @ Acceptance { seq, ballot, value }) => {
+                self.accepted.entry(*seq).or_default().entry((*ballot, *value)).or_default().insert(at);
+                self.reports.heard(at, &Account::Owes(*acceptance))?;
+                let is_later = self.fixed.get(seq).is_some_and(|(view, _)| ballot >= view);
+                if is_later { self.keeps(at, "accepts", *seq, *value) } else { Ok(()) }
+            }
+            Account::Reports { view, stable, accepted } => self
+                .reports
+                .heard(at, &Account::ViewChange { view: *view, stable: *stable, accepted: accepted.clone() }),
+            Account::Owes(_) | Account::MadeUp(_) | Account::ViewChange { .. } => Ok(()),
+        }
+    }
+
+    /// The log of a replica is lost, and with it what the replica could report.
+    pub fn forgot(&mut self, at: ReplicaId) {
+        self.reports.forgot(at, |_| None);
+    }
+
+    /// A client believes speculative answers. The agreed order is known up to `agreed`.
+    ///
+    /// # Errors
+    /// If a later view may still replace a batch on which the outcome rests.
+    pub fn believe(&mut self, belief: Belief, agreed: Seq, honest: &[ReplicaId]) -> Result<(), Violation> {
+        let (key, last) = (belief.key, belief.seq);
+        self.open.push(belief);
+        for seq in (agreed.get() + 1..=last.get()).map(Seq::new) {
+            let batches = self.accepted.get(&seq).into_iter().flatten();
+            let Some((batch, _)) = batches.rev().find(|(_, by)| honest.iter().all(|id| by.contains(id))) else {
+                let sentence = format!(
+                    "{key:?} was acknowledged at {last}, and at {seq} no batch is committed, or durably accepted by \
+                     all honest replicas in one view"
+                );
+                return Err(Violation::of(Rule::AcknowledgedWrites, sentence));
+            };
+            self.fixed.entry(seq).or_insert(*batch);
+        }
+        Ok(())
+    }
+
+    /// An honest replica does something with a batch at this sequence number.
+    ///
+    /// # Errors
+    /// If a client relies on another batch there.
+    pub fn keeps(&self, at: ReplicaId, does: &str, seq: Seq, batch: Digest) -> Result<(), Violation> {
+        let Some((view, fixed)) = self.fixed.get(&seq).filter(|(_, fixed)| *fixed != batch) else { return Ok(()) };
+        let sentence =
+            format!("replica {at} {does} {batch} at {seq}, where a client has believed {fixed} in view {view}");
+        Err(Violation::of(Rule::AcknowledgedWrites, sentence))
+    }
+
+    /// Takes out the beliefs that can be compared with the agreed order, which is known up to `agreed`.
+    pub fn take_agreed(&mut self, agreed: Seq) -> Vec<Belief> {
+        self.open.extract_if(.., |belief| belief.seq <= agreed).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests;

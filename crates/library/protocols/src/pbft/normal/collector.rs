@@ -1,0 +1,89 @@
+//! The primary collects the votes and sends the certificates, so that a batch takes 5n messages and not 2n². [SBFT-19]
+//!
+//! A certificate is taken apart, and its votes are counted like any others. So this decides only how votes travel, and
+//! safety does not depend on it. The price is two more message delays.
+//!
+//! A faulty primary may withhold certificates, from all backups or from some. A backup that has waited for a whole
+//! status interval asks everybody to bypass the collector, and gets their votes directly for a while. If all ask, the
+//! cluster votes as PBFT does. A faulty backup that always asks gets n more messages, as many as it does in PBFT.
+
+use crate::pbft::message::{Hint, Vow};
+use crate::pbft::replica::{Out, Replica};
+use crate::pbft::rule::Rule;
+use alloc::collections::BTreeMap;
+use synod_kernel::{Certificate, ReplicaId, Seq, Signed, Statement, Target};
+
+/// Status intervals for which a replica that has asked gets votes directly: twenty seconds by default. Finding out again
+/// takes two intervals, so a collector that always withholds costs a fortieth of the time.
+const BYPASS_INTERVALS: u32 = 80;
+
+/// Who gets votes directly.
+#[derive(Clone, Debug, Default, Hash)]
+pub(crate) struct Collector {
+    /// The peers that have asked for that, each with the status intervals that are left.
+    bypassing: BTreeMap<ReplicaId, u32>,
+    /// The last number for which this replica had voted at the end of the last status interval.
+    awaited: Seq,
+}
+
+impl Replica {
+    /// Sends a PREPARE or COMMIT to those who count it.
+    pub(super) fn cast(&self, vow: Vow, out: &mut Out) {
+        if !self.config.collects() {
+            return out.vow(Target::Others, vow);
+        }
+        out.bind(vow.clone());
+        let primary = self.config.primary(self.view());
+        let counts =
+            |id: &ReplicaId| *id != self.config.id() && (*id == primary || self.collector.bypassing.contains_key(id));
+        self.config.membership().replicas().filter(counts).for_each(|id| out.vow(Target::One(id), vow.clone()));
+    }
+
+    /// Sends a certificate to all, if this replica is the collector.
+    pub(super) fn publish(&self, certificate: impl FnOnce() -> Hint, out: &mut Out) {
+        if self.config.collects() && self.is_active_primary() {
+            out.applied(Rule::Collect);
+            out.hint(Target::Others, certificate());
+        }
+    }
+
+    /// Counts the votes of others in a certificate. `vow` says of which phase they are.
+    pub(crate) fn on_collected<S: Statement>(
+        &mut self,
+        certificate: &Certificate<S>,
+        vow: fn(Signed<S>) -> Vow,
+        out: &mut Out,
+    ) {
+        if !self.config.collects() {
+            return out.applied(Rule::IgnoreUnwanted);
+        }
+        let own = self.config.id();
+        for vote in certificate.signers().filter(|id| *id != own).filter_map(|id| certificate.vote_of(id)).map(vow) {
+            self.latest_votes.note(&vote);
+            self.on_vote(vote, out);
+        }
+    }
+
+    /// A peer asks to get votes directly. What it lacks by now, it asks for with its next progress report.
+    pub(crate) fn on_bypass(&mut self, from: ReplicaId) {
+        self.collector.bypassing.insert(from, BYPASS_INTERVALS);
+    }
+
+    /// A status interval has passed: asks to bypass the collector if a vote has been in vain for all that time.
+    pub(crate) fn watch_collector(&mut self, out: &mut Out) {
+        if !self.config.collects() {
+            return;
+        }
+        self.collector.bypassing.retain(|_, intervals| {
+            *intervals -= 1;
+            *intervals > 0
+        });
+        let (own, ordered) = (self.config.id(), self.execution.ordered());
+        let voted = self.slots.range(ordered.next()..).rev().find(|(_, slot)| slot.prepare_of(own).is_some());
+        let awaited = core::mem::replace(&mut self.collector.awaited, voted.map_or(ordered, |(seq, _)| seq));
+        if awaited > ordered && self.is_active() && !self.is_active_primary() {
+            out.applied(Rule::Bypass);
+            out.hint(Target::Others, Hint::Bypass);
+        }
+    }
+}
