@@ -1,5 +1,6 @@
 """The whole comparison of synod with etcd, in one run and as one table."""
 
+import copy
 import json
 import pathlib
 import statistics
@@ -15,6 +16,8 @@ from manual import Run
 
 DELAY = 0.010  # Seconds that each link takes each way.
 ONE = ["--clients", 1, "--outstanding", 1]
+
+PROTOCOLS = ("pbft", "speculative-pbft")
 
 # What each load has come to in one round.
 Round = dict[object, dict[str, Any]]
@@ -71,37 +74,48 @@ def etcd_far_and_down(run: Run, generator: pathlib.Path, load: list[object]) -> 
 
 
 def table(rounds_of: dict[str, list[Round]]) -> list[dict[str, object]]:
-    """The median of all rounds for each row and store, and the lowest and highest ratio of a single round."""
+    """The median of all rounds for each row and store, its ratio to etcd's, and the range of that ratio in rounds."""
     rows: list[dict[str, object]] = []
     for title, load, figure in ROWS:
         unit = 1 if figure == "ops_per_second" else 1000
-        ours, theirs = ([each[load][figure] / unit for each in rounds_of[store]] for store in ("synod", "etcd"))
-        ratios = [one / other for one, other in zip(ours, theirs, strict=True)]
-        synod, etcd = statistics.median(ours), statistics.median(theirs)
-        spread = f"{min(ratios):.2f} to {max(ratios):.2f}"
-        rows.append({"load": title, "synod": synod, "etcd": etcd, "ratio": f"{synod / etcd:.2f}", "rounds": spread})
+        figures = {store: [each[load][figure] / unit for each in rounds] for store, rounds in rounds_of.items()}
+        etcd = statistics.median(figures["etcd"])
+        for protocol in PROTOCOLS:
+            ratios = [ours / theirs for ours, theirs in zip(figures[protocol], figures["etcd"], strict=True)]
+            synod, spread = statistics.median(figures[protocol]), f"{min(ratios):.2f} to {max(ratios):.2f}"
+            row = {"load": title, "protocol": protocol, "synod": synod, "etcd": etcd}
+            rows.append(row | {"ratio": f"{synod / etcd:.2f}", "rounds": spread})
     return rows
+
+
+def running(run: Run, protocol: str) -> Run:
+    """The same run, with clusters of this protocol."""
+    other = copy.copy(run)
+    other.protocol = protocol
+    return other
 
 
 def bench_etcd(
     run: Run, seconds: int = 5, warmup: int = 1, rounds: int = 3, value_size: int = 256, leader_only: bool = False
 ) -> None:
-    """Measure synod and etcd 3.6 under the same loads, in turns. Needs Go, to build etcd.
+    """Measure synod, with and without speculation, and etcd 3.6 in turns. Needs Go, to build etcd.
 
     Both keep every acknowledged write through a power cut. etcd believes all of its members, its channels here are not
     encrypted, and it survives one crash; synod survives one liar. What that costs is the point of the comparison."""
     generator = run.program("synod-bench-etcd", run.root / "checks/etcd/peer", ["synod-bench-etcd"])
     load: list[object] = ["--seconds", seconds, "--warmup", warmup, "--value-size", value_size]
     run.report.update(machine(run))
+    through_gateway = [*load, "--keys", 10_000]
+    runs = [(protocol, running(run, protocol)) for protocol in PROTOCOLS]
     parts: list[tuple[str, Callable[[], Round]]] = [
-        ("synod", partial(measure_synod, run, load)),
+        *((protocol, partial(measure_synod, ours, load)) for protocol, ours in runs),
         ("etcd", partial(measure_etcd, run, generator, load, leader_only)),
-        ("synod", partial(synod_far_and_down, run, load)),
+        *((protocol, partial(synod_far_and_down, ours, load)) for protocol, ours in runs),
         ("etcd", partial(etcd_far_and_down, run, generator, load)),
-        ("synod", partial(measure_gateway, run, generator, [*load, "--keys", 10_000])),
-        ("etcd", partial(measure_members, run, generator, [*load, "--keys", 10_000])),
+        *((protocol, partial(measure_gateway, ours, generator, through_gateway)) for protocol, ours in runs),
+        ("etcd", partial(measure_members, run, generator, through_gateway)),
     ]
-    rounds_of: dict[str, list[Round]] = {store: [{} for _ in range(rounds)] for store in ("synod", "etcd")}
+    rounds_of: dict[str, list[Round]] = {store: [{} for _ in range(rounds)] for store in (*PROTOCOLS, "etcd")}
     for number in range(rounds):
         for store, part in parts:
             say(f"round {number + 1} of {rounds}: {store}")

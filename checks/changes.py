@@ -129,9 +129,9 @@ def released(run: Run, archive: str) -> None:
 
 
 def protocols(run: Run) -> None:
-    """From PBFT to Paxos to Byzantine Paxos, and back the same way."""
+    """From PBFT to each of its modes, to Paxos and to Byzantine Paxos, and back."""
     with serving(run) as (site, traffic):
-        for protocol in ("paxos", "byzantine-paxos", "paxos", "pbft"):
+        for protocol in ("speculative-pbft", "pbft", "linear-pbft", "paxos", "byzantine-paxos", "paxos", "pbft"):
             with traffic.during(f"the protocol becomes {protocol}"):
                 site.change("--protocol", protocol)
                 site.settle(4)

@@ -158,6 +158,7 @@ class Cluster(Folder):
         super().__init__(run)
         genesis = [self.synod, "genesis", "dev", "--json", "--replicas", replicas, "--clients", clients, *genesis]
         genesis += ["--service", service] if service else []
+        genesis += [] if "--protocol" in genesis else ["--protocol", run.protocol]
         made = json.loads(output([*genesis, "--base-port", self.base_port, "--dir", f"{self.path}/cluster"]))
         self.admins = [replica["admin"] for replica in made["replicas"]]
         self.clients = made["clients"]

@@ -109,7 +109,7 @@ class Deployment(Folder):
         made = f"{self.path}/cluster"
         options = ["--service", "etcd", "--quota", f"{QUOTA_MIB}MiB", "--checkpoint-interval", CHECKPOINT_INTERVAL]
         options += ["--window", 4 * CHECKPOINT_INTERVAL, "--base-port", self.base_port, "--dir", made]
-        output([self.synod, "genesis", "dev", *options])
+        output([self.synod, "genesis", "dev", "--protocol", self.run.protocol, *options])
         for machine in (*EVERY_REPLICA, CLIENT, TWIN):
             self.home(machine).mkdir(parents=True)
         for machine in EVERY_REPLICA:

@@ -113,19 +113,19 @@ def damage_all(cluster, load, random):
     load.wait_for(load.acknowledged + 1000, BACK_MAX)
 
 
-def repair(run, rounds=10, replicas=7, writes_per_second=500, protocol="pbft"):
+def repair(run, rounds=10, replicas=7, writes_per_second=500):
     """Damage, lose and put back the disks of a loaded cluster in turn, and look whether each replica comes back.
 
     One replica lies all the while, so with seven the cluster bears exactly one more that is not there. Each has two
     minutes to come back, and no honest one may be accused. Then all disks fill up, all are damaged, and one replica
     runs twice."""
-    with Cluster(run, replicas, genesis=["--protocol", protocol]) as cluster, small_disk(cluster) as disk:
+    with Cluster(run, replicas) as cluster, small_disk(cluster) as disk:
         liar, rows = replicas - 1, []
-        cluster.lies = {} if protocol == "paxos" else {liar: "lying-replies"}
+        cluster.lies = {} if run.protocol == "paxos" else {liar: "lying-replies"}
         cluster.start_and_connect()
         load = Load(cluster, writes_per_second)
         load.wait_for(1, BACK_MAX)
-        faults = [damage_log, cut_log, lose_disk, damage_state] + [put_back] * (protocol != "paxos")
+        faults = [damage_log, cut_log, lose_disk, damage_state] + [put_back] * (run.protocol != "paxos")
         for number in range(rounds):
             fault, victim = faults[number % len(faults)], run.random.randrange(liar)
             data = f"{cluster.path}/cluster/replica-{victim}/data"

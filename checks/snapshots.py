@@ -16,7 +16,7 @@ from operated import FOUNDERS, PATIENCE, Report, Site, flowed, require
 from snapshots_large import large
 from traffic import Gateway, need_etcdctl
 
-PROTOCOLS = ("pbft", "byzantine-paxos", "paxos", "guarded-paxos")
+PROTOCOLS = ("pbft", "speculative-pbft", "linear-pbft", "byzantine-paxos", "paxos", "guarded-paxos")
 OFTEN = ("--checkpoint-interval", "16")  # So that old checkpoints are at hand, and a new one is soon there.
 STATE = 64 * MIB  # Enough to interrupt a backup.
 VALUE_BYTES = 8 << 10

@@ -21,7 +21,7 @@ Point = tuple[int, int, int, int]
 
 P, L = 2**255 - 19, 2**252 + 27742317777372353535851937790883648493
 D, NEUTRAL = -121665 * pow(121666, -1, P) % P, (0, 1, 1, 0)
-PROTOCOLS = {"pbft": 1, "paxos": 2, "byzantine-paxos": 3, "guarded-paxos": 4}
+PROTOCOLS = {"pbft": 1, "paxos": 2, "byzantine-paxos": 3, "guarded-paxos": 4, "speculative-pbft": 5, "linear-pbft": 6}
 PARAMETERS = ("checkpoint_interval", "window", "pipeline", "batch_bytes", "view_timeout_ms", "status_interval_ms")
 QUOTA = rb"/quota-0*[1-9]\d*[MG]iB"
 
@@ -147,7 +147,7 @@ class Descriptor:
             _, self.threshold, _, place = r.take(2), r.number(2), r.many(lambda: r.take(32)), r.number(1, 2)
             self.follows = r.take((0, 88, 40)[place])[:64]
             self.digest = digest("synod descriptor v2", r.data[begin : r.at])
-        self.tolerates_lies = protocol in (1, 3) and faults > 0
+        self.tolerates_lies = protocol in (1, 3, 5, 6) and faults > 0
         self.weak = faults + 1 if self.tolerates_lies else 1
         self.strong = (len(self.replicas) + self.weak - 1) // 2 + 1
 
