@@ -6,6 +6,7 @@
 use crate::summary::Summary;
 use std::fmt;
 use synod_attacks::{Description, clients, paxos, pbft};
+use synod_kernel::Protocol;
 use synod_sim::Count;
 
 /// What the simulator does by itself, with the ids of the faults that this is.
@@ -92,7 +93,7 @@ fn ids(faults: &str) -> impl Iterator<Item = &str> {
 
 /// What is told of every attack.
 fn descriptions() -> Vec<&'static Description> {
-    let of_replicas = pbft::catalogue().into_iter().map(|attack| attack.description());
+    let of_replicas = Protocol::ALL.into_iter().flat_map(pbft::catalogue_of).map(|attack| attack.description());
     let of_paxos = paxos::catalogue().into_iter().chain(paxos::lies()).map(|attack| attack.description());
     let mut descriptions: Vec<_> = of_replicas
         .chain(of_paxos)

@@ -64,14 +64,32 @@ pub(crate) fn run_seed(seed: u64, replicas: u16, corrupt: u16, attack: Attack) -
     run_drawn(seed, replicas, corrupt, attack, |_| {})
 }
 
+/// Like [`run_short`] with four replicas, in a mode of PBFT.
+pub(crate) fn run_mode(protocol: Protocol, seed: u64, corrupt: u16, attack: Attack) -> Report {
+    run_with(protocol, seed, (4, corrupt), attack, |options| {
+        shorten(options, 4, corrupt);
+        options.heal_at = options.heal_at.min(SECOND / 2);
+    })
+}
+
 fn run_drawn(seed: u64, replicas: u16, corrupt: u16, attack: Attack, adapt: impl Fn(&mut Options)) -> Report {
+    run_with(Protocol::Pbft, seed, (replicas, corrupt), attack, adapt)
+}
+
+fn run_with(
+    protocol: Protocol,
+    seed: u64,
+    (replicas, corrupt): (u16, u16),
+    attack: Attack,
+    adapt: impl Fn(&mut Options),
+) -> Report {
     let members = Membership::new(replicas, Faults::Byzantine((replicas - 1) / 3)).unwrap();
     let mut options = Options::draw(seed, members, corrupt);
     options.corrupt = (0..corrupt).map(ReplicaId::new).collect();
     adapt(&mut options);
     let sizes = sizes(seed);
     let service = NamedService::DEFAULT;
-    let mut setup = Setup { protocol: Protocol::Pbft, service, attack, clients: Attack::NONE, sizes, options };
+    let mut setup = Setup { protocol, service, attack, clients: Attack::NONE, sizes, options };
     if setup.is_beyond() {
         // The run may wait for something that never comes, so its time is limited.
         setup.options.budget = 10 * SECOND;

@@ -4,6 +4,7 @@
 mod beyond;
 mod cluster;
 mod damaged_logs;
+mod modes;
 mod rate;
 mod two_attacks;
 mod withstood;

@@ -48,7 +48,7 @@ macro_rules! example {
 }
 
 /// Scripts that are worth looking at: the name, the title and the text of each.
-pub const EXAMPLES: [(&str, &str, &str); 12] = [
+pub const EXAMPLES: [(&str, &str, &str); 17] = [
     example!("pbft/normal_case", "PBFT: the normal case"),
     example!("pbft/equivocating_primary", "PBFT: the primary proposes two batches"),
     example!("pbft/silent_primary", "PBFT: the primary is silent"),
@@ -57,6 +57,11 @@ pub const EXAMPLES: [(&str, &str, &str); 12] = [
     example!("pbft/two_liars", "PBFT: two liars of four make a fork"),
     example!("pbft/power_cut", "PBFT: all replicas lose power"),
     example!("pbft/checkpoint_and_catch_up", "PBFT: a replica catches up"),
+    example!("speculative-pbft/normal_case", "Speculation: an answer after one round"),
+    example!("speculative-pbft/believed_batch_survives", "Speculation: a view change keeps what was believed"),
+    example!("speculative-pbft/old_certificate", "Speculation: Zyzzyva's first fork fails"),
+    example!("speculative-pbft/longest_log", "Speculation: Zyzzyva's second fork fails"),
+    example!("linear-pbft/normal_case", "Linear PBFT: the primary collects the votes"),
     example!("paxos/two_values", "Paxos: the attack on safety"),
     example!("guarded-paxos/two_values", "Guarded Paxos: the attack on safety"),
     example!("paxos/climb", "Paxos: the attack on liveness"),
