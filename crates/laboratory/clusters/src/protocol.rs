@@ -149,7 +149,7 @@ pub(crate) trait Visitor {
 /// Does something with the protocol of this name.
 pub(crate) fn visit<V: Visitor>(protocol: Protocol, visitor: V) -> V::Output {
     match protocol {
-        Protocol::Pbft => visitor.visit(Pbft::Pbft),
+        Protocol::Pbft => visitor.visit(Pbft::Plain),
         Protocol::SpeculativePbft => visitor.visit(Pbft::Speculative),
         Protocol::LinearPbft => visitor.visit(Pbft::Linear),
         Protocol::Paxos => visitor.visit(Paxos),

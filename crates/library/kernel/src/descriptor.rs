@@ -422,14 +422,17 @@ impl Parameters {
     /// frames.
     pub fn suited_to(protocol: Protocol, membership: &Membership) -> Self {
         let mut parameters = Self::default();
-        let fit =
-            |it: &Self| it.check(membership).is_ok() && (!protocol.speculates() || it.fit_speculation(membership));
-        while parameters.checkpoint_interval > 1 && !fit(&parameters) {
+        while parameters.checkpoint_interval > 1 && !parameters.suit(protocol, membership) {
             parameters.checkpoint_interval /= 2;
             parameters.window = 2 * parameters.checkpoint_interval;
             parameters.pipeline = parameters.pipeline.min(parameters.window);
         }
         parameters
+    }
+
+    /// Whether a cluster of this protocol and size can work with them.
+    pub fn suit(&self, protocol: Protocol, membership: &Membership) -> bool {
+        self.check(membership).is_ok() && (!protocol.speculates() || self.fit_speculation(membership))
     }
 
     /// Bytes of a NEW-VIEW, about: it carries up to n VIEW-CHANGEs, each with up to `window` certificates of up to n

@@ -108,7 +108,7 @@ fn frames_hold_the_largest_request_and_grow_with_batches() {
 fn protocols_say_whether_they_survive_lies() {
     let survivors: Vec<String> =
         Protocol::ALL.into_iter().filter(|protocol| protocol.survives_lies()).map(|one| one.to_string()).collect();
-    assert_eq!(survivors, ["pbft", "byzantine-paxos"]);
+    assert_eq!(survivors, ["pbft", "byzantine-paxos", "speculative-pbft", "linear-pbft"]);
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! The replica of PBFT with the vocabulary of release 0.2.0, whose enums programs may match whole (decision 0013).
 //!
-//! It wraps its successor. A configuration that these programs can make never chooses a mode of PBFT, so nothing is lost
-//! when what is new is left out.
+//! It wraps its successor. A configuration that these programs can make never chooses a mode of PBFT, so nothing is
+//! lost when what is new is left out.
 #![allow(missing_docs, reason = "the successors have the documentation")]
 #![allow(clippy::large_enum_variant, clippy::result_large_err, reason = "the successors have the same sizes")]
 

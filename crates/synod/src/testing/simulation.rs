@@ -93,6 +93,13 @@ impl<S: Service<Operation: Debug>> Simulation<S> {
         self
     }
 
+    /// The protocol `speculative-pbft`, in which replicas execute operations on copies of their state before they vote.
+    /// Call this before [`Simulation::byzantine`].
+    pub fn speculative(mut self) -> Self {
+        self.plan.protocol = synod_kernel::Protocol::SpeculativePbft;
+        self
+    }
+
     /// As many replicas as the cluster tolerates carry out this attack: `"equivocate"`, `"lying-replies"`, or any other
     /// that `synod attacks` lists.
     ///

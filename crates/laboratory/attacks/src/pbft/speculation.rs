@@ -1,4 +1,5 @@
-//! Attacks on answers after one round: on offers, on rounds, on the answers themselves, and on what a view change hears.
+//! Attacks on answers after one round: on offers, on rounds, on the answers themselves, and on what a view change
+//! hears.
 
 mod answers;
 mod offers;

@@ -19,7 +19,7 @@ use synod_sim::{Count, Setting};
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Pbft {
     /// Practical Byzantine fault tolerance.
-    Pbft,
+    Plain,
     /// Byzantine Paxos.
     ByzantinePaxos,
     /// PBFT with answers after one round.
@@ -35,7 +35,7 @@ const OF_COLLECTOR: [&str; 2] = ["Collect", "Bypass"];
 impl Pbft {
     fn protocol(self) -> Protocol {
         match self {
-            Self::Pbft => Protocol::Pbft,
+            Self::Plain => Protocol::Pbft,
             Self::ByzantinePaxos => Protocol::ByzantinePaxos,
             Self::Speculative => Protocol::SpeculativePbft,
             Self::Linear => Protocol::LinearPbft,
@@ -63,7 +63,7 @@ impl Subject for Pbft {
     fn rules(&self) -> Vec<&'static str> {
         let never: &[&str] = match self {
             // Leaders of PBFT need not ask for a ballot. And the simulator fires no timer that was disarmed.
-            Self::Pbft | Self::Speculative | Self::Linear => &["AwaitBallot", "IgnoreStaleTimer"],
+            Self::Plain | Self::Speculative | Self::Linear => &["AwaitBallot", "IgnoreStaleTimer"],
             Self::ByzantinePaxos => &[],
         };
         let is_of_mode = |name: &&str| {
@@ -79,7 +79,7 @@ impl Subject for Pbft {
 
     fn replica(&self, setting: &Setting, sizes: &Sizes, signer: Arc<dyn Signer>) -> Replica {
         let config = match self {
-            Self::Pbft | Self::Speculative | Self::Linear => {
+            Self::Plain | Self::Speculative | Self::Linear => {
                 Config::of(setting.scope, sizes.parameters, signer).in_mode(self.protocol())
             }
             Self::ByzantinePaxos => byzantine_paxos::config(setting.scope, sizes.parameters, signer),

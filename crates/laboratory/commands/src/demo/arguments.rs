@@ -24,7 +24,8 @@ pub struct Demo {
     /// Make the cluster in this folder and keep it [default: a temporary folder, removed at the end]
     #[arg(long)]
     pub(crate) dir: Option<PathBuf>,
-    /// The protocol: pbft or byzantine-paxos tolerate replicas that lie; paxos or guarded-paxos tolerate crashes only
+    /// The protocol: pbft, speculative-pbft, linear-pbft or byzantine-paxos tolerate replicas that lie; paxos
+    ///  or guarded-paxos tolerate crashes only
     #[arg(long, value_name = "NAME", default_value_t = Protocol::Pbft, value_parser = protocol::parse)]
     pub(crate) protocol: Protocol,
     /// How many replicas: n, from 1 to 100 [default: 4, or 3 with paxos]

@@ -1,10 +1,10 @@
 //! Nothing that a client believes is ever undone, even if it believes before anything is committed.
 //!
 //! A fork of a speculative protocol takes three views and a liar that times its reports well, so random runs would
-//! rarely show one. This checker therefore does not wait for the fork. When a client believes a speculative answer, each
-//! batch up to that answer must be in the agreed order, or all honest replicas must have accepted it durably in one
-//! view. From then on no honest replica may accept or execute another batch there. And an honest replica that leaves a
-//! view has to report what it has accepted last.
+//! rarely show one. This checker therefore does not wait for the fork. When a client believes a speculative answer,
+//! each batch up to that answer must be in the agreed order, or all honest replicas must have accepted it durably in
+//! one view. From then on no honest replica may accept or execute another batch there. And an honest replica that
+//! leaves a view has to report what it has accepted last.
 
 use super::{Acceptance, Account, Rule, ViewChanges, Violation};
 use bytes::Bytes;

@@ -17,6 +17,7 @@ use synod_kernel::{Decode, Encode, Equivocation, Malformed, Reader, ReplicaId, T
 
 /// Two statements one replica may never both make, by kind.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[allow(clippy::large_enum_variant, reason = "evidence is rare, and programs match these variants")]
 pub enum Evidence {
     /// Two pre-prepares or prepares with different batches for one sequence number in one view.
     Prepare(Equivocation<Prepare>),

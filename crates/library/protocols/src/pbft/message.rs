@@ -335,7 +335,11 @@ wire!(enum Hint("hint") {
     2 => Proposal(vote),
     3 => Fetch(digest),
     4 => Body(batch),
-    5 => Decided { certificate, batch => is_decided(Certificate::<Commit>::statement(&certificate).digest, &batch), more },
+    5 => Decided {
+        certificate,
+        batch => is_decided(Certificate::<Commit>::statement(&certificate).digest, &batch),
+        more
+    },
     6 => Stable(certificate),
     7 => NewView(message),
     8 => FetchChunk { seq, range },

@@ -8,6 +8,7 @@
 use super::speculation::round::Certified;
 use super::view_change::new_view;
 use alloc::vec::Vec;
+use core::hash::{Hash, Hasher};
 use synod_kernel::{
     Certificate, Decode, Digest, Encode, Kind, Malformed, Membership, Reader, Seq, Signed, Statement, View, Writer,
     wire,
@@ -76,12 +77,23 @@ pub struct Reports {
 }
 
 /// `<VIEW-CHANGE, v+1, n, C, P, i>`. [PBFT-OSDI99 §4.4]
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct ViewChange {
     view: View,
     stable: Option<Certificate<Checkpoint>>,
     prepared: Vec<Certificate<Prepare>>,
     reports: Reports,
+}
+
+/// Empty reports are left out, as on the wire, so that the simulator's traces of earlier releases keep their
+/// fingerprints.
+impl Hash for ViewChange {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        (self.view, &self.stable, &self.prepared).hash(state);
+        if self.has_reports() {
+            self.reports.hash(state);
+        }
+    }
 }
 
 /// `<NEW-VIEW, v+1, V, O>`. [PBFT-OSDI99 §4.4]
@@ -214,8 +226,8 @@ impl NewView {
         Ok(Self { view, view_changes, proposals })
     }
 
-    /// The O that follows from the certificates in V: what the primary of `view` has to propose again, ascending. None if it would span
-    /// more than any window. [PBFT-OSDI99 §4.4]
+    /// The O that follows from the certificates in V: what the primary of `view` has to propose again, ascending. None
+    /// if it would span more than any window. [PBFT-OSDI99 §4.4]
     pub fn wanted(view: View, view_changes: &[Signed<ViewChange>]) -> Option<Vec<Prepare>> {
         new_view::proposals(view, view_changes, usize::MAX)
     }

@@ -24,6 +24,7 @@ mod replies;
 mod requests;
 mod shown;
 mod slow_help;
+mod speculation;
 mod stale;
 mod storm;
 #[path = "../support/mod.rs"]

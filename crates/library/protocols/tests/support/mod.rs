@@ -130,6 +130,14 @@ impl Cluster {
         Self::of(byzantine_paxos::config, n, f, parameters, 0)
     }
 
+    /// The same replicas answer before they vote.
+    pub fn speculative(parameters: Parameters) -> Self {
+        let configure: Configure = |scope, parameters, signer| {
+            Config::of(scope, parameters, signer).in_mode(synod_kernel::Protocol::SpeculativePbft)
+        };
+        Self::of(configure, 4, 1, parameters, 0)
+    }
+
     fn of(configure: Configure, n: u16, f: u16, parameters: Parameters, history_bytes: usize) -> Self {
         let membership = Membership::new(n, Faults::Byzantine(f)).unwrap();
         let domain = Domain { cluster: Digest::of("test", b"cluster"), epoch: Epoch::new(1) };

@@ -208,7 +208,8 @@ impl Service {
                 self.sealed = self.kept.clone();
                 Some(Completion::Installed { seq, state: root })
             }
-            Task::Rollback { .. } | Task::Speculate { .. } => panic!("plain PBFT does not speculate"),
+            Task::Speculate { seq, .. } => Some(Completion::Executed { seq, outcomes: Vec::new() }),
+            Task::Rollback { .. } => panic!("PBFT rolls nothing back"),
         }
     }
 

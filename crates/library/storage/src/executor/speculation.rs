@@ -9,6 +9,9 @@ use std::collections::VecDeque;
 use synod_kernel::{Batch, Digest, Executed, Seq};
 use synod_state::{Service, StateMachine};
 
+/// No further copy is made while the results of the others have so many bytes. Clients then wait for the decision.
+const RESULTS_MAX: usize = 16 << 20;
+
 /// The copies, in the order of their batches, from the one after the last decided batch. The protocol's window bounds
 /// their number.
 pub(super) struct Speculation<M>(VecDeque<Speculated<M>>);
@@ -17,6 +20,8 @@ struct Speculated<M> {
     batch: Digest,
     state: Service<M>,
     outcomes: Vec<Executed>,
+    /// The bytes of their results.
+    bytes: usize,
     panicked: Option<ServicePanic>,
 }
 
@@ -30,12 +35,16 @@ impl<M: StateMachine> Speculation<M> {
     /// Executes a batch after the speculative ones before it. `service` has the decided batches, up to `executed`.
     pub(super) fn extend(&mut self, (service, executed): (&Service<M>, Seq), seq: Seq, batch: &Batch) -> Vec<Executed> {
         let before = seq.get().checked_sub(executed.next().get()).and_then(|count| usize::try_from(count).ok());
-        // With a gap, which takes damaged memory, nobody is answered before the batch is decided.
+        // After a batch without a copy, nobody is answered before the decision.
         let Some(before) = before.filter(|count| *count <= self.0.len()) else { return Vec::new() };
         self.0.truncate(before);
+        if self.0.iter().map(|copy| copy.bytes).sum::<usize>() >= RESULTS_MAX {
+            return Vec::new();
+        }
         let mut state = self.0.back().map_or(service, |last| &last.state).clone();
         let (outcomes, panicked) = panics::execute(&mut state, seq, batch);
-        self.0.push_back(Speculated { batch: batch.digest(), state, outcomes: outcomes.clone(), panicked });
+        let bytes = outcomes.iter().map(|outcome| outcome.result.len()).sum();
+        self.0.push_back(Speculated { batch: batch.digest(), state, outcomes: outcomes.clone(), bytes, panicked });
         outcomes
     }
 
@@ -54,3 +63,6 @@ impl<M: StateMachine> Speculation<M> {
         panics::execute(service, seq, batch)
     }
 }
+
+#[cfg(test)]
+mod tests;

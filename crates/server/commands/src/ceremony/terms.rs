@@ -16,7 +16,8 @@ pub(crate) const KEY_VALUE: &str = "kv";
 #[derive(Args, Clone, Debug, Default)]
 #[command(next_help_heading = "Terms of the cluster")]
 pub(crate) struct Terms {
-    /// The protocol: pbft or byzantine-paxos tolerate replicas that lie; paxos tolerates crashes only
+    /// The protocol: pbft, speculative-pbft, linear-pbft or byzantine-paxos tolerate replicas that lie; paxos
+    ///  tolerates crashes only
     #[arg(long, value_name = "NAME", value_parser = protocols(), hide_possible_values = true)]
     pub(crate) protocol: Option<Protocol>,
     /// How many replicas may be faulty: f [default: as many as the replicas and the protocol allow]
@@ -94,7 +95,7 @@ impl Terms {
         let membership = protocol.membership(replicas, faults).map_err(|why| {
             misuse(format_args!("these members make no cluster: {why}; add replicas, or lower --faults"))
         })?;
-        let is_usable = |before: &&Descriptor| before.parameters.check(&membership).is_ok();
+        let is_usable = |before: &&Descriptor| before.parameters.suit(protocol, &membership);
         let parameters = before.filter(is_usable).map(|before| before.parameters).unwrap_or_else(|| {
             let Parameters { checkpoint_interval, window, pipeline, .. } = Parameters::suited_to(protocol, &membership);
             Parameters { checkpoint_interval, window, pipeline, ..descriptor.parameters }

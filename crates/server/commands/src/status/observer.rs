@@ -121,8 +121,16 @@ impl Observer {
         let addresses = self.cluster.contents().replicas.iter().map(|entry| entry.address.clone()).collect();
         self.last = answers;
         let newest = Some(self.session.newest.clone())
-            .filter(|newest| newest.is_behind() || assessment.has_fallen_behind(newest.seq()));
+            .filter(|newest| newest.is_behind() || assessment.has_fallen_behind(self.committed(newest.seq())));
         Findings { assessment, newest, addresses, vitals, quota, level, releases, culprits }
+    }
+
+    /// What is certainly committed if a client was answered at this sequence number. Speculative answers come earlier,
+    /// but never before the last checkpoint is committed. A gateway notices the loss of what comes after that.
+    fn committed(&self, answered: u64) -> u64 {
+        let descriptor = self.cluster.contents();
+        let (before, interval) = (answered.saturating_sub(1), descriptor.parameters.checkpoint_interval);
+        if descriptor.protocol.speculates() { before - before % interval } else { answered }
     }
 
     async fn probe(&self) -> Probe {

@@ -1,7 +1,7 @@
 //! Speculative answers that come just too late, or reach only some clients.
 //!
-//! With f or more: a client needs the speculative answers of all replicas, so a single liar spoils the fast path. Clients
-//! notice that it does not pay, and ask for signed answers from the start.
+//! With f or more: a client needs the speculative answers of all replicas, so a single liar spoils the fast path.
+//! Clients notice that it does not pay, and ask for signed answers from the start.
 
 use super::HERE;
 use crate::description::Description;

@@ -1,9 +1,9 @@
 //! False reports in view changes, which are how Zyzzyva was made to fork. [ABRAHAM-17]
 //!
-//! The corrupted replicas split their offers, keep rounds from most replicas, and provoke view changes, so that views end
-//! while replicas differ in what they have accepted and prepared. Then they report nothing, or claim to have accepted
-//! whatever others have, in the latest view, or pass the certificate of a round off as that of a batch. With f: f+1
-//! reports of a batch include a true one. With f+1: they make a new view replace what a client has believed.
+//! The corrupted replicas split their offers, keep rounds from most replicas, and provoke view changes, so that views
+//! end while replicas differ in what they have accepted and prepared. Then they report nothing, or claim to have
+//! accepted whatever others have, in the latest view, or pass the certificate of a round off as that of a batch. With
+//! f: f+1 reports of a batch include a true one. With f+1: they make a new view replace what a client has believed.
 
 use super::HERE;
 use super::offers::SplitOffers;

@@ -73,8 +73,8 @@ impl Claim {
         Ok(())
     }
 
-    /// O: every number from the highest stable checkpoint to the highest one with a certificate or with f+1 acceptances.
-    /// Each has the batch of the highest view, a certificate's before any other, or the null request.
+    /// O: every number from the highest stable checkpoint to the highest one with a certificate or with f+1
+    /// acceptances. Each has the batch of the highest view, a certificate's before any other, or the null request.
     fn due(&self) -> Vec<(u64, Digest)> {
         let stable = self.view_changes.values().map(|told| told.stable).max().unwrap_or(0);
         let prepared = self.view_changes.values().flat_map(|told| told.prepared.iter().copied());

@@ -108,7 +108,8 @@ impl Explore {
         check_lies(self.protocol, "synod sim explore")?;
         if matches!(self.protocol, Protocol::SpeculativePbft | Protocol::LinearPbft) {
             return Err(usage(format!(
-                "--protocol {}: the explorer knows the messages of plain PBFT only. `synod lab lesson certificates-first` \
+                "--protocol {}: the explorer knows the messages of plain PBFT only. \
+                     `synod lab lesson certificates-first` \
                  searches a model of speculation, and `synod sim` runs this protocol itself",
                 self.protocol
             )));

@@ -13,8 +13,8 @@ use crate::pbft::rule::Rule;
 use alloc::collections::BTreeMap;
 use synod_kernel::{Certificate, ReplicaId, Seq, Signed, Statement, Target};
 
-/// Status intervals for which a replica that has asked gets votes directly: twenty seconds by default. Finding out again
-/// takes two intervals, so a collector that always withholds costs a fortieth of the time.
+/// Status intervals for which a replica that has asked gets votes directly: twenty seconds by default. Finding out
+/// again takes two intervals, so a collector that always withholds costs a fortieth of the time.
 const BYPASS_INTERVALS: u32 = 80;
 
 /// Who gets votes directly.

@@ -10,7 +10,7 @@ use crate::pbft::message::{PrePrepare, Vow};
 use crate::pbft::replica::{Out, Replica};
 use crate::pbft::rule::Rule;
 use crate::pbft::statement::Prepare;
-use synod_kernel::{Batch, Seq, Target};
+use synod_kernel::{Batch, Request, Seq, Target};
 
 impl Replica {
     /// The numbers in flight, up to `last`, that are not prepared here yet.
@@ -26,14 +26,24 @@ impl Replica {
     /// Whether another batch may leave after those in flight, of which the last is `last`: a large one as far as the
     /// pipeline allows, a small one only when everything before it is prepared here. More small ones would cost every
     /// replica the votes and the syncs of a large one each (decision 0006). A batch that was offered is out of the way
-    /// as soon as it is answered here.
+    /// as soon as it is answered here, but its bytes count until it is committed, so that slow links slow the primary
+    /// down.
     fn may_propose(&self, last: Seq) -> bool {
         let answered = self.speculation.answered();
         let has_capacity =
             last.get().saturating_sub(self.execution.ordered().max(answered).get()) < self.config.pipeline();
         has_capacity
+            && (answered <= self.execution.ordered() || self.has_bytes_left(last))
             && (self.requests.has_large_batch(self.config.batch_bytes())
                 || self.unprepared(last).all(|(seq, slot)| seq <= answered && slot.offered().is_some()))
+    }
+
+    /// Whether the batches in flight, of which the last is `last`, have fewer bytes than a full pipeline.
+    fn has_bytes_left(&self, last: Seq) -> bool {
+        let in_flight = self.slots.range(self.execution.ordered().next()..).take_while(|(seq, _)| *seq <= last);
+        let batches = in_flight.filter_map(|(_, slot)| self.batches.stored(slot.proposed()?));
+        let bytes: usize = batches.flat_map(Batch::requests).map(Request::size).sum();
+        (bytes as u64) < self.config.pipeline().saturating_mul(self.config.batch_bytes() as u64)
     }
 
     /// The primary gives waiting requests a number, as far as pipeline and window allow. [PBFT-OSDI99 §4.2, TOCS02

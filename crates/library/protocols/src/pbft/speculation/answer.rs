@@ -22,6 +22,10 @@ pub(crate) struct Speculation {
     ahead: VecDeque<(Digest, Digest)>,
     /// The last of these batches that the service has reported.
     answered: Seq,
+    /// Up to here batches of this view were executed in vain. They are not tried again, or a faulty primary could have
+    /// the whole window executed anew for each batch that it replaces.
+    undone: Seq,
+
     /// The batches that the service has yet to report, in the order of their tasks.
     tasks: VecDeque<(Seq, Purpose)>,
 }
@@ -48,7 +52,7 @@ impl Speculation {
 
     /// What was accepted in earlier views counts no longer.
     pub(crate) fn begin_view(&mut self) {
-        (self.ahead, self.answered) = (VecDeque::new(), Seq::default());
+        (self.ahead, self.answered, self.undone) = Default::default();
     }
 }
 
@@ -59,6 +63,9 @@ impl Replica {
             return;
         }
         let (view, ordered) = (self.view(), self.execution.ordered());
+        if ordered < self.speculation.undone {
+            return;
+        }
         let mut seq = ordered.plus(self.speculation.ahead.len() as u64);
         let mut accepted = Vec::new();
         while seq == ordered || !self.config.is_checkpoint(seq) {
@@ -91,7 +98,8 @@ impl Replica {
         let speculated = speculation.ahead.pop_front().map(|(speculated, _)| speculated);
         if speculated.is_some_and(|speculated| speculated != batch) {
             out.applied(Rule::Undo);
-            speculation.begin_view();
+            speculation.undone = seq.plus(core::mem::take(&mut speculation.ahead).len() as u64);
+            speculation.answered = Seq::default();
         }
         speculation.committed = (!self.config.is_checkpoint(seq)).then(|| extend(speculation.committed, seq, batch));
         speculation.tasks.push_back((seq, Purpose::Committed { was_answered: speculated == Some(batch) }));

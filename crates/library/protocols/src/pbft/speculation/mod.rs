@@ -18,8 +18,8 @@
 //! correct replicas, which name that batch with v or a later view, and from at most f reports of any other. So that
 //! batch is proposed again, and no correct replica ever accepts or votes for another one at its number.
 //!
-//! Nothing here relies on the primary. So it may send before its own acceptance is durable. If it crashes in between and
-//! offers another batch afterwards, it looks like a primary that equivocates: at worst it is replaced.
+//! Nothing here relies on the primary. So it may send before its own acceptance is durable. If it crashes in between
+//! and offers another batch afterwards, it looks like a primary that equivocates: at worst it is replaced.
 //!
 //! # Where to find what
 //! * [`round`]: what votes name in place of a batch, and a certificate as it concerns one sequence number.

@@ -46,8 +46,8 @@ impl Replica {
         self.enter_view(message, out);
     }
 
-    /// The batches above h that the view may have to begin with which this replica is about to start, according to those
-    /// who asked for it.
+    /// The batches above h that the view may have to begin with which this replica is about to start, according to
+    /// those who asked for it.
     pub(crate) fn named_in_view_changes(&self) -> impl Iterator<Item = Digest> {
         let starts = !self.is_active() && self.config.is_primary(self.view());
         let messages =

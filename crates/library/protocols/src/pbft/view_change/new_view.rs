@@ -61,7 +61,8 @@ pub(crate) fn supported<'a>(messages: impl Iterator<Item = &'a ViewChange>, weak
 }
 
 /// O: what the primary of `view` has to propose again, ascending. `weak` is f+1. None if it would span more than
-/// [`RANGE_MAX`], which no V of genuine certificates does; a forged one can, and is looked at before its signatures are.
+/// [`RANGE_MAX`], which no V of genuine certificates does; a forged one can, and is looked at before its signatures
+/// are.
 pub(crate) fn proposals(view: View, view_changes: &[Signed<ViewChange>], weak: usize) -> Option<Vec<Prepare>> {
     let messages = || view_changes.iter().map(Signed::statement);
     let certified = messages().flat_map(ViewChange::proved).map(|it| (it.seq, it.view, it.digest));
