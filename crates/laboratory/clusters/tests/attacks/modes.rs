@@ -44,7 +44,7 @@ fn false_reports_of_acceptances_undo_nothing_that_was_believed() {
 
 #[test]
 fn odd_rounds_are_ignored() {
-    let (with, without) = withstood(Protocol::SpeculativePbft, "odd-rounds", |it| it.rule("IgnoreBadBatch"));
+    let (with, without) = withstood(Protocol::SpeculativePbft, "odd-rounds", |it| it.rule("IgnoreNotPrimary"));
     assert!(with > without, "{with} and {without}");
 }
 
