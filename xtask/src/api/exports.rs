@@ -23,6 +23,8 @@ pub(super) struct Crates<'a> {
     pub(super) described: &'a BTreeMap<String, Value>,
     /// The items of all crates, by their kinds and the paths at which they are defined.
     definitions: BTreeMap<String, Definition>,
+    /// What `synod` itself implements for types of the other crates, whose own descriptions lack that.
+    pub(super) added_impls: BTreeMap<Definition, Vec<&'a Value>>,
 }
 
 impl Crates<'_> {
@@ -67,13 +69,20 @@ fn key(summary: &Value) -> String {
 
 /// The record for each set of features.
 pub(super) fn lines(described: &BTreeMap<String, Value>) -> Result<[BTreeSet<String>; FEATURES.len()], &'static str> {
-    let mut crates = Crates { described, definitions: BTreeMap::new() };
+    let mut crates = Crates { described, definitions: BTreeMap::new(), added_impls: BTreeMap::new() };
     for (name, description) in described {
         let own = description["paths"].as_object().into_iter().flatten().filter(|(_, it)| it["crate_id"] == 0);
         crates.definitions.extend(own.map(|(id, summary)| (key(summary), (name.clone(), id.clone()))));
     }
     let root =
         ("synod".to_owned(), described.get("synod").ok_or("rustdoc has not described synod")?["root"].to_string());
+    for item in described["synod"]["index"].as_object().into_iter().flat_map(|index| index.values()) {
+        let added = &item["inner"]["impl"];
+        let target = crates.resolve("synod", &added["for"]["resolved_path"]["id"]);
+        if let Some(target) = target.filter(|(name, _)| name != "synod" && item["crate_id"] == 0) {
+            crates.added_impls.entry(target).or_default().push(added);
+        }
+    }
     let mut found = Vec::new();
     crates.walk(&root, &Export { features: 0, is_hidden: false, depth: 0, path: "synod".to_owned() }, &mut found);
     found.sort();

@@ -67,7 +67,10 @@ impl Names<'_> {
             }
         }
         let own = impls.iter().filter(|it| it["blanket_impl"].is_null() && it["is_negative"] == false);
-        let traits: BTreeSet<String> = own.map(|it| self.path(&it["trait"])).collect();
+        let in_synod = Names { within: "synod", ..*self };
+        let added = self.crates.added_impls.get(definition).into_iter().flatten();
+        let traits: BTreeSet<String> =
+            own.map(|it| self.path(&it["trait"])).chain(added.map(|it| in_synod.path(&it["trait"]))).collect();
         let traits =
             traits.into_iter().filter(|name| !INCIDENTAL.contains(&name.as_str()) && !name.contains("internal"));
         lines.extend(Some(joined(" is ", traits, " + ", "")).filter(|line| !line.is_empty()));
