@@ -63,6 +63,8 @@ impl<S: Scenario> World<S> {
         (honest.failures, honest.disk) = (copy.failures(), copy);
         self.without_state = Some(at);
         self.checkers.old_copies.put_back(at);
+        // How the copy was synced is not known, and the start that would say so may fail.
+        self.checkers.damage.recovered(at, 0);
         self.note_forgotten(at);
         self.counters.add(Count::OldLogs);
         self.note(Location::Replica(at), Event::World("FORGETS", "an older copy of its disk is put back".to_owned()));
