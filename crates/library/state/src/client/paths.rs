@@ -3,8 +3,8 @@
 //! One replica that is slow, silent or lying spoils the fast path, and a faulty one may answer just before any timeout
 //! that it knows of. So no timeout decides. The client keeps an account of time instead: a speculative request is
 //! credited with what it took less than a plain one usually does, and charged with what it took more. While the account
-//! is overdrawn all requests are plain, and each repays a sixteenth of its time. So whatever replicas do, speculation
-//! costs a client about a sixteenth of its time at most.
+//! is overdrawn all requests are plain, and each repays a sixteenth of its time. So speculation costs a client about
+//! a sixteenth of its time at most, unless its results are so large that replicas ration their repeated answers.
 //!
 //! This choice does not affect which results are accepted. Here is no clock: the driver hands in what it has measured.
 
