@@ -8,6 +8,7 @@
 //! one.
 
 pub mod attack;
+mod clocks;
 mod cluster;
 pub mod names;
 pub mod protocol;
@@ -18,10 +19,13 @@ pub mod store;
 pub mod words;
 
 pub use attack::{Assault, Attack};
+pub use clocks::Clocks;
 pub use protocol::Protocol;
 pub use service::{Alone, NamedService, ServiceUnderTest};
 pub use setup::{Setup, Sizes};
 /// How operations draw keys and values.
 pub use synod_sim::draw;
+/// The id of each simulated client.
+pub use synod_sim::world::client_id;
 /// What a service and its clients have to do, and what came of a run.
 pub use synod_sim::{Agent, Model, Options, Report, Rule, TranscriptText};

@@ -4,23 +4,23 @@
 //! A corrupted replica owns its clock, too, which is a thousand times too fast or stands still, and the key of that
 //! clock, with which it can sign any request. `checker` says what is promised nevertheless.
 
-mod agents;
 mod checker;
+mod watch;
 mod workload;
 
 pub use workload::harmful_operations;
 
-use agents::{Clock, Pace, Watch};
 use bytes::Bytes;
 use checker::Checker;
 use std::sync::Arc;
-use synod_clusters::{Agent, Model, Options, ServiceUnderTest};
-use synod_etcd::{EtcdStore, KeyRange, Level, Levels, Operation, Request};
+use synod_clusters::{Agent, Clocks, Model, Options, ServiceUnderTest};
+use synod_etcd::{Answer, Error, EtcdStore, KeyRange, Leases, Level, Levels, Operation, Request};
 use synod_kernel::chooser::Chooser;
-use synod_kernel::{ClientId, Digest, Encode, Membership, ReplicaId};
+use synod_kernel::{ClientId, Digest, Encode, Membership};
 use synod_sim::agent::agent_id;
 use synod_sim::options::{MILLISECOND, SECOND};
 use synod_state::{Context, Space, StateMachine};
+use watch::Watch;
 
 /// Bytes that the state may take: no run has so many.
 const QUOTA: u64 = 1 << 30;
@@ -34,8 +34,7 @@ const DENSE_MAX: u64 = 10 * SECOND;
 /// The service of one run.
 pub(crate) struct Etcd {
     members: Membership,
-    corrupt: Vec<ReplicaId>,
-    seed: u64,
+    options: Options,
     times: Times,
 }
 
@@ -52,25 +51,15 @@ struct Times {
 
 impl Etcd {
     pub(crate) fn service(options: &Options) -> Arc<dyn ServiceUnderTest> {
-        let Options { membership: members, seed, heal_at, budget, .. } = *options;
+        let Options { membership: members, heal_at, budget, .. } = *options;
         let second = if heal_at <= DENSE_MAX { 50 * MILLISECOND } else { 10 * SECOND };
         let times = Times { second, heal_at, lease_max: budget / 2 };
-        Arc::new(Self { members, corrupt: options.corrupt.clone(), seed, times })
+        Arc::new(Self { members, options: options.clone(), times })
     }
 
     /// The clients that say for the replicas when leases have expired: the first agents.
     fn clocks(&self) -> impl Iterator<Item = ClientId> {
         (0..usize::from(self.members.size())).map(agent_id)
-    }
-
-    fn pace(&self, at: ReplicaId) -> Pace {
-        if !self.corrupt.contains(&at) {
-            Pace::Right
-        } else if self.members.weak() > 1 && (self.seed + u64::from(at.get())).is_multiple_of(2) {
-            Pace::Fast
-        } else {
-            Pace::Still
-        }
     }
 
     /// What is watched: all keys, and some of them with what they had before.
@@ -95,9 +84,11 @@ impl ServiceUnderTest for Etcd {
     }
 
     fn agents(&self) -> Vec<Box<dyn Agent>> {
-        let clock = |at| Box::new(Clock::new(at, self.pace(at), self.times.second)) as Box<dyn Agent>;
+        // A request from before a restart, or of the adversary, may have stood before a clock's own in the batch.
+        let is_excused = |results: &[Bytes]| results == [Answer::Refused(Error::TooManyRequests).to_bytes()];
+        let clocks = Clocks { encoding: &Leases, second: self.times.second, is_excused };
         let watch = |watch: Watch| Box::new(watch.with_pauses(6 * self.times.second)) as Box<dyn Agent>;
-        self.members.replicas().map(clock).chain(Self::watches().map(watch)).collect()
+        clocks.agents(&self.options).into_iter().chain(Self::watches().map(watch)).collect()
     }
 
     fn operation(&self, client: usize, number: u64, choose: &mut dyn Chooser) -> Bytes {

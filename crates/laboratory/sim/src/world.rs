@@ -166,7 +166,7 @@ impl<M: Model> Checkers<M> {
 }
 
 /// The id of a simulated client.
-fn client_id(number: usize) -> ClientId {
+pub fn client_id(number: usize) -> ClientId {
     ClientId::new(Digest::of("synod simulated client", &(number as u64).to_le_bytes()).0)
 }
 

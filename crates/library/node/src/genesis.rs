@@ -198,7 +198,7 @@ pub fn dev_with_settings(
     options: &DevOptions,
     settings: impl Fn(u16) -> ReplicaSettings,
 ) -> Result<DevCluster, GenesisError> {
-    create(folder, options, (None, ReplicaClients::None), None, settings)
+    create(folder, options, (None, ReplicaClients::None), Kind::Fixed, settings)
 }
 
 /// The same for a cluster that runs this service: its descriptor names it, and programs for another service refuse its
@@ -212,7 +212,7 @@ pub fn dev_for_service(
     service: ServiceName,
     settings: impl Fn(u16) -> ReplicaSettings,
 ) -> Result<DevCluster, GenesisError> {
-    create(folder, options, (Some(service), ReplicaClients::None), None, settings)
+    create(folder, options, (Some(service), ReplicaClients::None), Kind::Fixed, settings)
 }
 
 /// The same for a service whose replicas also ask for operations themselves: each folder of a replica contains the one
@@ -226,7 +226,7 @@ pub fn dev_with_replica_clients(
     service: ServiceName,
     settings: impl Fn(u16) -> ReplicaSettings,
 ) -> Result<DevCluster, GenesisError> {
-    create(folder, options, (Some(service), ReplicaClients::OneEach), None, settings)
+    create(folder, options, (Some(service), ReplicaClients::OneEach), Kind::Fixed, settings)
 }
 
 /// The same for a cluster that starts from a state. Its first client is its administrator. Replicas have clients of
@@ -241,7 +241,36 @@ pub fn dev_from(
     origin: Origin,
     settings: impl Fn(u16) -> ReplicaSettings,
 ) -> Result<DevCluster, GenesisError> {
-    create(folder, options, (service, replica_clients), Some(origin), settings)
+    create(folder, options, (service, replica_clients), Kind::Restored(origin), settings)
+}
+
+/// The same for a service of somebody's own. Its first client is its administrator, and replicas have clients without
+/// rights, for their clocks; guarded Paxos has neither. The first clients and their folders have these `names`.
+///
+/// # Errors
+/// As [`dev`].
+pub fn dev_governed(
+    folder: &Path,
+    options: &DevOptions,
+    service: ServiceName,
+    names: &[&str],
+    settings: impl Fn(u16) -> ReplicaSettings,
+) -> Result<DevCluster, GenesisError> {
+    if options.protocol == Protocol::GuardedPaxos {
+        return dev_for_service(folder, options, service, settings);
+    }
+    create(folder, options, (Some(service), ReplicaClients::OneEach), Kind::Named(names), settings)
+}
+
+/// What a development cluster has besides its service.
+#[derive(Clone, Copy)]
+enum Kind<'a> {
+    /// A descriptor of format 1, without administrators.
+    Fixed,
+    /// An administrator, and this first state.
+    Restored(Origin),
+    /// An administrator, and clients with these names.
+    Named(&'a [&'a str]),
 }
 
 /// The folder of a replica's own client in that of the replica.
@@ -265,24 +294,32 @@ fn create(
     folder: &Path,
     options: &DevOptions,
     (service, replica_clients): (Option<ServiceName>, ReplicaClients),
-    origin: Option<Origin>,
+    kind: Kind<'_>,
     settings: impl Fn(u16) -> ReplicaSettings,
 ) -> Result<DevCluster, GenesisError> {
+    let (is_governed, origin, names) = match kind {
+        Kind::Fixed => (false, None, &[][..]),
+        Kind::Restored(origin) => (true, Some(origin), &[][..]),
+        Kind::Named(names) => (true, None, names),
+    };
     let operator = new_seed()?;
-    let clients = (0..options.clients.max(1)).map(|_| PairOfKeys::new()).collect::<Result<Vec<_>, _>>()?;
+    let clients = (0..usize::from(options.clients.max(1)).max(names.len()))
+        .map(|_| PairOfKeys::new())
+        .collect::<Result<Vec<_>, _>>()?;
     let replicas = options.endpoints.iter().map(|_| PairOfKeys::new()).collect::<Result<Vec<_>, _>>()?;
     let own_clients = match replica_clients {
         ReplicaClients::None => Vec::new(),
         ReplicaClients::OneEach => replicas.iter().map(|_| PairOfKeys::new()).collect::<Result<Vec<_>, _>>()?,
     };
     let mut descriptor = describe(options, &operator, &replicas, &clients);
+    descriptor.clients.iter_mut().zip(names).for_each(|(client, name)| client.name = (*name).to_owned());
     let own = own_clients
         .iter()
         .enumerate()
         .map(|(position, keys)| client_entry(Descriptor::replica_client_name(position), keys));
     descriptor.clients.extend(own);
     let administrators = vec![ClientId::new(descriptor.clients[0].key)];
-    descriptor.governance = origin.map(|_| Governance { administrators, origin, ..Governance::usual(1, 0) });
+    descriptor.governance = is_governed.then(|| Governance { administrators, origin, ..Governance::usual(1, 0) });
     let signature = SecretKey::from_seed(&operator).sign(&descriptor.digest_with(service.as_ref()));
     let file = ClusterFile::new(descriptor, service, vec![OperatorSignature { operator: 0, signature }]);
     let cluster = file.clone().verify()?;
@@ -300,7 +337,8 @@ fn create(
     }
     let mut client_folders = Vec::new();
     for (number, keys) in (1..).zip(&clients) {
-        let path = folder.join(numbered("client", number));
+        let path =
+            folder.join(names.get(number - 1).map_or_else(|| numbered("client", number), |name| (*name).to_owned()));
         files::write_client_folder(&path, &file, &keys.signing, &keys.transport)?;
         client_folders.push(path);
     }
@@ -314,7 +352,7 @@ fn create(
 }
 
 /// The first one has the plain name, the others are numbered from 2.
-fn numbered(name: &str, number: u16) -> String {
+fn numbered(name: &str, number: usize) -> String {
     if number == 1 { name.to_owned() } else { format!("{name}-{number}") }
 }
 
@@ -335,7 +373,7 @@ fn describe(
         address: endpoints.address.clone(),
         admin: endpoints.admin.clone(),
     };
-    let client = |(number, keys): (u16, &PairOfKeys)| client_entry(numbered("dev", number), keys);
+    let client = |(number, keys): (usize, &PairOfKeys)| client_entry(numbered("dev", number), keys);
     Descriptor {
         dev: true,
         governance: None,

@@ -3,6 +3,7 @@
 //! * [`files`] and [`genesis`]: keys, the descriptor and the folders that hold them.
 //! * [`run_replica`]: runs one replica, with its log, its service, its connections and its admin pages.
 //! * [`Client`]: a client, with its connections.
+//! * [`RunningClock`]: measures the timers of a service for one replica.
 //! * [`channel`]: channels between two processes that identify each other by their keys, outside any cluster.
 //! * [`evidence`]: asks a replica for the evidence that it keeps.
 //! * [`handover`]: asks a replica about epochs.
@@ -21,6 +22,7 @@
 mod admin;
 pub mod channel;
 pub mod client;
+mod clock;
 mod disk_space;
 pub mod evidence;
 pub mod files;
@@ -42,11 +44,12 @@ mod twins;
 pub mod verify;
 
 pub use client::{Bundler, CallError, Client, ClientOptions, CompletedCall, Found, OperationOutcome, StatusError};
+pub use clock::RunningClock;
 pub use disk_space::DiskReport;
 pub use files::{ClientFolder, FileError, FileProblem, ReplicaFolder};
 pub use memory::{MemoryMax, memory_max};
 pub use replica::{InspectionOptions, ReplicaOptions, RunError, Shutdown, ShutdownHandle, run_replica, shutdown};
-pub use replica::{Instance, OneService, Services, run_member, stored_states};
+pub use replica::{Instance, OneService, Services, closed_state, run_member, stored_states, undo_switch};
 pub use replica::{Questions, WaitingRequests, waiting_requests};
 pub use resources::{group_memory, machine_memory};
 pub use status::{Fetched, NodeStatus, Usage};

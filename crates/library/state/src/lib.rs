@@ -8,6 +8,7 @@
 //! * [`governance`]: clients, their rights, and changes of the descriptor. [`handover`] takes a replica to the next
 //!   epoch.
 //! * [`evidence`]: the files that keep evidence beyond its epoch.
+//! * [`clock`]: timers, which f+1 replicas fire. [`events`]: what a service tells its followers.
 //! * [`query`]: reads that are not ordered.
 //! * [`local`]: questions that each replica answers for itself.
 //! * [`client`]: decides what a client sends, to which replicas and how often, and when it accepts an answer.
@@ -18,6 +19,8 @@
 extern crate alloc;
 
 pub mod client;
+pub mod clock;
+pub mod events;
 pub mod evidence;
 #[cfg(test)]
 mod fixture;

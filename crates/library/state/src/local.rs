@@ -10,6 +10,11 @@ use synod_kernel::{Decode, Encode, Malformed, Reader, Writer, wire};
 /// Bytes of a local question, and of its answer, at most.
 pub const MAX_LOCAL_BYTES: usize = 1024;
 
+/// Asks a service of somebody's own for the name of its implementation. The answer is text, and empty without a name.
+pub const WHICH_IMPLEMENTATION: &[u8] = b"synod: which implementation?";
+/// Characters of that name that count, at most.
+pub const MAX_IMPLEMENTATION_CHARS: usize = 64;
+
 /// A question to the service of one replica.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LocalQuestion {

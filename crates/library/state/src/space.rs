@@ -4,12 +4,14 @@
 //! each key that it is given, and removes it from each key that it returns. So a state machine cannot access the part
 //! with the client sessions.
 
-use crate::governance::Rights;
+use crate::governance::{Records, Rights};
 use crate::map::{MAX_KEY_BYTES, MapError, MerkleMap};
 use alloc::collections::BTreeMap;
+use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use bytes::Bytes;
+use synod_kernel::ClientId;
 
 /// The first byte of the keys that synod itself uses.
 pub(crate) const SYSTEM: u8 = 0;
@@ -186,6 +188,36 @@ impl<'a> Space<'a> {
     ) -> impl Iterator<Item = (&'s [u8], &'s Bytes)> + use<'s, 'a> {
         let end = to.map_or_else(|| Vec::from([SERVICE + 1]), placed);
         self.map.range(&placed(from), Some(&end)).map(|(key, value)| (&key[1..], value))
+    }
+
+    /// The last entry with `from <= key < to`. It costs one descent of the trie.
+    #[doc(hidden)]
+    pub fn last(&self, from: &[u8], to: &[u8]) -> Option<(&[u8], &Bytes)> {
+        let (key, value) = self.map.last_before(&placed(to))?;
+        service_key(key).filter(|key| *key >= from).map(|key| (key, value))
+    }
+
+    /// The name under which an administrator has registered a client, or has set its rights.
+    #[doc(hidden)]
+    pub fn registered_name(&self, client: ClientId) -> Option<String> {
+        Records::of(self.map).name(client)
+    }
+
+    /// A copy of the whole map, in O(1).
+    #[doc(hidden)]
+    pub fn to_map(&self) -> MerkleMap {
+        self.map.clone()
+    }
+
+    /// Runs a part of an operation. If that part fails, its writes are undone, and the operation goes on.
+    ///
+    /// # Errors
+    /// Those of `part`.
+    #[doc(hidden)]
+    pub fn attempt<E>(&mut self, part: impl FnOnce(&mut Self) -> Result<(), E>) -> Result<(), E> {
+        // What the journal records meanwhile stays true: these are the values before the operation.
+        let before = (self.map.clone(), self.refused.clone(), self.is_aborted);
+        part(self).inspect_err(|_| (*self.map, self.refused, self.is_aborted) = before)
     }
 
     /// Whether every write was completed. If not, the map itself has panicked during a write. That is not the fault of

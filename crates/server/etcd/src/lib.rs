@@ -12,8 +12,8 @@
 //! * [`EtcdStore`] is the state machine. What one operation may do and return is bounded; a larger range is read in
 //!   pieces, see [`Pieces`].
 //!
-//! The store has no clock. A lease expires when enough replicas have said, as clients, that it has. [`LeaseClock`]
-//! tells each of them when to say so.
+//! The store has no clock. A lease expires when enough replicas have said, as clients, that it has. The
+//! [clock](synod_state::clock) of each replica, which reads [`Leases`], tells it when to say so.
 #![cfg_attr(not(test), no_std)]
 
 extern crate alloc;
@@ -42,7 +42,7 @@ pub use answer::{
     ResponseOp, TxnResponse, Vote,
 };
 pub use auth::{AuthRequest, AuthResponse, Permission, PermissionKind};
-pub use clock::{ClockStep, LeaseClock};
+pub use clock::Leases;
 pub use error::Error;
 pub use level::{Consent, Level, LevelRequest, Levels};
 pub use number::{AuthRevision, LeaseId, Renewal, Revision, Seconds, Version};

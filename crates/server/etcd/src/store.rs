@@ -44,6 +44,7 @@ use allowance::{Allowance, CHANGE};
 use bytes::Bytes;
 use restricted::Restricted;
 use synod_kernel::{ClientId, Encode};
+use synod_state::clock::Voters;
 use synod_state::{Context, Space, StateMachine};
 
 /// The store as a state machine: it decodes a [`Request`] or an operation of [`synod_kv`], and returns an encoded
@@ -52,8 +53,7 @@ use synod_state::{Context, Space, StateMachine};
 /// All replicas of a cluster must have been given the same arguments.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct EtcdStore {
-    clocks: BTreeSet<ClientId>,
-    votes: usize,
+    voters: Voters,
     quota: u64,
     levels: Levels,
 }
@@ -68,7 +68,7 @@ impl EtcdStore {
     pub fn new(clocks: impl IntoIterator<Item = ClientId>, votes: usize, quota_bytes: u64) -> Self {
         let clocks: BTreeSet<ClientId> = clocks.into_iter().collect();
         assert!((1..=clocks.len()).contains(&votes), "{votes} votes of {} clocks", clocks.len());
-        Self { clocks, votes, quota: quota_bytes, levels: Levels::NONE }
+        Self { voters: Voters { clients: clocks, needed: votes }, quota: quota_bytes, levels: Levels::NONE }
     }
 
     /// The same store with these levels. The clocks are the clients of the replicas, which raise the level.
@@ -116,10 +116,10 @@ impl EtcdStore {
             Operation::LeaseKeys { id, after } => store.lease_keys(id, &after)?,
             Operation::Leases { after } => store.leases(after),
             Operation::LeaseExpired { id, renewal } => {
-                if !self.clocks.contains(&context.client) {
+                if !self.voters.clients.contains(&context.client) {
                     return Err(Error::PermissionDenied);
                 }
-                store.expired((id, renewal), context.client, (&self.clocks, self.votes))
+                store.expired((id, renewal), context.client, &self.voters)
             }
             Operation::Events(request) => store.events(&request)?,
             Operation::ReadableEvents(request) => {
@@ -142,11 +142,11 @@ impl StateMachine for EtcdStore {
     fn apply(&self, space: &mut Space<'_>, context: &Context, operation: &Bytes) -> Bytes {
         let rights = space.rights();
         if let Some(request) = LevelRequest::parse(operation) {
-            return self.levels.answer(space, (context.client, &self.clocks), &request).to_bytes().into();
+            return self.levels.answer(space, (context.client, &self.voters.clients), &request).to_bytes().into();
         }
         let (level, mut capacity) = (self.levels.of(space), context.room);
         // The client of a replica has no rights where clients have rights. Its job does not depend on them.
-        let is_replica = self.clocks.contains(&context.client);
+        let is_replica = self.voters.clients.contains(&context.client);
         if is_replica && (level >= Level::REPLICAS_RESTRICTED || rights.is_some()) {
             if let Err(why) = check_job(space, operation) {
                 return refused(why);

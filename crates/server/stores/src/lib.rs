@@ -6,9 +6,7 @@
 //! * [`migration`]: how the state of one store becomes that of another.
 //! * [`restore`]: how the state in a backup becomes the first state of a new cluster.
 //! * `rights`: what a client may do in the key-value store.
-//! * `clock`: the replica's clock for leases.
 
-mod clock;
 pub mod level;
 pub mod migration;
 pub mod quota;

@@ -1,17 +1,16 @@
 //! synod's own stores: the key-value store, which descriptors do not name, and etcd's data model.
 
-use crate::clock::Clock;
 use crate::level;
 use crate::migration;
 use crate::quota::{ADVICE, LimitedStore, Quota};
 use bytes::Bytes;
 use std::sync::Arc;
-use synod_etcd::{Answer, Error, EtcdStore, LeaseId, Level, Levels, Question, Revision, Seconds};
+use synod_etcd::{Answer, Error, EtcdStore, LeaseId, Leases, Level, Levels, Question, Revision, Seconds};
 use synod_kernel::Encode;
 use synod_kernel::descriptor::{Cluster, ServiceName};
 use synod_kv::KeyValueStore;
 use synod_node::genesis::replica_clients;
-use synod_node::{FileError, FileProblem, ReplicaFolder, ReplicaOptions, RunError, Services, waiting_requests};
+use synod_node::{FileError, FileProblem, ReplicaFolder, ReplicaOptions, RunError, RunningClock, Services};
 use synod_state::{Context, Space, StateMachine};
 use synod_terminal::failure::{Cause, Failure};
 
@@ -97,9 +96,7 @@ impl Store {
             (Self::KeyValue, Some(quota)) => return Ok(Box::new(LimitedStore(quota))),
             (Self::Etcd, quota) => quota.unwrap_or(Quota::OF_ETCD).bytes(),
         };
-        let (clock, (waiting, questions)) = (Arc::new(Clock::default()), waiting_requests());
-        options.questions = questions;
-        clock.clone().start(folder, waiting)?;
+        let clock = RunningClock::start(&Leases, folder, options)?;
         let (clocks, votes) = (replica_clients(cluster.contents()), cluster.scope().membership.weak());
         let store = EtcdStore::new(clocks, votes, quota).with_levels(levels(cluster));
         level::attend(folder, levels(cluster), Box::new(Clocked { store, tags: tags(), clock }))
@@ -159,7 +156,7 @@ struct Clocked {
     store: EtcdStore,
     /// What the answers to these operations begin with.
     tags: [u8; 2],
-    clock: Arc<Clock>,
+    clock: Arc<RunningClock>,
 }
 
 fn tags() -> [u8; 2] {
@@ -184,7 +181,8 @@ impl StateMachine for Clocked {
 
     fn answer_locally(&self, question: &Bytes) -> Option<Bytes> {
         if let Some(Question::TimeLeft { id, renewal }) = Question::parse(question) {
-            return Some(self.clock.milliseconds_left(id, renewal).to_bytes().into());
+            let left = self.clock.show(|clock, now| Leases::time_left(clock, id, renewal, now));
+            return Some(left.and_then(|left| left.as_millis().try_into().ok()).unwrap_or(u64::MAX).to_bytes().into());
         }
         self.store.answer_locally(question)
     }

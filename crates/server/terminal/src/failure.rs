@@ -4,6 +4,7 @@
 //! reused.
 
 use std::fmt;
+use synod_node::RunError;
 use synod_node::files::{FileError, FileProblem};
 use synod_node::genesis::GenesisError;
 
@@ -97,6 +98,13 @@ impl From<FileError> for Failure {
             | FileProblem::ForeignMarker => Cause::Configuration,
         };
         Self::new(cause, error)
+    }
+}
+
+impl From<RunError> for Failure {
+    fn from(error: RunError) -> Self {
+        let is_code = |cause: &Cause| cause.code() == error.exit_code();
+        Self::new([Cause::Disk, Cause::Configuration].into_iter().find(is_code).unwrap_or(Cause::Internal), error)
     }
 }
 

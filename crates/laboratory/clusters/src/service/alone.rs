@@ -7,6 +7,7 @@ use bytes::Bytes;
 use std::sync::Arc;
 use synod_kernel::{Batch, Request, Seq};
 use synod_sim::{Model, panics};
+use synod_state::map::MerkleMap;
 use synod_state::{ReplyBody, Resolution, Service, Space, StateMachine, plain};
 
 /// Panics if something is wrong with the state.
@@ -37,15 +38,20 @@ impl Alone {
         self
     }
 
+    /// The state after the last request.
+    pub fn state(&self) -> MerkleMap {
+        self.after.seal().to_map()
+    }
+
     /// The entries of the service after the last request.
     pub fn entries(&self) -> Vec<(Vec<u8>, Bytes)> {
-        let mut state = self.after.seal().to_map();
+        let mut state = self.state();
         Space::new(&mut state).range(&[], None).map(|(key, value)| (key.to_vec(), value.clone())).collect()
     }
 
     fn check(&self) -> Result<(), String> {
         let Some(invariant) = &self.invariant else { return Ok(()) };
-        let mut state = self.after.seal().to_map();
+        let mut state = self.state();
         let checked = panics::caught(|| {
             invariant(&Space::new(&mut state));
             Ok(())

@@ -5,7 +5,7 @@ use super::*;
 use synod_clusters::{Attack, NamedService, Setup};
 use synod_etcd::{Answer, LeaseId, Seconds};
 use synod_kernel::chooser::Seeded;
-use synod_kernel::{Faults, Protocol};
+use synod_kernel::{Faults, Protocol, ReplicaId};
 use synod_sim::agent::Step;
 
 const LEASE: LeaseId = LeaseId::new(7);
@@ -38,7 +38,7 @@ impl Agent for Holder {
 }
 
 /// The store with a clock for each replica, one client that renews a lease, and another that grants it.
-struct Leased;
+struct Leased(Options);
 
 impl Leased {
     /// The clients of the clocks. The primary ignores the first client that it hears.
@@ -60,19 +60,17 @@ impl ServiceUnderTest for Leased {
         let renewal = Operation::LeaseRenew { ids: vec![LEASE] };
         let grant = Operation::LeaseGrant { id: LEASE, ttl: Seconds::new(2) };
         let holders = [(0, renewal), (MILLISECOND, grant)].map(|next| Holder { next: Some(next) });
-        let clock = |at: ReplicaId| {
-            let pace = if at.get() == 0 { Pace::Fast } else { Pace::Right };
-            Box::new(Clock::new(at, pace, SECOND_OF_LEASES)) as Box<dyn Agent>
-        };
+        let clocks = Clocks { encoding: &Leases, second: SECOND_OF_LEASES, is_excused: |_| false };
         let holders = holders.into_iter().map(|holder| Box::new(holder) as Box<dyn Agent>);
-        holders.chain((0..4).map(ReplicaId::new).map(clock)).collect()
+        // With an even seed, the clock of replica 0 is fast.
+        holders.chain(clocks.agents(&self.0)).collect()
     }
 }
 
 #[test]
 fn a_primary_that_holds_a_renewal_back_does_not_end_the_lease() {
     let members = Membership::new(4, Faults::Byzantine(1)).unwrap();
-    let service = NamedService { name: "leased", make: |_| Arc::new(Leased) };
+    let service = NamedService { name: "leased", make: |options| Arc::new(Leased(options.clone())) };
     let mut setup = Setup::calm(Protocol::Pbft, members).serving(service);
     setup.attack = Attack::named("censor", Protocol::Pbft).unwrap();
     setup.options.corrupt = vec![ReplicaId::new(0)];

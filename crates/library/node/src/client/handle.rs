@@ -19,7 +19,7 @@ use synod_kernel::descriptor::Cluster;
 use synod_kernel::request::MAX_REQUEST_BYTES;
 use synod_kernel::{ClientId, Epoch, Membership, ReplicaId, Seq};
 use synod_state::client::{Destination, Outcome, SubmitError, Ticket, UnknownTicket};
-use synod_state::local::MAX_LOCAL_BYTES;
+use synod_state::local::{MAX_IMPLEMENTATION_CHARS, MAX_LOCAL_BYTES, WHICH_IMPLEMENTATION};
 use synod_state::receipt::{ProofError, Proved};
 use tokio::sync::Semaphore;
 use tokio::sync::{mpsc, oneshot, watch};
@@ -166,7 +166,8 @@ impl Client {
     }
 
     /// The descriptors up to that of the newest epoch that this client knows.
-    pub(crate) fn chain(&self) -> Arc<Chain> {
+    #[doc(hidden)]
+    pub fn chain(&self) -> Arc<Chain> {
         self.current.borrow().chain.clone()
     }
 
@@ -265,6 +266,14 @@ impl Client {
     #[doc(hidden)]
     pub async fn ask_quorum(&self, question: Bytes, time_limit: Duration) -> BTreeMap<ReplicaId, Bytes> {
         self.ask_locally(question, time_limit, self.cluster().scope().membership.strong()).await
+    }
+
+    /// The name of the implementation that each replica says it runs, if that has a name.
+    #[doc(hidden)]
+    pub async fn implementations(&self, time_limit: Duration) -> BTreeMap<ReplicaId, String> {
+        let answers = self.ask_quorum(Bytes::from_static(WHICH_IMPLEMENTATION), time_limit).await;
+        let name = |answer: &[u8]| String::from_utf8_lossy(answer).chars().take(MAX_IMPLEMENTATION_CHARS).collect();
+        answers.into_iter().filter(|(_, answer)| !answer.is_empty()).map(|(id, answer)| (id, name(&answer))).collect()
     }
 
     async fn ask_locally(&self, question: Bytes, time_limit: Duration, enough: usize) -> BTreeMap<ReplicaId, Bytes> {

@@ -10,8 +10,10 @@ use super::error::RunError;
 use super::notifier::Notifier;
 use super::queries::{Queries, Question};
 use super::reader_thread::{self, InspectionOptions, Reading};
+use super::replay::Replay;
 use super::saver_thread::{self, Order, Saves};
 use crate::disk_space::DiskSpace;
+use crate::files::FileError;
 use crate::metrics::{Meter, Metrics, Stage, count};
 use crate::status::Differences;
 use std::any::Any;
@@ -24,7 +26,7 @@ use std::sync::mpsc::{self, RecvTimeoutError};
 use std::thread::{self, JoinHandle};
 use std::time::Instant;
 use synod_kernel::{Completion, Executed, ExecutionOutcome, Task};
-use synod_state::StateMachine;
+use synod_state::{Service, StateMachine};
 use synod_storage::{Disk, Executor, ExecutorError, Performed, Saved, Saver};
 use tokio::sync::mpsc as async_mpsc;
 
@@ -49,9 +51,18 @@ pub(super) enum Work {
 type Done = (Option<Completion>, Instant);
 
 /// The result of a step of a thread.
-type Ended = Result<(), ExecutorError>;
+type Ended = Result<(), Stop>;
 /// The result of a thread: the executor or the saver that it had.
-pub(super) type Returned = Result<Box<dyn Any + Send>, ExecutorError>;
+pub(super) type Returned = Result<Box<dyn Any + Send>, Stop>;
+
+/// Why a thread cannot go on.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum Stop {
+    #[error(transparent)]
+    Executor(#[from] ExecutorError),
+    #[error(transparent)]
+    Replay(#[from] FileError),
+}
 
 /// A handle to the thread.
 pub(super) struct ExecutorThread {
@@ -71,7 +82,7 @@ impl ExecutorThread {
     /// Starts both threads, with what was read from the data folder `path`, and the one that reads its files again.
     pub(super) fn start<M, D>(
         (executor, saver, mut observer): (Executor<M, D>, Saver<D>, Observer<M, D>),
-        path: PathBuf,
+        (path, replay): (PathBuf, Option<Replay>),
         inspection: InspectionOptions,
         metrics: Arc<Metrics>,
         (notifier, queries, space): (Arc<Notifier>, Arc<Queries>, Arc<DiskSpace>),
@@ -110,6 +121,7 @@ impl ExecutorThread {
             differences: Differences::default(),
             answering,
             observer,
+            replay,
         };
         let executor = thread::Builder::new().name("executor".to_owned()).spawn(move || worker.run(&given))?;
         let (work, executor, saver) = (Some(work), Some(executor), Some(saver));
@@ -174,7 +186,8 @@ fn ended(
     match thread.map(JoinHandle::join) {
         None => Ok(None),
         Some(Ok(Ok(returned))) => Ok(Some(returned)),
-        Some(Ok(Err(error))) => Err(RunError::executor(path.to_owned(), error)),
+        Some(Ok(Err(Stop::Executor(error)))) => Err(RunError::executor(path.to_owned(), error)),
+        Some(Ok(Err(Stop::Replay(error)))) => Err(error.into()),
         Some(Err(_)) => Err(RunError::ThreadEnded(name)),
     }
 }
@@ -192,6 +205,7 @@ struct Worker<M, D: Disk> {
     differences: Differences,
     answering: Answering<M>,
     observer: Observer<M, D>,
+    replay: Option<Replay>,
 }
 
 impl<M: StateMachine, D: Disk + 'static> Worker<M, D> {
@@ -211,7 +225,12 @@ impl<M: StateMachine, D: Disk + 'static> Worker<M, D> {
                 }
                 Ok(Work::Show) => self.answering.go_through(),
                 Ok(Work::Saved(saved)) => self.keep(saved)?,
-                Ok(Work::End) | Err(RecvTimeoutError::Disconnected) => return Ok(Box::new(self.executor)),
+                Ok(Work::End) | Err(RecvTimeoutError::Disconnected) => {
+                    if let Some(replay) = self.replay.as_mut().filter(|_| self.executor.closed().is_none()) {
+                        replay.end(self.executor.service().root());
+                    }
+                    return Ok(Box::new(self.executor));
+                }
                 Err(RecvTimeoutError::Timeout) => {}
             }
             self.perform_held()?;
@@ -248,7 +267,10 @@ impl<M: StateMachine, D: Disk + 'static> Worker<M, D> {
             | Task::Install { .. }
             | Task::Rollback { .. } => Vec::new(),
         };
-        let is_decided = matches!(task, Task::Execute { .. });
+        let decided = if let Task::Execute { batch, .. } = &task { Some(batch.digest()) } else { None };
+        if matches!(task, Task::Install { .. } | Task::Rollback { .. }) {
+            self.replay.iter_mut().for_each(Replay::forget);
+        }
         self.differences.note(&task, |seq| self.executor.checkpoint_digest(seq), &self.metrics);
         let begun = self.meter.waited(since, Instant::now());
         let performed = self.executor.carry_out(task)?;
@@ -260,7 +282,12 @@ impl<M: StateMachine, D: Disk + 'static> Worker<M, D> {
                     self.metrics.service_panics.inc_by(panic.count);
                     tracing::error!("{panic}");
                 }
-                if let Some(Completion::Executed { outcomes, .. }) = completion.as_ref().filter(|_| is_decided) {
+                if let Some((Completion::Executed { seq, outcomes }, batch)) = completion.as_ref().zip(decided) {
+                    if let Some(replay) = &mut self.replay {
+                        // Programs that do not know the next version close the epoch with another state.
+                        let service = Some(self.executor.service()).filter(|service| !service.is_closed());
+                        replay.executed((*seq, batch), outcomes, || service.map(Service::root))?;
+                    }
                     self.metrics.execute_batch_seconds.observe(done.duration_since(begun).as_secs_f64());
                     self.count(outcomes, &sizes);
                     self.answering.advance(self.executor.executed(), self.executor.service());

@@ -42,6 +42,11 @@ pub trait Services: Send + Sync {
         false
     }
 
+    /// Whether a replica stops if the replay after a restart gives other results than it gave before.
+    fn checks_replay(&self) -> bool {
+        false
+    }
+
     /// The state machine for the newest epoch in this folder. Whatever is started for it should end with the
     /// [questions](ReplicaOptions::questions) of the epoch.
     ///
@@ -96,7 +101,7 @@ pub(super) struct Member {
     pub(super) desk: Arc<Desk>,
     /// `None` while the threads of an epoch have them.
     pub(super) states: Option<States>,
-    services: Arc<dyn Services>,
+    pub(super) services: Arc<dyn Services>,
     /// The address for which `options.listener` was opened.
     address: String,
     thread: Network,

@@ -32,11 +32,13 @@ mod outgoing;
 mod parts;
 mod queries;
 mod reader_thread;
+mod replay;
 mod run;
 mod saver_thread;
 mod shortage;
 mod shutdown;
 mod stages;
+mod undo;
 mod waiting;
 
 pub use data::stored_states;
@@ -49,6 +51,7 @@ pub use reader_thread::InspectionOptions;
 pub(crate) use run::run_measured;
 pub use run::{Instance, run_replica};
 pub use shutdown::{Shutdown, ShutdownHandle, shutdown};
+pub use undo::{closed_state, undo_switch};
 pub use waiting::{Questions, WaitingRequests, waiting_requests};
 
 #[cfg(test)]

@@ -29,6 +29,11 @@ impl WaitingRequests {
         self.0.send(answer).await.ok()?;
         answered.await.ok()
     }
+
+    /// Waits until the replica has ended.
+    pub(crate) async fn ended(&self) {
+        self.0.closed().await;
+    }
 }
 
 impl Default for Questions {

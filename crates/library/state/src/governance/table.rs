@@ -15,6 +15,7 @@ use super::Registration;
 use crate::map::MerkleMap;
 use crate::plain;
 use crate::space::SYSTEM;
+use alloc::string::String;
 use alloc::vec::Vec;
 use bytes::Bytes;
 use synod_kernel::change::Successor;
@@ -71,6 +72,10 @@ impl<'a> Records<'a> {
 
     pub(super) fn registration(self, client: ClientId) -> Option<Registration> {
         self.get(CLIENTS, client.as_bytes())
+    }
+
+    pub(crate) fn name(self, client: ClientId) -> Option<String> {
+        self.registration(client).map(|registration| registration.name)
     }
 
     /// The registrations behind a client, or all of them, in the order of their keys.

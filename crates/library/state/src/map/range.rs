@@ -1,7 +1,7 @@
 //! Iterates over entries in key order.
 
 use super::nibbles;
-use super::node::{Leaf, Node};
+use super::node::{Leaf, Node, NodeRef};
 use alloc::vec::Vec;
 use bytes::Bytes;
 use core::cmp::Ordering;
@@ -86,5 +86,18 @@ impl<'a> Iterator for Range<'a> {
             return None;
         }
         Some((leaf.key(), leaf.value()))
+    }
+}
+
+/// The last leaf below `top` whose key comes before `to`.
+pub(super) fn last_before<'a>(top: &'a Node, to: &[u8]) -> Option<&'a Leaf> {
+    // Keys that extend a path come after it, so a node has a key before `to` only if its path comes before `to`.
+    let is_before = |node: &NodeRef<'_>| nibbles::compare(node.path(), (to, nibbles::count(to))) == Ordering::Less;
+    let mut candidates = Vec::from([top.as_ref()]);
+    loop {
+        match core::iter::from_fn(|| candidates.pop()).find(is_before)? {
+            NodeRef::Leaf(leaf) => return Some(leaf),
+            NodeRef::Branch(branch) => candidates.extend(branch.slots()),
+        }
     }
 }

@@ -117,6 +117,11 @@ impl MerkleMap {
         Range::new(self.top.as_ref(), from, to)
     }
 
+    /// The last entry whose key comes before `to`.
+    pub(crate) fn last_before(&self, to: &[u8]) -> Option<(&Bytes, &Bytes)> {
+        super::range::last_before(self.top()?, to).map(|leaf| (leaf.key(), leaf.value()))
+    }
+
     /// The entries whose keys begin with `prefix`, in key order.
     pub fn prefix(&self, prefix: &[u8]) -> Range<'_> {
         self.range(prefix, prefix_end(prefix).as_deref())

@@ -3,20 +3,20 @@
 
 use super::*;
 use crate::{EtcdStore, Seconds};
-use bytes::Bytes;
+
 use core::ops::Range;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use synod_kernel::request::MAX_RESULT_BYTES;
-use synod_kernel::{ClientId, Encode, RequestId, Seq, SessionId};
+use synod_kernel::{ClientId, RequestId, RequestKey, Seq, SessionId};
+use synod_state::clock::Step;
 use synod_state::map::MerkleMap;
 use synod_state::{Context, Space, StateMachine};
 
 const CLIENT: ClientId = ClientId::new([1; 32]);
 
 /// A clock and its store. Times are in milliseconds.
-#[derive(Default)]
 struct Bench {
-    clock: LeaseClock,
+    clock: Clock,
     map: MerkleMap,
     now: u64,
     /// What waits at the replica.
@@ -38,7 +38,9 @@ fn at(milliseconds: u64) -> Duration {
 impl Bench {
     /// One whose clock has had its first answer, at time 0.
     fn started() -> Self {
-        let mut bench = Self::default();
+        let (map, now, waiting, read_takes, vote_takes, is_down, voted, requests) = Default::default();
+        let mut bench =
+            Self { clock: Clock::new(&Leases), map, now, waiting, read_takes, vote_takes, is_down, voted, requests };
         bench.run(1);
         Self { now: 0, ..bench }
     }
@@ -68,23 +70,24 @@ impl Bench {
 
     fn step(&mut self, until: u64) {
         let (operations, takes) = match self.clock.next(&self.waiting, at(self.now)) {
-            ClockStep::Read(operation) => (vec![operation], self.read_takes),
-            ClockStep::Vote(votes) => (votes, self.vote_takes),
-            ClockStep::Wait(time) => {
+            Step::Read(operation) => (vec![operation], self.read_takes),
+            Step::Vote(votes) => (votes, self.vote_takes),
+            Step::Wait(time) => {
                 assert!(time > at(self.now), "it does not spin");
                 self.now = until.min(time.as_millis().try_into().unwrap());
                 return;
             }
         };
         self.now += takes;
-        let operations = if self.is_down { Vec::new() } else { operations };
+        let operations = operations.iter().filter(|_| !self.is_down);
+        let operations: Vec<Operation> = operations.map(|it| crate::Request::parse(it).unwrap().operation).collect();
         self.requests += usize::from(matches!(operations.first(), Some(Operation::LeaseExpired { .. })));
         for operation in &operations {
             if let Operation::LeaseExpired { id, .. } = operation {
                 assert_eq!(self.voted.insert(id.get(), self.now), None, "one vote for each lease");
             }
         }
-        let answers: Vec<Answer> = operations.iter().map(|operation| self.apply(operation)).collect();
+        let answers: Vec<Bytes> = operations.iter().map(|operation| self.apply(operation).to_bytes().into()).collect();
         assert_eq!(self.clock.hear(&answers, at(self.now)).is_none(), self.is_down);
     }
 
@@ -95,7 +98,7 @@ impl Bench {
     }
 
     fn time_left(&self, id: i64, renewal: i64) -> Option<Duration> {
-        self.clock.time_left(LeaseId::new(id), Renewal::new(renewal), at(self.now))
+        Leases::time_left(&self.clock, LeaseId::new(id), Renewal::new(renewal), at(self.now))
     }
 }
 
@@ -117,6 +120,16 @@ fn a_renewal_without_news_is_found_before_the_vote() {
     bench.apply(&Operation::LeaseRenew { ids: vec![LeaseId::new(1)] });
     bench.run(60_000);
     assert_eq!(bench.voted, [(1, 12_100)].into());
+}
+
+#[test]
+fn a_grant_is_found_although_its_news_came_before_it_was_committed() {
+    let mut bench = Bench::started();
+    bench.clock.hear_of_news();
+    bench.run(200);
+    bench.apply(&Operation::LeaseGrant { id: LeaseId::new(1), ttl: Seconds::new(5) });
+    bench.run(60_000);
+    assert_eq!(bench.voted, [(1, 7100)].into());
 }
 
 #[test]
@@ -194,7 +207,7 @@ fn after_an_outage_of_any_kind_leases_have_five_seconds() {
         bench.run(12_100);
     };
     let sleep = |bench: &mut Bench| bench.now = 12_100;
-    let restart = |bench: &mut Bench| (bench.clock, bench.now) = (LeaseClock::default(), 12_100);
+    let restart = |bench: &mut Bench| (bench.clock, bench.now) = (Clock::new(&Leases), 12_100);
     for outage in [fail, answer_late, sleep, restart] {
         let mut bench = Bench::started();
         bench.grant(1..2, 2);
@@ -234,8 +247,8 @@ fn a_vote_that_fails_is_sent_again_and_other_answers_are_noticed() {
     bench.grant(1..2, 2);
     bench.run(3100);
     bench.step(3100);
-    assert!(matches!(bench.clock.next(&bench.waiting, at(3100)), ClockStep::Vote(_)));
-    assert_eq!(bench.clock.hear(&[Answer::Refused(crate::Error::PermissionDenied)], at(3100)), None);
+    assert!(matches!(bench.clock.next(&bench.waiting, at(3100)), Step::Vote(_)));
+    assert_eq!(bench.clock.hear(&[Answer::Refused(crate::Error::PermissionDenied).to_bytes().into()], at(3100)), None);
     bench.run(10_000);
     assert_eq!(bench.voted, [(1, 3200)].into());
 }

@@ -9,11 +9,12 @@ use crate::number::{LeaseId, Renewal, Seconds};
 use crate::operation::Position;
 use crate::tables::{self, Lease, RENEWALS};
 use crate::{MAX_VISITED, MIN_TTL, USUAL_CHANGES};
-use alloc::collections::BTreeSet;
+
 use alloc::vec::Vec;
 use bytes::Bytes;
 use synod_kernel::{ClientId, Digest, Encode};
 use synod_state::Context;
+use synod_state::clock::{self, Voters};
 
 /// Bytes of an encoded list of leases or of their keys that is empty, and of a lease in a list.
 const LEASES_BYTES: usize = 1 + 8 + 4 + 1;
@@ -160,31 +161,22 @@ impl Store<'_, '_> {
         Answer::Leases { revision: self.revision(), leases, more: found.next().is_some() }
     }
 
-    /// Counts a vote that a lease has expired since a renewal. The votes of replicas that have left count no more: f of
-    /// them may have lied, besides f of the present ones.
-    pub(super) fn expired(
-        &mut self,
-        (id, renewal): (LeaseId, Renewal),
-        voter: ClientId,
-        (clocks, needed): (&BTreeSet<ClientId>, usize),
-    ) -> Answer {
-        let vote = match self.lease(id).filter(|lease| lease.renewal == renewal) {
-            None => Vote::Void,
-            Some(mut lease) => {
-                let is_new = !lease.votes.contains(&voter);
-                lease.votes.retain(|earlier| clocks.contains(earlier));
-                lease.votes.extend(is_new.then_some(voter));
-                if lease.votes.len() >= needed {
-                    self.end(id, &lease);
-                    Vote::Ended
-                } else {
-                    if is_new {
-                        self.save(id, &lease);
-                    }
+    /// Counts a vote that a lease has expired since a renewal.
+    pub(super) fn expired(&mut self, (id, renewal): (LeaseId, Renewal), voter: ClientId, voters: &Voters) -> Answer {
+        let vote = self.lease(id).map_or(Vote::Void, |mut lease| {
+            match voters.count((lease.renewal.into(), &mut lease.votes), voter, renewal.into()) {
+                clock::Vote::Void => Vote::Void,
+                clock::Vote::Repeated => Vote::Counted,
+                clock::Vote::Counted => {
+                    self.save(id, &lease);
                     Vote::Counted
                 }
+                clock::Vote::Fired => {
+                    self.end(id, &lease);
+                    Vote::Ended
+                }
             }
-        };
+        });
         Answer::LeaseExpired { revision: self.revision(), vote }
     }
 }

@@ -99,7 +99,7 @@ fn started_with<M: StateMachine>(disk: &SlowDisk, machine: M) -> (ExecutorThread
     let others = (notifier, Arc::new(Queries::new(domain, 1, ReplicaId::new(0))), DiskSpace::unknown(&metrics));
     let observer: Observer<M, SlowDisk> = Box::new(|_, _| {});
     let parts = (executor, saver, observer);
-    (ExecutorThread::start(parts, "here".into(), inspection, metrics.clone(), others).unwrap(), metrics)
+    (ExecutorThread::start(parts, ("here".into(), None), inspection, metrics.clone(), others).unwrap(), metrics)
 }
 
 fn started(disk: &SlowDisk) -> ExecutorThread {

@@ -1,11 +1,11 @@
 //! Holds votes back while a renewal may wait at the replica.
 //!
 //! A faulty primary can hold a renewal back, but not a vote. So a replica does not vote while a request waits there
-//! that it had when the lease was due: a client whose renewal is not executed sends it to all replicas. Then no correct
+//! that it had when the timer was due: a client whose renewal is not executed sends it to all replicas. Then no correct
 //! replica votes before the renewal has counted. A primary that does not have requests executed is replaced, so they do
-//! not wait long. If they do, because all disks are full for instance, leases have to end nevertheless.
+//! not wait long. If they do, because all disks are full for instance, timers have to end nevertheless.
 //!
-//! One look at the requests serves all leases that are due by then, and nothing else waits for it.
+//! One look at the requests serves all timers that are due by then, and nothing else waits for it.
 
 use super::schedule::Schedule;
 use alloc::collections::{BTreeSet, VecDeque};
@@ -13,7 +13,7 @@ use core::mem;
 use core::time::Duration;
 use synod_kernel::RequestKey;
 
-/// From one look at the requests to the next, while a lease is due.
+/// From one look at the requests to the next, while a timer is due.
 const LOOK: Duration = Duration::from_millis(50);
 /// How long requests that wait hold a vote back, at most.
 const HOLD_MAX: Duration = Duration::from_secs(60);
@@ -21,7 +21,7 @@ const HOLD_MAX: Duration = Duration::from_secs(60);
 /// only when those that were held up have been executed.
 const AFTER_HOLDING: Duration = Duration::from_millis(500);
 
-/// Up to which time leases were held back for long enough.
+/// Up to which time timers were held back for long enough.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Hold {
     /// When it last took note of the requests that wait.
@@ -40,7 +40,7 @@ struct Released {
 }
 
 impl Hold {
-    /// The time up to which leases that were due are no longer held back.
+    /// The time up to which timers that were due are no longer held back.
     pub(super) fn cleared_until(&self) -> Duration {
         self.cleared_until
     }

@@ -1,0 +1,45 @@
+//! Takes a replica that does not run back to its last checkpoint before a switch whose migration has differed.
+//!
+//! The replica has signed the closing of its epoch, and may sign another closing afterwards. That is safe only if its
+//! first signature can be part of no link, which the caller has to establish from the digests of all closed states.
+
+use super::aside::put_aside;
+use super::data::{self, States};
+use super::error::RunError;
+use super::replay;
+use crate::files::{FileError, FileProblem, ReplicaFolder};
+use std::{fs, io};
+use synod_kernel::{Digest, Seq};
+use synod_state::governance::Records;
+use synod_state::map::Snapshot;
+
+/// The digest of the closed state in a folder, if the replica has executed a switch and has no proof of it.
+///
+/// # Errors
+/// If the data is missing or damaged.
+pub fn closed_state(folder: &ReplicaFolder) -> Result<Option<Digest>, RunError> {
+    let newest = data::stored_states(folder)?.pop_last();
+    Ok(newest.filter(|(_, state)| is_closed(folder, state)).map(|(_, state)| state.root()))
+}
+
+/// Drops the closed state. At its next start the replica replays its log, and so executes the switch again.
+///
+/// # Errors
+/// If the data is missing or damaged, or the disk fails.
+pub fn undo_switch(folder: &ReplicaFolder) -> Result<(), RunError> {
+    let (States { mut executor, mut saver, .. }, data) = (data::open_states(folder)?, folder.data());
+    // The switch may have another result the second time.
+    let path = data.join(replay::FILE);
+    if let Some(source) = fs::remove_file(&path).err().filter(|error| error.kind() != io::ErrorKind::NotFound) {
+        return Err(FileError { path, problem: FileProblem::System { action: "remove it", source } }.into());
+    }
+    let mut open = executor.durable_states().into_iter().filter(|(_, state)| !is_closed(folder, state));
+    match open.next_back().filter(|(seq, _)| *seq > Seq::default()) {
+        Some((seq, state)) => executor.adopt(&mut saver, seq, state).map_err(|error| RunError::executor(data, error)),
+        None => Ok(put_aside(&data, "checkpoint-", false).map(drop)?),
+    }
+}
+
+fn is_closed(folder: &ReplicaFolder, state: &Snapshot) -> bool {
+    Records::of(state.map()).epoch() > folder.cluster().epoch()
+}
