@@ -73,6 +73,7 @@ fn make_empty(
         Some(service) if is_etcd(service) => {
             genesis::dev_with_replica_clients(dir, options, at_newest_level(service), settings)?
         }
+        Some(service) if is_own(service) => genesis::dev_governed(dir, options, service.clone(), &[], settings)?,
         Some(service) => genesis::dev_for_service(dir, options, service.clone(), settings)?,
     })
 }
@@ -87,7 +88,7 @@ fn make_from(
         return Err(Failure::new(Cause::Usage, "guarded Paxos cannot start from a state; choose another --protocol"));
     }
     let service = first.service(*quota)?;
-    let clients = if service.as_ref().is_some_and(is_etcd) { ReplicaClients::OneEach } else { ReplicaClients::None };
+    let clients = if service.as_ref().is_some_and(has_clocks) { ReplicaClients::OneEach } else { ReplicaClients::None };
     let is_new = !dir.exists();
     let made = genesis::dev_from(dir, options, (service, clients), first.origin(), settings)?;
     let installed = made.replicas.iter().try_for_each(|replica| first.install(replica));
@@ -154,6 +155,16 @@ pub fn make_for_etcd(
 
 pub(crate) fn is_etcd(service: &ServiceName) -> bool {
     matches!(Store::named(service), Some((Store::Etcd, _)))
+}
+
+/// Whether a service is somebody's own, and not one of synod's stores.
+pub(crate) fn is_own(service: &ServiceName) -> bool {
+    Store::named(service).is_none()
+}
+
+/// Whether each replica of a service gets a client of its own, with which its clock votes on leases or timers.
+pub(crate) fn has_clocks(service: &ServiceName) -> bool {
+    is_etcd(service) || is_own(service)
 }
 
 pub(crate) fn make_parent(dir: &Path) -> Result<(), Failure> {
@@ -252,7 +263,7 @@ fn tell(made: &DevCluster, sites: &[Site]) -> String {
     }
     line(format!("  operator   {}", operator.display()));
     line("\nAll keys were made on this machine, so it is for trying things out and not for production.".to_owned());
-    if let Some(service) = made.cluster.service().filter(|service| Store::named(service).is_none()) {
+    if let Some(service) = made.cluster.service().filter(|service| is_own(service)) {
         return text + &steps_of_service(service);
     }
     let is_elsewhere = sites.iter().any(|site| !site.is_loopback());

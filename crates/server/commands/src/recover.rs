@@ -1,10 +1,12 @@
 //! `synod recover`: lets a replica start whose data was lost, or is an older copy.
 
+mod undo;
+
 use crate::failure::{Cause, Failure};
 use crate::output::{self, program, typed};
 use clap::Args;
 use std::path::PathBuf;
-use synod_kernel::{Membership, Protocol};
+use synod_kernel::{Digest, Membership, Protocol};
 use synod_node::ReplicaFolder;
 
 /// Let a replica start whose data was lost, or restored from a copy
@@ -18,11 +20,18 @@ pub struct Recover {
     /// The replica's folder
     #[arg(long)]
     dir: PathBuf,
+    /// Instead, take back a switch whose migration has left the replicas with different states. Without a value this
+    /// shows the digest of this replica's state; give it the digests of all replicas to go back
+    #[arg(long, value_name = "DIGESTS", value_delimiter = ',', num_args = 0..=1, value_parser = undo::parse_digest)]
+    undo_switch: Option<Vec<Digest>>,
 }
 
 /// Marks the replica as one that has forgotten its votes.
 pub fn run(arguments: &Recover) -> Result<(), Failure> {
     let folder = ReplicaFolder::open(&arguments.dir)?;
+    if let Some(digests) = &arguments.undo_switch {
+        return undo::run(&folder, digests);
+    }
     let start = format!("{} start --dir {}", program(), typed(&arguments.dir));
     let (protocol, members) = (folder.cluster().contents().protocol, folder.cluster().scope().membership);
     if !can_recover(protocol, &members) {

@@ -61,16 +61,14 @@ impl Start {
         }
         let (protocol, members) = (folder.cluster().contents().protocol, folder.cluster().scope().membership);
         run(folder, Arc::new(Stores), ReplicaOptions::new(protocol.number()), shutdown).map_err(|error| {
-            let cause = match error.exit_code() {
-                74 => Cause::Disk,
-                78 => Cause::Configuration,
-                _ => Cause::Internal,
-            };
             if matches!(error, RunError::VotesLost { .. }) && can_recover(protocol, &members) {
                 let recover = format!("{} recover --dir {}", program(), typed(&self.dir));
-                return Failure::new(cause, format_args!("{error}. If it is lost, `{recover}` lets it come back"));
+                return Failure::new(
+                    Cause::Configuration,
+                    format_args!("{error}. If it is lost, `{recover}` lets it come back"),
+                );
             }
-            Failure::new(cause, error)
+            error.into()
         })
     }
 }

@@ -5,6 +5,7 @@
 
 mod assessment;
 mod culprits;
+mod implementations;
 mod layout;
 mod links;
 mod observer;

@@ -25,7 +25,7 @@ pub struct Demo {
     #[arg(long)]
     pub(crate) dir: Option<PathBuf>,
     /// The protocol: pbft, speculative-pbft, linear-pbft or byzantine-paxos tolerate replicas that lie; paxos
-    ///  or guarded-paxos tolerate crashes only
+    /// or guarded-paxos tolerate crashes only
     #[arg(long, value_name = "NAME", default_value_t = Protocol::Pbft, value_parser = protocol::parse)]
     pub(crate) protocol: Protocol,
     /// How many replicas: n, from 1 to 100 [default: 4, or 3 with paxos]

@@ -17,7 +17,7 @@ pub(crate) const KEY_VALUE: &str = "kv";
 #[command(next_help_heading = "Terms of the cluster")]
 pub(crate) struct Terms {
     /// The protocol: pbft, speculative-pbft, linear-pbft or byzantine-paxos tolerate replicas that lie; paxos
-    ///  tolerates crashes only
+    /// tolerates crashes only
     #[arg(long, value_name = "NAME", value_parser = protocols(), hide_possible_values = true)]
     pub(crate) protocol: Option<Protocol>,
     /// How many replicas may be faulty: f [default: as many as the replicas and the protocol allow]

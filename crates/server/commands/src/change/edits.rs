@@ -6,12 +6,12 @@ use crate::ceremony::members::Members;
 use crate::ceremony::terms::Terms;
 use crate::ceremony::text::misuse;
 use crate::failure::Failure;
-use crate::genesis::is_etcd;
+use crate::genesis::{is_etcd, is_own};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use synod_kernel::ClientId;
 use synod_kernel::change::{Possession, Successor};
-use synod_kernel::descriptor::{Cluster, Draft, ReplicaEntry, Succession};
+use synod_kernel::descriptor::{Cluster, Draft, ReplicaEntry, ServiceName, Succession};
 
 /// What is to change. Positions are those before the change.
 #[derive(Debug, Default)]
@@ -84,8 +84,7 @@ impl Edits {
         succession: Succession,
     ) -> Result<Successor, Failure> {
         let (before, service) = (cluster.contents(), self.terms.service(cluster.service())?);
-        // A service of somebody's own may have clients for its replicas, too.
-        if !service.as_ref().is_some_and(is_etcd) && before.replica_clients().is_empty() {
+        if !gains_clocks(cluster.service(), service.as_ref()) && before.replica_clients().is_empty() {
             members.drop_replica_clients();
         }
         let mut descriptor = before.clone();
@@ -178,4 +177,10 @@ fn rotate(members: &mut Members, card: &Card) -> Result<(), Failure> {
     let operators = members.operators.iter_mut().chain(members.replicas.iter_mut().map(|member| &mut member.operator));
     operators.filter(|operator| operator.key == old).for_each(|operator| operator.key = new.key);
     Ok(())
+}
+
+/// Whether a change between these services has to give each replica a client of its own. A service of somebody's own
+/// gets them with a new version, because only then must every replica run a program that knows them.
+pub(super) fn gains_clocks(before: Option<&ServiceName>, after: Option<&ServiceName>) -> bool {
+    after.is_some_and(|service| is_etcd(service) || (is_own(service) && after != before))
 }

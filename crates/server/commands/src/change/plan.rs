@@ -39,6 +39,12 @@ impl<'a> Plan<'a> {
         if from != to && (from.is_some_and(is_store) || to.is_none_or(is_store)) && !can_migrate(from, to) {
             return Err("the state cannot be migrated to this service; leave out --service".to_owned());
         }
+        // A replica whose program is too old closes the epoch without migrating. A quorum that consents outvotes it.
+        let voters = |draft: &Draft| draft.descriptor.replicas.iter().map(|entry| entry.voting_key).collect::<Vec<_>>();
+        if from != to && !to.is_none_or(is_store) && voters(&before) != voters(after) {
+            return Err("a new version of a service needs a change of its own; change the replicas before or after it"
+                .to_owned());
+        }
         review::check_service(after)?;
         let (current, keys) = (before.descriptor.keys(), after.descriptor.keys());
         let mut earlier = chain.clusters().iter().flat_map(|cluster| cluster.contents().keys().into_keys());

@@ -1,6 +1,6 @@
 //! `synod change propose`: writes a successor of the cluster's current descriptor into a file.
 
-use super::edits::Edits;
+use super::edits::{Edits, gains_clocks};
 use super::plan::Plan;
 use super::{Propose, now_ms};
 use crate::ceremony::card::Pair;
@@ -8,7 +8,6 @@ use crate::ceremony::connection::{self, ANSWER_MAX};
 use crate::ceremony::members::{Member, Members};
 use crate::ceremony::text::{misuse, next, say, shown, unusable};
 use crate::failure::{Cause, Failure};
-use crate::genesis::is_etcd;
 use crate::output::typed;
 use synod_kernel::Seq;
 use synod_kernel::change::Possession;
@@ -30,7 +29,7 @@ pub(super) async fn run(options: &Propose) -> Result<(), Failure> {
     let cluster = chain.current();
     let mut edits = Edits::read(options, cluster)?;
     let mut members = edits.members(cluster)?;
-    if edits.terms.service(cluster.service())?.as_ref().is_some_and(is_etcd) {
+    if gains_clocks(cluster.service(), edits.terms.service(cluster.service())?.as_ref()) {
         edits.possessions = complete_clients(&folder, &mut members).await?;
     }
     let (proposed_ms, valid_ms) = (now_ms(), u64::try_from(options.valid_for.as_millis()).unwrap_or(u64::MAX));
@@ -96,7 +95,7 @@ async fn complete_clients(folder: &ClientFolder, members: &mut Members) -> Resul
         };
         let keys = keys.map_err(|why| {
             let why = format!(
-                "etcd's data model needs the keys of a client from the replica at {}: {why}; start that replica with \
+                "this service needs the keys of a client from the replica at {}: {why}; start that replica with \
                  this release, or --replace it",
                 shown(address)
             );

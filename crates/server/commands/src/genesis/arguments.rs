@@ -31,7 +31,7 @@ Examples:
   synod genesis dev --address alpha,beta,10.0.0.3,'[fd00::4]:7700' --dir cluster")]
 pub struct DevGenesis {
     /// The protocol: pbft, speculative-pbft, linear-pbft or byzantine-paxos tolerate replicas that lie; paxos
-    ///  or guarded-paxos tolerate crashes only
+    /// or guarded-paxos tolerate crashes only
     #[arg(long, value_name = "NAME", default_value_t = Protocol::Pbft, value_parser = protocols())]
     #[arg(hide_possible_values = true)]
     pub(crate) protocol: Protocol,

@@ -1,6 +1,6 @@
 //! `synod genesis draft` and `synod genesis sign`: the first descriptor of a cluster of several operators.
 
-use super::is_etcd;
+use super::has_clocks;
 use crate::ceremony::card::Card;
 use crate::ceremony::folders::{self, OWN_CARD, Role};
 use crate::ceremony::members::Members;
@@ -104,7 +104,7 @@ pub(crate) fn compose(mut cards: Vec<Card>, terms: &Terms, first: Option<&First>
         Some(first) => first.service(terms.quota)?,
         None => Terms { service, ..terms.clone() }.service(None)?,
     };
-    if !service.as_ref().is_some_and(is_etcd) {
+    if !service.as_ref().is_some_and(has_clocks) {
         members.drop_replica_clients();
     }
     let mut descriptor = Descriptor {

@@ -2,6 +2,7 @@
 
 use super::assessment::Assessment;
 use super::culprits::{Culprits, Proofs};
+use super::implementations::Implementations;
 use super::overview::Overview;
 use super::rates::Rates;
 use super::releases::Releases;
@@ -44,6 +45,7 @@ pub(super) struct Findings {
     quota: Option<QuotaUsage>,
     level: Option<u32>,
     releases: Releases,
+    implementations: Implementations,
     culprits: Culprits,
 }
 
@@ -112,7 +114,8 @@ impl Observer {
         let has_levels = quota.is_some() && Store::of(&self.cluster).is_ok_and(|known| known == Store::Etcd);
         let level = if has_levels { level::ask(&self.session.client).await } else { None };
         let vitals = answers.iter().zip(&self.last).map(|(new, old)| vitals(new, old)).collect();
-        let (releases, ()) = tokio::join!(
+        let (implementations, releases, ()) = tokio::join!(
+            Implementations::ask(&self.session.client, &self.cluster, self.timeout),
             Releases::ask(&self.session, &self.cluster, &answers),
             self.proofs.ask(&self.session, &answers, self.timeout),
         );
@@ -122,7 +125,7 @@ impl Observer {
         self.last = answers;
         let newest = Some(self.session.newest.clone())
             .filter(|newest| newest.is_behind() || assessment.has_fallen_behind(self.committed(newest.seq())));
-        Findings { assessment, newest, addresses, vitals, quota, level, releases, culprits }
+        Findings { assessment, newest, addresses, vitals, quota, level, releases, implementations, culprits }
     }
 
     /// What is certainly committed if a client was answered at this sequence number. Speculative answers come earlier,
@@ -154,6 +157,7 @@ impl Findings {
             quota: self.quota,
             level: self.level,
             releases: self.releases.clone(),
+            implementations: self.implementations.clone(),
             culprits: &self.culprits,
         }
     }

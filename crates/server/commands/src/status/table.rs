@@ -2,6 +2,7 @@
 
 use super::assessment::{Assessment, Standing, Word, Writes};
 use super::culprits::Culprits;
+use super::implementations::Implementations;
 use super::layout;
 use super::rates::{Rates, short, size};
 use super::releases::Releases;
@@ -52,6 +53,8 @@ pub(super) struct Shown<'a> {
     pub(super) level: Option<u32>,
     /// The epoch, and the release of each replica.
     pub(super) releases: Releases,
+    /// The implementation of each replica.
+    pub(super) implementations: Implementations,
     /// The members against which there is verified evidence.
     pub(super) culprits: &'a Culprits,
 }
@@ -99,6 +102,9 @@ struct ReplicaJson {
     /// The release that it says it runs.
     #[serde(skip_serializing_if = "Option::is_none")]
     version: Option<String>,
+    /// The implementation of the service that it says it runs.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    implementation: Option<String>,
     takes_part: bool,
     /// Whether it is the primary of the current view.
     primary: bool,
@@ -217,6 +223,7 @@ pub(super) fn to_json(shown: &Shown<'_>) -> Json {
         replica: id.get(),
         address: address.clone(),
         version: shown.releases.of(id),
+        implementation: shown.implementations.of(id),
         takes_part: assessment.standing(id) == Standing::TakesPart,
         primary: assessment.primary() == Some(id),
         accused_by: numbers(&assessment.accusers(id)),
@@ -313,8 +320,9 @@ pub(super) fn to_text(shown: &Shown<'_>, width: Option<usize>) -> String {
     legend.extend(assessment.primary().map(|_| "* leads the view".to_owned()));
     legend.extend((left_out > 0).then(|| format!("{left_out} more columns with --wide")));
     let legend = if legend.is_empty() { String::new() } else { layout::paragraph(&legend.join("; "), width) };
-    let releases = shown.releases.line(shown.level).map(|line| layout::paragraph(&line, width));
-    lines + "\n" + &text + &legend + &releases.unwrap_or_default() + &shown.culprits.to_text(width)
+    let programs = shown.releases.line(shown.level).into_iter().chain(shown.implementations.lines());
+    let programs: String = programs.map(|line| layout::paragraph(&line, width)).collect();
+    lines + "\n" + &text + &legend + &programs + &shown.culprits.to_text(width)
 }
 
 fn row(shown: &Shown<'_>, id: ReplicaId, word: &Word, columns: usize) -> Vec<String> {

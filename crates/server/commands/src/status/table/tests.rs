@@ -49,6 +49,7 @@ fn shown_with<T>(words: Vec<Word>, disks: Vec<Option<DiskReport>>, show: impl Fn
         quota: None,
         level: None,
         releases: Default::default(),
+        implementations: Default::default(),
     })
 }
 

@@ -1,0 +1,52 @@
+//! Which implementation of a service of somebody's own each replica says it runs.
+
+use crate::ceremony::text::shown;
+use std::collections::BTreeMap;
+use std::time::Duration;
+use synod_kernel::ReplicaId;
+use synod_kernel::descriptor::Cluster;
+use synod_node::Client;
+use synod_stores::store::Store;
+
+/// The implementations that have a name.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Implementations {
+    names: BTreeMap<ReplicaId, String>,
+    /// How many replicas may give wrong answers.
+    liars: usize,
+}
+
+impl Implementations {
+    /// Asks the replicas, unless they run one of synod's stores.
+    pub(super) async fn ask(client: &Client, cluster: &Cluster, time_limit: Duration) -> Self {
+        if Store::of_service(cluster.service()).is_some() {
+            return Self::default();
+        }
+        Self { names: client.implementations(time_limit).await, liars: cluster.scope().membership.weak() - 1 }
+    }
+
+    /// The implementation of one replica.
+    pub(super) fn of(&self, id: ReplicaId) -> Option<String> {
+        self.names.get(&id).cloned()
+    }
+
+    /// A line that says who runs which, and a warning for each implementation whose bugs would not be outvoted.
+    pub(super) fn lines(&self) -> Vec<String> {
+        let mut replicas = BTreeMap::<String, Vec<String>>::new();
+        self.names.iter().for_each(|(id, name)| replicas.entry(shown(name)).or_default().push(id.to_string()));
+        let each: Vec<String> = replicas.iter().map(|(name, ids)| format!("{name} on {}", ids.join(", "))).collect();
+        let warnings = replicas.iter().filter(|(_, ids)| ids.len() > self.liars).map(|(name, ids)| {
+            format!(
+                "WARNING: {name} runs on {} of the replicas, and the cluster outvotes {}. A bug in that \
+                 implementation can reach clients.",
+                ids.len(),
+                self.liars
+            )
+        });
+        (!each.is_empty())
+            .then(|| format!("implementations: {}", each.join("; ")))
+            .into_iter()
+            .chain(warnings)
+            .collect()
+    }
+}
