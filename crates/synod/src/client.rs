@@ -1,14 +1,22 @@
 //! Clients of a service.
 
+mod replicas;
+
+pub use replicas::ReplicaReport;
+
+use crate::error::debug_as_display;
 use crate::replica::expect_service;
-use crate::service::{self, Failure, Service};
-use crate::{Error, Receipt};
+use crate::request::{Envelope, Envelopes};
+use crate::service::{self, Failure, GAIN_CLOCKS, NOT_DECODABLE, Service};
+use crate::{Caller, Error, Receipt};
 use bytes::Bytes;
+use serde::de::DeserializeOwned;
 use std::fmt;
 use std::marker::PhantomData;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
+use synod_kernel::Seq;
 use synod_node::Bundler;
 use synod_node::{ClientFolder, ClientOptions};
 use synod_state::Refusal;
@@ -33,11 +41,12 @@ pub struct Client<S> {
     /// Turns for operations that need a request of their own.
     turns: Arc<Semaphore>,
     call_timeout: Duration,
+    envelopes: Envelopes,
     service: PhantomData<fn() -> S>,
 }
 
 /// Why a call has no answer.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[derive(Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum CallError {
     /// The operation was not executed and will not be.
@@ -53,13 +62,17 @@ pub enum CallError {
     #[error("executed, but the replicas no longer have the answer")]
     AnswerForgotten,
     /// The replicas agree on an answer that this program cannot decode.
-    #[error("executed, but this program does not understand the answer; it has another version of the service")]
+    #[error(
+        "executed, but this program cannot decode the answer: it has another version of the service, or its type {NOT_DECODABLE}"
+    )]
     NotUnderstood,
     /// The operation was executed, but the answers of the replicas make no receipt. That takes more than f faulty
     /// replicas, or descriptors that alone are too large for a receipt.
     #[error("executed, but there is no receipt: {0}")]
     NoReceipt(String),
 }
+
+debug_as_display!(CallError);
 
 impl<S: Service> Client<S> {
     /// Connects with the keys in the folder of a client, and waits until enough replicas are connected, or for 5 s.
@@ -83,11 +96,14 @@ impl<S: Service> Client<S> {
     /// # Errors
     /// If the cluster runs another service.
     pub async fn connect_with(folder: &ClientFolder, options: ClientOptions) -> Result<Self, Error> {
-        expect_service::<S>(folder.cluster())?;
         let call_timeout = options.patience.deadline;
         let client = synod_node::Client::connect_without_proofs(folder, options).await;
+        // The cluster may have switched to another version since the folder was last used.
+        let chain = client.chain();
+        expect_service::<S>(chain.current())?;
         Ok(Self {
             client,
+            envelopes: Envelopes::of(&chain),
             bundler: None,
             turns: Arc::new(Semaphore::new(REQUESTS_MAX)),
             call_timeout,
@@ -114,7 +130,20 @@ impl<S: Service> Client<S> {
     /// # Errors
     /// [`CallError`] says whether the operation was executed.
     pub async fn call(&self, operation: S::Operation) -> Result<S::Answer, CallError> {
-        self.call_encoded(service::encode(&operation).map_err(not_executed)?).await
+        self.call_encoded(self.encode(&operation)?).await
+    }
+
+    /// The id by which the service knows this client.
+    pub fn caller(&self) -> Caller {
+        self.client.identity().into()
+    }
+
+    fn encode(&self, operation: &S::Operation) -> Result<Bytes, CallError> {
+        let operation = encode_plain::<S>(operation)?;
+        Ok(match self.envelopes {
+            Envelopes::Refused | Envelopes::Taken => operation,
+            Envelopes::Required => Envelope::Call { service: S::NAME, operation: &operation }.to_bytes_for::<S>(),
+        })
     }
 
     async fn call_encoded(&self, operation: Bytes) -> Result<S::Answer, CallError> {
@@ -125,7 +154,7 @@ impl<S: Service> Client<S> {
             Err(synod_node::CallError::Submit(SubmitError::Busy { .. })) => return self.call_alone(operation).await,
             outcome => outcome.map_err(not_executed)?,
         };
-        match answer::<S>(outcome.request(), outcome.index()) {
+        match answer(outcome.request(), outcome.index()) {
             // It has changed nothing. The answers of a request share one size limit, so this one may fit in a request
             // of its own.
             Err(CallError::Failed(Failure::AnswerTooLong { .. })) => self.call_alone(operation).await,
@@ -139,17 +168,17 @@ impl<S: Service> Client<S> {
     /// # Errors
     /// [`CallError`] says whether the operation was executed.
     pub async fn call_with_receipt(&self, operation: S::Operation) -> Result<(S::Answer, Receipt), CallError> {
-        let operation = service::encode(&operation).map_err(not_executed)?;
+        let operation = self.encode(&operation)?;
         let send = || self.client.call_with_receipt(vec![operation.clone()], Destination::default());
         let (outcome, proved) = self.in_turn(send).await?;
-        let answer = answer::<S>(&outcome, 0)?;
+        let answer = answer(&outcome, 0)?;
         let proved = proved.map_err(|why| CallError::NoReceipt(why.to_string()))?;
         Ok((answer, Receipt::from_bytes(proved.proof().to_file())))
     }
 
     /// Sends an operation in a request of its own.
     async fn call_alone(&self, operation: Bytes) -> Result<S::Answer, CallError> {
-        answer::<S>(&self.in_turn(|| self.client.call(vec![operation.clone()])).await?, 0)
+        answer(&self.in_turn(|| self.client.call(vec![operation.clone()])).await?, 0)
     }
 
     /// Sends a request as soon as the session has capacity for it.
@@ -173,12 +202,15 @@ impl<S: Service> Client<S> {
     /// The same for an operation that changes nothing. It is not ordered if that can be avoided, which is several times
     /// faster, and its answer is as new as that of [`Client::call`].
     ///
+    /// An operation that does change something is executed all the same, as by [`Client::call`], and even twice if the
+    /// replicas have forgotten its first answer. [`Client::read_only`] refuses such an operation.
+    ///
     /// # Errors
     /// As those of [`Client::call`].
     pub async fn read(&self, operation: S::Operation) -> Result<S::Answer, CallError> {
-        let operation = service::encode(&operation).map_err(not_executed)?;
+        let operation = self.encode(&operation)?;
         match self.client.query(operation.clone()).await {
-            Some(found) => decode::<S>(Some(&found.result)),
+            Some(found) => decode(Some(&found.result)),
             None => match self.call_encoded(operation.clone()).await {
                 // Replicas keep no long answers for a request that is repeated. A read can be made again.
                 Err(CallError::AnswerForgotten) => self.call_encoded(operation).await,
@@ -187,15 +219,52 @@ impl<S: Service> Client<S> {
         }
     }
 
-    /// The same, but f+1 replicas are enough, so it works while the cluster can order nothing. The answer was true
+    /// Like [`Client::read`], but an operation that writes changes nothing, and fails with [`Failure::NoRead`].
+    ///
+    /// # Errors
+    /// As those of [`Client::call`].
+    pub async fn read_only(&self, operation: S::Operation) -> Result<S::Answer, CallError> {
+        let operation = encode_plain::<S>(&operation)?;
+        // A read that is not ordered never writes, so replicas that take no envelopes can answer that.
+        if self.envelopes == Envelopes::Refused
+            && let Some(found) = self.client.query(operation.clone()).await
+        {
+            return decode(Some(&found.result));
+        }
+        Ok(self.read_enveloped(Envelope::Read { service: S::NAME, operation: &operation }).await?.1)
+    }
+
+    /// The answer to an envelope that changes nothing, and the last batch that the answer certainly includes.
+    pub(crate) async fn read_enveloped<T: DeserializeOwned>(
+        &self,
+        envelope: Envelope<'_>,
+    ) -> Result<(Seq, T), CallError> {
+        if self.envelopes == Envelopes::Refused {
+            let why = "the replicas of this cluster have no clocks, and so neither events nor ordered reads that refuse to write";
+            return Err(not_executed(format_args!("{why}; {GAIN_CLOCKS}")));
+        }
+        let operation = envelope.to_bytes_for::<S>();
+        if let Some(found) = self.client.query(operation.clone()).await {
+            return Ok((found.seq, decode(Some(&found.result))?));
+        }
+        let order = || self.in_turn(|| self.client.read(vec![operation.clone()]));
+        let outcome = match order().await? {
+            Outcome::Rejected(Refusal::ResultForgotten { .. }) => order().await?,
+            outcome => outcome,
+        };
+        let seq = if let Outcome::Committed { seq, .. } = outcome { seq } else { Seq::default() };
+        Ok((seq, answer(&outcome, 0)?))
+    }
+
+    /// Like [`Client::read`], but f+1 replicas are enough, so it works while the cluster can order nothing. The answer was true
     /// once, and may lack any number of acknowledged writes. A replica counts only if it has reached a quorum since it
     /// started; without f+1 such that agree, this is a [`Client::read`].
     ///
     /// # Errors
     /// As those of [`Client::call`].
     pub async fn read_stale(&self, operation: S::Operation) -> Result<S::Answer, CallError> {
-        match self.client.query_stale(service::encode(&operation).map_err(not_executed)?).await {
-            Some(result) => decode::<S>(Some(&result)),
+        match self.client.query_stale(self.encode(&operation)?).await {
+            Some(result) => decode(Some(&result)),
             None => self.read(operation).await,
         }
     }
@@ -208,9 +277,9 @@ impl<S: Service> Client<S> {
 }
 
 /// The answer to the operation at this position of a request.
-fn answer<S: Service>(outcome: &Outcome, position: usize) -> Result<S::Answer, CallError> {
+fn answer<T: DeserializeOwned>(outcome: &Outcome, position: usize) -> Result<T, CallError> {
     match outcome {
-        Outcome::Committed { results, .. } => decode::<S>(results.get(position)),
+        Outcome::Committed { results, .. } => decode(results.get(position)),
         Outcome::Rejected(refusal) => Err(refused(*refusal)),
         Outcome::Unavailable => {
             Err(not_executed("no replica of this cluster answers at the addresses in its descriptor"))
@@ -219,9 +288,13 @@ fn answer<S: Service>(outcome: &Outcome, position: usize) -> Result<S::Answer, C
     }
 }
 
-fn decode<S: Service>(result: Option<&Bytes>) -> Result<S::Answer, CallError> {
-    let result = result.and_then(|result| service::decode::<service::Result<S>>(result));
+fn decode<T: DeserializeOwned>(result: Option<&Bytes>) -> Result<T, CallError> {
+    let result = result.and_then(|result| service::decode::<Result<T, Failure>>(result));
     Ok(result.ok_or(CallError::NotUnderstood)??)
+}
+
+fn encode_plain<S: Service>(operation: &S::Operation) -> Result<Bytes, CallError> {
+    service::encode_checked(operation).ok_or_else(|| not_executed(format_args!("the operation {NOT_DECODABLE}")))
 }
 
 fn not_executed(why: impl fmt::Display) -> CallError {
@@ -243,6 +316,7 @@ impl<S> Clone for Client<S> {
             bundler: self.bundler.clone(),
             turns: self.turns.clone(),
             call_timeout: self.call_timeout,
+            envelopes: self.envelopes,
             service: PhantomData,
         }
     }

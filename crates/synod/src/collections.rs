@@ -11,13 +11,20 @@
 //!
 //! A key or value that is too long makes the operation fail ([`Failure`](crate::Failure)), with nothing changed, so no
 //! method returns an error. Values are encoded with [postcard](https://docs.rs/postcard); a service that changes a
-//! value's type needs a new [`NAME`](crate::Service::NAME).
+//! value's type needs a new [`NAME`](crate::Service::NAME) and an [upgrade](crate::Service::upgrade). A value that
+//! could not be decoded again is not stored: the operation panics.
 
-use crate::service::{decode, encode};
+mod key;
+
+pub use key::{Key, OwnedKey, TupleKey};
+
+use crate::service::{NOT_DECODABLE, decode, encode_checked};
+use bytes::Bytes;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::borrow::Borrow;
 use std::marker::PhantomData;
+use std::ops::{Bound, RangeBounds};
 use synod_state::Space;
 
 /// Between the name of a collection and a key. No name contains it, so no collection has keys of another.
@@ -41,24 +48,15 @@ pub struct Item<V> {
 #[derive(Debug)]
 pub struct Counter(Item<u64>);
 
-/// A key of a [`Map`]: text, bytes, or an unsigned number.
-///
-/// Encodings are in the order of the keys, and no two keys share one.
-pub trait Key {
-    /// Appends the encoded key.
-    fn write(&self, to: &mut Vec<u8>);
-}
-
-/// A key that can be read back, for iteration.
-pub trait OwnedKey: Key + Sized {
-    /// Decodes what [`Key::write`] has written.
-    fn read(bytes: &[u8]) -> Option<Self>;
-}
-
 impl<K: Key, V: Serialize + DeserializeOwned> Map<K, V> {
     /// The map of this name. Names are not empty and contain no zero byte.
     pub const fn new(name: &'static str) -> Self {
         Self { name: Name::new(name), entry: PhantomData }
+    }
+
+    /// A map of the library, whose name begins with a zero byte.
+    pub(crate) const fn reserved(name: &'static str) -> Self {
+        Self { name: Name(name), entry: PhantomData }
     }
 
     /// The value of a key.
@@ -93,36 +91,110 @@ impl<K: Key, V: Serialize + DeserializeOwned> Map<K, V> {
         space.remove(&self.name.of(key)).map(|value| self.name.read(&value))
     }
 
-    /// All entries, in the order of their keys. To stop early costs nothing.
-    pub fn iter<'s>(&self, space: &'s Space<'_>) -> impl Iterator<Item = (K, V)> + use<'s, '_, K, V>
+    /// Removes all entries, whatever their types. A migration does this with a map that its version no longer has.
+    pub fn clear(&self, space: &mut Space<'_>) {
+        let keys: Vec<Vec<u8>> =
+            space.range(&self.name.prefix(), Some(&self.name.end())).map(|(key, _)| key.to_vec()).collect();
+        keys.iter().for_each(|key| drop(space.remove(key)));
+    }
+
+    /// All entries, in the order of their keys; `rev` gives the opposite order. To stop early costs nothing.
+    pub fn iter<'s>(&self, space: &'s Space<'_>) -> impl DoubleEndedIterator<Item = (K, V)> + use<'s, '_, K, V>
     where
         K: OwnedKey,
     {
-        self.range(space, None)
+        self.between(space, self.name.prefix(), self.name.end())
     }
 
-    /// The entries from a key on, in the order of their keys.
+    /// The entries from a key on, like [`Map::iter`].
     pub fn iter_from<'s, Q: Key + ?Sized>(
         &self,
         space: &'s Space<'_>,
         first: &Q,
-    ) -> impl Iterator<Item = (K, V)> + use<'s, '_, K, V, Q>
+    ) -> impl DoubleEndedIterator<Item = (K, V)> + use<'s, '_, K, V, Q>
     where
         K: OwnedKey + Borrow<Q>,
     {
-        self.range(space, Some(self.name.of(first)))
+        self.between(space, self.name.of(first), self.name.end())
     }
 
-    fn range<'s>(&self, space: &'s Space<'_>, from: Option<Vec<u8>>) -> impl Iterator<Item = (K, V)> + use<'s, '_, K, V>
+    /// The entries in a range of keys, such as `10..20` or `..=last`, like [`Map::iter`].
+    pub fn range<'s, R: RangeBounds<K>>(
+        &self,
+        space: &'s Space<'_>,
+        keys: R,
+    ) -> impl DoubleEndedIterator<Item = (K, V)> + use<'s, '_, K, V, R>
     where
         K: OwnedKey,
     {
-        let (name, first) = (self.name, self.name.prefix());
-        let (from, skip) = (from.unwrap_or_else(|| first.clone()), first.len());
-        space.range(&from, Some(&name.end())).map(move |(key, value)| {
-            let key = K::read(&key[skip..]).unwrap_or_else(|| name.is_of_another_type());
-            (key, name.read(value))
-        })
+        let behind = |key| [self.name.of(key), vec![0]].concat();
+        let from = match keys.start_bound() {
+            Bound::Included(key) => self.name.of(key),
+            Bound::Excluded(key) => behind(key),
+            Bound::Unbounded => self.name.prefix(),
+        };
+        let to = match keys.end_bound() {
+            Bound::Included(key) => behind(key),
+            Bound::Excluded(key) => self.name.of(key),
+            Bound::Unbounded => self.name.end(),
+        };
+        self.between(space, from, to)
+    }
+
+    /// The entries whose keys are tuples with this first part, like [`Map::iter`].
+    pub fn under<'s, Q: Key + ?Sized>(
+        &self,
+        space: &'s Space<'_>,
+        first: &Q,
+    ) -> impl DoubleEndedIterator<Item = (K, V)> + use<'s, '_, K, V, Q>
+    where
+        K: OwnedKey + TupleKey<First: Borrow<Q>>,
+    {
+        let mut from = self.name.prefix();
+        key::write_part(first, &mut from);
+        // A part ends with a zero byte.
+        let to = [&from[..from.len() - 1], &[1]].concat();
+        self.between(space, from, to)
+    }
+
+    fn between<'s>(
+        &self,
+        space: &'s Space<'_>,
+        from: Vec<u8>,
+        to: Vec<u8>,
+    ) -> impl DoubleEndedIterator<Item = (K, V)> + use<'s, '_, K, V>
+    where
+        K: OwnedKey,
+    {
+        let (name, skip) = (self.name, self.name.prefix().len());
+        let entries = Entries { ahead: space.range(&from, Some(&to)), space, from, to, taken: None };
+        entries.map(move |(key, value)| (name.read_key(&key[skip..]), name.read(value)))
+    }
+}
+
+/// The entries with `from <= key < to`, from both ends.
+struct Entries<'s, I> {
+    space: &'s Space<'s>,
+    ahead: I,
+    from: Vec<u8>,
+    /// It moves down to each key that is taken from the back.
+    to: Vec<u8>,
+    /// The last key that was taken from the front.
+    taken: Option<&'s [u8]>,
+}
+
+impl<'s, I: Iterator<Item = (&'s [u8], &'s Bytes)>> Iterator for Entries<'s, I> {
+    type Item = I::Item;
+
+    fn next(&mut self) -> Option<Self::Item> {
+        self.ahead.next().filter(|(key, _)| **key < *self.to).inspect(|(key, _)| self.taken = Some(key))
+    }
+}
+
+impl<'s, I: Iterator<Item = (&'s [u8], &'s Bytes)>> DoubleEndedIterator for Entries<'s, I> {
+    fn next_back(&mut self) -> Option<Self::Item> {
+        let last = self.space.last(&self.from, &self.to).filter(|(key, _)| Some(*key) > self.taken);
+        last.inspect(|(key, _)| self.to = key.to_vec())
     }
 }
 
@@ -130,6 +202,11 @@ impl<V: Serialize + DeserializeOwned> Item<V> {
     /// The value of this name. Names are not empty and contain no zero byte.
     pub const fn new(name: &'static str) -> Self {
         Self { name: Name::new(name), value: PhantomData }
+    }
+
+    /// A value of the library, whose name begins with a zero byte.
+    pub(crate) const fn reserved(name: &'static str) -> Self {
+        Self { name: Name(name), value: PhantomData }
     }
 
     /// The value, if it was set.
@@ -172,10 +249,10 @@ impl Counter {
 
 /// The name of a collection.
 #[derive(Clone, Copy, Debug)]
-struct Name(&'static str);
+pub(crate) struct Name(&'static str);
 
 impl Name {
-    const fn new(name: &'static str) -> Self {
+    pub(crate) const fn new(name: &'static str) -> Self {
         let bytes = name.as_bytes();
         assert!(!bytes.is_empty(), "a collection needs a name");
         let mut at = 0;
@@ -186,8 +263,12 @@ impl Name {
         Self(name)
     }
 
+    pub(crate) fn as_str(self) -> &'static str {
+        self.0
+    }
+
     /// What all its keys begin with.
-    fn prefix(self) -> Vec<u8> {
+    pub(crate) fn prefix(self) -> Vec<u8> {
         let mut prefix = self.0.as_bytes().to_vec();
         prefix.push(SEPARATOR);
         prefix
@@ -200,17 +281,21 @@ impl Name {
         end
     }
 
-    fn of<K: Key + ?Sized>(self, key: &K) -> Vec<u8> {
+    pub(crate) fn of<K: Key + ?Sized>(self, key: &K) -> Vec<u8> {
         let mut bytes = self.prefix();
         key.write(&mut bytes);
         bytes
     }
 
-    fn written<V: Serialize>(self, value: &V) -> Vec<u8> {
-        encode(value).unwrap_or_else(|error| panic!("a value of `{}` cannot be encoded: {error}", self.0)).into()
+    pub(crate) fn written<V: Serialize + DeserializeOwned>(self, value: &V) -> Bytes {
+        encode_checked(value).unwrap_or_else(|| panic!("a value of `{}` {NOT_DECODABLE}", self.0))
     }
 
-    fn read<V: DeserializeOwned>(self, bytes: &[u8]) -> V {
+    pub(crate) fn read_key<K: OwnedKey>(self, bytes: &[u8]) -> K {
+        K::read(bytes).unwrap_or_else(|| self.is_of_another_type())
+    }
+
+    pub(crate) fn read<V: DeserializeOwned>(self, bytes: &[u8]) -> V {
         decode(bytes).unwrap_or_else(|| self.is_of_another_type())
     }
 
@@ -219,59 +304,25 @@ impl Name {
     }
 }
 
-impl Key for str {
-    fn write(&self, to: &mut Vec<u8>) {
-        to.extend_from_slice(self.as_bytes());
+/// A key in the space, for people: its collection, and the key as text, as a number or as bytes.
+pub(crate) fn readable_key(key: &[u8]) -> String {
+    let own = key.strip_prefix(b"\0synod\0");
+    let mut parts = own.unwrap_or(key).splitn(2, |byte| *byte == SEPARATOR);
+    let (name, key) = (String::from_utf8_lossy(parts.next().unwrap_or_default()), parts.next().unwrap_or_default());
+    let name = format!("{}`{}`", if own.is_some() { "synod's " } else { "" }, name.escape_debug());
+    match (str::from_utf8(key), u64::read(key)) {
+        (Ok(""), _) => name,
+        (Ok(text), _) if !text.contains(char::is_control) => format!("{name}, key {text:?}"),
+        (_, Some(number)) => format!("{name}, key {number}"),
+        (_, None) => format!("{name}, key {}", readable_bytes(key)),
     }
 }
 
-impl Key for String {
-    fn write(&self, to: &mut Vec<u8>) {
-        self.as_str().write(to);
-    }
+/// The first bytes of a value, with escapes for those that are no letters.
+pub(crate) fn readable_bytes(bytes: &[u8]) -> String {
+    let (shown, rest) = bytes.split_at(bytes.len().min(64));
+    format!("b\"{}\"{}", shown.escape_ascii(), if rest.is_empty() { "" } else { "..." })
 }
-
-impl OwnedKey for String {
-    fn read(bytes: &[u8]) -> Option<Self> {
-        Self::from_utf8(bytes.to_vec()).ok()
-    }
-}
-
-impl Key for [u8] {
-    fn write(&self, to: &mut Vec<u8>) {
-        to.extend_from_slice(self);
-    }
-}
-
-impl Key for Vec<u8> {
-    fn write(&self, to: &mut Vec<u8>) {
-        self.as_slice().write(to);
-    }
-}
-
-impl OwnedKey for Vec<u8> {
-    fn read(bytes: &[u8]) -> Option<Self> {
-        Some(bytes.to_vec())
-    }
-}
-
-macro_rules! numbers {
-    ($($number:ty)*) => {$(
-        impl Key for $number {
-            fn write(&self, to: &mut Vec<u8>) {
-                to.extend_from_slice(&self.to_be_bytes());
-            }
-        }
-
-        impl OwnedKey for $number {
-            fn read(bytes: &[u8]) -> Option<Self> {
-                bytes.try_into().ok().map(Self::from_be_bytes)
-            }
-        }
-    )*};
-}
-
-numbers!(u8 u16 u32 u64 u128);
 
 #[cfg(test)]
 mod tests;

@@ -6,8 +6,21 @@ use synod_node::genesis::GenesisError;
 use synod_node::signals::SignalError;
 use synod_node::{FileError, RunError};
 
+/// Gives an error its message as its `Debug` output, which is what a `main` prints that returns the error.
+macro_rules! debug_as_display {
+    ($error:ty) => {
+        impl std::fmt::Debug for $error {
+            fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+                std::fmt::Display::fmt(self, f)
+            }
+        }
+    };
+}
+
+pub(crate) use debug_as_display;
+
 /// Why a replica or a client does not start, or a replica ends. The message says what to do about it.
-#[derive(Debug, thiserror::Error)]
+#[derive(thiserror::Error)]
 #[non_exhaustive]
 pub enum Error {
     /// A file in the folder cannot be used.
@@ -36,7 +49,12 @@ pub enum Error {
     /// A thread of the replica has panicked.
     #[error("the replica has panicked: a defect of synod; its message stands above")]
     Panicked,
+    /// No cluster was made, because a client cannot have this name.
+    #[error("a client cannot be called {0:?}; use letters, digits and `-_`, and neither `operator` nor `replica-...`")]
+    ClientName(String),
 }
+
+debug_as_display!(Error);
 
 fn theirs(found: Option<&ServiceName>) -> String {
     match found {

@@ -18,23 +18,33 @@
 mod client;
 mod collections;
 mod compat;
+mod context;
 mod error;
+mod events;
+mod execution;
 mod receipt;
 mod replica;
+mod request;
 mod service;
 #[cfg(feature = "testing")]
 pub mod testing;
+mod timers;
+mod versions;
 
 pub use bytes::Bytes;
-pub use client::{CallError, Client};
-pub use collections::{Counter, Item, Key, Map, OwnedKey};
+pub use client::{CallError, Client, ReplicaReport};
+pub use collections::{Counter, Item, Key, Map, OwnedKey, TupleKey};
+pub use context::{Caller, Context};
 pub use error::Error;
+pub use events::{Events, FollowError, Follower};
 pub use receipt::{Proved, Receipt, ReceiptError};
-pub use replica::{Replica, create_cluster};
-pub use service::{Context, Failure, Service};
+pub use replica::{Replica, create_cluster, create_cluster_with_clients};
+pub use service::{Failure, Service};
 pub use synod_node::genesis::DevCluster;
 pub use synod_replica::run_state_machine;
 pub use synod_state::Space;
+pub use timers::{Timer, Timers};
+pub use versions::Upgrade;
 
 #[cfg(feature = "testing")]
 #[doc(hidden)]

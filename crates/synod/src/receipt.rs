@@ -1,6 +1,8 @@
 //! Receipts: proof for a third party that an operation was executed, and which answer it had.
 
+use crate::error::debug_as_display;
 use crate::replica::expect_service;
+use crate::request::Request;
 use crate::service::{self, Failure, Service};
 use bytes::Bytes;
 use std::fmt;
@@ -36,7 +38,7 @@ pub struct Proved<S: Service> {
 }
 
 /// Why a receipt proves no answer.
-#[derive(Debug, thiserror::Error)]
+#[derive(thiserror::Error)]
 #[non_exhaustive]
 pub enum ReceiptError {
     /// The descriptor cannot be used.
@@ -52,6 +54,8 @@ pub enum ReceiptError {
     #[error("the receipt is that of an operation that has failed: {0}")]
     Failed(#[from] Failure),
 }
+
+debug_as_display!(ReceiptError);
 
 impl Receipt {
     /// The receipt with these bytes. Nothing is checked before [`Receipt::verify`].
@@ -80,7 +84,9 @@ impl Receipt {
         // The answer comes first: a faulty client's operation is decoded here only if the replicas could decode it.
         let answer = service::decode::<service::Result<S>>(result).ok_or(ReceiptError::NotUnderstood)??;
         Ok(Proved {
-            operation: service::decode(operation).ok_or(ReceiptError::NotUnderstood)?,
+            operation: Request::<S>::parse(operation)
+                .and_then(Request::operation)
+                .ok_or(ReceiptError::NotUnderstood)?,
             answer,
             client: execution.client,
             batch: execution.seq.get(),

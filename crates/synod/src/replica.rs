@@ -1,15 +1,18 @@
 //! Replicas of a service, and the folders of a new cluster.
 
-use crate::service::{self, Machine, Service};
-use crate::{Error, run_state_machine};
+use crate::Error;
+use crate::service::{self, Service};
+use crate::versions::Program;
 use std::future::Future;
 use std::path::Path;
+use std::sync::Arc;
 use std::thread;
 use synod_kernel::descriptor::Cluster;
 use synod_node::files::ReplicaSettings;
 use synod_node::genesis::{self, DevCluster, DevOptions};
 use synod_node::signals::end_on_signals;
-use synod_node::{ReplicaFolder, ReplicaOptions, Shutdown, shutdown};
+use synod_node::{ReplicaFolder, ReplicaOptions, Services, Shutdown, shutdown};
+use synod_replica::{Stance, run_services};
 use tokio::sync::oneshot;
 
 /// The port of replica 0 in [`create_cluster`]; the others have the ports after it, and then come the admin pages.
@@ -38,7 +41,8 @@ impl Replica {
     /// see it.
     ///
     /// # Errors
-    /// If the cluster runs another service, or if the replica cannot start or go on.
+    /// If the cluster runs neither this service nor a version that it [upgrades](Service::upgrade), or if the replica
+    /// cannot start or go on.
     pub fn run<S: Service>(self, service: S) -> Result<(), Error> {
         let run = move || {
             let (handle, shutdown) = shutdown();
@@ -68,10 +72,12 @@ impl Replica {
     }
 
     fn run_until<S: Service>(self, service: S, shutdown: Shutdown) -> Result<(), Error> {
-        let cluster = self.folder.cluster();
-        expect_service::<S>(cluster)?;
+        let (cluster, program) = (self.folder.cluster(), Program::of(Arc::new(service)));
+        if !program.can_run(cluster.service()) {
+            expect_service::<S>(cluster)?;
+        }
         let options = ReplicaOptions::new(cluster.contents().protocol.number());
-        Ok(run_state_machine(&self.folder, Box::new(Machine(service)), options, shutdown)?)
+        Ok(run_services(&self.folder, Stance::Guarding, Arc::new(program), options, shutdown)?)
     }
 }
 
@@ -87,18 +93,37 @@ pub(crate) fn expect_service<S: Service>(cluster: &Cluster) -> Result<(), Error>
 /// Makes the keys and folders of a cluster for a service, to try it out on this machine: `replica-0`, `replica-1` and
 /// so on, and `client`. It tolerates as many faulty replicas as its size allows: one of four, two of seven.
 ///
-/// The replicas use the ports from 7600 on. For other ports, several machines or another protocol see
-/// [`dev_for_service`](crate::cluster::dev_for_service), or run `synod genesis dev --service NAME`.
+/// The replicas use the ports from 7600 on. For other ports, several machines or another protocol, run
+/// `synod genesis dev --service NAME`.
 ///
 /// # Errors
 /// If the folder exists and is not empty, or the system refuses.
 pub fn create_cluster<S: Service>(dir: impl AsRef<Path>, replicas: u16) -> Result<DevCluster, Error> {
-    let options =
-        DevOptions::local(replicas, replicas.saturating_sub(1) / 3, FIRST_PORT, FIRST_PORT.saturating_add(replicas))?;
-    create::<S>(dir.as_ref(), &options)
+    create_cluster_with_clients::<S>(dir, replicas, &[])
 }
 
-pub(crate) fn create<S: Service>(dir: &Path, options: &DevOptions) -> Result<DevCluster, Error> {
+/// The same with a client of each of these names, whose folder has that name. The first client is the administrator of
+/// the cluster, which makes backups and registers further clients.
+///
+/// # Errors
+/// As [`create_cluster`], and if a name is given twice or is not that of a folder.
+pub fn create_cluster_with_clients<S: Service>(
+    dir: impl AsRef<Path>,
+    replicas: u16,
+    clients: &[&str],
+) -> Result<DevCluster, Error> {
+    let is_plain = |name: &str| !name.is_empty() && name.chars().all(|it| it.is_alphanumeric() || "-_".contains(it));
+    if let Some(name) =
+        clients.iter().find(|name| !is_plain(name) || **name == "operator" || name.starts_with("replica-"))
+    {
+        return Err(Error::ClientName((*name).to_owned()));
+    }
+    let options =
+        DevOptions::local(replicas, replicas.saturating_sub(1) / 3, FIRST_PORT, FIRST_PORT.saturating_add(replicas))?;
+    create::<S>(dir.as_ref(), &options, clients)
+}
+
+pub(crate) fn create<S: Service>(dir: &Path, options: &DevOptions, clients: &[&str]) -> Result<DevCluster, Error> {
     let settings = |_| ReplicaSettings::default();
-    Ok(genesis::dev_for_service(dir, options, service::name::<S>(), settings)?)
+    Ok(genesis::dev_governed(dir, options, service::name::<S>(), clients, settings)?)
 }

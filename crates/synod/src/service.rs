@@ -1,12 +1,13 @@
 //! The trait of a replicated service, and what every service gets from synod: encodings, errors and limits.
 
+use crate::timers::MAX_TIMERS;
+use crate::{Context, Timer, Upgrade};
 use bytes::Bytes;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use synod_kernel::descriptor::{BadServiceName, ServiceName};
-use synod_kernel::{ClientId, Seq};
 use synod_state::map::{MAX_VALUE_BYTES, MapError};
-use synod_state::{self as state, MAX_SPACE_KEY_BYTES, Space, StateMachine};
+use synod_state::{MAX_SPACE_KEY_BYTES, Space};
 
 /// A deterministic service that synod replicates.
 ///
@@ -43,7 +44,8 @@ pub trait Service: Send + Sync + 'static {
     /// The name of the service and its version, such as `locks/1`: letters, digits and `._-/`, at most 64.
     ///
     /// The descriptor of a cluster has this name, and replicas and clients of another service are refused. Change it
-    /// when old and new replicas would answer differently, or could not read each other's operations or state.
+    /// when old and new replicas would answer differently, or could not read each other's operations or state, and
+    /// declare the [upgrade](Service::upgrade) from the old version.
     const NAME: &'static str;
     /// What clients ask for. It is encoded with [postcard](https://docs.rs/postcard).
     type Operation: Serialize + DeserializeOwned;
@@ -59,32 +61,37 @@ pub trait Service: Send + Sync + 'static {
         let _ = operation;
         true
     }
-}
 
-/// Who asked for an operation, and its position in the agreed order.
-#[derive(Clone, Debug)]
-pub struct Context {
-    client: ClientId,
-    batch: Seq,
-}
-
-impl Context {
-    /// The client that signed the operation: its public key, which the descriptor lists.
-    pub fn client(&self) -> ClientId {
-        self.client
+    /// Is called when one of the service's [`Timers`](crate::Timers) fires. It has to be deterministic, like `apply`.
+    /// If it panics or exceeds a limit, its writes are undone, and the timer does not fire again.
+    fn on_timer(&self, space: &mut Space<'_>, timer: &Timer) {
+        let _ = (space, timer);
     }
 
-    /// The number of the batch that the operation is in. It never decreases, and several operations may share it.
-    pub fn batch(&self) -> u64 {
-        self.batch.get()
+    /// Whether a client may follow the [`Events`](crate::Events) with this name. By default every client may that has
+    /// the right to read.
+    fn may_follow(&self, space: &Space<'_>, context: &Context, events: &str) -> bool {
+        let _ = (space, context, events);
+        true
+    }
+
+    /// The version before this one, and how its state becomes that of this version. By default there is none.
+    fn upgrade(&self) -> Option<Upgrade> {
+        None
+    }
+
+    /// The name of this implementation, if the replicas of a cluster run several implementations of the service, so
+    /// that a bug in one of them is outvoted. `synod status` shows its first 64 characters.
+    ///
+    /// All implementations have the same [`NAME`](Service::NAME), and must compute the same answers and the same state.
+    fn implementation(&self) -> &str {
+        ""
     }
 }
 
-impl From<&state::Context> for Context {
-    fn from(context: &state::Context) -> Self {
-        Self { client: context.client, batch: context.seq }
-    }
-}
+/// How a cluster of an earlier release gets timers, events and reads that refuse to write.
+pub(crate) const GAIN_CLOCKS: &str = "a cluster gets them with a new version of its service, or from `create_cluster` \
+                                      or `synod genesis`";
 
 /// Why an operation that was ordered has no answer. It changed nothing.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
@@ -120,6 +127,15 @@ pub enum Failure {
     /// also needs the right to write everything.
     #[error("this client is not permitted to do that; an administrator of the cluster can give it the right")]
     NotPermitted,
+    /// The operation was sent with [`Client::read_only`](crate::Client::read_only), and tried to write.
+    #[error("the operation was to be a read, but it writes; send it with `call`")]
+    NoRead,
+    /// The service tried to set more timers than are possible.
+    #[error("it would set a timer beyond the limit of {MAX_TIMERS}")]
+    TooManyTimers,
+    /// The service tried to set a timer in a cluster whose replicas have no clients of their own.
+    #[error("it would set a timer, and the replicas of this cluster have no clocks; {GAIN_CLOCKS}")]
+    NoClocks,
 }
 
 impl From<&MapError> for Failure {
@@ -150,48 +166,12 @@ pub(crate) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Option<T> {
     postcard::take_from_bytes(bytes).ok().filter(|(_, rest)| rest.is_empty()).map(|(value, _)| value)
 }
 
-/// A service as the state machine that replicas run.
-pub(crate) struct Machine<S>(pub(crate) S);
+/// Why a value cannot be used, after the words that name the value.
+pub(crate) const NOT_DECODABLE: &str = "cannot be decoded after it was encoded. The encoding, postcard, has no names of \
+                                        fields, so serde's `tag`, `untagged`, `flatten` and `skip_serializing_if` do not \
+                                        work with it";
 
-impl<S: Service> Machine<S> {
-    fn answer(&self, space: &mut Space<'_>, context: &state::Context, operation: &[u8]) -> Result<S> {
-        // Prefixes mean nothing here, because only the service knows which keys an operation concerns.
-        let restricted = space.rights();
-        if restricted.as_ref().is_some_and(|rights| !rights.may_read_all()) {
-            return Err(Failure::NotPermitted);
-        }
-        let operation = decode(operation).ok_or(Failure::NotUnderstood)?;
-        let answer = self.0.apply(space, &Context::from(context), operation);
-        if restricted.is_some_and(|rights| !rights.are_full()) && space.has_written() {
-            return Err(Failure::NotPermitted);
-        }
-        space.refused().map_or(Ok(answer), |error| Err(error.into()))
-    }
+/// Encodes a value, if it can be decoded again.
+pub(crate) fn encode_checked<T: Serialize + DeserializeOwned>(value: &T) -> Option<Bytes> {
+    encode(value).ok().filter(|bytes| decode::<T>(bytes).is_some())
 }
-
-impl<S: Service> StateMachine for Machine<S> {
-    fn apply(&self, space: &mut Space<'_>, context: &state::Context, operation: &Bytes) -> Bytes {
-        let encode = |result: &Result<S>| encode(result).expect("an answer can be encoded");
-        let result = self.answer(space, context, operation);
-        let bytes = encode(&result);
-        if result.is_ok() && bytes.len() <= context.room {
-            return bytes;
-        }
-        space.abort();
-        if result.is_err() {
-            return bytes;
-        }
-        encode(&Err(Failure::AnswerTooLong { bytes: bytes.len() as u64, room: context.room as u64 }))
-    }
-
-    fn after_panic(&self) -> Option<Bytes> {
-        encode::<Result<S>>(&Err(Failure::Panicked)).ok()
-    }
-
-    fn may_grow(&self, operation: &Bytes) -> bool {
-        decode(operation).is_some_and(|operation| self.0.may_grow(&operation))
-    }
-}
-
-#[cfg(test)]
-mod tests;

@@ -1,5 +1,6 @@
 //! Tests of a service of one's own, in clusters whose replicas crash and lie.
 //!
+//! * A [`Single`] is one copy of the service, for its rules, its timers and its migrations.
 //! * A [`Simulation`] runs hundreds of clusters in virtual time, and repeats every run exactly.
 //! * A [`Cluster`] has real sockets and disks.
 //!
@@ -16,11 +17,15 @@
 //! ```
 
 mod cluster;
+mod effects;
+mod model;
 mod simulation;
+mod single;
 mod subject;
 
 pub use cluster::Cluster;
 pub use simulation::Simulation;
+pub use single::Single;
 pub use subject::Random;
 pub use synod_liars::{Role, run_role};
 pub use synod_protocols::guard::Stance;

@@ -2,6 +2,7 @@
 #![allow(clippy::unwrap_used)]
 
 use super::*;
+use std::collections::BTreeMap;
 use synod_state::map::MerkleMap;
 
 const WORDS: Map<String, u64> = Map::new("words");
@@ -51,4 +52,39 @@ fn a_value_of_another_type_is_a_defect_of_the_service() {
     let mut space = Space::new(&mut map);
     WORDS.insert(&mut space, "a", &7);
     OTHER.get(&space, "a");
+}
+
+#[test]
+fn tuples_and_signed_numbers_keep_their_order_in_ranges_from_both_ends() {
+    const PAIRS: Map<(Vec<u8>, i16, String), ()> = Map::new("pairs");
+    let firsts: [&[u8]; 7] = [b"", b"\0", b"\0\0", b"\0\x01", b"\x01", b"a", b"a\xff"];
+    let keys = firsts.iter().flat_map(|first| [-256, -1, 0, 256].map(|number| (first.to_vec(), number)));
+    let keys: Vec<_> =
+        keys.flat_map(|(first, number)| ["", "x"].map(|last| (first.clone(), number, last.to_owned()))).collect();
+    let mut map = MerkleMap::new();
+    let mut space = Space::new(&mut map);
+    // The neighbours must stay out of every range.
+    [Item::new("pair"), Item::new("pairs\u{1}")].iter().for_each(|item| item.set(&mut space, &()));
+    keys.iter().step_by(3).for_each(|key| PAIRS.insert(&mut space, key, &()));
+    let model: BTreeMap<_, _> = keys.iter().step_by(3).map(|key| (key.clone(), ())).collect();
+    let owned = |(key, ()): (&(Vec<u8>, i16, String), &())| (key.clone(), ());
+
+    assert!(PAIRS.iter(&space).rev().eq(model.iter().rev().map(owned)));
+    for (at, from) in keys.iter().enumerate() {
+        for to in &keys[at + 1..] {
+            for range in [(Bound::Included(from), Bound::Excluded(to)), (Bound::Excluded(from), Bound::Included(to))] {
+                let (mut found, mut expected) = (PAIRS.range(&space, range), model.range(range).map(owned));
+                for _ in 0..model.len() {
+                    assert_eq!((found.next_back(), found.next()), (expected.next_back(), expected.next()));
+                }
+            }
+        }
+        assert!(PAIRS.under(&space, &from.0[..]).eq(model.iter().map(owned).filter(|(key, ())| key.0 == from.0)));
+    }
+    assert_eq!(
+        PAIRS.range(&space, &keys[9]..&keys[0]).count() + PAIRS.range(&space, &keys[9]..&keys[0]).rev().count(),
+        0
+    );
+    PAIRS.clear(&mut space);
+    assert_eq!(map.len(), 2);
 }

@@ -1,15 +1,25 @@
 //! A real cluster on this machine, for tests.
 
 use crate::replica::create;
-use crate::service::{Machine, Service};
+use crate::service::Service;
+use crate::versions::Program;
 use crate::{Client, Error};
 use std::fmt;
+use std::marker::PhantomData;
 use std::path::Path;
+use std::rc::Rc;
+use std::sync::Arc;
 use std::thread::{self, JoinHandle};
+use synod_kernel::Digest;
+use synod_kernel::change::Possession;
+use synod_kernel::ed25519::SecretKey;
 use synod_kernel::frozen::Protocol;
-use synod_liars::{Role, run_role};
-use synod_node::genesis::{DevCluster, DevOptions};
+use synod_liars::{Role, run_services_as};
+use synod_node::files::{ClusterFile, DESCRIPTOR_FILE, write_client_folder};
+use synod_node::genesis::{DevCluster, DevOptions, new_seed};
 use synod_node::{ReplicaFolder, ReplicaOptions, RunError, ShutdownHandle, shutdown};
+use synod_state::client::Outcome;
+use synod_state::governance::{Rights, SystemAnswer, SystemOperation};
 use tempfile::TempDir;
 
 /// A real cluster in a temporary folder: sockets, disks and threads, but everything in this process. Its replicas can
@@ -38,10 +48,12 @@ use tempfile::TempDir;
 /// # }
 /// ```
 pub struct Cluster<S> {
-    service: Box<dyn Fn() -> S>,
+    /// What each replica runs.
+    programs: Vec<Rc<dyn Fn() -> Program>>,
+    service: PhantomData<fn() -> S>,
     made: DevCluster,
     replicas: Vec<Option<Running>>,
-    _folder: TempDir,
+    folder: TempDir,
 }
 
 struct Running {
@@ -67,8 +79,9 @@ impl<S: Service> Cluster<S> {
         let folder = tempfile::tempdir().expect("the system gives no temporary folder");
         let options = DevOptions::on_free_ports(protocol.into(), replicas, protocol.most_faults(replicas));
         let options = options.unwrap_or_else(|error| panic!("{error}")).expect("no free ports in a row were found");
-        let made = create::<S>(&folder.path().join("cluster"), &options).unwrap_or_else(|error| panic!("{error}"));
-        let mut cluster = Self { service: Box::new(service), made, replicas: Vec::new(), _folder: folder };
+        let made = create::<S>(&folder.path().join("cluster"), &options, &[]).unwrap_or_else(|error| panic!("{error}"));
+        let programs = vec![program(service); usize::from(replicas)];
+        let mut cluster = Self { programs, service: PhantomData, made, replicas: Vec::new(), folder };
         cluster.replicas = (0..replicas).map(|id| Some(cluster.launch(id, Role::HONEST))).collect();
         cluster
     }
@@ -81,6 +94,28 @@ impl<S: Service> Cluster<S> {
         let ended = self.replicas.iter().position(|it| it.as_ref().is_some_and(|it| it.thread.is_finished()));
         assert_eq!(ended, None, "this replica has ended by itself; install a `tracing` subscriber to see why");
         Client::connect(&self.made.client).await.unwrap_or_else(|error| panic!("{error}"))
+    }
+
+    /// A further client with this name, which may read and write. The first call with a name registers the client.
+    ///
+    /// # Panics
+    /// As [`Cluster::client`], and if the cluster orders nothing or refuses the name. Guarded Paxos has only one client.
+    pub async fn client_named(&self, name: &str) -> Client<S> {
+        let folder = self.folder.path().join(format!("client-{}", Digest::of("synod test client", name.as_bytes())));
+        if !folder.exists() {
+            let seeds = [(); 2].map(|()| new_seed().unwrap_or_else(|error| panic!("{error}")));
+            let keys = Box::new(seeds.each_ref().map(|seed| Possession::prove(&SecretKey::from_seed(seed))));
+            let register = SystemOperation::Register { name: name.to_owned(), keys, rights: Rights::full() };
+            let answer = match self.client().await.inner().call(vec![register.encoded()]).await {
+                Ok(Outcome::Committed { results, .. }) => results.first().and_then(SystemAnswer::parse),
+                outcome => panic!("the client `{name}` was not registered: {outcome:?}"),
+            };
+            assert!(matches!(answer, Some(SystemAnswer::Done)), "the client `{name}` was not registered: {answer:?}");
+            let file = ClusterFile::read(&self.made.client.join(DESCRIPTOR_FILE));
+            let written = file.and_then(|file| write_client_folder(&folder, &file, &seeds[0], &seeds[1]));
+            written.unwrap_or_else(|error| panic!("{error}"));
+        }
+        Client::connect(folder).await.unwrap_or_else(|error| panic!("{error}"))
     }
 
     /// The folder of the first client, for programs that connect by themselves.
@@ -109,6 +144,16 @@ impl<S: Service> Cluster<S> {
         self.replicas[usize::from(replica)] = Some(self.launch(replica, Role::HONEST));
     }
 
+    /// Restarts a replica with another program from now on: another implementation of the service, or a version that
+    /// [upgrades](Service::upgrade) it.
+    ///
+    /// # Panics
+    /// If there is no such replica, or if it failed before.
+    pub fn replace<T: Service>(&mut self, replica: u16, service: impl Fn() -> T + 'static) {
+        self.programs[usize::from(replica)] = program(service);
+        self.restart(replica);
+    }
+
     /// Replaces a replica by one that has its keys and its disk, and carries out an attack: `"equivocate"`,
     /// `"lying-replies"`, or any other that `synod attacks` lists.
     ///
@@ -124,13 +169,17 @@ impl<S: Service> Cluster<S> {
     fn launch(&self, replica: u16, role: Role) -> Running {
         let folder = &self.made.replicas[usize::from(replica)];
         let folder = ReplicaFolder::open(folder).unwrap_or_else(|error| panic!("{error}"));
-        let machine = Box::new(Machine((self.service)()));
+        let program = Arc::new(self.programs[usize::from(replica)]());
         let options = ReplicaOptions::new(folder.cluster().contents().protocol.number());
         let (handle, shutdown) = shutdown();
-        let run = move || run_role(&folder, &role, machine, options, shutdown);
+        let run = move || run_services_as(&folder, (&role, &[]), program, options, shutdown);
         let thread = thread::Builder::new().name(format!("replica {replica}")).spawn(run);
         Running { handle, thread: thread.unwrap_or_else(|error| panic!("{}", Error::Thread(error))) }
     }
+}
+
+fn program<S: Service>(service: impl Fn() -> S + 'static) -> Rc<dyn Fn() -> Program> {
+    Rc::new(move || Program::of(Arc::new(service())))
 }
 
 impl<S> Drop for Cluster<S> {

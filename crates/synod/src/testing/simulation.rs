@@ -1,5 +1,6 @@
 //! Simulated clusters of a service, in which nearly everything goes wrong.
 
+use super::model::{NOT_DETERMINISTIC, Record};
 use super::subject::{Random, Subject};
 use crate::service::Service;
 use std::collections::BTreeMap;
@@ -9,7 +10,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 use std::{env, thread};
-use synod_clusters::{Attack, Report, Rule, ServiceUnderTest, Setup, TranscriptText};
+use synod_clusters::{Attack, Options, Report, Rule, ServiceUnderTest, Setup, TranscriptText};
 use synod_kernel::Membership;
 use synod_kernel::chooser::Seeded;
 use synod_kernel::frozen::Protocol;
@@ -33,6 +34,8 @@ const OUTAGE_MIN: u64 = 50_000;
 /// The answers and the state of every replica are compared with those of the same service alone on one machine. This
 /// finds services that are not deterministic: that iterate a `HashMap`, read a clock, or keep state outside their
 /// space.
+///
+/// The replicas' clocks fire [`Timers`](crate::Timers), which are shortened so that even a year passes within a run.
 ///
 /// A failing test names its seed. `SYNOD_SEED=7 cargo test NAME` runs that one alone, and `SYNOD_SEEDS=10000` tries
 /// that many instead of the number in the test.
@@ -66,6 +69,8 @@ struct Plan {
     replicas: u16,
     attack: Attack,
     has_power_cuts: bool,
+    /// How many clients there are; none if each seed has its own number.
+    clients: Option<NonZero<usize>>,
 }
 
 impl<S: Service<Operation: Debug>> Simulation<S> {
@@ -75,9 +80,41 @@ impl<S: Service<Operation: Debug>> Simulation<S> {
         service: impl Fn() -> S + Send + Sync + 'static,
         operation: impl Fn(&mut Random<'_>) -> S::Operation + Send + Sync + 'static,
     ) -> Self {
-        let plan =
-            Plan { protocol: synod_kernel::Protocol::Pbft, replicas: 4, attack: Attack::NONE, has_power_cuts: false };
-        Self { subject: Subject::new(service, operation), plan, seeds: SEEDS }
+        let plan = Plan {
+            protocol: synod_kernel::Protocol::Pbft,
+            replicas: 4,
+            attack: Attack::NONE,
+            has_power_cuts: false,
+            clients: None,
+        };
+        let mut subject = Subject::new(operation);
+        subject.add_implementation(service);
+        Self { subject, plan, seeds: SEEDS }
+    }
+
+    /// Clients with these names send the operations, and [`Random::client`] says which of them does. Otherwise each
+    /// seed has one to six clients, called `client-1`, `client-2` and so on.
+    pub fn clients(mut self, names: &[&str]) -> Self {
+        self.subject.names = names.iter().map(|name| Arc::from(*name)).collect();
+        self.plan.clients = NonZero::new(names.len());
+        self
+    }
+
+    /// Has another [implementation](Service::implementation) of the service execute every operation, too. The test
+    /// fails where it answers or writes something else.
+    pub fn compare_with<T: Service>(mut self, other: impl Fn() -> T + Send + Sync + 'static) -> Self {
+        assert_eq!(T::NAME, S::NAME, "implementations of one service have one NAME");
+        self.subject.add_implementation(other);
+        self
+    }
+
+    /// A failing test shows answers with their `Debug` output, and not as they are encoded.
+    pub fn show_answers(mut self) -> Self
+    where
+        S::Answer: Debug,
+    {
+        self.subject.show_answer = Some(|answer| format!("{answer:?}"));
+        self
     }
 
     /// Another number of replicas. As many of them may be faulty as the protocol tolerates.
@@ -129,8 +166,9 @@ impl<S: Service<Operation: Debug>> Simulation<S> {
     }
 
     /// Calls `invariant` with the state of the service after every request. It panics if something is wrong.
-    pub fn always(self, invariant: impl Fn(&Space<'_>) + Send + Sync + 'static) -> Self {
-        Self { subject: self.subject.with_invariant(invariant), ..self }
+    pub fn always(mut self, invariant: impl Fn(&Space<'_>) + Send + Sync + 'static) -> Self {
+        self.subject.invariant = Some(Arc::new(invariant));
+        self
     }
 
     /// Runs the simulation.
@@ -140,36 +178,51 @@ impl<S: Service<Operation: Debug>> Simulation<S> {
     /// the cluster does not go on after everything has healed.
     pub fn run(self) {
         let Self { subject, plan, seeds } = self;
-        let service: Arc<dyn ServiceUnderTest> = Arc::new(subject);
+        let subject = Arc::new(subject);
+        let service: &Make<'_> = &|options, record| Arc::new(subject.in_run(options, record));
         if let Some(seed) = variable("SYNOD_SEED") {
-            let (report, transcript) = plan.tell(seed, &service);
+            let (report, transcript) = plan.tell(seed, service);
             println!("{}", transcript.play.join("\n"));
             assert!(report.is_good(), "{}", plan.verdict(&report));
             return;
         }
         let begun = Instant::now();
         let seeds = variable("SYNOD_SEEDS").unwrap_or(seeds);
-        let (first, failed) = plan.run_all(seeds, &service);
+        let (first, failed) = plan.run_all(seeds, service);
         if let Some(report) = failed {
-            panic!("{}", plan.explain(&report, &service));
+            panic!("{}", plan.explain(&report, service));
         }
-        if let Some(first) = first {
+        if let Some((first, record)) = first {
             thread::sleep(LATER.saturating_sub(begun.elapsed()));
-            let again = plan.run(0, &service).fingerprint;
-            assert_eq!(again, first, "seed 0 went differently a second later: {NOT_DETERMINISTIC}");
+            let (again, later) = plan.run(0, service);
+            let (record, later) = (record.seen(), later.seen());
+            let alike =
+                record.effects.iter().zip(&later.effects).take_while(|(one, other)| one.operation == other.operation);
+            let lines = alike.filter_map(|(one, other)| one.difference(other, ["at first", "later"])).next();
+            let is_same = again.fingerprint == first && lines.is_none();
+            assert!(
+                is_same,
+                "seed 0 went differently a second later: {NOT_DETERMINISTIC}{}",
+                lines.unwrap_or_default()
+            );
         }
     }
 }
 
-const NOT_DETERMINISTIC: &str = "the service, or the function that draws its operations, depends on something else \
-                                 than its arguments, such as a clock, randomness, or a variable that it changes";
+/// Makes the service of a run, whose model notes what it sees in the record.
+type Make<'a> = dyn Fn(&Options, Record) -> Arc<dyn ServiceUnderTest> + Sync + 'a;
 
 impl Plan {
     fn setup(&self, seed: u64) -> Setup {
-        let Self { protocol, replicas, attack, has_power_cuts } = *self;
+        let Self { protocol, replicas, attack, has_power_cuts, clients } = *self;
         let members = protocol.membership(replicas, protocol.most_faults(replicas));
         let members: Membership = members.unwrap_or_else(|error| panic!("{replicas} replicas: {error}"));
         let mut setup = Setup::draw(protocol, members, attack, members.tolerated(), seed);
+        if let Some(clients) = clients {
+            let load = &mut setup.options.load;
+            load.requests = (load.requests * load.clients as u64).div_ceil(clients.get() as u64);
+            load.clients = clients.get();
+        }
         if has_power_cuts {
             let faults = &mut setup.options.faults;
             faults.power_cut_every = setup.options.heal_at / 4;
@@ -183,13 +236,14 @@ impl Plan {
         Rule::ALL.into_iter().filter(|rule| *rule != Rule::BoundedMemory).collect()
     }
 
-    fn run(&self, seed: u64, service: &Arc<dyn ServiceUnderTest>) -> Report {
-        self.setup(seed).run_on(service, &Self::rules(), &mut Seeded::new(seed))
+    fn run(&self, seed: u64, service: &Make<'_>) -> (Report, Record) {
+        let (setup, record) = (self.setup(seed), Record::default());
+        (setup.run_on(&service(&setup.options, record.clone()), &Self::rules(), &mut Seeded::new(seed)), record)
     }
 
-    /// Runs the seeds from 0 on, on all processors. Returns the fingerprint of the first run, and the report of the
-    /// first seed that fails: those before it have ended by then, and later ones do not count.
-    fn run_all(&self, seeds: u64, service: &Arc<dyn ServiceUnderTest>) -> (Option<u64>, Option<Report>) {
+    /// Runs the seeds from 0 on, on all processors. Returns the fingerprint and the record of the first run, and the
+    /// report of the first seed that fails: those before it have ended by then, and later ones do not count.
+    fn run_all(&self, seeds: u64, service: &Make<'_>) -> (Option<(u64, Record)>, Option<Report>) {
         let (next, end) = (AtomicU64::new(0), AtomicU64::new(seeds));
         let (first, failed) = (Mutex::new(None), Mutex::new(BTreeMap::new()));
         let work = || {
@@ -198,9 +252,9 @@ impl Plan {
                 if seed >= end.load(Ordering::Relaxed) {
                     return;
                 }
-                let report = self.run(seed, service);
+                let (report, record) = self.run(seed, service);
                 if seed == 0 {
-                    *lock(&first) = Some(report.fingerprint);
+                    *lock(&first) = Some((report.fingerprint, record));
                 }
                 if !report.is_good() {
                     end.fetch_min(seed, Ordering::Relaxed);
@@ -210,12 +264,13 @@ impl Plan {
         };
         let threads = thread::available_parallelism().map_or(1, NonZero::get);
         thread::scope(|scope| (0..threads).for_each(|_| drop(scope.spawn(work))));
-        let first = *lock(&first);
+        let first = lock(&first).take();
         (first, lock(&failed).pop_first().map(|(_, report)| report))
     }
 
-    fn tell(&self, seed: u64, service: &Arc<dyn ServiceUnderTest>) -> (Report, TranscriptText) {
-        self.setup(seed).tell_on(service, &Self::rules(), EVENTS_KEPT, &mut Seeded::new(seed))
+    fn tell(&self, seed: u64, service: &Make<'_>) -> (Report, TranscriptText) {
+        let setup = self.setup(seed);
+        setup.tell_on(&service(&setup.options, Record::default()), &Self::rules(), EVENTS_KEPT, &mut Seeded::new(seed))
     }
 
     /// What was wrong in a run, in a sentence.
@@ -230,8 +285,12 @@ impl Plan {
     }
 
     /// The same with the events that led to it, and how to see more.
-    fn explain(&self, report: &Report, service: &Arc<dyn ServiceUnderTest>) -> String {
+    fn explain(&self, report: &Report, service: &Make<'_>) -> String {
         let (seed, verdict) = (report.options.seed, self.verdict(report));
+        // The model has said which operation it is. The events of the cluster would add nothing.
+        if verdict.contains("\n  the operation: ") {
+            return verdict;
+        }
         let (again, transcript) = self.tell(seed, service);
         if again.fingerprint != report.fingerprint {
             return format!("{verdict}\n\nThe same seed went differently the second time: {NOT_DETERMINISTIC}.");

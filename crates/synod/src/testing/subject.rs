@@ -1,23 +1,32 @@
 //! A service, its operations and its invariant, as simulated clusters take them.
 
-use crate::service::{Machine, Service, decode, encode};
+use super::model::{Checker, Compared, Described, Record, SECOND, Shortened};
+use crate::Caller;
+use crate::collections::readable_bytes;
+use crate::execution::{Machine, Setting};
+use crate::request::Envelope;
+use crate::service::{self, NOT_DECODABLE, Service, decode, encode_checked};
 use bytes::Bytes;
 use std::fmt::Debug;
 use std::sync::Arc;
-use synod_clusters::{Alone, Model, ServiceUnderTest};
+use synod_clusters::{Agent, Alone, Clocks, Model, Options, ServiceUnderTest, client_id};
 use synod_kernel::chooser::Chooser;
-use synod_state::{Space, StateMachine};
+use synod_state::{Context, Space, StateMachine};
 
 /// Draws the operations of a simulation. The seed decides what comes.
-pub struct Random<'a>(&'a mut dyn Chooser);
+pub struct Random<'a> {
+    choose: &'a mut dyn Chooser,
+    names: &'a [Arc<str>],
+    client: usize,
+}
 
-impl Random<'_> {
+impl<'a> Random<'a> {
     /// A number from 0 to `bound`, which is not included.
     ///
     /// # Panics
     /// If `bound` is 0.
     pub fn below(&mut self, bound: u64) -> u64 {
-        self.0.choose("operation", usize::try_from(bound).unwrap_or(usize::MAX)) as u64
+        self.choose.choose("operation", usize::try_from(bound).unwrap_or(usize::MAX)) as u64
     }
 
     /// One of these.
@@ -25,50 +34,125 @@ impl Random<'_> {
     /// # Panics
     /// If there is none.
     pub fn pick<T: Copy>(&mut self, from: &[T]) -> T {
-        from[self.0.choose("operation", from.len())]
+        from[self.choose.choose("operation", from.len())]
+    }
+
+    /// The name of the client that sends the operation.
+    pub fn client(&self) -> &'a str {
+        &self.names[self.client]
+    }
+
+    /// The id of the client with this name, for operations that concern another client.
+    ///
+    /// # Panics
+    /// If the simulation has no such [client](super::Simulation::clients).
+    pub fn caller(&self, name: &str) -> Caller {
+        let number = self.names.iter().position(|other| **other == *name);
+        client_id(number.unwrap_or_else(|| panic!("there is no client `{name}`; name it with `clients`"))).into()
     }
 }
 
 type Draw<S> = dyn Fn(&mut Random<'_>) -> <S as Service>::Operation + Send + Sync;
 type Invariant = dyn Fn(&Space<'_>) + Send + Sync;
+/// Makes an instance of an implementation, and gives its name.
+type Make = dyn Fn(Setting) -> (String, Box<dyn StateMachine>) + Send + Sync;
 
+/// What all runs of a simulation share.
 pub(super) struct Subject<S: Service> {
-    service: Box<dyn Fn() -> S + Send + Sync>,
+    /// The service, and then its other implementations.
+    implementations: Vec<Box<Make>>,
     operation: Box<Draw<S>>,
-    invariant: Option<Arc<Invariant>>,
+    pub(super) invariant: Option<Arc<Invariant>>,
+    pub(super) show_answer: Option<fn(&S::Answer) -> String>,
+    /// The names of the clients; none if each seed has its own number of clients.
+    pub(super) names: Vec<Arc<str>>,
 }
 
-impl<S: Service> Subject<S> {
-    pub(super) fn new(
-        service: impl Fn() -> S + Send + Sync + 'static,
-        operation: impl Fn(&mut Random<'_>) -> S::Operation + Send + Sync + 'static,
-    ) -> Self {
-        Self { service: Box::new(service), operation: Box::new(operation), invariant: None }
+/// The subject in one run.
+pub(super) struct Run<S: Service> {
+    subject: Arc<Subject<S>>,
+    names: Vec<Arc<str>>,
+    options: Options,
+    setting: Setting,
+    record: Record,
+}
+
+impl<S: Service<Operation: Debug>> Subject<S> {
+    pub(super) fn new(operation: impl Fn(&mut Random<'_>) -> S::Operation + Send + Sync + 'static) -> Self {
+        let (implementations, names) = (Vec::new(), Vec::new());
+        Self { implementations, operation: Box::new(operation), invariant: None, show_answer: None, names }
     }
 
-    pub(super) fn with_invariant(self, invariant: impl Fn(&Space<'_>) + Send + Sync + 'static) -> Self {
-        Self { invariant: Some(Arc::new(invariant)), ..self }
+    pub(super) fn add_implementation<T: Service>(&mut self, service: impl Fn() -> T + Send + Sync + 'static) {
+        self.implementations.push(Box::new(move |setting| {
+            let service = Arc::new(service());
+            let name =
+                Some(service.implementation()).filter(|name| !name.is_empty()).unwrap_or(std::any::type_name::<T>());
+            (name.to_owned(), Box::new(Machine { service, setting }))
+        }));
+    }
+
+    pub(super) fn in_run(self: &Arc<Self>, options: &Options, record: Record) -> Run<S> {
+        let numbered = (1..=options.load.clients).map(|number| format!("client-{number}").into());
+        let names = if self.names.is_empty() { numbered.collect() } else { self.names.clone() };
+        let setting = Setting::new((0..).map(client_id).zip(names.iter().cloned()).collect(), Clocks::voters(options));
+        Run { subject: self.clone(), names, options: options.clone(), setting, record }
     }
 }
 
-impl<S: Service<Operation: Debug>> ServiceUnderTest for Subject<S> {
+impl<S: Service<Operation: Debug>> ServiceUnderTest for Run<S> {
     fn machine(&self) -> Box<dyn StateMachine> {
-        Box::new(Machine((self.service)()))
+        self.subject.implementations[0](self.setting.clone()).1
     }
 
     fn model(&self) -> Box<dyn Model> {
-        let alone = Alone::new(self.machine());
-        match self.invariant.clone() {
-            None => Box::new(alone),
-            Some(invariant) => Box::new(alone.with_invariant(move |space| invariant(space))),
-        }
+        let service = Arc::new(self.subject.in_run(&self.options, Record::default()));
+        let alone = Alone::new(Box::new(Compared { own: self.machine(), service, record: self.record.clone() }));
+        let alone = match self.subject.invariant.clone() {
+            None => alone,
+            Some(invariant) => alone.with_invariant(move |space| invariant(space)),
+        };
+        Box::new(Checker::new(alone, self.record.clone(), self.setting.voters.clone()))
     }
 
-    fn operation(&self, _: usize, _: u64, choose: &mut dyn Chooser) -> Bytes {
-        encode(&(self.operation)(&mut Random(choose))).expect("an operation can be encoded")
+    fn operation(&self, client: usize, _: u64, choose: &mut dyn Chooser) -> Bytes {
+        let operation = (self.subject.operation)(&mut Random { choose, names: &self.names, client });
+        encode_checked(&operation).unwrap_or_else(|| panic!("the operation {operation:?} {NOT_DECODABLE}"))
+    }
+
+    fn agents(&self) -> Vec<Box<dyn Agent>> {
+        Clocks { encoding: &Shortened, second: SECOND, is_excused: |_| false }.agents(&self.options)
     }
 
     fn describe(&self, operation: &Bytes) -> String {
-        decode::<S::Operation>(operation).map_or_else(|| format!("{operation:?}"), |operation| format!("{operation:?}"))
+        match (decode::<S::Operation>(operation), Envelope::parse(operation)) {
+            (Some(operation), _) => format!("{operation:?}"),
+            (None, Some(Envelope::Timers { .. })) => "which timers are set?".to_owned(),
+            (None, Some(Envelope::Expired { id, .. })) => format!("timer {id} has expired"),
+            (None, Some(_) | None) => format!("{operation:?}"),
+        }
+    }
+}
+
+impl<S: Service<Operation: Debug>> Described for Run<S> {
+    fn instances(&self) -> Vec<(String, Box<dyn StateMachine>)> {
+        self.subject.implementations.iter().map(|make| make(self.setting.clone())).collect()
+    }
+
+    fn operation(&self, context: &Context, operation: &Bytes) -> String {
+        let name = self.setting.names.get(&context.client).map_or("a replica's clock", |name| name);
+        format!("{}, sent by {name}, in batch {}", self.describe(operation), context.seq)
+    }
+
+    fn answer(&self, operation: &Bytes, result: &Bytes) -> Result<String, String> {
+        match (decode::<service::Result<S>>(result), self.subject.show_answer) {
+            _ if decode::<S::Operation>(operation).is_none() => Ok(readable_bytes(result)),
+            (None, _) => Err(format!("the answer to {} {NOT_DECODABLE}", self.describe(operation))),
+            (Some(Err(failure)), _) => Ok(failure.to_string()),
+            (Some(Ok(answer)), Some(show)) => Ok(show(&answer)),
+            (Some(Ok(_)), None) => {
+                Ok(format!("encoded as {} (`show_answers` decodes it)", readable_bytes(&result[1..])))
+            }
+        }
     }
 }

@@ -1,0 +1,238 @@
+//! A registry of names and keys, with rights, expiry, subscribers, receipts, and a second version.
+//!
+//! ```text
+//! registry new try                          # four replicas, and the clients admin, ann and bob
+//! registry replica try/replica-0            # and 1, 2 and 3, each in a terminal of its own
+//! registry admit try/admin ann
+//! registry register try/ann shop KEY 60     # the name expires after 60 seconds
+//! registry follow try/bob 0                 # prints every change after that number
+//! registry prove try/bob shop shop.proof    # and `registry verify shop.proof try/bob/descriptor.toml`
+//! registry mine try/ann                     # after `synod change` has switched the cluster to registry/2
+//! ```
+
+use serde::{Deserialize, Serialize};
+use std::{error::Error, fs, time::Duration};
+use synod::{Caller, Client, Context, Events, Map, Receipt, Replica, Service, Space, Timer, Timers, Upgrade};
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+enum Order {
+    /// The client `admin` lets the client with this name register names.
+    Admit(String),
+    /// Takes a free name, or gives one's own name another key and lifetime.
+    Register {
+        name: String,
+        key: String,
+        seconds: u64,
+    },
+    Lookup(String),
+}
+
+#[derive(Debug, PartialEq, Serialize, Deserialize)]
+enum Answer {
+    Done,
+    Key(Option<String>),
+    Names(Vec<String>),
+    Taken,
+    Forbidden,
+}
+
+/// A name has got a key, or has lost it.
+type Change = (String, Option<String>);
+
+const MEMBERS: Map<String, ()> = Map::new("members");
+/// The owner and the key of each name.
+const NAMES: Map<String, (Caller, String)> = Map::new("names");
+const EXPIRY: Timers<String> = Timers::new("expiry");
+const CHANGES: Events<Change> = Events::new("changes");
+
+struct Registry;
+
+impl Service for Registry {
+    const NAME: &'static str = "registry/1";
+    type Operation = Order;
+    type Answer = Answer;
+
+    fn apply(&self, space: &mut Space<'_>, context: &Context, order: Order) -> Answer {
+        match order {
+            Order::Admit(client) if context.name() == "admin" => MEMBERS.insert(space, &client, &()),
+            Order::Register { name, key, seconds } if MEMBERS.contains(space, context.name()) => {
+                if NAMES.get(space, &name).is_some_and(|(owner, _)| owner != context.caller()) {
+                    return Answer::Taken;
+                }
+                NAMES.insert(space, &name, &(context.caller(), key.clone()));
+                EXPIRY.set(space, &name, Duration::from_secs(seconds));
+                CHANGES.emit(space, &(name, Some(key)));
+            }
+            Order::Lookup(name) => return Answer::Key(NAMES.get(space, &name).map(|(_, key)| key)),
+            Order::Admit(_) | Order::Register { .. } => return Answer::Forbidden,
+        }
+        Answer::Done
+    }
+
+    fn on_timer(&self, space: &mut Space<'_>, timer: &Timer) {
+        if let Some(name) = EXPIRY.key(timer) {
+            NAMES.remove(space, &name);
+            CHANGES.emit(space, &(name, None));
+        }
+    }
+}
+
+/// The second version can also list the names of a client. It needs an index for that, which its migration builds.
+struct Indexed;
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+enum Request {
+    Order(Order),
+    Mine,
+}
+
+const OWNED: Map<(Caller, String), ()> = Map::new("owned");
+
+impl Service for Indexed {
+    const NAME: &'static str = "registry/2";
+    type Operation = Request;
+    type Answer = Answer;
+
+    fn apply(&self, space: &mut Space<'_>, context: &Context, request: Request) -> Answer {
+        let Request::Order(order) = request else {
+            return Answer::Names(
+                OWNED.under(space, &context.caller()).take(1000).map(|((_, name), ())| name).collect(),
+            );
+        };
+        let answer = Registry.apply(space, context, order.clone());
+        if let (Order::Register { name, .. }, Answer::Done) = (order, &answer) {
+            OWNED.insert(space, &(context.caller(), name), &());
+        }
+        answer
+    }
+
+    fn on_timer(&self, space: &mut Space<'_>, timer: &Timer) {
+        if let Some(owned) = EXPIRY.key(timer).and_then(|name| Some((NAMES.get(space, &name)?.0, name))) {
+            OWNED.remove(space, &owned);
+        }
+        Registry.on_timer(space, timer);
+    }
+
+    fn upgrade(&self) -> Option<Upgrade> {
+        Some(Upgrade::new(Registry, |space| {
+            for (name, (owner, _)) in NAMES.iter(space).collect::<Vec<_>>() {
+                OWNED.insert(space, &(owner, name), &());
+            }
+        }))
+    }
+}
+
+#[tokio::main(flavor = "current_thread")]
+async fn main() -> Result<(), Box<dyn Error>> {
+    let arguments: Vec<String> = std::env::args().skip(1).collect();
+    match arguments.iter().map(String::as_str).collect::<Vec<_>>()[..] {
+        ["new", dir] => drop(synod::create_cluster_with_clients::<Registry>(dir, 4, &["admin", "ann", "bob"])?),
+        // This runs the first version until the cluster switches.
+        ["replica", dir] => Replica::open(dir)?.run(Indexed)?,
+        ["mine", dir] => println!("{:?}", Client::<Indexed>::connect(dir).await?.read_only(Request::Mine).await?),
+        ["verify", file, descriptor] => {
+            let receipt = Receipt::from_bytes(fs::read(file)?);
+            match receipt.verify::<Indexed>(descriptor) {
+                Ok(proved) => println!("{proved:?}"),
+                Err(_) => println!("{:?}", receipt.verify::<Registry>(descriptor)?),
+            }
+        }
+        [command, dir, ref rest @ ..] => match Client::<Indexed>::connect(dir).await {
+            Err(synod::Error::OtherService { .. }) => {
+                ask(Client::<Registry>::connect(dir).await?, |it| it, command, rest).await?
+            }
+            client => ask(client?, Request::Order, command, rest).await?,
+        },
+        _ => return Err(USAGE.into()),
+    }
+    Ok(())
+}
+
+const USAGE: &str = "the first lines of registry.rs list the commands";
+
+/// Carries out a command with either version. `wrap` makes an operation of that version.
+async fn ask<S: Service<Answer = Answer>>(
+    client: Client<S>,
+    wrap: fn(Order) -> S::Operation,
+    command: &str,
+    arguments: &[&str],
+) -> Result<(), Box<dyn Error>> {
+    let answer = match (command, arguments) {
+        ("admit", &[name]) => client.call(wrap(Order::Admit(name.into()))).await?,
+        ("register", &[name, key, seconds]) => {
+            client.call(wrap(Order::Register { name: name.into(), key: key.into(), seconds: seconds.parse()? })).await?
+        }
+        ("prove", &[name, file]) => {
+            let (answer, receipt) = client.call_with_receipt(wrap(Order::Lookup(name.into()))).await?;
+            fs::write(file, receipt.as_bytes()).map(|()| answer)?
+        }
+        ("follow", &[after]) => {
+            let mut changes = client.follow(&CHANGES, after.parse()?);
+            loop {
+                println!("{:?}", changes.next().await?);
+            }
+        }
+        _ => return Err(USAGE.into()),
+    };
+    println!("{answer:?}");
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use synod::testing::{Cluster, Random, Simulation, Single};
+
+    fn register(name: &str, seconds: u64) -> Order {
+        Order::Register { name: name.into(), key: "key".into(), seconds }
+    }
+
+    fn any(random: &mut Random<'_>) -> Request {
+        match (random.client(), random.below(4)) {
+            ("admin", _) => Request::Order(Order::Admit(random.pick(&["ann", "bob"]).into())),
+            (_, 0) => Request::Mine,
+            _ => Request::Order(register(random.pick(&["shop", "blog"]), random.pick(&[0, 1, 86_400]))),
+        }
+    }
+
+    fn every_name_expires_and_is_indexed(space: &Space<'_>) {
+        assert!(
+            NAMES
+                .iter(space)
+                .all(|(name, (owner, _))| EXPIRY.is_set(space, &name) && OWNED.contains(space, &(owner, name)))
+        );
+        assert_eq!(NAMES.iter(space).count(), OWNED.iter(space).count());
+    }
+
+    #[test]
+    fn names_expire_whatever_one_replica_does() {
+        let simulation = Simulation::of(|| Indexed, any).clients(&["admin", "ann", "bob"]).seeds(4);
+        simulation.always(every_name_expires_and_is_indexed).byzantine("equivocate").run();
+    }
+
+    #[test]
+    fn the_second_version_takes_over_names_and_timers() {
+        let mut first = Single::new(Registry);
+        assert_eq!(first.call("ann", register("shop", 60)), Ok(Answer::Forbidden));
+        assert_eq!(first.call("admin", Order::Admit("ann".into())), Ok(Answer::Done));
+        assert_eq!(first.call("ann", register("shop", 60)), Ok(Answer::Done));
+        let mut second = first.upgrade(Indexed);
+        second.pass(Duration::from_secs(59));
+        assert_eq!(second.call("ann", Request::Mine), Ok(Answer::Names(vec!["shop".into()])));
+        second.pass(Duration::from_secs(1));
+        assert_eq!(second.call("ann", Request::Mine), Ok(Answer::Names(Vec::new())));
+    }
+
+    #[tokio::test]
+    async fn a_subscriber_hears_of_an_expiry_although_a_replica_lies() -> Result<(), Box<dyn Error>> {
+        let mut cluster = Cluster::start(4, || Registry);
+        let (admin, ann) = (cluster.client_named("admin").await, cluster.client_named("ann").await);
+        cluster.corrupt(1, "lying-replies");
+        let mut changes = admin.follow(&CHANGES, 0);
+        admin.call(Order::Admit("ann".into())).await?;
+        ann.call(register("shop", 1)).await?;
+        assert_eq!(changes.next().await?, (1, ("shop".into(), Some("key".into()))));
+        assert_eq!(changes.next().await?, (2, ("shop".into(), None)));
+        Ok(())
+    }
+}

@@ -1,0 +1,224 @@
+//! Timers of a service, which the [clocks](synod_state::clock) of the replicas fire as they end etcd's leases.
+
+use crate::collections::{Item, Key, Map, Name, OwnedKey};
+use crate::request::Envelope;
+use crate::service::{Failure, decode};
+use bytes::Bytes;
+use serde::{Deserialize, Serialize};
+use std::borrow::Borrow;
+use std::marker::PhantomData;
+use std::time::Duration;
+use synod_kernel::ClientId;
+use synod_state::Space;
+use synod_state::clock::{Encoding, Listed, Page, Renewal, TimerId, Vote, Voters};
+
+/// Timers of a service that are set at a time, at most.
+pub(crate) const MAX_TIMERS: u64 = 1_000_000;
+/// Timers in a page, at most, and the bytes of one of them in a page.
+const PAGE_MAX: usize = 2000;
+const LISTED_BYTES: usize = 3 * 10;
+
+const TOTALS: Item<Totals> = Item::reserved("\0synod\0timer-totals");
+/// The id of each timer, by the name of its collection and its key. It is the number of its first renewal.
+const IDS: Map<Vec<u8>, u64> = Map::reserved("\0synod\0timer-ids");
+const RUNNING: Map<u64, Running> = Map::reserved("\0synod\0timers");
+/// The id of each timer, by its latest renewal.
+const RENEWALS: Map<u64, u64> = Map::reserved("\0synod\0timer-renewals");
+
+/// A collection of timers, one for each key. When a timer fires, synod calls [`Service::on_timer`].
+///
+/// A timer fires when f+1 replicas have said that its time has passed on their own clocks. So no faulty replica can
+/// fire it early or hold it back. It fires late while the cluster stalls, and timers need not fire in order.
+///
+/// ```
+/// use std::time::Duration;
+/// use synod::{Context, Map, Service, Space, Timer, Timers};
+///
+/// const GUESTS: Map<String, ()> = Map::new("guests");
+/// const STAYS: Timers<String> = Timers::new("stays");
+///
+/// struct Lobby;
+///
+/// impl Service for Lobby {
+///     const NAME: &'static str = "lobby/1";
+///     type Operation = String;
+///     type Answer = ();
+///
+///     fn apply(&self, space: &mut Space<'_>, _: &Context, guest: String) {
+///         GUESTS.insert(space, &guest, &());
+///         STAYS.set(space, &guest, Duration::from_secs(60));
+///     }
+///
+///     fn on_timer(&self, space: &mut Space<'_>, timer: &Timer) {
+///         if let Some(guest) = STAYS.key(timer) {
+///             GUESTS.remove(space, &guest);
+///         }
+///     }
+/// }
+/// ```
+///
+/// [`Service::on_timer`]: crate::Service::on_timer
+#[derive(Debug)]
+pub struct Timers<K> {
+    name: Name,
+    key: PhantomData<fn() -> K>,
+}
+
+/// A timer that has fired. [`Timers::key`] says which.
+#[derive(Clone, Debug)]
+pub struct Timer {
+    pub(crate) key: Vec<u8>,
+    pub(crate) batch: u64,
+}
+
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Totals {
+    /// The last renewal of any timer.
+    pub(crate) renewal: u64,
+    pub(crate) timers: u64,
+}
+
+#[derive(Serialize, Deserialize)]
+struct Running {
+    key: Vec<u8>,
+    renewal: u64,
+    milliseconds: u64,
+    votes: Vec<[u8; 32]>,
+}
+
+impl<K: Key> Timers<K> {
+    /// The timers of this name. Names are not empty and contain no zero byte.
+    pub const fn new(name: &'static str) -> Self {
+        Self { name: Name::new(name), key: PhantomData }
+    }
+
+    /// Has the timer of a key fire once, when this time has passed from now. If it is set already, it starts anew.
+    pub fn set<Q: Key + ?Sized>(&self, space: &mut Space<'_>, key: &Q, after: Duration)
+    where
+        K: Borrow<Q>,
+    {
+        let key = self.name.of(key);
+        let earlier = IDS.get(space, &key).inspect(|id| drop(remove(space, *id)));
+        let Totals { renewal, timers } = totals(space);
+        let (renewal, milliseconds) =
+            (renewal + 1, after.as_nanos().div_ceil(1_000_000).try_into().unwrap_or(u64::MAX));
+        let id = earlier.unwrap_or(renewal);
+        TOTALS.set(space, &Totals { renewal, timers: timers + 1 });
+        IDS.insert(space, &key, &id);
+        RENEWALS.insert(space, &renewal, &id);
+        RUNNING.insert(space, &id, &Running { key, renewal, milliseconds, votes: Vec::new() });
+    }
+
+    /// Keeps the timer of a key from firing. Returns whether it was set.
+    pub fn cancel<Q: Key + ?Sized>(&self, space: &mut Space<'_>, key: &Q) -> bool
+    where
+        K: Borrow<Q>,
+    {
+        IDS.get(space, &self.name.of(key)).and_then(|id| remove(space, id)).is_some()
+    }
+
+    /// Whether the timer of a key is set and has not fired.
+    pub fn is_set<Q: Key + ?Sized>(&self, space: &Space<'_>, key: &Q) -> bool
+    where
+        K: Borrow<Q>,
+    {
+        IDS.contains(space, &self.name.of(key))
+    }
+
+    /// The key of a timer that has fired, if it is one of this collection.
+    pub fn key(&self, timer: &Timer) -> Option<K>
+    where
+        K: OwnedKey,
+    {
+        timer.key.strip_prefix(&self.name.prefix()[..]).map(|key| self.name.read_key(key))
+    }
+}
+
+impl Timer {
+    /// The number of the batch in which it has fired, like [`Context::batch`](crate::Context::batch).
+    pub fn batch(&self) -> u64 {
+        self.batch
+    }
+}
+
+pub(crate) fn totals(space: &Space<'_>) -> Totals {
+    TOTALS.get(space).unwrap_or_default()
+}
+
+/// Removes a timer, and returns the name of its collection with its key.
+fn remove(space: &mut Space<'_>, id: u64) -> Option<Vec<u8>> {
+    let (Running { key, renewal, .. }, before) = (RUNNING.remove(space, &id)?, totals(space));
+    TOTALS.set(space, &Totals { timers: before.timers - 1, ..before });
+    IDS.remove(space, &key);
+    RENEWALS.remove(space, &renewal);
+    Some(key)
+}
+
+/// The timers whose latest renewal comes after this one, in the order of their renewals.
+pub(crate) fn after<'s>(space: &'s Space<'_>, renewal: u64) -> impl Iterator<Item = Listed> + 's {
+    RENEWALS.iter_from(space, &renewal.saturating_add(1)).filter_map(|(renewal, id)| {
+        let lasts = Duration::from_millis(RUNNING.get(space, &id)?.milliseconds);
+        Some(Listed { id: TimerId(id), renewal: Renewal(renewal), lasts })
+    })
+}
+
+/// The answer to [`Envelope::Timers`]: id, renewal and milliseconds of each timer, and whether more follow.
+type EncodedPage = (Vec<(u64, u64, u128)>, bool);
+
+/// The first of these timers, with at most `room` bytes.
+pub(crate) fn page(space: &Space<'_>, renewal: u64, room: usize) -> EncodedPage {
+    let mut timers = after(space, renewal).map(|timer| (timer.id.0, timer.renewal.0, timer.lasts.as_millis()));
+    let first = timers.by_ref().take((room / LISTED_BYTES).saturating_sub(1).min(PAGE_MAX)).collect();
+    (first, timers.next().is_some())
+}
+
+/// Counts the vote of a replica. If that fires the timer, removes it and returns its collection's name with its key.
+pub(crate) fn count(
+    space: &mut Space<'_>,
+    (id, voted): (u64, Renewal),
+    voter: ClientId,
+    voters: &Voters,
+) -> Option<Vec<u8>> {
+    let running = RUNNING.get(space, &id)?;
+    let mut votes = running.votes.iter().copied().map(ClientId::new).collect();
+    match voters.count((Renewal(running.renewal), &mut votes), voter, voted) {
+        Vote::Void | Vote::Repeated => None,
+        Vote::Counted => {
+            RUNNING.insert(space, &id, &Running { votes: votes.iter().map(|it| *it.as_bytes()).collect(), ..running });
+            None
+        }
+        Vote::Fired => remove(space, id),
+    }
+}
+
+/// The operations with which a clock lists the timers of a service and votes on them.
+#[derive(Debug)]
+pub(crate) struct OfService;
+
+impl Encoding for OfService {
+    fn list(&self, after: Renewal) -> Bytes {
+        Envelope::Timers { after: after.0 }.to_bytes()
+    }
+
+    fn page(&self, result: &Bytes) -> Option<Page> {
+        let (timers, more) = decode::<Result<EncodedPage, Failure>>(result)?.ok()?;
+        let listed = |(id, renewal, milliseconds): (u64, u64, u128)| {
+            let lasts = Duration::from_millis(milliseconds.try_into().unwrap_or(u64::MAX));
+            Listed { id: TimerId(id), renewal: Renewal(renewal), lasts }
+        };
+        Some(Page { timers: timers.into_iter().map(listed).collect(), more })
+    }
+
+    fn vote(&self, id: TimerId, renewal: Renewal) -> Bytes {
+        Envelope::Expired { id: id.0, renewal: renewal.0 }.to_bytes()
+    }
+
+    fn is_vote(&self, result: &Bytes) -> bool {
+        has_fired(result).is_some()
+    }
+}
+
+/// Whether the vote with this result has fired its timer; none if it is no result of a vote.
+pub(crate) fn has_fired(result: &[u8]) -> Option<bool> {
+    decode::<Result<bool, Failure>>(result)?.ok()
+}

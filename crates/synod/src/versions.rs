@@ -1,0 +1,140 @@
+//! The versions of a service that one program can run, and the migrations between them.
+
+use crate::execution::{Machine, Setting};
+use crate::service::{self, Failure, Service};
+use crate::timers::{self, MAX_TIMERS, OfService};
+use std::fmt;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use synod_kernel::descriptor::ServiceName;
+use synod_node::{ReplicaFolder, ReplicaOptions, RunError, RunningClock, Services};
+use synod_state::{Space, StateMachine};
+
+/// How a version of a service takes over from the version before it: see [`Service::upgrade`].
+pub struct Upgrade {
+    from: Version,
+    migration: Migration,
+}
+
+type Migration = Arc<dyn Fn(&mut Space<'_>) + Send + Sync>;
+
+impl Upgrade {
+    /// `migration` turns the state of the service `previous` into that of the new version. It has to be deterministic,
+    /// like [`Service::apply`]. Collections, timers and events that it does not touch stay as they are.
+    ///
+    /// The program runs `previous` until the operators switch the cluster to the new version.
+    pub fn new<P: Service>(previous: P, migration: impl Fn(&mut Space<'_>) + Send + Sync + 'static) -> Self {
+        Self { from: Version::of(Arc::new(previous)), migration: Arc::new(migration) }
+    }
+}
+
+impl fmt::Debug for Upgrade {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Upgrade").field("from", &self.from.name).finish_non_exhaustive()
+    }
+}
+
+/// A service, whatever its type.
+struct Version {
+    name: ServiceName,
+    machine: Box<dyn Fn(Setting) -> Arc<dyn StateMachine> + Send + Sync>,
+    upgrade: Box<dyn Fn() -> Option<Upgrade> + Send + Sync>,
+}
+
+impl Version {
+    fn of<S: Service>(service: Arc<S>) -> Self {
+        let asked = service.clone();
+        let machine = Box::new(move |setting| Arc::new(Machine { service: service.clone(), setting }) as Arc<_>);
+        Self { name: service::name::<S>(), machine, upgrade: Box::new(move || asked.upgrade()) }
+    }
+}
+
+/// The versions that follow some version, oldest first, each with the migration that leads to it.
+#[derive(Clone, Default)]
+pub(crate) struct Migrations(Vec<(ServiceName, Migration)>);
+
+impl Migrations {
+    /// Migrates a state to `successor`, through all versions between. Returns false if a migration fails.
+    ///
+    /// A program that does not know the successor leaves the state as it is, and must not refuse. A strong quorum has
+    /// consented to the switch, so the others close the epoch. A replica that went on executing would join the faulty
+    /// replicas in acknowledging writes that the next epoch does not have. With its own closed state it is outvoted.
+    pub(crate) fn run(&self, space: &mut Space<'_>, successor: Option<&ServiceName>) -> bool {
+        let steps = self.0.iter().position(|(name, _)| Some(name) == successor).map_or(0, |last| last + 1);
+        self.0[..steps].iter().all(|(name, migration)| {
+            let migrated = catch_unwind(AssertUnwindSafe(|| migration(space))).map_err(|_| Failure::Panicked);
+            let failed = |why: &Failure| tracing::error!("the migration to `{name}` has failed, and is undone: {why}");
+            migrated.and_then(|()| check(space)).inspect_err(failed).is_ok()
+        })
+    }
+
+    /// Runs all migrations for a test, in which a failure is a panic.
+    #[cfg(feature = "testing")]
+    pub(crate) fn run_or_panic(&self, space: &mut Space<'_>) {
+        for (name, migration) in &self.0 {
+            migration(space);
+            check(space).unwrap_or_else(|why| panic!("the migration to `{name}` has failed: {why}"));
+        }
+    }
+}
+
+/// Checks the limits of what a migration has written.
+fn check(space: &Space<'_>) -> Result<(), Failure> {
+    space.refused().map_or(Ok(()), |error| Err(Failure::from(error)))?;
+    if timers::totals(space).timers > MAX_TIMERS { Err(Failure::TooManyTimers) } else { Ok(()) }
+}
+
+/// A service and its earlier versions.
+pub(crate) struct Program {
+    /// Oldest first.
+    versions: Vec<Version>,
+    /// The migration to each version but the oldest.
+    migrations: Migrations,
+    /// The position of the version that was started last. No migration leads to an earlier one.
+    running: AtomicUsize,
+}
+
+impl Program {
+    pub(crate) fn of<S: Service>(service: Arc<S>) -> Self {
+        let (mut versions, mut migrations) = (vec![Version::of(service)], Vec::new());
+        while let Some(Upgrade { from, migration }) = (versions[0].upgrade)() {
+            let is_new = versions.iter().all(|version| version.name != from.name);
+            assert!(is_new, "`{}` is an upgrade of itself; give each version a NAME of its own", from.name);
+            migrations.insert(0, (versions[0].name.clone(), migration));
+            versions.insert(0, from);
+        }
+        Self { versions, migrations: Migrations(migrations), running: AtomicUsize::new(0) }
+    }
+
+    /// The migrations from the version with this name on; none if this program does not have that version.
+    pub(crate) fn migrations_from(&self, name: Option<&ServiceName>) -> Option<Migrations> {
+        self.position(name).map(|position| Migrations(self.migrations.0[position..].to_vec()))
+    }
+
+    fn position(&self, name: Option<&ServiceName>) -> Option<usize> {
+        self.versions.iter().position(|version| Some(&version.name) == name)
+    }
+}
+
+impl Services for Program {
+    fn can_run(&self, name: Option<&ServiceName>) -> bool {
+        self.position(name).is_some_and(|position| position >= self.running.load(Ordering::Relaxed))
+    }
+
+    fn checks_replay(&self) -> bool {
+        true
+    }
+
+    fn start(&self, folder: &ReplicaFolder, options: &mut ReplicaOptions) -> Result<Arc<dyn StateMachine>, RunError> {
+        let name = folder.cluster().service();
+        let (position, migrations) =
+            self.position(name).zip(self.migrations_from(name)).expect("this program can run it");
+        self.running.store(position, Ordering::Relaxed);
+        let mut setting = Setting { migrations, ..Setting::of(folder.chain()) };
+        if !setting.voters.clients.is_empty() {
+            setting.clock = Some(RunningClock::start(&OfService, folder, options)?);
+        }
+        Ok((self.versions[position].machine)(setting))
+    }
+}

@@ -1,0 +1,212 @@
+//! Services of one's own over the years: users, timers, events, backups, and new versions.
+
+mod versions;
+
+use crate::support::{Ended, synod, text};
+use serde::{Deserialize, Serialize};
+use std::collections::HashSet;
+use std::path::Path;
+use std::time::{Duration, Instant};
+use synod::cluster::Protocol;
+use synod::testing::{Cluster, Simulation, Single};
+use synod::{CallError, Caller, Client, Context, Events, Failure, FollowError, Map, Service, Space, Timer, Timers};
+
+/// Notes that clients write, and that vanish after some time.
+struct Notes(&'static str);
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+enum Order {
+    Write(String),
+    Expire(String, Duration),
+    List,
+    WhoAmI,
+    /// Writes a value that depends on the order of a `HashSet`.
+    Shuffle,
+    /// Writes a value whose type postcard cannot decode.
+    Untagged,
+}
+
+#[derive(Debug, PartialEq, Serialize, Deserialize)]
+enum Answer {
+    Done,
+    Notes(Vec<String>),
+    You(Caller, String),
+}
+
+#[derive(Serialize, Deserialize)]
+#[serde(untagged)]
+enum Untagged {
+    Number(u64),
+}
+
+const NOTES: Map<String, u64> = Map::new("notes");
+const EXPIRY: Timers<String> = Timers::new("expiry");
+const NEWS: Events<String> = Events::new("news").keeping(5);
+
+impl Service for Notes {
+    const NAME: &'static str = "notes/1";
+    type Operation = Order;
+    type Answer = Answer;
+
+    fn apply(&self, space: &mut Space<'_>, context: &Context, order: Order) -> Answer {
+        match order {
+            Order::Write(note) => {
+                let number = NEWS.emit(space, &note);
+                NOTES.insert(space, &note, &number);
+            }
+            Order::Expire(note, after) => EXPIRY.set(space, &note, after),
+            Order::List => return Answer::Notes(NOTES.iter(space).map(|(note, _)| note).collect()),
+            Order::WhoAmI => return Answer::You(context.caller(), context.name().to_owned()),
+            Order::Shuffle => {
+                NOTES.insert(space, "first", &(0..1000).collect::<HashSet<_>>().into_iter().next().unwrap())
+            }
+            Order::Untagged => Map::<u8, _>::new("odd").insert(space, &0, &Untagged::Number(1)),
+        }
+        Answer::Done
+    }
+
+    fn on_timer(&self, space: &mut Space<'_>, timer: &Timer) {
+        let note = EXPIRY.key(timer).unwrap();
+        NOTES.remove(space, &note);
+        assert_ne!(note, "cursed");
+        NEWS.emit(space, &format!("no {note}"));
+        if note == "again" {
+            EXPIRY.set(space, &note, Duration::from_secs(1));
+        }
+    }
+
+    fn may_follow(&self, _: &Space<'_>, context: &Context, _: &str) -> bool {
+        context.name() != "eve"
+    }
+
+    fn implementation(&self) -> &str {
+        self.0
+    }
+}
+
+fn notes() -> Notes {
+    Notes("")
+}
+
+fn listed(notes: &[&str]) -> Result<Answer, CallError> {
+    Ok(Answer::Notes(notes.iter().map(|note| (*note).to_owned()).collect()))
+}
+
+async fn write(client: &Client<Notes>, notes: &[&str]) {
+    for note in notes {
+        assert_eq!(client.call(Order::Write((*note).to_owned())).await, Ok(Answer::Done));
+    }
+}
+
+/// Asserts that a command has ended with this code, and has printed these words.
+fn prints(ended: Ended, code: i32, words: &[&str]) {
+    let output = ended.expect(code, &[]).output;
+    assert!(words.iter().all(|words| output.contains(words)), "{words:?} are not all in {output}");
+}
+
+/// The folder of the cluster that a client's folder is in.
+fn home(client: &Path) -> &Path {
+    client.parent().unwrap()
+}
+
+#[tokio::test]
+async fn a_service_knows_its_clients_and_a_read_can_refuse_to_write() {
+    let cluster = Cluster::start(4, notes);
+    let (ann, bob) = (cluster.client_named("ann").await, cluster.client_named("bob").await);
+    assert_ne!(ann.caller(), bob.caller());
+    assert_eq!(ann.call(Order::WhoAmI).await, Ok(Answer::You(ann.caller(), "ann".into())));
+    assert_eq!(
+        cluster.client_named("bob").await.read(Order::WhoAmI).await,
+        Ok(Answer::You(bob.caller(), "bob".into()))
+    );
+    assert!(matches!(cluster.client().await.call(Order::WhoAmI).await, Ok(Answer::You(_, name)) if name == "dev"));
+
+    assert_eq!(ann.read_only(Order::Write("a".into())).await, Err(Failure::NoRead.into()));
+    assert_eq!(ann.call(Order::Untagged).await, Err(Failure::Panicked.into()));
+    assert_eq!(ann.read_only(Order::List).await, listed(&[]));
+    let refused = cluster.client_named("eve").await.follow(&NEWS, 0).next().await;
+    assert_eq!(refused, Err(FollowError::Call(Failure::NotPermitted.into())));
+}
+
+#[tokio::test]
+async fn a_follower_gets_every_event_once_or_learns_what_it_has_missed() {
+    for (protocol, replicas) in [(Protocol::Pbft, 4), (Protocol::Paxos, 3)] {
+        let mut cluster = Cluster::start_with(protocol, replicas, notes);
+        let client = cluster.client().await;
+        let (mut waiting, mut slow) = (client.follow(&NEWS, 0), client.follow(&NEWS, 0));
+        let (first, ()) = tokio::join!(waiting.next(), write(&client, &["a"]));
+        assert_eq!(first, Ok((1, "a".into())));
+        cluster.crash(1);
+        write(&client, &["b", "c", "d", "e", "f"]).await;
+        for expected in (2..).zip(["b", "c", "d", "e", "f"].map(String::from)) {
+            assert_eq!(waiting.next().await, Ok(expected));
+        }
+        assert_eq!(slow.next().await, Err(FollowError::Missed { until: 1 }));
+        assert_eq!(slow.next().await, Ok((2, "b".into())));
+        assert_eq!(client.follow(&NEWS, 5).next().await, Ok((6, "f".into())));
+        assert_eq!(client.follow(&NEWS, 7).next().await, Err(FollowError::Ahead { last: 6 }));
+    }
+}
+
+#[tokio::test]
+async fn timers_fire_without_one_replica_never_early_and_once_even_if_they_panic() {
+    let mut cluster = Cluster::start(4, notes);
+    let client = cluster.client().await;
+    write(&client, &["a", "cursed"]).await;
+    cluster.crash(3);
+    client.call(Order::Expire("cursed".into(), Duration::ZERO)).await.unwrap();
+    let (begun, lasts) = (Instant::now(), Duration::from_millis(700));
+    client.call(Order::Expire("a".into(), lasts)).await.unwrap();
+    assert_eq!(client.follow(&NEWS, 2).next().await, Ok((3, "no a".into())));
+    assert!(begun.elapsed() >= lasts);
+    assert_eq!(client.read(Order::List).await, listed(&["cursed"]));
+}
+
+#[test]
+fn a_simulation_fires_timers_of_any_length_and_ends_although_one_repeats() {
+    let order = |random: &mut synod::testing::Random<'_>| {
+        let after = Duration::from_secs(random.pick(&[0, 3, 365 * 86_400, u64::MAX]));
+        Order::Expire(format!("{}{}", random.pick(&["again", "a"]), "x".repeat(random.below(2) as usize)), after)
+    };
+    Simulation::of(notes, order).byzantine("censor").power_cuts().seeds(4).run();
+    Simulation::of(notes, order).speculative().byzantine("split-offers").seeds(2).run();
+}
+
+#[test]
+#[should_panic(expected = "Shuffle, sent by ann, in batch 3\n  `notes`, key \"first\"\n    once: encoded as")]
+fn a_simulation_names_the_operation_and_the_key_that_are_not_deterministic() {
+    Simulation::of(notes, |_| Order::Shuffle).clients(&["ann"]).seeds(1).run();
+}
+
+#[test]
+#[should_panic(expected = "a value of `odd` cannot be decoded after it was encoded")]
+fn a_value_that_could_not_be_read_is_not_stored() {
+    let _ = Single::new(notes()).call("ann", Order::Untagged);
+}
+
+#[test]
+fn a_main_that_returns_an_error_prints_its_message() {
+    let folder = tempfile::tempdir().unwrap();
+    for name in ["../ann", "", "operator", "replica-0"] {
+        let error = synod::create_cluster_with_clients::<Notes>(folder.path().join("try"), 4, &[name]).unwrap_err();
+        assert!(format!("{error:?}").starts_with("a client cannot be called"));
+    }
+    assert_eq!(format!("{:?}", CallError::Unknown), CallError::Unknown.to_string());
+    let made = synod::create_cluster_with_clients::<Notes>(folder.path().join("try"), 4, &["ann", "bob"]).unwrap();
+    assert_eq!(made.clients, ["ann", "bob"].map(|name| folder.path().join("try").join(name)));
+}
+
+#[tokio::test]
+async fn status_shows_the_implementations_and_warns_of_one_that_too_many_run() {
+    let mut cluster = Cluster::start(4, || Notes("common"));
+    cluster.replace(1, || Notes("rare\x1b[31m"));
+    write(&cluster.client().await, &["a"]).await;
+    let status = ["status", "--dir", text(cluster.client_folder())];
+    prints(
+        synod(&status),
+        0,
+        &["implementations: common on 0, 2, 3; rare\\", "WARNING: common runs on 3 of the replicas"],
+    );
+    let json = synod(&[&status[..], &["--json"]].concat()).expect(0, &[]).json();
+    assert_eq!(json["replicas"][0]["implementation"], "common");
+}
