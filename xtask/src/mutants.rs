@@ -1,7 +1,8 @@
 //! `cargo xtask mutants`: weakens the protocols in one way after the other and looks whether the simulator notices.
 //!
 //! Each file under `mutants/` is a patch with a description. The default campaign has to find a violation in what comes
-//! of it; a mutant that survives is a gap in the tester. The unchanged sources are tried with the same seeds, to see
+//! of it; a mutant that survives is a gap in the tester. One that only a script notices is reported as such.
+//! The unchanged sources are tried with the same seeds, to see
 //! that it is the mutation that was noticed. Building takes longer than most trials, so one program holds all mutants
 //! that only change function bodies, and `SYNOD_MUTANT` says which of them is active.
 
@@ -89,7 +90,7 @@ pub(crate) fn run(root: &Path, options: &Options) -> io::Result<bool> {
     }
     let rows: Vec<Value> = rows.into_iter().map(|(subject, row)| beside(row, &sound[subject])).collect();
     tell(&rows, &sound, options.json);
-    Ok(rows.iter().all(|row| row["noticed"] == true) && sound.values().all(|sound| sound["seed"].is_null()))
+    Ok(rows.iter().all(|row| row["noticed"] == true) && sound.values().all(is_good))
 }
 
 /// What runs the campaign.
@@ -112,10 +113,17 @@ fn choose<'a>(all: &'a BTreeMap<String, Patch>, only: &[String]) -> io::Result<V
 fn outcome(report: &Value) -> Value {
     let finding = ["failure", "defect"].into_iter().map(|kind| &report[kind]).find(|finding| !finding.is_null());
     let mut outcome = finding.cloned().unwrap_or_else(|| json!({}));
-    outcome["noticed"] = json!(!report["failure"].is_null());
+    outcome["noticed"] = json!(!report["failure"].is_null() || !report["script"].is_null());
+    if let Some(script) = report["script"].as_str() {
+        (outcome["script"], outcome["sentence"]) = (json!(true), json!(script));
+    }
     outcome["seeds"] = report["seeds"].clone();
     outcome["seconds"] = report["cpu_seconds"].clone();
     outcome
+}
+
+fn is_good(sound: &Value) -> bool {
+    sound["seed"].is_null() && sound["script"].is_null()
 }
 
 /// A mutant was not noticed if the unchanged sources fail in the same seed or an earlier one.
@@ -130,7 +138,11 @@ fn beside(mut row: Value, sound: &Value) -> Value {
 /// One mutant, for people.
 fn line(row: &Value) -> String {
     let text = |key: &str| row[key].as_str().unwrap_or_default().to_owned();
-    let verdict = if row["noticed"] == true { "noticed" } else { "UNNOTICED" };
+    let verdict = match row["noticed"] == true {
+        true if row["script"] == true => "by script",
+        true => "noticed",
+        false => "UNNOTICED",
+    };
     let after = format!("{:.1} s, seed {}", row["seconds"].as_f64().unwrap_or_default(), row["seed"]);
     let description = ["weakening", "rule", "sentence"].map(text);
     let description: Vec<String> = description.into_iter().filter(|part| !part.is_empty()).collect();
@@ -145,7 +157,7 @@ fn tell(rows: &[Value], sound: &BTreeMap<&str, Value>, is_json: bool) {
     }
     rows.iter().for_each(|row| println!("{}", line(row)));
     for (subject, sound) in sound {
-        let verdict = if sound["seed"].is_null() { "good" } else { "BAD" };
+        let verdict = if is_good(sound) { "good" } else { "BAD" };
         println!("the unchanged sources are {verdict} in the same {} seeds with {subject}", sound["seeds"]);
     }
     println!("{} of {} noticed", rows.iter().filter(|row| row["noticed"] == true).count(), rows.len());

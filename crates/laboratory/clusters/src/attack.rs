@@ -175,7 +175,13 @@ impl Assault {
                 if must_attack == MustAttack::No && choose.choose("peace", peace) == 0 {
                     return Attack::NONE;
                 }
-                let all = Attack::against(protocol);
+                let mut all = Attack::against(protocol);
+                // Few attacks know the messages of a mode, and the campaigns of PBFT itself try all the others.
+                if matches!(protocol, Protocol::SpeculativePbft | Protocol::LinearPbft) && choose.choose("mode", 2) == 0
+                {
+                    let shared = Attack::against(Protocol::Pbft);
+                    all.retain(|attack| !shared.contains(attack));
+                }
                 all[choose.choose("attack", all.len())]
             }
         }

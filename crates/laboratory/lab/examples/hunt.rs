@@ -1,5 +1,7 @@
 //! Runs the default campaign until a rule is broken or a limit is reached, and prints the result as one line of JSON.
 //!
+//! If no rule is broken, the scripts of the protocol get their turn.
+//!
 //! `cargo xtask mutants` builds this from sources with planted mistakes. It is small, so that it builds quickly.
 
 use clap::Parser;
@@ -8,8 +10,10 @@ use serde_json::{Value, json};
 use std::num::NonZero;
 use std::process::ExitCode;
 use std::time::Duration;
+use synod_lab::script::{EXAMPLES, Script};
 use synod_lab::summary::Finding;
 use synod_lab::{Assault, Campaign, NamedService, Next, Protocol, Shard, Summary, Trial, Workload, protocol, service};
+use synod_sim::transcript::BROKEN;
 
 /// Runs the default campaign on clusters that tolerate one faulty replica.
 #[derive(Debug, Parser)]
@@ -64,9 +68,30 @@ fn main() -> ExitCode {
         );
     let first = |findings: &[Finding]| findings.first().map_or(Value::Null, |finding| json!(finding));
     let (failure, defect) = (first(&summary.failures), first(&summary.defects));
+    let script = failure.is_null().then(|| first_wrong_script(protocol)).flatten();
     let seconds = processor_time().as_secs_f64();
-    println!("{}", json!({ "seeds": summary.seeds, "cpu_seconds": seconds, "failure": failure, "defect": defect }));
+    println!(
+        "{}",
+        json!({ "seeds": summary.seeds, "cpu_seconds": seconds, "failure": failure, "defect": defect, "script": script })
+    );
     ExitCode::SUCCESS
+}
+
+/// How the first script of a protocol goes wrong: with a rule that is broken, or else with another transcript.
+fn first_wrong_script(protocol: Protocol) -> Option<String> {
+    let scripts = EXAMPLES.iter().filter_map(|(name, _, text)| Some((name, text, Script::parse(text).ok()?)));
+    let findings =
+        scripts.filter(|(.., script)| script.setup().protocol == protocol).filter_map(|(name, text, script)| {
+            let (is_broken, what) = match script.play() {
+                Err(error) => (false, error.to_string()),
+                Ok(performance) => match performance.ending.broken.first().filter(|_| !text.contains(BROKEN)) {
+                    Some(rule) => (true, format!("{rule:?} is broken")),
+                    None => (false, format!("line {} differs", script.difference(&performance)?.line)),
+                },
+            };
+            Some((!is_broken, format!("{name}: {what}")))
+        });
+    findings.min().map(|(_, finding)| finding)
 }
 
 fn hunt_in_epochs(seeds: u64, bound: Duration, jobs: NonZero<usize>) -> ExitCode {

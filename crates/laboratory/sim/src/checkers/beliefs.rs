@@ -4,7 +4,7 @@
 //! rarely show one. This checker therefore does not wait for the fork. When a client believes a speculative answer,
 //! each batch up to that answer must be in the agreed order, or all honest replicas must have accepted it durably in
 //! one view. From then on no honest replica may accept or execute another batch there. And an honest replica that
-//! leaves a view has to report what it has accepted last.
+//! leaves a view has to report what it has accepted last, and must not vote against what it has accepted.
 
 use super::{Acceptance, Account, Rule, ViewChanges, Violation};
 use bytes::Bytes;
@@ -33,6 +33,8 @@ pub struct Beliefs {
     /// The beliefs whose batches are not in the agreed order yet.
     open: Vec<Belief>,
     reports: ViewChanges,
+    /// The batches of each round, by its digest.
+    rounds: BTreeMap<Digest, Vec<(Seq, Digest)>>,
 }
 
 impl Beliefs {
@@ -43,6 +45,7 @@ impl Beliefs {
             fixed: BTreeMap::new(),
             open: Vec::new(),
             reports: ViewChanges::new(replicas),
+            rounds: BTreeMap::new(),
         }
     }
 
@@ -58,11 +61,30 @@ impl Beliefs {
                 let is_later = self.fixed.get(seq).is_some_and(|(view, _)| ballot >= view);
                 if is_later { self.keeps(at, "accepts", *seq, *value) } else { Ok(()) }
             }
+            Account::Round(digest, batches) => {
+                self.rounds.insert(*digest, batches.clone());
+                Ok(())
+            }
+            Account::Votes(vote) => self.check_vote(at, vote),
             Account::Reports { view, stable, accepted } => self
                 .reports
                 .heard(at, &Account::ViewChange { view: *view, stable: *stable, accepted: accepted.clone() }),
             Account::Owes(_) | Account::MadeUp(_) | Account::ViewChange { .. } => Ok(()),
         }
+    }
+
+    fn check_vote(&self, at: ReplicaId, &Acceptance { seq, ballot, value }: &Acceptance) -> Result<(), Violation> {
+        for (seq, batch) in self.rounds.get(&value).map_or(&[(seq, value)][..], Vec::as_slice) {
+            let of_replica = self.accepted.get(seq).into_iter().flatten().filter(|(_, by)| by.contains(&at));
+            let accepted: Vec<Digest> =
+                of_replica.filter(|((view, _), _)| *view == ballot).map(|((_, batch), _)| *batch).collect();
+            if let Some(other) = accepted.first().filter(|_| !accepted.contains(batch)) {
+                let sentence =
+                    format!("replica {at} votes for {batch} at {seq} in view {ballot}, where it has accepted {other}");
+                return Err(Violation::of(Rule::NoContradiction, sentence));
+            }
+        }
+        Ok(())
     }
 
     /// The log of a replica is lost, and with it what the replica could report.

@@ -46,11 +46,14 @@ pub(super) fn account(vow: &Vow) -> Option<Account> {
     }
 }
 
-/// Acceptances and their reports, and the batches of a round, which a COMMIT for that round does not name.
+/// Acceptances, the votes and reports that have to agree with them, and the batches of a round, which a COMMIT
+/// for that round does not name.
 pub(super) fn speculative_account(record: &Record<Replica>) -> Option<Account> {
     match record {
         Record::Fact(Fact::Accepted(acceptance)) => Some(Account::Accepts(accepted(acceptance))),
         Record::Fact(Fact::PreparedInRound(proof)) => Some(Account::Owes(batch_of(proof))),
+        Record::Fact(Fact::Round { round, .. }) => Some(Account::Round(round.digest(), round.batches().collect())),
+        Record::Vow(Vow::Prepare(vote)) => Some(Account::Votes(prepared(vote.statement()))),
         Record::Vow(Vow::ViewChange(justified)) => {
             let message = justified.vote().statement();
             let accepted = message.reports().accepted.iter().map(accepted).collect();

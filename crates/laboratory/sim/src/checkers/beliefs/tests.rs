@@ -62,3 +62,12 @@ fn acceptances_are_reported() {
     assert_eq!(broken(after(&[(0, 1, 0, 7)]).heard(HONEST[0], &reports(vec![acceptance(1, 0, 7)]))), None);
     assert_eq!(broken(after(&[(0, 1, 0, 7)]).heard(HONEST[0], &reports(Vec::new()))), Some(Rule::CompleteReports));
 }
+
+#[test]
+fn a_vote_for_a_round_agrees_with_what_was_accepted_in_its_view() {
+    let mut beliefs = after(&[(0, 1, 0, 7), (1, 1, 0, 8)]);
+    let round = Account::Round(Digest([9; 32]), vec![(Seq::new(1), Digest([7; 32])), (Seq::new(2), Digest([6; 32]))]);
+    assert_eq!(beliefs.heard(HONEST[0], &round), Ok(()));
+    let mut vote = |at: usize, view| broken(beliefs.heard(HONEST[at], &Account::Votes(acceptance(2, view, 9))));
+    assert_eq!([vote(0, 0), vote(1, 0), vote(1, 1)], [None, Some(Rule::NoContradiction), None]);
+}
