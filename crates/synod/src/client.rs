@@ -63,7 +63,8 @@ pub enum CallError {
     AnswerForgotten,
     /// The replicas agree on an answer that this program cannot decode.
     #[error(
-        "executed, but this program cannot decode the answer: it has another version of the service, or its type {NOT_DECODABLE}"
+        "executed, but this program cannot decode the answer: it has another version of the service, or the answer \
+         {NOT_DECODABLE}"
     )]
     NotUnderstood,
     /// The operation was executed, but the answers of the replicas make no receipt. That takes more than f faulty
@@ -240,7 +241,7 @@ impl<S: Service> Client<S> {
         envelope: Envelope<'_>,
     ) -> Result<(Seq, T), CallError> {
         if self.envelopes == Envelopes::Refused {
-            let why = "the replicas of this cluster have no clocks, and so neither events nor ordered reads that refuse to write";
+            let why = "this needs a cluster whose replicas have clocks";
             return Err(not_executed(format_args!("{why}; {GAIN_CLOCKS}")));
         }
         let operation = envelope.to_bytes_for::<S>();
@@ -256,9 +257,9 @@ impl<S: Service> Client<S> {
         Ok((seq, answer(&outcome, 0)?))
     }
 
-    /// Like [`Client::read`], but f+1 replicas are enough, so it works while the cluster can order nothing. The answer was true
-    /// once, and may lack any number of acknowledged writes. A replica counts only if it has reached a quorum since it
-    /// started; without f+1 such that agree, this is a [`Client::read`].
+    /// Like [`Client::read`], but f+1 replicas are enough, so it works while the cluster can order nothing. The answer
+    /// was true once, and may lack any number of acknowledged writes. A replica counts only if it has reached a quorum
+    /// since it started; without f+1 such that agree, this is a [`Client::read`].
     ///
     /// # Errors
     /// As those of [`Client::call`].

@@ -29,7 +29,8 @@ impl Context {
     }
 
     /// The name of that client, which the operators or an administrator have given it. Once a client is revoked, an
-    /// administrator can give its name to another client. So let the [`Caller`] own things, and show the name to people.
+    /// administrator can give its name to another client. So let the [`Caller`] own things, and show the name to
+    /// people.
     pub fn name(&self) -> &str {
         &self.name
     }

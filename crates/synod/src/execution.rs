@@ -5,13 +5,14 @@ use crate::context::Context;
 use crate::events::Page;
 use crate::request::{self, Envelope, Envelopes, Request};
 use crate::service::{self, Failure, Service, encode};
-use crate::timers::{self, MAX_TIMERS, Timer, Totals};
+use crate::timers::{self, MAX_TIMERS, STEP, Timer, Totals};
 use crate::versions::Migrations;
 use bytes::Bytes;
 use serde::Serialize;
 use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::Arc;
+use std::time::Duration;
 use synod_kernel::ClientId;
 use synod_kernel::change::Chain;
 use synod_kernel::descriptor::ServiceName;
@@ -26,6 +27,8 @@ pub(crate) struct Setting {
     /// The names of the clients that the descriptor lists.
     pub(crate) names: BTreeMap<ClientId, Arc<str>>,
     pub(crate) voters: Voters,
+    /// The longest time that clocks measure at once. Tests shorten or skip time, and need no steps.
+    pub(crate) step: Duration,
     pub(crate) envelopes: Envelopes,
     pub(crate) migrations: Migrations,
     /// The clock of the replica. There is none in tests, where a timer that fails is a panic.
@@ -37,12 +40,19 @@ impl Setting {
     pub(crate) fn of(chain: &Chain) -> Self {
         let clients = chain.current().contents().clients.iter();
         let names = clients.map(|client| (ClientId::new(client.key), client.name.as_str().into())).collect();
-        Self { envelopes: Envelopes::of(chain), ..Self::new(names, request::voters(chain.current())) }
+        Self { step: STEP, envelopes: Envelopes::of(chain), ..Self::new(names, request::voters(chain.current())) }
     }
 
     /// That of a new cluster with these clients.
     pub(crate) fn new(names: BTreeMap<ClientId, Arc<str>>, voters: Voters) -> Self {
-        Self { names, voters, envelopes: Envelopes::Taken, migrations: Migrations::default(), clock: None }
+        Self {
+            names,
+            voters,
+            step: Duration::MAX,
+            envelopes: Envelopes::Taken,
+            migrations: Migrations::default(),
+            clock: None,
+        }
     }
 }
 
@@ -102,9 +112,13 @@ impl<S: Service> Machine<S> {
         // That client has no rights, and its job does not depend on them.
         space.rights();
         match Envelope::parse(bytes) {
-            Some(Envelope::Timers { after }) => Ok(answer(&timers::page(space, after, context.room))),
+            Some(Envelope::Timers { after }) => {
+                Ok(answer(&timers::page(space, after, context.room, self.setting.step)))
+            }
             Some(Envelope::Expired { id, renewal }) => {
-                let fired = timers::count(space, (id, Renewal(renewal)), context.client, &self.setting.voters);
+                let (Setting { voters, step, .. }, before) = (&self.setting, timers::totals(space));
+                let fired = timers::count(space, (id, Renewal(renewal)), context.client, (voters, *step));
+                self.check_writes(space, before)?;
                 let fired = fired.map(|key| self.fire(space, &Timer { key, batch: context.seq.get() }));
                 Ok(answer(&fired.is_some()))
             }

@@ -167,9 +167,9 @@ pub(crate) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Option<T> {
 }
 
 /// Why a value cannot be used, after the words that name the value.
-pub(crate) const NOT_DECODABLE: &str = "cannot be decoded after it was encoded. The encoding, postcard, has no names of \
-                                        fields, so serde's `tag`, `untagged`, `flatten` and `skip_serializing_if` do not \
-                                        work with it";
+pub(crate) const NOT_DECODABLE: &str = "cannot be decoded after it was encoded. The encoding, postcard, has no names \
+                                        of fields, so serde's `tag`, `untagged`, `flatten` and `skip_serializing_if` \
+                                        do not work with it";
 
 /// Encodes a value, if it can be decoded again.
 pub(crate) fn encode_checked<T: Serialize + DeserializeOwned>(value: &T) -> Option<Bytes> {

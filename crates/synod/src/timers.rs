@@ -14,6 +14,9 @@ use synod_state::clock::{Encoding, Listed, Page, Renewal, TimerId, Vote, Voters}
 
 /// Timers of a service that are set at a time, at most.
 pub(crate) const MAX_TIMERS: u64 = 1_000_000;
+/// The longest time that clocks measure at once. A replica that restarts measures anew, so a longer timer counts down
+/// in the state by this step. Otherwise a timer for a year would never fire.
+pub(crate) const STEP: Duration = Duration::from_secs(3600);
 /// Timers in a page, at most, and the bytes of one of them in a page.
 const PAGE_MAX: usize = 2000;
 const LISTED_BYTES: usize = 3 * 10;
@@ -99,14 +102,7 @@ impl<K: Key> Timers<K> {
     {
         let key = self.name.of(key);
         let earlier = IDS.get(space, &key).inspect(|id| drop(remove(space, *id)));
-        let Totals { renewal, timers } = totals(space);
-        let (renewal, milliseconds) =
-            (renewal + 1, after.as_nanos().div_ceil(1_000_000).try_into().unwrap_or(u64::MAX));
-        let id = earlier.unwrap_or(renewal);
-        TOTALS.set(space, &Totals { renewal, timers: timers + 1 });
-        IDS.insert(space, &key, &id);
-        RENEWALS.insert(space, &renewal, &id);
-        RUNNING.insert(space, &id, &Running { key, renewal, milliseconds, votes: Vec::new() });
+        start(space, earlier, key, after);
     }
 
     /// Keeps the timer of a key from firing. Returns whether it was set.
@@ -145,6 +141,17 @@ pub(crate) fn totals(space: &Space<'_>) -> Totals {
     TOTALS.get(space).unwrap_or_default()
 }
 
+/// Starts a timer that is not set, with its earlier id if it had one.
+fn start(space: &mut Space<'_>, id: Option<u64>, key: Vec<u8>, lasts: Duration) {
+    let Totals { renewal, timers } = totals(space);
+    let (renewal, milliseconds) = (renewal + 1, lasts.as_nanos().div_ceil(1_000_000).try_into().unwrap_or(u64::MAX));
+    let id = id.unwrap_or(renewal);
+    TOTALS.set(space, &Totals { renewal, timers: timers + 1 });
+    IDS.insert(space, &key, &id);
+    RENEWALS.insert(space, &renewal, &id);
+    RUNNING.insert(space, &id, &Running { key, renewal, milliseconds, votes: Vec::new() });
+}
+
 /// Removes a timer, and returns the name of its collection with its key.
 fn remove(space: &mut Space<'_>, id: u64) -> Option<Vec<u8>> {
     let (Running { key, renewal, .. }, before) = (RUNNING.remove(space, &id)?, totals(space));
@@ -165,19 +172,21 @@ pub(crate) fn after<'s>(space: &'s Space<'_>, renewal: u64) -> impl Iterator<Ite
 /// The answer to [`Envelope::Timers`]: id, renewal and milliseconds of each timer, and whether more follow.
 type EncodedPage = (Vec<(u64, u64, u128)>, bool);
 
-/// The first of these timers, with at most `room` bytes.
-pub(crate) fn page(space: &Space<'_>, renewal: u64, room: usize) -> EncodedPage {
-    let mut timers = after(space, renewal).map(|timer| (timer.id.0, timer.renewal.0, timer.lasts.as_millis()));
+/// The first of these timers, each with its next step, in at most `room` bytes.
+pub(crate) fn page(space: &Space<'_>, renewal: u64, room: usize, step: Duration) -> EncodedPage {
+    let mut timers =
+        after(space, renewal).map(|timer| (timer.id.0, timer.renewal.0, timer.lasts.min(step).as_millis()));
     let first = timers.by_ref().take((room / LISTED_BYTES).saturating_sub(1).min(PAGE_MAX)).collect();
     (first, timers.next().is_some())
 }
 
-/// Counts the vote of a replica. If that fires the timer, removes it and returns its collection's name with its key.
+/// Counts the vote of a replica on a step. If that fires the timer, removes it and returns its collection's name with
+/// its key.
 pub(crate) fn count(
     space: &mut Space<'_>,
     (id, voted): (u64, Renewal),
     voter: ClientId,
-    voters: &Voters,
+    (voters, step): (&Voters, Duration),
 ) -> Option<Vec<u8>> {
     let running = RUNNING.get(space, &id)?;
     let mut votes = running.votes.iter().copied().map(ClientId::new).collect();
@@ -187,7 +196,14 @@ pub(crate) fn count(
             RUNNING.insert(space, &id, &Running { votes: votes.iter().map(|it| *it.as_bytes()).collect(), ..running });
             None
         }
-        Vote::Fired => remove(space, id),
+        Vote::Fired => {
+            let (key, left) = (remove(space, id)?, Duration::from_millis(running.milliseconds).saturating_sub(step));
+            if left.is_zero() {
+                return Some(key);
+            }
+            start(space, Some(id), key, left);
+            None
+        }
     }
 }
 

@@ -166,7 +166,7 @@ async fn timers_fire_without_one_replica_never_early_and_once_even_if_they_panic
 fn a_simulation_fires_timers_of_any_length_and_ends_although_one_repeats() {
     let order = |random: &mut synod::testing::Random<'_>| {
         let after = Duration::from_secs(random.pick(&[0, 3, 365 * 86_400, u64::MAX]));
-        Order::Expire(format!("{}{}", random.pick(&["again", "a"]), "x".repeat(random.below(2) as usize)), after)
+        Order::Expire(random.pick(&["again", "a", "b", "c"]).into(), after)
     };
     Simulation::of(notes, order).byzantine("censor").power_cuts().seeds(4).run();
     Simulation::of(notes, order).speculative().byzantine("split-offers").seeds(2).run();

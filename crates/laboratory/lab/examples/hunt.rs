@@ -70,10 +70,10 @@ fn main() -> ExitCode {
     let (failure, defect) = (first(&summary.failures), first(&summary.defects));
     let script = failure.is_null().then(|| first_wrong_script(protocol)).flatten();
     let seconds = processor_time().as_secs_f64();
-    println!(
-        "{}",
-        json!({ "seeds": summary.seeds, "cpu_seconds": seconds, "failure": failure, "defect": defect, "script": script })
-    );
+    let seeds = summary.seeds;
+    let report =
+        json!({ "seeds": seeds, "cpu_seconds": seconds, "failure": failure, "defect": defect, "script": script });
+    println!("{report}");
     ExitCode::SUCCESS
 }
 

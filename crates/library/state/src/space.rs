@@ -216,7 +216,7 @@ impl<'a> Space<'a> {
     #[doc(hidden)]
     pub fn attempt<E>(&mut self, part: impl FnOnce(&mut Self) -> Result<(), E>) -> Result<(), E> {
         // What the journal records meanwhile stays true: these are the values before the operation.
-        let before = (self.map.clone(), self.refused.clone(), self.is_aborted);
+        let before = (self.map.clone(), self.refused, self.is_aborted);
         part(self).inspect_err(|_| (*self.map, self.refused, self.is_aborted) = before)
     }
 

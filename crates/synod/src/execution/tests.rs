@@ -18,7 +18,7 @@ enum Order {
     Answer(usize),
     WriteKey(usize),
     WriteValue(usize),
-    SetTimer,
+    SetTimer(Duration),
 }
 
 const COUNT: Counter = Counter::new("count");
@@ -33,7 +33,7 @@ impl Service for Fragile {
         COUNT.next(space);
         match operation {
             Order::Answer(length) => return "x".repeat(length),
-            Order::SetTimer => Timers::<u8>::new("timers").set(space, &0, Duration::ZERO),
+            Order::SetTimer(after) => Timers::<u8>::new("timers").set(space, &0, after),
             Order::WriteKey(length) => space.set(&vec![0; length], b""),
             Order::WriteValue(length) => TEXT.set(space, &"x".repeat(length)),
         }
@@ -80,7 +80,7 @@ fn what_goes_wrong_has_an_answer_and_changes_nothing() {
         (order(&Order::Answer(99)), Failure::AnswerTooLong { bytes: 101, room: 100 }),
         (order(&Order::WriteKey(2000)), Failure::KeyTooLong { bytes: 2000 }),
         (order(&Order::WriteValue(3 << 20)), Failure::ValueTooLong { bytes: (3 << 20) + 4 }),
-        (order(&Order::SetTimer), Failure::NoClocks),
+        (order(&Order::SetTimer(Duration::ZERO)), Failure::NoClocks),
         (apply(&[]), Failure::NotUnderstood),
         (apply(&[9]), Failure::NotUnderstood),
         (apply(&[0, 1, 0]), Failure::NotUnderstood),
@@ -120,7 +120,10 @@ fn a_client_that_may_not_read_everything_is_not_permitted() {
 /// Applies operations of the clients with these numbers, of which 1 to 4 belong to replicas. Returns the last result.
 fn in_cluster(map: &mut MerkleMap, steps: &[(u8, Bytes)]) -> Bytes {
     let voters = Voters { clients: (1..=4).map(|number| ClientId::new([number; 32])).collect(), needed: 2 };
-    let machine = Machine { service: Arc::new(Fragile), setting: Setting::new(BTreeMap::new(), voters) };
+    let machine = Machine {
+        service: Arc::new(Fragile),
+        setting: Setting { step: STEP, ..Setting::new(BTreeMap::new(), voters) },
+    };
     let results = steps.iter().map(|(client, operation)| {
         let context = state::Context { client: ClientId::new([*client; 32]), seq: Seq::new(1), index: 0, room: 100 };
         machine.apply(&mut Space::new(map), &context, operation)
@@ -130,8 +133,9 @@ fn in_cluster(map: &mut MerkleMap, steps: &[(u8, Bytes)]) -> Bytes {
 
 #[test]
 fn only_f_plus_one_replicas_fire_a_timer_and_replicas_can_do_nothing_else() {
-    let (set, vote) =
-        (encode(&Order::SetTimer).unwrap(), |renewal| timers::OfService.vote(TimerId(1), Renewal(renewal)));
+    let (set, vote) = (encode(&Order::SetTimer(Duration::ZERO)).unwrap(), |renewal| {
+        timers::OfService.vote(TimerId(1), Renewal(renewal))
+    });
     let map = &mut MerkleMap::new();
     let failure = |result: Bytes| decode::<service::Result<Fragile>>(&result).unwrap().unwrap_err();
     assert_eq!(failure(in_cluster(map, &[(1, set.clone())])), Failure::NotPermitted);
@@ -145,10 +149,25 @@ fn only_f_plus_one_replicas_fire_a_timer_and_replicas_can_do_nothing_else() {
 }
 
 #[test]
+fn a_long_timer_counts_down_in_steps_that_outlast_restarts() {
+    let map = &mut MerkleMap::new();
+    in_cluster(map, &[(7, encode(&Order::SetTimer(STEP * 5 / 2)).unwrap())]);
+    for (lasts, fires) in [(STEP, false), (STEP, false), (STEP / 2, true)] {
+        let listed =
+            timers::OfService.page(&in_cluster(map, &[(1, timers::OfService.list(Renewal(0)))])).unwrap().timers[0];
+        let vote = timers::OfService.vote(listed.id, listed.renewal);
+        assert_eq!(
+            (listed.lasts, timers::has_fired(&in_cluster(map, &[(1, vote.clone()), (2, vote)]))),
+            (lasts, Some(fires))
+        );
+    }
+}
+
+#[test]
 fn a_timer_beyond_the_limit_is_refused() {
     let (mut map, full) = (MerkleMap::new(), Totals { renewal: MAX_TIMERS, timers: MAX_TIMERS });
     Item::reserved("\0synod\0timer-totals").set(&mut Space::new(&mut map), &full);
-    let result = in_cluster(&mut map, &[(7, encode(&Order::SetTimer).unwrap())]);
+    let result = in_cluster(&mut map, &[(7, encode(&Order::SetTimer(Duration::ZERO)).unwrap())]);
     assert_eq!(decode::<service::Result<Fragile>>(&result), Some(Err(Failure::TooManyTimers)));
 }
 

@@ -99,7 +99,8 @@ impl<S: Service> Cluster<S> {
     /// A further client with this name, which may read and write. The first call with a name registers the client.
     ///
     /// # Panics
-    /// As [`Cluster::client`], and if the cluster orders nothing or refuses the name. Guarded Paxos has only one client.
+    /// As [`Cluster::client`], and if the cluster orders nothing or refuses the name. Guarded Paxos has only one
+    /// client.
     pub async fn client_named(&self, name: &str) -> Client<S> {
         let folder = self.folder.path().join(format!("client-{}", Digest::of("synod test client", name.as_bytes())));
         if !folder.exists() {

@@ -20,9 +20,9 @@ use synod_state::{Context, Space, StateMachine};
 /// How long a second of a timer lasts in a simulation, in microseconds.
 pub(super) const SECOND: u64 = 50_000;
 
-pub(super) const NOT_DETERMINISTIC: &str = "the service, or the function that draws its operations, depends on something \
-                                            else than its arguments, such as a clock, randomness, or a variable that it \
-                                            changes";
+pub(super) const NOT_DETERMINISTIC: &str = "the service, or the function that draws its operations, depends on \
+                                            something else than its arguments, such as a clock, randomness, or a \
+                                            variable that it changes";
 
 /// How long a timer lasts in a simulation, where a year has to pass within a run. A service cannot tell, because it
 /// has no clock, and timers need not fire in order.

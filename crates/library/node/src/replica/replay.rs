@@ -24,8 +24,8 @@ const RECORD_BYTES: usize = 40;
 /// What stands for the digest of a state that was not noted.
 const NO_STATE: u64 = 0;
 
-const WHY: &str = "the service has changed without a new name, or is not deterministic. Start the program that ran here \
-                   before; nothing is lost yet. If that program was the faulty one, remove this file and start again";
+const WHY: &str = "the service has changed without a new name, or is not deterministic. Start the program that ran \
+                   here before; nothing is lost yet. If that was the faulty program, remove this file and start again";
 
 /// What a replica has computed in this process and in earlier ones.
 #[derive(Debug)]

@@ -1,4 +1,5 @@
-//! `synod recover --undo-switch`: takes a replica back to before a switch whose migration has differed between replicas.
+//! `synod recover --undo-switch`: takes a replica back to before a switch whose migration has differed between
+//! replicas.
 //!
 //! A link needs a strong quorum of signatures under one state. Faulty replicas may sign any state and keep that secret.
 //! So no link exists only if too few replicas have the same state to make a strong quorum together with them.
