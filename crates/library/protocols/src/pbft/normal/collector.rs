@@ -13,15 +13,28 @@ use crate::pbft::rule::Rule;
 use alloc::collections::BTreeMap;
 use synod_kernel::{Certificate, ReplicaId, Seq, Signed, Statement, Target};
 
-/// Status intervals for which a replica that has asked gets votes directly: twenty seconds by default. Finding out
-/// again takes two intervals, so a collector that always withholds costs a fortieth of the time.
-const BYPASS_INTERVALS: u32 = 80;
+/// Status intervals for which a replica that has asked gets votes directly, at first and at most: half a second and
+/// twenty seconds by default. A single slow moment must not make a large cluster vote as PBFT does for long. Finding
+/// out again takes two intervals, so a collector that always withholds costs a fortieth of the time in the end.
+const BYPASS_MIN: u32 = 2;
+const BYPASS_MAX: u32 = 80;
+/// A peer that asks again within so many intervals after its time gets that many times as long.
+const AGAIN: u32 = 4;
+
+/// The last request of a peer to bypass the collector.
+#[derive(Clone, Copy, Debug, Hash)]
+struct Bypass {
+    /// For how many status intervals it holds.
+    lasts: u32,
+    /// How many have passed.
+    age: u32,
+}
 
 /// Who gets votes directly.
 #[derive(Clone, Debug, Default, Hash)]
 pub(crate) struct Collector {
-    /// The peers that have asked for that, each with the status intervals that are left.
-    bypassing: BTreeMap<ReplicaId, u32>,
+    /// The peers that have asked for that lately.
+    bypassing: BTreeMap<ReplicaId, Bypass>,
     /// The last number for which this replica had voted at the end of the last status interval.
     awaited: Seq,
 }
@@ -34,8 +47,8 @@ impl Replica {
         }
         out.bind(vow.clone());
         let primary = self.config.primary(self.view());
-        let counts =
-            |id: &ReplicaId| *id != self.config.id() && (*id == primary || self.collector.bypassing.contains_key(id));
+        let bypasses = |id| self.collector.bypassing.get(&id).is_some_and(|bypass| bypass.age < bypass.lasts);
+        let counts = |id: &ReplicaId| *id != self.config.id() && (*id == primary || bypasses(*id));
         self.config.membership().replicas().filter(counts).for_each(|id| out.vow(Target::One(id), vow.clone()));
     }
 
@@ -66,7 +79,8 @@ impl Replica {
 
     /// A peer asks to get votes directly. What it lacks by now, it asks for with its next progress report.
     pub(crate) fn on_bypass(&mut self, from: ReplicaId) {
-        self.collector.bypassing.insert(from, BYPASS_INTERVALS);
+        let lasts = self.collector.bypassing.get(&from).map_or(BYPASS_MIN, |last| BYPASS_MAX.min(last.lasts * AGAIN));
+        self.collector.bypassing.insert(from, Bypass { lasts, age: 0 });
     }
 
     /// A status interval has passed: asks to bypass the collector if a vote has been in vain for all that time.
@@ -74,9 +88,9 @@ impl Replica {
         if !self.config.collects() {
             return;
         }
-        self.collector.bypassing.retain(|_, intervals| {
-            *intervals -= 1;
-            *intervals > 0
+        self.collector.bypassing.retain(|_, bypass| {
+            bypass.age += 1;
+            bypass.age < bypass.lasts + AGAIN
         });
         let (own, ordered) = (self.config.id(), self.execution.ordered());
         let voted = self.slots.range(ordered.next()..).rev().find(|(_, slot)| slot.prepare_of(own).is_some());
