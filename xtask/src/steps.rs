@@ -60,6 +60,8 @@ const CARGO_FUZZ: Tool = Tool {
 const PYTHON_TESTS: &str = "if command -v python3 >/dev/null; then python3 -B -m unittest discover checks; \
                             else echo 'there is no python3: the tests of checks/ are skipped'; fi";
 
+/// The programs for earlier releases stay as they were written, so they are tested but not linted.
+const WITHOUT_RELEASED: &str = "--workspace --exclude lockd --exclude registry";
 /// What puts a load on etcd, and the fuzz targets: workspaces of their own.
 const BENCH: &str = "--manifest-path checks/etcd/peer/Cargo.toml";
 const FUZZ: &str = "--manifest-path fuzz/Cargo.toml";
@@ -87,7 +89,7 @@ pub(crate) fn all(root: &Path, runner: Runner) -> io::Result<Vec<Step>> {
         step(
             "clippy",
             None,
-            [clippy("--workspace"), clippy(BENCH), format!("CUSTOM_LIBFUZZER_PATH=none/none.a {}", clippy(FUZZ))],
+            [clippy(WITHOUT_RELEASED), clippy(BENCH), format!("CUSTOM_LIBFUZZER_PATH=none/none.a {}", clippy(FUZZ))],
         ),
         step("ruff", Some(RUFF), ["ruff check", "ruff format --check"].map(|line| format!("{line} checks checks/run"))),
         step("tidy", None, ["cargo xtask tidy"]),

@@ -4,7 +4,8 @@
 //! rarely show one. This checker therefore does not wait for the fork. When a client believes a speculative answer,
 //! each batch up to that answer must be in the agreed order, or all honest replicas must have accepted it durably in
 //! one view. From then on no honest replica may accept or execute another batch there. And an honest replica that
-//! leaves a view has to report what it has accepted last, and must not vote against what it has accepted.
+//! leaves a view has to report what it has accepted last, and must not vote against what it has accepted,
+//! or accept anything else where its view has begun with a batch.
 
 use super::{Acceptance, Account, Rule, ViewChanges, Violation};
 use bytes::Bytes;
@@ -33,6 +34,8 @@ pub struct Beliefs {
     /// The beliefs whose batches are not in the agreed order yet.
     open: Vec<Belief>,
     reports: ViewChanges,
+    /// The batches with which the last view of each replica has begun.
+    begun: BTreeMap<ReplicaId, Vec<Acceptance>>,
     /// The batches of each round, by its digest.
     rounds: BTreeMap<Digest, Vec<(Seq, Digest)>>,
 }
@@ -46,6 +49,7 @@ impl Beliefs {
             open: Vec::new(),
             reports: ViewChanges::new(replicas),
             rounds: BTreeMap::new(),
+            begun: BTreeMap::new(),
         }
     }
 
@@ -58,11 +62,16 @@ impl Beliefs {
             Account::Accepts(acceptance @ Acceptance { seq, ballot, value }) => {
                 self.accepted.entry(*seq).or_default().entry((*ballot, *value)).or_default().insert(at);
                 self.reports.heard(at, &Account::Owes(*acceptance))?;
+                self.check_beginning(at, acceptance)?;
                 let is_later = self.fixed.get(seq).is_some_and(|(view, _)| ballot >= view);
                 if is_later { self.keeps(at, "accepts", *seq, *value) } else { Ok(()) }
             }
             Account::Round(digest, batches) => {
                 self.rounds.insert(*digest, batches.clone());
+                Ok(())
+            }
+            Account::Begins(batches) => {
+                self.begun.insert(at, batches.clone());
                 Ok(())
             }
             Account::Votes(vote) => self.check_vote(at, vote),
@@ -71,6 +80,13 @@ impl Beliefs {
                 .heard(at, &Account::ViewChange { view: *view, stable: *stable, accepted: accepted.clone() }),
             Account::Owes(_) | Account::MadeUp(_) | Account::ViewChange { .. } => Ok(()),
         }
+    }
+
+    fn check_beginning(&self, at: ReplicaId, &Acceptance { seq, ballot, value }: &Acceptance) -> Result<(), Violation> {
+        let begun = self.begun.get(&at).into_iter().flatten().find(|it| (it.seq, it.ballot) == (seq, ballot));
+        let Some(other) = begun.map(|it| it.value).filter(|other| *other != value) else { return Ok(()) };
+        let sentence = format!("replica {at} accepts {value} at {seq}, where view {ballot} has begun with {other}");
+        Err(Violation::of(Rule::ViewsFollow, sentence))
     }
 
     fn check_vote(&self, at: ReplicaId, &Acceptance { seq, ballot, value }: &Acceptance) -> Result<(), Violation> {

@@ -26,6 +26,8 @@ pub enum Account {
     MadeUp(Vec<Acceptance>),
     /// Its author has accepted a batch speculatively. That has to be reported besides any certificate.
     Accepts(Acceptance),
+    /// Its author enters a view that begins with these batches.
+    Begins(Vec<Acceptance>),
     /// Votes for this digest stand for these batches.
     Round(Digest, Vec<(Seq, Digest)>),
     /// Its author votes for a batch or a round.
@@ -88,7 +90,11 @@ impl ViewChanges {
                 return Ok(());
             }
             Account::ViewChange { view, stable, accepted } => (*view, *stable, accepted),
-            Account::Accepts(_) | Account::Round(..) | Account::Votes(_) | Account::Reports { .. } => return Ok(()),
+            Account::Accepts(_)
+            | Account::Begins(_)
+            | Account::Round(..)
+            | Account::Votes(_)
+            | Account::Reports { .. } => return Ok(()),
         };
         let is_told = |due: &Acceptance| {
             accepted.iter().any(|told| told == due || (told.seq == due.seq && told.ballot > due.ballot))

@@ -11,8 +11,8 @@ use crate::strings::{any, keep, once_in, victim, wishes};
 use alloc::vec::Vec;
 use synod_kernel::adversary::{Adversary, ByzantineReplicas};
 use synod_kernel::chooser::Chooser;
-use synod_kernel::{Batch, Digest, Effect, Input, Message, Outbox, Process, ReplicaId, Request, Seq};
-use synod_protocols::pbft::{Hint, Prepare, Replica, Round};
+use synod_kernel::{Batch, Digest, Effect, Input, Message, Outbox, Process, ReplicaId, Request, Seq, Target, View};
+use synod_protocols::pbft::{Hint, Prepare, Replica, Round, Vow};
 
 pub(super) const DESCRIPTION: Description = Description {
     name: "odd-rounds",
@@ -71,6 +71,14 @@ impl OddRounds {
         }
         Some(())
     }
+
+    /// Offers some batch at these numbers, before the right one can get there.
+    fn forestall(&self, (view, numbers): (View, &[Seq]), choose: &mut dyn Chooser, out: &mut Outbox<Replica>) {
+        for &seq in numbers {
+            let batch = Batch::new(any(&self.seen, "request", choose).into_iter().cloned().collect());
+            out.hint(Target::Others, Hint::Offer { view, seq, batch });
+        }
+    }
 }
 
 impl Adversary<Replica> for OddRounds {
@@ -84,11 +92,24 @@ impl Adversary<Replica> for OddRounds {
     ) {
         overhear(&mut self.seen, &input, choose);
         provoke(byzantine, at, choose, out);
+        if let Input::Deliver { from, message: Message::Hint(Hint::Offer { view, seq, .. }) } = &input
+            && !byzantine.contains(*from)
+        {
+            self.forestall((*view, &[seq.next(), seq.plus(2)]), choose, out);
+        }
         for effect in wishes(byzantine, at, input) {
             if let Effect::Send { message: Message::Hint(Hint::Offer { seq, batch, .. }), .. } = &effect {
                 keep(&mut self.offered, (*seq, batch.digest()), OFFERS_MAX, choose);
             }
+            let begun = match &effect {
+                Effect::Send { message: Message::Vow(Vow::NewView(message)), .. } => Some(message.statement().clone()),
+                _ => None,
+            };
             out.append([effect]);
+            if let Some(begun) = begun {
+                let numbers: Vec<Seq> = begun.proposals().iter().map(|proposal| proposal.statement().seq).collect();
+                self.forestall((begun.view(), &numbers), choose, out);
+            }
         }
         if once_in(16, "odd round", choose) {
             let near = byzantine.core(at).status().executed;

@@ -54,6 +54,9 @@ pub(super) fn speculative_account(record: &Record<Replica>) -> Option<Account> {
         Record::Fact(Fact::PreparedInRound(proof)) => Some(Account::Owes(batch_of(proof))),
         Record::Fact(Fact::Round { round, .. }) => Some(Account::Round(round.digest(), round.batches().collect())),
         Record::Vow(Vow::Prepare(vote)) => Some(Account::Votes(prepared(vote.statement()))),
+        Record::Fact(Fact::NewView(message)) | Record::Vow(Vow::NewView(message)) => {
+            Some(Account::Begins(message.statement().proposals().iter().map(|it| prepared(it.statement())).collect()))
+        }
         Record::Vow(Vow::ViewChange(justified)) => {
             let message = justified.vote().statement();
             let accepted = message.reports().accepted.iter().map(accepted).collect();

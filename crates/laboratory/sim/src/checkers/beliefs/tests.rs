@@ -71,3 +71,11 @@ fn a_vote_for_a_round_agrees_with_what_was_accepted_in_its_view() {
     let mut vote = |at: usize, view| broken(beliefs.heard(HONEST[at], &Account::Votes(acceptance(2, view, 9))));
     assert_eq!([vote(0, 0), vote(1, 0), vote(1, 1)], [None, Some(Rule::NoContradiction), None]);
 }
+
+#[test]
+fn a_replica_accepts_what_its_view_has_begun_with() {
+    let mut beliefs = after(&[]);
+    assert_eq!(beliefs.heard(HONEST[0], &Account::Begins(vec![acceptance(1, 1, 7)])), Ok(()));
+    let mut accept = |view, batch| broken(beliefs.heard(HONEST[0], &Account::Accepts(acceptance(1, view, batch))));
+    assert_eq!([accept(0, 8), accept(1, 7), accept(1, 8)], [None, None, Some(Rule::ViewsFollow)]);
+}
