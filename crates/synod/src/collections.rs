@@ -18,7 +18,7 @@ mod key;
 
 pub use key::{Key, OwnedKey, TupleKey};
 
-use crate::service::{NOT_DECODABLE, decode, encode_checked};
+use crate::service::{NOT_DECODABLE, decode, encode, encode_checked};
 use bytes::Bytes;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -80,7 +80,7 @@ impl<K: Key, V: Serialize + DeserializeOwned> Map<K, V> {
     where
         K: Borrow<Q>,
     {
-        space.set(&self.name.of(key), &self.name.written(value));
+        space.set(&self.name.of(key), &self.name.written(space, value));
     }
 
     /// Removes a key, and returns the value it had.
@@ -216,7 +216,7 @@ impl<V: Serialize + DeserializeOwned> Item<V> {
 
     /// Sets the value.
     pub fn set(&self, space: &mut Space<'_>, value: &V) {
-        space.set(&self.name.prefix(), &self.name.written(value));
+        space.set(&self.name.prefix(), &self.name.written(space, value));
     }
 }
 
@@ -287,8 +287,9 @@ impl Name {
         bytes
     }
 
-    pub(crate) fn written<V: Serialize + DeserializeOwned>(self, value: &V) -> Bytes {
-        encode_checked(value).unwrap_or_else(|| panic!("a value of `{}` {NOT_DECODABLE}", self.0))
+    pub(crate) fn written<V: Serialize + DeserializeOwned>(self, space: &Space<'_>, value: &V) -> Bytes {
+        let encoded = if space.past().stores_any_value { encode(value).ok() } else { encode_checked(value) };
+        encoded.unwrap_or_else(|| panic!("a value of `{}` {NOT_DECODABLE}", self.0))
     }
 
     pub(crate) fn read_key<K: OwnedKey>(self, bytes: &[u8]) -> K {

@@ -99,7 +99,8 @@ impl<E: Serialize + DeserializeOwned> Events<E> {
 
     /// Appends an event, and returns its number.
     pub fn emit(&self, space: &mut Space<'_>, event: &E) -> u64 {
-        Stream(self.name.as_str()).emit(space, &self.name.written(event), self.kept)
+        let event = self.name.written(space, event);
+        Stream(self.name.as_str()).emit(space, &event, self.kept)
     }
 
     /// The number of the last event; 0 if there was none. An operation that lists the state can return this number, so

@@ -19,7 +19,7 @@ use synod_kernel::descriptor::ServiceName;
 use synod_node::RunningClock;
 use synod_state::clock::{Renewal, Voters};
 use synod_state::local::{MAX_IMPLEMENTATION_CHARS, WHICH_IMPLEMENTATION};
-use synod_state::{self as state, Space, StateMachine};
+use synod_state::{self as state, Past, Space, StateMachine};
 
 /// What a service runs with in one epoch.
 #[derive(Clone)]
@@ -30,6 +30,7 @@ pub(crate) struct Setting {
     /// The longest time that clocks measure at once. Tests shorten or skip time, and need no steps.
     pub(crate) step: Duration,
     pub(crate) envelopes: Envelopes,
+    pub(crate) past: Past,
     pub(crate) migrations: Migrations,
     /// The clock of the replica. There is none in tests, where a timer that fails is a panic.
     pub(crate) clock: Option<Arc<RunningClock>>,
@@ -40,7 +41,12 @@ impl Setting {
     pub(crate) fn of(chain: &Chain) -> Self {
         let clients = chain.current().contents().clients.iter();
         let names = clients.map(|client| (ClientId::new(client.key), client.name.as_str().into())).collect();
-        Self { step: STEP, envelopes: Envelopes::of(chain), ..Self::new(names, request::voters(chain.current())) }
+        let (envelopes, origin) = (Envelopes::of(chain), chain.clusters()[0].contents().origin());
+        let past = Past {
+            stores_any_value: envelopes == Envelopes::Refused,
+            restored_at: origin.map_or(0, |it| it.seq.get()),
+        };
+        Self { step: STEP, envelopes, past, ..Self::new(names, request::voters(chain.current())) }
     }
 
     /// That of a new cluster with these clients.
@@ -50,6 +56,7 @@ impl Setting {
             voters,
             step: Duration::MAX,
             envelopes: Envelopes::Taken,
+            past: Past::default(),
             migrations: Migrations::default(),
             clock: None,
         }
@@ -154,6 +161,7 @@ fn answer<T: Serialize>(answer: &T) -> Bytes {
 
 impl<S: Service> StateMachine for Machine<S> {
     fn apply(&self, space: &mut Space<'_>, context: &state::Context, operation: &Bytes) -> Bytes {
+        space.set_past(self.setting.past);
         let is_clock = self.setting.voters.clients.contains(&context.client);
         let served =
             if is_clock { self.serve_clock(space, context, operation) } else { self.serve(space, context, operation) };
@@ -182,6 +190,7 @@ impl<S: Service> StateMachine for Machine<S> {
     }
 
     fn migrate(&self, space: &mut Space<'_>, successor: Option<&ServiceName>) -> bool {
+        space.set_past(Past { stores_any_value: false, ..self.setting.past });
         self.setting.migrations.run(space, successor)
     }
 }

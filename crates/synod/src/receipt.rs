@@ -2,7 +2,7 @@
 
 use crate::error::debug_as_display;
 use crate::replica::expect_service;
-use crate::request::Request;
+use crate::request::{Request, voters};
 use crate::service::{self, Failure, Service};
 use bytes::Bytes;
 use std::fmt;
@@ -81,6 +81,10 @@ impl Receipt {
         let ([(operation, result)], Ok(())) = (&execution.steps[..], expect_service::<S>(&execution.cluster)) else {
             return Err(ReceiptError::NotUnderstood);
         };
+        // What the clock of a replica sends is no operation of the service, whatever it looks like.
+        if voters(&execution.cluster).clients.contains(&execution.client) {
+            return Err(ReceiptError::NotUnderstood);
+        }
         // The answer comes first: a faulty client's operation is decoded here only if the replicas could decode it.
         let answer = service::decode::<service::Result<S>>(result).ok_or(ReceiptError::NotUnderstood)??;
         Ok(Proved {

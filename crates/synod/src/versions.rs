@@ -57,9 +57,8 @@ pub(crate) struct Migrations(Vec<(ServiceName, Migration)>);
 impl Migrations {
     /// Migrates a state to `successor`, through all versions between. Returns false if a migration fails.
     ///
-    /// A program that does not know the successor leaves the state as it is, and must not refuse. A strong quorum has
-    /// consented to the switch, so the others close the epoch. A replica that went on executing would join the faulty
-    /// replicas in acknowledging writes that the next epoch does not have. With its own closed state it is outvoted.
+    /// A program that does not know the successor must not deny the switch, which the others carry out. It leaves the
+    /// state as it is, and the node stops the replica before it reports or saves that state.
     pub(crate) fn run(&self, space: &mut Space<'_>, successor: Option<&ServiceName>) -> bool {
         let steps = self.0.iter().position(|(name, _)| Some(name) == successor).map_or(0, |last| last + 1);
         self.0[..steps].iter().all(|(name, migration)| {
@@ -122,7 +121,7 @@ impl Services for Program {
         self.position(name).is_some_and(|position| position >= self.running.load(Ordering::Relaxed))
     }
 
-    fn checks_replay(&self) -> bool {
+    fn is_checked(&self) -> bool {
         true
     }
 

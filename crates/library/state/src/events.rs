@@ -3,6 +3,9 @@
 //! Each stream has a name, and numbers its events from 1 on without gaps. It keeps the newest ones, so a follower that
 //! does not read costs the replicas nothing, and is told what it has missed when it comes back.
 //!
+//! A restored cluster does not know which events the old cluster emitted after its backup. So its streams go on from
+//! the number of its first batch, which is beyond those events, and every follower is told that it has missed some.
+//!
 //! | key, after `\0synod\0events\0`, the name and a zero byte | value |
 //! |---|---|
 //! | | the number of the last event that was dropped, that of the last event, and the bytes of the events between |
@@ -15,7 +18,6 @@ use synod_kernel::{Encode, wire};
 
 /// No collection has this prefix, because their names contain no zero byte.
 const PREFIX: &[u8] = b"\0synod\0events\0";
-const END: &[u8] = b"\0synod\0events\x01";
 
 /// Bytes of the events that a stream keeps, at most.
 pub const MAX_STREAM_BYTES: u64 = 64 << 20;
@@ -57,6 +59,12 @@ impl Stream<'_> {
     /// Appends an event and returns its number. Drops the oldest events beyond `kept` and [`MAX_STREAM_BYTES`].
     pub fn emit(self, space: &mut Space<'_>, event: &[u8], kept: u64) -> u64 {
         let Head { mut dropped, mut last, mut bytes } = self.head(space);
+        if last == dropped {
+            // The events of a backup are removed with the first new event.
+            let (from, to) = (self.key(&[0]), self.key(&[0xff; 9]));
+            let old: Vec<Vec<u8>> = space.range(&from, Some(&to)).map(|(key, _)| key.to_vec()).collect();
+            old.iter().for_each(|key| drop(space.remove(key)));
+        }
         (last, bytes) = (last + 1, bytes + event.len() as u64);
         space.set(&self.key(&last.to_be_bytes()), event);
         while dropped < last && (last - dropped > kept || bytes > MAX_STREAM_BYTES) {
@@ -96,26 +104,14 @@ impl Stream<'_> {
     }
 
     fn head(self, space: &Space<'_>) -> Head {
-        space.get(&self.key(&[])).and_then(|head| plain::decode(head.clone()).ok()).unwrap_or_default()
+        let stored: Head =
+            space.get(&self.key(&[])).and_then(|head| plain::decode(head.clone()).ok()).unwrap_or_default();
+        let first = space.past().restored_at;
+        if stored.dropped < first { Head { dropped: first, last: first, bytes: 0 } } else { stored }
     }
 
     fn key(self, rest: &[u8]) -> Vec<u8> {
         [PREFIX, self.0.as_bytes(), &[0], rest].concat()
-    }
-}
-
-/// Prepares the streams of a restored cluster. The old cluster went on after its backup, so followers may have seen
-/// events that the new cluster never had. Each stream therefore drops its events, and goes on from `later` of its last
-/// number: every follower is told that it has missed events.
-pub fn restore(space: &mut Space<'_>, later: impl Fn(u64) -> u64) {
-    let entries: Vec<_> = space.range(PREFIX, Some(END)).map(|(key, value)| (key.to_vec(), value.clone())).collect();
-    for (key, value) in entries {
-        let is_head =
-            key[PREFIX.len()..].iter().position(|byte| *byte == 0) == (key.len() - PREFIX.len()).checked_sub(1);
-        match plain::decode::<Head>(value).ok().filter(|_| is_head).map(|head| later(head.last)) {
-            Some(last) => space.set(&key, &Head { dropped: last, last, bytes: 0 }.to_bytes()),
-            None => drop(space.remove(&key)),
-        }
     }
 }
 

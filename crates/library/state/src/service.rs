@@ -50,6 +50,8 @@ pub struct Service<M> {
     /// None for a service outside any cluster, which serves every key and knows no system operations.
     authority: Option<Arc<Authority>>,
     is_closed: bool,
+    /// The digest of the writes of the last batch, if that is computed.
+    writes: Option<u64>,
 }
 
 impl<M: StateMachine> Service<M> {
@@ -60,7 +62,7 @@ impl<M: StateMachine> Service<M> {
 
     /// The service with this state, which was sealed or is vouched for by a checkpoint's certificate.
     pub fn restore(machine: Arc<M>, map: MerkleMap) -> Self {
-        Self { machine, map, written: Seq::default(), authority: None, is_closed: false }
+        Self { machine, map, written: Seq::default(), authority: None, is_closed: false, writes: None }
     }
 
     /// The same service in the epoch of this cluster, whose descriptor says who its clients and operators are.
@@ -140,6 +142,7 @@ impl<M: StateMachine> Service<M> {
         apply: &mut Apply<'_, M>,
         migrate: &mut Migration<'_, M>,
     ) -> Vec<Executed> {
+        self.writes = self.writes.and(Some(0));
         let (journal, served) = (Journal::default(), BTreeMap::new());
         let mut course = Course { seq, index: 0, spare: ROOM_PER_BATCH, served, journal, rights: None, apply };
         let mut outcomes = Vec::with_capacity(batch.requests().len());
@@ -210,6 +213,19 @@ impl<M: StateMachine> Service<M> {
     /// What is undone does not count, nor do the records of sessions.
     pub fn written(&self) -> Seq {
         self.written
+    }
+
+    /// From now on, computes [`Service::writes`] for each batch.
+    #[doc(hidden)]
+    pub fn digest_writes(&mut self) {
+        self.writes = Some(0);
+    }
+
+    /// A short digest of what the state machine has changed in the last batch, which is much cheaper than the root. It
+    /// is 0 unless it was [asked for](Service::digest_writes).
+    #[doc(hidden)]
+    pub fn writes(&self) -> u64 {
+        self.writes.unwrap_or(0)
     }
 
     /// The state machine.
@@ -311,6 +327,7 @@ impl<M: StateMachine> Service<M> {
             End::Refused => (None, false),
         };
         if is_kept && result.is_some() {
+            self.writes = self.writes.map(|writes| writes.wrapping_add(journal.digest(&self.map)));
             if journal.keep() {
                 self.written = *seq;
             }
@@ -339,9 +356,9 @@ struct Course<'c, 'a, M> {
 
 impl<M> Clone for Service<M> {
     fn clone(&self) -> Self {
-        let Self { machine, map, written, authority, is_closed } = self;
+        let Self { machine, map, written, authority, is_closed, writes } = self;
         let (machine, map, authority) = (Arc::clone(machine), map.clone(), authority.clone());
-        Self { machine, map, written: *written, authority, is_closed: *is_closed }
+        Self { machine, map, written: *written, authority, is_closed: *is_closed, writes: *writes }
     }
 }
 

@@ -11,7 +11,7 @@ use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use bytes::Bytes;
-use synod_kernel::ClientId;
+use synod_kernel::{ClientId, Digest};
 
 /// The first byte of the keys that synod itself uses.
 pub(crate) const SYSTEM: u8 = 0;
@@ -37,6 +37,17 @@ pub struct Space<'a> {
     rights: Option<Arc<Rights>>,
     /// Whether the service has taken it upon itself to enforce them.
     are_rights_checked: bool,
+    past: Past,
+}
+
+/// What the collections of a service have to know of their cluster's past.
+#[derive(Clone, Copy, Debug, Default)]
+#[doc(hidden)]
+pub struct Past {
+    /// Whether the cluster is of a release that stored values which cannot be decoded. Its logs have to replay so.
+    pub stores_any_value: bool,
+    /// The batch from which a restored cluster has started, and otherwise 0. Its events have higher numbers.
+    pub restored_at: u64,
 }
 
 impl<'a> Space<'a> {
@@ -51,6 +62,7 @@ impl<'a> Space<'a> {
             work: 0,
             rights: None,
             are_rights_checked: false,
+            past: Past::default(),
         }
     }
 
@@ -203,6 +215,18 @@ impl<'a> Space<'a> {
         Records::of(self.map).name(client)
     }
 
+    /// What the service has said of its cluster's past.
+    #[doc(hidden)]
+    pub fn past(&self) -> Past {
+        self.past
+    }
+
+    /// Sets [`Space::past`].
+    #[doc(hidden)]
+    pub fn set_past(&mut self, past: Past) {
+        self.past = past;
+    }
+
     /// A copy of the whole map, in O(1).
     #[doc(hidden)]
     pub fn to_map(&self) -> MerkleMap {
@@ -276,6 +300,26 @@ pub(crate) struct Journal {
 }
 
 impl Journal {
+    /// A digest of the values that have changed, whatever the order of the writes. For an operation that has written
+    /// more than the journal records, it says only that.
+    pub(crate) fn digest(&self, map: &MerkleMap) -> u64 {
+        if self.before.len() >= JOURNAL_ENTRIES {
+            return 1;
+        }
+        let changed = self
+            .before
+            .iter()
+            .map(|(key, before)| (key, before.as_ref(), map.get(key)))
+            .filter(|(_, before, now)| before != now);
+        let digests = changed.map(|(key, _, now)| {
+            let lengths = [key.len() as u64, now.map_or(u64::MAX, |value| value.len() as u64)].map(u64::to_le_bytes);
+            let Digest([a, b, c, d, e, f, g, h, ..]) =
+                Digest::of_parts("synod write v1", &[lengths.as_flattened(), key, now.map_or(&[], |value| value)]);
+            u64::from_le_bytes([a, b, c, d, e, f, g, h])
+        });
+        digests.fold(0, u64::wrapping_add)
+    }
+
     /// Drops the recorded values, so that the writes are permanent. Returns whether there were any.
     pub(crate) fn keep(&mut self) -> bool {
         let has_written = !self.before.is_empty();

@@ -11,7 +11,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use synod_kernel::Seq;
 use synod_kernel::descriptor::{Cluster, ServiceName};
 use synod_state::map::Snapshot;
-use synod_state::{Space, events, governance};
+use synod_state::{Space, governance};
 
 const BEGINNING_OF_2026: Duration = Duration::from_secs(1_767_225_600);
 const PER_SECOND: u64 = 100_000;
@@ -37,14 +37,13 @@ pub struct Restored {
 }
 
 /// Restores the state that `cluster` had at `seq`, at the time for which `now` stands. `store` is none for somebody's
-/// own service, whose part of the state stays as it is, except for its events. Returns none if the state is not that of
-/// the store.
+/// own service, whose part of the state stays as it is. Returns none if the state is not that of the store.
 pub fn restore(cluster: &Cluster, (seq, state): (Seq, &Snapshot), store: Option<Store>, now: u64) -> Option<Restored> {
     let seq = beyond(seq.get(), now);
     let (mut map, mut service) = (governance::restored(cluster, state), cluster.service().cloned());
     let space = &mut Space::new(&mut map);
     match store {
-        None => events::restore(space, |old| beyond(old, seq)),
+        None => {}
         Some(Store::KeyValue) => {
             let later = |old: synod_kv::Revision| synod_kv::Revision::new(beyond(old.get(), seq));
             synod_kv::restore(space, service.is_some().then_some(USED), later).then_some(())?;

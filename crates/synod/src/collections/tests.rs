@@ -88,3 +88,17 @@ fn tuples_and_signed_numbers_keep_their_order_in_ranges_from_both_ends() {
     PAIRS.clear(&mut space);
     assert_eq!(map.len(), 2);
 }
+
+#[test]
+fn a_cluster_of_an_earlier_release_goes_on_storing_values_that_cannot_be_decoded() {
+    #[derive(Serialize, serde::Deserialize)]
+    #[serde(untagged)]
+    enum Untagged {
+        Number(u8),
+    }
+    let mut map = MerkleMap::new();
+    let mut space = Space::new(&mut map);
+    space.set_past(synod_state::Past { stores_any_value: true, restored_at: 0 });
+    Item::new("audit").set(&mut space, &Untagged::Number(1));
+    assert_eq!(map.len(), 1);
+}

@@ -78,6 +78,11 @@ impl<S: Service> Single<S> {
         let (header, state) = loaded.unwrap_or_else(|error| panic!("{}: {error}", path.display()));
         let mut single = Self { state: state.to_map(), batch: header.name().seq, ..Self::new(service) };
         single.machine.setting.names = clients(&header, &single.state);
+        let origin = match &header {
+            Header::Backup(backup) => backup.first.descriptor.origin(),
+            Header::First(first) => Some(first.origin),
+        };
+        single.machine.setting.past.restored_at = origin.map_or(0, |origin| origin.seq.get());
         single.migrated_from(header.service())
     }
 
@@ -129,7 +134,9 @@ impl<S: Service> Single<S> {
 
     /// The state, to be read with the service's collections.
     pub fn space(&mut self) -> Space<'_> {
-        Space::new(&mut self.state)
+        let mut space = Space::new(&mut self.state);
+        space.set_past(self.machine.setting.past);
+        space
     }
 
     fn apply(&mut self, client: ClientId, operation: &Bytes) -> Bytes {
@@ -160,7 +167,9 @@ impl<S: Service> Single<S> {
             let from = name.map_or("kv", ServiceName::as_str);
             let migrations =
                 program.migrations_from(name).unwrap_or_else(|| panic!("`{}` has no upgrade from `{from}`", S::NAME));
-            migrations.run_or_panic(&mut Space::new(&mut state));
+            let mut space = Space::new(&mut state);
+            space.set_past(self.machine.setting.past);
+            migrations.run_or_panic(&mut space);
             state
         });
         if let Some(lines) = difference([&writes(&self.state, &once), &writes(&self.state, &again)], ["once", "again"])

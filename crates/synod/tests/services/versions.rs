@@ -38,8 +38,14 @@ fn switch(client: &Path, code: i32, words: &[&str]) {
     let (change, client) = (text(&change), text(client));
     synod(&["change", "propose", "--service", "notes/2", "--dir", client, "--out", change]).expect(0, &[]);
     synod(&["change", "approve", change, "--dir", text(&operator)]).expect(0, &[]);
-    let timeout = if code == 0 { "60s" } else { "4s" };
+    let timeout = if code == 3 { "6s" } else { "60s" };
     prints(synod(&["change", "apply", change, text(&approval), "--dir", client, "--timeout", timeout]), code, words);
+}
+
+/// Runs replica 0, which has crashed, with a program that has to end with an error.
+async fn fails<S: Service>(client: &Path, service: S) -> String {
+    let replica = Replica::open(home(client).join("replica-0")).unwrap();
+    replica.serve(service, std::future::pending()).await.unwrap_err().to_string()
 }
 
 #[tokio::test]
@@ -53,11 +59,20 @@ async fn a_cluster_switches_with_its_data_and_no_old_client_is_misunderstood() {
     assert_eq!((tried.call("dev", 0), tried.caller("dev")), (Ok(vec!["A".into(), "B".into()]), old.caller()));
     assert!(std::process::Command::new("cp").args(["-a", text(&folder), text(&stale)]).status().unwrap().success());
 
-    // Replica 3 keeps the old program, and must not go on with the old version.
-    (0..3).for_each(|replica| cluster.replace(replica, || Capitals(capitalize)));
+    // Replica 0 keeps the old program. It stops at the switch, and joins the others with the new program.
+    (1..4).for_each(|replica| cluster.replace(replica, || Capitals(capitalize)));
+    cluster.crash(0);
     write(&old, &["c"]).await;
     old.call(Order::Expire("a".into(), Duration::from_secs(6))).await.unwrap();
-    switch(&folder, 0, &["its program cannot migrate the state"]);
+    let client = folder.clone();
+    let switched = tokio::task::spawn_blocking(move || switch(&client, 0, &["3 of 4 replicas consent"]));
+    let (error, switched) = tokio::join!(fails(&folder, notes()), switched);
+    assert!(
+        switched.is_ok() && (error.contains("switches to `notes/2`") || error.contains("has another service")),
+        "{error}"
+    );
+    cluster.replace(0, || Capitals(capitalize));
+    cluster.crash(1);
     // This operation has one byte, which is an operation of the second version, too.
     assert_eq!(old.call(Order::List).await, Err(Failure::NotUnderstood.into()));
     assert!(Client::<Notes>::connect(&stale).await.unwrap_err().to_string().contains("this cluster runs `notes/2`"));
@@ -74,12 +89,15 @@ async fn a_cluster_switches_with_its_data_and_no_old_client_is_misunderstood() {
 async fn a_migration_that_panics_or_differs_in_its_trial_leaves_the_old_version_running() {
     let mut cluster = Cluster::start(4, notes);
     let client = cluster.client().await;
-    let differs: fn(&mut Space<'_>) = |space| {
+    let random: fn(&mut Space<'_>) = |space| {
         static RUNS: AtomicU64 = AtomicU64::new(0);
         NOTES.insert(space, "runs", &RUNS.fetch_add(1, Ordering::Relaxed));
     };
-    for (migration, why) in [(differs, "of the migration differs"), (|_| panic!("no"), "cannot migrate")] {
-        (0..4).for_each(|replica| cluster.replace(replica, move || Capitals(migration)));
+    let panics: fn(&mut Space<'_>) = |_| panic!("no");
+    let local: fn(&mut Space<'_>) = |space| NOTES.insert(space, "here", &0);
+    let cases = [([random, panics], "cannot migrate"), ([capitalize, local], "of the migration differs")];
+    for (migrations, why) in cases {
+        (0..4).for_each(|replica| cluster.replace(replica, move || Capitals(migrations[usize::from(replica % 2)])));
         switch(cluster.client_folder(), 3, &[why]);
         write(&client, &["a"]).await;
         assert_eq!(client.read(Order::List).await, listed(&["a"]));
@@ -90,8 +108,8 @@ async fn a_migration_that_panics_or_differs_in_its_trial_leaves_the_old_version_
 async fn operators_go_back_if_a_migration_differs_only_at_the_switch() {
     static RUNS: AtomicU64 = AtomicU64::new(0);
     let mut cluster = Cluster::start(4, notes);
-    // The four trials agree.
-    let treacherous = |space: &mut Space<'_>| NOTES.insert(space, "runs", &RUNS.fetch_add(1, Ordering::Relaxed).max(3));
+    // The two trials of each replica agree.
+    let treacherous = |space: &mut Space<'_>| NOTES.insert(space, "runs", &RUNS.fetch_add(1, Ordering::Relaxed).max(7));
     (0..4).for_each(|replica| cluster.replace(replica, move || Capitals(treacherous)));
     let (client, folder) = (cluster.client().await, cluster.client_folder().to_owned());
     write(&client, &["a"]).await;
@@ -109,9 +127,25 @@ async fn operators_go_back_if_a_migration_differs_only_at_the_switch() {
     for replica in 0..4 {
         prints(undo(replica, &[&shown.join(",")]), 0, &["is undone"]);
     }
-    (0..4).for_each(|replica| cluster.replace(replica, || Capitals(|_| panic!("not yet"))));
+    // One of the states that were signed must not come back.
+    let again = || Capitals(|space| NOTES.insert(space, "runs", &8));
+    (1..4).for_each(|replica| cluster.replace(replica, || Capitals(|_| panic!("not yet"))));
+    assert!(fails(&folder, again()).await.contains("a state that was undone"));
+    cluster.replace(0, || Capitals(|_| panic!("not yet")));
     write(&client, &["b"]).await;
     assert_eq!(client.read(Order::List).await, listed(&["a", "b"]));
+}
+
+#[tokio::test]
+async fn a_corrected_migration_does_not_revive_a_switch_that_was_denied() {
+    static RUNS: AtomicU64 = AtomicU64::new(0);
+    let mut cluster = Cluster::start(1, notes);
+    cluster.replace(0, || Capitals(|_| assert!(RUNS.fetch_add(1, Ordering::Relaxed) < 2, "only the trials succeed")));
+    let client = cluster.client().await;
+    switch(cluster.client_folder(), 1, &["1 of 1 replicas consent"]);
+    write(&client, &["a"]).await;
+    cluster.replace(0, || Capitals(capitalize));
+    assert_eq!(client.call(Order::List).await, listed(&["a"]));
 }
 
 #[test]
@@ -145,8 +179,7 @@ async fn a_replica_whose_replay_would_lose_a_write_stops_and_says_so() {
     let client = cluster.client().await;
     write(&client, &["a", "long"]).await;
     cluster.crash(0);
-    let replica = Replica::open(home(cluster.client_folder()).join("replica-0")).unwrap();
-    let error = replica.serve(Strict, std::future::pending()).await.unwrap_err().to_string();
+    let error = fails(cluster.client_folder(), Strict).await;
     assert!(error.contains("than before the restart") && error.contains("has changed without a new name"), "{error}");
     cluster.restart(0);
     assert_eq!(client.call(Order::List).await, listed(&["a", "long"]));

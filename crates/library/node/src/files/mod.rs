@@ -18,6 +18,7 @@ mod recovering;
 mod replica_keys;
 mod signer;
 pub mod text;
+mod undone;
 
 pub use client_folder::{CLIENT_KEY, ClientFolder, replica_client_seeds, write_client_folder};
 pub use cluster::{ClusterFile, OperatorSignature};
@@ -37,3 +38,4 @@ pub(crate) use marker::{has_voted, mark_as_voted};
 pub use newest::{NewestFile, Proved};
 pub(crate) use recovering::RecoveringMarker;
 pub use replica_keys::{NEXT_FOLDER, TRANSPORT_KEY, VOTING_KEY};
+pub(crate) use undone::{UNDONE_FILE, note_undone, undone};

@@ -5,6 +5,7 @@
 //! wait. Every task is answered, if necessary without a completion, so that the caller knows how many are pending.
 
 use super::answering::Answering;
+use super::checks::Checks;
 use super::desk::Observer;
 use super::error::RunError;
 use super::notifier::Notifier;
@@ -26,7 +27,7 @@ use std::sync::mpsc::{self, RecvTimeoutError};
 use std::thread::{self, JoinHandle};
 use std::time::Instant;
 use synod_kernel::{Completion, Executed, ExecutionOutcome, Task};
-use synod_state::{Service, StateMachine};
+use synod_state::StateMachine;
 use synod_storage::{Disk, Executor, ExecutorError, Performed, Saved, Saver};
 use tokio::sync::mpsc as async_mpsc;
 
@@ -61,7 +62,7 @@ pub(super) enum Stop {
     #[error(transparent)]
     Executor(#[from] ExecutorError),
     #[error(transparent)]
-    Replay(#[from] FileError),
+    Check(#[from] FileError),
 }
 
 /// A handle to the thread.
@@ -82,7 +83,7 @@ impl ExecutorThread {
     /// Starts both threads, with what was read from the data folder `path`, and the one that reads its files again.
     pub(super) fn start<M, D>(
         (executor, saver, mut observer): (Executor<M, D>, Saver<D>, Observer<M, D>),
-        (path, replay): (PathBuf, Option<Replay>),
+        (path, checks): (PathBuf, Option<Checks>),
         inspection: InspectionOptions,
         metrics: Arc<Metrics>,
         (notifier, queries, space): (Arc<Notifier>, Arc<Queries>, Arc<DiskSpace>),
@@ -121,7 +122,7 @@ impl ExecutorThread {
             differences: Differences::default(),
             answering,
             observer,
-            replay,
+            checks,
         };
         let executor = thread::Builder::new().name("executor".to_owned()).spawn(move || worker.run(&given))?;
         let (work, executor, saver) = (Some(work), Some(executor), Some(saver));
@@ -187,7 +188,7 @@ fn ended(
         None => Ok(None),
         Some(Ok(Ok(returned))) => Ok(Some(returned)),
         Some(Ok(Err(Stop::Executor(error)))) => Err(RunError::executor(path.to_owned(), error)),
-        Some(Ok(Err(Stop::Replay(error)))) => Err(error.into()),
+        Some(Ok(Err(Stop::Check(error)))) => Err(error.into()),
         Some(Err(_)) => Err(RunError::ThreadEnded(name)),
     }
 }
@@ -205,7 +206,7 @@ struct Worker<M, D: Disk> {
     differences: Differences,
     answering: Answering<M>,
     observer: Observer<M, D>,
-    replay: Option<Replay>,
+    checks: Option<Checks>,
 }
 
 impl<M: StateMachine, D: Disk + 'static> Worker<M, D> {
@@ -225,12 +226,7 @@ impl<M: StateMachine, D: Disk + 'static> Worker<M, D> {
                 }
                 Ok(Work::Show) => self.answering.go_through(),
                 Ok(Work::Saved(saved)) => self.keep(saved)?,
-                Ok(Work::End) | Err(RecvTimeoutError::Disconnected) => {
-                    if let Some(replay) = self.replay.as_mut().filter(|_| self.executor.closed().is_none()) {
-                        replay.end(self.executor.service().root());
-                    }
-                    return Ok(Box::new(self.executor));
-                }
+                Ok(Work::End) | Err(RecvTimeoutError::Disconnected) => return Ok(Box::new(self.executor)),
                 Err(RecvTimeoutError::Timeout) => {}
             }
             self.perform_held()?;
@@ -269,7 +265,7 @@ impl<M: StateMachine, D: Disk + 'static> Worker<M, D> {
         };
         let decided = if let Task::Execute { batch, .. } = &task { Some(batch.digest()) } else { None };
         if matches!(task, Task::Install { .. } | Task::Rollback { .. }) {
-            self.replay.iter_mut().for_each(Replay::forget);
+            self.checks.iter_mut().flat_map(|checks| &mut checks.replay).for_each(Replay::forget);
         }
         self.differences.note(&task, |seq| self.executor.checkpoint_digest(seq), &self.metrics);
         let begun = self.meter.waited(since, Instant::now());
@@ -283,10 +279,8 @@ impl<M: StateMachine, D: Disk + 'static> Worker<M, D> {
                     tracing::error!("{panic}");
                 }
                 if let Some((Completion::Executed { seq, outcomes }, batch)) = completion.as_ref().zip(decided) {
-                    if let Some(replay) = &mut self.replay {
-                        // Programs that do not know the next version close the epoch with another state.
-                        let service = Some(self.executor.service()).filter(|service| !service.is_closed());
-                        replay.executed((*seq, batch), outcomes, || service.map(Service::root))?;
+                    if let Some(checks) = &mut self.checks {
+                        checks.executed((*seq, batch), outcomes, self.executor.service())?;
                     }
                     self.metrics.execute_batch_seconds.observe(done.duration_since(begun).as_secs_f64());
                     self.count(outcomes, &sizes);

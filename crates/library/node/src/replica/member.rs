@@ -42,8 +42,9 @@ pub trait Services: Send + Sync {
         false
     }
 
-    /// Whether a replica stops if the replay after a restart gives other results than it gave before.
-    fn checks_replay(&self) -> bool {
+    /// Whether replicas guard against mistakes of the service. They try a migration twice, and stop if their replay
+    /// differs from what they computed before, or if the cluster switches to a service that they cannot run.
+    fn is_checked(&self) -> bool {
         false
     }
 

@@ -12,6 +12,7 @@ mod admission;
 mod announce;
 mod answering;
 mod aside;
+mod checks;
 mod data;
 mod desk;
 mod driver;

@@ -1,6 +1,7 @@
 //! Starts and ends all that surrounds the protocol: threads, connections and the admin pages. It knows no protocol.
 
 use super::announce::announce;
+use super::checks::Checks;
 use super::data::{Data, States};
 use super::desk::Desk;
 use super::error::RunError;
@@ -14,7 +15,6 @@ use super::notifier::Notifier;
 use super::options::ReplicaOptions;
 use super::outgoing::Outgoing;
 use super::queries::Progress;
-use super::replay::Replay;
 use super::shortage::tell_of_shortage;
 use crate::admin::{self, Admin};
 use crate::disk_space::{DiskSpace, Gauge, Setting, Watch, segment_bytes_max};
@@ -189,11 +189,11 @@ impl<'a> Base<'a> {
             (executor, saver.with_log_of(folder.log_identity()), observer),
             (notifier, queries.clone(), space.clone()),
         );
-        let replay = member.services.checks_replay().then(|| Replay::open(&folder.data())).flatten();
+        let checks = Checks::of(folder, &member.services)?;
         let parts = Parts {
             log: LogThread::start(log, folder.data(), metrics.clone(), space.clone())
                 .map_err(failed("start the log thread"))?,
-            executor: ExecutorThread::start(executor, (folder.data(), replay), inspection, metrics.clone(), others)
+            executor: ExecutorThread::start(executor, (folder.data(), checks), inspection, metrics.clone(), others)
                 .map_err(failed("start the threads of the service"))?,
             queries: Progress::new(queries),
             outgoing: Outgoing::new(scope.domain, protocol, origins, roster.clone()),

@@ -1,8 +1,8 @@
 //! Notices when the replay after a restart gives other results than the replica gave before.
 //!
 //! A replica replays its log with the program that it has now. If that program has a changed rule, an acknowledged
-//! write can silently turn into a refusal. So the replica notes a digest of the results of each batch, and a digest of
-//! the state when it ends. It stops at the first difference, before it answers anybody or saves anything.
+//! write can silently turn into a refusal. So the replica notes a digest of the results and of the writes of each
+//! batch. It stops at the first difference, before it answers anybody or saves anything.
 //!
 //! The file is a ring of records with checksums, and is never synced. A record that is missing or torn is not compared,
 //! so a power cut or a full disk can only make the replica compare less.
@@ -21,11 +21,11 @@ pub(super) const FILE: &str = "results";
 const RECORDS: u64 = 8192;
 /// A record has a sequence number, three digests and a checksum, of eight bytes each.
 const RECORD_BYTES: usize = 40;
-/// What stands for the digest of a state that was not noted.
-const NO_STATE: u64 = 0;
 
-const WHY: &str = "the service has changed without a new name, or is not deterministic. Start the program that ran \
-                   here before; nothing is lost yet. If that was the faulty program, remove this file and start again";
+const CHANGED: &str = "the service has changed without a new name, or is not deterministic. Start the program that ran \
+                       here before; nothing is lost yet. If only this replica ran a faulty program, remove this file";
+const DENIED: &str = "this switch was denied, and to carry it out now would drop all later writes. Start the program \
+                      that ran here before, run `synod snapshot save`, and only then start this program";
 
 /// What a replica has computed in this process and in earlier ones.
 #[derive(Debug)]
@@ -34,15 +34,13 @@ pub(super) struct Replay {
     file: File,
     /// What earlier processes have computed for the batches that this process has not executed yet.
     earlier: BTreeMap<Seq, Record>,
-    /// The batch that was executed last.
-    last: Option<(Seq, Record)>,
 }
 
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Record {
     batch: u64,
     results: u64,
-    state: u64,
+    writes: u64,
 }
 
 impl Replay {
@@ -54,72 +52,57 @@ impl Replay {
             opened.and_then(|file| (&file).take(RECORDS * RECORD_BYTES as u64).read_to_end(&mut bytes).map(|_| file));
         let file = read.inspect_err(|error| tracing::warn!("{}: {error}; the replay is not checked", path.display()));
         let earlier = bytes.as_chunks().0.iter().filter_map(Record::parse).collect();
-        Some(Self { file: file.ok()?, path, earlier, last: None })
+        Some(Self { file: file.ok()?, path, earlier })
     }
 
-    /// The replica has executed a batch. `state` computes the digest of the state after it, unless that is closed.
+    /// The replica has executed a batch, with these outcomes and this digest of its writes. The batch may have closed
+    /// the epoch.
     ///
     /// # Errors
     /// If an earlier process has computed something else from the same batch.
     pub(super) fn executed(
         &mut self,
         (seq, batch): (Seq, Digest),
-        outcomes: &[Executed],
-        state: impl FnOnce() -> Option<Digest>,
+        (outcomes, writes, has_closed): (&[Executed], u64, bool),
     ) -> Result<(), FileError> {
         let results: Vec<&[u8]> = outcomes.iter().map(|outcome| &outcome.result[..]).collect();
-        let results = short(Digest::of_parts("synod replay v1", &results));
-        let record = Record { batch: short(batch), results, state: NO_STATE };
-        let differs = match self.earlier.remove(&seq) {
-            Some(earlier) if earlier.batch != record.batch => {
-                // A batch that was executed before its decision was replaced, so all later results may differ.
-                self.forget();
-                None
+        let record =
+            Record { batch: short(batch), results: short(Digest::of_parts("synod replay v1", &results)), writes };
+        match self.earlier.remove(&seq) {
+            Some(earlier) if earlier == record => return Ok(()),
+            Some(earlier) if earlier.batch == record.batch => {
+                let differs =
+                    if earlier.results == record.results { "writes something else" } else { "gives other results" };
+                let place = format!("the replay of batch {seq} {differs} than before the restart");
+                let problem = FileProblem::Value { place, why: if has_closed { DENIED } else { CHANGED } };
+                return Err(FileError { path: self.path.clone(), problem });
             }
-            Some(earlier) if earlier.results != results => Some("gives other results"),
-            Some(Record { state: noted, .. }) if noted != NO_STATE => {
-                state().filter(|state| short(*state) != noted).map(|_| "leads to another state")
-            }
-            Some(_) | None => None,
-        };
-        if let Some(differs) = differs {
-            let place = format!("the replay of batch {seq} {differs} than before the restart");
-            return Err(FileError { path: self.path.clone(), problem: FileProblem::Value { place, why: WHY } });
+            // A batch that was executed before its decision was replaced, so all later results may differ.
+            Some(_) => self.forget(),
+            None => {}
         }
-        self.write(seq, record);
+        let mut bytes = [seq.get(), record.batch, record.results, record.writes].map(u64::to_le_bytes).concat();
+        bytes.extend(checksum(&bytes).to_le_bytes());
+        // A full disk is reported by those who need the space.
+        let _ = self.file.write_all_at(&bytes, seq.get() % RECORDS * RECORD_BYTES as u64);
         Ok(())
     }
 
     /// The state was replaced, so batches may be executed again with other results.
     pub(super) fn forget(&mut self) {
         self.earlier.clear();
-        self.last = None;
+
         if let Err(error) = self.file.set_len(0) {
             tracing::warn!("{}: {error}; check the disk", self.path.display());
         }
-    }
-
-    /// The replica ends with this state after the last batch.
-    pub(super) fn end(&mut self, state: Digest) {
-        if let Some((seq, record)) = self.last {
-            self.write(seq, Record { state: short(state), ..record });
-        }
-    }
-
-    fn write(&mut self, seq: Seq, record: Record) {
-        self.last = Some((seq, record));
-        let mut bytes = [seq.get(), record.batch, record.results, record.state].map(u64::to_le_bytes).concat();
-        bytes.extend(checksum(&bytes).to_le_bytes());
-        // A full disk is reported by those who need the space.
-        let _ = self.file.write_all_at(&bytes, seq.get() % RECORDS * RECORD_BYTES as u64);
     }
 }
 
 impl Record {
     fn parse(bytes: &[u8; RECORD_BYTES]) -> Option<(Seq, Self)> {
         let words: [[u8; 8]; 5] = bytes.as_chunks().0.try_into().ok()?;
-        let [seq, batch, results, state, noted] = words.map(u64::from_le_bytes);
-        (noted == checksum(&bytes[..RECORD_BYTES - 8])).then_some((Seq::new(seq), Self { batch, results, state }))
+        let [seq, batch, results, writes, noted] = words.map(u64::from_le_bytes);
+        (noted == checksum(&bytes[..RECORD_BYTES - 8])).then_some((Seq::new(seq), Self { batch, results, writes }))
     }
 }
 

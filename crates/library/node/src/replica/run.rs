@@ -121,6 +121,9 @@ fn open_data(
 ) -> Result<(Data, Past), RunError> {
     let mut states = member.states.take().ok_or(RunError::ThreadEnded("executor"))?;
     states.executor.enter(base.folder.cluster().clone(), service);
+    if member.services.is_checked() {
+        states.executor.digest_writes();
+    }
     let is_witness = member.desk.handover().has_witnessed_switch();
     data::open(base.folder, (states, is_witness), (base.log_options(&member.options), &base.space), resume)
 }

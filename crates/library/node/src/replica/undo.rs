@@ -7,7 +7,7 @@ use super::aside::put_aside;
 use super::data::{self, States};
 use super::error::RunError;
 use super::replay;
-use crate::files::{FileError, FileProblem, ReplicaFolder};
+use crate::files::{FileError, FileProblem, ReplicaFolder, note_undone};
 use std::{fs, io};
 use synod_kernel::{Digest, Seq};
 use synod_state::governance::Records;
@@ -22,11 +22,13 @@ pub fn closed_state(folder: &ReplicaFolder) -> Result<Option<Digest>, RunError> 
     Ok(newest.filter(|(_, state)| is_closed(folder, state)).map(|(_, state)| state.root()))
 }
 
-/// Drops the closed state. At its next start the replica replays its log, and so executes the switch again.
+/// Drops the closed state. At its next start the replica replays its log, and so executes the switch again. It will
+/// never sign the states that the replicas have `signed` so far.
 ///
 /// # Errors
 /// If the data is missing or damaged, or the disk fails.
-pub fn undo_switch(folder: &ReplicaFolder) -> Result<(), RunError> {
+pub fn undo_switch(folder: &ReplicaFolder, signed: &[Digest]) -> Result<(), RunError> {
+    note_undone(folder.path(), signed)?;
     let (States { mut executor, mut saver, .. }, data) = (data::open_states(folder)?, folder.data());
     // The switch may have another result the second time.
     let path = data.join(replay::FILE);

@@ -1,6 +1,7 @@
 //! Streams number their events, stay bounded, and tell followers what they have missed.
 
 use super::*;
+use crate::Past;
 use crate::map::MerkleMap;
 
 const NEWS: Stream<'_> = Stream("news");
@@ -37,9 +38,9 @@ fn large_events_are_dropped_by_their_bytes() {
 fn after_a_restore_every_follower_has_missed_events() {
     let mut map = MerkleMap::new();
     let space = &mut Space::new(&mut map);
-    // The key of this event ends with a zero byte, and the event looks like a head.
     assert_eq!((0..256).map(|_| NEWS.emit(space, &[0; 24], 1000)).last(), Some(256));
-    restore(space, |last| last + 1000);
+    space.set_past(Past { restored_at: 1256, ..Past::default() });
+    assert_eq!(Stream("first used after the backup").page(space, 5, 100), Page::Dropped(1256));
     assert_eq!([0, 256, 300].map(|after| NEWS.page(space, after, 100)), [const { Page::Dropped(1256) }; 3]);
     assert_eq!(NEWS.emit(space, b"new", 1000), 1257);
     assert_eq!(map.len(), 2);

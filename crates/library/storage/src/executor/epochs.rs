@@ -59,6 +59,12 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
         Ok(())
     }
 
+    /// Has the service of this epoch compute a [digest of the writes](Service::writes) of each batch.
+    #[doc(hidden)]
+    pub fn digest_writes(&mut self) {
+        self.service.digest_writes();
+    }
+
     /// Executes the batches of this cluster's epoch from now on, with this state machine.
     #[doc(hidden)]
     pub fn enter(&mut self, cluster: Arc<Cluster>, machine: Arc<M>) {

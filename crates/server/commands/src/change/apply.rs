@@ -135,7 +135,12 @@ async fn switch(folder: &ClientFolder, successor: &Successor, until: Instant, wa
     reach_checkpoint(&client, until).await;
     let consents = collect(folder, successor, until).await?;
     say(format_args!("{} of {} replicas consent.", consents.len(), successor.draft.descriptor.replicas.len()))?;
-    order(&client, &SystemOperation::Switch { successor: successor.draft.digest(), consents }).await.map(drop)
+    let switched = order(&client, &SystemOperation::Switch { successor: successor.draft.digest(), consents }).await;
+    if switched.as_ref().is_err_and(|failure| failure.cause() == Cause::Failed) {
+        // A denied switch must leave the replay, because a corrected migration would carry it out after later writes.
+        reach_checkpoint(&client, Instant::now() + CHECKPOINT_MAX).await;
+    }
+    switched.map(drop)
 }
 
 async fn collect(folder: &ClientFolder, successor: &Successor, until: Instant) -> Result<Vec<Endorsement>, Failure> {

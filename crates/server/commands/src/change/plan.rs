@@ -39,7 +39,8 @@ impl<'a> Plan<'a> {
         if from != to && (from.is_some_and(is_store) || to.is_none_or(is_store)) && !can_migrate(from, to) {
             return Err("the state cannot be migrated to this service; leave out --service".to_owned());
         }
-        // A replica whose program is too old closes the epoch without migrating. A quorum that consents outvotes it.
+        // A replica whose program is too old stops at the switch. With the same replicas, those that consent are
+        // enough.
         let voters = |draft: &Draft| draft.descriptor.replicas.iter().map(|entry| entry.voting_key).collect::<Vec<_>>();
         if from != to && !to.is_none_or(is_store) && voters(&before) != voters(after) {
             return Err("a new version of a service needs a change of its own; change the replicas before or after it"

@@ -2,7 +2,8 @@
 //! replicas.
 //!
 //! A link needs a strong quorum of signatures under one state. Faulty replicas may sign any state and keep that secret.
-//! So no link exists only if too few replicas have the same state to make a strong quorum together with them.
+//! So no link exists only if too few replicas have the same state to make a strong quorum together with them. No link
+//! arises later either, because a replica that is undone never signs one of these states.
 
 use crate::failure::{Cause, Failure};
 use crate::output;
@@ -43,7 +44,7 @@ pub(super) fn run(folder: &ReplicaFolder, digests: &[Digest]) -> Result<(), Fail
                         so it must not be undone; start all replicas, and restore a backup if the cluster stays stuck";
         return refuse(Cause::Failed, sentence);
     }
-    undo_switch(folder)?;
+    undo_switch(folder, digests)?;
     output::print(
         "The switch is undone here. Start this replica with a program whose migration\nis deterministic, or panics. \
          It will execute the switch again.",

@@ -164,9 +164,19 @@ fn try_migration(desk: &Arc<Desk>, successor: &Successor) -> Result<Option<Trial
     setting.trial = Some((digest, Err(Objection::Migrating)));
     let desk = desk.clone();
     tokio::task::spawn_blocking(move || {
-        let mut map = state.to_map();
-        let is_migrated = synod_storage::migrate(&*machine, &mut Space::new(&mut map), service.as_ref());
-        let trial = is_migrated.then(|| Trial { seq, root: map.root() });
+        let migrate = || {
+            let mut map = state.to_map();
+            synod_storage::migrate(&*machine, &mut Space::new(&mut map), service.as_ref()).then(|| map.root())
+        };
+        // Any client can collect consents and order the switch, without comparing the trials of the replicas.
+        let trial = migrate().filter(|root| {
+            let is_repeatable = !desk.services.is_checked() || migrate() == Some(*root);
+            if !is_repeatable {
+                tracing::error!("the migration is not deterministic: two trials on the same state differ");
+            }
+            is_repeatable
+        });
+        let trial = trial.map(|root| Trial { seq, root });
         desk.setting().trial = Some((digest, trial.ok_or(Objection::CannotMigrate)));
     });
     Err(Objection::Migrating)

@@ -4,29 +4,29 @@
 use super::*;
 use synod_kernel::{ClientId, ExecutionOutcome, RequestId, RequestKey, SessionId};
 
-/// Runs a process that executes batches with these contents and results, and ends with a state. Returns its complaint.
-fn run(data: &Path, batches: &[(u8, &'static str)], state: u8) -> Option<String> {
-    let (mut replay, state) = (Replay::open(data).unwrap(), Digest([state; 32]));
+/// Runs a process that executes batches with these contents and results, each with these writes. Returns its complaint.
+fn run(data: &Path, batches: &[(u8, &'static str)], writes: u64) -> Option<String> {
+    let mut replay = Replay::open(data).unwrap();
     for (seq, &(batch, result)) in (1..).map(Seq::new).zip(batches) {
         let request = RequestKey { client: ClientId::new([1; 32]), session: SessionId::new(1), id: RequestId::new(1) };
         let outcome =
             Executed { request, fate: ExecutionOutcome::Executed, seq, result: result.into(), floor: request.id };
-        if let Err(error) = replay.executed((seq, Digest([batch; 32])), &[outcome], || Some(state)) {
+        if let Err(error) = replay.executed((seq, Digest([batch; 32])), (&[outcome], writes, false)) {
             return Some(error.to_string());
         }
     }
-    replay.end(state);
+
     None
 }
 
 #[test]
-fn other_results_or_another_state_stop_the_replay_every_time() {
+fn other_results_or_other_writes_stop_the_replay_every_time() {
     let data = tempfile::tempdir().unwrap();
     let same = [(1, "done"), (2, "done")];
     assert_eq!(run(data.path(), &same, 7), None);
     for _ in 0..2 {
         assert!(run(data.path(), &[(1, "done"), (2, "refused")], 7).unwrap().contains("batch 2 gives other results"));
-        assert!(run(data.path(), &same, 8).unwrap().contains("batch 2 leads to another state"));
+        assert!(run(data.path(), &same, 8).unwrap().contains("batch 1 writes something else"));
     }
     assert_eq!(run(data.path(), &same, 7), None);
 }

@@ -1,0 +1,67 @@
+//! Stops a replica of somebody's own service before a batch does harm that its program cannot see.
+//!
+//! The checks run after a batch is executed, and before its results are reported or its state is saved.
+
+use super::member::Services;
+use super::replay::Replay;
+use crate::files::{FileError, FileProblem, ReplicaFolder, UNDONE_FILE, undone};
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+use std::sync::Arc;
+use synod_kernel::{Digest, Executed, Seq};
+use synod_state::{Service, StateMachine};
+
+pub(super) struct Checks {
+    pub(super) replay: Option<Replay>,
+    services: Arc<dyn Services>,
+    /// The closed states that this replica must not sign.
+    undone: BTreeSet<Digest>,
+    folder: PathBuf,
+}
+
+impl Checks {
+    /// The checks of a replica; none if it runs one of synod's stores or a bare state machine.
+    pub(super) fn of(folder: &ReplicaFolder, services: &Arc<dyn Services>) -> Result<Option<Self>, FileError> {
+        if !services.is_checked() {
+            return Ok(None);
+        }
+        let (replay, undone) = (Replay::open(&folder.data()), undone(folder.path())?);
+        Ok(Some(Self { replay, services: services.clone(), undone, folder: folder.path().to_owned() }))
+    }
+
+    /// The service has executed a batch.
+    ///
+    /// # Errors
+    /// If the replica has to stop.
+    pub(super) fn executed<M: StateMachine>(
+        &mut self,
+        (seq, batch): (Seq, Digest),
+        outcomes: &[Executed],
+        service: &Service<M>,
+    ) -> Result<(), FileError> {
+        let refuse = |path, place, why| Err(FileError { path, problem: FileProblem::Value { place, why } });
+        let switched = service.is_closed().then(|| service.records().switched()).flatten();
+        // A strong quorum has consented, so the others close the epoch. A replica that denied the switch and went on
+        // could join the faulty replicas in acknowledging a write that the next epoch lacks.
+        if let Some(name) =
+            switched.map(|it| it.successor.draft.service).filter(|name| !self.services.can_run(name.as_ref()))
+        {
+            let place = format!("batch {seq} switches to `{}`", name.as_ref().map_or("kv", |name| name.as_str()));
+            return refuse(
+                self.folder.clone(),
+                place,
+                "this program does not have that version; start one that has it",
+            );
+        }
+        if service.is_closed() && self.undone.contains(&service.root()) {
+            let why = "it must never be signed again; start a program whose migration writes something else, or panics";
+            return refuse(
+                self.folder.join(UNDONE_FILE),
+                "the migration has led to a state that was undone".to_owned(),
+                why,
+            );
+        }
+        let effects = (outcomes, service.writes(), service.is_closed());
+        self.replay.as_mut().map_or(Ok(()), |replay| replay.executed((seq, batch), effects))
+    }
+}
