@@ -119,6 +119,8 @@ impl<S: Service> Machine<S> {
         // That client has no rights, and its job does not depend on them.
         space.rights();
         match Envelope::parse(bytes) {
+            // Otherwise a faulty replica could keep the others busy with lists. A correct clock asks again.
+            Some(Envelope::Timers { .. }) if space.is_further_operation() => Err(Failure::NotPermitted),
             Some(Envelope::Timers { after }) => {
                 Ok(answer(&timers::page(space, after, context.room, self.setting.step)))
             }

@@ -164,6 +164,20 @@ fn a_long_timer_counts_down_in_steps_that_outlast_restarts() {
 }
 
 #[test]
+fn a_replica_lists_timers_only_once_in_a_batch_and_may_vote_more_often() {
+    let client = ClientId::new([1; 32]);
+    let voters = Voters { clients: [client].into(), needed: 1 };
+    let machine = Machine { service: Arc::new(Fragile), setting: Setting::new(BTreeMap::new(), voters) };
+    let context = state::Context { client, seq: Seq::new(1), index: 1, room: 100 };
+    let further = |operation: Bytes| {
+        machine.apply(&mut Space::new(&mut MerkleMap::new()).for_further_operation(), &context, &operation)
+    };
+    let listed = further(timers::OfService.list(Renewal(0)));
+    assert_eq!(decode::<service::Result<Fragile>>(&listed), Some(Err(Failure::NotPermitted)));
+    assert!(timers::OfService.is_vote(&further(timers::OfService.vote(TimerId(1), Renewal(1)))));
+}
+
+#[test]
 fn a_timer_beyond_the_limit_is_refused() {
     let (mut map, full) = (MerkleMap::new(), Totals { renewal: MAX_TIMERS, timers: MAX_TIMERS });
     Item::reserved("\0synod\0timer-totals").set(&mut Space::new(&mut map), &full);

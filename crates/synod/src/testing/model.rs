@@ -112,7 +112,10 @@ impl StateMachine for Compared {
         let (before, instances) = (space.to_map(), self.service.instances());
         let own = self.effect(&*self.own, space, (context, operation));
         for (position, (name, instance)) in instances.iter().enumerate() {
-            let again = self.effect(&**instance, &mut Space::new(&mut before.clone()), (context, operation));
+            let mut map = before.clone();
+            let copy = Space::new(&mut map);
+            let mut copy = if space.is_further_operation() { copy.for_further_operation() } else { copy };
+            let again = self.effect(&**instance, &mut copy, (context, operation));
             let finding = match position {
                 0 => own.difference(&again, ["once", "again"]).map(|lines| format!("{NOT_DETERMINISTIC}{lines}")),
                 _ => own

@@ -5,7 +5,7 @@ use crate::Caller;
 use crate::collections::readable_bytes;
 use crate::execution::{Machine, Setting};
 use crate::request::Envelope;
-use crate::service::{self, NOT_DECODABLE, Service, decode, encode_checked};
+use crate::service::{self, Failure, NOT_DECODABLE, Service, decode, encode, encode_checked};
 use bytes::Bytes;
 use std::fmt::Debug;
 use std::sync::Arc;
@@ -121,7 +121,9 @@ impl<S: Service<Operation: Debug>> ServiceUnderTest for Run<S> {
     }
 
     fn agents(&self) -> Vec<Box<dyn Agent>> {
-        Clocks { encoding: &Shortened, second: SECOND, is_excused: |_| false }.agents(&self.options)
+        // A request from before a restart, or of the adversary, may have stood before a clock's own in the batch.
+        let is_excused = |results: &[Bytes]| results == encode(&Err::<(), _>(Failure::NotPermitted)).ok().as_slice();
+        Clocks { encoding: &Shortened, second: SECOND, is_excused }.agents(&self.options)
     }
 
     fn describe(&self, operation: &Bytes) -> String {
