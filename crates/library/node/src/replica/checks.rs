@@ -1,4 +1,4 @@
-//! Stops a replica of somebody's own service before a batch does harm that its program cannot see.
+//! Stops a replica before a batch does harm that its program cannot see.
 //!
 //! The checks run after a batch is executed, and before its results are reported or its state is saved.
 
@@ -20,12 +20,13 @@ pub(super) struct Checks {
 }
 
 impl Checks {
-    /// The checks of a replica; none if it runs one of synod's stores or a bare state machine.
+    /// The checks of a replica. A store or a bare state machine has none, unless a switch was undone in its folder.
     pub(super) fn of(folder: &ReplicaFolder, services: &Arc<dyn Services>) -> Result<Option<Self>, FileError> {
-        if !services.is_checked() {
+        let undone = undone(folder.path())?;
+        if !services.is_checked() && undone.is_empty() {
             return Ok(None);
         }
-        let (replay, undone) = (Replay::open(&folder.data()), undone(folder.path())?);
+        let replay = services.is_checked().then(|| Replay::open(&folder.data())).flatten();
         Ok(Some(Self { replay, services: services.clone(), undone, folder: folder.path().to_owned() }))
     }
 
@@ -40,7 +41,8 @@ impl Checks {
         service: &Service<M>,
     ) -> Result<(), FileError> {
         let refuse = |path, place, why| Err(FileError { path, problem: FileProblem::Value { place, why } });
-        let switched = service.is_closed().then(|| service.records().switched()).flatten();
+        let switched =
+            (service.is_closed() && self.services.is_checked()).then(|| service.records().switched()).flatten();
         // A strong quorum has consented, so the others close the epoch. A replica that denied the switch and went on
         // could join the faulty replicas in acknowledging a write that the next epoch lacks.
         if let Some(name) =
