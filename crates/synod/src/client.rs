@@ -220,7 +220,7 @@ impl<S: Service> Client<S> {
         }
     }
 
-    /// Like [`Client::read`], but an operation that writes changes nothing, and fails with [`Failure::NoRead`].
+    /// Like [`Client::read`], but an operation that writes changes nothing, and fails with [`Failure::NotReadOnly`].
     ///
     /// # Errors
     /// As those of [`Client::call`].

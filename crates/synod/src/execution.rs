@@ -94,7 +94,7 @@ impl<S: Service> Machine<S> {
         let (is_read, before) = (matches!(request, Request::Enveloped(Envelope::Read { .. })), timers::totals(space));
         let answered = self.service.apply(space, &caller, request.operation().ok_or(Failure::NotUnderstood)?);
         if is_read && space.has_written() {
-            return Err(Failure::NoRead);
+            return Err(Failure::NotReadOnly);
         }
         if restricted.is_some_and(|rights| !rights.are_full()) && space.has_written() {
             return Err(Failure::NotPermitted);

@@ -39,7 +39,7 @@ pub(crate) enum Request<'a, S: Service> {
 pub(crate) enum Envelopes {
     /// Its replicas have no clients of their own, so it is of an earlier release and may have replicas of that release.
     Refused,
-    /// They take plain operations, too.
+    /// Its replicas execute both envelopes and plain operations.
     Taken,
     /// It has had another version of its service. A client of that version may still repeat a request, so only
     /// operations that name the present version are executed.

@@ -90,8 +90,8 @@ pub trait Service: Send + Sync + 'static {
 }
 
 /// How a cluster of an earlier release gets timers, events and reads that refuse to write.
-pub(crate) const GAIN_CLOCKS: &str = "a cluster gets them with a new version of its service, or from `create_cluster` \
-                                      or `synod genesis`";
+pub(crate) const GAIN_CLOCKS: &str = "the replicas get clocks when the cluster switches to a new version of its \
+                                      service, and those of a new cluster have them";
 
 /// Why an operation that was ordered has no answer. It changed nothing.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
@@ -129,7 +129,7 @@ pub enum Failure {
     NotPermitted,
     /// The operation was sent with [`Client::read_only`](crate::Client::read_only), and tried to write.
     #[error("the operation was to be a read, but it writes; send it with `call`")]
-    NoRead,
+    NotReadOnly,
     /// The service tried to set more timers than are possible.
     #[error("it would set a timer beyond the limit of {MAX_TIMERS}")]
     TooManyTimers,

@@ -4,7 +4,7 @@ mod versions;
 
 use crate::support::{Ended, synod, text};
 use serde::{Deserialize, Serialize};
-use std::collections::HashSet;
+use std::hash::{BuildHasher, RandomState};
 use std::path::Path;
 use std::time::{Duration, Instant};
 use synod::cluster::Protocol;
@@ -20,7 +20,7 @@ enum Order {
     Expire(String, Duration),
     List,
     WhoAmI,
-    /// Writes a value that depends on the order of a `HashSet`.
+    /// Writes a value that depends on the random seed of a hash table.
     Shuffle,
     /// Writes a value whose type postcard cannot decode.
     Untagged,
@@ -57,9 +57,7 @@ impl Service for Notes {
             Order::Expire(note, after) => EXPIRY.set(space, &note, after),
             Order::List => return Answer::Notes(NOTES.iter(space).map(|(note, _)| note).collect()),
             Order::WhoAmI => return Answer::You(context.caller(), context.name().to_owned()),
-            Order::Shuffle => {
-                NOTES.insert(space, "first", &(0..1000).collect::<HashSet<_>>().into_iter().next().unwrap())
-            }
+            Order::Shuffle => NOTES.insert(space, "first", &RandomState::new().hash_one(0)),
             Order::Untagged => Map::<u8, _>::new("odd").insert(space, &0, &Untagged::Number(1)),
         }
         Answer::Done
@@ -121,7 +119,7 @@ async fn a_service_knows_its_clients_and_a_read_can_refuse_to_write() {
     );
     assert!(matches!(cluster.client().await.call(Order::WhoAmI).await, Ok(Answer::You(_, name)) if name == "dev"));
 
-    assert_eq!(ann.read_only(Order::Write("a".into())).await, Err(Failure::NoRead.into()));
+    assert_eq!(ann.read_only(Order::Write("a".into())).await, Err(Failure::NotReadOnly.into()));
     assert_eq!(ann.call(Order::Untagged).await, Err(Failure::Panicked.into()));
     assert_eq!(ann.read_only(Order::List).await, listed(&[]));
     let refused = cluster.client_named("eve").await.follow(&NEWS, 0).next().await;

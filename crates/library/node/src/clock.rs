@@ -35,8 +35,9 @@ impl RunningClock {
         replica: &ReplicaFolder,
         options: &mut ReplicaOptions,
     ) -> Result<Arc<Self>, RunError> {
-        let (folder, waiting);
-        (folder, (waiting, options.questions)) = (replica.own_client()?, waiting_requests());
+        let folder = replica.own_client()?;
+        let (waiting, questions) = waiting_requests();
+        options.questions = questions;
         let started =
             Arc::new(Self { begun: Instant::now(), clock: Mutex::new(Clock::new(encoding)), news: Notify::new() });
         let refused = |source| RunError::System { action: "start the clock for timers", source };

@@ -17,7 +17,7 @@ use synod_kernel::{Digest, Executed, Seq};
 
 /// The file in the data folder.
 pub(super) const FILE: &str = "results";
-/// The batches that the file remembers. A replay has at most those of a window.
+/// How many batches the file remembers. A replay executes at most one window of batches.
 const RECORDS: u64 = 8192;
 /// A record has a sequence number, three digests and a checksum, of eight bytes each.
 const RECORD_BYTES: usize = 40;
@@ -91,7 +91,6 @@ impl Replay {
     /// The state was replaced, so batches may be executed again with other results.
     pub(super) fn forget(&mut self) {
         self.earlier.clear();
-
         if let Err(error) = self.file.set_len(0) {
             tracing::warn!("{}: {error}; check the disk", self.path.display());
         }

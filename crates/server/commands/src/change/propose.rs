@@ -96,7 +96,7 @@ async fn complete_clients(folder: &ClientFolder, members: &mut Members) -> Resul
         let keys = keys.map_err(|why| {
             let why = format!(
                 "this service needs the keys of a client from the replica at {}: {why}; start that replica with \
-                 this release, or --replace it",
+                 this release, or replace it by a change of its own first",
                 shown(address)
             );
             Failure::new(Cause::Unreachable, why)

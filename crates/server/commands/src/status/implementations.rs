@@ -37,8 +37,8 @@ impl Implementations {
         let each: Vec<String> = replicas.iter().map(|(name, ids)| format!("{name} on {}", ids.join(", "))).collect();
         let warnings = replicas.iter().filter(|(_, ids)| ids.len() > self.liars).map(|(name, ids)| {
             format!(
-                "WARNING: {name} runs on {} of the replicas, and the cluster outvotes {}. A bug in that \
-                 implementation can reach clients.",
+                "WARNING: {name} runs on {} of the replicas, but the cluster tolerates only {} faulty. A bug in \
+                 that implementation can reach clients.",
                 ids.len(),
                 self.liars
             )

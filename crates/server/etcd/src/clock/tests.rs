@@ -3,7 +3,6 @@
 
 use super::*;
 use crate::{EtcdStore, Seconds};
-
 use core::ops::Range;
 use std::collections::{BTreeMap, BTreeSet};
 use synod_kernel::request::MAX_RESULT_BYTES;

@@ -9,7 +9,6 @@ use crate::number::{LeaseId, Renewal, Seconds};
 use crate::operation::Position;
 use crate::tables::{self, Lease, RENEWALS};
 use crate::{MAX_VISITED, MIN_TTL, USUAL_CHANGES};
-
 use alloc::vec::Vec;
 use bytes::Bytes;
 use synod_kernel::{ClientId, Digest, Encode};

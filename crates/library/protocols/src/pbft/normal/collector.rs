@@ -18,7 +18,8 @@ use synod_kernel::{Certificate, ReplicaId, Seq, Signed, Statement, Target};
 /// out again takes two intervals, so a collector that always withholds costs a fortieth of the time in the end.
 const BYPASS_MIN: u32 = 2;
 const BYPASS_MAX: u32 = 80;
-/// A peer that asks again within so many intervals after its time gets that many times as long.
+/// If a peer asks again within this many intervals after its bypass has ended, the next bypass is longer by this
+/// factor.
 const AGAIN: u32 = 4;
 
 /// The last request of a peer to bypass the collector.
