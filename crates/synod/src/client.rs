@@ -98,13 +98,17 @@ impl<S: Service> Client<S> {
     /// If the cluster runs another service.
     pub async fn connect_with(folder: &ClientFolder, options: ClientOptions) -> Result<Self, Error> {
         let call_timeout = options.patience.deadline;
-        let client = synod_node::Client::connect_without_proofs(folder, options).await;
-        // The cluster may have switched to another version since the folder was last used.
-        let chain = client.chain();
+        // The cluster may have switched to another version since the folder was last used. Connections do not tell.
+        let (asked, client) = tokio::join!(
+            folder.clone().catch_up(options.connect_timeout),
+            synod_node::Client::connect_without_proofs(folder, options)
+        );
+        let followed = client.chain();
+        let chain = if followed.epoch() > asked.chain().epoch() { &followed } else { asked.chain() };
         expect_service::<S>(chain.current())?;
         Ok(Self {
             client,
-            envelopes: Envelopes::of(&chain),
+            envelopes: Envelopes::of(chain),
             bundler: None,
             turns: Arc::new(Semaphore::new(REQUESTS_MAX)),
             call_timeout,

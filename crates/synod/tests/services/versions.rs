@@ -42,6 +42,10 @@ fn switch(client: &Path, code: i32, words: &[&str]) {
     prints(synod(&["change", "apply", change, text(&approval), "--dir", client, "--timeout", timeout]), code, words);
 }
 
+fn copy(folder: &Path, to: &Path) {
+    assert!(std::process::Command::new("cp").args(["-a", text(folder), text(to)]).status().unwrap().success());
+}
+
 /// Runs replica 0, which has crashed, with a program that has to end with an error.
 async fn fails<S: Service>(client: &Path, service: S) -> String {
     let replica = Replica::open(home(client).join("replica-0")).unwrap();
@@ -57,7 +61,7 @@ async fn a_cluster_switches_with_its_data_and_no_old_client_is_misunderstood() {
     synod(&["snapshot", "save", text(&snapshot), "--dir", text(&folder)]).expect(0, &[]);
     let mut tried = Single::from_snapshot(Capitals(capitalize), &snapshot);
     assert_eq!((tried.call("dev", 0), tried.caller("dev")), (Ok(vec!["A".into(), "B".into()]), old.caller()));
-    assert!(std::process::Command::new("cp").args(["-a", text(&folder), text(&stale)]).status().unwrap().success());
+    copy(&folder, &stale);
 
     // Replica 0 keeps the old program. It stops at the switch, and joins the others with the new program.
     (1..4).for_each(|replica| cluster.replace(replica, || Capitals(capitalize)));
@@ -83,6 +87,19 @@ async fn a_cluster_switches_with_its_data_and_no_old_client_is_misunderstood() {
     let proved = receipt.verify::<Capitals>(stale.join("descriptor.toml")).unwrap();
     assert_eq!((proved.operation, proved.answer), (7, answer));
     assert_eq!(new.follow(&NEWS, 3).next().await, Ok((4, "fired".into())));
+}
+
+#[tokio::test]
+async fn a_client_that_was_away_during_a_switch_learns_the_version_when_it_connects() {
+    let mut cluster = Cluster::start(1, notes);
+    cluster.replace(0, || Capitals(capitalize));
+    let folder = cluster.client_folder();
+    let [for_old, for_new] = ["old", "new"].map(|name| home(folder).join(name));
+    copy(folder, &for_old);
+    copy(folder, &for_new);
+    switch(folder, 0, &[]);
+    assert!(matches!(Client::<Notes>::connect(for_old).await, Err(synod::Error::OtherService { .. })));
+    assert_eq!(Client::<Capitals>::connect(for_new).await.unwrap().call(0).await, Ok(Vec::new()));
 }
 
 #[tokio::test]
