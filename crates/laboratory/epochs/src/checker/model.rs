@@ -7,7 +7,7 @@ use bytes::Bytes;
 use std::collections::{BTreeMap, BTreeSet};
 use synod_kernel::change::{Endorsement, consent_statement};
 use synod_kernel::{Batch, ClientId, Digest, Executed, ExecutionOutcome, Request, RequestKey, Seq};
-use synod_state::governance::{Rights, SystemAnswer, SystemOperation};
+use synod_state::governance::{Denial, Rights, SystemAnswer, SystemOperation};
 use synod_state::{ReplyBody, Resolution, plain};
 
 /// What a client may do.
@@ -54,6 +54,8 @@ pub(crate) struct Model {
     pub(crate) executions: BTreeMap<RequestKey, (Seq, Option<Bytes>)>,
     pub(crate) proposals: BTreeMap<Digest, Proposal>,
     announced: Option<Digest>,
+    /// The successors whose migration has failed.
+    spent: BTreeSet<Digest>,
     /// By epoch.
     pub(crate) switches: Vec<Switch>,
     /// How many requests were ordered whose clients lacked the right.
@@ -104,6 +106,7 @@ impl Model {
             executions,
             proposals,
             announced: None,
+            spent: BTreeSet::new(),
             switches,
             refusals: 0,
             repetitions: 0,
@@ -153,9 +156,14 @@ impl Model {
         ensure!(is_expected, ExactlyOnce, "client {client} was driven out of its session, and sends {key:?}");
         let operation = request.operations().next().unwrap_or_default();
         let [kind @ (ADD | GET), counter] = operation[..] else {
-            let is_done = result.as_ref().and_then(SystemAnswer::parse) == Some(SystemAnswer::Done);
-            let done = SystemOperation::parse(&operation).filter(|_| is_done);
-            return done.map_or(Ok(()), |done| self.govern(plan, (client, outcome.seq), done));
+            return match SystemOperation::parse(&operation).zip(result.as_ref().and_then(SystemAnswer::parse)) {
+                Some((done, SystemAnswer::Done)) => self.govern(plan, (client, outcome.seq), done),
+                Some((SystemOperation::Switch { successor, .. }, SystemAnswer::Denied(Denial::MigrationFailed))) => {
+                    ensure!(self.spent.insert(successor), Legitimacy, "a migration that has failed is run again");
+                    Ok(())
+                }
+                _ => Ok(()),
+            };
         };
         if self.state.clients[client] != Standing::Writer && !(kind == GET && self.state.may_read(client)) {
             self.refusals += 1;

@@ -1,6 +1,6 @@
 //! Announces a change, and switches to it.
 
-use super::table::{self, ANNOUNCED, CLIENTS, SWITCHED};
+use super::table::{self, ANNOUNCED, CLIENTS, SPENT, SWITCHED};
 use super::{Authority, Denial, Migrate, Records, Registration, Switched, SystemAnswer, registry};
 use crate::map::MerkleMap;
 use crate::space::Space;
@@ -16,10 +16,12 @@ impl Authority {
         seq: Seq,
         successor: &Successor,
     ) -> Result<SystemAnswer, Denial> {
-        let (descriptor, announced) = (&successor.draft.descriptor, Records::of(map).announced());
+        let (descriptor, is_spent) = (&successor.draft.descriptor, Records::of(map).is_spent());
         let succession = check_in_time(descriptor, seq)?;
-        match announced {
-            Some(announced) if announced.draft == successor.draft => return Ok(SystemAnswer::Done),
+        match Records::of(map).last_announced() {
+            Some(announced) if announced.draft == successor.draft => {
+                return if is_spent { Err(Denial::MigrationFailed) } else { Ok(SystemAnswer::Done) };
+            }
             Some(announced) => {
                 let earlier = announced.draft.descriptor.succession();
                 if earlier.is_some_and(|earlier| earlier.proposed_ms >= succession.proposed_ms) {
@@ -31,6 +33,9 @@ impl Authority {
         successor.verify(&self.cluster).map_err(|_| Denial::NoSuccessor)?;
         self.check_keys(map, descriptor)?;
         table::set(map, ANNOUNCED, &[], Some(successor.to_bytes()));
+        if is_spent {
+            table::set(map, SPENT, &[], None);
+        }
         Ok(SystemAnswer::Done)
     }
 
@@ -69,6 +74,9 @@ impl Authority {
         if service != self.cluster.service() {
             let mut migrated = map.clone();
             if !migrate(&mut Space::new(&mut migrated), service) {
+                // The consents stay valid. Any client could order the switch again, while the operators are halfway
+                // through replacing the program, or just to have the migration run again and again.
+                table::set(map, SPENT, &[], Some(Vec::new()));
                 return Err(Denial::MigrationFailed);
             }
             *map = migrated;

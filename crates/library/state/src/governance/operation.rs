@@ -138,7 +138,9 @@ impl fmt::Display for Denial {
                 "another change was proposed later and is under way; apply that one, or propose this one again"
             }
             Self::TooFewConsents => "too few replicas are ready for the change; start them, and apply it again",
-            Self::MigrationFailed => "the replicas cannot migrate the state to the new service, and keep the old one",
+            Self::MigrationFailed => {
+                "the migration has failed, so the replicas keep the old service; correct it, and propose a new change"
+            }
             Self::KeyTaken => "one of the keys is in use, or was once; make new keys",
             Self::BadKey => "one of the keys is damaged; get its card again",
             Self::NameTaken => "another client has this name, or it is reserved for a replica; choose another",

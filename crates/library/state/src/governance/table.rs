@@ -10,6 +10,7 @@
 //! | 8 | a key that has left a descriptor, or was registered or revoked | |
 //! | 9 | a name | the client that was registered last under it |
 //! | 10 | | how many clients were registered in this epoch |
+//! | 11 | | nothing; present if the migration to the announced successor has failed |
 
 use super::Registration;
 use crate::map::MerkleMap;
@@ -28,6 +29,7 @@ pub(super) const CLIENTS: u8 = 7;
 pub(super) const TAKEN: u8 = 8;
 pub(super) const NAMES: u8 = 9;
 pub(super) const REGISTERED: u8 = 10;
+pub(super) const SPENT: u8 = 11;
 
 /// The switch with which the epoch of a state began.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -67,7 +69,17 @@ impl<'a> Records<'a> {
 
     /// The change that is under way.
     pub fn announced(self) -> Option<Successor> {
+        self.last_announced().filter(|_| !self.is_spent())
+    }
+
+    /// The change that was announced last in this epoch, even if it is spent.
+    pub(super) fn last_announced(self) -> Option<Successor> {
         self.get(ANNOUNCED, &[])
+    }
+
+    /// Whether the migration of that change has failed, which ends the change for good.
+    pub(super) fn is_spent(self) -> bool {
+        self.0.contains_key(&key(SPENT, &[]))
     }
 
     pub(super) fn registration(self, client: ClientId) -> Option<Registration> {

@@ -76,6 +76,14 @@ fn a_migration_that_fails_leaves_the_epoch_open() {
     it.announce(&successor).unwrap();
     assert_eq!(it.switch(&successor, &[0, 1, 2]), Err(Denial::MigrationFailed));
     assert!(!it.service.is_closed());
+
+    // Nobody can have that migration run again, and no earlier change comes back.
+    assert_eq!(it.switch(&successor, &[0, 1, 2]), Err(Denial::NotAnnounced));
+    assert_eq!(it.announce(&successor), Err(Denial::MigrationFailed));
+    assert_eq!(it.announce(&it.successor(0, |_| ())), Err(Denial::Superseded));
+    let later = it.successor(2, |_| ());
+    it.announce(&later).unwrap();
+    it.switch(&later, &[0, 1, 2]).unwrap();
 }
 
 #[test]
