@@ -7,7 +7,8 @@
 //! A timer must not fire because its renewal could not be executed. So a vote waits for three things:
 //!
 //! * for the requests that its replica had when the timer was due, which a faulty primary may hold back: `hold`;
-//! * for a read of all renewals after that, which also shows that the cluster works;
+//! * for a read of the renewals after that, which also shows that the cluster works. If clients renew timers faster
+//!   than a clock can read, it votes between its pages; a vote on a timer that was renewed meanwhile is void;
 //! * for some seconds after an outage, in which clients connect again. While there are timers the clock reads every
 //!   second, so a longer time without an answer is an outage, be it of the cluster or of this process.
 //!
@@ -42,6 +43,8 @@ const OUTAGE: Duration = Duration::from_secs(2);
 const GRACE: Duration = Duration::from_secs(5);
 /// Votes in one request, at most.
 const VOTES_MAX: usize = 1000;
+/// Pages that a clock reads in a row, at most, before it votes and sweeps.
+const PAGES_MAX: u32 = 4;
 
 /// Names a timer of a service.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -112,6 +115,10 @@ pub struct Clock {
     heard_at: Option<Duration>,
     /// Whether there was an outage for which the timers have not had their grace yet.
     owes_grace: bool,
+    /// When that grace ends, while timers that are owed it are still being read.
+    grace_ends: Duration,
+    /// Pages that it has read since it was last informed.
+    pages: u32,
     /// Whether there was news since the last complete read. The news may be of a batch that was not committed yet.
     has_news: bool,
 }
@@ -124,8 +131,10 @@ enum Phase {
     Idle,
     /// It has asked for new renewals.
     Reading,
-    /// It has just learned of all renewals.
+    /// It has just learned of all renewals, or of as many as it reads in a row.
     Informed,
+    /// Its votes were just counted.
+    Voted,
     /// It has asked which of the timers that it knows still exist.
     Sweeping,
     /// It has voted on these timers.
@@ -146,6 +155,8 @@ impl Clock {
             cleared,
             heard_at: None,
             owes_grace: false,
+            grace_ends: Duration::ZERO,
+            pages: 0,
             has_news: false,
         }
     }
@@ -156,17 +167,20 @@ impl Clock {
         if self.hold.look(&self.schedule, waiting, now) {
             self.read_at = now;
         }
-        if let Phase::Informed = mem::take(&mut self.phase) {
+        let phase = mem::take(&mut self.phase);
+        if let Phase::Informed = phase {
             let expired = self.schedule.expired(self.cleared, VOTES_MAX);
             if !expired.is_empty() {
                 self.phase = Phase::Voting(expired.iter().map(|(id, _)| *id).collect());
                 let vote = |(id, renewal)| self.encoding.vote(id, renewal);
                 return Step::Vote(expired.into_iter().map(vote).collect());
             }
-            if let Some(after) = self.schedule.sweep(self.known) {
-                self.phase = Phase::Sweeping;
-                return Step::Read(self.encoding.list(after));
-            }
+        }
+        if let Phase::Informed | Phase::Voted = phase
+            && let Some(after) = self.schedule.sweep(self.known)
+        {
+            self.phase = Phase::Sweeping;
+            return Step::Read(self.encoding.list(after));
         }
         if self.read_at <= now {
             (self.phase, self.cleared) = (Phase::Reading, self.hold.cleared_until());
@@ -184,8 +198,9 @@ impl Clock {
         match (mem::take(&mut self.phase), results.first().and_then(|result| self.encoding.page(result))) {
             (Phase::Reading, Some(Page { timers, more })) => {
                 timers.iter().for_each(|timer| self.learn(timer, now));
-                if !more {
-                    self.on_informed(now);
+                self.pages += 1;
+                if !more || self.pages == PAGES_MAX {
+                    self.on_informed(now, more);
                 }
             }
             (Phase::Sweeping, Some(Page { timers, more })) => {
@@ -196,9 +211,9 @@ impl Clock {
             }
             (Phase::Voting(ids), _) if ids.len() == results.len() && results.iter().all(is_vote) => {
                 ids.into_iter().for_each(|id| self.schedule.remove(id));
-                self.read_at = now;
+                (self.phase, self.read_at) = (Phase::Voted, now);
             }
-            (Phase::Idle | Phase::Reading | Phase::Informed | Phase::Sweeping | Phase::Voting(_), _) => {
+            (Phase::Idle | Phase::Reading | Phase::Informed | Phase::Voted | Phase::Sweeping | Phase::Voting(_), _) => {
                 self.read_at = now.saturating_add(PAUSE);
                 return None;
             }
@@ -224,16 +239,24 @@ impl Clock {
     }
 
     fn learn(&mut self, timer: &Listed, now: Duration) {
-        self.schedule.insert(timer.id, timer.renewal, now.saturating_add(timer.lasts));
+        self.schedule.insert(timer.id, timer.renewal, now.saturating_add(timer.lasts).max(self.grace_ends));
         self.known = self.known.max(timer.renewal);
     }
 
-    fn on_informed(&mut self, now: Duration) {
+    fn on_informed(&mut self, now: Duration, more: bool) {
         if mem::take(&mut self.owes_grace) {
-            self.schedule.postpone(now.saturating_add(GRACE));
+            self.grace_ends = now.saturating_add(GRACE);
+            self.schedule.postpone(self.grace_ends);
         }
-        self.phase = Phase::Informed;
+        (self.phase, self.pages) = (Phase::Informed, 0);
+        if more {
+            return;
+        }
+        self.grace_ends = Duration::ZERO;
         let is_idle = !mem::take(&mut self.has_news) && self.schedule.is_empty();
         self.read_at = now.saturating_add(if is_idle { ROUND } else { TICK });
     }
 }
+
+#[cfg(test)]
+mod tests;
