@@ -419,9 +419,14 @@ struct Keys {
 
 impl Parameters {
     /// The default for such a cluster: the larger it is, the narrower its window, so that its messages fit their
-    /// frames.
+    /// frames. With a collector, large clusters also report their progress less often, because those reports go from
+    /// all to all and would outnumber the votes.
     pub fn suited_to(protocol: Protocol, membership: &Membership) -> Self {
         let mut parameters = Self::default();
+        if protocol == Protocol::LinearPbft {
+            let grown = parameters.status_interval_ms * (1 + u32::from(membership.size()) / 8);
+            parameters.status_interval_ms = grown.min(parameters.view_timeout_ms);
+        }
         while parameters.checkpoint_interval > 1 && !parameters.suit(protocol, membership) {
             parameters.checkpoint_interval /= 2;
             parameters.window = 2 * parameters.checkpoint_interval;

@@ -255,6 +255,13 @@ fn every_cluster_size_has_suitable_parameters() {
 }
 
 #[test]
+fn large_clusters_with_a_collector_report_their_progress_less_often() {
+    let members = |size| Membership::new(size, crate::Faults::Byzantine((size - 1) / 3)).unwrap();
+    let interval = |size| Parameters::suited_to(Protocol::LinearPbft, &members(size)).status_interval_ms;
+    assert_eq!([4, 7, 13, 31, MAX_REPLICAS].map(interval), [250, 250, 500, 1000, 1000]);
+}
+
+#[test]
 fn errors_say_whose_and_what() {
     let shared = signed_after(|changed| changed.clients[0].key = changed.operators[0].key).map(drop).unwrap_err();
     assert_eq!(shared.to_string(), "the key of operator operator-1 and the key of client client-0 are the same key");

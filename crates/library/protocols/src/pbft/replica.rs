@@ -191,7 +191,7 @@ impl Replica {
             Hint::Round { vote, round } => self.on_round(from, &vote, round, out),
             Hint::Prepares(certificate) => self.on_collected(&certificate, Vow::Prepare, out),
             Hint::Commits(certificate) => self.on_collected(&certificate, Vow::Commit, out),
-            Hint::Bypass => self.on_bypass(from),
+            Hint::Bypass => self.collector.bypass_for(from),
             Hint::Stable(certificate) => self.learn_stable(certificate, out),
             Hint::NewView(message) => self.on_new_view(message, out),
             Hint::Suspect(vote) => self.on_suspect(vote, out),

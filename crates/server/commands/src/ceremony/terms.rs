@@ -97,8 +97,10 @@ impl Terms {
         })?;
         let is_usable = |before: &&Descriptor| before.parameters.suit(protocol, &membership);
         let parameters = before.filter(is_usable).map(|before| before.parameters).unwrap_or_else(|| {
-            let Parameters { checkpoint_interval, window, pipeline, .. } = Parameters::suited_to(protocol, &membership);
-            Parameters { checkpoint_interval, window, pipeline, ..descriptor.parameters }
+            let usual = Parameters::suited_to(protocol, &membership);
+            let Parameters { checkpoint_interval, window, pipeline, .. } = usual;
+            let status_interval_ms = before.map_or(usual, |before| before.parameters).status_interval_ms;
+            Parameters { checkpoint_interval, window, pipeline, status_interval_ms, ..descriptor.parameters }
         });
         let kept = before.filter(|before| before.operators.len() == usize::from(operators)).and_then(|before| {
             let (governance, usual) = (before.governance.clone()?, Governance::usual(operators, before.faults));

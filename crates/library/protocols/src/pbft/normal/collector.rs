@@ -19,7 +19,7 @@ use synod_kernel::{Certificate, ReplicaId, Seq, Signed, Statement, Target};
 const BYPASS_MIN: u32 = 2;
 const BYPASS_MAX: u32 = 80;
 /// If a peer asks again within this many intervals after its bypass has ended, the next bypass is longer by this
-/// factor.
+/// factor. A request during a bypass only renews it: the peer has the votes, so the collector is not what it waits for.
 const AGAIN: u32 = 4;
 
 /// The last request of a peer to bypass the collector.
@@ -40,6 +40,29 @@ pub(crate) struct Collector {
     awaited: Seq,
 }
 
+impl Collector {
+    fn is_bypassed_by(&self, peer: ReplicaId) -> bool {
+        self.bypassing.get(&peer).is_some_and(|bypass| bypass.age < bypass.lasts)
+    }
+
+    /// A peer asks to get votes directly. What it lacks by now, it asks for with its next progress report.
+    pub(crate) fn bypass_for(&mut self, peer: ReplicaId) {
+        let lasts = match self.bypassing.get(&peer) {
+            None => BYPASS_MIN,
+            Some(last) if last.age < last.lasts => last.lasts,
+            Some(last) => BYPASS_MAX.min(last.lasts * AGAIN),
+        };
+        self.bypassing.insert(peer, Bypass { lasts, age: 0 });
+    }
+
+    fn pass_interval(&mut self) {
+        self.bypassing.retain(|_, bypass| {
+            bypass.age += 1;
+            bypass.age < bypass.lasts + AGAIN
+        });
+    }
+}
+
 impl Replica {
     /// Sends a PREPARE or COMMIT to those who count it.
     pub(super) fn cast(&self, vow: Vow, out: &mut Out) {
@@ -48,8 +71,7 @@ impl Replica {
         }
         out.bind(vow.clone());
         let primary = self.config.primary(self.view());
-        let bypasses = |id| self.collector.bypassing.get(&id).is_some_and(|bypass| bypass.age < bypass.lasts);
-        let counts = |id: &ReplicaId| *id != self.config.id() && (*id == primary || bypasses(*id));
+        let counts = |id: &ReplicaId| *id != self.config.id() && (*id == primary || self.collector.is_bypassed_by(*id));
         self.config.membership().replicas().filter(counts).for_each(|id| out.vow(Target::One(id), vow.clone()));
     }
 
@@ -78,21 +100,12 @@ impl Replica {
         }
     }
 
-    /// A peer asks to get votes directly. What it lacks by now, it asks for with its next progress report.
-    pub(crate) fn on_bypass(&mut self, from: ReplicaId) {
-        let lasts = self.collector.bypassing.get(&from).map_or(BYPASS_MIN, |last| BYPASS_MAX.min(last.lasts * AGAIN));
-        self.collector.bypassing.insert(from, Bypass { lasts, age: 0 });
-    }
-
     /// A status interval has passed: asks to bypass the collector if a vote has been in vain for all that time.
     pub(crate) fn watch_collector(&mut self, out: &mut Out) {
         if !self.config.collects() {
             return;
         }
-        self.collector.bypassing.retain(|_, bypass| {
-            bypass.age += 1;
-            bypass.age < bypass.lasts + AGAIN
-        });
+        self.collector.pass_interval();
         let (own, ordered) = (self.config.id(), self.execution.ordered());
         let voted = self.slots.range(ordered.next()..).rev().find(|(_, slot)| slot.prepare_of(own).is_some());
         let awaited = core::mem::replace(&mut self.collector.awaited, voted.map_or(ordered, |(seq, _)| seq));
@@ -102,3 +115,6 @@ impl Replica {
         }
     }
 }
+
+#[cfg(test)]
+mod tests;
