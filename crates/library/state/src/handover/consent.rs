@@ -92,7 +92,9 @@ impl fmt::Display for Objection {
             Self::Fetching { total: 0, .. } => "it is about to fetch the state",
             Self::Fetching { entries, total } => return write!(f, "it has fetched {entries} of {total} entries"),
             Self::Recovering => "it recovers from the loss of its log",
-            Self::CannotMigrate => "its program cannot migrate the state to the new service",
+            Self::CannotMigrate => {
+                "its program cannot migrate: it lacks the new service, or logs why its trial has failed"
+            }
             Self::Migrating => "it tries the migration",
             Self::Elsewhere => "it cannot listen on its new address, and has to be moved there after the switch",
         })

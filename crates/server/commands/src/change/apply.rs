@@ -132,7 +132,8 @@ async fn switch(folder: &ClientFolder, successor: &Successor, until: Instant, wa
     let client = connection::connect(folder, wait).await?;
     order(&client, &SystemOperation::Announce(Box::new(successor.clone()))).await?;
     say("\nThe change is announced. Waiting for the consent of the replicas.")?;
-    reach_checkpoint(&client, until).await;
+    // Half of the time is left for the consents.
+    reach_checkpoint(&client, until - until.saturating_duration_since(Instant::now()) / 2).await;
     let consents = collect(folder, successor, until).await?;
     say(format_args!("{} of {} replicas consent.", consents.len(), successor.draft.descriptor.replicas.len()))?;
     let switched = order(&client, &SystemOperation::Switch { successor: successor.draft.digest(), consents }).await;

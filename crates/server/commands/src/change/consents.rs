@@ -7,6 +7,7 @@ use synod_kernel::Digest;
 use synod_kernel::change::{Endorsement, consent_statement, has_signed};
 use synod_kernel::descriptor::{Descriptor, Draft};
 use synod_state::handover::{Answer, Consent, Trial};
+use synod_stores::store::Store;
 
 /// What the replicas of a successor have said so far.
 #[derive(Debug)]
@@ -14,6 +15,8 @@ pub(super) struct Consents<'a> {
     before: &'a Descriptor,
     after: &'a Descriptor,
     statement: Digest,
+    /// Whether the successor runs one of synod's stores.
+    is_store: bool,
     /// Verified consents, by the position in the successor.
     given: BTreeMap<u16, Consent>,
     /// The last reply from each address that was no consent, in words.
@@ -23,7 +26,8 @@ pub(super) struct Consents<'a> {
 impl<'a> Consents<'a> {
     pub(super) fn new(before: &'a Descriptor, successor: &'a Draft) -> Self {
         let (after, statement) = (&successor.descriptor, consent_statement(&successor.digest()));
-        Self { before, after, statement, given: BTreeMap::new(), obstacles: BTreeMap::new() }
+        let is_store = Store::of_service(successor.service.as_ref()).is_some();
+        Self { before, after, statement, is_store, given: BTreeMap::new(), obstacles: BTreeMap::new() }
     }
 
     /// Where to ask. A replica that moves, perhaps with new keys, still has its old address.
@@ -53,7 +57,7 @@ impl<'a> Consents<'a> {
 
     /// The consents that count, in the order of the replicas.
     pub(super) fn endorsements(&self) -> Vec<Endorsement> {
-        self.given.values().filter(|consent| self.is_usual(consent.trial)).map(|consent| consent.endorsement).collect()
+        self.given.values().filter(|consent| self.doubt(consent).is_none()).map(|consent| consent.endorsement).collect()
     }
 
     /// Whether a strong quorum has consented, and every replica with a new key.
@@ -68,8 +72,7 @@ impl<'a> Consents<'a> {
         let missing = (0..).zip(&self.after.replicas).filter_map(|(position, entry)| {
             let old = self.before.replicas.iter().find(|old| old.voting_key == entry.voting_key);
             let why = match self.given.get(&position) {
-                Some(consent) if self.is_usual(consent.trial) => return None,
-                Some(_) => "its trial of the migration differs from that of the others",
+                Some(consent) => self.doubt(consent)?,
                 None => self.obstacles.get(&old.unwrap_or(entry).address).map_or("it was not asked", String::as_str),
             };
             Some((position, why.to_owned()))
@@ -82,10 +85,29 @@ impl<'a> Consents<'a> {
         entry.is_some_and(|entry| has_signed(&entry.voting_key, &self.statement, signature))
     }
 
-    /// Whether a trial has given the most common result of those that were made at its sequence number.
-    fn is_usual(&self, trial: Option<Trial>) -> bool {
-        let Some(trial) = trial else { return true };
-        let rivals = || self.given.values().filter_map(|consent| consent.trial).filter(|other| other.seq == trial.seq);
-        rivals().max_by_key(|rival| rivals().filter(|other| other == rival).count()) == Some(trial)
+    /// Why a consent does not count, if its trial is to blame.
+    fn doubt(&self, consent: &Consent) -> Option<&'static str> {
+        let trials: Vec<Trial> = self.given.values().filter_map(|consent| consent.trial).collect();
+        doubt(consent.trial?, &trials, self.is_store)
     }
 }
+
+/// Why a trial does not show that the replicas migrate alike.
+///
+/// A replica that restarts tries a later state, and its result cannot be compared. That is tolerated only for synod's
+/// stores, whose migrations are known to be deterministic.
+fn doubt(trial: Trial, all: &[Trial], is_store: bool) -> Option<&'static str> {
+    let rivals: Vec<Trial> = all.iter().copied().filter(|other| other.seq == trial.seq).collect();
+    if !is_store && most_common(&all.iter().map(|other| other.seq).collect::<Vec<_>>()) != Some(&trial.seq) {
+        Some("it has tried the migration on another state than the others, so propose the change again")
+    } else {
+        (most_common(&rivals) != Some(&trial)).then_some("its trial of the migration differs from that of the others")
+    }
+}
+
+fn most_common<T: PartialEq>(all: &[T]) -> Option<&T> {
+    all.iter().max_by_key(|one| all.iter().filter(|other| other == one).count())
+}
+
+#[cfg(test)]
+mod tests;

@@ -7,6 +7,7 @@ use crate::ceremony::review;
 use crate::ceremony::text::{shown, spelled};
 use std::fmt;
 use std::time::{Duration, SystemTime};
+use synod_kernel::Protocol;
 use synod_kernel::change::{Chain, Successor};
 use synod_kernel::descriptor::{Cluster, Draft, ReplicaEntry, ServiceName, Succession};
 use synod_stores::migration::can_migrate;
@@ -136,6 +137,11 @@ impl<'a> Plan<'a> {
         let quota = |draft: &Draft| draft.service.as_ref().and_then(Store::named).map(|(_, quota)| quota.bytes());
         if quota(self.after).is_some_and(|after| quota(&self.before).is_none_or(|before| after < before)) {
             warnings.push("If the store is larger than the new quota, it refuses writes until it shrinks.".to_owned());
+        }
+        if after.protocol != before.protocol
+            && matches!(after.protocol, Protocol::SpeculativePbft | Protocol::LinearPbft)
+        {
+            warnings.push("This protocol locks out all programs from before 0.6.0, for good.".to_owned());
         }
         if before.governance.is_none() {
             let sentence = "This first change locks out clients, gateways and replicas of earlier releases. \
