@@ -3,6 +3,7 @@
 mod newest;
 mod turn;
 
+use crate::ceremony::folders::Role;
 use crate::failure::{Cause, Failure};
 use crate::stderr::tell;
 pub(crate) use newest::Newest;
@@ -66,7 +67,8 @@ impl Session {
     /// Connects to query the status of the replicas only: does not wait for a turn, and prints nothing if replicas are
     /// missing, because the status report shows that.
     pub async fn observe(dir: &Path, timeout: Duration) -> Result<Self, Failure> {
-        Ok(Self::connect(ClientFolder::open(dir)?, timeout, None).await)
+        let dir = Role::Client.find(dir).unwrap_or_else(|| dir.to_owned());
+        Ok(Self::connect(ClientFolder::open(&dir)?, timeout, None).await)
     }
 
     async fn connect(folder: ClientFolder, attempt: Duration, turn: Option<Turn>) -> Self {

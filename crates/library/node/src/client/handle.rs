@@ -268,12 +268,12 @@ impl Client {
         self.ask_locally(question, time_limit, self.cluster().scope().membership.strong()).await
     }
 
-    /// The name of the implementation that each replica says it runs, if that has a name.
+    /// The name of the implementation that each replica says it runs, which may be empty.
     #[doc(hidden)]
     pub async fn implementations(&self, time_limit: Duration) -> BTreeMap<ReplicaId, String> {
-        let answers = self.ask_quorum(Bytes::from_static(WHICH_IMPLEMENTATION), time_limit).await;
+        let answers = self.ask_each(Bytes::from_static(WHICH_IMPLEMENTATION), time_limit).await;
         let name = |answer: &[u8]| String::from_utf8_lossy(answer).chars().take(MAX_IMPLEMENTATION_CHARS).collect();
-        answers.into_iter().filter(|(_, answer)| !answer.is_empty()).map(|(id, answer)| (id, name(&answer))).collect()
+        answers.into_iter().map(|(id, answer)| (id, name(&answer))).collect()
     }
 
     async fn ask_locally(&self, question: Bytes, time_limit: Duration, enough: usize) -> BTreeMap<ReplicaId, Bytes> {

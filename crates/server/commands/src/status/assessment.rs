@@ -281,6 +281,12 @@ impl Assessment {
         (0..=faults_left).rev().find(|failures| can_lead_after(*failures) > *failures).unwrap_or_default()
     }
 
+    /// Whether more than f replicas have used up their window, so that nothing is ordered until a checkpoint is stable.
+    pub(crate) fn awaits_checkpoint(&self) -> bool {
+        let ahead = |status: &Status| status.executed.get().saturating_sub(status.checkpoint.get());
+        vouched(&self.membership, self.words.iter().flatten().map(ahead)).is_some_and(|ahead| ahead >= self.window)
+    }
+
     /// Checkpoints for which replicas report different states.
     pub(crate) fn diverged(&self) -> Vec<Seq> {
         let mut states: BTreeMap<Seq, Vec<_>> = BTreeMap::new();

@@ -8,7 +8,7 @@ use synod_kernel::descriptor::Cluster;
 use synod_node::Client;
 use synod_stores::store::Store;
 
-/// The implementations that have a name.
+/// The implementations, if any of them has a name.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Implementations {
     names: BTreeMap<ReplicaId, String>,
@@ -22,18 +22,25 @@ impl Implementations {
         if Store::of_service(cluster.service()).is_some() {
             return Self::default();
         }
-        Self { names: client.implementations(time_limit).await, liars: cluster.scope().membership.weak() - 1 }
+        let mut names = client.implementations(time_limit).await;
+        if names.values().all(String::is_empty) {
+            names.clear();
+        }
+        Self { names, liars: cluster.scope().membership.weak() - 1 }
     }
 
     /// The implementation of one replica.
     pub(super) fn of(&self, id: ReplicaId) -> Option<String> {
-        self.names.get(&id).cloned()
+        self.names.get(&id).filter(|name| !name.is_empty()).cloned()
     }
 
     /// A line that says who runs which, and a warning for each implementation whose bugs would not be outvoted.
     pub(super) fn lines(&self) -> Vec<String> {
         let mut replicas = BTreeMap::<String, Vec<String>>::new();
-        self.names.iter().for_each(|(id, name)| replicas.entry(shown(name)).or_default().push(id.to_string()));
+        for (id, name) in &self.names {
+            let name = if name.is_empty() { "the unnamed implementation".to_owned() } else { shown(name) };
+            replicas.entry(name).or_default().push(id.to_string());
+        }
         let each: Vec<String> = replicas.iter().map(|(name, ids)| format!("{name} on {}", ids.join(", "))).collect();
         let warnings = replicas.iter().filter(|(_, ids)| ids.len() > self.liars).map(|(name, ids)| {
             format!(

@@ -2,21 +2,26 @@
 
 use super::assessment::{Assessment, Standing};
 use super::sampling::Answer;
+use crate::ceremony::terms::KEY_VALUE;
+use crate::ceremony::text::shown;
 use crate::session::Session;
 use std::collections::BTreeMap;
 use synod_kernel::ReplicaId;
 use synod_kernel::descriptor::Cluster;
 use synod_node::handover::AskError;
+use synod_stores::store::{ETCD, Store};
 use synod_terminal::failure::{Cause, Failure};
 use synod_terminal::output;
 
 /// What stands for the version of a release that does not tell it.
 const EARLIER: &str = "before 0.4.0";
 
-/// The epoch of a cluster, and the release that each replica says it runs.
+/// The epoch of a cluster with its protocol and service, and the release that each replica says it runs.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Releases {
     pub(super) epoch: u64,
+    pub(super) protocol: &'static str,
+    pub(super) service: String,
     versions: BTreeMap<usize, String>,
 }
 
@@ -29,7 +34,19 @@ impl Releases {
             Err(AskError::EarlierRelease) => Some((position, EARLIER.to_owned())),
             Err(AskError::Refused | AskError::Unreachable(_)) => None,
         });
-        Self { epoch: cluster.epoch().get(), versions: versions.collect() }
+        // The names of stores also have their quota and their first level.
+        let service = match (Store::of_service(cluster.service()), cluster.service()) {
+            (Some(Store::Etcd), _) => ETCD,
+            (None, Some(name)) => name.as_str(),
+            (Some(Store::KeyValue) | None, _) => KEY_VALUE,
+        };
+        let service = service.to_owned();
+        Self {
+            epoch: cluster.epoch().get(),
+            protocol: cluster.contents().protocol.name(),
+            service,
+            versions: versions.collect(),
+        }
     }
 
     /// The version of one replica.
@@ -37,14 +54,16 @@ impl Releases {
         self.versions.get(&id.index()).cloned()
     }
 
-    /// One line with the epoch, the level and the versions; none if no replica has told its version.
-    pub(super) fn line(&self, level: Option<u32>) -> Option<String> {
+    /// A line with the protocol and the service, and one with the epoch, the level and the versions; none if no replica
+    /// has told its version.
+    pub(super) fn lines(&self, level: Option<u32>) -> Option<[String; 2]> {
         let mut replicas = BTreeMap::<&str, Vec<String>>::new();
         self.versions.iter().for_each(|(id, version)| replicas.entry(version).or_default().push(id.to_string()));
         let each = replicas.iter().map(|(version, ids)| format!("version {version} on {}", ids.join(", ")));
         let versions = Some(each.collect::<Vec<_>>().join("; ")).filter(|versions| !versions.is_empty())?;
         let level = level.map(|level| format!(", level {level}")).unwrap_or_default();
-        Some(format!("epoch {}{level}; {versions}", self.epoch))
+        let terms = format!("protocol {}, service {}", self.protocol, shown(&self.service));
+        Some([terms, format!("epoch {}{level}; {versions}", self.epoch)])
     }
 }
 

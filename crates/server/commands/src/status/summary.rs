@@ -85,7 +85,13 @@ pub(super) fn alarms(assessment: &Assessment) -> Vec<String> {
     let contradictions = assessment.diverged().into_iter().map(contradiction);
     let diverging = assessment.diverging().into_iter().map(diverging);
     let twice = assessment.running_twice().map(twice);
+    let unstable = assessment.awaits_checkpoint().then(|| {
+        "NO STABLE CHECKPOINT: no write is ordered until a quorum has saved the same state. If this lasts, the \
+         service is not deterministic: compare the folders of two stopped replicas with `synod state diff`"
+            .to_owned()
+    });
     contradictions
+        .chain(unstable)
         .chain(diverging)
         .chain(twice)
         .chain(repairs(assessment))

@@ -90,6 +90,8 @@ pub(crate) struct Json {
     #[serde(skip_serializing_if = "Option::is_none")]
     level: Option<u32>,
     epoch: u64,
+    protocol: &'static str,
+    service: String,
     #[serde(flatten)]
     culprits: Culprits,
     replicas: Vec<ReplicaJson>,
@@ -250,6 +252,8 @@ pub(super) fn to_json(shown: &Shown<'_>) -> Json {
         quota: shown.quota,
         level: shown.level,
         epoch: shown.releases.epoch,
+        protocol: shown.releases.protocol,
+        service: shown.releases.service.clone(),
         culprits: shown.culprits.clone(),
         fallen_behind: shown.newest.is_some(),
         replicas: assessment.words().zip(shown.addresses).map(replica).collect(),
@@ -320,7 +324,7 @@ pub(super) fn to_text(shown: &Shown<'_>, width: Option<usize>) -> String {
     legend.extend(assessment.primary().map(|_| "* leads the view".to_owned()));
     legend.extend((left_out > 0).then(|| format!("{left_out} more columns with --wide")));
     let legend = if legend.is_empty() { String::new() } else { layout::paragraph(&legend.join("; "), width) };
-    let programs = shown.releases.line(shown.level).into_iter().chain(shown.implementations.lines());
+    let programs = shown.releases.lines(shown.level).into_iter().flatten().chain(shown.implementations.lines());
     let programs: String = programs.map(|line| layout::paragraph(&line, width)).collect();
     lines + "\n" + &text + &legend + &programs + &shown.culprits.to_text(width)
 }

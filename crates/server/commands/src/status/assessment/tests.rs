@@ -40,6 +40,13 @@ fn assess_without(deaf: &[u16], faults: u16, words: impl IntoIterator<Item = Wor
 }
 
 #[test]
+fn a_window_that_is_used_up_without_a_stable_checkpoint_shows_if_more_than_f_say_so() {
+    let awaits = |executed: [u64; 4]| assess(1, executed.map(|executed| word(0, executed, &[]))).awaits_checkpoint();
+    assert!(awaits([256, 256, 255, 255]));
+    assert!(!awaits([256, 255, 255, 255]));
+}
+
+#[test]
 fn four_replicas_tolerate_one_fault_and_three_none() {
     assert_eq!(assess(1, [word(0, 5, &[]), word(0, 5, &[]), word(0, 5, &[]), word(0, 5, &[])]).tolerates(), 1);
     let three = assess(1, [gone(), word(0, 5, &[]), word(0, 5, &[]), word(0, 5, &[])]);
