@@ -79,6 +79,14 @@ fn a_replica_ends_in_order_when_its_standard_input_closes() {
 }
 
 #[test]
+fn an_attack_on_a_mode_is_known_and_names_its_protocol() {
+    let cluster = Cluster::new();
+    for (attack, mode) in [("split-offers", "speculative-pbft"), ("withhold-certificates", "linear-pbft")] {
+        synod(&["start", "--dir", text(&cluster.path("replica-0")), "--lie", attack]).expect(64, &[mode]);
+    }
+}
+
+#[test]
 fn a_replica_of_a_real_cluster_does_not_lie() {
     let cluster = Cluster::new();
     crate::support::sign_again(&cluster, "replica-0", |descriptor| descriptor.dev = false);

@@ -43,10 +43,10 @@ pub fn run(Start { server, lie }: &Start) -> Result<(), Failure> {
     })
 }
 
-/// The attack of this name. PBFT has all that any protocol withstands; which of them suit the cluster's protocol is
-/// checked when that is known.
-fn lie(name: &str) -> Result<Attack, UnknownName> {
-    Attack::named(name, Protocol::Pbft)
+/// The attack of this name. PBFT and its modes have all that any protocol withstands; which of them suit the cluster's
+/// protocol is checked when that is known.
+pub(crate) fn lie(name: &str) -> Result<Attack, UnknownName> {
+    Attack::named(name, Protocol::LinearPbft).or_else(|_| Attack::named(name, Protocol::SpeculativePbft))
 }
 
 /// Refuses a lie that the protocol does not withstand, or that does not exist for it.
@@ -55,7 +55,11 @@ pub(crate) fn check_lie(protocol: Protocol, lie: &str) -> Result<(), Failure> {
     if withstood.iter().any(|attack| attack.name() == lie) {
         return Ok(());
     }
-    let sentence = if protocol.survives_lies() {
+    let is_against = |other: &Protocol| Attack::against(*other).iter().any(|attack| attack.name() == lie);
+    let mode = [Protocol::SpeculativePbft, Protocol::LinearPbft].into_iter().filter(is_against);
+    let sentence = if let [mode] = mode.collect::<Vec<_>>()[..] {
+        format!("there is no attack `{lie}` on {protocol}; it needs a cluster with --protocol {mode}")
+    } else if protocol.survives_lies() {
         format!("there is no attack `{lie}` on {protocol}; `synod attacks --brief` lists them")
     } else {
         let known: Vec<&str> = withstood.into_iter().map(Attack::name).collect();

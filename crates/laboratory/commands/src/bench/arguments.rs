@@ -4,7 +4,9 @@ use super::attacks::Named;
 use clap::{Args, Command, FromArgMatches};
 use std::path::PathBuf;
 use std::time::Duration;
+use synod_kernel::Protocol;
 use synod_kv::MAX_VALUE_BYTES;
+use synod_lab::protocol;
 use synod_node::Bundler;
 use synod_server::arguments::{parse_duration, parse_seconds};
 
@@ -44,6 +46,12 @@ pub struct Bench {
     #[arg(long, value_name = "NAME", num_args = 1.., value_delimiter = ',', value_parser = Named::parse)]
     #[arg(conflicts_with = "dir")]
     pub(crate) attack: Vec<Named>,
+    /// The protocol of the clusters that --attack makes
+    #[arg(long, default_value_t = Protocol::Pbft, value_parser = protocol::parse, requires = "attack")]
+    pub(crate) protocol: Protocol,
+    /// With --attack, a backup lies instead of the first primary
+    #[arg(long, requires = "attack")]
+    pub(crate) backup_lies: bool,
     /// How many clients, each with its own connections and client session
     #[arg(long, value_name = "C", default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..=CLIENTS_MAX))]
     pub(crate) clients: u16,
@@ -71,6 +79,9 @@ pub struct Bench {
     #[arg(long, value_name = "N", default_value_t = Bundler::USUAL_REQUESTS as u16)]
     #[arg(value_parser = clap::value_parser!(u16).range(1..=32))]
     pub(crate) bundles: u16,
+    /// Always ask for signed answers and check them, also where the cluster speculates
+    #[arg(long)]
+    pub(crate) signed_answers: bool,
     /// How long to wait for the outcome of an operation, e.g. 500ms or 30s
     #[arg(long, value_name = "TIME", default_value = "10s", value_parser = parse_duration)]
     pub(crate) timeout: Duration,

@@ -11,9 +11,10 @@ use crate::interrupts::Interrupts;
 use crate::local::{self, ClusterFolder, Liar, Replicas};
 use crate::output;
 use crate::sim::report::count;
+use crate::start::{check_lie, lie};
 use crate::stderr::tell;
 use serde::Serialize;
-use synod_kernel::{Protocol, ReplicaId};
+use synod_kernel::ReplicaId;
 use synod_lab::Attack;
 use synod_lab::names::UnknownName;
 use synod_server::{genesis, session};
@@ -21,18 +22,25 @@ use synod_server::{genesis, session};
 /// The name of all attacks.
 const ALL: &str = "all";
 
-/// The attacks that a name on the command line stands for.
+/// The attack that a name on the command line stands for; none for all attacks.
 #[derive(Clone, Debug)]
-pub(crate) struct Named(Vec<Attack>);
+pub(crate) struct Named(Option<Attack>);
 
 impl Named {
     /// Reads the name of an attack that replicas carry out, or `all`.
     pub(super) fn parse(name: &str) -> Result<Self, UnknownName> {
-        match name {
-            ALL => Ok(Self(Attack::against(Protocol::Pbft))),
-            name => Attack::named(name, Protocol::Pbft).map(|attack| Self(Vec::from([attack]))),
-        }
+        (name != ALL).then(|| lie(name)).transpose().map(Self)
     }
+}
+
+/// The attacks that are asked for, if the protocol withstands them all.
+fn chosen(Bench { attack, protocol, .. }: &Bench) -> Result<Vec<Attack>, Failure> {
+    let all = attack.iter().flat_map(|named| named.0.map_or_else(|| Attack::against(*protocol), |one| vec![one]));
+    let checked = |attack: Attack| match attack {
+        Attack::NONE => Ok(attack),
+        attack => check_lie(*protocol, attack.name()).map(|()| attack),
+    };
+    all.map(checked).collect()
 }
 
 /// The results for one cluster.
@@ -71,7 +79,7 @@ pub(super) fn run(arguments: &Bench) -> Result<(), Failure> {
 }
 
 async fn measure_all(arguments: &Bench) -> Result<Table, Failure> {
-    let lies = arguments.attack.iter().flat_map(|named| named.0.iter().copied());
+    let lies = chosen(arguments)?;
     let attacks: Vec<Attack> = [Attack::NONE].into_iter().chain(lies).chain([Attack::NONE]).collect();
     let mut reports = Vec::with_capacity(attacks.len());
     for (position, attack) in (1..).zip(&attacks) {
@@ -89,11 +97,12 @@ async fn measure_under(attack: Attack, arguments: &Bench) -> Result<Report, Fail
 }
 
 async fn measure_in(folder: &ClusterFolder, attack: Attack, arguments: &Bench) -> Result<Report, Failure> {
-    let protocol = Protocol::Pbft;
+    let protocol = arguments.protocol;
     let replicas = protocol.usual_replicas();
     let options = local::options(protocol, replicas, protocol.most_faults(replicas), None)?;
     let made = genesis::make(folder.path(), &options)?;
-    let liar = (attack != Attack::NONE).then(|| Liar { id: ReplicaId::new(0), lie: attack.name() });
+    let liar =
+        (attack != Attack::NONE).then(|| Liar { id: ReplicaId::new(arguments.backup_lies.into()), lie: attack.name() });
     let mut replicas = Replicas::start(&made.replicas, liar)?;
     local::wait_until_connected(&mut replicas, &made).await?;
     let report = measure(&Bench { dir: made.client, attack: Vec::new(), ..*arguments }).await?;
@@ -127,9 +136,11 @@ impl Table {
                 count(report.counts().failed()),
             ]
         }));
-        let Bench { clients, outstanding, seconds, warmup, value_size, .. } = arguments;
+        let Bench { clients, outstanding, seconds, warmup, value_size, protocol, .. } = arguments;
+        let (replicas, liar) =
+            (protocol.usual_replicas(), if arguments.backup_lies { "a backup" } else { "the first primary" });
         format!(
-            "4 replicas, of which the first primary lies\n\
+            "{replicas} replicas, of which {liar} lies\n\
              {clients} x {outstanding} operations outstanding, {value_size}-byte values, {seconds} s after {warmup} s\n\
              rate: acknowledged a second; share: of the rate without a liar; times in ms\n\n{}",
             output::table(&rows)

@@ -49,7 +49,11 @@ impl Load {
         let folder = Arc::new(folder);
         for _ in 0..arguments.clients {
             let (folder, options) = (folder.clone(), options.clone());
-            connecting.spawn(async move { Client::connect_without_proofs(&folder, options).await });
+            if arguments.signed_answers {
+                connecting.spawn(async move { Client::connect(&folder, options).await });
+            } else {
+                connecting.spawn(async move { Client::connect_without_proofs(&folder, options).await });
+            }
         }
         let is_over = Arc::new(AtomicBool::new(false));
         let mut tasks = JoinSet::new();

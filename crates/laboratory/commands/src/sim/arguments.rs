@@ -423,7 +423,7 @@ fn elsewhere(name: &str, here: Protocol) -> Option<String> {
         return Some(format!("`{name}` is done by clients: --clients {name}"));
     }
     let other = Protocol::ALL.into_iter().find(|protocol| Attack::named(name, *protocol).is_ok())?;
-    Some(format!("`{name}` is no attack on {here}: --protocol {other} --attack {name}"))
+    Some(format!("`{name}` is no attack on {here}; try --protocol {other} --attack {name}"))
 }
 
 /// Checks that there are so many replicas.

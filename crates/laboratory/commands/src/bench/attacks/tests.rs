@@ -4,6 +4,7 @@
 use super::*;
 use crate::tests::Cli;
 use clap::Parser;
+use synod_kernel::Protocol;
 
 fn arguments(more: &[&str]) -> Result<Bench, clap::Error> {
     let line = [&["synod", "bench"], more].concat();
@@ -14,11 +15,12 @@ fn arguments(more: &[&str]) -> Result<Bench, clap::Error> {
 #[test]
 fn attacks_are_named_one_by_one_or_all_together() {
     let names = |more: &[&str]| -> Vec<&str> {
-        let named = arguments(more).unwrap().attack;
-        named.iter().flat_map(|named| &named.0).map(|attack| attack.name()).collect()
+        chosen(&arguments(more).unwrap()).unwrap().into_iter().map(Attack::name).collect()
     };
     assert_eq!(names(&["--attack", "silent,equivocate"]), ["silent", "equivocate"]);
     assert_eq!(names(&["--attack", "all"]).len(), Attack::against(Protocol::Pbft).len());
+    assert!(names(&["--attack", "all", "--protocol", "speculative-pbft"]).contains(&"split-offers"));
+    assert!(chosen(&arguments(&["--attack", "split-offers"]).unwrap()).is_err(), "PBFT has no offers");
     assert!(arguments(&["--attack", "nobody"]).unwrap_err().to_string().contains("nobody"));
     assert!(arguments(&["--attack", "silent", "--dir", "client"]).is_err(), "the clusters are new");
 }
