@@ -32,9 +32,11 @@ pub(super) const LESSONS: &[Lesson] = &[
         title: "Zyzzyva: a certificate counts more than acceptances",
         text: [
             "A new view now has two kinds of reports: certificates, and what replicas say that they have accepted. A \
-             certificate is a proof, so the new primary prefers it to any number of acceptances.",
-            "A liar keeps a certificate from the first view to itself. In the second view all replicas accept another \
-             request, and a client believes that. In the third view the liar shows its old certificate.",
+             certificate is a proof, so the new primary prefers it to any number of acceptances. In this small \
+             model the liar leads every view, and an acceptance is also a vote, so any three make a certificate.",
+            "The liar adds its own vote to two others in the first view, and keeps that certificate to itself. In the \
+             second view all replicas accept another request, and a client believes that. In the third view the liar \
+             shows its old certificate.",
         ],
         design: violated(FOUR, |size, search| with(size, Rule::CertificatesFirst).search(search)),
         repair: repaired(

@@ -30,6 +30,8 @@ pub struct Recorder {
     in_flight: BTreeMap<u64, usize>,
     /// The results of requests, which are named by their positions here.
     results: Vec<Digest>,
+    /// The same for the histories of speculative answers.
+    histories: Vec<Digest>,
     /// All that liars would have sent if they were honest: sender, receiver, text.
     honest: BTreeSet<(usize, usize, String)>,
     broken: BTreeSet<Rule>,
@@ -63,6 +65,7 @@ impl Recorder {
             planned: 0,
             in_flight: BTreeMap::new(),
             results: Vec::new(),
+            histories: Vec::new(),
             honest: BTreeSet::new(),
             broken: BTreeSet::new(),
             cause: None,
@@ -276,10 +279,11 @@ impl Recorder {
 
     fn reply(&mut self, reply: &Reply) -> (String, String) {
         let answer = reply.answer();
-        let known = self.results.iter().position(|result| *result == answer.result);
-        self.results.extend(known.is_none().then_some(answer.result));
-        let text =
-            format!("REPLY {:?}: result {}", answer.request, known.map_or(self.results.len(), |known| known + 1));
+        let result = format!("REPLY {:?}: result {}", answer.request, number_in(&mut self.results, answer.result));
+        let text = match reply.history().map(|history| number_in(&mut self.histories, history)) {
+            Some(history) => format!("SPECULATIVE {result} after history {history} in view {}", reply.view()),
+            None => result,
+        };
         ("Reply".to_owned(), self.narrator.named(&text, None))
     }
 
@@ -338,4 +342,11 @@ impl Recorder {
             },
         }
     }
+}
+
+/// The position of a digest among those seen so far, from 1 on. A new digest is added.
+fn number_in(seen: &mut Vec<Digest>, digest: Digest) -> usize {
+    let known = seen.iter().position(|other| *other == digest);
+    seen.extend(known.is_none().then_some(digest));
+    known.map_or(seen.len(), |known| known + 1)
 }

@@ -1,8 +1,8 @@
 // Derives from a run what each step means: its sentence, the votes that it counts, and the logs of the replicas.
 
 import { listed } from "./dom.js";
-import { inWords, phaseOf, viewOf, voteOf } from "./words.js";
-/** @import { Arrow, Model, Run, Scene, Slot, Step, Tally } from "./types.ts" */
+import { collectedIn, inWords, phaseOf, roundOf, viewOf, voteOf } from "./words.js";
+/** @import { Arrow, Model, Run, Scene, Slot, Step, Tally, Vote } from "./types.ts" */
 
 /**
  * @param {Run} run
@@ -86,7 +86,14 @@ function countVotes({ run, certificates }, scene, tallies) {
   const heard = rules.some((rule) => rule.startsWith("Ignore")) ? [] : scene.heard;
   const cast = isLyingLeader ? heard : scene.sent.filter((arrow) => arrow.kind !== "Reply");
   const own = [...decides, ...cast.map((arrow) => arrow.text)];
-  for (const { from, text } of [...heard, ...own.map((text) => ({ from: lane, text }))]) {
+  const collected = heard.flatMap(({ text }) => collectedIn(text));
+  const all = [
+    ...heard,
+    ...collected.map(({ signer, text }) => ({ from: run.lanes.indexOf(signer), text })),
+    ...own.map((text) => ({ from: lane, text })),
+  ];
+  const replicas = run.lanes.filter((name) => name.startsWith("r")).length;
+  for (const { from, text } of all) {
     const vote = voteOf(text);
     if (!vote) continue;
     const before = tallies.get(`${lane} ${vote.key}`);
@@ -97,7 +104,7 @@ function countVotes({ run, certificates }, scene, tallies) {
       lane,
       step: scene.number,
       signers: [...(before?.signers ?? []), [from, scene.number]],
-      need: vote.isWeak ? run.weak : run.quorum,
+      need: vote.kind === "SPECULATIVE" ? replicas : vote.isWeak ? run.weak : run.quorum,
     };
     tallies.set(`${lane} ${vote.key}`, tally);
     // An acceptor of Paxos votes, and collects nothing.
@@ -200,7 +207,11 @@ function sentenceOf(run, { step, heard, sent, lost }) {
  */
 export function logsAt({ run, scenes }, cursor) {
   const logs = run.lanes.map(() => /** @type {Map<number, Slot>} */ (new Map()));
-  for (const { step, tallies, heard } of scenes.slice(0, cursor + 1)) {
+  const rounds = new Map(run.arrows.flatMap(({ text }) => roundOf(text) ?? []).map((it) => [it.name, it.batches]));
+  /** A vote for a round is a vote for each of its batches. */
+  const batchesOf = (/** @type {Vote | null} */ vote) =>
+    vote?.seq ? (rounds.get(vote.value) ?? [{ value: vote.value, seq: vote.seq }]) : [];
+  for (const { step, tallies, heard, sent } of scenes.slice(0, cursor + 1)) {
     if (step.lane === null) continue;
     const log = logs[step.lane];
     const set = (/** @type {number} */ seq, /** @type {Partial<Slot>} */ change) => {
@@ -208,12 +219,17 @@ export function logsAt({ run, scenes }, cursor) {
       const isSettled = slot.stage === "executed" || (slot.stage === "committed" && change.stage !== "executed");
       log.set(seq, isSettled ? slot : { ...slot, ...change });
     };
+    for (const { text } of step.rules.includes("Accept") ? [...heard, ...sent] : []) {
+      const [, value, seq] = /^OFFER (\S+) as number (\d+)/.exec(text) ?? [];
+      if (seq) set(Number(seq), { value, stage: "accepted" });
+    }
     for (const vote of step.decides.map(voteOf)) {
       const stage = vote?.kind === "PREPARE" ? "proposed" : vote?.kind === "COMMIT" ? "prepared" : "accepted";
-      if (vote?.seq) set(vote.seq, { value: vote.value, stage });
+      for (const { seq, value } of batchesOf(vote)) set(seq, { value, stage });
     }
     for (const { vote } of tallies.filter(isComplete)) {
-      if (vote.seq && vote.kind !== "PREPARE") set(vote.seq, { value: vote.value, stage: "committed" });
+      for (const { seq, value } of vote.kind === "PREPARE" ? [] : batchesOf(vote))
+        set(seq, { value, stage: "committed" });
     }
     const told =
       step.rules.some((rule) => rule.startsWith("Learn")) && /^\w+ (\S+) as number (\d+)/.exec(heard[0]?.text ?? "");

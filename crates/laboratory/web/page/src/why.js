@@ -99,7 +99,11 @@ function certificateBehind({ certificates }, { number, step, sent }) {
   const own = certificates.filter((tally) => tally.lane === step.lane && tally.step <= number);
   const decisions = own.filter(({ vote }) => vote.kind === "COMMIT" || vote.kind === "accepted");
   const executed = step.does.find(([verb]) => verb === "executes");
-  if (executed) return decisions.findLast(({ vote }) => vote.seq === parseInt(executed[1]));
+  if (executed) {
+    // The votes for a round name its last batch.
+    const seq = parseInt(executed[1]);
+    return decisions.findLast(({ vote }) => vote.seq === seq) ?? decisions.find((it) => it.step === number);
+  }
   const commit = sent.map((arrow) => voteOf(arrow.text)).find((vote) => vote?.kind === "COMMIT");
   if (commit) return own.find(({ vote }) => vote.key === commit.key.replace("COMMIT", "PREPARE"));
   return sent.some((arrow) => arrow.kind === "NewView")
@@ -152,6 +156,10 @@ function whyEnough(model, scene, tally) {
   const replicas = [...run.lanes.keys()].filter((lane) => run.lanes[lane].startsWith("r"));
   const lies = (/** @type {number} */ lane) => isLiar(run, model.scenes.at(-1) ?? scene, lane);
   const correct = (/** @type {number[]} */ lanes) => lanes.filter((lane) => !lies(lane)).map((lane) => run.lanes[lane]);
+  if (tally.vote.kind === "SPECULATIVE") {
+    const sentence = `Nobody has voted, so only the answers of all replicas are enough. Then any ${run.quorum} view-change messages include ${run.weak} true reports of this batch.`;
+    return html("p", {}, sentence);
+  }
   const own = tally.signers.map(([lane]) => lane);
   const other = tally.vote.isWeak || own.length < run.quorum ? undefined : partnerOf(model, tally);
   if (!other) {

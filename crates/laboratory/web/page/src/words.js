@@ -9,10 +9,10 @@ const PHASE_PATTERNS = [
     /^(progress|what do you hold|I am in view|ask for the latest|the latest ballot|there is no ballot|reached)/,
   ],
   ["request", /^(REQUEST|request|write|read)/],
-  ["propose", /^(PRE-PREPARE|propose|order|accept \S+ as)/],
+  ["propose", /^(PRE-PREPARE|OFFER|ROUND|propose|order|accept \S+ as)/],
   ["prepare", /^(PREPARE|echo|proposal of|vote)/],
   ["commit", /^(COMMIT|accept|chosen|decided|learned)/],
-  ["reply", /^(REPLY|the result|a wrong result|ack|stored)/],
+  ["reply", /^(REPLY|SPECULATIVE REPLY|the result|a wrong result|ack|stored)/],
   ["view", /^(VIEW-CHANGE|NEW-VIEW|suspect|prepare|promise|mandate|refuse)/],
   ["state", /^(CHECKPOINT|stable|fetch the state|piece of|no state|state)/],
 ];
@@ -39,12 +39,36 @@ export function phaseOf(text) {
 }
 
 /**
- * What a message of a real protocol votes for. The primary's PRE-PREPARE is its PREPARE.
+ * The batches in a ROUND message, and the primary's PREPARE for the round that the message contains.
+ * @param {string} text
+ */
+export function roundOf(text) {
+  const [, name, view, list] = /^ROUND (\S+) (in view \d+): (.*)/.exec(text) ?? [];
+  const batches = [...(list ?? "").matchAll(/(\S+) as number (\d+)/g)].map(([, value, seq]) => ({ value, seq: +seq }));
+  return batches.length > 0
+    ? { name, batches, vote: `PREPARE ${name} as number ${batches.at(-1)?.seq} ${view}` }
+    : null;
+}
+
+/**
+ * The votes in a certificate of the collector, each with the name of its signer.
+ * @param {string} text
+ */
+export function collectedIn(text) {
+  const [, kind, signers, what] = /^(PREPARE|COMMIT)s of (.*) for (.*)/.exec(text) ?? [];
+  return (signers?.match(/r\d+/g) ?? []).map((signer) => ({ signer, text: `${kind} ${what}` }));
+}
+
+/**
+ * What a message of a real protocol votes for. The primary's PRE-PREPARE or ROUND is its PREPARE.
  * @param {string} text
  * @returns {Vote | null}
  */
 export function voteOf(text) {
-  const slot = /^(?:PRE-)?((PREPARE|COMMIT|accepted) (\S+) as number (\d+) in \w+ \S+)$/.exec(text);
+  if (text.startsWith("SPECULATIVE ")) return { key: text, kind: "SPECULATIVE", value: "", seq: null, isWeak: true };
+  const slot = /^(?:PRE-)?((PREPARE|COMMIT|accepted) (\S+) as number (\d+) in \w+ \S+)$/.exec(
+    roundOf(text)?.vote ?? text,
+  );
   if (slot) return { key: slot[1], kind: slot[2], value: slot[3], seq: Number(slot[4]), isWeak: false };
   const strong = /^(CHECKPOINT) \d+ with state \S+|^(VIEW-CHANGE) to view \d+|^(promise) ballot [^\s,]+/.exec(text);
   const [key, ...kinds] = strong ?? /^(REPLY) .*|^(suspect) the primary of view \d+/.exec(text) ?? [];

@@ -65,6 +65,23 @@ test("a lesson asks first, then draws the counterexample, and leads on", async (
   await sees(page, "h1", "A client accepts the first answer");
 });
 
+test("speculative answers count only if all replicas give them, and a log names batches and not rounds", async (t) => {
+  const page = await open(t, screen("play/speculative-pbft/normal_case"));
+  await stepTo(page, /is answered by all replicas/);
+  await sees(page, ".certificate", /has 4 of the 4 messages that it needs: “SPECULATIVE REPLY/);
+  await sees(page, ".replicas", "1: A accepted");
+  await stepTo(page, /→ .*prepared/);
+  await sees(page, ".certificate", /has 3 of the 3 messages that it needs: “PREPARE C/);
+  await stepTo(page, /→ .*committed/);
+  await sees(page, ".replicas", /1: A (committed|executed)2: B (committed|executed)/);
+});
+
+test("a backup counts the votes in the collector's certificate", async (t) => {
+  const page = await open(t, screen("play/linear-pbft/normal_case"));
+  await stepTo(page, /r1 gets PREPAREs of/);
+  await sees(page, ".certificate", /r1 has 3 of the 3 messages that it needs: “PREPARE A/);
+});
+
 test("a decision shows its certificate, and the address brings the step back", async (t) => {
   const page = await open(t, screen("play"));
   await stepTo(page, /→ .*committed/);
