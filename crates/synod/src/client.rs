@@ -286,9 +286,9 @@ fn answer<T: DeserializeOwned>(outcome: &Outcome, position: usize) -> Result<T, 
     match outcome {
         Outcome::Committed { results, .. } => decode(results.get(position)),
         Outcome::Rejected(refusal) => Err(refused(*refusal)),
-        Outcome::Unavailable => {
-            Err(not_executed("no replica of this cluster answers at the addresses in its descriptor"))
-        }
+        Outcome::Unavailable => Err(not_executed(
+            "no replica of this cluster answers at the addresses in its descriptor, or this client is not registered",
+        )),
         Outcome::Unknown => Err(CallError::Unknown),
     }
 }

@@ -10,6 +10,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use synod_kernel::descriptor::ServiceName;
 use synod_node::{ReplicaFolder, ReplicaOptions, RunError, RunningClock, Services};
 use synod_state::{Space, StateMachine};
+use synod_storage::panic_message;
 
 /// How a version of a service takes over from the version before it: see [`Service::upgrade`].
 pub struct Upgrade {
@@ -62,9 +63,10 @@ impl Migrations {
     pub(crate) fn run(&self, space: &mut Space<'_>, successor: Option<&ServiceName>) -> bool {
         let steps = self.0.iter().position(|(name, _)| Some(name) == successor).map_or(0, |last| last + 1);
         self.0[..steps].iter().all(|(name, migration)| {
-            let migrated = catch_unwind(AssertUnwindSafe(|| migration(space))).map_err(|_| Failure::Panicked);
-            let failed = |why: &Failure| tracing::error!("the migration to `{name}` has failed, and is undone: {why}");
-            migrated.and_then(|()| check(space)).inspect_err(failed).is_ok()
+            let migrated = catch_unwind(AssertUnwindSafe(|| migration(space)));
+            let migrated = migrated.map_err(|panic| format!("it panicked: {}", panic_message(&*panic)));
+            let failed = |why: &String| tracing::error!("the migration to `{name}` has failed, and is undone: {why}");
+            migrated.and_then(|()| check(space).map_err(|why| why.to_string())).inspect_err(failed).is_ok()
         })
     }
 

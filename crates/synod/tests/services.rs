@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use std::hash::{BuildHasher, RandomState};
 use std::path::Path;
 use std::time::{Duration, Instant};
-use synod::cluster::Protocol;
+use synod::cluster::{ClientOptions, Protocol, ReplicaFolder};
 use synod::testing::{Cluster, Simulation, Single};
 use synod::{CallError, Caller, Client, Context, Events, Failure, FollowError, Map, Service, Space, Timer, Timers};
 
@@ -105,6 +105,18 @@ fn prints(ended: Ended, code: i32, words: &[&str]) {
 /// The folder of the cluster that a client's folder is in.
 fn home(client: &Path) -> &Path {
     client.parent().unwrap()
+}
+
+#[tokio::test]
+async fn the_key_of_a_replica_gets_no_receipt_for_an_operation_of_the_service() {
+    let cluster = Cluster::start(1, notes);
+    let clock = ReplicaFolder::open(&home(cluster.client_folder()).join("replica-0")).unwrap().own_client().unwrap();
+    let client = synod_node::Client::connect(&clock, ClientOptions::new(Protocol::Pbft.number())).await;
+    let operation = postcard::to_allocvec(&Order::List).unwrap().into();
+    let (_, proved) = client.call_with_receipt(vec![operation], Default::default()).await.unwrap();
+    let receipt = synod::Receipt::from_bytes(proved.unwrap().proof().to_file());
+    let verified = receipt.verify::<Notes>(cluster.client_folder().join("descriptor.toml"));
+    assert!(matches!(verified, Err(synod::ReceiptError::NotUnderstood)), "{verified:?}");
 }
 
 #[tokio::test]
@@ -207,4 +219,9 @@ async fn status_shows_the_implementations_and_warns_of_one_that_too_many_run() {
     );
     let json = synod(&[&status[..], &["--json"]].concat()).expect(0, &[]).json();
     assert_eq!(json["replicas"][0]["implementation"], "common");
+
+    [0, 2].into_iter().for_each(|replica| cluster.replace(replica, notes));
+    write(&cluster.client().await, &["b"]).await;
+    let status = ["status", "--dir", text(cluster.client_folder())];
+    prints(synod(&status), 0, &["WARNING: the unnamed implementation runs on 2 of the replicas"]);
 }

@@ -23,7 +23,7 @@ use crate::checkpoint::{CheckpointError, CheckpointStore, Replayed};
 use crate::{Disk, Identity};
 use bytes::Bytes;
 use incoming::Incoming;
-pub use panics::{ServicePanic, is_service_panic, migrate, read};
+pub use panics::{ServicePanic, is_service_panic, migrate, panic_message, read};
 use saver::Purpose;
 pub use saver::{Save, Saved, Saver};
 pub use serial::SerialExecutor;

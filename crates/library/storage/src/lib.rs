@@ -21,6 +21,6 @@ pub use disk::memory::{Counters, MemoryDisk, MemoryFile, MemoryLock};
 pub use disk::real::{RealDisk, RealFile, RealLock, Relief, SyncCounter};
 pub use disk::{Disk, DiskError, DiskFile, Failure, Operation};
 pub use executor::{CHUNK_BYTES, Executor, ExecutorError, Opened, Performed, Save, Saved, Saver, SerialExecutor};
-pub use executor::{ServicePanic, is_service_panic, migrate, read};
+pub use executor::{ServicePanic, is_service_panic, migrate, panic_message, read};
 pub use identity::Identity;
 pub use inspection::{Damage, Inspected, Inspector};

@@ -18,6 +18,7 @@ use std::path::Path;
 use synod_node::Client;
 use synod_node::files::{ClusterFile, DESCRIPTOR_FILE};
 use synod_state::governance::{Denial, Registration, Rights, SystemAnswer, SystemOperation};
+use synod_stores::store::Store;
 
 /// Runs one command about clients.
 pub fn run(command: &ClientCommand) -> Result<(), Failure> {
@@ -35,7 +36,8 @@ pub fn run(command: &ClientCommand) -> Result<(), Failure> {
 
 fn init(NewClient { name, dir, descriptor }: &NewClient) -> Result<(), Failure> {
     let file = ClusterFile::read(descriptor)?.without_proposal();
-    let cluster = spelled(&file.chain(descriptor)?.clusters()[0].digest());
+    let chain = file.chain(descriptor)?;
+    let cluster = spelled(&chain.clusters()[0].digest());
     let card = Card { name: name.clone(), client: Some(make_client(dir)?), ..Card::default() };
     file.write(&dir.join(DESCRIPTOR_FILE))?;
     let path = dir.join(format!("{name}.card"));
@@ -43,7 +45,8 @@ fn init(NewClient { name, dir, descriptor }: &NewClient) -> Result<(), Failure> 
     let (path, fingerprints) = (typed(&path), card.fingerprints());
     say(format_args!("Made a client for the cluster of this name; compare it with an operator:\n  {cluster}"))?;
     say(format_args!("The public card {path} has this fingerprint:\n{fingerprints}"))?;
-    let add = format_args!("client add {path} --write PREFIX --dir ADMINISTRATOR");
+    let prefix = if Store::of_service(chain.current().service()).is_some() { "PREFIX" } else { "''" };
+    let add = format_args!("client add {path} --write {prefix} --dir ADMINISTRATOR");
     next("Send the card to an administrator, who runs:", add)
 }
 
@@ -61,6 +64,7 @@ async fn add(path: &Path, rights: &GivenRights, by: &Administrator) -> Result<()
         }
     }
     say(format_args!("Registered {name}, {}, which may:\n{}", keys.fingerprint(), allowed(&rights)))?;
+    warn_of_prefixes(&client, &rights)?;
     next("The client can work now. To see all clients, run:", format_args!("client list --dir {}", typed(&by.dir)))
 }
 
@@ -68,7 +72,18 @@ async fn grant(name: &str, rights: &GivenRights, by: &Administrator) -> Result<(
     let (rights, client) = (rights.rights()?, connect(by).await?);
     let found = find(&client, name).await?;
     order(&client, &SystemOperation::Grant { client: found.client, rights: rights.clone() }).await?;
-    say(format_args!("From now on {} may only:\n{}", shown(&found.name), allowed(&rights)))
+    say(format_args!("From now on {} may only:\n{}", shown(&found.name), allowed(&rights)))?;
+    warn_of_prefixes(&client, &rights)
+}
+
+/// Only synod's stores know which keys an operation concerns.
+fn warn_of_prefixes(client: &Client, rights: &Rights) -> Result<(), Failure> {
+    let has_prefix = rights.read.iter().any(|prefix| !prefix.is_empty());
+    if has_prefix && Store::of_service(client.cluster().service()).is_none() {
+        say("Warning: a service on the library ignores prefixes. Grant --read '' or --write '', and let the service \
+             check who calls.")?;
+    }
+    Ok(())
 }
 
 async fn revoke(name: &str, by: &Administrator) -> Result<(), Failure> {

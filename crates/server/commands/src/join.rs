@@ -11,6 +11,7 @@ use std::path::{Path, PathBuf};
 use synod_kernel::change::Chain;
 use synod_kernel::descriptor::{Descriptor, Draft};
 use synod_node::files::{ClusterFile, DESCRIPTOR_FILE, OperatorSignature};
+use synod_stores::store::Store;
 
 /// Put the descriptor of a cluster into your folders
 ///
@@ -73,6 +74,9 @@ pub fn run(Join { file: path, signatures, from, dir }: &Join) -> Result<(), Fail
         say("The descriptor does not have your keys yet. They get their place with a change.")?;
     }
     match found.iter().find(|(role, _)| *role == Role::Replica) {
+        Some((_, replica)) if Store::of_service(draft.service.as_ref()).is_none() => {
+            say(format_args!("Start the program that has the service, with the folder {}.", typed(replica)))
+        }
         Some((_, replica)) => next("Start the replica on its machine:", format_args!("start --dir {}", typed(replica))),
         None => Ok(()),
     }

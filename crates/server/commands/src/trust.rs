@@ -1,5 +1,6 @@
 //! The option by which the commands that verify a file are told which cluster to believe.
 
+use crate::ceremony::folders::Role;
 use crate::ceremony::text::shown;
 use crate::failure::{Cause, Failure};
 use clap::Args;
@@ -21,7 +22,9 @@ pub(crate) struct Trust {
 impl Trust {
     /// The verified descriptors in the file.
     pub(crate) fn chain(&self) -> Result<Chain, Failure> {
-        let path = if self.descriptor.is_dir() { &self.descriptor.join(DESCRIPTOR_FILE) } else { &self.descriptor };
+        let given = Role::Client.find(&self.descriptor).filter(|_| !self.descriptor.join(DESCRIPTOR_FILE).exists());
+        let given = given.unwrap_or_else(|| self.descriptor.clone());
+        let path = &if given.is_dir() { given.join(DESCRIPTOR_FILE) } else { given };
         Ok(ClusterFile::read(path)?.chain(path)?)
     }
 }

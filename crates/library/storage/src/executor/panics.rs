@@ -131,7 +131,7 @@ fn apply<M: StateMachine>(
             count: 0,
             client: context.client,
             index: context.index,
-            message: message(&*payload),
+            message: panic_message(&*payload),
             place: LOCATION.take(),
         };
         assert!(space.is_whole(), "the map panicked{}: {}", panicked.at(), panicked.message);
@@ -139,7 +139,9 @@ fn apply<M: StateMachine>(
     })
 }
 
-fn message(payload: &(dyn Any + Send)) -> String {
+/// The message of a panic, shortened and without control characters.
+#[doc(hidden)]
+pub fn panic_message(payload: &(dyn Any + Send)) -> String {
     let text = payload.downcast_ref::<String>().map(String::as_str);
     let text = text.or_else(|| payload.downcast_ref::<&str>().copied()).unwrap_or("without a message");
     text.chars().take(MESSAGE_MAX).map(|letter| if letter.is_control() { ' ' } else { letter }).collect()

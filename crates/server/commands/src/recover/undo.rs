@@ -23,7 +23,9 @@ pub(super) fn run(folder: &ReplicaFolder, digests: &[Digest]) -> Result<(), Fail
         return refuse(Cause::Configuration, "this replica is running; stop all replicas first");
     }
     let Some(own) = closed_state(folder)? else {
-        return refuse(Cause::Configuration, "this replica is not stuck in a switch, so there is nothing to undo");
+        let sentence = "this replica is not stuck in a switch, so there is nothing to undo; if the others are, start \
+                        it beside them with their program until it has executed the switch, too";
+        return refuse(Cause::Configuration, sentence);
     };
     let members = folder.cluster().scope().membership;
     if digests.is_empty() {
