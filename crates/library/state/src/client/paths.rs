@@ -6,6 +6,9 @@
 //! is overdrawn all requests are plain, and each repays a sixteenth of its time. So speculation costs a client about
 //! a sixteenth of its time at most, unless its results are so large that replicas ration their repeated answers.
 //!
+//! A plain request right after a speculative one waits for the votes that were put off. So its time says nothing about
+//! the usual time, and what it loses is charged to speculation.
+//!
 //! This choice does not affect which results are accepted. Here is no clock: the driver hands in what it has measured.
 
 use core::time::Duration;
@@ -16,8 +19,9 @@ const REPAID: i64 = 16;
 /// The account holds the usual time of at most so many plain requests.
 const SAVED_MAX: i64 = 16;
 
-/// One request of so many is plain in any case, to learn what plain requests take by now.
-const PLAIN_EVERY: u32 = 64;
+/// The first few of every so many requests are plain in any case, to learn what plain requests take by now.
+const PLAIN_RUN: u32 = 4;
+const PLAIN_EVERY: u32 = 256;
 
 /// Microseconds that a client waits for speculative answers besides twice the usual time: timers are not finer.
 const PATIENCE_MIN: i64 = 2_000;
@@ -31,28 +35,32 @@ pub struct Paths {
     /// The moving average of what plain requests took; none before the first.
     usual: Option<i64>,
     account: i64,
-    /// Speculative requests since the last plain one.
-    streak: u32,
+    /// Requests so far, modulo [`PLAIN_EVERY`].
+    position: u32,
+    /// Whether the last request that was answered was plain.
+    follows_plain: bool,
 }
 
 impl Paths {
     /// For how long the next request should wait for speculative answers; none if it should not ask for any.
     pub fn choose(&mut self) -> Option<Duration> {
-        let usual = self.usual.filter(|_| self.account >= 0 && self.streak + 1 < PLAIN_EVERY);
-        self.streak = usual.map_or(0, |_| self.streak + 1);
+        let usual = self.usual.filter(|_| self.account >= 0 && self.position >= PLAIN_RUN);
+        self.position = (self.position + 1) % PLAIN_EVERY;
         usual.map(|usual| Duration::from_micros(patience(usual).unsigned_abs()))
     }
 
     /// A request was answered after this time.
     pub fn note(&mut self, was_speculative: bool, took: Duration) {
         let took = i64::try_from(took.as_micros()).unwrap_or(TIME_MAX).min(TIME_MAX);
-        let usual = self.usual.unwrap_or(took);
+        let is_usual = core::mem::replace(&mut self.follows_plain, !was_speculative) && !was_speculative;
+        let Some(usual) = self.usual.or(is_usual.then_some(took)) else { return };
         // Once its patience is over, a speculative request is like a plain one. What it takes then is no loss.
-        let gain = if was_speculative { (usual - took).max(-patience(usual)) } else { usual / REPAID + 1 };
+        let gain = if is_usual { usual / REPAID + 1 } else { (usual - took).max(-patience(usual)) };
         self.account = (self.account + gain).min(SAVED_MAX * usual);
-        if !was_speculative {
-            // A single outage must not pass for the usual time.
-            self.usual = Some((3 * usual + took.min(patience(usual))) / 4);
+        if is_usual {
+            // A slow moment must not pass for the usual time, because speculation would then seem to pay.
+            self.usual =
+                Some(if took < usual { (usual + took) / 2 } else { (3 * usual + took.min(patience(usual))) / 4 });
         }
     }
 }

@@ -42,6 +42,22 @@ fn no_replica_makes_speculation_cost_more_than_a_sixteenth() {
 }
 
 #[test]
+fn slow_plain_requests_at_the_start_and_after_speculation_do_not_make_it_seem_to_pay() {
+    let (mut paths, mut total, mut waits) = (Paths::default(), Duration::ZERO, true);
+    for _ in 0..REQUESTS {
+        let is_speculative = paths.choose().is_some();
+        let took = match (is_speculative, core::mem::replace(&mut waits, is_speculative)) {
+            (true, _) => PLAIN * 3 / 2,
+            (false, true) => PLAIN * 2,
+            (false, false) => PLAIN,
+        };
+        paths.note(is_speculative, took);
+        total += took;
+    }
+    assert!(total < PLAIN * REQUESTS * 107 / 100, "{total:?}");
+}
+
+#[test]
 fn speculation_begins_again_when_the_replica_is_back() {
     assert!(cost(|number, patience| if number < REQUESTS / 2 { patience + PLAIN } else { FAST }) < 0.85);
 }
