@@ -3,6 +3,7 @@
 use super::pending::{Pending, Phase};
 use super::{Client, ClientEffect, Outcome, Ticket, disarm};
 use crate::reply::{Refusal, ReplyBody};
+use crate::sessions::WINDOW;
 use alloc::vec::Vec;
 use synod_kernel::SessionId;
 use synod_kernel::reply::{Answer, AnswerCertificate};
@@ -24,6 +25,10 @@ impl Client {
                 return;
             }
             ReplyBody::Refused(Refusal::DifferentBody) if is_current && self.leave_session(key.session) => {
+                return self.move_to_session(&[ticket]);
+            }
+            // A request before it has found the session in use. The new session has room, because it is young.
+            ReplyBody::Refused(Refusal::DifferentBody) if !is_current && self.issued.next().get() < WINDOW => {
                 return self.move_to_session(&[ticket]);
             }
             ReplyBody::Refused(refusal) => Outcome::Rejected(refusal),

@@ -168,6 +168,22 @@ fn a_session_that_is_left_for_no_certain_one_is_asked_about() {
 }
 
 #[test]
+fn all_requests_leave_a_session_that_another_program_has_used() {
+    let mut client = client_that_asks();
+    let asked = submit(&mut client).1;
+    let sent = [find(&mut client, &asked, [USABLE; 3]), submit(&mut client).1].map(|effects| sent_key(&effects));
+    let mut refuse =
+        |key| [1, 2].map(|from| answer(&mut client, from, key, 7, &ReplyBody::Refused(Refusal::DifferentBody)));
+    let ([_, asked], [_, second]) = (refuse(sent[0]), refuse(sent[1]));
+    assert_eq!(outcomes(&second), []);
+    let resent = find(&mut client, &asked, [USABLE; 3]).into_iter().filter_map(|effect| match effect {
+        ClientEffect::Send { request, .. } => Some(request.key()),
+        _ => None,
+    });
+    assert_eq!(resent.collect::<Vec<_>>(), [key(11, 1), key(11, 2)]);
+}
+
+#[test]
 fn the_last_numbers_are_given_out_sparingly_and_after_them_nothing_is_sent() {
     let mut highest = u64::MAX - (1 << 20);
     let mut sessions = 0;
