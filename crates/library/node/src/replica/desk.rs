@@ -55,8 +55,9 @@ struct Setting {
     folder: Arc<ReplicaFolder>,
     /// The connections and the service of the protocol that runs.
     running: Option<(Connectivity, Arc<Machine>)>,
-    /// The state in which another service was announced. All members have the same, so their trials can be compared.
-    announced: Option<(Seq, Snapshot)>,
+    /// A successor with another service, and the state in which it was announced, until its trial begins. All members
+    /// have the same state there, so their trials can be compared.
+    announced: Option<(Digest, (Seq, Snapshot))>,
     /// The trial of the migration to a successor.
     trial: Option<(Digest, Result<Trial, Objection>)>,
 }
@@ -118,7 +119,7 @@ impl Desk {
     ) -> Observer<Machine, RealDisk> {
         self.setting().running = Some((connectivity, machine));
         self.closed.store(0, Ordering::SeqCst);
-        let (desk, folder, mut version) = (self.clone(), self.folder(), None);
+        let (desk, folder, mut version, mut migrates_to) = (self.clone(), self.folder(), None, None);
         Box::new(move |executor, has_saved| {
             desk.closed.store(executor.closed().unwrap_or_default().get(), Ordering::SeqCst);
             let records = executor.service().records();
@@ -127,8 +128,11 @@ impl Desk {
                 let (state, announced) = (executor.service().seal(), records.announced());
                 desk.directory.refresh(folder.chain(), state.map(), folder.entry().transport_key);
                 desk.is_announced.store(announced.is_some(), Ordering::SeqCst);
-                let migrates = announced.is_some_and(|it| it.draft.service.as_ref() != folder.cluster().service());
-                desk.setting().announced = migrates.then(|| (executor.executed(), state));
+                let migrating = announced.filter(|it| it.draft.service.as_ref() != folder.cluster().service());
+                let digest = migrating.map(|it| it.draft.digest());
+                if std::mem::replace(&mut migrates_to, digest) != digest {
+                    desk.setting().announced = digest.map(|digest| (digest, (executor.executed(), state)));
+                }
             }
             if has_saved {
                 desk.states.send_replace(executor.durable_states());

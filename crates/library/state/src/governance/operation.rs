@@ -134,7 +134,8 @@ impl fmt::Display for Denial {
             Self::NotAllowed => "this client may not do that; use the folder of an administrator",
             Self::NoSuccessor => "the change does not follow the current descriptor; propose it again",
             Self::Expired => "the change has expired; propose it again",
-            Self::Superseded | Self::NotAnnounced => {
+            Self::NotAnnounced => "a later change is under way, or the migration has failed; run this command again",
+            Self::Superseded => {
                 "another change was proposed later and is under way; apply that one, or propose this one again"
             }
             Self::TooFewConsents => "too few replicas are ready for the change; start them, and apply it again",

@@ -130,18 +130,23 @@ async fn reach_checkpoint(client: &Client, until: Instant) {
 
 async fn switch(folder: &ClientFolder, successor: &Successor, until: Instant, wait: Duration) -> Result<(), Failure> {
     let client = connection::connect(folder, wait).await?;
-    order(&client, &SystemOperation::Announce(Box::new(successor.clone()))).await?;
+    order_step(&client, &SystemOperation::Announce(Box::new(successor.clone()))).await?;
     say("\nThe change is announced. Waiting for the consent of the replicas.")?;
     // Half of the time is left for the consents.
     reach_checkpoint(&client, until - until.saturating_duration_since(Instant::now()) / 2).await;
     let consents = collect(folder, successor, until).await?;
     say(format_args!("{} of {} replicas consent.", consents.len(), successor.draft.descriptor.replicas.len()))?;
-    let switched = order(&client, &SystemOperation::Switch { successor: successor.draft.digest(), consents }).await;
-    if switched.as_ref().is_err_and(|failure| failure.cause() == Cause::Failed) {
-        // A denied switch must leave the replay, because a corrected migration would carry it out after later writes.
-        reach_checkpoint(&client, Instant::now() + CHECKPOINT_MAX).await;
+    order_step(&client, &SystemOperation::Switch { successor: successor.draft.digest(), consents }).await
+}
+
+/// Has a step of the change ordered. If it is denied, a migration may have failed, now or in an earlier attempt. That
+/// switch must leave the replay, because a corrected migration would carry it out after later writes.
+async fn order_step(client: &Client, step: &SystemOperation) -> Result<(), Failure> {
+    let ordered = order(client, step).await;
+    if ordered.as_ref().is_err_and(|failure| failure.cause() == Cause::Failed) {
+        reach_checkpoint(client, Instant::now() + CHECKPOINT_MAX).await;
     }
-    switched.map(drop)
+    ordered.map(drop)
 }
 
 async fn collect(folder: &ClientFolder, successor: &Successor, until: Instant) -> Result<Vec<Endorsement>, Failure> {

@@ -160,7 +160,11 @@ fn try_migration(desk: &Arc<Desk>, successor: &Successor) -> Result<Option<Trial
         return trial.map(Some);
     }
     let newest = || desk.states.borrow().last_key_value().map(|(seq, state)| (*seq, state.clone()));
-    let (seq, state) = setting.announced.take().or_else(newest).ok_or(Objection::Migrating)?;
+    // Anybody may ask. A question that came early, or was about another successor, must not lead to a trial on another
+    // state, because the trials of a service on the library count only if they can be compared.
+    let announced = setting.announced.take_if(|(of, _)| *of == digest).map(|(_, state)| state);
+    let state = if desk.services.is_checked() { announced } else { announced.or_else(newest) };
+    let (seq, state) = state.ok_or(Objection::Migrating)?;
     setting.trial = Some((digest, Err(Objection::Migrating)));
     let desk = desk.clone();
     tokio::task::spawn_blocking(move || {
