@@ -282,9 +282,11 @@ impl Assessment {
     }
 
     /// Whether more than f replicas have used up their window, so that nothing is ordered until a checkpoint is stable.
+    /// Replicas that trust each other do not wait for one another's checkpoints.
     pub(crate) fn awaits_checkpoint(&self) -> bool {
         let ahead = |status: &Status| status.executed.get().saturating_sub(status.checkpoint.get());
-        vouched(&self.membership, self.words.iter().flatten().map(ahead)).is_some_and(|ahead| ahead >= self.window)
+        let ahead = vouched(&self.membership, self.words.iter().flatten().map(ahead));
+        self.membership.weak() > 1 && ahead.is_some_and(|ahead| ahead >= self.window)
     }
 
     /// Checkpoints for which replicas report different states.

@@ -86,8 +86,8 @@ pub(super) fn alarms(assessment: &Assessment) -> Vec<String> {
     let diverging = assessment.diverging().into_iter().map(diverging);
     let twice = assessment.running_twice().map(twice);
     let unstable = assessment.awaits_checkpoint().then(|| {
-        "NO STABLE CHECKPOINT: no write is ordered until a quorum has saved the same state. If this lasts, the \
-         service is not deterministic: compare the folders of two stopped replicas with `synod state diff`"
+        "NO STABLE CHECKPOINT: writes wait until a quorum has saved the same state. Look for slow or full disks. If it \
+         lasts while the disks are idle, compare the states of two stopped replicas with `synod state diff`"
             .to_owned()
     });
     contradictions
