@@ -89,6 +89,12 @@ def fill_disks(cluster, load, disk):
     os.remove(f"{disk}/filler")
     load.wait_for(load.acknowledged + 1000, BACK_MAX)
 
+    def have_parity():
+        saved = glob.glob(f"{cluster.path}/cluster/replica-*/data/checkpoint-0*")
+        return all(os.path.exists("/parity-".join(path.rsplit("/checkpoint-", 1))) for path in saved)
+
+    wait_for(have_parity, BACK_MAX, "the checkpoints that were saved on full disks got no parity")
+
 
 def run_twice(cluster, load, victim):
     """A copy of a folder is started beside it, until `status` names it."""
