@@ -23,6 +23,7 @@ use synod_node::{Client, ClientFolder};
 use synod_state::client::Outcome;
 use synod_state::governance::SystemOperation;
 use synod_state::handover::{Answer, Objection, Question, Report};
+use synod_stores::store::Store;
 use tokio::time::{Instant, sleep, timeout_at};
 
 /// How long the cluster is driven towards its next checkpoint, at most.
@@ -130,20 +131,25 @@ async fn reach_checkpoint(client: &Client, until: Instant) {
 
 async fn switch(folder: &ClientFolder, successor: &Successor, until: Instant, wait: Duration) -> Result<(), Failure> {
     let client = connection::connect(folder, wait).await?;
-    order_step(&client, &SystemOperation::Announce(Box::new(successor.clone()))).await?;
+    order_step(&client, &successor.draft, &SystemOperation::Announce(Box::new(successor.clone()))).await?;
     say("\nThe change is announced. Waiting for the consent of the replicas.")?;
     // Half of the time is left for the consents.
     reach_checkpoint(&client, until - until.saturating_duration_since(Instant::now()) / 2).await;
     let consents = collect(folder, successor, until).await?;
     say(format_args!("{} of {} replicas consent.", consents.len(), successor.draft.descriptor.replicas.len()))?;
-    order_step(&client, &SystemOperation::Switch { successor: successor.draft.digest(), consents }).await
+    order_step(&client, &successor.draft, &SystemOperation::Switch { successor: successor.draft.digest(), consents })
+        .await
 }
 
-/// Has a step of the change ordered. If it is denied, a migration may have failed, now or in an earlier attempt. That
-/// switch must leave the replay, because a corrected migration would carry it out after later writes.
-async fn order_step(client: &Client, step: &SystemOperation) -> Result<(), Failure> {
+/// Has the announcement or the switch ordered.
+///
+/// With a service on the library, a denial can mean that its migration has failed, now or in an earlier run of this
+/// command. A checkpoint then takes the denied switch out of the replay, because a corrected migration would otherwise
+/// carry the switch out and drop later writes.
+async fn order_step(client: &Client, draft: &Draft, step: &SystemOperation) -> Result<(), Failure> {
     let ordered = order(client, step).await;
-    if ordered.as_ref().is_err_and(|failure| failure.cause() == Cause::Failed) {
+    let is_denied = ordered.as_ref().is_err_and(|failure| failure.cause() == Cause::Failed);
+    if is_denied && Store::of_service(draft.service.as_ref()).is_none() {
         reach_checkpoint(client, Instant::now() + CHECKPOINT_MAX).await;
     }
     ordered.map(drop)

@@ -2,14 +2,14 @@
 
 use super::assessment::{Assessment, Standing};
 use super::sampling::Answer;
-use crate::ceremony::terms::KEY_VALUE;
+use crate::ceremony::terms::{KEY_VALUE, without_quota};
 use crate::ceremony::text::shown;
 use crate::session::Session;
 use std::collections::BTreeMap;
 use synod_kernel::ReplicaId;
 use synod_kernel::descriptor::Cluster;
 use synod_node::handover::AskError;
-use synod_stores::store::{ETCD, Store};
+
 use synod_terminal::failure::{Cause, Failure};
 use synod_terminal::output;
 
@@ -34,13 +34,7 @@ impl Releases {
             Err(AskError::EarlierRelease) => Some((position, EARLIER.to_owned())),
             Err(AskError::Refused | AskError::Unreachable(_)) => None,
         });
-        // The names of stores also have their quota and their first level.
-        let service = match (Store::of_service(cluster.service()), cluster.service()) {
-            (Some(Store::Etcd), _) => ETCD,
-            (None, Some(name)) => name.as_str(),
-            (Some(Store::KeyValue) | None, _) => KEY_VALUE,
-        };
-        let service = service.to_owned();
+        let service = cluster.service().map_or(KEY_VALUE.to_owned(), |service| without_quota(service).to_string());
         Self {
             epoch: cluster.epoch().get(),
             protocol: cluster.contents().protocol.name(),
