@@ -98,7 +98,8 @@ impl<S: Service> Client<S> {
     /// If the cluster runs another service.
     pub async fn connect_with(folder: &ClientFolder, options: ClientOptions) -> Result<Self, Error> {
         let call_timeout = options.patience.deadline;
-        // The cluster may have switched to another version since the folder was last used. Connections do not tell.
+        // The cluster may have switched to another version since the folder was last used. Connecting succeeds all the
+        // same, so the replicas are asked for later epochs.
         let (asked, client) = tokio::join!(
             folder.clone().catch_up(options.connect_timeout),
             synod_node::Client::connect_without_proofs(folder, options)

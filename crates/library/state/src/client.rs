@@ -12,9 +12,9 @@
 //! * A request that asks for it also has its outcome when *all* replicas give the same speculative answer, in one view
 //!   and after one history. The two kinds of answers are never counted together. [ZYZZYVA-07]
 //! * The id of a request is never used for other operations. A request with an unknown outcome is sent again under the
-//!   same key, and the sessions on the replicas ensure that it is executed at most once. The one exception is a session
-//!   that was certified to have never been opened: no request in it was or will be executed, so its requests are signed
-//!   again for a later session. So is a request whose id another program has certainly used.
+//!   same key, and the sessions on the replicas ensure that it is executed at most once. A request is signed again for
+//!   a later session only if it was certified that it can never be executed under its key: the session was never
+//!   opened, or another program has used the id.
 //! * Requests in flight are never so far apart that one pushes another out of the session's window: their ids are
 //!   within [`WINDOW`] of the lowest unresolved id, and of the highest one known to be executed.
 //! * A request is sent to the presumed primary and later to all replicas, so a primary cannot ignore a client for long.

@@ -115,7 +115,7 @@ pub struct Clock {
     heard_at: Option<Duration>,
     /// Whether there was an outage for which the timers have not had their grace yet.
     owes_grace: bool,
-    /// When that grace ends, while timers that are owed it are still being read.
+    /// The end of that grace, for the timers on pages that are read after it was given. Zero after the last page.
     grace_ends: Duration,
     /// Pages that it has read since it was last informed.
     pages: u32,

@@ -80,8 +80,10 @@ async fn grant(name: &str, rights: &GivenRights, by: &Administrator) -> Result<(
 fn warn_of_prefixes(client: &Client, rights: &Rights) -> Result<(), Failure> {
     let has_prefix = rights.read.iter().any(|prefix| !prefix.is_empty());
     if has_prefix && Store::of_service(client.cluster().service()).is_none() {
-        say("Warning: a service on the library ignores prefixes. Grant --read '' or --write '', and let the service \
-             check who calls.")?;
+        say(
+            "Warning: with a service on the library, a prefix grants nothing. Grant --read '' or --write '', and let \
+             the service check who calls.",
+        )?;
     }
     Ok(())
 }

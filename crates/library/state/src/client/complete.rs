@@ -27,7 +27,8 @@ impl Client {
             ReplyBody::Refused(Refusal::DifferentBody) if is_current && self.leave_session(key.session) => {
                 return self.move_to_session(&[ticket]);
             }
-            // A request before it has found the session in use. The new session has room, because it is young.
+            // The client has left that session already, because an earlier request was refused in the same way. The
+            // next id of the new session is certain to fit its window only while few ids were issued there.
             ReplyBody::Refused(Refusal::DifferentBody) if !is_current && self.issued.next().get() < WINDOW => {
                 return self.move_to_session(&[ticket]);
             }

@@ -32,7 +32,7 @@ const TIME_MAX: i64 = 60_000_000;
 /// What a client knows of its two paths, in microseconds.
 #[derive(Clone, Debug, Default)]
 pub struct Paths {
-    /// The moving average of what plain requests took; none before the first.
+    /// The moving average of what plain requests took; none until two of them were answered in a row.
     usual: Option<i64>,
     account: i64,
     /// Requests so far, modulo [`PLAIN_EVERY`].

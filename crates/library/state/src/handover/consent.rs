@@ -93,7 +93,7 @@ impl fmt::Display for Objection {
             Self::Fetching { entries, total } => return write!(f, "it has fetched {entries} of {total} entries"),
             Self::Recovering => "it recovers from the loss of its log",
             Self::CannotMigrate => {
-                "its program cannot migrate: it lacks the new service, or logs why its trial has failed"
+                "it cannot migrate: its program lacks the new service, or the trial has failed and its log says why"
             }
             Self::Migrating => "it tries the migration",
             Self::Elsewhere => "it cannot listen on its new address, and has to be moved there after the switch",
