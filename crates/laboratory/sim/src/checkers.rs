@@ -117,11 +117,13 @@ pub enum Rule {
     BoundedWaiting,
     /// The service changes only as real clients asked: the keys of a replica do a replica's job and nothing else.
     Authority,
+    /// Honest replicas accept the same batches in a view whose primary is honest and has never crashed.
+    SoleProposer,
 }
 
 impl Rule {
     /// All of them.
-    pub const ALL: [Self; 29] = [
+    pub const ALL: [Self; 30] = [
         Self::Agreement,
         Self::Validity,
         Self::StateEquality,
@@ -151,6 +153,7 @@ impl Rule {
         Self::SilentRecovery,
         Self::BoundedWaiting,
         Self::Authority,
+        Self::SoleProposer,
     ];
 }
 

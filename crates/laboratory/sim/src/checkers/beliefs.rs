@@ -6,6 +6,9 @@
 //! one view. From then on no honest replica may accept or execute another batch there. And an honest replica that
 //! leaves a view has to report what it has accepted last, and must not vote against what it has accepted,
 //! or accept anything else where its view has begun with a batch.
+//!
+//! Only a primary can make honest replicas accept different batches in its view: by lying, or by crashing between an
+//! offer and its sync. If a backup could do so, no fork would follow, but no view would last.
 
 use super::{Acceptance, Account, Rule, ViewChanges, Violation};
 use bytes::Bytes;
@@ -101,6 +104,21 @@ impl Beliefs {
             }
         }
         Ok(())
+    }
+
+    /// An honest replica has accepted a batch in a view whose primary is honest and has never crashed.
+    ///
+    /// # Errors
+    /// If an honest replica has accepted another batch there.
+    pub fn check_sole_proposer(&self, at: ReplicaId, acceptance: &Acceptance) -> Result<(), Violation> {
+        let &Acceptance { seq, ballot, value } = acceptance;
+        let mut accepted = self.accepted.get(&seq).into_iter().flat_map(BTreeMap::keys);
+        let Some((_, other)) = accepted.find(|(view, batch)| *view == ballot && *batch != value) else { return Ok(()) };
+        let sentence = format!(
+            "replica {at} accepts {value} at {seq} in view {ballot}, whose primary is honest, and another replica has \
+             accepted {other}"
+        );
+        Err(Violation::of(Rule::SoleProposer, sentence))
     }
 
     /// The log of a replica is lost, and with it what the replica could report.

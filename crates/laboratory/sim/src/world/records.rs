@@ -1,11 +1,11 @@
 //! Passes the log records and certificates of honest replicas to the checkers, in terms that all protocols share.
 
-use super::{World, is_honest};
+use super::{Node, World, is_honest};
 use crate::checkers::{Acceptance, Account, Prerequisite, Rule, Violation, weight};
 use crate::counters::Count;
 use crate::scenario::Scenario;
-use synod_kernel::ReplicaId;
 use synod_kernel::process::{Effect, Proof, Record, Shown};
+use synod_kernel::{ReplicaId, View};
 
 /// The parts of log records that checkers keep track of.
 #[derive(Default)]
@@ -94,8 +94,19 @@ impl<S: Scenario> World<S> {
     pub(super) fn check_accounts(&mut self, at: ReplicaId, accounts: &[Account]) -> Result<(), Violation> {
         accounts.iter().try_for_each(|account| {
             self.violations.record(self.checkers.view_changes.heard(at, account))?;
+            if let Account::Accepts(acceptance) = account
+                && self.has_unbroken_primary(acceptance.ballot)
+            {
+                self.violations.record(self.checkers.beliefs.check_sole_proposer(at, acceptance))?;
+            }
             self.violations.record(self.checkers.beliefs.heard(at, account))
         })
+    }
+
+    /// Whether the primary of this view is honest and has never crashed.
+    fn has_unbroken_primary(&self, view: View) -> bool {
+        let primary = self.setting.options.membership.primary(view);
+        self.is_honest(primary) && matches!(&self.nodes[primary.index()], Node::Honest(honest) if honest.life == 0)
     }
 
     pub(super) fn check_proofs(&mut self, by: ReplicaId, proofs: &[Proof]) -> Result<(), Violation> {

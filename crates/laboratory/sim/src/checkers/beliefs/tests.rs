@@ -79,3 +79,11 @@ fn a_replica_accepts_what_its_view_has_begun_with() {
     let mut accept = |view, batch| broken(beliefs.heard(HONEST[0], &Account::Accepts(acceptance(1, view, batch))));
     assert_eq!([accept(0, 8), accept(1, 7), accept(1, 8)], [None, None, Some(Rule::ViewsFollow)]);
 }
+
+#[test]
+fn an_honest_primary_has_one_batch_accepted_at_each_number_of_its_view() {
+    let beliefs = after(&[(0, 1, 0, 7)]);
+    let accept = |seq, view, batch| broken(beliefs.check_sole_proposer(HONEST[1], &acceptance(seq, view, batch)));
+    assert_eq!([accept(1, 0, 7), accept(2, 0, 8), accept(1, 1, 8)], [None; 3]);
+    assert_eq!(accept(1, 0, 8), Some(Rule::SoleProposer));
+}
