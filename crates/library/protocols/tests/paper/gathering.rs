@@ -1,8 +1,9 @@
 //! Batching: the primary waits a moment for clients that are about to ask again, and for nobody else.
 
-use crate::support::{CLIENT, Cluster};
+use crate::support::{CLIENT, Cluster, id};
 use bytes::Bytes;
 use std::time::Duration;
+use synod_kernel::descriptor::Parameters;
 use synod_kernel::signature::Author;
 use synod_kernel::{Address, Input, Request, RequestId, SessionId};
 use synod_protocols::pbft::{Rule, Timer};
@@ -11,12 +12,18 @@ use synod_protocols::pbft::{Rule, Timer};
 struct Crowd {
     cluster: Cluster,
     asked: u64,
+    /// So many of the clients ask for speculative answers.
+    speculating: u64,
 }
 
 impl Crowd {
+    fn new() -> Self {
+        Self { cluster: Cluster::new(4, 1), asked: 0, speculating: 0 }
+    }
+
     /// Four clients that have asked at once so often that they share their batches.
     fn gathered() -> Self {
-        let mut crowd = Self { cluster: Cluster::new(4, 1), asked: 0 };
+        let mut crowd = Self::new();
         assert_eq!(crowd.round(0..4), 2, "one by itself, the rest together");
         (0..5).for_each(|_| _ = crowd.round(0..4));
         crowd
@@ -24,9 +31,13 @@ impl Crowd {
 
     fn ask_with(&mut self, client: u64, operation: &'static [u8]) {
         self.asked += 1;
-        let (session, id) = (SessionId::new(1 + client), RequestId::new(self.asked));
+        let (session, number) = (SessionId::new(1 + client), RequestId::new(self.asked));
         let (signer, operations) = (self.cluster.signer(Author::Client(CLIENT)), vec![Bytes::from_static(operation)]);
-        let request = Request::sign(session, id, operations, &self.cluster.scope.domain, &signer).unwrap();
+        let domain = &self.cluster.scope.domain;
+        let request = match client < self.speculating {
+            true => Request::sign_speculative(id(0), session, number, operations, domain, &signer).unwrap(),
+            false => Request::sign(session, number, operations, domain, &signer).unwrap(),
+        };
         self.cluster.step(0, Input::Request { from: Address::Client(CLIENT), request });
     }
 
@@ -86,7 +97,7 @@ fn pbft_tocs_batching_waits_in_vain_become_ever_rarer() {
 
 #[test]
 fn pbft_tocs_batching_nobody_waits_for_a_client_that_is_alone_or_seldom_there() {
-    let mut crowd = Crowd { cluster: Cluster::new(4, 1), asked: 0 };
+    let mut crowd = Crowd::new();
     for _ in 0..10 {
         (0..5).for_each(|_| assert_eq!((crowd.round([0]), crowd.timer()), (1, None)));
         crowd.round([0, 1]);
@@ -98,7 +109,7 @@ fn pbft_tocs_batching_nobody_waits_for_a_client_that_is_alone_or_seldom_there() 
 
 #[test]
 fn pbft_tocs_batching_a_slower_client_does_not_set_the_pace_for_long() {
-    let mut crowd = Crowd { cluster: Cluster::new(4, 1), asked: 0 };
+    let mut crowd = Crowd::new();
     (0..10).for_each(|_| _ = crowd.round(0..2));
     // In each millisecond the first asks if it has its answer. The second asks in every seventh, before a timer fires.
     let mut last = 1;
@@ -127,4 +138,23 @@ fn pbft_tocs_batching_what_is_worth_its_votes_does_not_wait() {
     crowd.ask_with(4, &LARGE);
     crowd.cluster.deliver_all();
     assert_eq!(crowd.unanswered(), 0);
+}
+
+#[test]
+fn the_wait_after_speculative_answers_is_longer_and_begins_when_all_clients_are_answered() {
+    let mut crowd = Crowd { cluster: Cluster::speculative(Parameters::default()), ..Crowd::new() };
+    (0..6).for_each(|_| _ = crowd.round(0..4));
+    let missing = 4 - crowd.unanswered() as u64;
+    assert_eq!((crowd.round(0..missing), crowd.unanswered()), (1, 0), "the next batch begins with the first client");
+    // The timer after the primary has offered the next batch, and after the votes.
+    let mut timers = |speculating| {
+        crowd.speculating = speculating;
+        (0..4).for_each(|client| crowd.ask_with(client, b"operation"));
+        let before_votes = crowd.timer();
+        crowd.cluster.deliver_all();
+        [before_votes, crowd.timer()].map(|timer| timer.map(|timer| timer.as_millis()))
+    };
+    assert_eq!(timers(0), [None, Some(8)]);
+    assert_eq!(timers(2), [None, Some(16)]);
+    assert_eq!(timers(4), [Some(16), Some(16)]);
 }

@@ -82,9 +82,7 @@ impl Replica {
         };
         self.execution.executed = seq;
         self.tell_first_execution(seq, out);
-        if seq > self.speculation.answered() {
-            self.gather_answered(seq, out);
-        }
+        self.gather_answered(seq, out);
         if self.is_active() && outcomes.iter().any(|outcome| outcome.fate == ExecutionOutcome::Executed) {
             self.view.note_progress();
             self.pace.note_executed(outcomes.iter().filter(|outcome| self.config.is_work(outcome)).count());

@@ -5,6 +5,8 @@
 //!
 //! * It waits only for *regular* clients of its last batch: twice in a row they have missed at most one batch.
 //! * It waits until seven eighths of them have asked again, or enough waits to be worth the votes, or the timer fires.
+//! * The timer starts when the primary has answered all of them. After speculative answers it runs twice as long,
+//!   because these clients still wait for the slowest replica.
 //! * If the timer fires, it pauses: it waits for nobody during the next batches. Each wait in vain doubles the next
 //!   pause, and each other one halves it. So distant clients and slow services hardly ever pay.
 //! * Who is waited for misses no batch, however slow. So now and then some batches wait for nobody, and a client that
@@ -25,6 +27,8 @@ type Client = (ClientId, SessionId);
 /// The longest wait, and the part of the view timeout that it takes at most.
 const WAIT_MAX: Duration = Duration::from_millis(8);
 const TIMEOUT_PARTS: u32 = 32;
+/// The longest wait after a batch that was answered speculatively.
+const SPECULATIVE_WAIT_MAX: Duration = Duration::from_millis(16);
 /// So many requests, or bytes, cost more than the votes of their batch. Beyond that, batches had better overlap.
 const ENOUGH_REQUESTS: usize = 32;
 const ENOUGH_BYTES: usize = 64 << 10;
@@ -124,7 +128,8 @@ impl Replica {
 
     fn time_gathering(&mut self, out: &mut Out) {
         if self.gathering.is_waiting() && !core::mem::replace(&mut self.gathering.is_timed, true) {
-            out.arm(Timer::Gather, WAIT_MAX.min(self.config.view_timeout(0) / TIMEOUT_PARTS));
+            let wait = if self.gathering.last <= self.speculation.answered() { SPECULATIVE_WAIT_MAX } else { WAIT_MAX };
+            out.arm(Timer::Gather, wait.min(self.config.view_timeout(0) / TIMEOUT_PARTS));
         }
     }
 

@@ -131,7 +131,9 @@ impl Replica {
         }
         if view == self.view() {
             self.speculation.answered = seq;
-            self.gather_answered(seq, out);
+            if batch.speculative_requests() == batch.requests().len() {
+                self.gather_answered(seq, out);
+            }
             self.propose(out);
         }
     }
