@@ -208,7 +208,8 @@ class Drill(Manual):
         self.shell("synod snapshot verify nightly.snapshot --descriptor descriptor.toml")
         self.shell("rm first.state")
         self.shell("synod snapshot restore nightly.snapshot --descriptor descriptor.toml --out first.state")
-        self.shell(f"synod genesis dev --from first.state --dir cluster --base-port {self.base_port}")
+        options = f"--base-port {self.base_port} --protocol {self.run.protocol}"
+        self.shell(f"synod genesis dev --from first.state --dir cluster {options}")
         for name in self.replicas():
             self.start(name)
         if "gateway" not in lost:

@@ -112,6 +112,7 @@ class Site(Folder):
         cards = [self.init(name) for name in FOUNDERS]
         for card in cards:
             post(card)
+        terms += () if "--protocol" in terms else ("--protocol", self.run.protocol)
         draft = [str(self.program), "genesis", "draft", *cards, *map(str, terms), *origin, "--out", "draft.toml"]
         drafted = self.execute([*self.enter(FOUNDERS[0]), *draft])
         require(drafted.returncode == 0, f"the cards made no draft: {drafted.stderr}")

@@ -40,7 +40,7 @@ def fill(cluster: Cluster, size: int = STATE) -> Backup:
     return Backup(cluster, cluster.clients[0])
 
 
-def under_load(run: Run, protocol: str = "pbft", down: int | None = None) -> None:
+def under_load(run: Run, protocol: str, down: int | None = None) -> None:
     """A backup has each write that was acknowledged before it began, while a client goes on overwriting keys."""
     with running(run, "--protocol", protocol) as cluster:
         backup, load = Backup(cluster, cluster.clients[0]), Load(cluster, 200, WRITES // 2)
@@ -89,9 +89,9 @@ def lying(run: Run, lie: str) -> None:
 
 
 def lies(run: Run) -> list[str]:
-    """All ways in which a replica of PBFT can lie."""
+    """All ways in which a replica of the chosen protocol can lie."""
     attacks = json.loads(output([run.program("synod"), "attacks", "--json"]))
-    return [attack["name"] for attack in attacks if attack["liars"] == "replicas" and "pbft" in attack["protocols"]]
+    return [it["name"] for it in attacks if it["liars"] == "replicas" and run.protocol in it["protocols"]]
 
 
 def sent(cluster: Cluster) -> list[int]:
@@ -287,7 +287,7 @@ def snapshots(run: Run, only: str | None = None, gib: float = 1.0, writes_per_se
     need_etcdctl()
     parts = {f"protocols/{protocol}": partial(under_load, protocol=protocol) for protocol in PROTOCOLS}
     parts |= {f"released/{archive}": partial(released, archive=archive) for archive in RELEASED}
-    parts |= {"down": partial(under_load, down=0)}
+    parts |= {"down": partial(under_load, protocol=run.protocol, down=0)}
     parts |= {part.__name__: partial(part) for part in (frozen, epochs, interrupted, full, ceremony)}
     if only is None or only.startswith("lying"):
         parts |= {f"lying/{lie}": partial(lying, lie=lie) for lie in lies(run)}
