@@ -20,7 +20,7 @@ from operated import FOUNDERS, PATIENCE, POLL, PrivateSite, Report, Site, flowed
 from traffic import Gateway, Traffic, encode, need_etcdctl
 
 ARCHIVES = "crates/synod/tests/released"
-RELEASED = ("e6af32c/pbft", "e6af32c/byzantine-paxos", "e6af32c/paxos")
+RELEASED: tuple[str, ...] = ("e6af32c/pbft", "e6af32c/byzantine-paxos", "e6af32c/paxos")
 RELEASED += ("fd3ae41/pbft", "fd3ae41/etcd-pbft", "fd3ae41/etcd-paxos")
 SLEPT_EPOCHS = 5
 KILL_ROUNDS = 8
@@ -212,7 +212,7 @@ def race(run: Run) -> None:
             wait_for(lambda: None not in [each.poll() for each in processes.values()], 2 * PATIENCE, "no change ended")
             site.kill([f"apply-{name}" for name in proposed])
             codes = {name: process.returncode for name, process in processes.items()}
-            winner, loser = sorted(codes, key=codes.get)
+            winner, loser = sorted(codes, key=lambda name: codes[name])
             require(codes[winner] == 0 != codes[loser], f"the two commands ended with {codes}")
             site.epoch += 1
             site.settle(4)
@@ -231,7 +231,8 @@ def expired(run: Run) -> None:
         site.approve(change, FOUNDERS[:3])
         plan = flowed(site.attempt("dave", "change", "approve", change, "--review"))
         expiry = re.search(r"expires at (\S+Z)", plan)
-        require(expiry, f"the plan does not say when it expires: {plan}")
+        if not expiry:
+            raise Bad(f"the plan does not say when it expires: {plan}")
         end = datetime.datetime.fromisoformat(expiry[1]).timestamp() + 1
         wait_for(lambda: time.time() > end, PATIENCE, "the change did not expire")
         site.refused("expired", "dave", "change", "approve", change)
@@ -368,6 +369,7 @@ def changes(run: Run, only: str | None = None, earlier: str | None = None, gib: 
     upgrade, and --gib adds the part large. It reports the longest wait of a write in each step. It needs etcdctl.
     """
     need_etcdctl()
+    parts: dict[str, Callable[[Run], None]]
     parts = {f"released/{archive}": partial(released, archive=archive) for archive in RELEASED}
     parts |= {part.__name__: part for part in (protocols, move, sleepers, kill, race, expired, windows, removed)}
     if earlier:

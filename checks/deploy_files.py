@@ -31,7 +31,7 @@ Metrics = dict[str, dict[str, set[str]]]  # For each job its metrics, each with 
 def tool(*command: object, **options: Any) -> str:
     """What a tool says on both of its outputs. It has to succeed."""
     words = list(map(str, command))
-    streams = {"stdin": subprocess.DEVNULL, "stdout": subprocess.PIPE, "stderr": subprocess.STDOUT}
+    streams: dict[str, Any] = {"stdin": subprocess.DEVNULL, "stdout": subprocess.PIPE, "stderr": subprocess.STDOUT}
     ended = subprocess.run(words, encoding="utf-8", timeout=TOOL_MAX, check=False, **streams, **options)
     if ended.returncode != 0:
         raise Bad(f"`{' '.join(words)}` ended with {ended.returncode}: {ended.stdout.strip()[-2000:]}")
@@ -142,7 +142,10 @@ def container(run: Run) -> str:
 
 def restarts(run: Run) -> str:
     """The script of the replica's container ends only if a restart can help, and passes SIGTERM on."""
-    script = re.search(r"(?m)^ +- \|\n((?: {14}.*\n)+)", read(run, "deploy/kubernetes/replica.yaml"))[1]
+    found = re.search(r"(?m)^ +- \|\n((?: {14}.*\n)+)", read(run, "deploy/kubernetes/replica.yaml"))
+    if not found:
+        raise Bad("deploy/kubernetes/replica.yaml has no script for the container")
+    script = found[1]
     serves = "trap 'kill $!; echo ended in order; exit 0' TERM; sleep 60 & echo serves; wait"
     with Folder(run) as folder:
         stand_in = pathlib.Path(folder.path, "synod-server")

@@ -7,6 +7,7 @@ import shutil
 import subprocess
 import time
 from collections.abc import Callable, Iterable
+from functools import partial
 
 from cluster import Bad, busy, say, wait_for
 from etcd_differential import find_servers, start_etcd
@@ -56,6 +57,11 @@ def named(items: list[Object]) -> Objects:
     return {item["metadata"]["name"]: {**item, "kind": None, "apiVersion": None} for item in items}
 
 
+def has_ended(process: subprocess.Popen[bytes]) -> bool:
+    """Whether a process runs no more."""
+    return process.poll() is not None
+
+
 class Drill(Manual):
     """The processes of docs/etcd/kubernetes.md, and a controller that is never restarted."""
 
@@ -74,7 +80,12 @@ class Drill(Manual):
 
     def wait(self, condition: Callable[[], object], complaint: str, seconds: int = RECOVERY_MAX) -> None:
         """Waits for a condition, while all processes go on."""
-        wait_for(lambda: self.check() or condition(), seconds, complaint, every=0.2)
+
+        def holds() -> object:
+            self.check()
+            return condition()
+
+        wait_for(holds, seconds, complaint, every=0.2)
 
     def start_on_etcd(self, etcd: pathlib.Path, controller: pathlib.Path) -> None:
         """Starts etcd, the API server and the controller."""
@@ -197,9 +208,13 @@ class Drill(Manual):
             self.watches[name] = self.spawn(name, command, env=self.environment)
         self.write(5)
         for name, process in self.watches.items():
-            self.wait(lambda name=name: f"object-{self.generation}-" in self.said(name), f"{name} saw nothing")
+            self.wait(partial(self.has_seen_generation, name), f"{name} saw nothing")
             require(process.poll() is None, f"{name} has ended: {self.said(name)[-500:]}")
         return {name: watched + self.revision() for name, watched in paths.items()}
+
+    def has_seen_generation(self, watch: str) -> bool:
+        """Whether a watch has printed an object of the current generation."""
+        return f"object-{self.generation}-" in self.said(watch)
 
     def restore(self, lost: list[str]) -> None:
         """Kills these processes, deletes the replicas' folders, and restores the cluster at the same addresses."""
@@ -222,7 +237,7 @@ class Drill(Manual):
         """Each watch from before has ended, and whoever resumes one is told to list again."""
         row = {"watches": disaster}
         for name, process in self.watches.items():
-            self.wait(lambda process=process: process.poll() is not None, f"{name} stayed open in silence")
+            self.wait(partial(has_ended, process), f"{name} stayed open in silence")
             row[name.removeprefix("watch-")] = next((end for end in ENDS if end in self.said(name)[-500:]), "closed")
             if name in paths:
                 _, answer = self.api.attempt(f"{paths[name]}&timeoutSeconds=10")

@@ -59,8 +59,8 @@ class Suite:
     title = ""
     version = ""
     is_quick = True  # Whether it is installed and done in less than a minute.
-    gateway_options = ()
-    left_out = ()  # Why tests cannot pass, and which.
+    gateway_options: tuple[str, ...] = ()
+    left_out: tuple[tuple[str, tuple[str, ...]], ...] = ()  # Why tests cannot pass, and which.
     exit_code = 0  # That of the program that ran the tests.
 
     def __init__(self, run):

@@ -7,6 +7,7 @@ import re
 import signal
 import time
 from collections.abc import Callable
+from functools import partial
 
 import kubernetes_storage
 from cluster import Bad, CannotTry, busy, say, wait_for
@@ -21,6 +22,21 @@ RECOVERY_MAX = 120  # Seconds from a fault until everything works again.
 READY_MAX = 300  # Seconds until an API server that was started again is ready.
 OUTAGE = 6  # Seconds without replicas.
 CREATIONS = 50  # Of each kind, which have to be acknowledged after each fault.
+
+
+def has_created_more(witness: Witness, count: int) -> bool:
+    """Whether more than so many of its objects were acknowledged."""
+    return len(witness.acknowledged) > count
+
+
+def has_seen(witness: Witness, revision: int) -> bool:
+    """Whether its watch has reached a revision."""
+    return witness.seen() >= revision
+
+
+def has_seen_all(witness: Witness) -> bool:
+    """Whether its watch has reached the last object that was acknowledged by now."""
+    return witness.seen() >= witness.acknowledged[-1][0]
 
 
 class ControlPlane(Manual):
@@ -58,9 +74,9 @@ class ControlPlane(Manual):
     def serves(self) -> None:
         """Waits until new objects are acknowledged and seen by the watches, and the controllers have done new work."""
         for witness, count in [(witness, len(witness.acknowledged) + CREATIONS) for witness in self.witnesses]:
-            self.wait(lambda w=witness, count=count: len(w.acknowledged) > count, f"no {witness.kind} were created")
+            self.wait(partial(has_created_more, witness, count), f"no {witness.kind} were created")
             revision = witness.acknowledged[-1][0]
-            self.wait(lambda w=witness, at=revision: w.seen() >= at, f"the watch of {witness.kind} stood still")
+            self.wait(partial(has_seen, witness, revision), f"the watch of {witness.kind} stood still")
         self.pods += 1
         deployment = "/apis/apps/v1/namespaces/default/deployments/web/scale"
         scale = {"metadata": {"name": "web"}, "spec": {"replicas": self.pods}}
@@ -136,7 +152,7 @@ def suffer(plane: ControlPlane, faults: tuple[Fault, ...]) -> None:
         rows.append({"fault": fault.__doc__, "all work done after s": seconds, "view": plane.view()})
     for witness in plane.witnesses:
         witness.stop_writing()
-        plane.wait(lambda w=witness: w.seen() >= w.acknowledged[-1][0], f"the watch of {witness.kind} stood still")
+        plane.wait(partial(has_seen_all, witness), f"the watch of {witness.kind} stood still")
         witness.has_ended.set()
     plane.wait(lambda: plane.api.attempt("/readyz")[0] == 200, "the API server was not ready")
     plane.shell("kubectl delete deployment web")

@@ -35,7 +35,7 @@ class Api:
         connection = http.client.HTTPSConnection(self.address, context=self.tls, timeout=CALL_MAX)
         try:
             headers = {**self.headers, "Content-Type": "application/json"}
-            connection.request(method if body else "GET", path, body and json.dumps(body), headers)
+            connection.request(method if body else "GET", path, json.dumps(body) if body else None, headers)
             response = connection.getresponse()
             yield response.status
             yield from response

@@ -90,9 +90,10 @@ def short_limit(said: str) -> str | None:
 def try_test(tests: Tests, test: str, repeated: list[str]) -> bool:
     """Whether a test passes. Notes each attempt that has missed a short limit."""
     for attempt in range(ATTEMPTS):
-        said = tests.attempt(test, f"{test}-{attempt}")
-        if said is None:
+        failure = tests.attempt(test, f"{test}-{attempt}")
+        if failure is None:
             return True
+        said = failure
         if not (limit := short_limit(said)):
             break
         repeated.append(f"{test} ({limit})")
@@ -103,7 +104,8 @@ def try_test(tests: Tests, test: str, repeated: list[str]) -> bool:
 def storage_tests(run: Run, program: pathlib.Path) -> tuple[str, str]:
     """Runs all tests. Returns their version, and what the table of programs may say if none has failed."""
     version = go(run.root / "checks/kubernetes", "list", "-m", "-f", "{{.Version}}", MODULE)
-    begun, repeated = time.monotonic(), []
+    begun = time.monotonic()
+    repeated: list[str] = []
     with Tests(run, program) as tests, tests.listener:
         names = tests.names()
         failed = [test for test in names if not try_test(tests, test, repeated)]

@@ -14,7 +14,7 @@ import shutil
 import subprocess
 import textwrap
 from collections.abc import Callable, Iterable, Sequence
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from cluster import START_MAX, Bad, CannotTry, Folder, free_ports, output, page, say, wait_for
 from manual import COMMAND_MAX, FOREIGN, REPLICAS, Run
@@ -146,14 +146,16 @@ class Deployment(Folder):
             if process and process.poll() is None:
                 continue
             unit = (self.run.root / "deploy" / f"{self.unit(machine)}.service").read_text(encoding="utf-8")
-            line = re.search(r"(?m)^ExecStart=/usr/local/bin/(.*)$", unit)[1].replace("$OPTIONS", "")
+            if not (found := re.search(r"(?m)^ExecStart=/usr/local/bin/(.*)$", unit)):
+                raise Bad(f"deploy/{self.unit(machine)}.service starts no program of /usr/local/bin")
+            line = found[1].replace("$OPTIONS", "")
             command, environment = localize(line, {}).split(), dict(self.environment)
             if machine == CLIENT:
                 environment["ETCD_LISTEN_CLIENT_URLS"] = f"http://127.0.0.1:{self.gateway_port}"
             else:
                 command.append("--until-stdin-closes")
             if lie:
-                command = [self.synod, *command[1:], "--lie", lie]
+                command = [str(self.synod), *command[1:], "--lie", lie]
             self.spawn(self.name(machine), command, cwd=self.root(machine), env=environment)
 
     def stop(self, machines: Machines) -> None:
@@ -181,7 +183,12 @@ class Deployment(Folder):
         if machine in EVERY_REPLICA:
             ports[7601] = self.base_port + REPLICAS + int(machine)
         script = "\n".join(localize(command, ports) for command in commands)
-        options = {"cwd": self.root(machine), "env": self.environment, "input": stdin, "timeout": COMMAND_MAX}
+        options: dict[str, Any] = {
+            "cwd": self.root(machine),
+            "env": self.environment,
+            "input": stdin,
+            "timeout": COMMAND_MAX,
+        }
         try:
             bash = ["bash", "-e", "-o", "pipefail", "-c", script]
             return subprocess.run(bash, capture_output=True, text=True, check=False, **options)
@@ -287,7 +294,9 @@ class Deployment(Folder):
 
     def wait_until_healthy(self) -> None:
         """Waits until the status begins as the page shows it for a healthy cluster, without a warning."""
-        healthy = re.search(r"(?s)```text\n(.*?)```", self.sections["Check the cluster"])[1] + "\n"
+        if not (shown := re.search(r"(?s)```text\n(.*?)```", self.sections["Check the cluster"])):
+            raise Bad("the section `Check the cluster` shows no status")
+        healthy = shown[1] + "\n"
         self.wait_until(self.status, lambda text: text.startswith(healthy), "the cluster was not healthy")
 
     def verify(self) -> None:

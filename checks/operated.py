@@ -68,7 +68,12 @@ class Site(Folder):
 
     def execute(self, command: Sequence[str], seconds: float = PATIENCE + 30) -> Ended:
         """Runs a command, and keeps what it has printed in the file `commands.log`."""
-        options = {"cwd": self.root, "stdin": subprocess.DEVNULL, "timeout": seconds, "errors": "replace"}
+        options: dict[str, Any] = {
+            "cwd": self.root,
+            "stdin": subprocess.DEVNULL,
+            "timeout": seconds,
+            "errors": "replace",
+        }
         try:
             ended = subprocess.run(command, capture_output=True, check=False, **options)
         except subprocess.TimeoutExpired:

@@ -79,11 +79,18 @@ class Databases(Manual):
         if user := as_user():
             shutil.chown(self.path, user["user"], user["group"])
         self.relays: GatewayRelays | None = None
-        self.tried, self.acknowledged = 0, set()
+        self.tried = 0
+        self.acknowledged: set[int] = set()
 
     def start(self, name: str, **options: Any) -> None:
         self.relays = self.relays or GatewayRelays(self)
         super().start(name, **options, **(as_user() if name in NODES else {}))
+
+    def set_relays(self, gateway: str, state: str) -> None:
+        """Puts the links from a gateway to all replicas into a state."""
+        if self.relays is None:
+            raise Bad(f"{gateway} has no relays, because nothing was started")
+        self.relays.set(gateway, state)
 
     def kill(self, names: list[str]) -> None:
         super().kill(names)
@@ -129,7 +136,8 @@ class Databases(Manual):
         def pair() -> str | None:
             roles = json.loads(page(self.address(8008), "/cluster") or "{}").get("members", [])
             is_paired = sorted((it["role"], it["state"]) for it in roles) == PAIR
-            return (primary := self.primary()) and is_paired and self.insert(primary) and primary
+            primary = self.primary()
+            return primary if primary and is_paired and self.insert(primary) else None
 
         primary = wait_for(pair, CHANGE_MAX, "there was no primary with a synchronous standby", every=0.5)
         for node in NODES:
@@ -165,9 +173,9 @@ class Databases(Manual):
 
 def cut_off_a_gateway(nodes: Databases, primary: str) -> None:
     """the primary's gateway is cut off from the replicas"""
-    nodes.relays.set(gateway := nodes.gateway_of(primary), "silent")
+    nodes.set_relays(gateway := nodes.gateway_of(primary), "silent")
     nodes.leaves(primary, gateway)
-    nodes.relays.set(gateway, "open")
+    nodes.set_relays(gateway, "open")
 
 
 def freeze_a_gateway(nodes: Databases, primary: str) -> None:
@@ -199,10 +207,10 @@ def kill_the_primary(nodes: Databases, primary: str) -> None:
 def cut_off_all_gateways(nodes: Databases, _: str) -> None:
     """all gateways are cut off, so the primary has to step down"""
     for gateway in GATEWAYS:
-        nodes.relays.set(gateway, "silent")
+        nodes.set_relays(gateway, "silent")
     wait_for(lambda: nodes.primary() is None, FAULT, "the primary went on without a lease", every=0.5)
     for gateway in GATEWAYS:
-        nodes.relays.set(gateway, "open")
+        nodes.set_relays(gateway, "open")
 
 
 Fault = Callable[[Databases, str], None]

@@ -196,7 +196,7 @@ def disk_full(site: Deployment) -> None:
         for machine in machines:
             disk = site.root(machine) / "disk"
             disk.mkdir()
-            mount = ["mount", "-t", "tmpfs", "-o", f"size={DISK_MIB}m", "tmpfs", disk]
+            mount = ["mount", "-t", "tmpfs", "-o", f"size={DISK_MIB}m", "tmpfs", str(disk)]
             if not shutil.which("mount") or subprocess.run(mount, capture_output=True, check=False).returncode != 0:
                 raise LeftOut("no small disk can be mounted; `unshare -rm checks/run manual` allows it", heading)
             mounts.callback(output, ["umount", "--lazy", disk])

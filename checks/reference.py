@@ -45,7 +45,7 @@ def fill(text: str, regions: Regions) -> tuple[str, list[str]]:
     """A page with its regions replaced, and the rows that still lack their hand-written cell."""
     if sorted(found[2] for found in REGION.finditer(text)) != sorted(regions):
         raise Bad(f"a page must have exactly these generated regions: {', '.join(regions)}")
-    unexplained = []
+    unexplained: list[str] = []
 
     def replace(found: re.Match[str]) -> str:
         content = regions[found[2]]
@@ -61,7 +61,12 @@ def fill(text: str, regions: Regions) -> tuple[str, list[str]]:
 
 def ask(synod: pathlib.Path, *arguments: object) -> subprocess.CompletedProcess[str]:
     """Runs the program without a terminal and without the caller's environment."""
-    options = {"env": ENVIRONMENT, "stdin": subprocess.DEVNULL, "encoding": "utf-8", "timeout": START_MAX}
+    options: dict[str, Any] = {
+        "env": ENVIRONMENT,
+        "stdin": subprocess.DEVNULL,
+        "encoding": "utf-8",
+        "timeout": START_MAX,
+    }
     return subprocess.run([synod, *map(str, arguments)], capture_output=True, check=False, **options)
 
 

@@ -166,7 +166,8 @@ def interrupted(run: Run) -> None:
         cluster.kill(["save"])
         kept = backup.written()
         require(not backup.file.exists(), "the backup that was killed has its name")
-        verifying = [backup.synod, "snapshot", "verify", backup.partial, "--descriptor", backup.descriptor]
+        verifying: list[str | pathlib.Path] = [backup.synod, "snapshot", "verify", backup.partial]
+        verifying += ["--descriptor", backup.descriptor]
         code = subprocess.run(verifying, capture_output=True, check=False).returncode
         require(code == EXIT_UNVERIFIED or kept > STATE, f"verifying the unfinished file ended with {code}")
         changed = run.random.sample(range(STATE // VALUE_BYTES), 10)

@@ -5,7 +5,7 @@ import unittest
 
 from cluster import Bad
 from machines import PAGES, Block, blocks, localize, sections
-from reference import Table, fill, metric_table, variables
+from reference import Regions, Table, fill, metric_table, variables
 from tutorial import examples, shows
 
 DOCS = pathlib.Path(__file__).resolve().parent.parent / "docs"
@@ -45,7 +45,7 @@ class Reference(unittest.TestCase):
     PAGE = "prose\n<!-- generated: keys -->\n| `a` | 1 | this \\| that |\n| `gone` | 1 | old |\n<!-- end -->\n"
 
     def test_explanations_are_kept_and_new_rows_need_one(self) -> None:
-        regions = {"keys": Table(["Key", "Default", "Meaning"], [["`a`", "2"], ["`new`", "3"]])}
+        regions: Regions = {"keys": Table(["Key", "Default", "Meaning"], [["`a`", "2"], ["`new`", "3"]])}
         text, unexplained = fill(self.PAGE, regions)
         self.assertIn("| `a` | 2 | this \\| that |\n| `new` | 3 |  |\n", text)
         self.assertNotIn("gone", text)

@@ -42,6 +42,7 @@ struct Tool {
 }
 
 const RUFF: Tool = Tool { probe: "ruff --version", missing: "ruff is not installed; `pip install ruff` installs it" };
+const MYPY: Tool = Tool { probe: "mypy --version", missing: "mypy is not installed; `pip install mypy` installs it" };
 const PYTHON: Tool = Tool { probe: "python3 --version", missing: "there is no python3" };
 const BROWSER: Tool = Tool {
     probe: "npm --version && test -x \"${CHROMIUM:-/usr/bin/chromium}\"",
@@ -92,6 +93,7 @@ pub(crate) fn all(root: &Path, runner: Runner) -> io::Result<Vec<Step>> {
             [clippy(WITHOUT_RELEASED), clippy(BENCH), format!("CUSTOM_LIBFUZZER_PATH=none/none.a {}", clippy(FUZZ))],
         ),
         step("ruff", Some(RUFF), ["ruff check", "ruff format --check"].map(|line| format!("{line} checks checks/run"))),
+        step("mypy", Some(MYPY), ["mypy checks/*.py"]),
         step("tidy", None, ["cargo xtask tidy"]),
         step("test", None, tests(runner)),
         step(
