@@ -115,8 +115,7 @@ impl Beliefs {
         let mut accepted = self.accepted.get(&seq).into_iter().flat_map(BTreeMap::keys);
         let Some((_, other)) = accepted.find(|(view, batch)| *view == ballot && *batch != value) else { return Ok(()) };
         let sentence = format!(
-            "replica {at} accepts {value} at {seq} in view {ballot}, whose primary is honest, and another replica has \
-             accepted {other}"
+            "replica {at} accepts {value} at {seq} in view {ballot}, where {other} is accepted under an honest primary"
         );
         Err(Violation::of(Rule::SoleProposer, sentence))
     }

@@ -5,8 +5,8 @@
 //!
 //! * It waits only for *regular* clients of its last batch: twice in a row they have missed at most one batch.
 //! * It waits until seven eighths of them have asked again, or enough waits to be worth the votes, or the timer fires.
-//! * The timer starts when the primary has answered all of them. After speculative answers it runs twice as long,
-//!   because these clients still wait for the slowest replica.
+//! * The timer starts when the primary has answered all of them, or sooner if it holds a request back. After
+//!   speculative answers it runs twice as long, because these clients still wait for the slowest replica.
 //! * If the timer fires, it pauses: it waits for nobody during the next batches. Each wait in vain doubles the next
 //!   pause, and each other one halves it. So distant clients and slow services hardly ever pay.
 //! * Who is waited for misses no batch, however slow. So now and then some batches wait for nobody, and a client that
