@@ -9,12 +9,11 @@ import pathlib
 import re
 import socket
 import subprocess
-import tarfile
 import time
 from collections.abc import Callable, Iterator, Mapping
 from functools import partial
 
-from cluster import Bad, CannotTry, busy, free_ports, say, wait_for
+from cluster import Bad, CannotTry, busy, free_ports, output, say, wait_for
 from manual import Run
 from operated import FOUNDERS, PATIENCE, POLL, PrivateSite, Report, Site, flowed, require
 from traffic import Gateway, Traffic, encode, need_etcdctl
@@ -55,8 +54,7 @@ def site_for_fixed_ports(run: Run) -> Site:
 
 def unpack(site: Site, archive: str) -> dict[str, str]:
     """Starts a released cluster, and returns the folder of each replica by the name of its process."""
-    with tarfile.open(site.run.root / ARCHIVES / f"{archive}.tar.gz") as packed:
-        packed.extractall(site.root, filter="data")
+    output(["tar", "--no-same-owner", "-xzf", site.run.root / ARCHIVES / f"{archive}.tar.gz", "-C", site.root])
     (site.root / archive.partition("/")[2]).rename(site.root / "cluster")
     site.client, site.operators = "cluster/client", ["cluster/operator"]
     descriptor = (site.root / site.client / "descriptor.toml").read_text(encoding="utf-8")
