@@ -128,7 +128,7 @@ def released(run: Run, archive: str) -> None:
 
 def protocols(run: Run) -> None:
     """From PBFT to each of its modes, to Paxos and to Byzantine Paxos, and back."""
-    with serving(run) as (site, traffic):
+    with serving(run, "--protocol", "pbft") as (site, traffic):
         for protocol in ("speculative-pbft", "pbft", "linear-pbft", "paxos", "byzantine-paxos", "paxos", "pbft"):
             with traffic.during(f"the protocol becomes {protocol}"):
                 site.change("--protocol", protocol)
