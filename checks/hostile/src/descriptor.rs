@@ -14,11 +14,25 @@ pub(crate) struct Descriptor {
     dev: bool,
     epoch: u64,
     pub(crate) faults: u16,
+    #[serde(default)]
+    protocol: Protocol,
     parameters: Parameters,
     operator: Vec<Operator>,
     pub(crate) replica: Vec<Replica>,
     pub(crate) client: Vec<ClientEntry>,
     signature: Vec<SignatureEntry>,
+}
+
+/// PBFT and its modes, with their numbers.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
+enum Protocol {
+    #[default]
+    #[serde(skip)]
+    Pbft = 1,
+    #[serde(rename = "speculative-pbft")]
+    Speculative = 5,
+    #[serde(rename = "linear-pbft")]
+    Linear = 6,
 }
 
 #[derive(Debug, Deserialize)]
@@ -151,6 +165,7 @@ impl Descriptor {
             .list(&self.client, |out, client| {
                 out.bytes(client.name.as_bytes()).raw(&client.key.0).raw(&client.transport_key.0)
             })
+            .raw((self.protocol != Protocol::Pbft).then_some(self.protocol as u8).as_slice())
             .done()
     }
 
@@ -161,7 +176,7 @@ impl Descriptor {
 
     /// The domain for signatures, which separates the statements of this cluster from those of others.
     pub(crate) fn domain(&self) -> Domain {
-        Domain { cluster: self.name(), epoch: self.epoch }
+        Domain { cluster: self.name(), epoch: self.epoch, protocol: self.protocol as u8 }
     }
 }
 

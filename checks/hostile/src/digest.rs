@@ -8,11 +8,12 @@ pub(crate) fn digest(purpose: &str, bytes: &[u8]) -> [u8; 32] {
     *blake3::hash(&input).as_bytes()
 }
 
-/// The cluster, and its configuration.
+/// The cluster, its configuration, and the protocol that its frames name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Domain {
     pub(crate) cluster: [u8; 32],
     pub(crate) epoch: u64,
+    pub(crate) protocol: u8,
 }
 
 /// The signed statements that all protocols have in common.

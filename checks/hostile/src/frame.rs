@@ -6,7 +6,6 @@ use std::io;
 use tokio::io::{AsyncRead, AsyncReadExt};
 
 pub(crate) const VERSION: u8 = 1;
-pub(crate) const PROTOCOL: u8 = 1;
 pub(crate) const MESSAGE: u8 = 1;
 pub(crate) const REQUEST: u8 = 2;
 pub(crate) const REPLY: u8 = 3;
@@ -27,19 +26,18 @@ pub(crate) const TO_CLIENT: usize = (4 << 20) + 4096;
 pub(crate) struct Header {
     pub(crate) version: u8,
     pub(crate) domain: Domain,
-    pub(crate) protocol: u8,
     pub(crate) kind: u8,
 }
 
 impl Header {
     /// A correct header.
     pub(crate) fn new(domain: Domain, kind: u8) -> Self {
-        Self { version: VERSION, domain, protocol: PROTOCOL, kind }
+        Self { version: VERSION, domain, kind }
     }
 
     fn encode(&self, out: Out) -> Out {
-        let Self { version, domain, protocol, kind } = self;
-        out.u8(*version).raw(&domain.cluster).u64(domain.epoch).u8(*protocol).u8(*kind)
+        let Self { version, domain, kind } = self;
+        out.u8(*version).raw(&domain.cluster).u64(domain.epoch).u8(domain.protocol).u8(*kind)
     }
 
     /// The complete frame.
@@ -60,7 +58,7 @@ pub(crate) async fn read<R: AsyncRead + Unpin>(stream: &mut R, domain: Domain) -
         let mut input = In::new(&frame);
         let (version, cluster) = (input.u8()?, input.array::<32>()?);
         let (epoch, protocol, kind) = (input.u64()?, input.u8()?, input.u8()?);
-        if version == VERSION && (Domain { cluster, epoch }) == domain && protocol == PROTOCOL {
+        if version == VERSION && (Domain { cluster, epoch, protocol }) == domain {
             return Ok((kind, input.rest().to_vec()));
         }
     }

@@ -52,7 +52,7 @@ pub(super) async fn bad_header(member: Member) -> io::Result<Outcome> {
         1 => Header { version: 2, ..good }.frame(b""),
         2 => Header { domain: Domain { cluster, ..good.domain }, ..good }.frame(b""),
         3 => Header { domain: Domain { epoch: u64::MAX, ..good.domain }, ..good }.frame(b""),
-        4 => Header { protocol: 0, ..good }.frame(b""),
+        4 => Header { domain: Domain { protocol: 0, ..good.domain }, ..good }.frame(b""),
         5 => Header { kind: 0, ..good }.frame(b""),
         _ => Header { kind: 255, ..good }.frame(b""),
     };
