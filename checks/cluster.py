@@ -237,6 +237,10 @@ class Cluster(Folder):
         """The highest view that a replica says it is in."""
         return max(self.ready(replica).get("view", 0) for replica in range(self.size))
 
+    def suspicions(self) -> int:
+        """How often replicas have suspected a primary. Views also change without that, to compare primaries."""
+        return sum(self.said(f"replica-{replica}").count("view change: suspecting") for replica in range(self.size))
+
     def end(self):
         """Has every replica end in good order."""
         names = [f"replica-{replica}" for replica in range(self.size)]

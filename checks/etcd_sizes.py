@@ -60,19 +60,14 @@ def measure_gateway(run: Any, client: pathlib.Path, sizes: tuple[int, int]) -> d
         cluster.start_and_connect()
         address = cluster.start_gateway()
         for call in CALLS:
-            view, suspected = cluster.view(), suspicions(cluster)
+            view, suspected = cluster.view(), cluster.suspicions()
             measured[call] = measure([client, address, call, *sizes], cluster, "gateway")
             # Under a long load replicas try whether another primary is faster. A trial begins without a suspicion, also
             # just after the load, and may end with one while a call of thousands of operations goes on.
             is_single = not call.startswith(("fill", "compact"))
-            if is_single and cluster.view() > view and suspicions(cluster) > suspected:
+            if is_single and cluster.view() > view and cluster.suspicions() > suspected:
                 run.failures.append(f"{call}: the view has changed from {view} to {cluster.view()}")
     return measured
-
-
-def suspicions(cluster: Cluster) -> int:
-    """How often replicas have logged a reason to suspect their primary."""
-    return sum(cluster.said(f"replica-{replica}").count("view change: suspecting") for replica in range(cluster.size))
 
 
 def measure(command: list[Any], folder: Folder, server: str) -> tuple[str, float, float]:

@@ -53,7 +53,7 @@ def hostile(run, seconds=10, only=None, attempts=3, outstanding=16, writes_per_s
 
     def attack(name, share, why, before):
         """One attempt: a row of the report, what was wrong besides the rate, and what was measured after it."""
-        view, sizes = cluster.view(), [usage(replica)[1] for replica in replicas]
+        view, suspected, sizes = cluster.view(), cluster.suspicions(), [usage(replica)[1] for replica in replicas]
         command = [attacker, "attack", name, "--dir", next(clients), "--seconds", seconds + 4, "--processor", processor]
         # It ends by itself, so it is none of the cluster's processes.
         process = subprocess.Popen(list(map(str, command)), stdout=subprocess.PIPE, stderr=subprocess.PIPE)
@@ -73,7 +73,7 @@ def hostile(run, seconds=10, only=None, attempts=3, outstanding=16, writes_per_s
         wrong = list(map(str, said.get("wrong", ["the attacker did not report"])))
         wrong += [f"the attacker failed: {complaint}"] * (process.returncode != 0)
         wrong += [f"a replica grew by {grown} KiB"] * (grown > 1024 * growth)
-        wrong += ["the view changed"] * (cluster.view() > view)
+        wrong += ["the view changed"] * (cluster.view() > view and cluster.suspicions() > suspected)
         row = {"attack": name, "before/s": peace[0], "during/s": during[0], "ratio": during[0] / max(peace[0], 1)}
         row.update({"least": float(share), "p99 ms before": peace[1], "p99 ms": during[1], "grown KiB": grown})
         row.update({"more replica cores": during[2] - peace[2], "actions": said.get("actions", 0)})
