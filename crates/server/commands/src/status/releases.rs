@@ -9,7 +9,6 @@ use std::collections::BTreeMap;
 use synod_kernel::ReplicaId;
 use synod_kernel::descriptor::Cluster;
 use synod_node::handover::AskError;
-
 use synod_terminal::failure::{Cause, Failure};
 use synod_terminal::output;
 
