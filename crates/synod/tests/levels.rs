@@ -2,10 +2,11 @@
 
 use crate::support::{Cluster, Running, command, synod, text};
 use std::process::Stdio;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use synod::kernel::Encode;
 use synod_etcd::{Consent, Level, LevelRequest};
 use synod_node::{Client, ClientFolder, ClientOptions};
+use tokio::time::{sleep, timeout};
 
 #[test]
 fn a_replica_changes_nothing_in_a_new_store_as_a_client_or_as_the_primary() {
@@ -26,25 +27,31 @@ fn a_replica_changes_nothing_in_a_new_store_as_a_client_or_as_the_primary() {
 #[tokio::test]
 async fn replicas_end_when_their_store_reaches_a_level_of_a_later_release() {
     let cluster = Cluster::of_etcd();
-    let running = cluster.run();
+    let mut running = cluster.run();
     let folders = [0, 1, 2].map(|id| ClientFolder::open(&cluster.path(&format!("replica-{id}/client"))).unwrap());
     let (descriptor, name) = (folders[0].cluster().descriptor(), folders[0].cluster().scope().domain.cluster);
     let level = Level { number: Level::NEWEST.number + 1 };
     let consents = folders.iter().map(|folder| Consent::sign(level, &name, &**folder.signer()).unwrap()).collect();
     let client = Client::connect(&folders[0], ClientOptions::new(descriptor.protocol.number())).await;
     let operations = [LevelRequest::Raise { level, consents }, LevelRequest::Read];
-    tokio::spawn(async move { client.call(operations.map(|request| request.to_bytes().into()).into()).await });
-    // Replicas that were slower than a quorum of the others may never learn of the batch.
-    let ended = tokio::task::spawn_blocking(move || {
-        let mut running = running;
-        let begun = Instant::now();
-        while begun.elapsed() < Duration::from_secs(60) {
-            if let Some(status) = running.iter_mut().find_map(|replica| replica.0.try_wait().unwrap()) {
-                return status.code();
-            }
-            std::thread::yield_now();
+    // A raise is ignored in a batch in which the clock of replica 0, which has the same key, comes first. So it is
+    // repeated, as replicas repeat it.
+    let raise = async {
+        loop {
+            client.call(operations.iter().map(|request| request.to_bytes().into()).collect()).await.unwrap();
         }
-        None
-    });
-    assert_eq!(ended.await.unwrap(), Some(78));
+    };
+    // Replicas that were slower than a quorum of the others may never learn of the batch.
+    let ended = async {
+        loop {
+            if let Some(status) = running.iter_mut().find_map(|replica| replica.0.try_wait().unwrap()) {
+                return status;
+            }
+            sleep(Duration::from_millis(20)).await; // sleep: std cannot wait for any one of several children
+        }
+    };
+    tokio::select! {
+        () = raise => {}
+        ended = timeout(Duration::from_secs(60), ended) => assert_eq!(ended.unwrap().code(), Some(78)),
+    }
 }
