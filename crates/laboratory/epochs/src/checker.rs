@@ -3,6 +3,7 @@
 //! The first correct replica that durably executes a batch extends the model. Everything else is compared with it.
 
 mod model;
+mod timers;
 
 use crate::plan::Plan;
 use bytes::Bytes;
@@ -29,6 +30,8 @@ pub enum Rule {
     Reads,
     /// Nothing is executed or read beyond the rights of a client.
     Rights,
+    /// A timer fires when f+1 members of the current epoch have voted for that, and not before.
+    Timers,
     /// No correct replica contradicts a vow.
     Vows,
     /// A replica signs a closing statement only if the closed state is on its disk.

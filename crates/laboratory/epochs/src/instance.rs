@@ -107,7 +107,8 @@ pub(crate) fn create(
             return Driven::boxed(paxos::Replica::new(config), cluster);
         }
     };
-    let replica = pbft::Replica::new(config.with_history(history));
+    let replica =
+        pbft::Replica::new(config.with_history(history).with_replica_clients(&cluster.contents().replica_clients()));
     let Some(attack) = attack else { return Driven::boxed(replica, cluster) };
     let nobody = ByzantineReplicas::new(scope.domain, scope.membership);
     Driven::boxed(Corrupted::new(id, nobody, replica, signer, attack.adversary()), cluster)

@@ -43,6 +43,9 @@ pub(crate) enum Owner {
     /// A host, and how often it has rotated its keys.
     Voting(usize, usize),
     Transport(usize, usize),
+    /// The same for the keys of a host's own client, which votes on timers.
+    Clock(usize, usize),
+    ClockTransport(usize, usize),
     Client(usize),
     ClientTransport(usize),
 }
@@ -73,6 +76,11 @@ pub(crate) struct Member {
 impl Member {
     pub(crate) fn address(self) -> String {
         format!("{}:{}", self.host, self.moves)
+    }
+
+    /// The client with which it votes on timers.
+    pub(crate) fn clock(self) -> ClientId {
+        ClientId::new(Owner::Clock(self.host, self.rotations).public())
     }
 
     /// The host at an address, and how often it has moved when it has that address.
@@ -182,6 +190,13 @@ impl Plan {
             key: Owner::Client(it).public(),
             transport_key: Owner::ClientTransport(it).public(),
         };
+        let clock = |(position, member): (usize, &Member)| ClientEntry {
+            name: Descriptor::replica_client_name(position),
+            key: *member.clock().as_bytes(),
+            transport_key: Owner::ClockTransport(member.host, member.rotations).public(),
+        };
+        let clients = (0..clients).filter(|it| !self.is_inherited(*it)).map(client);
+        let clients = clients.chain(members.iter().enumerate().map(clock)).collect();
         let administrators = vec![client_id(ADMINISTRATOR)];
         let descriptor = Descriptor {
             dev: self.is_format_1,
@@ -191,7 +206,7 @@ impl Plan {
             parameters,
             operators: (0..OPERATORS).map(operator).collect(),
             replicas: members.into_iter().map(replica).collect(),
-            clients: (0..clients).filter(|it| !self.is_inherited(*it)).map(client).collect(),
+            clients,
             governance: Some(Governance {
                 faulty_operators: 1,
                 threshold: 2,
@@ -206,7 +221,8 @@ impl Plan {
     /// Adds to a draft for the epoch after `epoch` the proofs of its new keys, and just enough approvals.
     pub(crate) fn approve(&self, epoch: usize, draft: Draft) -> Successor {
         let new = self.newcomers(epoch + 1).map(|(_, it)| it);
-        let owners = new.flat_map(|it| [Owner::Voting(it.host, it.rotations), Owner::Transport(it.host, it.rotations)]);
+        let keys = [Owner::Voting, Owner::Transport, Owner::Clock, Owner::ClockTransport];
+        let owners = new.flat_map(|it| keys.map(|owner| owner(it.host, it.rotations)));
         let (digest, needed) = (draft.digest(), if self.is_format_1 && epoch == 0 { 3 } else { 2 });
         let approval = |position: u16| {
             let signature = Owner::Operator(position.into()).secret().sign(&digest);
@@ -226,6 +242,11 @@ impl Plan {
     /// The position of a host in an epoch, if it is a member.
     pub(crate) fn seat(&self, epoch: usize, host: usize) -> Option<(u16, Member)> {
         (0..).zip(self.shapes.get(epoch)?.members.iter().copied()).find(|(_, member)| member.host == host)
+    }
+
+    /// The clients of the members of all epochs.
+    pub(crate) fn clocks(&self) -> impl Iterator<Item = ClientId> {
+        self.shapes.iter().flat_map(|shape| &shape.members).map(|member| member.clock())
     }
 
     /// How many correct members every strong quorum of an epoch has.

@@ -5,6 +5,7 @@
 mod backups;
 mod changes;
 mod clients;
+mod clocks;
 mod driver;
 mod faults;
 mod handover;
@@ -25,7 +26,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::panic::{self, AssertUnwindSafe};
 use synod_kernel::change::{Chain, Successor};
 use synod_kernel::symbolic::Referee;
-use synod_kernel::{Faults, Membership};
+use synod_kernel::{ClientId, Faults, Membership};
 use synod_state::client::ClientTimer;
 
 /// Virtual time is counted in microseconds.
@@ -50,6 +51,8 @@ enum End {
 enum Frame {
     Message(Bytes),
     Request(Bytes),
+    /// A request of this client of a replica.
+    OfClock(ClientId, Bytes),
     Reply(Bytes),
     Query(Bytes),
     Told(Bytes),
@@ -98,6 +101,7 @@ enum Event {
         timer: ClientTimer,
         ticket: u64,
     },
+    Clock,
     Fault,
     Review,
 }
@@ -114,6 +118,8 @@ pub(crate) struct World {
     weather: Weather,
     hosts: Vec<Host>,
     users: Vec<User>,
+    /// How many requests the client of each replica has sent.
+    votes: BTreeMap<ClientId, u64>,
     backups: Backups,
     /// The longest chain that a correct replica has.
     longest: Chain,
@@ -139,12 +145,13 @@ impl World {
         let chain = Chain::new(plan.first());
         // A position has the same symbolic key in all epochs, so only the epoch in a statement tells them apart.
         let positions = Membership::new(16, Faults::Crash(0)).expect("that is a membership");
-        let referee = Referee::new(seed, positions, (0..CLIENTS).map(client_id));
+        let referee = Referee::new(seed, positions, (0..CLIENTS).map(client_id).chain(plan.clocks()));
         Self {
             seed,
             weather: Weather::draw(&mut dice),
             hosts: (0..plan.hosts).map(|_| Host::new(chain.clone())).collect(),
             users: (0..CLIENTS).map(|client| User::new(client, chain.clone(), &referee)).collect(),
+            votes: BTreeMap::new(),
             backups: Backups::default(),
             checker: Checker::new(&plan),
             dice,
@@ -171,6 +178,8 @@ impl World {
         let model = &self.checker.model;
         self.counts.insert("requests refused at execution for lack of rights", model.refusals);
         self.counts.insert("requests ordered again in a later epoch", model.repetitions);
+        self.counts.insert("timers fired", model.timers.fired());
+        self.counts.insert("timers that votes of former members did not fire", model.timers.near_misses);
         self.counts.insert("batches", self.checker.last().get() - self.checker.first.get());
         self.counts.insert("restored clusters", self.plan.past.is_some().into());
         for shape in self.plan.shapes.iter().skip(1).take(model.epoch()) {
@@ -184,6 +193,7 @@ impl World {
     fn run_to_end(&mut self) -> Verdict {
         self.plan.shapes[0].members.clone().iter().for_each(|member| self.after(0, Event::Boot(member.host)));
         (0..CLIENTS).for_each(|client| self.after(MILLISECOND, Event::Turn(client)));
+        self.after(MILLISECOND, Event::Clock);
         self.after(0, Event::Fault);
         self.after(self.weather.heals_at, Event::Review);
         while !self.is_complete
@@ -223,6 +233,10 @@ impl World {
             Event::GiveUp { host, address, ticket } => self.hear(host, (&address, ticket), None),
             Event::Turn(client) => self.on_turn(client),
             Event::Wake { client, timer, ticket } => self.on_wake(client, timer, ticket),
+            Event::Clock => {
+                self.on_clock();
+                Ok(())
+            }
             Event::Fault => self.on_fault(),
             Event::Review => self.on_review(),
         }

@@ -6,7 +6,7 @@ use synod_epochs::{Summary, run};
 const SEEDS: u64 = 48;
 
 /// What has to happen in these seeds, or they prove little.
-const EXPECTED: [&str; 50] = [
+const EXPECTED: [&str; 52] = [
     "replace",
     "add",
     "remove",
@@ -30,6 +30,8 @@ const EXPECTED: [&str; 50] = [
     "requests acknowledged across a switch",
     "requests ordered again in a later epoch",
     "batches dropped behind a switch",
+    "timers fired",
+    "timers that votes of former members did not fire",
     "reads believed",
     "reads refused by a closed state",
     "closing statements checked against a disk",

@@ -1,5 +1,6 @@
 //! What the replicated state has to be: the counters, the rights of the clients, and the change that is under way.
 
+use super::timers::Timers;
 use super::{Verdict, ensure};
 use crate::plan::{ADMINISTRATOR, CLIENTS, GUEST, Plan, SESSION, SUSPECT, client_id};
 use crate::service::{ADD, COUNTERS, GET, shown};
@@ -50,6 +51,7 @@ pub(crate) struct Model {
     /// The state after each batch, from the first state on.
     pub(crate) history: Vec<State>,
     state: State,
+    pub(crate) timers: Timers,
     /// The batch and the result of each request that was executed.
     pub(crate) executions: BTreeMap<RequestKey, (Seq, Option<Bytes>)>,
     pub(crate) proposals: BTreeMap<Digest, Proposal>,
@@ -103,6 +105,7 @@ impl Model {
         Self {
             history: vec![state],
             state,
+            timers: Timers::new(plan),
             executions,
             proposals,
             announced: None,
@@ -131,6 +134,7 @@ impl Model {
             match outcome.fate {
                 ExecutionOutcome::Executed => self.apply(plan, request, outcome)?,
                 ExecutionOutcome::Repeated => self.repetitions += u64::from(Some(outcome.seq) <= start),
+                ExecutionOutcome::Refused | ExecutionOutcome::Deferred if plan.clocks().any(|it| it == key.client) => {}
                 ExecutionOutcome::Refused | ExecutionOutcome::Deferred => {
                     self.refusals += u64::from(!self.is_listed(number(key.client)));
                 }
@@ -143,18 +147,22 @@ impl Model {
     }
 
     fn apply(&mut self, plan: &Plan, request: &Request, outcome: &Executed) -> Verdict {
-        let (key, client) = (request.key(), number(request.key().client));
+        let (key, operation) = (request.key(), request.operations().next().unwrap_or_default());
         let result = match plain::decode::<Resolution>(outcome.result.clone()).expect("a result is decodable").body {
             ReplyBody::Executed(results) => results.into_iter().next(),
             ReplyBody::Refused(_) => None,
         };
         let earlier = self.executions.insert(key, (outcome.seq, result.clone()));
         ensure!(earlier.is_none(), ExactlyOnce, "{key:?} is executed twice");
+        if plan.clocks().any(|clock| clock == key.client) {
+            let shape = &plan.shapes[self.epoch()];
+            return self.timers.apply(shape, key.client, &operation, result);
+        }
+        let client = number(key.client);
         ensure!(self.is_listed(client), Rights, "{key:?} of client {client} is executed, which is not registered");
         // Clients leave a session in which they are refused, so their outcomes would not show a session from the past.
         let is_expected = key.session == SESSION || client >= SUSPECT;
         ensure!(is_expected, ExactlyOnce, "client {client} was driven out of its session, and sends {key:?}");
-        let operation = request.operations().next().unwrap_or_default();
         let [kind @ (ADD | GET), counter] = operation[..] else {
             return match SystemOperation::parse(&operation).zip(result.as_ref().and_then(SystemAnswer::parse)) {
                 Some((done, SystemAnswer::Done)) => self.govern(plan, (client, outcome.seq), done),

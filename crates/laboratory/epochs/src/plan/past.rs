@@ -5,14 +5,14 @@
 
 use super::{GUEST, Owner, Plan, ROGUE, SESSION, SUSPECT, client_id, draw_rights, register_guest, sign};
 use crate::dice::Dice;
-use crate::service::{ADD, COUNTERS, Counters};
+use crate::service::{ADD, COUNTERS, Counters, TIMERS, set_timer};
 use bytes::Bytes;
 use std::sync::Arc;
 use synod_kernel::change::{Endorsement, Successor, consent_statement};
 use synod_kernel::descriptor::{Cluster, Draft, Origin, Succession};
 use synod_kernel::signature::Author;
 use synod_kernel::symbolic::Referee;
-use synod_kernel::{Batch, Request, RequestId, Seq};
+use synod_kernel::{Batch, ClientId, Request, RequestId, Seq};
 use synod_state::governance::{self, Rights, SystemAnswer, SystemOperation};
 use synod_state::map::Snapshot;
 use synod_state::{ReplyBody, Resolution, Service, Space, plain};
@@ -26,6 +26,8 @@ pub(crate) struct Past {
     pub(crate) holders: Vec<usize>,
     /// What the old cluster has counted.
     pub(crate) counters: [u64; COUNTERS as usize],
+    /// The client of one of its replicas, which has voted on every timer.
+    pub(crate) voter: ClientId,
     /// The rights that it has given to clients, in their order. None is a revocation.
     pub(crate) grants: Vec<(usize, Option<Rights>)>,
 }
@@ -57,12 +59,14 @@ impl Past {
         let mut map = governance::restored(&old.cluster, &old.service.seal());
         // A transfer of the first state has to take several chunks.
         (0..20).for_each(|number| Space::new(&mut map).set(&[COUNTERS, number], &[number; 256]));
+        let voter = ClientId::new(Owner::Clock(plan.hosts, 0).public());
+        (0..TIMERS).for_each(|timer| set_timer(&mut Space::new(&mut map), timer, 0, &[voter]));
         let seq = dice.pick(&[Seq::new(1), Seq::new((1 << 32) - 5), Seq::new(3_000_000_000_007), Origin::SEQ_MAX]);
         let mut holders: Vec<usize> = plan.shapes[0].members.iter().map(|member| member.host).collect();
         let correct: Vec<usize> = holders.iter().copied().filter(|host| !plan.liars.contains(host)).collect();
         let certain = dice.pick(&correct);
         holders.retain(|host| *host == certain || dice.percent(25));
-        Self { origin: Origin { seq, state: map.root() }, state: map.seal(), holders, counters, grants }
+        Self { origin: Origin { seq, state: map.root() }, state: map.seal(), holders, counters, voter, grants }
     }
 }
 

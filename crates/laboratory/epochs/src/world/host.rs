@@ -304,7 +304,8 @@ impl World {
     fn start(&mut self, host: usize, id: ReplicaId) -> Verdict {
         let (cluster, epoch) = (self.hosts[host].chain.current().clone(), epoch_of(&self.hosts[host].chain));
         let (start, number) = (self.decide_start(host), self.ticket());
-        let attack = (!self.is_correct(host)).then(|| self.dice.pick(&synod_attacks::pbft::catalogue()));
+        let attacks = || synod_attacks::pbft::catalogue_of(cluster.contents().protocol);
+        let attack = (!self.is_correct(host)).then(|| self.dice.pick(&attacks()));
         let mut instance = instance::create(&cluster, id, &self.referee, attack);
         if let Start::Resumed(memory) = start {
             ensure!(instance.resume(memory, number), Progress, "host {host} cannot recover in epoch {epoch}");
