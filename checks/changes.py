@@ -13,14 +13,16 @@ import time
 from collections.abc import Callable, Iterator, Mapping
 from functools import partial
 
-from cluster import Bad, CannotTry, busy, free_ports, output, say, wait_for
+from cluster import Bad, CannotTry, busy, output, say, wait_for
 from manual import Run
-from operated import FOUNDERS, PATIENCE, POLL, PrivateSite, Report, Site, flowed, require
+from operated import FOUNDERS, PATIENCE, PrivateSite, Report, Site, flowed, require
+from releases import ARCHIVES, earlier_program
 from traffic import Gateway, Traffic, encode, need_etcdctl
+from upgrades import upgrades
 
-ARCHIVES = "crates/synod/tests/released"
 RELEASED: tuple[str, ...] = ("e6af32c/pbft", "e6af32c/byzantine-paxos", "e6af32c/paxos")
 RELEASED += ("fd3ae41/pbft", "fd3ae41/etcd-pbft", "fd3ae41/etcd-paxos")
+RELEASED += ("90a8720/etcd-pbft", "cf74f7f/etcd-pbft", "a659f0f0/etcd-speculative", "a659f0f0/linear")
 SLEPT_EPOCHS = 5
 KILL_ROUNDS = 8
 KILL_DELAY_MAX = 0.8  # Seconds after a change is announced, so that kills fall before, into and after the switch.
@@ -54,7 +56,8 @@ def site_for_fixed_ports(run: Run) -> Site:
 
 def unpack(site: Site, archive: str) -> dict[str, str]:
     """Starts a released cluster, and returns the folder of each replica by the name of its process."""
-    output(["tar", "--no-same-owner", "-xzf", site.run.root / ARCHIVES / f"{archive}.tar.gz", "-C", site.root])
+    (file,) = (site.run.root / ARCHIVES).glob(f"{archive}.tar.*")
+    output(["tar", "--no-same-owner", "-xf", file, "-C", site.root])
     (site.root / archive.partition("/")[2]).rename(site.root / "cluster")
     site.client, site.operators = "cluster/client", ["cluster/operator"]
     descriptor = (site.root / site.client / "descriptor.toml").read_text(encoding="utf-8")
@@ -80,7 +83,7 @@ def released(run: Run, archive: str) -> None:
     with site_for_fixed_ports(run) as site:
         replicas, is_etcd = unpack(site, archive), "etcd" in archive
         if is_etcd:
-            wait_for(lambda: "the store is at level" in site.said("replica-0"), PATIENCE, "the level was not raised")
+            site.wait_for_status(lambda status: status.get("level") == 2, "the level was not raised")
         data = contents(site)
         expected = json.loads((site.root / "cluster/expected.json").read_text(encoding="utf-8"))["entries"]
         require(data[1:] == expected, "the cluster does not have the data of its release")
@@ -286,45 +289,6 @@ def removed(run: Run) -> None:
         site.expect_retirement("carol")
 
 
-def upgrade(run: Run, earlier: pathlib.Path) -> None:
-    """A cluster of an earlier release is upgraded one replica at a time. Its clients work until the first change."""
-    with Site(run) as site:
-        site.client, site.operators = "cluster/client", ["cluster/operator"]
-        genesis = ["genesis", "dev", "--service", "etcd", "--clients", 3, "--base-port", free_ports(8)]
-        site.synod("cluster", *genesis, program=earlier)
-        names = [f"replica-{number}" for number in range(4)]
-        for name in names:
-            site.start(name, f"cluster/{name}", earlier)
-
-        def may_stop(number: int) -> bool:
-            return site.attempt(site.client, "status", "--may-stop", number).returncode == 0
-
-        gateways = [Gateway(site, f"old-{number}", f"cluster/client-{number}", earlier) for number in (2, 3)]
-        with Traffic(*gateways) as traffic:
-            for number, name in enumerate(names):
-                with traffic.during(f"replica {number} is upgraded"):
-                    wait_for(partial(may_stop, number), PATIENCE, f"replica {number} might not be stopped", POLL)
-                    site.stop(name)
-                    require(not may_stop((number + 1) % 4), "--may-stop has allowed to stop a second replica")
-                    site.start(name, f"cluster/{name}")
-                    site.wait_for_status(lambda status: status.get("taking_part") == 4, f"{name} did not come back")
-            version = site.execute([str(site.program), "--version"]).stdout.split()[1]
-            versions = {replica["version"] for replica in site.status()["replicas"]}
-            require(versions == {version}, f"the status shows the versions {versions}")
-            site.synod("cluster/client-2", "kv", "put", "key", "before", program=earlier)
-            change = site.propose("--administrator", "dev")
-            plan = flowed(site.attempt("cluster/operator", "change", "approve", change))
-            require(re.search("lock|earlier", plan), f"the plan does not say that it locks out old clients: {plan}")
-        site.kill([gateway.name for gateway in gateways])
-        site.apply(change)
-        site.settle(4)
-        old = site.attempt("cluster/client-2", "kv", "--timeout", "5s", "put", "key", "after", program=earlier)
-        require(old.returncode != 0, "a client of the earlier release could write after a change")
-        value = site.synod("cluster/client-2", "kv", "--raw", "get", "key")
-        require(value == "before", f"the upgraded client has read {value!r}")
-        site.expect_no_panic()
-
-
 def large(run: Run, gib: float) -> None:
     """A replica of a large store is replaced under traffic. The newcomer then has to serve."""
     with serving(run, "--quota", f"{int(gib * 2048) + 1024}MiB") as (site, traffic):
@@ -371,9 +335,7 @@ def changes(run: Run, only: str | None = None, earlier: str | None = None, gib: 
     parts = {f"released/{archive}": partial(released, archive=archive) for archive in RELEASED}
     parts |= {part.__name__: part for part in (protocols, move, sleepers, kill, race, expired, windows, removed)}
     if earlier:
-        if not os.access(earlier, os.X_OK):
-            raise CannotTry(f"{earlier} is no program")
-        parts["upgrade"] = partial(upgrade, earlier=pathlib.Path(earlier).resolve())
+        parts |= upgrades(earlier_program(run, earlier))
     if gib:
         if not re.fullmatch(r"\d*\.?\d+", gib):
             raise CannotTry(f"--gib takes a number, such as 1 or 0.25, and not `{gib}`")

@@ -18,7 +18,7 @@ const FEATURES: [&str; 3] = ["minimal", "testing", "command"];
 /// The version of rustdoc's JSON that this module reads. Other toolchains may describe the same crate in other words.
 const FORMAT: u64 = 57;
 /// Packages that export nothing through `synod`.
-const OTHERS: [&str; 4] = ["xtask", "lockd", "registry", "synod-hostile"];
+const OTHERS: [&str; 5] = ["xtask", "lockd", "registry", "parking", "synod-hostile"];
 
 /// Compares the exports with their record, or writes the record anew. Returns whether all is well.
 pub(crate) fn run(root: &Path, options: &Options, output: &mut dyn Write) -> io::Result<bool> {

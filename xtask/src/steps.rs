@@ -62,7 +62,7 @@ const PYTHON_TESTS: &str = "if command -v python3 >/dev/null; then python3 -B -m
                             else echo 'there is no python3: the tests of checks/ are skipped'; fi";
 
 /// The programs for earlier releases stay as they were written, so they are tested but not linted.
-const WITHOUT_RELEASED: &str = "--workspace --exclude lockd --exclude registry";
+const WITHOUT_RELEASED: &str = "--workspace --exclude lockd --exclude registry --exclude parking";
 /// What puts a load on etcd, and the fuzz targets: workspaces of their own.
 const BENCH: &str = "--manifest-path checks/etcd/peer/Cargo.toml";
 const FUZZ: &str = "--manifest-path fuzz/Cargo.toml";

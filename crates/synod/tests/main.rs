@@ -22,6 +22,7 @@ mod page;
 mod prices;
 mod receipts;
 mod released;
+mod released_services;
 mod services;
 mod shared_folder;
 mod sim;

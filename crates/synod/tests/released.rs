@@ -1,60 +1,114 @@
-//! This version opens the complete folders of clusters written by a released version.
+//! This version opens the complete folders of clusters written by a released version, and verifies their files.
 //!
-//! `released/<commit>/` has archives with the folders of all replicas and clients. `expected.json` in each is what `kv
-//! range --json` printed before the last write, and `expected-etcd.json` what `etcdctl -w json` showed.
+//! `released/<commit>/` has archives with the folders of all replicas and clients; `checks/archive.py` says what was
+//! done to those since 0.3.0. `expected.json` in each is what `kv range --json` printed before the last write,
+//! `expected-etcd.json` what `etcdctl -w json` showed, and `expected-clients.json` what `client list --json` printed.
+//! `FILE.json` is the report of the command that has verified `FILE`.
 
 use crate::gateway::Gateway;
-use crate::support::{Running, synod, text};
+use crate::support::{Ended, Running, command, text};
 use serde_json::{Value, json};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use tempfile::TempDir;
 
-/// A released cluster that runs.
-struct Released {
-    _running: Vec<Running>,
-    dir: PathBuf,
+/// The folders of a released cluster.
+pub(crate) struct Released {
+    running: Vec<Running>,
+    pub(crate) dir: PathBuf,
     _folder: TempDir,
 }
 
 impl Released {
-    /// Starts all replicas. Those of etcd's data model have to raise the level of their store.
-    fn start(archive: &str) -> Option<Self> {
-        let archives = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released");
+    pub(crate) fn unpack(archive: &str) -> Self {
+        let stem = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released").join(archive);
+        let file = ["tar.gz", "tar.xz"].map(|it| stem.with_extension(it)).into_iter().find(|file| file.exists());
+        let file = file.unwrap_or_else(|| panic!("there is no archive {archive}"));
         let folder = tempfile::tempdir().unwrap();
-        let unpacked = Command::new("tar")
-            .args(["-xzf", text(&archives.join(archive).with_extension("tar.gz")), "-C", text(folder.path())])
-            .status();
-        let skipped = |error: &_| eprintln!("skipped: the archive cannot be unpacked without tar: {error}");
-        assert!(unpacked.inspect_err(skipped).ok()?.success());
-        let dir = folder.path().join(Path::new(archive).file_name().unwrap());
-        let mut running = Vec::new();
-        for id in (0..4).rev().filter(|id| dir.join(format!("replica-{id}")).exists()) {
-            let word = if id == 0 && archive.contains("etcd") { "the store is at level 2" } else { "runs" };
-            running.push(Running::start_in(&dir.join(format!("replica-{id}")), word));
+        let unpacked = Command::new("tar").args(["-xf", text(&file), "-C", text(folder.path())]).output();
+        Ended::from(unpacked.expect("the tests of released clusters need tar, gzip and xz")).expect(0, &[]);
+        Self { running: Vec::new(), dir: folder.path().join(Path::new(archive).file_name().unwrap()), _folder: folder }
+    }
+
+    /// Starts all replicas. Those of 0.2.0 with etcd's data model have to raise the level of their store.
+    fn start(archive: &str) -> Self {
+        let mut cluster = Self::unpack(archive);
+        for replica in cluster.replicas().iter().rev() {
+            let raises = replica.ends_with("replica-0") && archive.starts_with("fd3ae41/etcd");
+            cluster.running.push(Running::start_in(replica, if raises { "the store is at level 2" } else { "runs" }));
         }
-        Some(Self { _running: running, dir, _folder: folder })
+        cluster
+    }
+
+    /// The folders of the replicas that have joined and have not left.
+    pub(crate) fn replicas(&self) -> Vec<PathBuf> {
+        let folders = fs::read_dir(&self.dir).unwrap().map(|entry| entry.unwrap().path());
+        let is_member = |folder: &PathBuf| folder.join("data").exists() && !folder.join("left").exists();
+        let mut replicas: Vec<_> = folders.flat_map(|it| [it.join("replica"), it]).filter(is_member).collect();
+        replicas.sort();
+        assert!(replicas.len() >= 3, "{replicas:?}");
+        replicas
+    }
+
+    /// The folder of a client that may do everything.
+    fn client(&self) -> &'static str {
+        if self.dir.join("client").exists() { "client" } else { "alice/client" }
     }
 
     fn read(&self, name: &str) -> Value {
         serde_json::from_slice(&fs::read(self.dir.join(name)).unwrap()).unwrap()
     }
 
-    fn kv(&self, client: &str, arguments: &[&str]) -> crate::support::Ended {
-        synod(&[&["kv", "--dir", text(&self.dir.join(client))], arguments].concat())
+    /// Runs a command in the cluster's folder.
+    pub(crate) fn run(&self, line: &str) -> Ended {
+        command(&line.split(' ').collect::<Vec<_>>()).current_dir(&self.dir).output().unwrap().into()
+    }
+
+    fn kv(&self, client: &str, arguments: &[&str]) -> Ended {
+        self.run(&format!("kv --dir {client} --timeout 1m {}", arguments.join(" ")))
+    }
+
+    /// Asserts that a command reports all that the release has reported into a file.
+    #[track_caller]
+    fn reports(&self, line: &str, file: &str) {
+        let (report, released) = (self.run(line).expect(0, &[]).json(), self.read(file));
+        assert!(includes(&report, &released), "{line}: {report:#} instead of {released:#}");
+    }
+
+    /// Asserts that a file proves what it proved to the release.
+    #[track_caller]
+    pub(crate) fn verifies(&self, kind: &str, file: &str) {
+        self.reports(
+            &format!("{kind} verify {file} --descriptor first-descriptor.toml --json"),
+            &format!("{file}.json"),
+        );
     }
 }
 
-fn opens_whole(archive: &str) {
-    let Some(cluster) = Released::start(archive) else { return };
-    let mut read = cluster.kv("client", &["--json", "range", ""]).expect(0, &[]).json();
+/// Whether a report is the released one, except for further keys.
+fn includes(report: &Value, released: &Value) -> bool {
+    match (report, released) {
+        (Value::Object(new), Value::Object(old)) => {
+            old.iter().all(|(key, old)| new.get(key).is_some_and(|new| includes(new, old)))
+        }
+        (Value::Array(new), Value::Array(old)) => {
+            new.len() == old.len() && new.iter().zip(old).all(|(new, old)| includes(new, old))
+        }
+        _ => report == released,
+    }
+}
+
+fn opens_whole(archive: &str) -> Released {
+    let cluster = Released::start(archive);
+    let client = cluster.client();
+    let mut read = cluster.kv(client, &["--json", "range", ""]).expect(0, &[]).json();
     let last = read["entries"].as_array_mut().unwrap().remove(0);
     assert_eq!((&last["key"], &last["value"]), (&"after-a-kill".into(), &"yes".into()));
     assert_eq!(read["entries"], cluster.read("expected.json")["entries"]);
     assert_eq!(read["revision"], last["mod_revision"]);
     if archive.contains("etcd") {
-        let gateway = Gateway::start(text(&cluster.dir.join("client")));
+        let gateway = Gateway::start(text(&cluster.dir.join(client)));
         for check in cluster.read("expected-etcd.json")["checks"].as_array().unwrap() {
             let words: Vec<&str> =
                 check["args"].as_array().unwrap().iter().map(|word| word.as_str().unwrap()).collect();
@@ -62,9 +116,48 @@ fn opens_whole(archive: &str) {
             let answer = gateway.call(path, &body);
             assert!(shows(&answer, &check["shows"]), "{words:?}: {answer} instead of {}", check["shows"]);
         }
-        cluster.kv("replica-1/client", &["put", "hello", "mallory"]).expect(1, &["replica's own client"]);
+        if !archive.ends_with("changed") {
+            cluster.kv("replica-1/client", &["put", "hello", "mallory"]).expect(1, &["replica's own client"]);
+        }
     }
-    cluster.kv("client", &["put", "hello", "again"]).expect(0, &[]);
+    cluster.kv(client, &["put", "hello", "again"]).expect(0, &[]);
+    cluster
+}
+
+/// The rights are those that the administrators have left, and what the operators have prepared can be finished.
+fn changed_goes_on(commit: &str) -> Released {
+    let cluster = opens_whole(&format!("{commit}/etcd-changed"));
+    cluster.reports("client list --json --dir alice/client", "expected-clients.json");
+    cluster.kv("bob/shop", &["put", "shop/order-3", "milk"]).expect(0, &[]);
+    cluster.kv("bob/shop", &["put", "shop/forbidden", "yes"]).expect(1, &[]);
+    cluster.run("start --dir dave/replica").expect(78, &["has left the cluster"]);
+
+    let approvals = ["alice", "bob", "carol"].map(|name| format!("change-3/{name}.approval")).join(" ");
+    cluster.run(&format!("change apply change-3/change.toml {approvals} --dir alice --timeout 2m")).expect(0, &[]);
+    cluster.run("client add late/late.card --read key/ --dir alice/client --timeout 1m").expect(0, &[]);
+    cluster.kv("late", &["get", "key/0"]).expect(0, &[]);
+    let cards = "--add frank/frank.card --rotate alice/replica/replica-0-next.card";
+    cluster.run(&format!("change propose {cards} --dir alice --out next.toml")).expect(0, &[]);
+    cluster
+}
+
+fn changed_goes_on_and_its_files_verify(commit: &str) {
+    let cluster = changed_goes_on(commit);
+    cluster.verifies("snapshot", "backup.snapshot");
+    cluster.verifies("proof", "shop.proof");
+    cluster.run("snapshot restore backup.snapshot --descriptor first-descriptor.toml --out new.state").expect(0, &[]);
+}
+
+fn evidence_is_kept(commit: &str) {
+    let cluster = opens_whole(&format!("{commit}/etcd-pbft"));
+    cluster.verifies("evidence", "liar.evidence");
+    cluster.run("evidence export e0-r0 --dir client --timeout 1m --out again.evidence").expect(0, &[]);
+}
+
+fn restored_goes_on(commit: &str) {
+    let cluster = opens_whole(&format!("{commit}/etcd-restored"));
+    cluster.reports("client list --json --dir client", "expected-clients.json");
+    cluster.run("genesis dev --from first.state --dir again").expect(0, &[]);
 }
 
 /// The call that a command of etcdctl makes.
@@ -144,11 +237,66 @@ fn etcd_with_paxos_of_fd3ae41() {
 /// its own consent alone, which was refused as no operation, and another such write.
 #[test]
 fn what_a_replica_wrote_at_level_0_stays_and_it_writes_no_more() {
-    let Some(cluster) = Released::start("fd3ae41/etcd-written-by-a-replica") else { return };
+    let cluster = Released::start("fd3ae41/etcd-written-by-a-replica");
     for key in ["before", "after"] {
         assert_eq!(cluster.kv("client", &["get", "--raw", key]).expect(0, &[]).output, "mallory");
     }
     cluster.kv("replica-3/client", &["del", "after"]).expect(1, &["replica's own client"]);
-    let status = synod(&["status", "--dir", text(&cluster.dir.join("client")), "--json"]).expect(0, &[]).json();
+    let status = cluster.run("status --dir client --json").expect(0, &[]).json();
     assert_eq!(status["level"], 2);
+}
+
+#[test]
+fn etcd_with_pbft_of_90a8720() {
+    opens_whole("90a8720/etcd-pbft");
+}
+
+#[test]
+fn etcd_with_pbft_of_cf74f7f() {
+    opens_whole("cf74f7f/etcd-pbft");
+}
+
+#[test]
+fn changed_cluster_of_cf74f7f() {
+    changed_goes_on("cf74f7f");
+}
+
+#[test]
+fn etcd_with_a_liar_of_d86756f() {
+    evidence_is_kept("d86756f");
+}
+
+#[test]
+fn changed_cluster_of_d86756f() {
+    changed_goes_on_and_its_files_verify("d86756f");
+}
+
+#[test]
+fn restored_cluster_of_d86756f() {
+    restored_goes_on("d86756f");
+}
+
+#[test]
+fn etcd_with_a_liar_of_a659f0f0() {
+    evidence_is_kept("a659f0f0");
+}
+
+#[test]
+fn changed_cluster_of_a659f0f0() {
+    changed_goes_on_and_its_files_verify("a659f0f0");
+}
+
+#[test]
+fn restored_cluster_of_a659f0f0() {
+    restored_goes_on("a659f0f0");
+}
+
+#[test]
+fn speculative_pbft_of_a659f0f0() {
+    opens_whole("a659f0f0/etcd-speculative");
+}
+
+#[test]
+fn linear_pbft_of_a659f0f0() {
+    opens_whole("a659f0f0/linear");
 }

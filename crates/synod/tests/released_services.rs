@@ -1,0 +1,99 @@
+//! Services that were built with a released library are built with this one, and open the clusters that they wrote.
+
+#[rustfmt::skip]
+#[allow(unreachable_pub, reason = "it stays as it was written")]
+#[path = "released/a659f0f0/parking-service/src/lib.rs"]
+mod parking;
+#[rustfmt::skip]
+#[allow(dead_code, unreachable_pub, clippy::all, reason = "it stays as it was written")]
+#[path = "released/fd3ae41/registry-service/src/lib.rs"]
+mod registry;
+
+use crate::released::Released;
+use parking::{First, GATE, METERS, Order, Second};
+use registry::{Op, Registry};
+use std::fs;
+use std::time::Duration;
+use synod::testing::Single;
+use synod::{Client, Receipt, Replica, Service};
+use tokio::sync::watch;
+use tokio::task::JoinSet;
+
+/// Runs the replicas of a cluster during a test. None may end before the test does.
+async fn during<S: Service>(cluster: &Released, service: fn() -> S, test: impl Future<Output = ()>) {
+    let (stop, mut replicas) = (watch::Sender::new(()), JoinSet::new());
+    for folder in cluster.replicas() {
+        let mut stopped = stop.subscribe();
+        replicas.spawn(Replica::open(folder).unwrap().serve(service(), async move { drop(stopped.changed().await) }));
+    }
+    tokio::select! {
+        ended = replicas.join_next() => panic!("a replica has ended: {ended:?}"),
+        tested = tokio::time::timeout(Duration::from_secs(120), test) => tested.unwrap(),
+    }
+    drop(stop);
+    replicas.join_all().await.into_iter().for_each(Result::unwrap);
+}
+
+async fn registry_goes_on(commit: &str) {
+    use registry::Answer::{Forbidden, Key, Logged};
+    let cluster = Released::unpack(&format!("{commit}/registry"));
+    let test = async {
+        let first = Client::<Registry>::connect(cluster.dir.join("client")).await.unwrap();
+        let owner = Client::<Registry>::connect(cluster.dir.join("client-2")).await.unwrap();
+        for (name, key) in [("name-18", None), ("name-19", Some("key-19")), ("name-20", Some("after-a-kill"))] {
+            assert_eq!(first.call(Op::Lookup(name.into())).await, Ok(Key(key.map(String::from))));
+        }
+        let rotate = Op::Rotate { name: "name-19".into(), key: "new".into() };
+        assert_eq!(first.call(rotate.clone()).await, Ok(Forbidden));
+        // Twenty names were registered, eighteen have expired, and one has got another key.
+        assert_eq!(owner.call(rotate).await, Ok(Logged(40)));
+    };
+    during(&cluster, || Registry, test).await;
+}
+
+#[tokio::test]
+async fn a_service_of_90a8720() {
+    registry_goes_on("90a8720").await;
+}
+
+#[tokio::test]
+async fn a_service_of_cf74f7f() {
+    registry_goes_on("cf74f7f").await;
+}
+
+#[tokio::test]
+async fn a_service_of_d86756f() {
+    registry_goes_on("d86756f").await;
+}
+
+fn only_the_bus(counted: u64) -> parking::Answer {
+    parking::Answer::Cars(vec![("bus".into(), "dev".into())], counted)
+}
+
+#[tokio::test]
+async fn a_service_of_a659f0f0_has_its_events_and_fires_the_timer_that_was_pending() {
+    let cluster = Released::unpack("a659f0f0/parking");
+    let test = async {
+        let client = Client::<Second>::connect(cluster.dir.join("client")).await.unwrap();
+        let mut gate = client.follow(&GATE, 0);
+        let released = ["bus came", "van came", "van was towed", "cab came", "cab was towed", "jeep came", "jeep left"];
+        for (number, event) in (1..).zip(released.into_iter().chain(["after-a-kill came", "after-a-kill was towed"])) {
+            assert_eq!(gate.next().await, Ok((number, event.to_owned())));
+        }
+        assert_eq!(client.read_only(Order::List).await, Ok(only_the_bus(4)));
+        assert_eq!(client.call(Order::Leave("bus".into())).await, Ok(parking::Answer::Done));
+    };
+    during(&cluster, || Second, test).await;
+}
+
+#[test]
+fn the_receipt_and_the_snapshot_of_a_service_of_a659f0f0_verify() {
+    let cluster = Released::unpack("a659f0f0/parking");
+    let receipt = Receipt::from_bytes(fs::read(cluster.dir.join("first.receipt")).unwrap());
+    let proved = receipt.verify::<First>(cluster.dir.join("first-descriptor.toml")).unwrap();
+    assert_eq!((proved.operation, proved.answer), (Order::List, only_the_bus(0)));
+    cluster.verifies("snapshot", "backup.snapshot");
+    let mut migrated = Single::from_snapshot(Second, cluster.dir.join("backup.snapshot"));
+    assert_eq!(migrated.call("dev", Order::List), Ok(only_the_bus(1)));
+    assert!(METERS.is_set(&migrated.space(), "bus"));
+}
