@@ -103,6 +103,17 @@ fn a_changed_descriptor_is_refused() {
 }
 
 #[test]
+fn a_mode_of_pbft_ends_the_encoding_of_the_descriptor_and_is_named_in_frames() {
+    let with = |name: &str| toml::from_str::<Descriptor>(&format!("protocol = \"{name}\"\n{}", block("toml")));
+    for (name, number) in [("speculative-pbft", 5), ("linear-pbft", 6)] {
+        let descriptor = with(name).unwrap();
+        assert_eq!(descriptor.encode(), [vectors()["descriptor"].as_slice(), &[number]].concat());
+        assert!(Header::new(descriptor.domain(), FOLLOW).frame(b"").ends_with(&[number, FOLLOW]));
+    }
+    assert!(with("Pbft").is_err() && with("paxos").is_err());
+}
+
+#[test]
 fn only_development_clusters_are_attacked() {
     let text = block("toml");
     assert!(text.contains("dev = true"));
