@@ -104,6 +104,14 @@ def has_signed(key: bytes, message: bytes, signature: bytes) -> bool:
     return times(8, add(times(L - s, base), add(r, times(k, a))))[0] == 0
 
 
+def encode_rights(rights: Json) -> bytes:
+    encoded = b""
+    for kind in ("read", "write"):
+        prefixes = [prefix.encode() if isinstance(prefix, str) else bytes(prefix) for prefix in rights[kind]]
+        encoded += struct.pack("<I", len(prefixes)) + b"".join(struct.pack("<I", len(it)) + it for it in prefixes)
+    return encoded + bytes([2 * rights["users"] + 4 * rights["snapshots"]])
+
+
 def encode(table: Json) -> bytes:
     """The draft of a descriptor in TOML."""
 
@@ -126,6 +134,12 @@ def encode(table: Json) -> bytes:
         return draft + b"\0"
     draft += struct.pack("<BHH", 1, rules["faulty_operators"], rules["threshold"])
     draft += records([{"key": key} for key in rules.get("administrators", [])], "key")
+    if terms := rules.get("rules"):
+        draft += struct.pack("<B??", 3, terms["joint"], "registry" in terms)
+        if "registry" in terms:
+            draft += struct.pack("<I", len(terms["registry"]))
+            for client in terms["registry"]:
+                draft += records([client], "name key transport_key")[4:] + encode_rights(client["rights"])
     if "succession" in rules:
         return draft + b"\1" + records([rules["succession"]], "cluster predecessor proposed_ms expires_ms last_seq")[4:]
     return draft + (b"\2" + records([rules["origin"]], "seq state")[4:] if "origin" in rules else b"\0")
@@ -144,7 +158,12 @@ class Descriptor:
         format_1 = r.data[begin : r.at if self.service else members + (protocol != 1)]
         self.digest, self.threshold, self.follows = digest("synod descriptor v1", format_1), len(self.operators), b""
         if r.flag():
-            _, self.threshold, _, place = r.take(2), r.number(2), r.many(lambda: r.take(32)), r.number(1, 2)
+            _, self.threshold, _, place = r.take(2), r.number(2), r.many(lambda: r.take(32)), r.number(1, 3)
+            if place == 3:
+                _, has_registry = r.flag(), r.flag()
+                if has_registry:
+                    r.many(lambda: (r.blob(), r.take(64), r.many(r.blob, 32), r.many(r.blob, 32), r.number(1, 7)))
+                place = r.number(1, 2)
             self.follows = r.take((0, 88, 40)[place])[:64]
             self.digest = digest("synod descriptor v2", r.data[begin : r.at])
         self.tolerates_lies = protocol in (1, 3, 5, 6) and faults > 0

@@ -39,7 +39,8 @@ pub(crate) struct Setting {
 impl Setting {
     /// That of the newest epoch in a chain, without migrations and without a clock.
     pub(crate) fn of(chain: &Chain) -> Self {
-        let clients = chain.current().contents().clients.iter();
+        let descriptor = chain.current().contents();
+        let clients = descriptor.clients.iter().chain(descriptor.grants().iter().map(|grant| &grant.client));
         let names = clients.map(|client| (ClientId::new(client.key), client.name.as_str().into())).collect();
         let (envelopes, origin) = (Envelopes::of(chain), chain.clusters()[0].contents().origin());
         let past = Past {

@@ -6,6 +6,7 @@ use synod_lab_commands::{attacks, bench, demo, lab, sim, start, status};
 use synod_server::evidence;
 use synod_server::program::{self, quietly};
 use synod_server::proof;
+use synod_server::{alarm, auth, endorse, vote};
 use synod_server::{change, client, completion, gateway, genesis, init, join, kv, man, recover, rotate};
 use synod_server::{snapshot, state};
 
@@ -58,8 +59,14 @@ enum Command {
     #[command(subcommand)]
     Change(change::ChangeCommand),
     Rotate(rotate::Rotate),
+    Endorse(endorse::Endorse),
     #[command(subcommand)]
     Client(client::ClientCommand),
+    Vote(vote::Vote),
+    #[command(subcommand)]
+    Auth(auth::AuthCommand),
+    #[command(subcommand)]
+    Alarm(alarm::AlarmCommand),
     Kv(kv::Kv),
     #[command(subcommand)]
     Proof(proof::ProofCommand),
@@ -91,6 +98,10 @@ fn main() -> ExitCode {
         Command::Change(arguments) => quietly(change::run, &arguments),
         Command::Rotate(arguments) => quietly(rotate::run, &arguments),
         Command::Client(arguments) => quietly(client::run, &arguments),
+        Command::Endorse(arguments) => quietly(endorse::run, &arguments),
+        Command::Vote(arguments) => quietly(vote::run, &arguments),
+        Command::Auth(arguments) => quietly(auth::run, &arguments),
+        Command::Alarm(arguments) => quietly(alarm::run, &arguments),
         Command::Kv(arguments) => quietly(kv::run, &arguments),
         Command::Proof(arguments) => quietly(proof::run, &arguments),
         Command::Gateway(arguments) => gateway::run(&arguments),

@@ -35,6 +35,9 @@ pub struct Proved<S: Service> {
     pub epoch: u64,
     /// The descriptor of that epoch, with its operators and its protocol.
     pub cluster: Cluster,
+    /// Whether the proof rests on the keys of a development cluster. One person made all of them, and could have made
+    /// the receipt up.
+    pub is_development: bool,
 }
 
 /// Why a receipt proves no answer.
@@ -97,6 +100,7 @@ impl Receipt {
             replicas: execution.signers.clone(),
             epoch: proved.signing_cluster().epoch().get(),
             cluster: Cluster::clone(proved.signing_cluster()),
+            is_development: proved.signing_cluster().contents().dev || trusted.current().contents().dev,
         })
     }
 }

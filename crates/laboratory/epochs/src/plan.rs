@@ -213,6 +213,7 @@ impl Plan {
                 administrators,
                 succession,
                 origin: self.past.as_ref().map(|past| past.origin).filter(|_| epoch == 0),
+                rules: None,
             }),
         };
         Draft { descriptor, service: service::name(service) }
@@ -333,7 +334,7 @@ pub(crate) fn draw_rights(dice: &mut Dice) -> Rights {
     let some = || vec![Bytes::from_static(b"some")];
     match dice.below(4) {
         0 => Rights { write: Vec::new(), ..Rights::full() },
-        1 => Rights { read: some(), write: some(), administer: false },
+        1 => Rights { read: some(), write: some(), ..Rights::default() },
         _ => Rights::full(),
     }
 }

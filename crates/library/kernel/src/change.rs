@@ -206,6 +206,13 @@ impl Successor {
         if cluster.contents().dev == cluster.dev_keys.is_empty() {
             return Err(ChangeError::WrongDevelopmentMark);
         }
+        let (old, new) = (predecessor.contents(), cluster.contents());
+        if old.rules().is_some() && new.rules().is_none() {
+            return Err(ChangeError::EarlierFormat);
+        }
+        if new.is_joint() && new.registry().is_none() && (!old.is_joint() || new.dismisses_somebody_of(old)) {
+            return Err(ChangeError::NoRegistry);
+        }
         // No signature covers the proofs, so anybody could fill everybody's files with further ones.
         if self.possessions.len() > 2 * keys.len() || self.to_bytes().len() > MAX_SUCCESSOR_BYTES {
             return Err(ChangeError::TooLarge);

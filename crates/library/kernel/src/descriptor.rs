@@ -6,11 +6,17 @@
 //! Reading and writing the file is the node's business; this module says what a descriptor is and when it is good.
 
 mod governance;
+mod replica_keys;
+mod rights;
+mod rules;
 mod service;
 
 pub use governance::{
     Draft, Governance, MAX_TEXT_BYTES, Origin, Succession, read_key, read_text, write_key, write_text,
 };
+pub use replica_keys::ReplicaKeys;
+pub use rights::{MAX_PREFIX_BYTES, MAX_PREFIXES, Rights};
+pub use rules::{Grant, Registry, Rules};
 pub use service::{BadServiceName, MAX_SERVICE_NAME, ServiceName};
 
 use crate::codec::{Encode, Scope, Writer};

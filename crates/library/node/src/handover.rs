@@ -13,6 +13,7 @@ use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
 use std::time::Duration;
 use synod_kernel::change::Chain;
+use synod_kernel::descriptor::{Descriptor, ReplicaEntry};
 use synod_kernel::{Decode, Encode};
 use synod_state::handover::{Answer, MAX_ANSWER_BYTES, Question};
 use synod_state::plain;
@@ -106,17 +107,30 @@ pub async fn ask(
     Ok(tokio::time::timeout(timeout, asked).await.map_err(silent)??)
 }
 
-/// The chain with all epochs that the replicas can prove; none if they prove no new one.
-pub(crate) async fn follow(known: &Chain, transport: &SecretSeed, timeout: Duration) -> Option<Chain> {
+/// The chain with all epochs that the replicas can prove; none if they prove no new one. The replicas of a descriptor
+/// that is `awaited` are asked first.
+pub(crate) async fn follow(
+    known: &Chain,
+    awaited: Option<&Descriptor>,
+    transport: &SecretSeed,
+    timeout: Duration,
+) -> Option<Chain> {
     let mut chain = known.clone();
-    while extend(&mut chain, transport, timeout).await {}
-    (chain.epoch() > known.epoch()).then_some(chain)
+    if let Some(awaited) = awaited {
+        extend(&mut chain, &awaited.replicas, transport, timeout).await;
+    }
+    loop {
+        let cluster = chain.current().clone();
+        if !extend(&mut chain, &cluster.contents().replicas, transport, timeout).await {
+            return (chain.epoch() > known.epoch()).then_some(chain);
+        }
+    }
 }
 
-/// Asks the members of the newest epoch for its end, until one proves it or a strong quorum knows of none.
-async fn extend(chain: &mut Chain, transport: &SecretSeed, timeout: Duration) -> bool {
+/// Asks these replicas for the end of the newest epoch, until one proves it or a strong quorum knows of none.
+async fn extend(chain: &mut Chain, replicas: &[ReplicaEntry], transport: &SecretSeed, timeout: Duration) -> bool {
     let (cluster, mut asked) = (chain.current().clone(), JoinSet::new());
-    for entry in &cluster.contents().replicas {
+    for entry in replicas {
         let survey = Question::Survey { epoch: cluster.epoch(), wants_states: false };
         let (transport, address) = (transport.clone(), entry.address.clone());
         asked.spawn(async move { ask(&transport, &address, &survey, timeout).await });

@@ -8,6 +8,13 @@
 //! So until its operators have announced a change, it passes on everything but a valid announcement. No old log holds
 //! one, because no operator could sign it.
 //!
+//! The same holds for what format 4 has added: an epoch without joint governance denies those operations as malformed,
+//! as earlier releases do.
+//!
+//! # Joint governance
+//! Administrators decide nothing alone. They [`Propose`](SystemOperation::Propose) an [`Action`], which is carried out
+//! when g+1 operators have voted for it. One operator can only [`Suspend`](SystemOperation::Suspend) one client.
+//!
 //! # A change
 //! 1. [`Announce`](SystemOperation::Announce) puts an approved successor into the state. From then on its newcomers may
 //!    fetch the state. A change that was proposed later supersedes it for good.
@@ -17,20 +24,24 @@
 //!
 //! The closed state is the first state of the next epoch. [`handover`](crate::handover) says how replicas get there.
 
+mod agenda;
 mod changes;
 #[cfg(test)]
 pub(crate) mod fixture;
 mod operation;
+mod proposals;
 mod registry;
 mod restore;
-mod rights;
+mod retention;
+mod suspension;
 mod table;
 
+pub use agenda::{Action, Ballot, Item, MAX_BALLOTS, MAX_VOTED_BYTES, MAX_VOTED_OPERATIONS, Proposal, Suspension};
 pub use operation::{Denial, MARK, SystemAnswer, SystemOperation};
 pub(crate) use operation::{read_successor, write_successor};
 pub use registry::{MAX_CLIENTS, Registration};
 pub use restore::{Inherited, restored};
-pub use rights::{MAX_PREFIX_BYTES, MAX_PREFIXES, Rights};
+pub use synod_kernel::descriptor::{MAX_PREFIX_BYTES, MAX_PREFIXES, Rights};
 pub use table::{Records, Switched};
 
 use crate::map::MerkleMap;
@@ -40,7 +51,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 use bytes::Bytes;
 use synod_kernel::descriptor::{Cluster, ServiceName};
-use synod_kernel::{ClientId, Encode, Request, Seq};
+use synod_kernel::{ClientId, Request, Seq};
 
 /// Turns the state of the service into that of the service with this name. Returns false if it cannot.
 pub type Migrate<'a> = dyn FnMut(&mut Space<'_>, Option<&ServiceName>) -> bool + 'a;
@@ -55,21 +66,41 @@ pub(crate) struct Authority {
 
 /// Whether the requests of a key are executed.
 pub(crate) enum Access {
-    /// With every right that concerns the service.
-    Full,
-    /// With these rights.
-    Restricted(Arc<Rights>),
+    /// They are.
+    Granted(Allowed),
     /// Not yet: it may be registered later.
     Unknown,
     /// Never again.
     Revoked,
 }
 
-/// What a system operation has done.
-pub(crate) struct Done {
-    pub(crate) result: Bytes,
+/// What a client may ask of the service. The default is everything.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Allowed {
+    /// None if it may read and write everything.
+    pub(crate) rights: Option<Arc<Rights>>,
+    pub(crate) privilege: Privilege,
+}
+
+/// How far an operation may change the settings of a service that restrain all of its clients.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Privilege {
+    /// Not at all: it comes from a client under joint governance.
+    Ordinary,
+    /// It may change users and roles, because its client has that right under joint governance.
+    Users,
+    /// As far as the rights to data go: the operators have voted for it, or do not govern jointly.
+    #[default]
+    Full,
+}
+
+/// What is left to do after a system operation.
+#[derive(Default)]
+pub(crate) struct Consequences {
     /// The clients whose sessions are no longer needed.
     pub(crate) revoked: Vec<ClientId>,
+    /// The operations of the service for which the operators have voted.
+    pub(crate) voted: Vec<Bytes>,
 }
 
 impl Authority {
@@ -86,53 +117,139 @@ impl Authority {
         self.cluster.contents().governance.is_some()
     }
 
-    pub(crate) fn access(&self, map: &MerkleMap, client: ClientId) -> Access {
-        if !self.has_registry() {
-            return Access::Full;
-        }
-        match self.registration(map, client) {
-            Some(registration) if registration.rights.are_full() => Access::Full,
-            Some(registration) => Access::Restricted(Arc::new(registration.rights)),
-            None if Records::of(map).is_taken(client.as_bytes()) => Access::Revoked,
-            None => Access::Unknown,
-        }
+    fn is_joint(&self) -> bool {
+        self.cluster.contents().is_joint()
     }
 
-    /// Executes a request if it is a system operation. Its result fits into the room that every request has.
+    pub(crate) fn access(&self, map: &MerkleMap, client: ClientId) -> Access {
+        if !self.has_registry() {
+            return Access::Granted(Allowed::default());
+        }
+        let rights = match self.registration(map, client) {
+            Some(_) if self.is_joint() && Records::of(map).suspension(client).is_active() => Rights::default(),
+            Some(registration) => registration.rights,
+            None if Records::of(map).is_taken(client.as_bytes()) => return Access::Revoked,
+            None => return Access::Unknown,
+        };
+        let privilege = match self.is_joint() {
+            false => Privilege::Full,
+            true if rights.users => Privilege::Users,
+            true => Privilege::Ordinary,
+        };
+        Access::Granted(Allowed { rights: (!rights.are_full()).then(|| Arc::new(rights)), privilege })
+    }
+
+    /// Executes a request if it is a system operation. Its answer fits into the room that every request has.
     pub(crate) fn execute(
         &self,
         map: &mut MerkleMap,
         (request, seq): (&Request, Seq),
         migrate: &mut Migrate<'_>,
-    ) -> Option<Done> {
+    ) -> Option<(SystemAnswer, Consequences)> {
         let mut operations = request.operations();
         let bytes = (operations.len() == 1).then(|| operations.next()).flatten()?;
         let operation = bytes.starts_with(MARK).then(|| SystemOperation::parse(&bytes))?;
         let is_known = self.has_registry() || Records::of(map).version() > 0;
-        let (sender, mut revoked) = (request.key().client, Vec::new());
-        let answer = match operation {
+        let (sender, mut after) = (request.key().client, Consequences::default());
+        let is_replica = self.listed.get(&sender).is_some_and(|client| client.is_replica);
+        let answer = match operation.filter(|operation| self.understands(operation)) {
             None => Err(Denial::Malformed),
-            Some(_) if self.listed.get(&sender).is_some_and(|client| client.is_replica) => Err(Denial::NotAllowed),
+            Some(SystemOperation::Expire { now_ms }) if is_replica => Ok(self.expire(map, sender, now_ms)),
+            Some(SystemOperation::Expire { .. }) => Err(Denial::NotAllowed),
+            Some(_) if is_replica => Err(Denial::NotAllowed),
             Some(SystemOperation::Announce(successor)) => self.announce(map, seq, &successor),
             Some(SystemOperation::Switch { successor, consents }) => {
-                self.switch(map, (seq, &successor, &consents), migrate, &mut revoked)
+                self.switch(map, (seq, &successor, &consents), migrate, &mut after.revoked)
             }
             Some(SystemOperation::Clients { after }) => Ok(self.list(map, sender, after)),
-            Some(SystemOperation::Register { name, keys, rights }) => self.register(map, sender, (name, keys, rights)),
-            Some(SystemOperation::Grant { client, rights }) => self.grant(map, sender, client, rights),
-            Some(SystemOperation::Revoke { client }) => {
-                self.revoke(map, sender, client).inspect(|_| revoked.push(client))
+            Some(SystemOperation::Register { name, keys, rights }) => {
+                self.decide_alone(map, sender, Action::Register { name, keys, rights }, &mut after)
             }
+            Some(SystemOperation::Grant { client, rights }) => {
+                self.decide_alone(map, sender, Action::Grant { client, rights }, &mut after)
+            }
+            Some(SystemOperation::Revoke { client }) => {
+                self.decide_alone(map, sender, Action::Revoke { client }, &mut after)
+            }
+            Some(SystemOperation::Propose { epoch, action, expires_ms }) => {
+                self.ballot(sender, expires_ms).and_then(|ballot| self.propose(map, epoch, action, ballot, &mut after))
+            }
+            Some(SystemOperation::Vote { proposal, expires_ms }) => {
+                self.ballot(sender, expires_ms).and_then(|ballot| self.vote(map, &proposal, ballot, &mut after))
+            }
+            Some(SystemOperation::Withdraw { proposal }) => self.withdraw(map, sender, &proposal),
+            Some(SystemOperation::Suspend { client }) => self.suspend(map, sender, client),
+            Some(SystemOperation::Agenda { after }) => self.agenda(map, sender, &after),
         };
         if !is_known && Records::of(map).version() == 0 {
             return None;
         }
-        let answer = answer.unwrap_or_else(SystemAnswer::Denied);
-        Some(Done { result: [&MARK[..], &answer.to_bytes()].concat().into(), revoked })
+        Some((answer.unwrap_or_else(SystemAnswer::Denied), after))
+    }
+
+    /// The result of a system operation that is answered without being ordered; none for any other bytes.
+    pub(crate) fn read(&self, map: &MerkleMap, sender: ClientId, operation: &Bytes) -> Option<Bytes> {
+        let SystemOperation::Agenda { after } = self.is_joint().then(|| SystemOperation::parse(operation))?? else {
+            return None;
+        };
+        Some(self.agenda(map, sender, &after).unwrap_or_else(SystemAnswer::Denied).encoded())
+    }
+
+    /// False for what releases before 0.7.0 cannot decode, unless the operators have chosen it. Old logs may hold such
+    /// bytes, and replicas of those releases may be members.
+    fn understands(&self, operation: &SystemOperation) -> bool {
+        use SystemOperation::{Agenda, Announce, Clients, Expire, Grant, Propose, Register};
+        use SystemOperation::{Revoke, Suspend, Switch, Vote, Withdraw};
+        match operation {
+            _ if self.is_joint() => true,
+            Announce(successor) => {
+                successor.draft.descriptor.rules().is_none()
+                    || self.cluster.contents().rules().is_some()
+                    || successor.verify(&self.cluster).is_ok()
+            }
+            Register { rights, .. } | Grant { rights, .. } => !rights.need_joint_governance(),
+            Switch { .. } | Revoke { .. } | Clients { .. } => true,
+            Propose { .. } | Vote { .. } | Withdraw { .. } | Suspend { .. } | Expire { .. } | Agenda { .. } => false,
+        }
+    }
+
+    /// Carries out what one administrator asks for, unless that needs votes.
+    fn decide_alone(
+        &self,
+        map: &mut MerkleMap,
+        sender: ClientId,
+        action: Action,
+        after: &mut Consequences,
+    ) -> Result<SystemAnswer, Denial> {
+        self.check_administrator(map, sender)?;
+        if self.is_joint() {
+            return Err(Denial::NeedsVotes);
+        }
+        self.carry_out(map, sender, action, after)
+    }
+
+    /// Carries out an action that was decided. `by` is the administrator that has asked for it first.
+    fn carry_out(
+        &self,
+        map: &mut MerkleMap,
+        by: ClientId,
+        action: Action,
+        after: &mut Consequences,
+    ) -> Result<SystemAnswer, Denial> {
+        match action {
+            Action::Register { name, keys, rights } => self.register(map, by, (name, keys, rights))?,
+            Action::Grant { client, rights } => self.grant(map, by, client, rights)?,
+            Action::Revoke { client } => self.revoke(map, client).map(|()| after.revoked.push(client))?,
+            Action::Resume { client } => suspension::resume(map, client)?,
+            Action::Renew { operator } => suspension::renew(map, &operator)?,
+            Action::Execute { operations } => after.voted = operations,
+        }
+        Ok(SystemAnswer::Done)
     }
 }
 
-/// The clients of a cluster in a state of its epoch, in the order of their keys.
+/// The clients of a cluster in a state of its epoch, in the order of their keys. A suspended client is listed with the
+/// rights that it gets back.
 pub fn clients(cluster: &Cluster, map: &MerkleMap) -> Vec<Registration> {
     let mut clients = registry::listed(cluster.contents());
     let records = Records::of(map);

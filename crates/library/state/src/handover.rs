@@ -12,7 +12,8 @@
 //! 3. **State.** A member runs an epoch only with a state of that epoch. If it has none, it fetches the state that the
 //!    link names, or a later one that f+1 members name. A newcomer does the same before the switch. In the first
 //!    epoch of a restored cluster, the descriptor names that state.
-//! 4. **Consent.** A replica consents to a successor only if it has a recent state and remembers its votes.
+//! 4. **Consent.** A replica consents to a successor only if it has a recent state, remembers its votes, and has every
+//!    key that the successor gives it.
 //! 5. **Leaving.** A replica that is no member any more serves link and state until a strong quorum of the new members
 //!    holds the link and a state of their epoch.
 //! 6. **Vouching.** A member signs the names of its durable states of the current epoch for whoever makes a backup.

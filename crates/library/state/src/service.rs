@@ -7,7 +7,7 @@
 //! A clone costs O(1) and shares its data, so it can serve as a state to roll back to. The service does not deal with
 //! durability, state transfer or the order of batches.
 
-use crate::governance::{Access, Authority, Records, Rights};
+use crate::governance::{Access, Allowed, Authority, MAX_VOTED_BYTES, Records, SystemAnswer};
 use crate::machine::{Context, MIN_RESULT_ROOM, StateMachine};
 use crate::map::{MerkleMap, Snapshot};
 use crate::reply::{ReplyBody, Resolution};
@@ -98,18 +98,18 @@ impl<M: StateMachine> Service<M> {
         self.is_closed = self.authority.as_ref().is_some_and(|it| self.records().epoch() != it.cluster().epoch());
     }
 
-    /// What to do with a request, and the rights of its client unless it may read and write everything.
-    fn check(&self, request: &Request) -> (Verdict, Option<Arc<Rights>>) {
+    /// What to do with a request, and what its client may ask of the service.
+    fn check(&self, request: &Request) -> (Verdict, Allowed) {
         match self.access(request.key().client) {
-            Access::Full => (sessions::check(&self.map, request), None),
-            Access::Restricted(rights) => (sessions::check(&self.map, request), Some(rights)),
-            Access::Unknown => (sessions::refuse_unknown(), None),
-            Access::Revoked => (sessions::refuse_revoked(request), None),
+            Access::Granted(allowed) => (sessions::check(&self.map, request), allowed),
+            Access::Unknown => (sessions::refuse_unknown(), Allowed::default()),
+            Access::Revoked => (sessions::refuse_revoked(request), Allowed::default()),
         }
     }
 
     fn access(&self, client: ClientId) -> Access {
-        self.authority.as_ref().map_or(Access::Full, |authority| authority.access(&self.map, client))
+        let access = self.authority.as_ref().map(|authority| authority.access(&self.map, client));
+        access.unwrap_or_else(|| Access::Granted(Allowed::default()))
     }
 
     /// Executes the batch at `seq`. Returns one entry for each request, in order.
@@ -143,8 +143,8 @@ impl<M: StateMachine> Service<M> {
         migrate: &mut Migration<'_, M>,
     ) -> Vec<Executed> {
         self.writes = self.writes.and(Some(0));
-        let (journal, served) = (Journal::default(), BTreeMap::new());
-        let mut course = Course { seq, index: 0, spare: ROOM_PER_BATCH, served, journal, rights: None, apply };
+        let (journal, served, allowed) = Default::default();
+        let mut course = Course { seq, index: 0, spare: ROOM_PER_BATCH, served, journal, allowed, apply };
         let mut outcomes = Vec::with_capacity(batch.requests().len());
         for request in batch.requests() {
             if self.is_closed {
@@ -183,15 +183,17 @@ impl<M: StateMachine> Service<M> {
     /// None if it changes something or has no result. The state stays as it is, and `seq` is the last batch in it.
     pub fn read_by(&self, client: ClientId, seq: Seq, operation: &Bytes, apply: &mut Apply<'_, M>) -> Option<Bytes> {
         // The next epoch may have changed a closed state already.
-        let rights = match self.access(client) {
+        let Allowed { rights, privilege } = match self.access(client) {
             _ if self.is_closed => return None,
-            Access::Full => None,
-            Access::Restricted(rights) => Some(rights),
+            Access::Granted(allowed) => allowed,
             Access::Unknown | Access::Revoked => return None,
         };
+        if let Some(result) = self.authority.as_ref().and_then(|it| it.read(&self.map, client, operation)) {
+            return Some(result);
+        }
         let (mut map, mut journal) = (self.map.clone(), Journal::default());
         let context = Context { client, seq, index: 0, room: MAX_RESULT_BYTES - BODY_BYTES - RESULT_BYTES };
-        let mut space = Space::journaled(&mut map, &mut journal).restricted_to(rights);
+        let mut space = Space::journaled(&mut map, &mut journal).restricted_to(rights).with_privilege(privilege);
         space.count_work(u64::MAX);
         let result = apply(&self.machine, &mut space, &context, operation);
         let end = space.end();
@@ -240,9 +242,9 @@ impl<M: StateMachine> Service<M> {
         migrate: &mut Migration<'_, M>,
     ) -> Executed {
         let verdict;
-        (verdict, course.rights) = self.check(request);
+        (verdict, course.allowed) = self.check(request);
         let (outcome, Execution { seq, result, floor }) = match verdict {
-            Verdict::Execute(slot) => match self.govern((request, course.seq), &slot, migrate) {
+            Verdict::Execute(slot) => match self.govern(course, request, &slot, migrate) {
                 Some(execution) => (ExecutionOutcome::Executed, execution),
                 None => (ExecutionOutcome::Executed, self.run(course, request, slot)),
             },
@@ -259,19 +261,35 @@ impl<M: StateMachine> Service<M> {
     /// Executes a request if it is a system operation.
     fn govern(
         &mut self,
-        (request, seq): (&Request, Seq),
+        course: &mut Course<'_, '_, M>,
+        request: &Request,
         slot: &Slot,
         migrate: &mut Migration<'_, M>,
     ) -> Option<Execution> {
-        let (authority, machine) = (self.authority.as_ref()?, &*self.machine);
-        let done = authority.execute(&mut self.map, (request, seq), &mut |space, to| migrate(machine, space, to))?;
-        let result = Resolution::encoded(request, ReplyBody::Executed(Vec::from([done.result])));
+        let (authority, machine, seq) = (self.authority.as_ref()?, &*self.machine, course.seq);
+        let (mut answer, after) =
+            authority.execute(&mut self.map, (request, seq), &mut |space, to| migrate(machine, space, to))?;
+        if !after.voted.is_empty() {
+            answer = SystemAnswer::Executed { results: self.apply_voted(course, request.key().client, &after.voted) };
+        }
+        let result = Resolution::encoded(request, ReplyBody::Executed(Vec::from([answer.encoded()])));
         let floor = sessions::record(&mut self.map, slot.clone(), seq, &result);
-        done.revoked.into_iter().for_each(|client| sessions::forget(&mut self.map, client));
+        after.revoked.into_iter().for_each(|client| sessions::forget(&mut self.map, client));
         // Clients that follow changes read again, and so learn that their rights have changed.
         self.written = seq;
         self.note_closing();
         Some(Execution { seq, result, floor })
+    }
+
+    /// Applies the operations for which the operators have voted, with all rights. `client` has cast the last vote.
+    fn apply_voted(&mut self, course: &mut Course<'_, '_, M>, client: ClientId, operations: &[Bytes]) -> Vec<Bytes> {
+        course.allowed = Allowed::default();
+        let apply = |operation| {
+            let context = Context { client, seq: course.seq, index: course.index, room: MAX_VOTED_BYTES };
+            course.index += 1;
+            self.answer(course, &context, operation).filter(|result| result.len() <= context.room).unwrap_or_default()
+        };
+        operations.iter().map(apply).collect()
     }
 
     fn run(&mut self, course: &mut Course<'_, '_, M>, request: &Request, slot: Slot) -> Execution {
@@ -314,8 +332,9 @@ impl<M: StateMachine> Service<M> {
 
     /// Applies one operation. If it has no result, its writes are undone.
     fn answer(&mut self, course: &mut Course<'_, '_, M>, context: &Context, operation: &Bytes) -> Option<Bytes> {
-        let Course { seq, served, journal, rights, apply, .. } = course;
-        let space = Space::journaled(&mut self.map, journal).restricted_to(rights.clone());
+        let Course { seq, served, journal, allowed, apply, .. } = course;
+        let space = Space::journaled(&mut self.map, journal).restricted_to(allowed.rights.clone());
+        let space = space.with_privilege(allowed.privilege);
         let mut space = if served.contains_key(&context.client) { space.for_further_operation() } else { space };
         let work = served.entry(context.client).or_default();
         space.count_work(*work);
@@ -349,8 +368,8 @@ struct Course<'c, 'a, M> {
     served: BTreeMap<ClientId, u64>,
     /// The values that the current operation has overwritten.
     journal: Journal,
-    /// The rights of the current request's client, unless it may read and write everything.
-    rights: Option<Arc<Rights>>,
+    /// What the current request may ask of the service.
+    allowed: Allowed,
     apply: &'c mut Apply<'a, M>,
 }
 

@@ -4,7 +4,7 @@
 //! each key that it is given, and removes it from each key that it returns. So a state machine cannot access the part
 //! with the client sessions.
 
-use crate::governance::{Records, Rights};
+use crate::governance::{Privilege, Records, Rights, Suspension};
 use crate::map::{MAX_KEY_BYTES, MapError, MerkleMap};
 use alloc::collections::BTreeMap;
 use alloc::string::String;
@@ -37,6 +37,7 @@ pub struct Space<'a> {
     rights: Option<Arc<Rights>>,
     /// Whether the service has taken it upon itself to enforce them.
     are_rights_checked: bool,
+    privilege: Privilege,
     past: Past,
 }
 
@@ -62,6 +63,7 @@ impl<'a> Space<'a> {
             work: 0,
             rights: None,
             are_rights_checked: false,
+            privilege: Privilege::Full,
             past: Past::default(),
         }
     }
@@ -114,6 +116,25 @@ impl<'a> Space<'a> {
     pub fn rights(&mut self) -> Option<Arc<Rights>> {
         self.are_rights_checked = true;
         self.rights.clone()
+    }
+
+    /// The same for an operation with this privilege.
+    #[must_use]
+    #[doc(hidden)]
+    pub fn with_privilege(self, privilege: Privilege) -> Self {
+        Self { privilege, ..self }
+    }
+
+    /// How far the operation may change what restrains all clients of the service.
+    #[doc(hidden)]
+    pub fn privilege(&self) -> Privilege {
+        self.privilege
+    }
+
+    /// The suspensions of a client under joint governance.
+    #[doc(hidden)]
+    pub fn suspension(&self, client: ClientId) -> Suspension {
+        Records::of(self.map).suspension(client)
     }
 
     /// Whether this operation has written something. Always false in a space that was made with [`Space::new`].

@@ -8,20 +8,22 @@ mod consents;
 mod edits;
 mod plan;
 mod propose;
+mod registry;
 
 pub use arguments::{Apply, Approve, ChangeCommand, Propose};
 
-use crate::ceremony::folders::{self, Role};
-use crate::ceremony::text::{next, say, unusable};
-use crate::ceremony::{review, signed};
+use crate::ceremony::card::Card;
+use crate::ceremony::folders::{self, OPERATOR_KEY, Role};
+use crate::ceremony::text::{next, now_ms, say, unusable};
+use crate::ceremony::{notes, review, signed};
 use crate::failure::Failure;
 use crate::output::typed;
 use crate::session::block_on;
 use plan::Plan;
 use std::path::Path;
-use std::time::SystemTime;
 use synod_kernel::change::{Chain, Successor};
-use synod_node::files::ClusterFile;
+use synod_kernel::descriptor::{Descriptor, OperatorEntry};
+use synod_node::files::{ClusterFile, NEXT_FOLDER, VOTING_KEY};
 
 /// Runs one step of a change.
 pub fn run(command: &ChangeCommand) -> Result<(), Failure> {
@@ -32,18 +34,27 @@ pub fn run(command: &ChangeCommand) -> Result<(), Failure> {
     }
 }
 
-fn approve(Approve { file, dir, review }: &Approve) -> Result<(), Failure> {
+fn approve(Approve { file, dir, review, unsigned: excused }: &Approve) -> Result<(), Failure> {
     let folder = Role::Operator.folder(dir)?;
-    let (chain, successor) = read(file)?;
+    let (chain, successor, cards) = read(file)?;
     let chain = folders::longer_chain(&folder, &chain)?;
-    let plan = Plan::new(&chain, &successor).map_err(|why| unusable(file, why))?;
+    let plan = Plan::new(&chain, &successor, &cards).map_err(|why| unusable(file, why))?;
     say(format_args!("{plan}{}", review::memory(&successor.draft)))?;
     plan.check_time(now_ms()).map_err(|why| unusable(file, why))?;
-    let (operator, key) = folders::operator(&folder, chain.current().contents())?;
+    let (before, after) = (chain.current().contents(), &successor.draft.descriptor);
+    let (operator, key) = folders::operator(&folder, before)?;
+    if let Some(what) = exchanged_key(dir, operator, [before, after])? {
+        let why =
+            format!("it replaces {what} by one that is not in your folder; do not approve it, and tell the others");
+        return Err(unusable(file, why));
+    }
+    plan.check_signatures(excused).map_err(|why| unusable(file, why))?;
     let (typed_file, dir) = (typed(file), typed(dir));
     if *review {
+        notes::note_review(&folder, file, &successor.draft.digest())?;
         return next("Nothing was signed. To approve, run:", format_args!("change approve {typed_file} --dir {dir}"));
     }
+    notes::check_review(&folder, file, &successor.draft.digest())?;
     folders::store_chain(&folder, &chain)?;
     folders::finish_rotation(&folder, &chain)?;
     let path = signed::beside(file, operator, "approval");
@@ -52,18 +63,36 @@ fn approve(Approve { file, dir, review }: &Approve) -> Result<(), Failure> {
     next(sentence, format_args!("change apply {typed_file} *.approval --dir CLIENT"))
 }
 
-/// Reads the file of a change, and verifies its chain.
-fn read(path: &Path) -> Result<(Chain, Successor), Failure> {
+/// The key of this operator that a change replaces by another one than the next key in `dir`.
+fn exchanged_key(
+    dir: &Path,
+    own: &OperatorEntry,
+    [before, after]: [&Descriptor; 2],
+) -> Result<Option<&'static str>, Failure> {
+    let waiting = |role: Role, name| {
+        let path = role.find(dir).map(|folder| folder.join(NEXT_FOLDER).join(name)).filter(|path| path.exists());
+        path.map(|path| folders::public_key(&path)).transpose()
+    };
+    let next = waiting(Role::Operator, OPERATOR_KEY)?;
+    if after.operators.iter().any(|new| new.name == own.name && new.key != own.key && Some(new.key) != next) {
+        return Ok(Some("your operator's key"));
+    }
+    // Whoever has stolen the replica's key can sign a rotation, too. Only a replica's folder that is at hand can tell.
+    let Some((replica, next)) = Role::Replica.find(dir).zip(waiting(Role::Replica, VOTING_KEY)?) else {
+        return Ok(None);
+    };
+    let key = folders::public_key(&replica.join(VOTING_KEY))?;
+    let address = before.replicas.iter().find(|old| old.voting_key == key).map(|old| &old.address);
+    let mut in_its_place = after.replicas.iter().filter(|new| Some(&new.address) == address);
+    Ok(in_its_place.any(|new| ![key, next].contains(&new.voting_key)).then_some("your replica's voting key"))
+}
+
+/// Reads the file of a change, and verifies its chain and its cards.
+fn read(path: &Path) -> Result<(Chain, Successor, Vec<Card>), Failure> {
     let file = ClusterFile::read(path)?;
     let why = "this is a descriptor or a draft, and no change; make one with `synod change propose`";
     let successor = file.proposal().cloned().ok_or_else(|| unusable(path, why))?;
-    Ok((file.chain(path)?, successor))
-}
-
-/// Milliseconds since 1970.
-fn now_ms() -> u64 {
-    let elapsed = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
-    u64::try_from(elapsed.as_millis()).unwrap_or(u64::MAX)
+    Ok((file.chain(path)?, successor, Card::attached_to(&file, path)?))
 }
 
 #[cfg(test)]

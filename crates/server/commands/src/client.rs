@@ -1,23 +1,29 @@
-//! `synod client`: makes the keys of a client, and has administrators register, restrict, list and revoke clients.
+//! `synod client`: makes the keys of a client, and has administrators register, restrict, suspend, list and revoke
+//! clients.
 
 mod arguments;
+mod listing;
 
 pub use arguments::ClientCommand;
 
-use crate::ceremony::card::Card;
+use crate::ceremony::card::{Card, Pair};
 use crate::ceremony::connection::{self, order};
-use crate::ceremony::text::{fingerprint, misuse, next, say, shown, spelled, unusable};
+use crate::ceremony::retention::is_called;
+use crate::ceremony::review;
+use crate::ceremony::text::{label, misuse, next, say, shown, spelled, unusable};
 use crate::failure::{Cause, Failure};
 use crate::init::make_client;
-use crate::output::{self, Layout, Text, typed};
+use crate::output::typed;
 use crate::session::block_on;
-use arguments::{Administrator, GivenRights, NewClient};
-use bytes::Bytes;
-use serde_json::json;
+use crate::trust::tell_if_development;
+use crate::vote::{self, Administrator, Voter};
+use arguments::{GivenRights, NewClient};
+use listing::Listing;
 use std::path::Path;
+use synod_kernel::descriptor::Descriptor;
 use synod_node::Client;
-use synod_node::files::{ClusterFile, DESCRIPTOR_FILE};
-use synod_state::governance::{Denial, Registration, Rights, SystemAnswer, SystemOperation};
+use synod_node::files::{ClusterFile, DESCRIPTOR_FILE, RightsTable};
+use synod_state::governance::{Action, Denial, Registration, Rights, SystemOperation};
 use synod_stores::store::Store;
 
 /// Runs one command about clients.
@@ -27,53 +33,92 @@ pub fn run(command: &ClientCommand) -> Result<(), Failure> {
         ClientCommand::Add { card, rights, by } => block_on(add(card, rights, by)),
         ClientCommand::Grant { name, rights, by } => block_on(grant(name, rights, by)),
         ClientCommand::Revoke { name, by } => block_on(revoke(name, by)),
-        ClientCommand::List { json, by } => {
-            let clients = block_on(async { list(&connect(by).await?).await })?;
-            if *json { print_json(&clients) } else { say(clients.iter().map(describe).collect::<String>()) }
-        }
+        ClientCommand::Suspend { name, by } => block_on(suspend(name, by)),
+        ClientCommand::Resume { name, by } => block_on(resume(name, by)),
+        ClientCommand::RenewSuspension { operator, by } => block_on(renew(operator, by)),
+        ClientCommand::List { json, by } => block_on(async {
+            let listing = Listing::ask(&connect(by).await?).await?;
+            if *json { listing.print_json() } else { say(listing.describe()) }
+        }),
     }
 }
 
-fn init(NewClient { name, dir, descriptor }: &NewClient) -> Result<(), Failure> {
+fn init(NewClient { name, dir, descriptor, rights }: &NewClient) -> Result<(), Failure> {
+    let Some(descriptor) = descriptor else { return init_first(name, dir, &rights.rights()?) };
     let file = ClusterFile::read(descriptor)?.without_proposal();
     let chain = file.chain(descriptor)?;
     let cluster = spelled(&chain.clusters()[0].digest());
-    let card = Card { name: name.clone(), client: Some(make_client(dir)?), ..Card::default() };
+    let path = make_card(name, dir, None)?;
     file.write(&dir.join(DESCRIPTOR_FILE))?;
-    let path = dir.join(format!("{name}.card"));
-    card.write(&path)?;
-    let (path, fingerprints) = (typed(&path), card.fingerprints());
-    say(format_args!("Made a client for the cluster of this name; compare it with an operator:\n  {cluster}"))?;
-    say(format_args!("The public card {path} has this fingerprint:\n{fingerprints}"))?;
+    say(format_args!("The client is for the cluster of this name; compare it with an operator:\n  {cluster}"))?;
+    tell_if_development(&chain);
     let prefix = if Store::of_service(chain.current().service()).is_some() { "PREFIX" } else { "''" };
     let add = format_args!("client add {path} --write {prefix} --dir ADMINISTRATOR");
     next("Send the card to an administrator, who runs:", add)
 }
 
-async fn add(path: &Path, rights: &GivenRights, by: &Administrator) -> Result<(), Failure> {
-    let (Card { name, client: keys, .. }, rights) = (Card::read(path)?, rights.rights()?);
+/// Makes a client for a cluster that does not exist yet.
+fn init_first(name: &str, dir: &Path, rights: &Rights) -> Result<(), Failure> {
+    if rights.administer {
+        return Err(misuse(Denial::NoFurtherAdministrator));
+    }
+    let path = make_card(name, dir, Some(rights.into()))?;
+    say(format_args!("It asks for these rights:\n{}", allowed(rights)))?;
+    let draft = format_args!("genesis draft {path} OTHER.card... --governance joint --out draft.toml");
+    next("Send the card to whoever makes the draft, who runs:", draft)?;
+    next("When all operators have signed, run:", format_args!("join draft.toml *.signature --dir {}", typed(dir)))
+}
+
+/// Makes the folder and the card of a client. Returns the card's path as it is typed.
+fn make_card(name: &str, dir: &Path, rights: Option<RightsTable>) -> Result<String, Failure> {
+    let seeds = make_client(dir)?;
+    let card = Card { name: name.to_owned(), client: Some(Pair::of(&seeds)), rights, ..Card::default() }.signed(&seeds);
+    let path = dir.join(format!("{name}.card"));
+    card.write(&path)?;
+    let (path, fingerprints) = (typed(&path), card.fingerprints());
+    say(format_args!("Made a client. Its public card {path} has this fingerprint:\n{fingerprints}")).map(|()| path)
+}
+
+async fn add(path: &Path, rights: &GivenRights, by: &Voter) -> Result<(), Failure> {
+    let Card { name, client: keys, .. } = Card::read(path)?;
     let keys = keys.ok_or_else(|| unusable(path, "this card has no client; make one with `synod client init`"))?;
-    let client = connect(by).await?;
+    let (rights, client) = (rights.rights()?, connect(&by.administrator).await?);
+    check_rights(client.cluster().contents(), &rights)?;
+    let register = Action::Register { name: name.clone(), keys: Box::new(keys.possessions()), rights: rights.clone() };
     let is_same = |it: &Registration| *it.client.as_bytes() == keys.signing.key && it.rights == rights;
-    let possessions = Box::new(keys.possessions());
-    let register = SystemOperation::Register { name: name.clone(), keys: possessions, rights: rights.clone() };
-    if let Err(failure) = order(&client, &register).await {
+    match vote::decide(&client, by, register, None).await {
+        Ok(Some(_)) => {}
+        Ok(None) => return warn_of_prefixes(&client, &rights),
         // An earlier attempt may have succeeded without an answer.
-        if failure.cause() != Cause::Failed || !list(&client).await?.iter().any(is_same) {
-            return Err(failure);
+        Err(failure) if failure.cause() == Cause::Failed && connection::clients(&client).await?.iter().any(is_same) => {
         }
+        Err(failure) => return Err(failure),
     }
     say(format_args!("Registered {name}, {}, which may:\n{}", keys.fingerprint(), allowed(&rights)))?;
     warn_of_prefixes(&client, &rights)?;
-    next("The client can work now. To see all clients, run:", format_args!("client list --dir {}", typed(&by.dir)))
+    let list = format_args!("client list --dir {}", typed(&by.administrator.dir));
+    next("The client can work now. To see all clients, run:", list)
 }
 
-async fn grant(name: &str, rights: &GivenRights, by: &Administrator) -> Result<(), Failure> {
-    let (rights, client) = (rights.rights()?, connect(by).await?);
+async fn grant(name: &str, rights: &GivenRights, by: &Voter) -> Result<(), Failure> {
+    let (rights, client) = (rights.rights()?, connect(&by.administrator).await?);
+    check_rights(client.cluster().contents(), &rights)?;
     let found = find(&client, name).await?;
-    order(&client, &SystemOperation::Grant { client: found.client, rights: rights.clone() }).await?;
-    say(format_args!("From now on {} may only:\n{}", shown(&found.name), allowed(&rights)))?;
+    let action = Action::Grant { client: found.client, rights: rights.clone() };
+    if vote::decide(&client, by, action, Some(&found.entry())).await?.is_some() {
+        say(format_args!("From now on {} may only:\n{}", label(&found.name), allowed(&rights)))?;
+    }
     warn_of_prefixes(&client, &rights)
+}
+
+fn check_rights(descriptor: &Descriptor, rights: &Rights) -> Result<(), Failure> {
+    if rights.need_joint_governance() && !descriptor.is_joint() {
+        return Err(misuse(
+            "--users and --snapshots need joint governance. Without it, --write '' allows a client to change users, and \
+             --read '' to save snapshots",
+        ));
+    }
+    Ok(())
 }
 
 /// Only synod's stores know which keys an operation concerns.
@@ -88,45 +133,55 @@ fn warn_of_prefixes(client: &Client, rights: &Rights) -> Result<(), Failure> {
     Ok(())
 }
 
-async fn revoke(name: &str, by: &Administrator) -> Result<(), Failure> {
-    let client = connect(by).await?;
+async fn revoke(name: &str, by: &Voter) -> Result<(), Failure> {
+    let client = connect(&by.administrator).await?;
     let found = find(&client, name).await?;
-    order(&client, &SystemOperation::Revoke { client: found.client }).await?;
-    say(format_args!("Revoked {}. Its keys can never be used again.", shown(&found.name)))
+    let decided = vote::decide(&client, by, Action::Revoke { client: found.client }, Some(&found.entry())).await?;
+    decided.map_or(Ok(()), |_| say(format_args!("Revoked {}. Its keys can never be used again.", label(&found.name))))
 }
 
-async fn connect(Administrator { dir, timeout }: &Administrator) -> Result<Client, Failure> {
-    let folder = connection::open(dir).await?;
+async fn suspend(name: &str, by: &Administrator) -> Result<(), Failure> {
+    let client = vote::joint(connect(by).await?)?;
+    let found = find(&client, name).await?;
+    order(&client, &SystemOperation::Suspend { client: found.client }).await?;
+    let (name, dir) = (label(&found.name), typed(&by.dir));
+    say(format_args!("{name} is suspended: it has no rights, and its leases do not expire."))?;
+    next("To propose that it is removed for good, run:", format_args!("client revoke {name} --dir {dir}"))?;
+    next("To propose that it gets its rights back, run:", format_args!("client resume {name} --dir {dir}"))
+}
+
+async fn resume(name: &str, by: &Voter) -> Result<(), Failure> {
+    let client = vote::joint(connect(&by.administrator).await?)?;
+    let found = find(&client, name).await?;
+    let decided = vote::decide(&client, by, Action::Resume { client: found.client }, Some(&found.entry())).await?;
+    decided.map_or(Ok(()), |_| say(format_args!("{} has its rights back.", label(&found.name))))
+}
+
+async fn renew(operator: &str, by: &Voter) -> Result<(), Failure> {
+    let client = vote::joint(connect(&by.administrator).await?)?;
+    if client.cluster().contents().operators.iter().all(|entry| entry.name != operator) {
+        return Err(Failure::new(Cause::Failed, format_args!("there is no operator {}", label(operator))));
+    }
+    let decided = vote::decide(&client, by, Action::Renew { operator: operator.to_owned() }, None).await?;
+    decided.map_or(Ok(()), |_| say(format_args!("{} can suspend a client again.", label(operator))))
+}
+
+async fn connect(by: &Administrator) -> Result<Client, Failure> {
+    let folder = connection::open(&by.dir).await?;
     if folder.cluster().contents().governance.is_none() {
         let why = "this cluster has no administrators yet; name one with `synod change propose --administrator NAME`";
         return Err(Failure::new(Cause::Configuration, why));
     }
-    connection::connect(&folder, *timeout).await
-}
-
-/// All clients that this client may see, in the order of their names.
-async fn list(client: &Client) -> Result<Vec<Registration>, Failure> {
-    let mut all: Vec<Registration> = Vec::new();
-    loop {
-        let after = all.last().map(|last| last.client);
-        let SystemAnswer::Clients { clients, more } = order(client, &SystemOperation::Clients { after }).await? else {
-            return Err(Failure::new(Cause::Unverified, Denial::Malformed));
-        };
-        all.extend(clients);
-        if !more {
-            all.sort_by(|one, other| one.name.cmp(&other.name));
-            return Ok(all);
-        }
-    }
+    connection::connect(&folder, by.timeout).await
 }
 
 /// The client with this name or this fingerprint.
 async fn find(client: &Client, name: &str) -> Result<Registration, Failure> {
-    let mut clients = list(client).await?;
+    let mut clients = connection::clients(client).await?;
     if !clients.iter().any(|it| it.client == client.identity() && it.rights.administer) {
         return Err(Failure::new(Cause::Failed, Denial::NotAllowed));
     }
-    clients.retain(|it| it.name == name || fingerprint_of(it) == name);
+    clients.retain(|it| is_called(it, name));
     match (clients.pop(), clients.is_empty()) {
         (Some(found), true) => Ok(found),
         (Some(_), false) => Err(misuse(format_args!("several clients are called {name}; give the fingerprint"))),
@@ -137,44 +192,9 @@ async fn find(client: &Client, name: &str) -> Result<Registration, Failure> {
     }
 }
 
-fn fingerprint_of(registration: &Registration) -> String {
-    fingerprint(&[*registration.client.as_bytes(), registration.transport_key])
-}
-
-fn describe(registration: &Registration) -> String {
-    let (name, keys) = (shown(&registration.name), fingerprint_of(registration));
-    if registration.is_replica {
-        return format!("{name}, {keys}, belongs to a replica\n");
-    }
-    let origin = if registration.is_named_by_operators() { ", named by the operators" } else { "" };
-    format!("{name}, {keys}{origin}\n{}", allowed(&registration.rights))
-}
-
 /// One line for each right.
-pub(crate) fn allowed(Rights { read, write, administer }: &Rights) -> String {
-    let keys = |prefix: &Bytes| match &prefix[..] {
-        [] => "all keys".to_owned(),
-        prefix => format!("keys that begin with `{}`", output::escaped(prefix, Layout::Cell)),
-    };
-    let verb = |prefix| if read.contains(prefix) { "read and write" } else { "write" };
-    let writes = write.iter().map(|prefix| format!("  {} {}\n", verb(prefix), keys(prefix)));
-    let reads = read.iter().filter(|prefix| !write.contains(prefix)).map(|prefix| format!("  read {}\n", keys(prefix)));
-    writes.chain(reads).chain(administer.then(|| "  administer clients\n".to_owned())).collect()
-}
-
-fn print_json(clients: &[Registration]) -> Result<(), Failure> {
-    let texts = |prefixes: &[Bytes]| json!(prefixes.iter().map(|prefix| Text(prefix)).collect::<Vec<_>>());
-    let report = |it: &Registration| {
-        json!({
-            "name": it.name,
-            "fingerprint": fingerprint_of(it),
-            "key": hex::encode(it.client.as_bytes()),
-            "read": texts(&it.rights.read),
-            "write": texts(&it.rights.write),
-            "administer": it.rights.administer,
-            "replica": it.is_replica,
-            "granted_by": it.by.map(|by| hex::encode(by.as_bytes())),
-        })
-    };
-    output::print_json(&clients.iter().map(report).collect::<Vec<_>>())
+fn allowed(rights: &Rights) -> String {
+    let phrases = review::rights(rights).into_iter().chain(rights.administer.then(|| "administer clients".to_owned()));
+    let lines: String = phrases.map(|phrase| format!("  {phrase}\n")).collect();
+    if lines.is_empty() { "  do nothing\n".to_owned() } else { lines }
 }

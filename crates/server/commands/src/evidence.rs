@@ -12,7 +12,7 @@ use crate::ceremony::text::{next, say, shown, unusable};
 use crate::failure::{Cause, Failure};
 use crate::output::{self, typed};
 use crate::stderr::tell;
-use crate::trust::unverified;
+use crate::trust::{tell_if_development, unverified};
 use arguments::{Export, List, Show, Source, Verify};
 use gather::Held;
 use serde_json::json;
@@ -84,6 +84,7 @@ fn verify(Verify { file, trust, json }: &Verify) -> Result<(), Failure> {
         }
         Err(why) => return Err(unverified(file, format_args!("this file proves nothing: {why}"))),
     };
+    tell_if_development(&trusted);
     let newest = if trusted.epoch() > verified.cluster().epoch() { trusted.current() } else { verified.cluster() };
     if *json {
         output::print_json(&report::json(&verified, newest))

@@ -11,13 +11,14 @@ use clap::Args;
 use std::fs::OpenOptions;
 use std::io::Write;
 use std::path::{Path, PathBuf};
-use synod_node::files::{self, CLIENT_KEY, TRANSPORT_KEY};
+use synod_node::files::{self, CLIENT_KEY, SecretSeed, TRANSPORT_KEY, replica_client_seeds};
 use synod_node::genesis::{Endpoints, new_seed};
 
 /// Make the keys of an operator and its replica, and a card to hand out
 ///
 /// Makes three folders. `operator` signs descriptors, and belongs on a machine without a network. `replica` belongs on
-/// the replica's machine. `client` is an administrator, and belongs on your own machine. The card has public keys only.
+/// the replica's machine. `client` administers clients or votes on them, and belongs on your own machine. The card has
+/// public keys only.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
@@ -56,21 +57,30 @@ pub fn run(Init { name, address, admin, replica_only, dir }: &Init) -> Result<()
         set_listen(&replica.join("replica.toml"), &listen)?;
     }
     let mut card = Card { name: name.clone(), replica: Some(Replica::of(endpoints, &seeds)), ..Card::default() };
+    let mut signers: Vec<SecretSeed> = replica_client_seeds(&seeds[0]).into_iter().chain(seeds).collect();
     let mut made = format!("  {}: for the replica's machine\n", typed(&replica));
     let path = dir.join(if *replica_only { format!("{name}-replica.card") } else { format!("{name}.card") });
     if !replica_only {
         let [operator, client] = [Role::Operator, Role::Client].map(|role| dir.join(role.name()));
-        card.client = Some(make_client(&client)?);
-        card.operator = Some(make_operator(&operator, name)?);
-        card.write(&operator.join(OWN_CARD))?;
+        let (operator_seed, client_seeds) = (make_operator(&operator, name)?, make_client(&client)?);
+        (card.operator, card.client) = (Some(Key::of(&operator_seed)), Some(Pair::of(&client_seeds)));
+        signers.extend(client_seeds.into_iter().chain([operator_seed]));
         made += &format!("  {}: signs descriptors; keep it offline\n", typed(&operator));
         made += &format!("  {}: an administrator; keep it off the replica's machine\n", typed(&client));
+    }
+    let card = card.signed(&signers);
+    if !replica_only {
+        Role::ALL.into_iter().try_for_each(|role| card.write(&dir.join(role.name()).join(OWN_CARD)))?;
     }
     card.write(&path)?;
     let (path, fingerprints) = (typed(&path), card.fingerprints());
     say(format_args!("Made these folders with secret keys:\n{made}The public card {path} has these fingerprints:"))?;
     say(fingerprints)?;
-    let draft = format_args!("genesis draft {path} OTHER.card... --out draft.toml");
+    if *replica_only {
+        let sentence = "Sign the card with your operator's key, so that the others can tell that it is yours:";
+        next(sentence, format_args!("endorse {path} --dir OPERATOR"))?;
+    }
+    let draft = format_args!("genesis draft {path} OTHER.card... --governance joint --out draft.toml");
     next("Hand out the card. For a new cluster, one of you collects all cards and runs:", draft)?;
     let propose = format_args!("change propose --add {path} --dir CLIENT --out change.toml");
     next("For a cluster that exists, one of its operators runs:", propose)
@@ -84,18 +94,18 @@ fn set_listen(settings: &Path, listen: &str) -> Result<(), Failure> {
     written.map_err(|error| refused(settings, &error))
 }
 
-fn make_operator(dir: &Path, name: &str) -> Result<Key, Failure> {
+fn make_operator(dir: &Path, name: &str) -> Result<SecretSeed, Failure> {
     let seed = new_seed()?;
     files::create_folder(dir)?;
     files::write_key(&dir.join(OPERATOR_KEY), &format!("key of the operator {name}"), &seed)?;
-    Ok(Key::of(&seed))
+    Ok(seed)
 }
 
-/// Makes the folder of a client, without a descriptor.
-pub(crate) fn make_client(dir: &Path) -> Result<Pair, Failure> {
+/// Makes the folder of a client, without a descriptor. Returns the seeds of its keys.
+pub(crate) fn make_client(dir: &Path) -> Result<[SecretSeed; 2], Failure> {
     let seeds = folders::new_seeds()?;
     folders::create(dir)?;
     files::write_key(&dir.join(CLIENT_KEY), "key of a client", &seeds[0])?;
     files::write_key(&dir.join(TRANSPORT_KEY), "transport key of a client", &seeds[1])?;
-    Ok(Pair::of(&seeds))
+    Ok(seeds)
 }

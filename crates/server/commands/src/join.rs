@@ -1,16 +1,20 @@
 //! `synod join`: puts a verified descriptor into an operator's folders.
 
-use crate::ceremony::folders::{self, Role};
-use crate::ceremony::signed;
+use crate::ceremony::card::Card;
+use crate::ceremony::folders::{self, OWN_CARD, Role};
 use crate::ceremony::text::{next, say, shown, spelled, unusable};
+use crate::ceremony::{notes, signed};
 use crate::failure::Failure;
+use crate::genesis::ceremony::altered;
 use crate::output::typed;
 use crate::snapshot::first::First;
+use crate::trust::tell_if_development;
 use clap::Args;
 use std::path::{Path, PathBuf};
+use synod_kernel::Digest;
 use synod_kernel::change::Chain;
 use synod_kernel::descriptor::{Descriptor, Draft};
-use synod_node::files::{ClusterFile, DESCRIPTOR_FILE, OperatorSignature};
+use synod_node::files::{ClusterFile, DESCRIPTOR_FILE, OperatorSignature, parse_hex};
 use synod_stores::store::Store;
 
 /// Put the descriptor of a cluster into your folders
@@ -34,43 +38,58 @@ pub struct Join {
     /// The folder that `init` has made, or one of the folders in it
     #[arg(long)]
     dir: PathBuf,
+    /// Refuse the file unless the cluster has this name: the digest that the operators have compared
+    #[arg(long, value_name = "DIGEST", value_parser = parse_digest)]
+    name: Option<Digest>,
+}
+
+fn parse_digest(text: &str) -> Result<Digest, String> {
+    let digits = text.split_whitespace().collect::<String>().to_ascii_lowercase();
+    parse_hex(&digits).map(Digest).ok_or_else(|| "the name of a cluster has 64 hexadecimal digits".to_owned())
 }
 
 /// Verifies the descriptor, and writes it into each folder.
-pub fn run(Join { file: path, signatures, from, dir }: &Join) -> Result<(), Failure> {
+pub fn run(Join { file: path, signatures, from, dir, name: expected }: &Join) -> Result<(), Failure> {
     let found: Vec<_> = Role::ALL.into_iter().filter_map(|role| Some((role, role.find(dir)?))).collect();
     if found.is_empty() {
         return Err(unusable(dir, "there are no keys here; give the folder that `synod init` has made as --dir"));
     }
     let file = with_signatures(path, signatures)?;
     let chain = file.chain(path)?;
-    let proposed = file.proposal().map(|successor| &successor.draft.descriptor);
-    let mut is_named = false;
-    // All folders are checked before any is written.
-    for (role, folder) in &found {
-        let key = folders::public_key(&folder.join(role.key_file()))?;
-        let has_key = |descriptor: &Descriptor| descriptor.keys().contains_key(&key);
-        is_named |= has_key(chain.current().contents()) || proposed.is_some_and(has_key);
-        if folder.join(DESCRIPTOR_FILE).exists() {
-            folders::longer_chain(folder, &chain)?;
-            is_named = true;
-        }
+    let name = chain.clusters()[0].digest();
+    if expected.is_some_and(|expected| expected != name) {
+        return Err(unusable(
+            path,
+            "this is another cluster than --name says; get the file again, and tell the others",
+        ));
     }
-    if !is_named && (!signatures.is_empty() || proposed.is_some()) {
+    // A change that is stale, or that the file's chain has left behind, names nobody.
+    let proposal = file.proposal().filter(|successor| successor.draft.descriptor.epoch > chain.epoch().get());
+    if let Some(Err(why)) = proposal.map(|successor| successor.review(chain.current())) {
+        return Err(unusable(path, format_args!("the change cannot be made: {why}")));
+    }
+    let offer = Offer { path, chain: &chain, proposed: proposal.map(|successor| &successor.draft.descriptor) };
+    // All folders are checked before any is written.
+    let standings = found.iter().map(|(role, folder)| offer.check(*role, folder, *expected));
+    let standing = standings.collect::<Result<Vec<_>, _>>()?.into_iter().max().unwrap_or(Standing::Stranger);
+    if standing == Standing::Stranger && (!signatures.is_empty() || offer.proposed.is_some()) {
         return Err(unusable(path, "it has none of the keys in --dir; check the folder, or send your card again"));
     }
     let draft = Draft { descriptor: file.contents().clone(), service: file.service().cloned() };
-    let (file, first) = (file.without_proposal(), First::read_for(from.as_deref(), &draft)?);
+    let first = First::read_for(from.as_deref(), &draft)?;
     for (role, folder) in &found {
         first.iter().filter(|_| *role == Role::Replica).try_for_each(|first| first.install(folder))?;
-        store(*role, folder, &file, &chain)?;
+        // A new client learns from the change where to ask for the proof of the switch.
+        let awaited = proposal.filter(|_| *role == Role::Client).cloned();
+        let stored = awaited.into_iter().fold(file.clone().without_proposal(), ClusterFile::with_proposal);
+        store(*role, folder, &stored, &chain)?;
     }
-    let name = spelled(&chain.clusters()[0].digest());
-    say(format_args!("Joined in epoch {}. The cluster has this name:\n  {name}", chain.epoch().get()))?;
-    if signatures.is_empty() {
+    say(format_args!("Joined in epoch {}. The cluster has this name:\n  {}", chain.epoch().get(), spelled(&name)))?;
+    tell_if_development(&chain);
+    if standing < Standing::Certain && expected.is_none() {
         say("Compare the name with one of its operators, by telephone.")?;
     }
-    if !is_named {
+    if standing == Standing::Stranger {
         say("The descriptor does not have your keys yet. They get their place with a change.")?;
     }
     match found.iter().find(|(role, _)| *role == Role::Replica) {
@@ -82,14 +101,62 @@ pub fn run(Join { file: path, signatures, from, dir }: &Join) -> Result<(), Fail
     }
 }
 
-/// Reads a file, and adds the signatures if it is a draft.
+/// What a file offers to join.
+struct Offer<'a> {
+    path: &'a Path,
+    chain: &'a Chain,
+    proposed: Option<&'a Descriptor>,
+}
+
+/// What a folder knows of the cluster that it joins.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Standing {
+    /// No descriptor has its key.
+    Stranger,
+    /// A descriptor has its key, which anybody could have copied from its card.
+    Named,
+    /// Its own operator has signed the first descriptor, or it has joined before.
+    Certain,
+}
+
+impl Offer<'_> {
+    /// Refuses a cluster that has the key of a folder otherwise than its owner has handed it out.
+    fn check(&self, role: Role, folder: &Path, expected: Option<Digest>) -> Result<Standing, Failure> {
+        if folder.join(DESCRIPTOR_FILE).exists() {
+            return folders::longer_chain(folder, self.chain).map(|_| Standing::Certain);
+        }
+        let (key, first) = (folders::public_key(&folder.join(role.key_file()))?, &self.chain.clusters()[0]);
+        let is_founder = first.contents().keys().contains_key(&key);
+        if notes::signed(folder)?.is_some_and(|signed| signed != first.digest()) && (is_founder || expected.is_none()) {
+            let why = "this is not the draft that you have signed last; get that one again, and tell the others. To \
+                       join a running cluster instead, give its name with --name";
+            return Err(unusable(self.path, why));
+        }
+        let mut all = self.chain.clusters().iter().map(|cluster| cluster.contents()).chain(self.proposed);
+        let has_key =
+            |it: &&Descriptor| it.keys().contains_key(&key) || it.grants().iter().any(|it| it.client.key == key);
+        let Some(entered) = all.find(has_key) else { return Ok(Standing::Stranger) };
+        let own = folder.join(OWN_CARD);
+        // A change can take the client of a card alone.
+        if !own.exists() || role == Role::Client && !is_founder {
+            return Ok(Standing::Named);
+        }
+        if let Some(part) = altered(entered, &Card::read(&own)?) {
+            let why = format!("your {part} is missing or differs from your card; do not use it, and tell the others");
+            return Err(unusable(self.path, why));
+        }
+        Ok(if is_founder { Standing::Certain } else { Standing::Named })
+    }
+}
+
+/// Reads a file, checks that the given signatures are for it, and adds them if it is a draft.
 fn with_signatures(path: &Path, signatures: &[PathBuf]) -> Result<ClusterFile, Failure> {
     let file = ClusterFile::read(path)?;
+    let (descriptor, service) = (file.contents(), file.service());
+    let signed = signed::read(signatures, &descriptor.operators, &descriptor.digest_with(service))?;
     if !file.signatures().is_empty() {
         return Ok(file);
     }
-    let (descriptor, service) = (file.contents(), file.service());
-    let signed = signed::read(signatures, &descriptor.operators, &descriptor.digest_with(service))?;
     let missing = (0..).zip(&descriptor.operators).filter(|(at, _)| !signed.iter().any(|it| it.position == *at));
     let missing: Vec<_> = missing.map(|(_, operator)| shown(&operator.name)).collect();
     if !missing.is_empty() {

@@ -6,11 +6,14 @@
 // replica.
 #![warn(clippy::print_stderr, clippy::print_stdout)]
 
+pub mod alarm;
 pub mod arguments;
+pub mod auth;
 mod ceremony;
 pub mod change;
 pub mod client;
 pub mod completion;
+pub mod endorse;
 pub mod evidence;
 pub mod gateway;
 pub mod genesis;
@@ -29,5 +32,6 @@ pub mod start;
 pub mod state;
 pub mod status;
 mod trust;
+pub mod vote;
 
 use synod_terminal::{failure, interrupts, logging, output, stderr};

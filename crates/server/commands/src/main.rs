@@ -4,6 +4,7 @@ use clap::{Parser, Subcommand};
 use std::process::ExitCode;
 use synod_server::program::{self, quietly};
 use synod_server::proof;
+use synod_server::{alarm, auth, endorse, vote};
 use synod_server::{change, client, completion, gateway, genesis, init, join, kv, man, recover, rotate, start, status};
 use synod_server::{evidence, snapshot, state};
 
@@ -44,8 +45,14 @@ enum Command {
     #[command(subcommand)]
     Change(change::ChangeCommand),
     Rotate(rotate::Rotate),
+    Endorse(endorse::Endorse),
     #[command(subcommand)]
     Client(client::ClientCommand),
+    Vote(vote::Vote),
+    #[command(subcommand)]
+    Auth(auth::AuthCommand),
+    #[command(subcommand)]
+    Alarm(alarm::AlarmCommand),
     Kv(kv::Kv),
     #[command(subcommand)]
     Proof(proof::ProofCommand),
@@ -71,6 +78,10 @@ fn main() -> ExitCode {
         Command::Change(arguments) => quietly(change::run, &arguments),
         Command::Rotate(arguments) => quietly(rotate::run, &arguments),
         Command::Client(arguments) => quietly(client::run, &arguments),
+        Command::Endorse(arguments) => quietly(endorse::run, &arguments),
+        Command::Vote(arguments) => quietly(vote::run, &arguments),
+        Command::Auth(arguments) => quietly(auth::run, &arguments),
+        Command::Alarm(arguments) => quietly(alarm::run, &arguments),
         Command::Kv(arguments) => quietly(kv::run, &arguments),
         Command::Proof(arguments) => quietly(proof::run, &arguments),
         Command::Gateway(arguments) => gateway::run(&arguments),

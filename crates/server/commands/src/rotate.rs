@@ -7,7 +7,7 @@ use crate::failure::Failure;
 use crate::output::typed;
 use clap::Args;
 use std::path::{Path, PathBuf};
-use synod_node::files::{self, NEXT_FOLDER, SecretSeed, TRANSPORT_KEY, VOTING_KEY};
+use synod_node::files::{self, NEXT_FOLDER, SecretSeed, TRANSPORT_KEY, VOTING_KEY, replica_client_seeds};
 use synod_node::genesis::{Endpoints, new_seed};
 
 /// Make new keys for a replica or an operator, and a card to propose them
@@ -41,7 +41,8 @@ pub fn run(Rotate { dir }: &Rotate) -> Result<(), Failure> {
 }
 
 fn replica(dir: &Path) -> Result<(Card, PathBuf), Failure> {
-    let (chain, old) = (folders::chain(dir)?, folders::public_key(&dir.join(VOTING_KEY))?);
+    let (chain, old_seed) = (folders::chain(dir)?, files::read_key(&dir.join(VOTING_KEY))?);
+    let old = Key::of(&old_seed).key;
     let descriptor = chain.current().contents();
     let Some((position, entry)) = descriptor.replicas.iter().enumerate().find(|(_, it)| it.voting_key == old) else {
         return Err(unusable(dir, "this replica is no member; start it so that it catches up, or use `synod init`"));
@@ -50,19 +51,23 @@ fn replica(dir: &Path) -> Result<(Card, PathBuf), Failure> {
     let voting = next_key(&dir.join(NEXT_FOLDER), VOTING_KEY, "next voting key of a replica")?;
     let endpoints = Endpoints { address: entry.address.clone(), admin: entry.admin.clone() };
     let name = file_stem(&descriptor.operators[usize::from(entry.operator)].name);
-    let replica = Some(Replica::of(endpoints, &[voting, transport]));
+    let (client, seeds) = (replica_client_seeds(&voting), [voting, transport]);
+    let replica = Some(Replica::of(endpoints, &seeds));
     let card = Card { name, replaces: Some(Retired(old)), replica, ..Card::default() };
+    let card = card.signed(seeds.iter().chain(&client).chain([&old_seed]));
     Ok((card, dir.join(format!("replica-{position}-next.card"))))
 }
 
 fn operator(dir: &Path) -> Result<(Card, PathBuf), Failure> {
     let chain = folders::chain(dir)?;
     folders::finish_rotation(dir, &chain)?;
-    let (entry, _) = folders::operator(dir, chain.current().contents())?;
-    let operator = Some(Key::of(&next_key(&dir.join(NEXT_FOLDER), OPERATOR_KEY, "key of an operator")?));
+    let (entry, old) = folders::operator(dir, chain.current().contents())?;
+    let seed = next_key(&dir.join(NEXT_FOLDER), OPERATOR_KEY, "key of an operator")?;
     let name = file_stem(&entry.name);
     let path = dir.join(format!("{name}-next.card"));
-    Ok((Card { name, replaces: Some(Retired(entry.key)), operator, ..Card::default() }, path))
+    let mut card = Card { name, replaces: Some(Retired(entry.key)), operator: Some(Key::of(&seed)), ..Card::default() };
+    card.sign(&old);
+    Ok((card.signed([&seed]), path))
 }
 
 /// The key that waits in a file, or a new one. A key is never replaced, because a change may name it already.

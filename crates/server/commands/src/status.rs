@@ -5,6 +5,7 @@
 
 mod assessment;
 mod culprits;
+mod governance;
 mod implementations;
 mod layout;
 mod links;

@@ -3,6 +3,8 @@
 use crate::ceremony::folders::Role;
 use crate::ceremony::text::shown;
 use crate::failure::{Cause, Failure};
+use crate::output;
+use crate::stderr::tell;
 use clap::Args;
 use std::fmt::Display;
 use std::path::{Path, PathBuf};
@@ -27,6 +29,21 @@ impl Trust {
         let path = &if given.is_dir() { given.join(DESCRIPTOR_FILE) } else { given };
         Ok(ClusterFile::read(path)?.chain(path)?)
     }
+}
+
+/// Says so if one person has made the keys on which all trust in a chain rests.
+pub(crate) fn tell_if_development(chain: &Chain) {
+    let sentence = match chain.clusters().iter().take_while(|cluster| cluster.contents().dev).count() {
+        0 => return,
+        epochs if epochs == chain.clusters().len() => "warning: this is the descriptor of a development cluster. One \
+            person made all its keys, and can forge anything that it verifies."
+            .to_owned(),
+        epochs => format!(
+            "warning: this cluster began as a development cluster. One person made all its first keys, and can forge \
+             anything from before epoch {epochs}."
+        ),
+    };
+    tell!("{}", output::fitted(&sentence, output::columns()).trim_end());
 }
 
 /// The failure for a file that does not prove what it claims.

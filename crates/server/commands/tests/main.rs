@@ -1,7 +1,9 @@
 //! The lean program has the server's commands, and nothing of the laboratory.
 #![allow(clippy::unwrap_used)]
 
+mod carriers;
 mod documents;
+mod governance;
 mod import;
 mod operators;
 mod proofs;

@@ -45,9 +45,18 @@ impl Site {
     }
 
     pub(crate) fn start(&mut self, name: &'static str) {
+        self.start_in(name, &format!("{name}/replica"));
+    }
+
+    pub(crate) fn start_in(&mut self, name: &'static str, folder: &str) {
         let log = File::create(self.folder.path().join(format!("{name}.log"))).unwrap();
-        let mut command = self.command(&format!("start --dir {name}/replica"));
+        let mut command = self.command(&format!("start --dir {folder}"));
         self.replicas.insert(name, command.stdout(log.try_clone().unwrap()).stderr(log).spawn().unwrap());
+    }
+
+    /// Waits for a replica that has left the cluster.
+    pub(crate) fn await_end(&mut self, name: &str) {
+        assert!(self.replicas.remove(name).unwrap().wait().unwrap().success());
     }
 
     fn stop(&mut self, name: &str) {
@@ -80,11 +89,16 @@ impl Drop for Site {
     }
 }
 
-fn hold_the_ceremony(site: &mut Site) {
+/// Makes the folders and the cards of all five.
+pub(crate) fn make_cards(site: &Site) {
     let ports = DevOptions::on_free_ports(Protocol::Pbft, 5, 1).unwrap().unwrap();
     for (name, at) in NAMES.iter().zip(ports.endpoints) {
         site.run(&format!("init --name {name} --address {} --admin {} --dir {name}", at.address, at.admin));
     }
+}
+
+fn hold_the_ceremony(site: &mut Site) {
+    make_cards(site);
     site.send_through_windows("bob/bob.card");
     site.run("genesis draft dave/dave.card bob/bob.card alice/alice.card carol/carol.card --out draft.toml");
     site.send_through_windows("draft.toml");

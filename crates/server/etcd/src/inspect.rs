@@ -6,7 +6,7 @@ use bytes::Bytes;
 use synod_state::{Space, plain};
 
 /// What the entries of each table are, by its first byte.
-const TABLES: [&str; 16] = [
+const TABLES: [&str; 17] = [
     "the store's revisions and size",
     "key",
     "deleted key",
@@ -23,6 +23,7 @@ const TABLES: [&str; 16] = [
     "gateway",
     "held revision",
     "grantee of a lease",
+    "holder of a lease",
 ];
 
 /// The key of a client that an entry of the space is about, if it names one.

@@ -3,9 +3,9 @@
 //! * [`tables`](crate::tables) says where the data are.
 //! * `read` has ranges and events, `write` puts and deletions, `txn` transactions, `lease` leases, `compact` what is
 //!   forgotten, `hash` checksums, `auth` users and roles, `access` what they allow, `restricted` what a client's
-//!   rights allow, `gateways` what gateways announce, `allowance` how much an operation may do, `plain` the operations
-//!   of [`synod_kv`], `contents` the state without its history, and `import` the migration from that store and from a
-//!   backup.
+//!   rights allow, `joint` what joint governance adds, `gateways` what gateways announce, `allowance` how much an
+//!   operation may do, `plain` the operations of [`synod_kv`], `contents` the state without its history, and `import`
+//!   the migration from that store and from a backup.
 //!
 //! Whatever is refused has changed nothing but that some of what a compaction has left was removed.
 
@@ -18,6 +18,7 @@ mod contents;
 mod gateways;
 mod hash;
 mod import;
+mod joint;
 mod lease;
 mod plain;
 mod read;
@@ -111,7 +112,7 @@ impl EtcdStore {
                 answer
             }
             Operation::LeaseRevoke { id } => store.revoke(id)?,
-            Operation::LeaseRenew { ids } => store.renew(&ids),
+            Operation::LeaseRenew { ids } => store.renew(&ids, context.client),
             Operation::LeaseTimeToLive { id, keys } => store.time_to_live(id, keys)?,
             Operation::LeaseKeys { id, after } => store.lease_keys(id, &after)?,
             Operation::Leases { after } => store.leases(after),
@@ -161,6 +162,9 @@ impl StateMachine for EtcdStore {
             Ok(request) if request.operation.level() > level => return refused(Error::Malformed),
             Ok(Request { operation: Operation::ReadableEvents(_), .. }) if restricted.is_none() => {
                 return refused(Error::Malformed);
+            }
+            Ok(request) if joint::needed_for(&request.operation) > space.privilege() => {
+                return refused(Error::PermissionDenied);
             }
             Ok(request) => request,
             Err(why) => return refused(why),

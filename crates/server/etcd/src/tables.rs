@@ -18,6 +18,7 @@
 //! | 13 | a client, the id of one of its gateways | [`AnnouncedGateway`](crate::AnnouncedGateway) |
 //! | 14 | a revision, a client, the id of the gateway that holds the revision | that revision |
 //! | 15 | a lease that was granted to a restricted client | [`Grantee`] |
+//! | 16 | a lease that was granted or renewed under joint governance | [`Holder`] |
 //!
 //! The tables from 12 on do not count for the quota.
 //!
@@ -52,6 +53,7 @@ pub(crate) const LEVEL: u8 = 12;
 pub(crate) const GATEWAYS: u8 = 13;
 pub(crate) const HOLDS: u8 = 14;
 pub(crate) const GRANTEES: u8 = 15;
+pub(crate) const HOLDERS: u8 = 16;
 
 /// The longest key in the space: that of a key of a lease.
 const _: () = assert!(1 + 8 + crate::MAX_KEY_BYTES <= MAX_SPACE_KEY_BYTES);
@@ -111,6 +113,14 @@ pub(crate) struct Grantee {
     pub(crate) writable: Digest,
 }
 
+/// The client that was granted a lease, or has renewed it last.
+#[derive(PartialEq, Eq)]
+pub(crate) struct Holder {
+    pub(crate) client: ClientId,
+    /// How often that client had been suspended or resumed when the time of the lease began.
+    pub(crate) turns: u64,
+}
+
 /// What the store knows of users and roles together.
 pub(crate) struct Auth {
     /// Whether callers may do only what their roles allow.
@@ -144,6 +154,7 @@ pub(crate) struct Role {
 wire!(struct Totals { revision, compacted, swept, renewal, bytes });
 wire!(struct Change { kind, kv, previous });
 wire!(struct Grantee { client, writable });
+wire!(struct Holder { client, turns });
 wire!(struct Auth { enabled, revision, users, roles });
 wire!(struct User {
     password: optional_bytes("password", MAX_PASSWORD_BYTES),
@@ -215,6 +226,10 @@ pub(crate) fn grantee(id: LeaseId) -> Vec<u8> {
     entry(GRANTEES, &[&id.get().to_be_bytes()])
 }
 
+pub(crate) fn holder(id: LeaseId) -> Vec<u8> {
+    entry(HOLDERS, &[&id.get().to_be_bytes()])
+}
+
 pub(crate) fn lease_key(id: LeaseId, key: &[u8]) -> Vec<u8> {
     entry(LEASE_KEYS, &[&id.get().to_be_bytes(), key])
 }
@@ -241,6 +256,11 @@ impl<'s, 'a> Tables<'s, 'a> {
         if self.totals != self.before {
             self.space.set(&[TOTALS], &self.totals.to_bytes());
         }
+    }
+
+    /// The space, for what it knows of clients.
+    pub(crate) fn space(&self) -> &Space<'a> {
+        self.space
     }
 
     /// Counts work for the client of the operation.

@@ -7,9 +7,10 @@
 
 use crate::quota::USED;
 use crate::store::{Store, at_newest_level};
+use std::collections::BTreeSet;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
-use synod_kernel::Seq;
 use synod_kernel::descriptor::{Cluster, ServiceName};
+use synod_kernel::{ClientId, Seq};
 use synod_state::map::Snapshot;
 use synod_state::{Space, governance};
 
@@ -37,10 +38,17 @@ pub struct Restored {
 }
 
 /// Restores the state that `cluster` had at `seq`, at the time for which `now` stands. `store` is none for somebody's
-/// own service, whose part of the state stays as it is. Returns none if the state is not that of the store.
-pub fn restore(cluster: &Cluster, (seq, state): (Seq, &Snapshot), store: Option<Store>, now: u64) -> Option<Restored> {
+/// own service, whose part of the state stays as it is. Only the clients in `kept` stay. Returns none if the state is
+/// not that of the store.
+pub fn restore(
+    cluster: &Cluster,
+    (seq, state): (Seq, &Snapshot),
+    kept: &BTreeSet<ClientId>,
+    store: Option<Store>,
+    now: u64,
+) -> Option<Restored> {
     let seq = beyond(seq.get(), now);
-    let (mut map, mut service) = (governance::restored(cluster, state), cluster.service().cloned());
+    let (mut map, mut service) = (governance::restored(cluster, state, kept), cluster.service().cloned());
     let space = &mut Space::new(&mut map);
     match store {
         None => {}

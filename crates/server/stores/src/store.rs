@@ -200,6 +200,10 @@ impl Services for Stores {
         name.is_none_or(|name| Store::named(name).is_some() && first_level(name) <= Level::NEWEST)
     }
 
+    fn needs_clocks(&self, name: Option<&ServiceName>) -> bool {
+        Store::of_service(name) == Some(Store::Etcd)
+    }
+
     fn shows_all_to_readers(&self) -> bool {
         true
     }

@@ -192,6 +192,12 @@ impl Model {
                 return self.switch(plan, Switch { successor, seq }, &consents);
             }
             SystemOperation::Clients { .. } => return Ok(()),
+            SystemOperation::Propose { .. }
+            | SystemOperation::Vote { .. }
+            | SystemOperation::Withdraw { .. }
+            | SystemOperation::Suspend { .. }
+            | SystemOperation::Expire { .. }
+            | SystemOperation::Agenda { .. } => unreachable!("no client of the simulator sends these"),
             SystemOperation::Register { keys, rights, .. } => (ClientId::new(keys[0].key), Standing::of(&rights)),
             SystemOperation::Grant { client, rights } => (client, Standing::of(&rights)),
             SystemOperation::Revoke { client } => (client, Standing::Revoked),

@@ -56,7 +56,8 @@ impl Past {
         if dice.percent(50) {
             old.announce(plan);
         }
-        let mut map = governance::restored(&old.cluster, &old.service.seal());
+        let kept = (0..super::CLIENTS).map(client_id).collect();
+        let mut map = governance::restored(&old.cluster, &old.service.seal(), &kept);
         // A transfer of the first state has to take several chunks.
         (0..20).for_each(|number| Space::new(&mut map).set(&[COUNTERS, number], &[number; 256]));
         let voter = ClientId::new(Owner::Clock(plan.hosts, 0).public());

@@ -219,6 +219,7 @@ impl World {
             (SystemOperation::Register { .. } | SystemOperation::Grant { .. } | SystemOperation::Clients { .. }, _) => {
                 "registrations and grants"
             }
+            (_, Some(_)) => "operations of joint governance",
         };
         self.note(End::Client(client), what, "");
         let Some(attempt) = &mut self.users[client].campaign.attempt else { return };
@@ -258,5 +259,13 @@ fn name_of(denial: Denial) -> &'static str {
         | Denial::NameTaken
         | Denial::TooManyClients
         | Denial::NoSuchClient => "denied: a wrong key or client",
+        Denial::NeedsVotes
+        | Denial::NoSuchProposal
+        | Denial::TooManyBallots
+        | Denial::OtherEpoch
+        | Denial::NoFurtherAdministrator
+        | Denial::SuspensionSpent
+        | Denial::SuspensionUnspent
+        | Denial::NotSuspended => "denied: by joint governance",
     }
 }

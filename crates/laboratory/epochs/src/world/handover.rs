@@ -8,6 +8,7 @@ use bytes::Bytes;
 use synod_kernel::Encode;
 use synod_kernel::change::{Endorsement, Successor};
 use synod_kernel::descriptor::Descriptor;
+use synod_kernel::descriptor::ReplicaKeys;
 use synod_kernel::process::Memory;
 use synod_state::handover::{Answer, Consent, Question};
 use synod_state::plain;
@@ -115,13 +116,23 @@ impl World {
         Ok(())
     }
 
+    /// Each set of keys with which a host could start.
+    fn startable_keys(&self, host: usize) -> Vec<ReplicaKeys> {
+        let keys = |rotations| ReplicaKeys {
+            voting: Owner::Voting(host, rotations).public(),
+            transport: Owner::Transport(host, rotations).public(),
+            client: None,
+        };
+        (0..=self.hosts[host].rotations).map(keys).collect()
+    }
+
     fn answer(
         &mut self,
         host: usize,
         (asker, key): (End, [u8; 32]),
         question: &Question,
     ) -> Result<Option<Answer>, Violation> {
-        let memory = self.hosts[host].memory.memory();
+        let (memory, own) = (self.hosts[host].memory.memory(), self.startable_keys(host));
         let Some(Process { handover, executor, kept, .. }) = &mut self.hosts[host].process else { return Ok(None) };
         Ok(Some(match question {
             Question::Survey { epoch, wants_states } => {
@@ -137,7 +148,7 @@ impl World {
             }
             Question::Chunk { seq, range } => Answer::chunk(kept.entry(asker).or_default(), *seq, range, CHUNK_BYTES),
             // The migration is not tried first, so that one which panics reaches the switch.
-            Question::Consent(successor) => match handover.consent(successor, memory, self.now / MILLISECOND) {
+            Question::Consent(successor) => match handover.consent(successor, &own, memory, self.now / MILLISECOND) {
                 Ok(endorsement) => {
                     self.audit_consent(host, successor)?;
                     Answer::Consent(Consent { endorsement, trial: None })

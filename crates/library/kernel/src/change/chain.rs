@@ -2,7 +2,7 @@
 
 use super::{ChangeError, Link};
 use crate::Epoch;
-use crate::descriptor::{Cluster, Origin};
+use crate::descriptor::{Cluster, Descriptor, Origin};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
@@ -59,6 +59,13 @@ impl Chain {
     pub fn origin(&self) -> Option<Origin> {
         let closed = self.links.last().map(|link| Origin { seq: link.seq, state: link.state });
         closed.or(self.current().contents().origin())
+    }
+
+    /// Whether a successor has a key that has left the cluster in an earlier epoch, and that nobody guards any more.
+    pub fn has_retired_a_key_of(&self, successor: &Descriptor) -> bool {
+        let (current, keys) = (self.current().contents().keys(), successor.keys());
+        let mut earlier = self.clusters.iter().flat_map(|cluster| cluster.contents().keys().into_keys());
+        earlier.any(|key| keys.contains_key(&key) && !current.contains_key(&key))
     }
 
     /// The link that ends an epoch, if it is known.

@@ -39,6 +39,10 @@ pub enum ChangeError {
     NoPossession([u8; 32]),
     /// It is marked as a development cluster although it is none, or the other way round.
     WrongDevelopmentMark,
+    /// Its predecessor has format 4, and it has not.
+    EarlierFormat,
+    /// It adopts joint governance, or somebody leaves under it, and it does not name the clients that stay.
+    NoRegistry,
     /// It is longer than [`MAX_SUCCESSOR_BYTES`], or has far more proofs of possession than keys.
     TooLarge,
     /// Too few replicas have signed that they switched to it.
@@ -77,6 +81,8 @@ impl fmt::Display for ChangeError {
                 f,
                 "a cluster is a development cluster exactly as long as it uses a key of `genesis dev`; {AGAIN}"
             ),
+            Self::EarlierFormat => write!(f, "it has an earlier format than the current descriptor; {AGAIN}"),
+            Self::NoRegistry => write!(f, "it does not name the clients that stay; {AGAIN}"),
             Self::TooLarge => {
                 write!(f, "it has more than {MAX_SUCCESSOR_BYTES} bytes, or needless proofs; list fewer clients")
             }

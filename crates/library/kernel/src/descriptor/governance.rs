@@ -1,8 +1,8 @@
 //! What descriptors of format 2 add: who may change the cluster, and which descriptor came before. Format 3 adds the
-//! state from which a new cluster starts.
+//! state from which a new cluster starts, and format 4 the [`Rules`].
 
 use super::{ClientEntry, Descriptor, DescriptorError, MAX_ENTRIES, OperatorEntry, Parameters, ReplicaEntry};
-use super::{MAX_SERVICE_NAME, ServiceName};
+use super::{MAX_SERVICE_NAME, Rules, ServiceName};
 use crate::codec::{Decode, Encode, Malformed, Reader, Writer};
 use crate::{ClientId, Digest, Protocol, Seq, wire};
 use alloc::collections::BTreeSet;
@@ -26,6 +26,8 @@ pub struct Governance {
     pub succession: Option<Succession>,
     /// None in a successor, and if the cluster starts with the empty state.
     pub origin: Option<Origin>,
+    /// None before format 4.
+    pub rules: Option<Rules>,
 }
 
 /// The state from which a cluster starts that was restored from a backup, or imported.
@@ -78,7 +80,7 @@ impl Governance {
     pub fn usual(operators: u16, faults: u16) -> Self {
         let faulty_operators = faults.min(operators.saturating_sub(1) / 2);
         let threshold = operators - faulty_operators;
-        Self { faulty_operators, threshold, administrators: Vec::new(), succession: None, origin: None }
+        Self { faulty_operators, threshold, administrators: Vec::new(), succession: None, origin: None, rules: None }
     }
 
     pub(super) fn check(&self, descriptor: &Descriptor) -> Result<(), DescriptorError> {
@@ -110,7 +112,10 @@ impl Governance {
                 "an administrator must be a client of the descriptor, and not that of a replica",
             ),
         ];
-        rules.iter().find(|(holds, _)| !holds).map_or(Ok(()), |(_, why)| Err(DescriptorError::Parameter(why)))
+        if let Some((_, why)) = rules.iter().find(|(holds, _)| !holds) {
+            return Err(DescriptorError::Parameter(why));
+        }
+        self.rules.iter().try_for_each(|rules| rules.check(descriptor, &self.administrators))
     }
 }
 
@@ -119,11 +124,12 @@ fn are_distinct<T: Ord>(mut items: impl Iterator<Item = T>) -> bool {
     items.all(|item| seen.insert(item))
 }
 
-/// What follows the administrators.
-enum Past {
+/// What follows the administrators. Rules are followed by one of the other parts.
+enum Part {
     Nothing,
     Succession(Succession),
     Origin(Origin),
+    Rules(Rules),
 }
 
 impl Encode for Governance {
@@ -131,8 +137,9 @@ impl Encode for Governance {
         self.faulty_operators.encode(writer);
         self.threshold.encode(writer);
         writer.list(self.administrators.iter());
-        let past = self.succession.map(Past::Succession).or(self.origin.map(Past::Origin));
-        past.unwrap_or(Past::Nothing).encode(writer);
+        self.rules.iter().for_each(|rules| Part::Rules(rules.clone()).encode(writer));
+        let past = self.succession.map(Part::Succession).or(self.origin.map(Part::Origin));
+        past.unwrap_or(Part::Nothing).encode(writer);
     }
 }
 
@@ -140,16 +147,26 @@ impl Decode for Governance {
     fn decode(reader: &mut Reader<'_>) -> Result<Self, Malformed> {
         let (faulty_operators, threshold) = (u16::decode(reader)?, u16::decode(reader)?);
         let administrators = reader.list("administrators", MAX_ENTRIES)?;
-        let (succession, origin) = match Past::decode(reader)? {
-            Past::Nothing => (None, None),
-            Past::Succession(succession) => (Some(succession), None),
-            Past::Origin(origin) => (None, Some(origin)),
+        let (rules, past) = match Part::decode(reader)? {
+            Part::Rules(rules) => (Some(rules), Part::decode(reader)?),
+            past @ (Part::Nothing | Part::Succession(_) | Part::Origin(_)) => (None, past),
         };
-        Ok(Self { faulty_operators, threshold, administrators, succession, origin })
+        let (succession, origin) = match past {
+            Part::Nothing => (None, None),
+            Part::Succession(succession) => (Some(succession), None),
+            Part::Origin(origin) => (None, Some(origin)),
+            Part::Rules(_) => return Err(Malformed::Inconsistent("a descriptor has its rules twice")),
+        };
+        Ok(Self { faulty_operators, threshold, administrators, succession, origin, rules })
     }
 }
 
-wire!(enum Past("past of a descriptor") { 0 => Nothing, 1 => Succession(succession), 2 => Origin(origin), });
+wire!(enum Part("part of a descriptor") {
+    0 => Nothing,
+    1 => Succession(succession),
+    2 => Origin(origin),
+    3 => Rules(rules),
+});
 wire!(struct Origin { seq, state });
 wire!(struct Succession { cluster, predecessor, proposed_ms, expires_ms, last_seq });
 
@@ -211,9 +228,7 @@ impl Decode for Draft {
             let (address, admin) = (read_text(reader)?, read_text(reader)?);
             Ok(ReplicaEntry { operator, voting_key, transport_key, address, admin })
         })?;
-        let clients = entries(reader, |reader| {
-            Ok(ClientEntry { name: read_text(reader)?, key: reader.array()?, transport_key: reader.array()? })
-        })?;
+        let clients = entries(reader, ClientEntry::decode)?;
         let tag = u8::decode(reader)?;
         let protocol = Protocol::ALL.into_iter().find(|protocol| protocol.number() == tag);
         let protocol = protocol.ok_or(Malformed::UnknownTag { what: "protocol", tag })?;

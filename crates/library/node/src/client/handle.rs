@@ -117,6 +117,8 @@ impl Client {
     async fn start(folder: &ClientFolder, options: ClientOptions, proofs: Proofs) -> Self {
         let ((commands, waiting), metrics) = (mpsc::channel(COMMANDS_MAX), Arc::new(Metrics::default()));
         let ClientOptions { connect_timeout, connect_grace, status_timeout, .. } = options;
+        let folder =
+            &if folder.awaits_change() { folder.clone().catch_up(connect_timeout).await } else { folder.clone() };
         let worker = Worker::new(folder, (options, proofs), metrics.clone(), waiting);
         let client = Self {
             stale_reads: Arc::new(Semaphore::new(STALE_READS_MAX)),

@@ -1,7 +1,8 @@
 //! The folder of a client: `descriptor.toml`, `client.key` and `transport.key`.
 //!
 //! With a descriptor of format 1, opening the folder checks that the descriptor lists the keys. Later formats register
-//! clients in the state, so only the replicas can tell.
+//! clients in the state, so only the replicas can tell. A client that has joined by a change keeps that change in its
+//! descriptor's file until the switch, because by then no replica of the epoch before may be left to ask.
 
 use super::cluster::ClusterFile;
 use super::durable::create_folder;
@@ -14,7 +15,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 use synod_kernel::change::Chain;
-use synod_kernel::descriptor::Cluster;
+use synod_kernel::descriptor::{Cluster, Descriptor};
 use synod_kernel::signature::Author;
 use synod_kernel::{ClientId, Digest, Signer};
 use zeroize::Zeroizing;
@@ -27,6 +28,8 @@ pub const CLIENT_KEY: &str = "client.key";
 pub struct ClientFolder {
     path: PathBuf,
     chain: Chain,
+    /// The descriptor of the change by which the client joins, until the chain has that epoch. It is not verified.
+    awaited: Option<Arc<Descriptor>>,
     /// Whether the client adds new epochs to the descriptor's file. For a replica's own client the replica does.
     saves_chain: bool,
     id: ClientId,
@@ -41,7 +44,9 @@ impl ClientFolder {
     /// If a file is missing, malformed or readable by others, or if the files do not belong together.
     pub fn open(path: &Path) -> Result<Self, FileError> {
         let (descriptor, key_path) = (path.join(DESCRIPTOR_FILE), path.join(CLIENT_KEY));
-        let chain = ClusterFile::read(&descriptor)?.chain(&descriptor)?;
+        let file = ClusterFile::read(&descriptor)?;
+        let chain = file.chain(&descriptor)?;
+        let awaited = file.proposal().map(|it| &it.draft.descriptor).filter(|it| it.epoch > chain.epoch().get());
         let ((seed, label), contents) = (read_labelled_key(&key_path)?, chain.current().contents());
         let key = public(&seed);
         let transport = match contents.clients.iter().find(|entry| entry.key == key) {
@@ -50,19 +55,20 @@ impl ClientFolder {
                 expect_key(&path.join(TRANSPORT_KEY), entry.transport_key, whose)?
             }
             // A descriptor of format 1 may be an old copy, but then its holder has to get the current one.
-            None if contents.governance.is_some() && label.is_none_or(|label| label == key) => {
+            None if awaited.unwrap_or(contents).governance.is_some() && label.is_none_or(|label| label == key) => {
                 read_key(&path.join(TRANSPORT_KEY))?
             }
             None => return Err(FileError::new(&key_path, unexpected(key, label, "key of any client".to_owned()))),
         };
-        Ok(Self { saves_chain: true, ..Self::of_keys(path, chain, [seed, transport]) })
+        let awaited = awaited.cloned().map(Arc::new);
+        Ok(Self { saves_chain: true, awaited, ..Self::of_keys(path, chain, [seed, transport]) })
     }
 
     /// A client with this signing key and this transport key that writes nothing.
     pub(super) fn of_keys(path: &Path, chain: Chain, [seed, transport]: [SecretSeed; 2]) -> Self {
         let id = ClientId::new(public(&seed));
         let signer = Arc::new(NativeSigner::new(Author::Client(id), &seed));
-        Self { path: path.to_owned(), chain, saves_chain: false, id, signer, transport }
+        Self { path: path.to_owned(), chain, awaited: None, saves_chain: false, id, signer, transport }
     }
 
     /// The descriptors of the cluster, as far as the folder knows them.
@@ -75,13 +81,19 @@ impl ClientFolder {
     /// `timeout`.
     #[doc(hidden)]
     pub async fn catch_up(mut self, timeout: Duration) -> Self {
-        if let Some(chain) = crate::handover::follow(&self.chain, &self.transport, timeout).await {
-            self.chain = chain;
+        let awaited = self.awaited.as_deref();
+        if let Some(chain) = crate::handover::follow(&self.chain, awaited, &self.transport, timeout).await {
+            (self.chain, self.awaited) = (chain, None);
             let folder = self.clone();
             // An error means that the runtime ends.
             let _ = tokio::task::spawn_blocking(move || folder.save_chain()).await;
         }
         self
+    }
+
+    /// Whether the client has joined by a change whose switch it has not seen.
+    pub(crate) fn awaits_change(&self) -> bool {
+        self.awaited.is_some()
     }
 
     /// A folder that cannot be written works as well, as long as a replica of its last epoch is still there.

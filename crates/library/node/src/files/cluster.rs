@@ -8,6 +8,8 @@
 
 mod document;
 
+pub use document::RightsTable;
+
 use super::durable;
 use super::error::{FileError, FileProblem};
 use document::Document;
@@ -21,14 +23,19 @@ pub(super) const MAX_BYTES: u64 = 16 << 20;
 const WHAT: &str = "the cluster descriptor";
 
 /// The content of a descriptor's file: the descriptor, the service that it names, and the signatures, not verified.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct ClusterFile {
     descriptor: Descriptor,
     service: Option<ServiceName>,
     signatures: Vec<OperatorSignature>,
     links: Vec<Link>,
     proposal: Option<Successor>,
+    /// The cards from which a draft or a proposal was made. Only the operators' commands read them.
+    cards: Vec<toml::Table>,
 }
+
+/// No card that a command writes has a floating-point number.
+impl Eq for ClusterFile {}
 
 /// The signature of one operator under a descriptor.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -43,13 +50,13 @@ impl ClusterFile {
     /// A descriptor for the cluster of a service. Each operator signs
     /// [`digest_with`](Descriptor::digest_with) that service.
     pub fn new(descriptor: Descriptor, service: Option<ServiceName>, signatures: Vec<OperatorSignature>) -> Self {
-        Self { descriptor, service, signatures, links: Vec::new(), proposal: None }
+        Self { descriptor, service, signatures, links: Vec::new(), proposal: None, cards: Vec::new() }
     }
 
-    /// The same with the successors in this chain, which begins with the file's descriptor.
+    /// The same with the successors in this chain, which begins with the file's descriptor, and without a proposal.
     #[must_use]
     pub fn with_chain(self, chain: &Chain) -> Self {
-        Self { links: chain.links().iter().map(|link| Link::clone(link)).collect(), ..self }
+        Self { links: chain.links().iter().map(|link| Link::clone(link)).collect(), ..self.without_proposal() }
     }
 
     /// The same as the file of a change, which proposes a successor of its last descriptor.
@@ -58,10 +65,21 @@ impl ClusterFile {
         Self { proposal: Some(proposal), ..self }
     }
 
-    /// The same without a proposal.
+    /// The same without a proposal, and without cards.
     #[must_use]
     pub fn without_proposal(self) -> Self {
-        Self { proposal: None, ..self }
+        Self { proposal: None, cards: Vec::new(), ..self }
+    }
+
+    /// The same with the cards from which the draft or the proposal was made.
+    #[must_use]
+    pub fn with_cards(self, cards: Vec<toml::Table>) -> Self {
+        Self { cards, ..self }
+    }
+
+    /// The cards in the file, not verified.
+    pub fn cards(&self) -> &[toml::Table] {
+        &self.cards
     }
 
     /// The change that the file proposes, not verified.

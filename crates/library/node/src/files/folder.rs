@@ -24,7 +24,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use synod_kernel::change::Chain;
-use synod_kernel::descriptor::{Cluster, ReplicaEntry};
+use synod_kernel::descriptor::{Cluster, ReplicaEntry, ReplicaKeys};
 use synod_kernel::process::Memory;
 use synod_kernel::signature::Author;
 use synod_kernel::{ClientId, Epoch, ReplicaId, Signer};
@@ -157,6 +157,26 @@ impl ReplicaFolder {
     pub(crate) fn voting_seeds(&self) -> Vec<SecretSeed> {
         let next = next_key(&self.path, VOTING_KEY).inspect_err(|error| tracing::warn!("{error}"));
         [self.voting.clone()].into_iter().chain(next.ok().flatten()).collect()
+    }
+
+    /// Each set of keys with which this folder could be opened and run.
+    pub(crate) fn startable_keys(&self) -> Vec<ReplicaKeys> {
+        let next = next_key(&self.path, TRANSPORT_KEY).inspect_err(|error| tracing::warn!("{error}"));
+        let transports: Vec<_> = [&self.transport].into_iter().chain(next.iter().flatten()).map(public).collect();
+        let mut all = Vec::new();
+        for voting in self.voting_seeds() {
+            let clients = [None, Some(replica_client_seeds(&voting)), self.listed_client()];
+            for client in clients.map(|seeds| seeds.map(|seeds| seeds.each_ref().map(public))) {
+                let keys = |transport: &_| ReplicaKeys { voting: public(&voting), transport: *transport, client };
+                all.extend(transports.iter().map(keys));
+            }
+        }
+        all
+    }
+
+    /// Whether `replica.toml` says where the admin pages are, whatever the descriptor says.
+    pub(crate) fn has_own_admin_address(&self) -> bool {
+        self.settings.admin.is_some()
     }
 
     /// What marks the checkpoints of this replica. It stays the same in all epochs.

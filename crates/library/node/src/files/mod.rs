@@ -21,7 +21,7 @@ pub mod text;
 mod undone;
 
 pub use client_folder::{CLIENT_KEY, ClientFolder, replica_client_seeds, write_client_folder};
-pub use cluster::{ClusterFile, OperatorSignature};
+pub use cluster::{ClusterFile, OperatorSignature, RightsTable};
 pub use durable::{create_folder, read_small_text, write_text};
 pub(crate) use durable::{open, sync_parent};
 pub(crate) use entered::{entered, mark_as_entered};

@@ -6,6 +6,7 @@
 mod answering;
 mod asking;
 mod backups;
+mod ballots;
 
 use super::machine::Machine;
 use super::member::Services;
@@ -14,6 +15,7 @@ use crate::transport::{Connectivity, PeerDirectory, TlsIdentity, Visitors};
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::UNIX_EPOCH;
 use synod_kernel::ed25519::SecretKey;
 use synod_kernel::{Digest, Epoch, Seq};
 use synod_state::handover::{Duty, Handover, Objection, Trial};
@@ -42,6 +44,8 @@ pub(super) struct Desk {
     closed: AtomicU64,
     /// Whether a change is under way.
     is_announced: AtomicBool,
+    /// When this replica has to say next that a ballot has expired, in milliseconds since 1970.
+    next_expiry: watch::Sender<Option<u64>>,
     /// Somebody has sent a frame of a later epoch.
     pub(super) rumour: Arc<Notify>,
     pub(super) directory: Arc<PeerDirectory>,
@@ -78,6 +82,7 @@ impl Desk {
             fetched: watch::Sender::new(None),
             closed: AtomicU64::new(0),
             is_announced: AtomicBool::new(false),
+            next_expiry: watch::Sender::new(None),
             rumour: Arc::default(),
             directory: Arc::default(),
             setting: Mutex::new(Setting { folder, running: None, announced: None, trial: None }),
@@ -85,6 +90,7 @@ impl Desk {
             arrivals,
         });
         tokio::spawn(asking::run(desk.clone()));
+        tokio::spawn(ballots::run(desk.clone()));
         tokio::spawn(answering::run(desk.clone(), arrived));
         desk
     }
@@ -108,6 +114,7 @@ impl Desk {
         handover.use_keys(voting_keys(&folder));
         self.states.send_replace(executor.durable_states());
         self.update(&mut handover);
+        self.next_expiry.send_replace(None);
         *self.setting() = Setting { folder, running: None, announced: None, trial: None };
     }
 
@@ -120,6 +127,7 @@ impl Desk {
         self.setting().running = Some((connectivity, machine));
         self.closed.store(0, Ordering::SeqCst);
         let (desk, folder, mut version, mut migrates_to) = (self.clone(), self.folder(), None, None);
+        let own = folder.cluster().contents().replica_clients().get(folder.id().index()).copied();
         Box::new(move |executor, has_saved| {
             desk.closed.store(executor.closed().unwrap_or_default().get(), Ordering::SeqCst);
             let records = executor.service().records();
@@ -128,6 +136,7 @@ impl Desk {
                 let (state, announced) = (executor.service().seal(), records.announced());
                 desk.directory.refresh(folder.chain(), state.map(), folder.entry().transport_key);
                 desk.is_announced.store(announced.is_some(), Ordering::SeqCst);
+                desk.next_expiry.send_replace(own.and_then(|own| records.next_expiry(own)));
                 let migrating = announced.filter(|it| it.draft.service.as_ref() != folder.cluster().service());
                 let digest = migrating.map(|it| it.draft.digest());
                 if std::mem::replace(&mut migrates_to, digest) != digest {
@@ -176,4 +185,9 @@ impl Desk {
 
 fn voting_keys(folder: &ReplicaFolder) -> Vec<SecretKey> {
     folder.voting_seeds().iter().map(SecretKey::from_seed).collect()
+}
+
+/// Milliseconds since 1970.
+fn now_ms() -> u64 {
+    UNIX_EPOCH.elapsed().unwrap_or_default().as_millis().try_into().unwrap_or(u64::MAX)
 }

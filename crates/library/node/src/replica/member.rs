@@ -36,6 +36,12 @@ pub trait Services: Send + Sync {
     /// Whether it can run the service of this name.
     fn can_run(&self, name: Option<&ServiceName>) -> bool;
 
+    /// Whether that service runs only if each replica has a client of its own.
+    fn needs_clocks(&self, name: Option<&ServiceName>) -> bool {
+        let _ = name;
+        false
+    }
+
     /// Whether a client that may read everything may also fetch the whole state. Otherwise only administrators may,
     /// because a service can keep secrets from its clients.
     fn shows_all_to_readers(&self) -> bool {

@@ -35,8 +35,8 @@ pub enum SaveError {
     NoQuorum,
     /// The replicas refuse the client.
     #[error(
-        "the replicas do not show their state to this client; use a client that may read all keys, and for a service \
-         of your own an administrator"
+        "the replicas do not show their state to this client; under joint governance it needs the right \
+         --snapshots, and otherwise it has to read all keys, and for a service of your own to administer"
     )]
     NotAllowed,
     /// Too few replicas have signed a recent state. Says what each replica has answered.

@@ -28,11 +28,12 @@ struct Keys {
 pub(crate) enum Visitor {
     /// A member, or a newcomer of the change that is under way. It may fetch the state.
     Replica,
-    /// A client with the right to read everything. It may fetch the state if that right is all that the service asks.
+    /// A client with the right to read everything, without joint governance. It may fetch the state if that right is
+    /// all that the service asks.
     Reader,
-    /// The same if it is also an administrator, or else the first client of a descriptor that has no administrators.
-    /// It may fetch the state of any service.
-    Administrator,
+    /// A client that may fetch the state of any service. Under joint governance that is a right of its own. Otherwise
+    /// it is a reader that administers, or that is the first client of a descriptor without administrators.
+    Saver,
     /// Any other client, or somebody whom an earlier descriptor names. It may follow the chain.
     Other,
 }
@@ -51,7 +52,11 @@ impl PeerDirectory {
             keys.peers.insert(client.transport_key, Address::Client(client.client));
             keys.clients.insert(client.client);
             let visitor = match client.rights.may_read_all() {
-                true if client.rights.administer || first == Some(client.transport_key) => Visitor::Administrator,
+                _ if cluster.contents().is_joint() => {
+                    let may_save = client.rights.snapshots && !Records::of(state).suspension(client.client).is_active();
+                    if may_save { Visitor::Saver } else { Visitor::Other }
+                }
+                true if client.rights.administer || first == Some(client.transport_key) => Visitor::Saver,
                 true => Visitor::Reader,
                 false => Visitor::Other,
             };

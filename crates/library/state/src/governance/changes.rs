@@ -1,7 +1,7 @@
 //! Announces a change, and switches to it.
 
 use super::table::{self, ANNOUNCED, CLIENTS, SPENT, SWITCHED};
-use super::{Authority, Denial, Migrate, Records, Registration, Switched, SystemAnswer, registry};
+use super::{Authority, Denial, Migrate, Records, Registration, Switched, SystemAnswer, proposals, registry};
 use crate::map::MerkleMap;
 use crate::space::Space;
 use alloc::vec::Vec;
@@ -40,7 +40,13 @@ impl Authority {
     }
 
     /// Checks that no key comes back that has left, because nobody guards such a key any more.
+    ///
+    /// The state cannot tell such a key from one that an administrator has registered and revoked in order to block a
+    /// change. So from format 4 on the replicas check this against their chain, before they consent.
     fn check_keys(&self, map: &MerkleMap, descriptor: &Descriptor) -> Result<(), Denial> {
+        if descriptor.rules().is_some() {
+            return Ok(());
+        }
         let (records, before) = (Records::of(map), self.cluster.contents().keys());
         let is_registered = |key: &[u8; 32], usage: KeyUse| match usage {
             KeyUse::Client => records.registration(ClientId::new(*key)).is_some(),
@@ -81,7 +87,12 @@ impl Authority {
             }
             *map = migrated;
         }
-        self.replace_clients(map, descriptor, revoked);
+        proposals::close_all(map);
+        if descriptor.rules().is_some() {
+            self.retain_clients(map, descriptor, revoked);
+        } else {
+            self.replace_clients(map, descriptor, revoked);
+        }
         table::set(map, ANNOUNCED, &[], None);
         table::set(map, table::REGISTERED, &[], None);
         table::set(map, SWITCHED, &[], Some(Switched { seq, successor }.to_bytes()));
@@ -92,19 +103,18 @@ impl Authority {
     fn is_consented(&self, descriptor: &Descriptor, digest: &Digest, consents: &[Endorsement]) -> bool {
         let size = u16::try_from(descriptor.replicas.len()).unwrap_or(u16::MAX);
         let members = descriptor.protocol.membership(size, descriptor.faults).expect("it was verified when announced");
-        let is_member = |key: [u8; 32]| self.cluster.contents().replicas.iter().any(|entry| entry.voting_key == key);
-        let mut newcomers = (0..).zip(&descriptor.replicas).filter(|(_, entry)| !is_member(entry.voting_key));
+        let awaited = descriptor.awaited_since(self.cluster.contents());
         let statement = consent_statement(digest);
         consents.len() >= members.strong()
             && are_ascending(consents)
-            && newcomers.all(|(position, _)| consents.iter().any(|consent| consent.position == position))
+            && awaited.iter().all(|position| consents.iter().any(|consent| consent.position == *position))
             && consents.iter().all(|consent| {
                 let entry = descriptor.replicas.get(usize::from(consent.position));
                 entry.is_some_and(|entry| has_signed(&entry.voting_key, &statement, &consent.signature))
             })
     }
 
-    /// Retires the keys that leave, and gives the successor's administrators their rights, whatever others have set.
+    /// Before format 4: retires the keys that leave, and gives the successor's administrators their rights.
     fn replace_clients(&self, map: &mut MerkleMap, descriptor: &Descriptor, revoked: &mut Vec<ClientId>) {
         let staying = descriptor.keys();
         for (key, usage) in self.cluster.contents().keys().into_iter().filter(|(key, _)| !staying.contains_key(key)) {

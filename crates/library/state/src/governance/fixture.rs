@@ -1,13 +1,15 @@
 //! For the tests of governance and the handover: a cluster with real keys, and a service in its current epoch.
 #![allow(clippy::unwrap_used)]
 
+pub(crate) mod joint;
+
 use super::{Denial, SystemAnswer, SystemOperation};
 use crate::fixture::{Counter, ask_as, body, run, service};
 use crate::{ReplyBody, Service};
 use alloc::sync::Arc;
 use synod_kernel::change::{Endorsement, Possession, Successor, consent_statement};
 use synod_kernel::descriptor::{
-    ClientEntry, Cluster, Descriptor, Draft, Governance, OperatorEntry, Parameters, ReplicaEntry, Succession,
+    ClientEntry, Cluster, Descriptor, Draft, Governance, OperatorEntry, Parameters, ReplicaEntry, Rules, Succession,
 };
 use synod_kernel::ed25519::SecretKey;
 use synod_kernel::{ClientId, Protocol, Seq};
@@ -57,7 +59,7 @@ pub(crate) struct Governed {
 impl Governed {
     /// A cluster of four. Without governance its descriptor has format 1.
     pub(crate) fn new(governance: Option<Governance>) -> Self {
-        let descriptor = Descriptor {
+        Self::of(Descriptor {
             dev: false,
             epoch: 0,
             protocol: Protocol::Pbft,
@@ -67,9 +69,14 @@ impl Governed {
             replicas: (10..14).map(replica).collect(),
             clients: (ADMINISTRATOR..GUEST).map(client).collect(),
             governance,
-        };
-        let signature = descriptor.sign(&secret(OPERATOR));
-        let cluster = Arc::new(descriptor.verify(&[Some(signature)]).unwrap());
+        })
+    }
+
+    /// The keys of the descriptor's operators are numbered from [`OPERATOR`] on.
+    fn of(descriptor: Descriptor) -> Self {
+        let sign = |number| Some(descriptor.sign(&secret(number)));
+        let signatures: Vec<_> = (OPERATOR..).take(descriptor.operators.len()).map(sign).collect();
+        let cluster = Arc::new(descriptor.verify(&signatures).unwrap());
         Self { service: service().in_epoch(cluster.clone()), cluster, seq: 0 }
     }
 
@@ -78,14 +85,17 @@ impl Governed {
         let (cluster, predecessor) = (self.cluster.scope().domain.cluster, self.cluster.digest());
         let succession =
             Some(Succession { cluster, predecessor, proposed_ms, expires_ms: 1000, last_seq: Seq::new(50) });
-        let (epoch, governance) = (self.cluster.epoch().get() + 1, Some(Governance { succession, ..governance() }));
+        let before = self.cluster.contents().governance.clone().unwrap_or_else(governance);
+        let rules = before.rules.clone().map(|rules| Rules { registry: None, ..rules });
+        let (epoch, governance) = (self.cluster.epoch().get() + 1, Some(Governance { succession, rules, ..before }));
         let descriptor = Descriptor { epoch, governance, ..self.cluster.contents().clone() };
         let mut draft = Draft { descriptor, service: None };
         change(&mut draft);
         let (before, keys) = (self.cluster.contents().keys(), draft.descriptor.keys());
         let is_new = |number: &u8| keys.contains_key(&public(*number)) && !before.contains_key(&public(*number));
         let possessions = (10..40).chain(110..140).filter(is_new).map(|it| Possession::prove(&secret(it))).collect();
-        let approvals = vec![Endorsement { position: 0, signature: secret(OPERATOR).sign(&draft.digest()) }];
+        let approve = |(position, number)| Endorsement { position, signature: secret(number).sign(&draft.digest()) };
+        let approvals = (0..).zip(OPERATOR..).take(self.cluster.contents().threshold()).map(approve).collect();
         Successor { draft, possessions, approvals }
     }
 
@@ -95,12 +105,13 @@ impl Governed {
         body(&run(&mut self.service, self.seq, &ask_as(id(sender), 1, self.seq, &[operation])))
     }
 
-    pub(crate) fn govern(&mut self, sender: u8, operation: &SystemOperation) -> Result<(), Denial> {
+    pub(crate) fn answer(&mut self, sender: u8, operation: &SystemOperation) -> SystemAnswer {
         let ReplyBody::Executed(results) = self.send(sender, &operation.encoded()) else { panic!("refused") };
-        match SystemAnswer::parse(&results[0]).unwrap() {
-            SystemAnswer::Denied(denial) => Err(denial),
-            SystemAnswer::Done | SystemAnswer::Clients { .. } => Ok(()),
-        }
+        SystemAnswer::parse(&results[0]).unwrap()
+    }
+
+    pub(crate) fn govern(&mut self, sender: u8, operation: &SystemOperation) -> Result<(), Denial> {
+        if let SystemAnswer::Denied(denial) = self.answer(sender, operation) { Err(denial) } else { Ok(()) }
     }
 
     pub(crate) fn announce(&mut self, successor: &Successor) -> Result<(), Denial> {
@@ -122,7 +133,12 @@ impl Governed {
     pub(crate) fn change(&mut self, change: impl FnOnce(&mut Draft)) {
         let successor = self.successor(1, change);
         self.announce(&successor).unwrap();
-        self.switch(&successor, &[0, 1, 2, 3]).unwrap();
+        self.complete(&successor);
+    }
+
+    /// Switches to a successor that was announced, and begins its epoch.
+    pub(crate) fn complete(&mut self, successor: &Successor) {
+        self.switch(successor, &[0, 1, 2, 3]).unwrap();
         self.cluster = Arc::new(successor.verify(&self.cluster).unwrap());
         self.service = self.service.clone().in_epoch(self.cluster.clone());
     }

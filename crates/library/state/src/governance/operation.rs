@@ -1,6 +1,7 @@
 //! The operations by which a cluster is governed, and their answers.
 
-use super::{MAX_CLIENTS, Registration, Rights};
+use super::agenda::{read_voted, write_voted};
+use super::{Action, Item, MAX_CLIENTS, Proposal, Registration, Rights};
 use crate::plain;
 use alloc::boxed::Box;
 use alloc::string::String;
@@ -8,12 +9,15 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use core::fmt;
 use synod_kernel::change::{Endorsement, Possession, Successor};
-use synod_kernel::descriptor::{read_text, write_text};
+use synod_kernel::descriptor::{MAX_TEXT_BYTES, read_text, write_text};
 use synod_kernel::membership::MAX_REPLICAS;
-use synod_kernel::{ClientId, Decode, Digest, Encode, Malformed, Reader, Writer, wire};
+use synod_kernel::{ClientId, Decode, Digest, Encode, Epoch, Malformed, Reader, Writer, wire};
 
 /// What a system operation and its result begin with.
 pub const MARK: &[u8; 16] = b"\xff\xff\xff\xff\xff\xffsynod/sys1";
+
+/// Bytes of a place in the agenda, at most.
+const PLACE_BYTES: usize = 1 + MAX_TEXT_BYTES;
 
 /// An operation on the cluster itself. It has to be the only operation of its request.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -27,7 +31,7 @@ pub enum SystemOperation {
         /// The consents of the successor's replicas, in their order.
         consents: Vec<Endorsement>,
     },
-    /// Adds a client. For administrators only.
+    /// Adds a client. For administrators that decide alone.
     Register {
         /// What people call it.
         name: String,
@@ -36,14 +40,14 @@ pub enum SystemOperation {
         /// What it may do.
         rights: Rights,
     },
-    /// Replaces the rights of a client. For administrators only.
+    /// Replaces the rights of a client. For administrators that decide alone.
     Grant {
         /// The client.
         client: ClientId,
         /// What it may do from now on.
         rights: Rights,
     },
-    /// Removes a client. Its keys can never be used again. For administrators only.
+    /// Removes a client. Its keys can never be used again. For administrators that decide alone.
     Revoke {
         /// The client.
         client: ClientId,
@@ -52,6 +56,42 @@ pub enum SystemOperation {
     Clients {
         /// The last client that is known already.
         after: Option<ClientId>,
+    },
+    /// Votes for an action under joint governance, and opens a proposal for it unless one is open.
+    Propose {
+        /// The current epoch, so that a request that was held back opens no proposal in a later one.
+        epoch: Epoch,
+        /// What is to be done.
+        action: Action,
+        /// When the ballot expires, in milliseconds since 1970.
+        expires_ms: u64,
+    },
+    /// Votes for an open proposal.
+    Vote {
+        /// Its [digest](Proposal::digest).
+        proposal: Digest,
+        /// When the ballot expires, in milliseconds since 1970.
+        expires_ms: u64,
+    },
+    /// Takes the sender's vote back.
+    Withdraw {
+        /// The [digest](Proposal::digest) of the proposal.
+        proposal: Digest,
+    },
+    /// Takes all rights from a client at once, until a proposal gives them back.
+    Suspend {
+        /// The client.
+        client: ClientId,
+    },
+    /// The client of a replica says what time it is, so that ballots expire.
+    Expire {
+        /// Milliseconds since 1970 on the replica's clock.
+        now_ms: u64,
+    },
+    /// Lists proposals and suspensions for an operator. It need not be ordered.
+    Agenda {
+        /// Where the page before has ended; empty for the first page.
+        after: Bytes,
     },
 }
 
@@ -68,6 +108,20 @@ pub enum SystemAnswer {
         clients: Vec<Registration>,
         /// Whether others follow.
         more: bool,
+    },
+    /// The vote was counted, and the proposal needs more.
+    Pending(Proposal),
+    /// The vote was the last that was needed, and the service has executed the operations of the proposal.
+    Executed {
+        /// The result of each; empty if it has none.
+        results: Vec<Bytes>,
+    },
+    /// A page of the agenda.
+    Agenda {
+        /// As many as fit into a result.
+        items: Vec<Item>,
+        /// Where the next page begins, if there may be one.
+        next: Option<Bytes>,
     },
 }
 
@@ -102,6 +156,22 @@ pub enum Denial {
     NoSuchClient,
     /// The operators have named this client as an administrator, or it belongs to a replica.
     NamedByOperators,
+    /// The operators govern jointly, so this has to be proposed.
+    NeedsVotes,
+    /// No such proposal is open.
+    NoSuchProposal,
+    /// The operator has voted for [`MAX_BALLOTS`](super::MAX_BALLOTS) open proposals.
+    TooManyBallots,
+    /// The proposal was made for another epoch.
+    OtherEpoch,
+    /// Under joint governance only the descriptor names administrators.
+    NoFurtherAdministrator,
+    /// The operator has used its suspension.
+    SuspensionSpent,
+    /// No operator of this name has used its suspension.
+    SuspensionUnspent,
+    /// The client is not suspended.
+    NotSuspended,
 }
 
 impl SystemOperation {
@@ -117,6 +187,11 @@ impl SystemOperation {
 }
 
 impl SystemAnswer {
+    /// The bytes of the result.
+    pub(crate) fn encoded(&self) -> Bytes {
+        [&MARK[..], &self.to_bytes()].concat().into()
+    }
+
     /// Decodes a result. None if the service has given it: the cluster has a descriptor of format 1.
     pub fn parse(result: &Bytes) -> Option<Self> {
         unmarked(result)
@@ -150,6 +225,18 @@ impl fmt::Display for Denial {
             Self::NamedByOperators => {
                 "the operators have named this client in the descriptor; propose a change instead"
             }
+            Self::NeedsVotes => "the operators govern jointly now; run this command again, to propose it to them",
+            Self::NoSuchProposal => "this proposal is not open: it was carried out or withdrawn, or has expired",
+            Self::TooManyBallots => "you have voted for 16 open proposals; withdraw one of these votes first",
+            Self::OtherEpoch => "the cluster has begun another epoch meanwhile; run this command again",
+            Self::NoFurtherAdministrator => {
+                "under joint governance only the operators administer; leave out --administer"
+            }
+            Self::SuspensionSpent => {
+                "you have used your suspension; ask another operator, or propose to revoke the client"
+            }
+            Self::SuspensionUnspent => "no operator of this name has used its suspension",
+            Self::NotSuspended => "this client is not suspended",
         })
     }
 }
@@ -163,11 +250,20 @@ wire!(enum SystemOperation("system operation") {
     3 => Grant { client, rights },
     4 => Revoke { client },
     5 => Clients { after },
+    6 => Propose { epoch, action, expires_ms },
+    7 => Vote { proposal, expires_ms },
+    8 => Withdraw { proposal },
+    9 => Suspend { client },
+    10 => Expire { now_ms },
+    11 => Agenda { after: bytes("place in the agenda", PLACE_BYTES) },
 });
 wire!(enum SystemAnswer("answer to a system operation") {
     0 => Done,
     1 => Denied(why),
     2 => Clients { clients: list("clients", MAX_CLIENTS), more },
+    3 => Pending(proposal),
+    4 => Executed { results: with(write_voted, read_voted) },
+    5 => Agenda { items: list("items", MAX_CLIENTS), next: optional_bytes("place in the agenda", PLACE_BYTES) },
 });
 wire!(enum Denial("denial") {
     0 => Malformed,
@@ -184,6 +280,14 @@ wire!(enum Denial("denial") {
     11 => TooManyClients,
     12 => NoSuchClient,
     13 => NamedByOperators,
+    14 => NeedsVotes,
+    15 => NoSuchProposal,
+    16 => TooManyBallots,
+    17 => OtherEpoch,
+    18 => NoFurtherAdministrator,
+    19 => SuspensionSpent,
+    20 => SuspensionUnspent,
+    21 => NotSuspended,
 });
 
 pub(crate) fn write_successor(successor: &Successor, writer: &mut Writer) {
@@ -194,10 +298,10 @@ pub(crate) fn read_successor(reader: &mut Reader<'_>) -> Result<Box<Successor>, 
     Successor::decode(reader).map(Box::new)
 }
 
-fn write_keys(keys: &[Possession; 2], writer: &mut Writer) {
+pub(super) fn write_keys(keys: &[Possession; 2], writer: &mut Writer) {
     keys.iter().for_each(|key| key.encode(writer));
 }
 
-fn read_keys(reader: &mut Reader<'_>) -> Result<Box<[Possession; 2]>, Malformed> {
+pub(super) fn read_keys(reader: &mut Reader<'_>) -> Result<Box<[Possession; 2]>, Malformed> {
     Ok(Box::new([Possession::decode(reader)?, Possession::decode(reader)?]))
 }

@@ -1,7 +1,7 @@
 //! What a new cluster inherits from the records in a backup.
 
 use super::table::{self, CLIENTS, NAMES, TAKEN, VERSION};
-use super::{Records, Registration, Rights, clients};
+use super::{Records, Registration, Rights, clients, registry};
 use crate::map::{MerkleMap, Snapshot};
 use crate::plain;
 use crate::space::SYSTEM;
@@ -17,15 +17,18 @@ const SUFFIX: &str = ".old";
 
 /// The first state of a new cluster that is restored from a state of `cluster`. The part of the service is the same.
 ///
-/// Sessions and changes end with the old cluster. Its clients keep their keys and may read and write as before, but
-/// none is an administrator, because the new operators name their own. Revoked keys stay revoked.
-pub fn restored(cluster: &Cluster, state: &Snapshot) -> MerkleMap {
+/// Sessions, changes and proposals end with the old cluster. The clients in `kept` keep their keys and may read and
+/// write as before, but none is an administrator, because the new operators name their own. All other clients are
+/// revoked, and revoked keys stay so.
+pub fn restored(cluster: &Cluster, state: &Snapshot, kept: &BTreeSet<ClientId>) -> MerkleMap {
     let mut map = state.to_map();
     for (key, _) in state.map().prefix(&[SYSTEM]).filter(|(key, _)| key.get(1) != Some(&TAKEN)) {
         map.remove(key);
     }
     let (listed, all) = (cluster.contents().keys(), clients(cluster, state.map()));
-    let mut staying: Vec<Registration> = all.into_iter().filter(|client| !client.is_replica).collect();
+    let (mut staying, leaving): (Vec<Registration>, _) =
+        all.into_iter().filter(|client| !client.is_replica).partition(|it| kept.contains(&it.client));
+    leaving.iter().for_each(|client| registry::remove(&mut map, client));
     // Registered clients come first, so that they keep their names.
     staying.sort_by_key(|registration| listed.contains_key(registration.client.as_bytes()));
     for Registration { client, transport_key, mut name, rights, .. } in staying {
@@ -41,7 +44,7 @@ pub fn restored(cluster: &Cluster, state: &Snapshot) -> MerkleMap {
         [client.as_bytes(), &transport_key].into_iter().for_each(|key| table::take(&mut map, key));
         table::set(&mut map, NAMES, name.as_bytes(), Some(client.to_bytes()));
         let rights = Rights { administer: false, ..rights };
-        let registration = Registration { client, transport_key, name, rights, by: Some(client), is_replica: false };
+        let registration = Registration { client, transport_key, name, rights, by: None, is_replica: false };
         table::set(&mut map, CLIENTS, client.as_bytes(), Some(registration.to_bytes()));
     }
     map
@@ -65,7 +68,8 @@ impl Inherited {
         let value = || Bytes::copy_from_slice(value);
         let is_regular = match key {
             [SYSTEM, CLIENTS, id @ ..] => {
-                let is_regular = |it: &Registration| it.client.as_bytes() == id && !it.is_replica;
+                let is_regular =
+                    |it: &Registration| it.client.as_bytes() == id && !it.is_replica && !it.rights.administer;
                 plain::decode(value()).ok().filter(is_regular).map(|it| self.clients.push(it)).is_some()
             }
             [SYSTEM, TAKEN, key @ ..] => <[u8; 32]>::try_from(key).map(|key| self.taken.insert(key)).is_ok(),

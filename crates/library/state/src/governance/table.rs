@@ -11,8 +11,12 @@
 //! | 9 | a name | the client that was registered last under it |
 //! | 10 | | how many clients were registered in this epoch |
 //! | 11 | | nothing; present if the migration to the announced successor has failed |
+//! | 12 | the number of an open proposal | the [`Proposal`] |
+//! | 13 | a client that is or was suspended | its [`Suspension`] |
+//! | 14 | the name of an operator that has used its suspension | |
+//! | 15 | | the number of the last proposal |
 
-use super::Registration;
+use super::{Proposal, Registration, Suspension};
 use crate::map::MerkleMap;
 use crate::plain;
 use crate::space::SYSTEM;
@@ -30,6 +34,10 @@ pub(super) const TAKEN: u8 = 8;
 pub(super) const NAMES: u8 = 9;
 pub(super) const REGISTERED: u8 = 10;
 pub(super) const SPENT: u8 = 11;
+pub(super) const PROPOSALS: u8 = 12;
+pub(super) const SUSPENSIONS: u8 = 13;
+pub(super) const SUSPENDERS: u8 = 14;
+pub(super) const PROPOSED: u8 = 15;
 
 /// The switch with which the epoch of a state began.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -109,6 +117,44 @@ impl<'a> Records<'a> {
     /// Whether a key can no longer be given to anybody.
     pub(super) fn is_taken(self, public: &[u8; 32]) -> bool {
         self.0.contains_key(&key(TAKEN, public))
+    }
+
+    /// The open proposals, in the order of their numbers.
+    pub fn proposals(self) -> impl Iterator<Item = Proposal> + 'a {
+        self.0.prefix(&key(PROPOSALS, &[])).map(|(_, record)| read(record))
+    }
+
+    /// When the replica with this client has to say next that a ballot has expired, in milliseconds since 1970.
+    pub fn next_expiry(self, replica: ClientId) -> Option<u64> {
+        let ballots = self.proposals().flat_map(|proposal| proposal.ballots);
+        ballots.filter(|ballot| !ballot.expired_for.contains(&replica)).map(|ballot| ballot.expires_ms).min()
+    }
+
+    /// The number of the last proposal; 0 before the first.
+    pub(super) fn proposed(self) -> u64 {
+        self.get(PROPOSED, &[]).unwrap_or_default()
+    }
+
+    /// The suspensions of a client.
+    pub fn suspension(self, client: ClientId) -> Suspension {
+        self.get(SUSPENSIONS, client.as_bytes()).unwrap_or_default()
+    }
+
+    /// Whether the operator of this name has used its suspension.
+    pub(super) fn has_suspended(self, operator: &str) -> bool {
+        self.0.contains_key(&key(SUSPENDERS, operator.as_bytes()))
+    }
+
+    /// The clients that are suspended, each with the name of the operator that has suspended it.
+    pub(super) fn suspended(self) -> Vec<(ClientId, String)> {
+        let all =
+            self.0.prefix(&key(SUSPENSIONS, &[])).map(|(key, it)| (read(&key.slice(2..)), read::<Suspension>(it)));
+        all.filter(|(_, it)| it.is_active()).map(|(client, it)| (client, it.by)).collect()
+    }
+
+    /// The names of the operators that have used their suspension.
+    pub(super) fn suspenders(self) -> Vec<String> {
+        self.0.prefix(&key(SUSPENDERS, &[])).map(|(key, _)| String::from_utf8_lossy(&key[2..]).into_owned()).collect()
     }
 
     fn get<T: Decode>(self, table: u8, rest: &[u8]) -> Option<T> {

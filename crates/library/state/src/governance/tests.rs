@@ -159,7 +159,12 @@ fn format_1_passes_marked_bytes_to_the_service_until_a_change_is_announced() {
 #[test]
 fn damaged_operations_are_refused_or_decoded_canonically() {
     let announcement = SystemOperation::Announce(Box::new(governed().successor(1, |_| ())));
-    for operation in [announcement, register("guest", [GUEST, 133]), grant(WORKER, Rights::full())] {
+    let joint = SystemOperation::Announce(Box::new(Governed::joint().successor(1, |draft| {
+        fixture::joint::set_rules(draft, true, Some(vec![fixture::joint::grant(GUEST)]));
+    })));
+    let action = Action::Execute { operations: vec![Bytes::from_static(b"add")] };
+    let proposal = SystemOperation::Propose { epoch: Default::default(), action, expires_ms: 1 };
+    for operation in [announcement, joint, proposal, register("guest", [GUEST, 133]), grant(WORKER, Rights::full())] {
         let bytes = operation.encoded();
         assert_eq!(SystemOperation::parse(&bytes), Some(operation));
         for place in 0..bytes.len() {
@@ -198,7 +203,8 @@ fn a_restored_state_has_the_old_clients_without_their_sessions_or_the_right_to_a
     old.govern(ADMINISTRATOR, &revoke(WORKER)).unwrap();
     old.change(|draft| draft.descriptor.replicas[3] = replica(14));
     old.send(GUEST, b"add");
-    let (map, mut inherited) = (restored(&old.cluster, &old.service.seal()), Inherited::default());
+    let kept = [id(GUEST), id(ADMINISTRATOR), id(WORKER)].into();
+    let (map, mut inherited) = (restored(&old.cluster, &old.service.seal(), &kept), Inherited::default());
     map.iter().for_each(|(key, value)| inherited.see(key, value));
     let mut clients: Vec<_> = inherited.clients.iter().map(|it| (it.name.as_str(), it.client, &it.rights)).collect();
     clients.sort_by_key(|(name, ..)| *name);

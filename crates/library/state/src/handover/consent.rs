@@ -3,6 +3,7 @@
 use super::{Duty, Handover};
 use core::fmt;
 use synod_kernel::change::{Endorsement, Successor, consent_statement};
+use synod_kernel::descriptor::{Descriptor, ReplicaKeys};
 use synod_kernel::process::Memory;
 use synod_kernel::{Digest, Seq, wire};
 
@@ -11,7 +12,7 @@ use synod_kernel::{Digest, Seq, wire};
 pub enum Objection {
     /// The descriptor is no approved successor of the newest one that the replica knows.
     NoSuccessor,
-    /// The successor has none of its voting keys.
+    /// The successor has none of its voting keys, or gives it another key whose secret it lacks.
     NotNamed,
     /// By its clock the change has expired.
     Expired,
@@ -30,6 +31,12 @@ pub enum Objection {
     Migrating,
     /// It cannot listen on the address that the successor gives it.
     Elsewhere,
+    /// It cannot listen on the admin address that the successor gives it.
+    NoAdminAddress,
+    /// The successor brings back a key that has left the cluster.
+    KeyReturns,
+    /// The successor gives another replica a new key, in a format whose switch would not wait for that replica.
+    Unawaited,
 }
 
 /// The result of a migration that a replica has tried on a copy of its state.
@@ -50,18 +57,40 @@ wire!(enum Objection("objection") {
     5 => CannotMigrate,
     6 => Migrating,
     7 => Elsewhere,
+    8 => NoAdminAddress,
+    9 => KeyReturns,
+    10 => Unawaited,
 });
 wire!(struct Trial { seq, root });
 
 impl Handover {
-    /// Signs this replica's consent. `now_ms` is its clock, in milliseconds since 1970. A driver gives the signature
-    /// away only if it can run the successor, and has tried the migration.
+    /// Signs this replica's consent. `own` has each set of keys with which it could start, and `now_ms` is its clock, in
+    /// milliseconds since 1970. A driver gives the signature away only if it can run the successor at its addresses,
+    /// and has tried the migration.
     ///
     /// # Errors
     /// Why the replica does not consent.
-    pub fn consent(&self, successor: &Successor, memory: Memory, now_ms: u64) -> Result<Endorsement, Objection> {
+    pub fn consent(
+        &self,
+        successor: &Successor,
+        own: &[ReplicaKeys],
+        memory: Memory,
+        now_ms: u64,
+    ) -> Result<Endorsement, Objection> {
         let next = successor.verify(self.chain.current()).map_err(|_| Objection::NoSuccessor)?;
         let (id, key) = self.member_of(&next).ok_or(Objection::NotNamed)?;
+        let all = next.contents().replica_keys();
+        // Where any replica has a client of its own, the service needs one at each replica.
+        let lacks_client = all[id.index()].client.is_none() && all.iter().any(|keys| keys.client.is_some());
+        if !own.contains(&all[id.index()]) || lacks_client {
+            return Err(Objection::NotNamed);
+        }
+        if self.chain.has_retired_a_key_of(next.contents()) {
+            return Err(Objection::KeyReturns);
+        }
+        if strands_a_replica(self.chain.current().contents(), next.contents()) {
+            return Err(Objection::Unawaited);
+        }
         if next.contents().succession().is_none_or(|succession| now_ms > succession.expires_ms) {
             return Err(Objection::Expired);
         }
@@ -83,6 +112,18 @@ impl Handover {
     }
 }
 
+/// Whether a successor alters a replica for whose consent the switch does not wait. Whoever orders the switch could
+/// then leave that replica unable to start. The exception is a replica that only gains a client, as in the changes that
+/// releases before 0.7.0 propose.
+fn strands_a_replica(before: &Descriptor, after: &Descriptor) -> bool {
+    let (old, new, awaited) = (before.replica_keys(), after.replica_keys(), after.awaited_since(before));
+    let mut unawaited = after.renewed_since(before).into_iter().filter(|it| !awaited.contains(it)).map(usize::from);
+    unawaited.any(|position| {
+        let without_client = (&ReplicaKeys { client: None, ..new[position] }, &after.replicas[position].admin);
+        !old.iter().zip(before.replicas.iter().map(|entry| &entry.admin)).any(|old| old == without_client)
+    })
+}
+
 impl fmt::Display for Objection {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
@@ -97,6 +138,9 @@ impl fmt::Display for Objection {
             }
             Self::Migrating => "it tries the migration",
             Self::Elsewhere => "it cannot listen on its new address, and has to be moved there after the switch",
+            Self::NoAdminAddress => "it cannot listen on its admin address; set `admin` in its replica.toml",
+            Self::KeyReturns => "the change brings back a key that has left the cluster",
+            Self::Unawaited => "the change alters a replica without waiting for its consent; propose it again",
         })
     }
 }

@@ -138,11 +138,32 @@ fn a_newcomer_does_not_consent_with_a_state_of_an_earlier_epoch() {
     let (chain, mut newcomer) = (proved(&first, &closed), handover(&first, 15, &empty()));
     [10, 11].into_iter().for_each(|key| ask(&mut newcomer, &first, key, &empty()));
     ask(&mut newcomer, &chain, 12, &closed);
-    let successor = governed.successor(1, |draft| draft.descriptor.replicas[3] = replica(15));
-    let consent = |newcomer: &Handover| newcomer.consent(&successor, synod_kernel::process::Memory::Kept, 0);
+    let successor = governed.successor(1, |draft| {
+        draft.descriptor.replicas[3] = replica(15);
+        draft.descriptor.clients.retain(|client| client.name != "replica-0");
+    });
+    let own = successor.draft.descriptor.replica_keys();
+    let consent = |newcomer: &Handover| newcomer.consent(&successor, &own, synod_kernel::process::Memory::Kept, 0);
     assert!(matches!(consent(&newcomer), Err(Objection::Fetching { .. })));
     newcomer.hold(closed);
     assert!(consent(&newcomer).is_ok());
+}
+
+#[test]
+fn a_replica_consents_only_if_every_replica_that_may_be_passed_over_can_start() {
+    let (governed, first) = switched();
+    let (closed, own) = (states(&governed), governed.cluster.contents().replica_keys());
+    let member = handover(&proved(&first, &closed), 10, &closed);
+    let consent = |change: fn(&mut synod_kernel::descriptor::Descriptor)| {
+        let successor = governed.successor(1, |draft| change(&mut draft.descriptor));
+        member.consent(&successor, &own[..1], synod_kernel::process::Memory::Kept, 0).map(drop)
+    };
+    assert_eq!(consent(|_| ()), Ok(()));
+    assert_eq!(consent(|it| it.replicas[0].transport_key = public(115)), Err(Objection::NotNamed));
+    assert_eq!(consent(|it| it.clients[2].transport_key = public(115)), Err(Objection::NotNamed));
+    assert_eq!(consent(|it| it.replicas[1].transport_key = public(115)), Err(Objection::Unawaited));
+    assert_eq!(consent(|it| it.replicas[1].admin = "nowhere:1".into()), Err(Objection::Unawaited));
+    assert_eq!(consent(|it| it.replicas[3] = replica(13)), Err(Objection::KeyReturns));
 }
 
 #[test]

@@ -4,13 +4,14 @@ use super::folders::{self, Role};
 use super::text::shown;
 use crate::failure::{Cause, Failure};
 use crate::session::Session;
+use bytes::Bytes;
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::Duration;
 use synod_node::handover;
 use synod_node::{Client, ClientFolder};
 use synod_state::client::Outcome;
-use synod_state::governance::{SystemAnswer, SystemOperation};
+use synod_state::governance::{Denial, Registration, SystemAnswer, SystemOperation};
 use synod_state::handover::{Answer, Question};
 use tokio::task::JoinSet;
 
@@ -51,17 +52,42 @@ pub(crate) async fn ask_all(
 
 /// Has an operation ordered. The answer is never a denial.
 pub(crate) async fn order(client: &Client, operation: &SystemOperation) -> Result<SystemAnswer, Failure> {
-    let outcome = client.call(vec![operation.encoded()]).await;
+    match call(client, vec![operation.encoded()]).await?.first().and_then(SystemAnswer::parse) {
+        Some(SystemAnswer::Denied(why)) => Err(Failure::new(Cause::Failed, why)),
+        Some(answer) => Ok(answer),
+        None => Err(Failure::new(
+            Cause::Failed,
+            "the replicas have not accepted the operation; upgrade all of them, and propose the change again",
+        )),
+    }
+}
+
+/// All clients that this client may see, in the order of their names.
+pub(crate) async fn clients(client: &Client) -> Result<Vec<Registration>, Failure> {
+    let mut all: Vec<Registration> = Vec::new();
+    loop {
+        let after = all.last().map(|last| last.client);
+        let SystemAnswer::Clients { clients, more } = order(client, &SystemOperation::Clients { after }).await? else {
+            return Err(unexpected_answer());
+        };
+        all.extend(clients);
+        if !more {
+            all.sort_by(|one, other| one.name.cmp(&other.name));
+            return Ok(all);
+        }
+    }
+}
+
+/// The failure for an answer to another question.
+pub(crate) fn unexpected_answer() -> Failure {
+    Failure::new(Cause::Unverified, Denial::Malformed)
+}
+
+/// Has operations ordered as one request, and returns their results.
+pub(crate) async fn call(client: &Client, operations: Vec<Bytes>) -> Result<Vec<Bytes>, Failure> {
     let fail = |cause, why: &str| Err(Failure::new(cause, why));
-    match outcome.map_err(|error| Failure::new(Cause::Failed, error))? {
-        Outcome::Committed { results, .. } => match results.first().and_then(SystemAnswer::parse) {
-            Some(SystemAnswer::Denied(why)) => Err(Failure::new(Cause::Failed, why)),
-            Some(answer) => Ok(answer),
-            None => fail(
-                Cause::Failed,
-                "the replicas have not accepted the operation; upgrade all of them, and propose the change again",
-            ),
-        },
+    match client.call(operations).await.map_err(|error| Failure::new(Cause::Failed, error))? {
+        Outcome::Committed { results, .. } => Ok(results),
         Outcome::Rejected(_) | Outcome::Unavailable | Outcome::Unknown if client.is_shut_out() => Err(shut_out()),
         Outcome::Rejected(why) => fail(Cause::Failed, &format!("the replicas have refused the request: {why}")),
         Outcome::Unavailable => fail(Cause::Unreachable, "too few replicas answer, so nothing was done; start them"),

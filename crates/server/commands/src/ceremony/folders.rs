@@ -3,6 +3,7 @@
 //! ```text
 //! alice/  alice.card  replica/  client/
 //!         operator/   operator.key  own.card  descriptor.toml (once it has joined)  next/ (during a rotation)
+//!                     reviewed.toml  signed.toml (what it has seen last)
 //! ```
 
 use super::text::{refused, say, unusable};
@@ -16,7 +17,7 @@ use synod_node::files::{self, CLIENT_KEY, ClusterFile, DESCRIPTOR_FILE, NEXT_FOL
 use synod_node::genesis::new_seed;
 
 pub(crate) const OPERATOR_KEY: &str = "operator.key";
-/// The copy of the card that stays with the operator's key, to be compared with drafts.
+/// The copy of the card that stays in each of the three folders, to be compared with descriptors.
 pub(crate) const OWN_CARD: &str = "own.card";
 
 /// Whose keys a folder holds.

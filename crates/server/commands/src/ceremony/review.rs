@@ -2,11 +2,14 @@
 
 use super::members::{Member, Members};
 use super::terms::{KEY_VALUE, without_quota};
-use super::text::{fingerprint, shown};
+use super::text::{fingerprint, label, quoted};
 use crate::genesis::is_etcd;
+use bytes::Bytes;
 use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
-use synod_kernel::descriptor::{ClientEntry, Descriptor, Draft, OperatorEntry};
+use synod_kernel::descriptor::{
+    ClientEntry, Descriptor, Draft, Grant, OperatorEntry, Parameters, ReplicaEntry, Rights,
+};
 use synod_kernel::{ClientId, Membership};
 use synod_stores::store::{Store, without_level};
 
@@ -29,31 +32,86 @@ pub(crate) fn main_terms(Draft { descriptor, service }: &Draft) -> Vec<(&'static
         ("tolerated faults", format!("{} may {}", descriptor.faults, descriptor.protocol.harm())),
         ("approvals needed", format!("{} of {}", descriptor.threshold(), descriptor.operators.len())),
         ("faulty operators", faulty.to_string()),
+        ("governance", if descriptor.is_joint() { "joint" } else { "individual" }.to_owned()),
     ]
 }
 
 /// The terms that a plan shows if they change.
 pub(crate) fn other_terms(Draft { descriptor, service }: &Draft) -> Vec<(&'static str, String)> {
-    let parameters = descriptor.parameters;
+    let Parameters { checkpoint_interval, window, pipeline, batch_bytes, view_timeout_ms, status_interval_ms } =
+        descriptor.parameters;
     let level = service.as_ref().and_then(|name| name.as_str()[without_level(name).len()..].rsplit_once('-'));
+    let format = match &descriptor.governance {
+        None => 1,
+        Some(governance) if governance.rules.is_some() => 4,
+        Some(governance) => 2 + u8::from(governance.origin.is_some()),
+    };
     vec![
         ("first level", level.map_or("0", |(_, level)| level).to_owned()),
-        ("checkpoint interval", parameters.checkpoint_interval.to_string()),
-        ("window", parameters.window.to_string()),
-        ("pipeline", parameters.pipeline.to_string()),
-        ("batch bytes", parameters.batch_bytes.to_string()),
-        ("view timeout", format!("{} ms", parameters.view_timeout_ms)),
-        ("status interval", format!("{} ms", parameters.status_interval_ms)),
+        ("checkpoint interval", checkpoint_interval.to_string()),
+        ("window", window.to_string()),
+        ("pipeline", pipeline.to_string()),
+        ("batch bytes", batch_bytes.to_string()),
+        ("view timeout", format!("{view_timeout_ms} ms")),
+        ("status interval", format!("{status_interval_ms} ms")),
+        ("descriptor format", format.to_string()),
+        ("name of the service", service.as_ref().map_or("(none)".to_owned(), ToString::to_string)),
     ]
 }
 
+/// What one operator can do alone, in a sentence.
+pub(crate) fn governance(descriptor: &Descriptor) -> String {
+    match (descriptor.is_joint(), descriptor.votes_needed()) {
+        (false, _) if descriptor.administrators().is_empty() => {
+            "Governance is not joint: each client in the descriptor alone can delete everything.".to_owned()
+        }
+        (false, _) => "Governance is not joint: each operator alone can delete everything.".to_owned(),
+        (true, 1) => "Governance is joint, but no operator may be faulty, so each operator decides alone.".to_owned(),
+        (true, needed) => {
+            let operators = descriptor.operators.len();
+            format!("Governance is joint: {needed} of the {operators} operators have to vote for a proposal.")
+        }
+    }
+}
+
+/// One phrase for each right but that to administer.
+pub(crate) fn rights(Rights { read, write, administer: _, users, snapshots }: &Rights) -> Vec<String> {
+    let keys = |prefix: &Bytes| match &prefix[..] {
+        [] => "all keys".to_owned(),
+        prefix => format!("keys that begin with {}", quoted(prefix)),
+    };
+    let verb = |prefix| if read.contains(prefix) { "read and write" } else { "write" };
+    let writes = write.iter().map(|prefix| format!("{} {}", verb(prefix), keys(prefix)));
+    let reads = read.iter().filter(|prefix| !write.contains(prefix)).map(|prefix| format!("read {}", keys(prefix)));
+    let others = [(users, "change etcd's users and roles"), (snapshots, "save snapshots, which hold all data")];
+    writes.chain(reads).chain(others.into_iter().filter(|(has, _)| **has).map(|(_, it)| it.to_owned())).collect()
+}
+
+/// The name and the fingerprint of a client.
+pub(crate) fn entry(ClientEntry { name, key, transport_key }: &ClientEntry) -> String {
+    format!("{}, {}", label(name), fingerprint(&[*key, *transport_key]))
+}
+
+/// A client and its rights, in one line.
+pub(crate) fn grant(Grant { client, rights: granted }: &Grant) -> String {
+    let phrases = Some(rights(granted).join("; ")).filter(|phrases| !phrases.is_empty());
+    format!("{}: {}", entry(client), phrases.as_deref().unwrap_or("no rights"))
+}
+
+/// The clients in the registry of a descriptor, indented.
+pub(crate) fn grants(descriptor: &Descriptor) -> String {
+    let lines: String = descriptor.grants().iter().map(|it| format!("  {}\n", grant(it))).collect();
+    if lines.is_empty() { "  none\n".to_owned() } else { lines }
+}
+
 pub(crate) fn operator(OperatorEntry { name, key }: &OperatorEntry) -> String {
-    format!("operator {}, {}", shown(name), fingerprint(&[*key]))
+    format!("operator {}, {}", label(name), fingerprint(&[*key]))
 }
 
 pub(crate) fn replica(position: usize, Member { operator, entry, .. }: &Member) -> String {
-    let keys = fingerprint(&[entry.voting_key, entry.transport_key]);
-    format!("replica {position} of {} at {}, {keys}", shown(&operator.name), shown(&entry.address))
+    let ReplicaEntry { operator: _, voting_key, transport_key, address, admin } = entry;
+    let (name, keys) = (label(&operator.name), fingerprint(&[*voting_key, *transport_key]));
+    format!("replica {position} of {name} at {}, {keys}, admin pages at {}", label(address), label(admin))
 }
 
 pub(crate) fn replica_client(position: usize, client: &ClientEntry) -> String {
@@ -62,7 +120,7 @@ pub(crate) fn replica_client(position: usize, client: &ClientEntry) -> String {
 
 pub(crate) fn client(members: &Members, client: &ClientEntry) -> String {
     let kind = if members.administrators.contains(&ClientId::new(client.key)) { "administrator" } else { "client" };
-    format!("{kind} {}, {}", shown(&client.name), fingerprint(&[client.key, client.transport_key]))
+    format!("{kind} {}", entry(client))
 }
 
 /// All of a draft that was checked.
@@ -75,7 +133,11 @@ pub(crate) fn describe(draft: &Draft) -> String {
     lines.extend(members.clients.iter().map(|entry| client(&members, entry)));
     let terms = main_terms(draft).into_iter().chain(other_terms(draft));
     let terms: String = terms.map(|(name, value)| format!("  {name:20} {value}\n")).collect();
-    format!("Members:\n  {}\nTerms:\n{terms}", lines.join("\n  "))
+    let descriptor = &draft.descriptor;
+    let first = descriptor.origin().map(|origin| format!("  {:20} {}\n", "first batch", origin.seq.next()));
+    let clients = descriptor.registry().map(|_| format!("First clients:\n{}", grants(descriptor)));
+    let (members, [first, clients]) = (lines.join("\n  "), [first, clients].map(Option::unwrap_or_default));
+    format!("Members:\n  {members}\n{clients}Terms:\n{terms}{first}{}\n", governance(descriptor))
 }
 
 /// Why no replica could start with this draft, although the kernel accepts it.
@@ -104,7 +166,7 @@ pub(crate) fn warnings(descriptor: &Descriptor) -> Vec<String> {
     }
     let mut groups: BTreeMap<String, Vec<String>> = BTreeMap::new();
     for (position, Member { operator, entry, .. }) in members.replicas.iter().enumerate() {
-        let shared = [format!("the operator {}", shown(&operator.name)), format!("the host {}", host(&entry.address))];
+        let shared = [format!("the operator {}", label(&operator.name)), format!("the host {}", host(&entry.address))];
         for shared in shared.into_iter().chain(network(&entry.address)) {
             groups.entry(shared).or_default().push(position.to_string());
         }
@@ -119,8 +181,14 @@ pub(crate) fn warnings(descriptor: &Descriptor) -> Vec<String> {
     }
     warnings.extend(port_clashes(descriptor));
     let is_idle = |operator: &&OperatorEntry| !members.replicas.iter().any(|member| member.operator == **operator);
-    let idle = members.operators.iter().filter(is_idle).map(|operator| shown(&operator.name));
+    let idle = members.operators.iter().filter(is_idle).map(|operator| label(&operator.name));
     warnings.extend(idle.map(|name| format!("The operator {name} runs no replica, and still approves changes.")));
+    let is_voter =
+        |grant: &&Grant| descriptor.is_joint() && members.administrators.contains(&ClientId::new(grant.client.key));
+    let voters = descriptor.grants().iter().filter(is_voter).map(|grant| label(&grant.client.name));
+    warnings.extend(
+        voters.map(|name| format!("The operator {name} has rights of its own, and needs no vote to use them.")),
+    );
     if members.administrators.is_empty() {
         warnings.push("The descriptor names no administrator to register and revoke clients.".to_owned());
     }
@@ -151,7 +219,7 @@ fn host(address: &str) -> String {
     if address.parse::<SocketAddr>().is_ok_and(|address| address.ip().is_loopback()) {
         return LOCAL.to_owned();
     }
-    shown(address.rsplit_once(':').map_or(address, |(host, _)| host))
+    label(address.rsplit_once(':').map_or(address, |(host, _)| host))
 }
 
 fn network(address: &str) -> Option<String> {

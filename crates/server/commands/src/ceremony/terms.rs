@@ -3,19 +3,30 @@
 use super::text::misuse;
 use crate::failure::Failure;
 use crate::genesis::{is_etcd, protocols};
-use clap::Args;
-use synod_kernel::Protocol;
-use synod_kernel::descriptor::{Descriptor, Governance, Parameters, ServiceName};
+use clap::{Args, ValueEnum};
+use synod_kernel::descriptor::{Descriptor, Governance, OperatorEntry, Parameters, Rules, ServiceName};
+use synod_kernel::{ClientId, Protocol};
 use synod_stores::quota::Quota;
 use synod_stores::store::{ETCD, Store, at_newest_level, without_level};
 
 /// What `--service` calls the key-value store, which descriptors do not name.
 pub(crate) const KEY_VALUE: &str = "kv";
 
+/// Who decides about clients, users and alarms.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub(crate) enum Deciders {
+    Joint,
+    Individual,
+}
+
 /// The terms that were given. A draft has defaults for the others, and a change keeps them.
 #[derive(Args, Clone, Debug, Default)]
 #[command(next_help_heading = "Terms of the cluster")]
 pub(crate) struct Terms {
+    /// Who decides about clients, users and alarms: with `joint` the operators vote, and with `individual` each of them
+    /// can do everything alone [default for a draft: individual]
+    #[arg(long, value_name = "KIND", hide_possible_values = true)]
+    pub(crate) governance: Option<Deciders>,
     /// The protocol: pbft, speculative-pbft, linear-pbft or byzantine-paxos tolerate replicas that lie; paxos
     /// tolerates crashes only
     #[arg(long, value_name = "NAME", value_parser = protocols(), hide_possible_values = true)]
@@ -82,6 +93,11 @@ impl Terms {
         }))
     }
 
+    /// Whether the operators govern jointly from now on.
+    pub(crate) fn is_joint(&self, before: Option<&Descriptor>) -> bool {
+        self.governance.map_or(before.is_some_and(Descriptor::is_joint), |given| given == Deciders::Joint)
+    }
+
     /// Sets the terms of a descriptor that has its members, and otherwise is a copy of `before`.
     pub(crate) fn apply(&self, descriptor: &mut Descriptor, before: Option<&Descriptor>) -> Result<(), Failure> {
         let count = |length| u16::try_from(length).unwrap_or(u16::MAX);
@@ -111,8 +127,12 @@ impl Terms {
         });
         let (faulty_operators, threshold) =
             self.counts(operators, &kept.unwrap_or(Governance::usual(operators, faults)));
-        let governance = descriptor.governance.take().unwrap_or(Governance::usual(operators, faults));
-        descriptor.governance = Some(Governance { faulty_operators, threshold, ..governance });
+        let is_joint = self.is_joint(before);
+        let administrators = if is_joint { voters(descriptor)? } else { descriptor.administrators().to_vec() };
+        let has_rules = is_joint || before.is_some_and(|before| before.rules().is_some());
+        let rules = has_rules.then_some(Rules { is_joint, registry: None });
+        descriptor.governance =
+            Some(Governance { faulty_operators, threshold, administrators, succession: None, origin: None, rules });
         (descriptor.protocol, descriptor.faults) = (protocol, faults);
         descriptor.parameters = self.parameters(parameters);
         Ok(())
@@ -145,6 +165,20 @@ impl Terms {
             status_interval_ms: self.status_interval_ms.unwrap_or(base.status_interval_ms),
         }
     }
+}
+
+/// The client with which each operator votes: the one that has the operator's name.
+fn voters(descriptor: &Descriptor) -> Result<Vec<ClientId>, Failure> {
+    let voter = |OperatorEntry { name, .. }: &OperatorEntry| {
+        let client = descriptor.clients.iter().find(|client| client.name == *name).ok_or_else(|| {
+            misuse(format_args!(
+                "under joint governance each operator votes with a client of its name, and {name} would have none; \
+                 add --administrator with the card of such a client, or remove the operator"
+            ))
+        })?;
+        Ok(ClientId::new(client.key))
+    };
+    descriptor.operators.iter().map(voter).collect()
 }
 
 fn counts(governance: &Governance) -> (u16, u16) {

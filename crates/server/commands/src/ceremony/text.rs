@@ -6,6 +6,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::fmt::Display;
 use std::path::Path;
+use std::time::{Duration, SystemTime};
 use synod_kernel::Digest;
 use synod_node::files;
 
@@ -13,6 +14,8 @@ use synod_node::files;
 const FILE_BYTES_MAX: u64 = 64 << 10;
 /// Characters of a new name, at most.
 const NAME_MAX: usize = 32;
+/// The end of the year 9999, after which no date can be printed.
+const PRINTABLE_MS_MAX: u64 = 253_402_300_799_000;
 
 /// Prints sentences, wrapped to the terminal.
 pub(crate) fn say(text: impl Display) -> Result<(), Failure> {
@@ -48,6 +51,35 @@ pub(crate) fn command(arguments: impl Display) -> String {
 /// A name or an address from a file, made harmless for a terminal.
 pub(crate) fn shown(text: &str) -> String {
     output::escaped(text.as_bytes(), Layout::Cell)
+}
+
+/// A name or an address as one word of a review. Unless it has only the characters of ordinary ones, it is quoted.
+pub(crate) fn label(text: &str) -> String {
+    let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"._-:[]/".contains(&byte);
+    if !text.is_empty() && text.bytes().all(is_plain) { text.to_owned() } else { quoted(text.as_bytes()) }
+}
+
+/// Any bytes as one word between backticks, so that they can neither end the quotation nor begin a line.
+pub(crate) fn quoted(bytes: &[u8]) -> String {
+    let text = output::escaped(bytes, Layout::Cell);
+    let escape = |letter: char| match letter {
+        ' ' | '`' => format!("\\x{:02x}", u32::from(letter)),
+        _ if letter.is_whitespace() => letter.escape_unicode().to_string(),
+        _ => letter.to_string(),
+    };
+    format!("`{}`", text.chars().map(escape).collect::<String>())
+}
+
+/// A time in milliseconds since 1970, as a date in UTC.
+pub(crate) fn date(milliseconds: u64) -> String {
+    let time = SystemTime::UNIX_EPOCH + Duration::from_millis(milliseconds.min(PRINTABLE_MS_MAX));
+    humantime::format_rfc3339_seconds(time).to_string()
+}
+
+/// Milliseconds since 1970.
+pub(crate) fn now_ms() -> u64 {
+    let elapsed = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
+    u64::try_from(elapsed.as_millis()).unwrap_or(u64::MAX)
 }
 
 /// A digest in groups of eight digits, to be read aloud.

@@ -4,12 +4,12 @@
 
 use super::consents::Consents;
 use super::plan::Plan;
-use super::{Apply, now_ms};
+use super::{Apply, registry};
 use crate::ceremony::connection::{self, ANSWER_MAX, ask_all, order};
 use crate::ceremony::folders::{self, Role};
 use crate::ceremony::review::membership;
 use crate::ceremony::signed;
-use crate::ceremony::text::{next, say, shown, unusable};
+use crate::ceremony::text::{next, now_ms, say, shown, unusable};
 use crate::failure::{Cause, Failure};
 use crate::output::typed;
 use std::collections::BTreeMap;
@@ -40,7 +40,7 @@ const ORDER_MIN: Duration = Duration::from_secs(15);
 
 pub(super) async fn run(Apply { file, approvals, dir, timeout }: &Apply) -> Result<(), Failure> {
     let (until, dir) = (Instant::now() + *timeout, Role::Client.folder(dir)?);
-    let (proposed_in, mut successor) = super::read(file)?;
+    let (proposed_in, mut successor, cards) = super::read(file)?;
     folders::store_chain(&dir, &folders::longer_chain(&dir, &proposed_in)?)?;
     let folder = connection::open(&dir).await?;
     let chain = folder.chain().clone();
@@ -48,12 +48,17 @@ pub(super) async fn run(Apply { file, approvals, dir, timeout }: &Apply) -> Resu
         return say(format_args!("The change was applied already. The cluster is in epoch {}.", chain.epoch().get()));
     }
     let (cluster, digest) = (chain.current(), successor.draft.digest());
-    let plan = Plan::new(&chain, &successor).map_err(|why| unusable(file, why))?;
+    let plan = Plan::new(&chain, &successor, &cards).map_err(|why| unusable(file, why))?;
     say(&plan)?;
     plan.check_time(now_ms()).map_err(|why| unusable(file, why))?;
     successor.approvals = signed::read(approvals, &cluster.contents().operators, &digest)?;
     successor.verify(cluster).map_err(|why| unusable(file, why))?;
-    check_survey(&folder).await?;
+    check_survey(&folder, &successor.draft.descriptor).await?;
+    if successor.draft.descriptor.registry().is_some() {
+        // The list only informs, so whatever stands in its way is left for the announcement to report.
+        let served = registry::served(&folder).await.ok().flatten().unwrap_or_default();
+        registry::tell_of_losers([cluster.contents(), &successor.draft.descriptor], served)?;
+    }
     let patience = ORDER_MIN.max(*timeout);
     if let Err(failure) = switch(&folder, &successor, until, patience).await {
         // Somebody else may have applied it meanwhile, or the answer to the switch was lost.
@@ -100,9 +105,13 @@ async fn survey(folder: &ClientFolder, descriptor: &Descriptor) -> Vec<Result<Bo
 }
 
 /// Refuses to announce a change that too many replicas would not understand: they would pass it to their service.
-async fn check_survey(folder: &ClientFolder) -> Result<(), Failure> {
+async fn check_survey(folder: &ClientFolder, successor: &Descriptor) -> Result<(), Failure> {
     let descriptor = folder.cluster().contents();
-    let reports = survey(folder, descriptor).await;
+    let understands = |report: Box<Report>| match successor.rules() {
+        Some(_) if !reads_format_4(&report.version) => Err(format!("it runs {}, and needs 0.7.0", report.version)),
+        Some(_) | None => Ok(report),
+    };
+    let reports: Vec<_> = survey(folder, descriptor).await.into_iter().map(|it| it.and_then(understands)).collect();
     for (position, why) in reports.iter().enumerate().filter_map(|(at, report)| Some((at, report.as_ref().err()?))) {
         say(format_args!("Replica {position} does not take part: {why}."))?;
     }
@@ -113,6 +122,11 @@ async fn check_survey(folder: &ClientFolder) -> Result<(), Failure> {
     let why =
         format!("{answered} replicas are ready for a change and {needed} are needed; start or upgrade the others");
     Err(Failure::new(Cause::Unreachable, why))
+}
+
+fn reads_format_4(version: &str) -> bool {
+    let mut numbers = version.split('.').map(|number| number.parse::<u64>().unwrap_or_default());
+    (numbers.next(), numbers.next()) >= (Some(0), Some(7))
 }
 
 /// Has requests ordered that change nothing, until the replicas take a checkpoint. Clients wait at the switch while all

@@ -29,7 +29,7 @@ Examples:
   synod change propose --replace 3=erin.card --remove-operator dave \\
       --dir alice --out change.toml")]
 pub struct Propose {
-    /// The folder of any client
+    /// The folder of any client; that of an administrator if the change has to name the clients that stay
     #[arg(long)]
     pub(super) dir: PathBuf,
     /// The file to create
@@ -59,9 +59,12 @@ pub struct Propose {
     /// Make an administrator of a client that the descriptor lists, or of the client on a card
     #[arg(long, value_name = "NAME|CARD")]
     pub(super) administrator: Vec<PathBuf>,
-    /// Remove a client or an administrator that the descriptor lists
+    /// Remove a client or an administrator
     #[arg(long, value_name = "NAME")]
     pub(super) remove_client: Vec<String>,
+    /// Keep a client that would be revoked because somebody leaves, or because joint governance begins
+    #[arg(long, value_name = "NAME")]
+    pub(super) keep: Vec<String>,
     #[command(flatten)]
     pub(super) terms: Terms,
 }
@@ -83,6 +86,10 @@ pub struct Approve {
     /// Only show the plan, and sign nothing
     #[arg(long)]
     pub(super) review: bool,
+    /// Under joint governance, approve new keys in the name of this operator although the operator has not signed for
+    /// them, for instance because the old key is lost
+    #[arg(long, value_name = "NAME")]
+    pub(super) unsigned: Vec<String>,
 }
 
 /// The arguments of `synod change apply`.

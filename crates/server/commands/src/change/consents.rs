@@ -62,9 +62,9 @@ impl<'a> Consents<'a> {
 
     /// Whether a strong quorum has consented, and every replica with a new key.
     pub(super) fn are_enough(&self) -> bool {
-        let is_member = |key| self.before.replicas.iter().any(|entry| entry.voting_key == key);
+        let renewed = self.after.renewed_since(self.before);
         self.endorsements().len() >= membership(self.after).strong()
-            && self.missing().keys().all(|position| is_member(self.after.replicas[usize::from(*position)].voting_key))
+            && self.missing().keys().all(|position| !renewed.contains(position))
     }
 
     /// The replicas whose consent is missing, and why.

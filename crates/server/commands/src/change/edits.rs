@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use synod_kernel::ClientId;
 use synod_kernel::change::{Possession, Successor};
-use synod_kernel::descriptor::{Cluster, Draft, ReplicaEntry, ServiceName, Succession};
+use synod_kernel::descriptor::{Cluster, Draft, ReplicaEntry, Rules, ServiceName, Succession};
 
 /// What is to change. Positions are those before the change.
 #[derive(Debug, Default)]
@@ -73,6 +73,11 @@ impl Edits {
             members.replicas.push(members.member(card)?);
         }
         self.appoint_administrators(&mut members)?;
+        let mut appointed = self.appoint.iter().chain(self.administrators.iter().map(|card| &card.name));
+        let stranger = appointed.find(|name| members.operators.iter().all(|operator| operator.name != **name));
+        if let Some(name) = stranger.filter(|_| self.terms.is_joint(Some(cluster.contents()))) {
+            return Err(misuse(format_args!("under joint governance only operators administer, and {name} is none")));
+        }
         Ok(members)
     }
 
@@ -84,21 +89,35 @@ impl Edits {
         succession: Succession,
     ) -> Result<Successor, Failure> {
         let (before, service) = (cluster.contents(), self.terms.service(cluster.service())?);
-        if !gains_clocks(cluster.service(), service.as_ref()) && before.replica_clients().is_empty() {
+        if !self.needs_clocks(cluster)? && before.replica_clients().is_empty() {
             members.drop_replica_clients();
         }
         let mut descriptor = before.clone();
         members.write_into(&mut descriptor)?;
         self.terms.apply(&mut descriptor, Some(before))?;
-        descriptor.governance.iter_mut().for_each(|governance| governance.succession = Some(succession));
+        // Only format 4 has the switch wait for a replica that keeps its voting key and gains a client.
+        let needs_rules = descriptor.renewed_since(before) != descriptor.awaited_since(before);
+        let governance = descriptor.governance.as_mut().expect("the terms were applied");
+        governance.succession = Some(succession);
+        governance.rules = governance.rules.take().or(needs_rules.then(Rules::default));
         let (old, keys) = (before.keys(), descriptor.keys());
         descriptor.epoch = cluster.epoch().next().get();
         descriptor.dev = cluster.dev_keys().iter().any(|key| keys.contains_key(key));
-        let cards = self.newcomers().chain(&self.rotate).chain(&self.administrators);
-        let proofs = cards.flat_map(Card::possessions).chain(self.possessions.iter().copied());
+        let proofs = self.cards().flat_map(Card::possessions).chain(self.possessions.iter().copied());
         let proofs = proofs.filter(|proof| keys.contains_key(&proof.key) && !old.contains_key(&proof.key));
         let possessions = proofs.map(|proof| (proof.key, proof)).collect::<BTreeMap<_, _>>().into_values().collect();
         Ok(Successor { draft: Draft { descriptor, service }, possessions, approvals: Vec::new() })
+    }
+
+    /// Whether the change has to give each replica a client of its own. Joint governance needs them to end ballots.
+    pub(super) fn needs_clocks(&self, cluster: &Cluster) -> Result<bool, Failure> {
+        let service = self.terms.service(cluster.service())?;
+        Ok(gains_clocks(cluster.service(), service.as_ref()) || self.terms.is_joint(Some(cluster.contents())))
+    }
+
+    /// All cards that the options name.
+    pub(super) fn cards(&self) -> impl Iterator<Item = &Card> {
+        self.newcomers().chain(&self.rotate).chain(&self.administrators)
     }
 
     fn newcomers(&self) -> impl Iterator<Item = &Card> {
@@ -123,10 +142,6 @@ impl Edits {
 
     fn remove_names(&self, members: &mut Members) -> Result<(), Failure> {
         let Members { operators, clients, administrators, .. } = members;
-        if let Some(name) = self.remove_clients.iter().find(|name| !clients.iter().any(|it| it.name == **name)) {
-            let why = format!("the descriptor lists no client {name}; for a registered one, use `synod client revoke`");
-            return Err(misuse(why));
-        }
         if let Some(name) = self.remove_operators.iter().find(|name| !operators.iter().any(|it| it.name == **name)) {
             let names = operators.iter().map(|it| it.name.as_str()).collect::<Vec<_>>().join(", ");
             return Err(misuse(format_args!("there is no operator {name}; the operators are {names}")));
@@ -181,6 +196,6 @@ fn rotate(members: &mut Members, card: &Card) -> Result<(), Failure> {
 
 /// Whether a change between these services has to give each replica a client of its own. A service of somebody's own
 /// gets them with a new version, because only then must every replica run a program that knows them.
-pub(super) fn gains_clocks(before: Option<&ServiceName>, after: Option<&ServiceName>) -> bool {
+fn gains_clocks(before: Option<&ServiceName>, after: Option<&ServiceName>) -> bool {
     after.is_some_and(|service| is_etcd(service) || (is_own(service) && after != before))
 }

@@ -1,12 +1,15 @@
 //! The plan of a change: every difference between a descriptor and its successor, in words.
 //!
-//! A plan is computed from the two descriptors alone, so whoever proposes a change cannot hide a part of it.
+//! A plan is computed from the two descriptors, so whoever proposes a change cannot hide a part of it. The cards in the
+//! file only say who has signed for the new entries.
 
+use crate::ceremony::card::Card;
 use crate::ceremony::members::{Member, Members};
+use crate::ceremony::provenance::{self, Unsigned};
 use crate::ceremony::review;
-use crate::ceremony::text::{shown, spelled};
+use crate::ceremony::text::{date, label, spelled};
+use crate::genesis::is_etcd;
 use std::fmt;
-use std::time::{Duration, SystemTime};
 use synod_kernel::Protocol;
 use synod_kernel::change::{Chain, Successor};
 use synod_kernel::descriptor::{Cluster, Draft, ReplicaEntry, ServiceName, Succession};
@@ -15,8 +18,6 @@ use synod_stores::store::Store;
 
 /// How far the clock of whoever proposes may be ahead, in milliseconds.
 const CLOCK_SKEW_MS: u64 = 10 * 60 * 1000;
-/// The end of the year 9999, after which no date can be printed.
-const PRINTABLE_MS_MAX: u64 = 253_402_300_799_000;
 
 /// A successor that can follow the current descriptor, if operators approve it.
 #[derive(Debug)]
@@ -25,11 +26,12 @@ pub(super) struct Plan<'a> {
     before: Draft,
     after: &'a Draft,
     succession: Succession,
+    unsigned: Unsigned,
 }
 
 impl<'a> Plan<'a> {
     /// Refuses a successor that is none, or that would stop the cluster.
-    pub(super) fn new(chain: &'a Chain, successor: &'a Successor) -> Result<Self, String> {
+    pub(super) fn new(chain: &'a Chain, successor: &'a Successor, cards: &[Card]) -> Result<Self, String> {
         let (cluster, after) = (chain.current(), &successor.draft);
         successor.review(cluster).map_err(|why| format!("the change cannot be made: {why}"))?;
         let succession = *after.descriptor.succession().expect("a successor names its predecessor");
@@ -48,15 +50,23 @@ impl<'a> Plan<'a> {
                 .to_owned());
         }
         review::check_service(after)?;
-        let (current, keys) = (before.descriptor.keys(), after.descriptor.keys());
-        let mut earlier = chain.clusters().iter().flat_map(|cluster| cluster.contents().keys().into_keys());
-        if earlier.any(|key| keys.contains_key(&key) && !current.contains_key(&key)) {
+        provenance::check_texts(Some(&before.descriptor), &after.descriptor)?;
+        if chain.has_retired_a_key_of(&after.descriptor) {
             return Err("a key that has left the cluster cannot come back; make new keys and a new card".to_owned());
         }
         if Members::of(&after.descriptor).clients.is_empty() {
             return Err("no client would be left to apply another change; add --administrator CARD".to_owned());
         }
-        Ok(Self { cluster, before, after, succession })
+        let unsigned = Unsigned::find(Some(&before.descriptor), &after.descriptor, cards);
+        Ok(Self { cluster, before, after, succession, unsigned })
+    }
+
+    /// Under joint governance, refuses new entries in the name of an operator that has not signed for them, unless that
+    /// operator is `excused`. Such an entry can give somebody a second vote or a second replica.
+    pub(super) fn check_signatures(&self, excused: &[String]) -> Result<(), String> {
+        let (before, after) = (&self.before.descriptor, &self.after.descriptor);
+        let is_operator = |name: &str| before.operators.iter().any(|operator| operator.name == name);
+        self.unsigned.check(|name| (before.is_joint() || after.is_joint()) && is_operator(name), excused)
     }
 
     /// Refuses a change that has expired, or whose date would supersede the changes of the days to come.
@@ -76,7 +86,9 @@ impl<'a> Plan<'a> {
     /// Whether the successor has the same members and terms.
     pub(super) fn is_empty(&self) -> bool {
         let terms = |draft| [review::main_terms(draft), review::other_terms(draft)];
-        self.differences().is_empty() && terms(&self.before) == terms(self.after)
+        self.differences().is_empty()
+            && self.after.descriptor.registry().is_none()
+            && terms(&self.before) == terms(self.after)
     }
 
     /// The members that leave, come or change.
@@ -104,9 +116,9 @@ impl<'a> Plan<'a> {
             let Some((new_position, new)) = counterpart(&after, old) else { continue };
             let details = [
                 ("number", position.to_string(), new_position.to_string()),
-                ("operator", shown(&old.operator.name), shown(&new.operator.name)),
-                ("address", shown(&old.entry.address), shown(&new.entry.address)),
-                ("admin address", shown(&old.entry.admin), shown(&new.entry.admin)),
+                ("operator", label(&old.operator.name), label(&new.operator.name)),
+                ("address", label(&old.entry.address), label(&new.entry.address)),
+                ("admin address", label(&old.entry.admin), label(&new.entry.admin)),
             ];
             let changed = details.into_iter().filter(|(_, old, new)| old != new);
             lines.extend(changed.map(|(what, old, new)| format!("~ replica {position}: {what} {old} becomes {new}")));
@@ -114,15 +126,59 @@ impl<'a> Plan<'a> {
         lines
     }
 
+    /// What one party could do with the change, or could go on doing after it.
+    fn warnings_about_governance(&self) -> impl Iterator<Item = String> {
+        let (before, after) = (&self.before.descriptor, &self.after.descriptor);
+        let (dismisses, adopts) = (after.dismisses_somebody_of(before), after.is_joint() && !before.is_joint());
+        let warnings = [
+            (before.is_joint() && !after.is_joint(), "JOINT GOVERNANCE ENDS."),
+            (
+                after.is_joint() && before.is_joint() && after.votes_needed() < before.votes_needed(),
+                "Proposals will need fewer votes than now.",
+            ),
+            (
+                dismisses && after.registry().is_none() && before.governance.is_some(),
+                "The change does not name the clients that stay, so those that were registered by whoever leaves go on \
+                 working. Have it proposed again by an administrator with release 0.7.0 or later.",
+            ),
+            (
+                dismisses && !after.grants().is_empty(),
+                "Whoever leaves must not hold the keys of a client that stays, as the host of a gateway does.",
+            ),
+            (
+                (dismisses || adopts) && self.before.service.as_ref().is_some_and(is_etcd),
+                "etcd's users, passwords and alarms stay, whoever has set or knows them. `synod auth reset-root` and \
+                 `synod alarm disarm` take them back after the switch.",
+            ),
+            (
+                after.renewed_since(before) != after.awaited_since(before),
+                "Nothing proves that the replicas hold the new keys of their clients, and a replica that lacks them \
+                 cannot start. Have the change proposed again with release 0.7.0 or later.",
+            ),
+            (
+                after.rules().is_some() && before.rules().is_none(),
+                "This change locks out all programs from before 0.7.0, for good. Upgrade all replicas, gateways and \
+                 clients before it is applied.",
+            ),
+        ];
+        warnings.into_iter().filter(|(applies, _)| *applies).map(|(_, sentence)| sentence.to_owned())
+    }
+
     fn warnings(&self) -> Vec<String> {
         let (before, after) = (&self.before.descriptor, &self.after.descriptor);
-        let mut warnings = review::warnings(after);
+        let mut warnings: Vec<_> = self.unsigned.warnings().chain(review::warnings(after)).collect();
+        warnings.extend(self.warnings_about_governance());
         if after.faults < before.faults {
             warnings.push("The cluster will tolerate fewer faults than now.".to_owned());
         }
         let is_moved = |new: &&ReplicaEntry| {
             before.replicas.iter().any(|old| old.voting_key == new.voting_key && old.address != new.address)
         };
+        for entry in after.replicas.iter().filter(is_moved) {
+            let (name, address) = (label(&after.operators[usize::from(entry.operator)].name), label(&entry.address));
+            warnings
+                .push(format!("A replica of {name} will be down unless it is at {address}. Confirm that with {name}."));
+        }
         if after.replicas.iter().filter(is_moved).count() > usize::from(after.faults) {
             let sentence = "More than f replicas move. A replica consents only if it can listen at its new address, \
                             so move replicas to other machines in several changes.";
@@ -165,6 +221,11 @@ impl fmt::Display for Plan<'_> {
         if !differences.is_empty() {
             writeln!(f, "Members (- leaves, + comes, ~ changes):\n  {}", differences.join("\n  "))?;
         }
+        if after.registry().is_some() {
+            let besides = if after.is_joint() { "" } else { ", besides the administrators" };
+            let grants = review::grants(after);
+            write!(f, "Only these clients keep rights{besides}. All others are revoked:\n{grants}")?;
+        }
         writeln!(f, "{:22} {:22} after", "Terms:", "before")?;
         let main = review::main_terms(&self.before).into_iter().zip(review::main_terms(self.after));
         let other = review::other_terms(&self.before).into_iter().zip(review::other_terms(self.after));
@@ -172,11 +233,12 @@ impl fmt::Display for Plan<'_> {
             let mark = if old == new { ' ' } else { '~' };
             writeln!(f, "{mark} {name:20} {old:22} {new}")?;
         }
+        writeln!(f, "{}", review::governance(after))?;
         f.write_str(&review::paragraph(&self.warnings()))?;
         if before.dev && !after.dev {
             writeln!(f, "No key of `genesis dev` remains, so it will be a development cluster no longer.")?;
         }
-        let names: Vec<_> = before.operators.iter().map(|operator| shown(&operator.name)).collect();
+        let names: Vec<_> = before.operators.iter().map(|operator| label(&operator.name)).collect();
         writeln!(f, "It needs the approval of {} of these operators: {}.", before.threshold(), names.join(", "))?;
         let Succession { proposed_ms, expires_ms, last_seq, .. } = self.succession;
         let (proposed, expires, last) = (date(proposed_ms), date(expires_ms), last_seq.get());
@@ -189,9 +251,4 @@ impl fmt::Display for Plan<'_> {
 fn counterpart<'a>(members: &'a Members, member: &Member) -> Option<(usize, &'a Member)> {
     let keys = |member: &Member| (member.entry.voting_key, member.entry.transport_key);
     members.replicas.iter().enumerate().find(|(_, other)| keys(other) == keys(member))
-}
-
-fn date(milliseconds: u64) -> String {
-    let time = SystemTime::UNIX_EPOCH + Duration::from_millis(milliseconds.min(PRINTABLE_MS_MAX));
-    humantime::format_rfc3339_seconds(time).to_string()
 }

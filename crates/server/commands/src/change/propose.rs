@@ -1,12 +1,13 @@
 //! `synod change propose`: writes a successor of the cluster's current descriptor into a file.
 
-use super::edits::{Edits, gains_clocks};
+use super::edits::Edits;
 use super::plan::Plan;
-use super::{Propose, now_ms};
-use crate::ceremony::card::Pair;
+use super::{Propose, registry};
+use crate::ceremony::card::{Card, Pair};
 use crate::ceremony::connection::{self, ANSWER_MAX};
 use crate::ceremony::members::{Member, Members};
-use crate::ceremony::text::{misuse, next, say, shown, unusable};
+use crate::ceremony::retention::Choice;
+use crate::ceremony::text::{misuse, next, now_ms, say, shown, unusable};
 use crate::failure::{Cause, Failure};
 use crate::output::typed;
 use synod_kernel::Seq;
@@ -29,7 +30,7 @@ pub(super) async fn run(options: &Propose) -> Result<(), Failure> {
     let cluster = chain.current();
     let mut edits = Edits::read(options, cluster)?;
     let mut members = edits.members(cluster)?;
-    if gains_clocks(cluster.service(), edits.terms.service(cluster.service())?.as_ref()) {
+    if edits.needs_clocks(cluster)? {
         edits.possessions = complete_clients(&folder, &mut members).await?;
     }
     let (proposed_ms, valid_ms) = (now_ms(), u64::try_from(options.valid_for.as_millis()).unwrap_or(u64::MAX));
@@ -40,14 +41,25 @@ pub(super) async fn run(options: &Propose) -> Result<(), Failure> {
         expires_ms: proposed_ms.saturating_add(valid_ms),
         last_seq: Seq::new(executed(&folder).await?.get().saturating_add(VALID_BATCHES)),
     };
-    let successor = edits.successor(cluster, members, succession)?;
-    let plan = Plan::new(&chain, &successor).map_err(misuse)?;
+    let mut successor = edits.successor(cluster, members, succession)?;
+    let (choice, mut served) = (Choice { keep: &options.keep, remove: &options.remove_client }, Vec::new());
+    if registry::is_needed(cluster.contents(), &successor.draft.descriptor, choice) {
+        let why = "this change has to name the clients that stay, and only an administrator can list them";
+        served = registry::served(&folder).await?.ok_or_else(|| unusable(&options.dir, why))?;
+        registry::choose(cluster.contents(), &mut successor.draft.descriptor, served.clone(), choice)?;
+    }
+    let cards: Vec<Card> = edits.cards().cloned().collect();
+    let plan = Plan::new(&chain, &successor, &cards).map_err(misuse)?;
     if plan.is_empty() {
         return Err(misuse("these options change nothing; `synod change propose --help` lists what can change"));
     }
     say(&plan)?;
+    registry::tell_of_losers([cluster.contents(), &successor.draft.descriptor], served)?;
     let file = ClusterFile::read(&folder.path().join(DESCRIPTOR_FILE))?;
-    file.with_chain(&chain).with_proposal(successor.clone()).write(&options.out)?;
+    file.with_chain(&chain)
+        .with_proposal(successor.clone())
+        .with_cards(Card::attachments(cards.iter()))
+        .write(&options.out)?;
     let out = typed(&options.out);
     if !edits.add.is_empty() || !edits.replace.is_empty() {
         let sentence = format!("Send {out} to each newcomer, who runs this and then starts the replica:");
@@ -95,7 +107,7 @@ async fn complete_clients(folder: &ClientFolder, members: &mut Members) -> Resul
         };
         let keys = keys.map_err(|why| {
             let why = format!(
-                "this service needs the keys of a client from the replica at {}: {why}; start that replica with \
+                "this change needs the keys of a client from the replica at {}: {why}; start that replica with \
                  this release, or replace it by a change of its own first",
                 shown(address)
             );

@@ -1,6 +1,8 @@
 //! Edits give the successors that they name, and plans show them or refuse them.
 #![allow(clippy::unwrap_used)]
 
+mod carriers;
+
 use super::consents::Consents;
 use super::edits::Edits;
 use super::plan::Plan;
@@ -12,7 +14,7 @@ use synod_kernel::change::{Chain, Endorsement, Successor, consent_statement};
 use synod_kernel::descriptor::{Draft, ServiceName, Succession};
 use synod_kernel::ed25519::SecretKey;
 use synod_kernel::{Digest, Protocol, Seq};
-use synod_node::files::SecretSeed;
+use synod_node::files::{SecretSeed, replica_client_seeds};
 use synod_node::genesis::{self, DevOptions, Endpoints};
 use synod_state::handover::{Answer, Consent, Trial};
 
@@ -25,17 +27,27 @@ fn seed(owner: u8, purpose: u8) -> SecretSeed {
 
 fn card(owner: u8) -> Card {
     let endpoints = Endpoints { address: format!("10.0.{owner}.1:7600"), admin: "127.0.0.1:7601".to_owned() };
+    let own = (0..5).map(|purpose| seed(owner, purpose)).chain(replica_client_seeds(&seed(owner, 1)));
+    unsigned_card(owner, endpoints).signed(&own.collect::<Vec<_>>())
+}
+
+fn unsigned_card(owner: u8, endpoints: Endpoints) -> Card {
     Card {
         name: NAMES[usize::from(owner)].to_owned(),
         replaces: None,
         operator: Some(Key::of(&seed(owner, 0))),
         replica: Some(Replica::of(endpoints, &[seed(owner, 1), seed(owner, 2)])),
         client: Some(Pair::of(&[seed(owner, 3), seed(owner, 4)])),
+        ..Card::default()
     }
 }
 
 fn chain(size: u8) -> Chain {
-    let draft = compose((0..size).map(card).collect(), &Terms::default(), None).unwrap();
+    chain_with(size, &Terms::default())
+}
+
+fn chain_with(size: u8, terms: &Terms) -> Chain {
+    let draft = compose((0..size).map(card).collect(), terms, None).unwrap();
     let sign = |owner| Some(SecretKey::from_seed(&seed(owner, 0)).sign(&draft.digest()));
     let signatures: Vec<_> = (0..size).map(sign).collect();
     Chain::new(draft.descriptor.verify_with(draft.service, &signatures).unwrap())
@@ -48,7 +60,7 @@ fn propose(chain: &Chain, edits: &Edits) -> Result<(Successor, String), String> 
     let succession = Succession { cluster: name, predecessor: name, proposed_ms: PROPOSED_MS, expires_ms, last_seq };
     let successor = edits.members(cluster).and_then(|members| edits.successor(cluster, members, succession));
     let successor = successor.map_err(|failure| failure.message().unwrap().to_owned())?;
-    let plan = Plan::new(chain, &successor)?.to_string();
+    let plan = Plan::new(chain, &successor, &edits.cards().cloned().collect::<Vec<_>>())?.to_string();
     Ok((successor, plan.split_whitespace().collect::<Vec<_>>().join(" ")))
 }
 
@@ -182,7 +194,7 @@ fn a_new_quota_keeps_the_level_and_a_new_store_keeps_the_quota() {
 fn a_change_is_approved_neither_after_it_expires_nor_long_before_its_date() {
     let chain = chain(4);
     let (successor, _) = propose(&chain, &Edits { add: vec![card(4)], ..Edits::default() }).unwrap();
-    let plan = Plan::new(&chain, &successor).unwrap();
+    let plan = Plan::new(&chain, &successor, &[]).unwrap();
     let times = [PROPOSED_MS / 2, PROPOSED_MS - 1000, 2 * PROPOSED_MS, 2 * PROPOSED_MS + 1];
     assert_eq!(times.map(|now_ms| plan.check_time(now_ms).is_ok()), [false, true, true, false]);
 }

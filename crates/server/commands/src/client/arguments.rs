@@ -1,28 +1,32 @@
 //! The arguments of `synod client`, and their help.
 
-use crate::arguments::parse_duration;
 use crate::ceremony::text::{misuse, parse_name};
 use crate::failure::Failure;
+use crate::vote::{Administrator, Voter};
 use bytes::Bytes;
-use clap::{Args, Subcommand};
+use clap::{ArgGroup, Args, Subcommand};
 use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::path::PathBuf;
-use std::time::Duration;
 use synod_state::governance::{MAX_PREFIX_BYTES, MAX_PREFIXES, Rights};
 
-/// Make, register, restrict and revoke clients
+/// Make, register, restrict, suspend and revoke clients
+///
+/// Under joint governance `add`, `grant`, `revoke`, `resume` and `renew-suspension` make a proposal, for which other
+/// operators vote with `synod vote`.
 #[derive(Debug, Subcommand)]
 #[command(after_help = "\
 Examples:
   synod client init --name shop --descriptor descriptor.toml --dir shop
   synod client add shop.card --write /shop/ --read /prices/ --dir alice
   synod client grant shop --read '' --dir alice
+  synod client suspend shop --dir alice
   synod client revoke shop --dir alice")]
 pub enum ClientCommand {
     /// Make the keys of a client, and a card for an administrator
     Init(NewClient),
     /// Register the client of a card
+    #[command(group = given_rights())]
     Add {
         /// The card that `client init` has made
         card: PathBuf,
@@ -31,9 +35,10 @@ pub enum ClientCommand {
         rights: GivenRights,
         /// Who registers it.
         #[command(flatten)]
-        by: Administrator,
+        by: Voter,
     },
     /// Replace all rights of a client
+    #[command(group = given_rights())]
     Grant {
         /// The client's name or fingerprint
         name: String,
@@ -42,7 +47,7 @@ pub enum ClientCommand {
         rights: GivenRights,
         /// Who sets the rights.
         #[command(flatten)]
-        by: Administrator,
+        by: Voter,
     },
     /// Remove a client for good
     Revoke {
@@ -50,7 +55,31 @@ pub enum ClientCommand {
         name: String,
         /// Who revokes it.
         #[command(flatten)]
+        by: Voter,
+    },
+    /// Under joint governance, take all rights from a client at once and alone; each operator can do this once
+    Suspend {
+        /// The client's name or fingerprint
+        name: String,
+        /// Who suspends it.
+        #[command(flatten)]
         by: Administrator,
+    },
+    /// Give a suspended client its rights back
+    Resume {
+        /// The client's name or fingerprint
+        name: String,
+        /// Who proposes that.
+        #[command(flatten)]
+        by: Voter,
+    },
+    /// Let an operator that has used its suspension suspend one more client
+    RenewSuspension {
+        /// The operator's name
+        operator: String,
+        /// Who proposes that.
+        #[command(flatten)]
+        by: Voter,
     },
     /// List the clients and their rights; a client that is no administrator sees only itself
     List {
@@ -72,25 +101,24 @@ pub struct NewClient {
     /// The folder to create; it may exist if it is empty
     #[arg(long)]
     pub(super) dir: PathBuf,
-    /// The descriptor.toml from any folder of the cluster
-    #[arg(long, value_name = "FILE")]
-    pub(super) descriptor: PathBuf,
+    /// The descriptor.toml from any folder of the cluster. For a cluster that does not exist yet, give the rights that
+    /// the client asks for instead
+    #[arg(long, value_name = "FILE", required_unless_present_any = ["read", "write", "users", "snapshots"])]
+    #[arg(conflicts_with_all = RIGHTS)]
+    pub(super) descriptor: Option<PathBuf>,
+    #[command(flatten)]
+    pub(super) rights: GivenRights,
 }
 
-/// The client that sends the request.
-#[derive(Args, Debug)]
-pub struct Administrator {
-    /// The folder of an administrator
-    #[arg(long)]
-    pub(super) dir: PathBuf,
-    /// How long to wait for the result, e.g. 500ms or 30s
-    #[arg(long, value_name = "TIME", default_value = "15s", value_parser = parse_duration)]
-    pub(super) timeout: Duration,
+/// The options of [`GivenRights`].
+const RIGHTS: [&str; 6] = ["read", "write", "administer", "users", "snapshots", "no_rights"];
+
+fn given_rights() -> ArgGroup {
+    ArgGroup::new("rights").args(RIGHTS).required(true).multiple(true)
 }
 
 /// The rights on the command line.
 #[derive(Args, Debug)]
-#[group(required = true, multiple = true)]
 pub struct GivenRights {
     /// It may read the keys that begin with this; '' stands for all keys. Can be repeated
     #[arg(long, value_name = "PREFIX")]
@@ -98,9 +126,18 @@ pub struct GivenRights {
     /// It may read, write and delete the keys that begin with this. Can be repeated
     #[arg(long, value_name = "PREFIX")]
     write: Vec<OsString>,
-    /// It may register and revoke clients, and set their rights and its own
+    /// Without joint governance: it may register and revoke clients, and set their rights and its own
     #[arg(long)]
     administer: bool,
+    /// Under joint governance: it may change etcd's users and roles, which count at every gateway
+    #[arg(long)]
+    users: bool,
+    /// Under joint governance: it may save snapshots, which hold all data
+    #[arg(long)]
+    snapshots: bool,
+    /// It may do none of these
+    #[arg(long, conflicts_with_all = ["read", "write", "administer", "users", "snapshots"])]
+    no_rights: bool,
 }
 
 impl GivenRights {
@@ -113,6 +150,7 @@ impl GivenRights {
                 "a client has at most {MAX_PREFIXES} prefixes of {MAX_PREFIX_BYTES} bytes; give fewer or shorter ones"
             )));
         }
-        Ok(Rights { read: Vec::from_iter(read), write: Vec::from_iter(write), administer: self.administer })
+        let Self { administer, users, snapshots, .. } = *self;
+        Ok(Rights { read: Vec::from_iter(read), write: Vec::from_iter(write), administer, users, snapshots })
     }
 }

@@ -4,15 +4,16 @@ use super::has_clocks;
 use crate::ceremony::card::Card;
 use crate::ceremony::folders::{self, OWN_CARD, Role};
 use crate::ceremony::members::Members;
+use crate::ceremony::provenance::{self, Unsigned};
 use crate::ceremony::terms::Terms;
 use crate::ceremony::text::{misuse, next, say, spelled, unusable};
-use crate::ceremony::{review, signed};
+use crate::ceremony::{notes, review, signed};
 use crate::failure::Failure;
 use crate::output::typed;
 use crate::snapshot::first::First;
 use clap::Args;
 use std::path::{Path, PathBuf};
-use synod_kernel::descriptor::{ClientEntry, Descriptor, Draft, Parameters, ServiceName};
+use synod_kernel::descriptor::{ClientEntry, Descriptor, Draft, Grant, Parameters, Registry, ServiceName};
 use synod_kernel::{ClientId, Protocol};
 use synod_node::files::{ClusterFile, DESCRIPTOR_FILE};
 use synod_stores::store::ETCD;
@@ -22,12 +23,13 @@ use synod_stores::store::ETCD;
 #[command(after_help = "\
 Anybody can do this, without a key. The order of the cards does not matter.
 By default the cluster runs etcd's data model on PBFT, with a quota of 2GiB.
+Without --governance joint, each operator alone can delete everything.
 
 Examples:
-  synod genesis draft alice.card bob.card carol.card dave.card --out draft.toml
-  synod genesis draft *.card --quota 8GiB --out draft.toml")]
+  synod genesis draft *.card --governance joint --out draft.toml
+  synod genesis draft *.card --governance joint --quota 8GiB --out draft.toml")]
 pub struct DraftGenesis {
-    /// The cards that `init` has made
+    /// The cards that `init` has made; under joint governance also those of the first clients, from `client init`
     #[arg(value_name = "CARD", required = true)]
     cards: Vec<PathBuf>,
     /// The file to create
@@ -62,15 +64,19 @@ pub struct SignGenesis {
     /// Only show the review, and sign nothing
     #[arg(long)]
     review: bool,
+    /// Under joint governance, sign although the draft has replicas in your name whose cards you have not endorsed
+    #[arg(long, value_name = "NAME")]
+    unsigned: Vec<String>,
 }
 
 pub(super) fn draft(DraftGenesis { cards, out, from, terms }: &DraftGenesis) -> Result<(), Failure> {
-    let cards = cards.iter().map(|path| Card::read(path)).collect::<Result<_, _>>()?;
+    let cards: Vec<Card> = cards.iter().map(|path| Card::read(path)).collect::<Result<_, _>>()?;
     let first = from.as_deref().map(First::read).transpose()?;
-    let draft = compose(cards, terms, first.as_ref())?;
+    let draft = compose(cards.clone(), terms, first.as_ref())?;
     first.iter().try_for_each(|first| first.check(&draft))?;
-    ClusterFile::new(draft.descriptor.clone(), draft.service.clone(), Vec::new()).write(out)?;
-    show(&draft, first.as_ref())?;
+    let file = ClusterFile::new(draft.descriptor.clone(), draft.service.clone(), Vec::new());
+    file.with_cards(Card::attachments(cards.iter())).write(out)?;
+    show(&draft, first.as_ref(), &Unsigned::find(None, &draft.descriptor, &cards))?;
     let sign = format_args!("genesis sign {}{} --dir FOLDER", typed(out), option_from(from.as_deref()));
     let sentence = match from {
         None => format!("Send {} to every operator. Each of them runs:", typed(out)),
@@ -94,6 +100,11 @@ pub(crate) fn compose(mut cards: Vec<Card>, terms: &Terms, first: Option<&First>
     let place = |card: &Card| card.replica.as_ref().map(|replica| replica.address.clone());
     cards.sort_by_key(|card| (card.name.clone(), card.operator.is_none(), place(card)));
     cards.dedup();
+    let (clients, cards): (Vec<_>, Vec<_>) = cards.into_iter().partition(|card| card.rights.is_some());
+    if !clients.is_empty() && !terms.is_joint(None) {
+        let why = "the card of a client needs --governance joint; or register it later, with `synod client add`";
+        return Err(misuse(why));
+    }
     let mut members = Members::default();
     for card in &cards {
         members.admit_operator(card)?;
@@ -104,7 +115,7 @@ pub(crate) fn compose(mut cards: Vec<Card>, terms: &Terms, first: Option<&First>
         Some(first) => first.service(terms.quota)?,
         None => Terms { service, ..terms.clone() }.service(None)?,
     };
-    if !service.as_ref().is_some_and(has_clocks) {
+    if !service.as_ref().is_some_and(has_clocks) && !terms.is_joint(None) {
         members.drop_replica_clients();
     }
     let mut descriptor = Descriptor {
@@ -120,20 +131,32 @@ pub(crate) fn compose(mut cards: Vec<Card>, terms: &Terms, first: Option<&First>
     };
     members.write_into(&mut descriptor)?;
     terms.apply(&mut descriptor, None)?;
-    descriptor.governance.iter_mut().for_each(|governance| governance.origin = first.map(First::origin));
-    descriptor
-        .check_unsigned()
+    let grants = clients.into_iter().map(first_client).collect::<Result<_, _>>()?;
+    let governance = descriptor.governance.as_mut().expect("the terms were applied");
+    governance.origin = first.map(First::origin);
+    if let Some(rules) = &mut governance.rules {
+        rules.registry = Some(Registry { grants });
+    }
+    let checked = descriptor.check_unsigned().map_err(|why| why.to_string());
+    checked
+        .and_then(|()| provenance::check_texts(None, &descriptor))
         .map_err(|why| misuse(format_args!("these cards and options make no cluster: {why}")))?;
     Ok(Draft { descriptor, service })
 }
 
-pub(super) fn sign(SignGenesis { file, dir, from, review }: &SignGenesis) -> Result<(), Failure> {
+fn first_client(Card { name, client, rights, .. }: Card) -> Result<Grant, Failure> {
+    let why = || misuse(format_args!("the card of {name} has rights and no client; make it with `synod client init`"));
+    let (keys, rights) = client.zip(rights).ok_or_else(why)?;
+    Ok(Grant { client: keys.entry(name), rights: rights.into() })
+}
+
+pub(super) fn sign(SignGenesis { file, dir, from, review, unsigned: excused }: &SignGenesis) -> Result<(), Failure> {
     let folder = Role::Operator.folder(dir)?;
-    let draft = read_draft(file)?;
+    let (draft, mut cards) = read_draft(file)?;
     if folder.join(DESCRIPTOR_FILE).exists() && folders::chain(&folder)?.clusters()[0].digest() != draft.digest() {
         return Err(unusable(&folder, "this key belongs to another cluster; make new keys with `synod init`"));
     }
-    let card = Card::read(&folder.join(OWN_CARD))?;
+    let mut card = Card::read(&folder.join(OWN_CARD))?;
     if let Some(part) = altered(&draft.descriptor, &card) {
         let why = format!("your {part} is missing or differs from your card; do not sign, and send your card again");
         return Err(unusable(file, why));
@@ -143,12 +166,22 @@ pub(super) fn sign(SignGenesis { file, dir, from, review }: &SignGenesis) -> Res
     if first.is_none() && draft.descriptor.origin().is_some() {
         return Err(misuse("this cluster starts from a state that you vouch for; check its file, and add --from FILE"));
     }
-    show(&draft, first.as_ref())?;
+    // The operator knows its own card, whichever release has made it.
+    card.sign(&key);
+    cards.push(card);
+    let unsigned = Unsigned::find(None, &draft.descriptor, &cards);
+    show(&draft, first.as_ref(), &unsigned)?;
     say(review::memory(&draft) + "The draft has your card as you made it.")?;
+    unsigned
+        .check(|name| draft.descriptor.is_joint() && name == operator.name, excused)
+        .map_err(|why| unusable(file, why))?;
     let (typed_file, dir, from) = (typed(file), typed(dir), option_from(from.as_deref()));
     if *review {
+        notes::note_review(&folder, file, &draft.digest())?;
         return next("Nothing was signed. To sign, run:", format_args!("genesis sign {typed_file}{from} --dir {dir}"));
     }
+    notes::check_review(&folder, file, &draft.digest())?;
+    notes::note_signature(&folder, file, &draft.digest())?;
     let path = signed::beside(file, operator, "signature");
     signed::write(&path, operator, &key, &draft.digest())?;
     let sentence = format!(
@@ -156,10 +189,11 @@ pub(super) fn sign(SignGenesis { file, dir, from, review }: &SignGenesis) -> Res
          have the signatures of all, run:",
         typed(&path)
     );
-    next(sentence, format_args!("join {typed_file} *.signature{from} --dir {dir}"))
+    let name = hex::encode(draft.digest().0);
+    next(sentence, format_args!("join {typed_file} *.signature{from} --dir {dir} --name {name}"))
 }
 
-fn read_draft(path: &Path) -> Result<Draft, Failure> {
+fn read_draft(path: &Path) -> Result<(Draft, Vec<Card>), Failure> {
     let file = ClusterFile::read(path)?;
     let draft = Draft { descriptor: file.contents().clone(), service: file.service().cloned() };
     let descriptor = &draft.descriptor;
@@ -172,12 +206,14 @@ fn read_draft(path: &Path) -> Result<Draft, Failure> {
     }
     descriptor.check_unsigned().map_err(|why| unusable(path, format_args!("{why}; have the draft made again")))?;
     review::check_service(&draft).map_err(|why| unusable(path, why))?;
-    Ok(draft)
+    provenance::check_texts(None, descriptor).map_err(|why| unusable(path, why))?;
+    Ok((draft, Card::attached_to(&file, path)?))
 }
 
-fn show(draft: &Draft, first: Option<&First>) -> Result<(), Failure> {
+fn show(draft: &Draft, first: Option<&First>, unsigned: &Unsigned) -> Result<(), Failure> {
     let first = first.map(|first| first.describe() + "\n").unwrap_or_default();
-    let (description, warnings) = (review::describe(draft), review::paragraph(&review::warnings(&draft.descriptor)));
+    let warnings: Vec<_> = unsigned.warnings().chain(review::warnings(&draft.descriptor)).collect();
+    let (description, warnings) = (review::describe(draft), review::paragraph(&warnings));
     say(format_args!(
         "{description}{first}{warnings}Digest, which will name the cluster:\n  {}",
         spelled(&draft.digest())

@@ -2,9 +2,9 @@
 
 use super::summary::Summary;
 use super::{open, refusal};
+use crate::ceremony::review;
 use crate::ceremony::terms::Terms;
-use crate::ceremony::text::{fingerprint, misuse, next, refused, say, shown, spelled, unusable};
-use crate::client::allowed;
+use crate::ceremony::text::{misuse, next, refused, say, shown, spelled, unusable};
 use crate::failure::{Cause, Failure};
 use crate::output::{self, typed};
 use crate::state::differences::{Differences, USUAL_LIMIT};
@@ -12,10 +12,10 @@ use clap::Args;
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
-use synod_kernel::descriptor::{Draft, Origin, ServiceName};
+use synod_kernel::descriptor::{Draft, Grant, Origin, ServiceName};
 use synod_node::files::FIRST_STATE_FILE;
 use synod_node::snapshot::{self, FirstState, Header, Output, Reader};
-use synod_state::governance::Inherited;
+use synod_state::governance::{Inherited, Registration};
 use synod_state::map::Snapshot;
 use synod_stores::quota::Quota;
 use synod_stores::restore::{AGE_MAX, number_at};
@@ -75,10 +75,19 @@ impl Destination {
             () if theirs.origin.seq != about.origin.seq => {
                 "its first sequence number is wrong or too old; have the file made again"
             }
+            () if first.inherited.clients != clients_of(&their_state) => {
+                "it keeps other clients than yours; agree with its maker on --keep and --remove-client"
+            }
             () => "its state differs from yours",
         };
         Err(Failure::new(Cause::Failed, format_args!("{}: {what}; do not sign a draft with it", path.display())))
     }
+}
+
+fn clients_of(state: &Snapshot) -> Vec<Registration> {
+    let mut inherited = Inherited::default();
+    state.range(&[], None).for_each(|(key, value)| inherited.see(key, value));
+    inherited.clients
 }
 
 fn write(path: &Path, about: &FirstState, state: &Snapshot) -> Result<(), Failure> {
@@ -137,11 +146,12 @@ impl First {
     /// Checks that a descriptor starts from this state, and can run on it.
     pub(crate) fn check(&self, Draft { descriptor, service }: &Draft) -> Result<(), Failure> {
         let quota = service.as_ref().and_then(Store::named).map(|(_, quota)| quota);
+        let granted = descriptor.grants().iter().flat_map(|grant| [grant.client.key, grant.client.transport_key]);
         let why = if descriptor.origin() != Some(self.origin()) {
             "the descriptor does not start from this state; get the file from whoever has made the draft"
         } else if *service != self.about.service && self.service(quota).ok().as_ref() != Some(service) {
             "the descriptor names another service than this state is for; have the draft made again"
-        } else if descriptor.keys().keys().any(|key| self.inherited.taken.contains(key)) {
+        } else if descriptor.keys().into_keys().chain(granted).any(|key| self.inherited.taken.contains(&key)) {
             "the descriptor has a key of a client of the old cluster; make new keys with `synod init`"
         } else {
             return Ok(());
@@ -176,9 +186,7 @@ impl First {
             text += "They include any that were revoked after the backup:\n";
         }
         for client in &self.inherited.clients {
-            let keys = fingerprint(&[*client.client.as_bytes(), client.transport_key]);
-            let rights: Vec<String> = allowed(&client.rights).lines().map(|line| line.trim().to_owned()).collect();
-            text += &format!("  {}, {keys}: {}\n", shown(&client.name), rights.join("; "));
+            text += &format!("  {}\n", review::grant(&Grant { client: client.entry(), rights: client.rights.clone() }));
         }
         text
     }

@@ -3,6 +3,7 @@
 use super::first::Destination;
 use super::verify::open_backup;
 use super::{refusal, summary};
+use crate::ceremony::retention::{Choice, tell_of};
 use crate::ceremony::text::{misuse, say};
 use crate::failure::Failure;
 use crate::output::typed;
@@ -10,8 +11,10 @@ use crate::trust::Trust;
 use clap::Args;
 use std::path::PathBuf;
 use std::time::SystemTime;
-use synod_kernel::descriptor::Origin;
+use synod_kernel::descriptor::{Cluster, Origin};
 use synod_node::snapshot::FirstState;
+use synod_state::governance::{self, Records, Registration};
+use synod_state::map::Snapshot;
 use synod_stores::restore::{Restored, number_at, plausible_reading, restore};
 use synod_stores::store::Store;
 
@@ -20,8 +23,9 @@ use synod_stores::store::Store;
 #[command(after_help = "\
 This command needs no network and no key. It verifies the backup, and writes
 the state from which `genesis dev --from` or `genesis draft --from` makes a new
-cluster. Keys, leases, users and clients stay. Revisions continue far beyond
-those of the old cluster, and watchers are told to list again.
+cluster. Keys, leases and users stay. Revisions continue far beyond those of the
+old cluster, and watchers are told to list again. The old administrators, and
+the clients that one of them could have registered alone, stay only with --keep.
 
 Examples:
   synod snapshot restore nightly.snapshot --descriptor old/descriptor.toml \\
@@ -38,21 +42,44 @@ pub struct Restore {
     /// The cluster ran a service of your own, although its descriptor names none
     #[arg(long)]
     own_service: bool,
+    /// Let this client of the old cluster keep its rights to data, by its name or its fingerprint
+    #[arg(long, value_name = "NAME")]
+    keep: Vec<String>,
+    /// Leave this client of the old cluster out
+    #[arg(long, value_name = "NAME")]
+    remove_client: Vec<String>,
 }
 
-pub(super) fn run(Restore { file, trust, destination, own_service }: &Restore) -> Result<(), Failure> {
+pub(super) fn run(
+    Restore { file, trust, destination, own_service, keep, remove_client }: &Restore,
+) -> Result<(), Failure> {
     let (reader, chain, certificate) = open_backup(file, trust)?;
     let (cluster, seq, given) = (chain.current(), certificate.name.seq, destination.given()?);
     let store = Store::of_service(cluster.service()).filter(|_| !*own_service || cluster.service().is_some());
     let now = SystemTime::now();
     let chosen = given.as_ref().and_then(|(about, _)| plausible_reading(about.origin.seq, seq, now));
     let old = reader.load().map_err(refusal(file))?;
-    let restored = restore(cluster, (seq, &old), store, chosen.unwrap_or(number_at(now)));
+    let choice = Choice { keep, remove: remove_client };
+    let (kept, left_out) =
+        choice.divide(governance::clients(cluster, old.map()), |it| is_trusted(cluster, &old, it))?;
+    let kept = kept.iter().map(|client| client.client).collect();
+    let restored = restore(cluster, (seq, &old), &kept, store, chosen.unwrap_or(number_at(now)));
     let why = "the descriptor names no service, but the state is not that of the key-value store; add --own-service";
     let Restored { seq: first, service, state } = restored.ok_or_else(|| misuse(why))?;
     drop(old);
     say(format_args!("{} is whole. {}", typed(file), summary::proved(cluster, &certificate)))?;
-    let source = format!("a backup of cluster {} after batch {seq}", cluster.scope().domain.cluster);
+    tell_of("These clients of the old cluster are left out. To keep one, add --keep NAME:", &left_out)?;
+    let kind = if cluster.contents().dev { "development cluster" } else { "cluster" };
+    let source = format!("a backup of {kind} {} after batch {seq}", cluster.scope().domain.cluster);
     let about = FirstState { origin: Origin { seq: first, state: state.root() }, service, source };
     destination.deliver(&about, &state, given)
+}
+
+/// Whether a client stays unless it is named. Nobody knows yet which of the old operators will be among the new ones,
+/// so no client stays that one of them could have made alone. A development cluster has only one party.
+fn is_trusted(cluster: &Cluster, state: &Snapshot, client: &Registration) -> bool {
+    let descriptor = cluster.contents();
+    let was_voted_on = descriptor.is_joint() && descriptor.votes_needed() > 1;
+    let is_suspended = Records::of(state.map()).suspension(client.client).is_active();
+    descriptor.dev || !client.rights.administer && !is_suspended && (was_voted_on || client.by.is_none())
 }

@@ -5,7 +5,7 @@ use super::{open, refusal};
 use crate::ceremony::text::say;
 use crate::failure::Failure;
 use crate::output::{self, typed};
-use crate::trust::{Trust, unverified};
+use crate::trust::{Trust, tell_if_development, unverified};
 use clap::Args;
 use std::fs::File;
 use std::path::{Path, PathBuf};
@@ -53,5 +53,9 @@ pub(super) fn open_backup(path: &Path, trust: &Trust) -> Result<(Reader<File>, C
         return Err(unverified(path, why));
     };
     let (chain, certificate) = (backup.verify(&trusted).map_err(refusal(path))?, backup.certificate.clone());
+    // The report speaks of the state's own epoch. Whoever made the trusted keys could also have made the links to it.
+    if trusted.current().contents().dev && !chain.current().contents().dev {
+        tell_if_development(&trusted);
+    }
     Ok((reader, chain, certificate))
 }

@@ -2,6 +2,7 @@
 
 use super::assessment::Assessment;
 use super::culprits::{Culprits, Proofs};
+use super::governance::Governance;
 use super::implementations::Implementations;
 use super::overview::Overview;
 use super::rates::Rates;
@@ -47,6 +48,7 @@ pub(super) struct Findings {
     releases: Releases,
     implementations: Implementations,
     culprits: Culprits,
+    governance: Governance,
 }
 
 /// What came of a read that is not ordered.
@@ -114,7 +116,8 @@ impl Observer {
         let has_levels = quota.is_some() && Store::of(&self.cluster).is_ok_and(|known| known == Store::Etcd);
         let level = if has_levels { level::ask(&self.session.client).await } else { None };
         let vitals = answers.iter().zip(&self.last).map(|(new, old)| vitals(new, old)).collect();
-        let (implementations, releases, ()) = tokio::join!(
+        let (governance, implementations, releases, ()) = tokio::join!(
+            Governance::ask(&self.session.client, &self.cluster),
             Implementations::ask(&self.session.client, &self.cluster, self.timeout),
             Releases::ask(&self.session, &self.cluster, &answers),
             self.proofs.ask(&self.session, &answers, self.timeout),
@@ -125,7 +128,18 @@ impl Observer {
         self.last = answers;
         let newest = Some(self.session.newest.clone())
             .filter(|newest| newest.is_behind() || assessment.has_fallen_behind(self.committed(newest.seq())));
-        Findings { assessment, newest, addresses, vitals, quota, level, releases, implementations, culprits }
+        Findings {
+            assessment,
+            newest,
+            addresses,
+            vitals,
+            quota,
+            level,
+            releases,
+            implementations,
+            culprits,
+            governance,
+        }
     }
 
     /// What is certainly committed if a client was answered at this sequence number. Speculative answers come earlier,
@@ -159,6 +173,7 @@ impl Findings {
             releases: self.releases.clone(),
             implementations: self.implementations.clone(),
             culprits: &self.culprits,
+            governance: self.governance.clone(),
         }
     }
 }

@@ -2,6 +2,7 @@
 
 use super::assessment::{Assessment, Standing, Word, Writes};
 use super::culprits::Culprits;
+use super::governance::Governance;
 use super::implementations::Implementations;
 use super::layout;
 use super::rates::{Rates, short, size};
@@ -57,6 +58,8 @@ pub(super) struct Shown<'a> {
     pub(super) implementations: Implementations,
     /// The members against which there is verified evidence.
     pub(super) culprits: &'a Culprits,
+    /// Who decides, and what waits for a vote.
+    pub(super) governance: Governance,
 }
 
 /// Process data of one replica.
@@ -92,6 +95,7 @@ pub(crate) struct Json {
     epoch: u64,
     protocol: &'static str,
     service: String,
+    governance: Governance,
     #[serde(flatten)]
     culprits: Culprits,
     replicas: Vec<ReplicaJson>,
@@ -254,6 +258,7 @@ pub(super) fn to_json(shown: &Shown<'_>) -> Json {
         epoch: shown.releases.epoch,
         protocol: shown.releases.protocol,
         service: shown.releases.service.clone(),
+        governance: shown.governance.clone(),
         culprits: shown.culprits.clone(),
         fallen_behind: shown.newest.is_some(),
         replicas: assessment.words().zip(shown.addresses).map(replica).collect(),
@@ -326,7 +331,7 @@ pub(super) fn to_text(shown: &Shown<'_>, width: Option<usize>) -> String {
     let legend = if legend.is_empty() { String::new() } else { layout::paragraph(&legend.join("; "), width) };
     let programs = shown.releases.lines(shown.level).into_iter().flatten().chain(shown.implementations.lines());
     let programs: String = programs.map(|line| layout::paragraph(&line, width)).collect();
-    lines + "\n" + &text + &legend + &programs + &shown.culprits.to_text(width)
+    lines + "\n" + &text + &legend + &programs + &shown.governance.to_text(width) + &shown.culprits.to_text(width)
 }
 
 fn row(shown: &Shown<'_>, id: ReplicaId, word: &Word, columns: usize) -> Vec<String> {

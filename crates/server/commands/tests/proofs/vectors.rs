@@ -11,7 +11,7 @@ use std::fs;
 use std::path::PathBuf;
 use std::process::{Command, Output};
 use synod_kernel::change::{Lineage, Link};
-use synod_kernel::descriptor::{Draft, Governance, Origin, ServiceName};
+use synod_kernel::descriptor::{Draft, Governance, Grant, Origin, Registry, Rights, Rules, ServiceName};
 use synod_kernel::{Digest, Protocol, RequestId, RequestKey, Seq, Signature};
 use synod_node::files::{ClusterFile, OperatorSignature};
 use synod_state::{Refusal, ReplyBody, Resolution};
@@ -163,6 +163,15 @@ impl Vectors {
         let of_first = [kv.sign(&kv.executed(5, &[value().0]))];
         self.bad(("signed-in-another-epoch", "kv"), file(&kv.changed(10, |_| {}).lineage(), &of_first), "signature");
         claims::add_across_epochs(self, &third);
+
+        let with_rules = |draft: &mut Draft| {
+            let rights = Rights { read: vec!["shop/".into(), vec![0xff].into()], ..Rights::default() };
+            let grants = vec![Grant { client: draft.descriptor.clients[0].clone(), rights }];
+            let rules = Some(Rules { is_joint: false, registry: Some(Registry { grants }) });
+            draft.descriptor.governance.get_or_insert(Governance::usual(4, 1)).rules = rules;
+        };
+        let ruled = self.descriptor("format-4", Notary::new(with_rules));
+        self.good(("format-4", "format-4"), read(&ruled.changed(10, with_rules), 15), &report(1, 15));
 
         let own = self.descriptor("own-first", Notary::new(|draft| draft.service = named("locks/1")));
         let (after, step) = (own.changed(10, |draft| draft.service = None), [value().0]);

@@ -28,6 +28,7 @@ impl Store<'_, '_> {
         }
         let ttl = ttl.max(MIN_TTL);
         self.begin(id, Lease { ttl, renewal: Renewal::default(), keys: 0, votes: Vec::new() });
+        self.note_holder(id, context.client);
         Ok(Answer::LeaseGrant { revision: self.revision(), id, ttl })
     }
 
@@ -94,6 +95,7 @@ impl Store<'_, '_> {
     fn end(&mut self, id: LeaseId, lease: &Lease) {
         self.tables.remove(&tables::lease(id));
         self.tables.remove(&tables::grantee(id));
+        self.tables.remove(&tables::holder(id));
         self.tables.remove(&tables::renewal(lease.renewal));
         // Otherwise a client could have all keys deleted again and again, for nothing.
         if self.allowance == Allowance::Unordered {
@@ -115,10 +117,14 @@ impl Store<'_, '_> {
         Ok(Answer::LeaseRevoke { revision: self.revision() })
     }
 
-    pub(super) fn renew(&mut self, ids: &[LeaseId]) -> Answer {
+    pub(super) fn renew(&mut self, ids: &[LeaseId], client: ClientId) -> Answer {
         let unknown = |id| LeaseStatus { id, ttl: Seconds::default(), renewal: Renewal::default() };
-        let renewed = ids.iter().map(|id| self.lease(*id).map_or(unknown(*id), |lease| self.begin(*id, lease)));
-        let leases = renewed.collect();
+        let renew = |id: &LeaseId| {
+            let Some(lease) = self.lease(*id) else { return unknown(*id) };
+            self.note_holder(*id, client);
+            self.begin(*id, lease)
+        };
+        let leases = ids.iter().map(renew).collect();
         Answer::LeaseRenew { revision: self.revision(), leases }
     }
 
@@ -163,6 +169,10 @@ impl Store<'_, '_> {
     /// Counts a vote that a lease has expired since a renewal.
     pub(super) fn expired(&mut self, (id, renewal): (LeaseId, Renewal), voter: ClientId, voters: &Voters) -> Answer {
         let vote = self.lease(id).map_or(Vote::Void, |mut lease| {
+            if lease.renewal == renewal && self.pardon(id) {
+                self.begin(id, lease);
+                return Vote::Void;
+            }
             match voters.count((lease.renewal.into(), &mut lease.votes), voter, renewal.into()) {
                 clock::Vote::Void => Vote::Void,
                 clock::Vote::Repeated => Vote::Counted,

@@ -116,11 +116,12 @@ impl Store<'_, '_> {
     }
 }
 
-/// A gateway checks passwords, so it needs their hashes. Users and roles count at all gateways, so no restricted client
-/// changes them.
+/// A gateway checks passwords, so it needs their hashes. Users and roles count at all gateways, so a restricted client
+/// changes them only with the right to that, which joint governance has.
 fn may_ask(client: &Restricted<'_>, request: &AuthRequest) -> bool {
     match request {
         AuthRequest::Status => true,
+        _ if client.rights.users => true,
         AuthRequest::UserPassword { .. } => client.may_use_some(),
         _ => request.is_read_only() && client.rights.may_read_all(),
     }

@@ -23,6 +23,7 @@ mod bounds;
 mod gateways;
 mod hash;
 mod history;
+mod joint;
 mod keys;
 mod large;
 mod leases;

@@ -108,7 +108,7 @@ async fn an_administrator_restricts_and_then_revokes_a_running_gateway() {
     switch(&site, &administrator).await;
 
     let (client, read) = (gateway.store.client(), vec!["a".into()]);
-    let rights = Rights { write: read.clone(), read, administer: false };
+    let rights = Rights { write: read.clone(), read, ..Rights::default() };
     order(&administrator, SystemOperation::Grant { client, rights }).await;
     let ended = soon(watching.next()).await;
     assert!(ended.canceled && ended.watch_id == 1, "{ended:?}");

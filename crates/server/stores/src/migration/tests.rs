@@ -149,7 +149,8 @@ fn every_store_enforces_the_rights_of_a_client() {
     let denied = Answer::Refused(Error::PermissionDenied).to_bytes();
     for service in ["", "kv/quota-1MiB", "etcd"] {
         let mut replica = Replica::filled(service);
-        replica.rights = Some(Arc::new(Rights { read: vec!["c".into()], write: vec!["a".into()], administer: false }));
+        replica.rights =
+            Some(Arc::new(Rights { read: vec!["c".into()], write: vec!["a".into()], ..Rights::default() }));
         let get = |key: &'static str| Operation::Get { key: key.into() };
         let denials = [put("a", ""), get("c"), put("c", ""), get("a"), EVERYTHING].map(|it| replica.run(&it) == denied);
         assert_eq!(denials, [false, false, true, true, true], "{service}");

@@ -1,15 +1,19 @@
 //! The tables of a descriptor's file. Successors have the same tables as the first descriptor, and their proofs.
 
+mod governance;
+
+pub use governance::RightsTable;
+
 use super::{ClusterFile, OperatorSignature};
 use crate::files::{FileProblem, parse_hex};
+use governance::GovernanceTable;
 use serde::{Deserialize, Serialize};
 use std::mem::take;
 use synod_kernel::change::{Endorsement, Link, Possession, Successor};
 use synod_kernel::descriptor::{
-    BadServiceName, ClientEntry, Descriptor, Draft, Governance, OperatorEntry, Origin, Parameters, ReplicaEntry,
-    ServiceName, Succession,
+    BadServiceName, ClientEntry, Descriptor, Draft, OperatorEntry, Parameters, ReplicaEntry, ServiceName,
 };
-use synod_kernel::{ClientId, Digest, Protocol, Seq, Signature};
+use synod_kernel::{Digest, Protocol, Seq, Signature};
 
 #[derive(Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
@@ -46,6 +50,8 @@ pub(super) struct Document {
     successor: Vec<Document>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     proposal: Option<Box<Document>>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    card: Vec<toml::Table>,
 }
 
 #[derive(Deserialize, Serialize)]
@@ -137,6 +143,7 @@ impl Document {
             closing: None,
             successor: Vec::new(),
             proposal: None,
+            card: Vec::new(),
             service: service.map(ToString::to_string),
             faults,
             parameters: ParametersTable::from_parameters(parameters),
@@ -151,16 +158,17 @@ impl Document {
     fn into_draft(self) -> Result<Draft, FileProblem> {
         let refuse = |place: &str, why| Err(FileProblem::Value { place: place.to_owned(), why });
         if self.format != self.governance.as_ref().map(GovernanceTable::format) {
-            let why = "this program knows format 1, format 2 with its table `governance`, and format 3 with the table \
-                       `governance.origin`";
+            let why = "this program knows format 1, format 2 with its table `governance`, format 3 with the table \
+                       `governance.origin`, and format 4 with the table `governance.rules`";
             return refuse("format", why);
         }
         if !self.possession.is_empty()
             || self.closing.is_some()
             || !self.successor.is_empty()
             || self.proposal.is_some()
+            || !self.card.is_empty()
         {
-            return refuse("possession, closing, successor or proposal", "this table does not belong here");
+            return refuse("possession, closing, successor, proposal or card", "this table does not belong here");
         }
         let mut descriptor = Descriptor {
             dev: self.dev,
@@ -225,35 +233,6 @@ impl ParametersTable {
 
 #[derive(Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
-struct GovernanceTable {
-    faulty_operators: u16,
-    threshold: u16,
-    administrators: Vec<String>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    succession: Option<SuccessionTable>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    origin: Option<OriginTable>,
-}
-
-#[derive(Deserialize, Serialize)]
-#[serde(deny_unknown_fields)]
-struct OriginTable {
-    seq: u64,
-    state: String,
-}
-
-#[derive(Deserialize, Serialize)]
-#[serde(deny_unknown_fields)]
-struct SuccessionTable {
-    cluster: String,
-    predecessor: String,
-    proposed_ms: u64,
-    expires_ms: u64,
-    last_seq: u64,
-}
-
-#[derive(Deserialize, Serialize)]
-#[serde(deny_unknown_fields)]
 struct PossessionTable {
     key: String,
     signature: String,
@@ -284,40 +263,6 @@ fn digest(digits: &str, place: &str) -> Result<Digest, FileProblem> {
     parse_hex(digits).map(Digest).ok_or_else(|| FileProblem::Value { place: place.to_owned(), why })
 }
 
-impl GovernanceTable {
-    fn format(&self) -> u32 {
-        if self.origin.is_some() { 3 } else { 2 }
-    }
-
-    fn of(Governance { faulty_operators, threshold, administrators, succession, origin }: Governance) -> Self {
-        let origin = origin.map(|it| OriginTable { seq: it.seq.get(), state: hex::encode(it.state.0) });
-        let succession = succession.map(|it| SuccessionTable {
-            cluster: hex::encode(it.cluster.0),
-            predecessor: hex::encode(it.predecessor.0),
-            proposed_ms: it.proposed_ms,
-            expires_ms: it.expires_ms,
-            last_seq: it.last_seq.get(),
-        });
-        let administrators = administrators.iter().map(|client| hex::encode(client.as_bytes())).collect();
-        Self { faulty_operators, threshold, administrators, succession, origin }
-    }
-
-    fn read(self) -> Result<Governance, FileProblem> {
-        let Self { faulty_operators, threshold, administrators, succession, origin } = self;
-        let origin = origin.map(|it| digest(&it.state, "state").map(|state| Origin { seq: Seq::new(it.seq), state }));
-        let administrator = |digits: &String| key(digits, || "administrators".to_owned()).map(ClientId::new);
-        let administrators = administrators.iter().map(administrator).collect::<Result<_, _>>()?;
-        let succession = match succession {
-            None => None,
-            Some(SuccessionTable { cluster, predecessor, proposed_ms, expires_ms, last_seq }) => {
-                let (cluster, predecessor) = (digest(&cluster, "cluster")?, digest(&predecessor, "predecessor")?);
-                Some(Succession { cluster, predecessor, proposed_ms, expires_ms, last_seq: Seq::new(last_seq) })
-            }
-        };
-        Ok(Governance { faulty_operators, threshold, administrators, succession, origin: origin.transpose()? })
-    }
-}
-
 impl Document {
     pub(super) fn from_file(file: &ClusterFile) -> Self {
         let link = |link: &Link| {
@@ -329,6 +274,7 @@ impl Document {
         Self {
             successor: file.links.iter().map(link).collect(),
             proposal: file.proposal.as_ref().map(|proposal| Box::new(Self::of_successor(proposal))),
+            card: file.cards.clone(),
             ..Self::of(&file.descriptor, file.service.as_ref(), &file.signatures)
         }
     }
@@ -348,8 +294,9 @@ impl Document {
         let links = take(&mut self.successor).into_iter().map(Self::into_link).collect::<Result<_, _>>()?;
         let proposal = self.proposal.take().map(|proposal| proposal.into_successor()).transpose()?;
         let signatures = signatures(take(&mut self.signature), self.operator.len())?;
+        let cards = take(&mut self.card);
         let Draft { descriptor, service } = self.into_draft()?;
-        Ok(ClusterFile { descriptor, service, signatures, links, proposal })
+        Ok(ClusterFile { descriptor, service, signatures, links, proposal, cards })
     }
 
     fn into_link(mut self) -> Result<Link, FileProblem> {

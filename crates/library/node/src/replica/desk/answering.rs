@@ -4,16 +4,17 @@
 //! neither this thread nor much memory to itself, and the threads of the protocol do not notice it at all.
 
 use super::backups::Backups;
-use super::{Desk, voting_keys};
+use super::{Desk, now_ms, voting_keys};
 use crate::files::{RecoveringMarker, ReplicaFolder, replica_client_seeds};
 use crate::handover::{SILENCE_MAX, receive, send};
 use crate::transport::{Visitor, adopt_socket};
 use std::collections::{BTreeMap, VecDeque};
 use std::io;
 use std::sync::Arc;
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, Instant};
 use synod_kernel::Seq;
 use synod_kernel::change::{MAX_SUCCESSOR_BYTES, Possession, Successor};
+use synod_kernel::descriptor::ReplicaEntry;
 use synod_kernel::ed25519::SecretKey;
 use synod_kernel::process::Memory;
 use synod_state::Space;
@@ -67,7 +68,7 @@ async fn serve(desk: Arc<Desk>, backups: Backups, mut stream: TlsStream<TcpStrea
         let question = timeout(SILENCE_MAX, receive(&mut stream, MAX_SUCCESSOR_BYTES + 1)).await??;
         let (visitor, begun) = (desk.directory.visitor(&key).ok_or(io::ErrorKind::PermissionDenied)?, Instant::now());
         let may_fetch = match visitor {
-            Visitor::Administrator => true,
+            Visitor::Saver => true,
             Visitor::Reader => desk.services.shows_all_to_readers(),
             // A replica fetches without signatures. Faulty replicas would otherwise take all places for backups.
             Visitor::Replica | Visitor::Other => false,
@@ -119,19 +120,25 @@ async fn answer(desk: &Arc<Desk>, question: Question, visitor: Visitor, kept: &m
 async fn consent(desk: &Arc<Desk>, successor: &Successor) -> Result<Consent, Objection> {
     let folder = desk.folder();
     let memory = RecoveringMarker::of(folder.path()).read().unwrap_or(Memory::Lost);
-    let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+    let own = folder.startable_keys();
     let endorsement = {
         let mut handover = desk.handover();
         // Its operator may have made new keys since the start.
         handover.use_keys(voting_keys(&folder));
-        handover.consent(successor, memory, now.as_millis().try_into().unwrap_or(u64::MAX))?
+        handover.consent(successor, &own, memory, now_ms())?
     };
     let (draft, position) = (&successor.draft, usize::from(endorsement.position));
-    let address = &draft.descriptor.replicas[position].address;
+    let ReplicaEntry { address, admin, .. } = &draft.descriptor.replicas[position];
     if *address != folder.entry().address && !is_reached_at(&folder, address).await {
         return Err(Objection::Elsewhere);
     }
-    if !desk.services.can_run(draft.service.as_ref()) {
+    let keeps_admin = folder.has_own_admin_address() || *admin == folder.entry().admin;
+    if !keeps_admin && (admin == address || TcpListener::bind(admin).await.is_err()) {
+        return Err(Objection::NoAdminAddress);
+    }
+    let lacks_client =
+        desk.services.needs_clocks(draft.service.as_ref()) && draft.descriptor.replica_clients().is_empty();
+    if !desk.services.can_run(draft.service.as_ref()) || lacks_client {
         return Err(Objection::CannotMigrate);
     }
     let migrates = draft.service.as_ref() != folder.cluster().service();

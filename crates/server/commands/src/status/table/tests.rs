@@ -41,6 +41,7 @@ fn shown_with<T>(words: Vec<Word>, disks: Vec<Option<DiskReport>>, show: impl Fn
     let addresses: Vec<String> = (0..4).map(|number| format!("10.0.0.{number}:7600")).collect();
     let vitals = [vitals(), vitals(), None, None];
     show(&Shown {
+        governance: Default::default(),
         culprits: &Culprits::default(),
         assessment: &assessment,
         addresses: &addresses,

@@ -9,7 +9,7 @@ const DENIED: Answer = Answer::Refused(Error::PermissionDenied);
 impl World {
     fn restrict(&mut self, [read, write]: [&[&str]; 2]) {
         let prefixes = |prefixes: &[&str]| prefixes.iter().map(|prefix| text(prefix)).collect();
-        self.rights = Some(Arc::new(Rights { read: prefixes(read), write: prefixes(write), administer: false }));
+        self.rights = Some(Arc::new(Rights { read: prefixes(read), write: prefixes(write), ..Rights::default() }));
     }
 
     fn is_denied(&mut self, operation: Operation) -> bool {

@@ -1,0 +1,90 @@
+//! What a client may do.
+
+use crate::{Decode, Encode, Malformed, Reader, Writer};
+use alloc::vec::Vec;
+use bytes::Bytes;
+
+/// Prefixes that a client may read, at most, and prefixes that it may write.
+pub const MAX_PREFIXES: usize = 32;
+/// Bytes of one prefix, at most.
+pub const MAX_PREFIX_BYTES: usize = 256;
+
+/// The rights of a client. The empty prefix stands for all keys. Only a service knows which keys an operation concerns:
+/// for a service that does not check prefixes, every other prefix stands for no key.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Rights {
+    /// It may read the keys with these prefixes.
+    pub read: Vec<Bytes>,
+    /// It may write and delete the keys with these prefixes.
+    pub write: Vec<Bytes>,
+    /// It may register and revoke clients, and set their rights. Under joint governance it may vote on that instead.
+    pub administer: bool,
+    /// Under joint governance, it may change the users and roles of etcd's data model.
+    pub users: bool,
+    /// Under joint governance, it may save snapshots, which hold the whole state.
+    pub snapshots: bool,
+}
+
+impl Rights {
+    /// To read and write everything, and not to administer.
+    pub fn full() -> Self {
+        Self { read: Vec::from([Bytes::new()]), write: Vec::from([Bytes::new()]), ..Self::default() }
+    }
+
+    /// Whether the client may read everything.
+    pub fn may_read_all(&self) -> bool {
+        self.read.iter().any(Bytes::is_empty)
+    }
+
+    /// Whether the client may read and write everything.
+    pub fn are_full(&self) -> bool {
+        self.may_read_all() && self.write.iter().any(Bytes::is_empty)
+    }
+
+    /// Whether one of the rights exists only under joint governance.
+    pub fn need_joint_governance(&self) -> bool {
+        self.users || self.snapshots
+    }
+
+    /// Whether the prefixes keep their limits, without which the rights cannot be decoded again.
+    pub fn are_within_limits(&self) -> bool {
+        let fit = |all: &[Bytes]| all.len() <= MAX_PREFIXES && all.iter().all(|it| it.len() <= MAX_PREFIX_BYTES);
+        fit(&self.read) && fit(&self.write)
+    }
+}
+
+/// The bits of the last byte. Releases before 0.7.0 know only the first.
+const ADMINISTER: u8 = 1;
+const USERS: u8 = 2;
+const SNAPSHOTS: u8 = 4;
+
+impl Encode for Rights {
+    fn encode(&self, writer: &mut Writer) {
+        let Self { read, write, administer, users, snapshots } = self;
+        write_prefixes(read, writer);
+        write_prefixes(write, writer);
+        let bits = [(administer, ADMINISTER), (users, USERS), (snapshots, SNAPSHOTS)];
+        bits.into_iter().filter(|(is_set, _)| **is_set).map(|(_, bit)| bit).sum::<u8>().encode(writer);
+    }
+}
+
+impl Decode for Rights {
+    fn decode(reader: &mut Reader<'_>) -> Result<Self, Malformed> {
+        let (read, write) = (read_prefixes(reader)?, read_prefixes(reader)?);
+        let bits = u8::decode(reader)?;
+        if bits > ADMINISTER | USERS | SNAPSHOTS {
+            return Err(Malformed::UnknownTag { what: "rights", tag: bits });
+        }
+        let has = |bit| bits & bit != 0;
+        Ok(Self { read, write, administer: has(ADMINISTER), users: has(USERS), snapshots: has(SNAPSHOTS) })
+    }
+}
+
+fn write_prefixes(prefixes: &[Bytes], writer: &mut Writer) {
+    writer.count(prefixes.len());
+    prefixes.iter().for_each(|prefix| writer.bytes(prefix));
+}
+
+fn read_prefixes(reader: &mut Reader<'_>) -> Result<Vec<Bytes>, Malformed> {
+    (0..reader.count("prefixes", MAX_PREFIXES)?).map(|_| reader.bytes("prefix", MAX_PREFIX_BYTES)).collect()
+}

@@ -1,0 +1,127 @@
+//! What descriptors of format 4 add: joint governance, and the clients with which an epoch begins.
+//!
+//! The format itself is a term, too. A switch to such a descriptor needs the consent of every replica whose keys change
+//! in any way, and nothing that a single administrator has put into the registry can prevent it.
+
+use super::{ClientEntry, Descriptor, DescriptorError, MAX_ENTRIES, MAX_TEXT_BYTES, Rights};
+use super::{read_key, read_text, write_key, write_text};
+use crate::ed25519::PublicKey;
+use crate::{ClientId, wire};
+use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::vec::Vec;
+
+/// The terms of format 4.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Rules {
+    /// Whether the operators govern jointly. Each operator then has one administrator, which has the operator's name
+    /// and position. An administrator decides nothing alone: it votes, and g+1 votes decide.
+    pub is_joint: bool,
+    /// None if the registered clients stay as they are.
+    pub registry: Option<Registry>,
+}
+
+/// The clients that have rights to data when an epoch begins, besides administrators that decide alone.
+///
+/// A first descriptor registers these clients. A successor keeps those of them that are registered at the switch, gives
+/// them these rights, and revokes all others.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Registry {
+    /// The clients.
+    pub grants: Vec<Grant>,
+}
+
+/// A client and its rights, which never include that to administer.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Grant {
+    /// The client.
+    pub client: ClientEntry,
+    /// What it may do.
+    pub rights: Rights,
+}
+
+wire!(struct Rules { is_joint, registry });
+wire!(struct Registry { grants: list("clients of a registry", MAX_ENTRIES) });
+wire!(struct Grant { client, rights });
+wire!(
+    struct ClientEntry {
+        name: with(write_text, read_text),
+        key: with(write_key, read_key),
+        transport_key: with(write_key, read_key),
+    }
+);
+
+impl Rules {
+    pub(super) fn check(&self, descriptor: &Descriptor, administrators: &[ClientId]) -> Result<(), DescriptorError> {
+        let names: BTreeMap<_, _> = descriptor.clients.iter().map(|it| (ClientId::new(it.key), &it.name)).collect();
+        let voters = administrators.iter().map(|client| names.get(client).copied());
+        let has_voters = voters.eq(descriptor.operators.iter().map(|operator| Some(&operator.name)));
+        let has_clocks = descriptor.replica_clients().len() == descriptor.replicas.len();
+        let grants = descriptor.grants();
+        let rights = || grants.iter().map(|grant| &grant.rights);
+        let rules = [
+            (!self.is_joint || has_voters, "joint governance needs exactly one administrator for each operator"),
+            (!self.is_joint || has_clocks, "joint governance needs a client for each replica"),
+            (grants.len() <= MAX_ENTRIES, "the registry has too many clients"),
+            (rights().all(Rights::are_within_limits), "a client has at most 32 prefixes of 256 bytes"),
+            (rights().all(|rights| !rights.administer), "a client of the registry cannot administer"),
+            (
+                self.is_joint || !rights().any(Rights::need_joint_governance),
+                "the rights to users and to snapshots need joint governance",
+            ),
+            (are_apart(descriptor), "each client of the registry needs a name and two valid keys of its own"),
+        ];
+        rules.iter().find(|(holds, _)| !holds).map_or(Ok(()), |(_, why)| Err(DescriptorError::Parameter(why)))
+    }
+}
+
+/// Whether no client of the registry shares a name or a key with anybody, except with its own entry in the descriptor.
+fn are_apart(descriptor: &Descriptor) -> bool {
+    let mut keys: BTreeSet<[u8; 32]> = descriptor.keys().into_keys().collect();
+    let mut names: BTreeSet<&str> = descriptor.clients.iter().map(|client| client.name.as_str()).collect();
+    let mut listed: BTreeMap<_, _> = descriptor.clients.iter().map(|client| (client.key, client)).collect();
+    descriptor.grants().iter().map(|grant| &grant.client).all(|client| {
+        let is_listed = listed.remove(&client.key) == Some(client);
+        let mut is_new = |key| PublicKey::parse(key).is_ok() && keys.insert(key);
+        (1..=MAX_TEXT_BYTES).contains(&client.name.len())
+            && !client.name.starts_with("replica-")
+            && (is_listed || is_new(client.key) && is_new(client.transport_key) && names.insert(&client.name))
+    })
+}
+
+impl Descriptor {
+    /// The terms of format 4; none in an earlier format.
+    pub fn rules(&self) -> Option<&Rules> {
+        self.governance.as_ref()?.rules.as_ref()
+    }
+
+    /// Whether the operators govern jointly.
+    pub fn is_joint(&self) -> bool {
+        self.rules().is_some_and(|rules| rules.is_joint)
+    }
+
+    /// The clients with which the epoch begins, if the descriptor names them.
+    pub fn registry(&self) -> Option<&Registry> {
+        self.rules()?.registry.as_ref()
+    }
+
+    /// The clients in that registry; empty if there is none.
+    pub fn grants(&self) -> &[Grant] {
+        self.registry().map_or(&[], |registry| &registry.grants)
+    }
+
+    /// The clients that the descriptor names as administrators.
+    pub fn administrators(&self) -> &[ClientId] {
+        self.governance.as_ref().map_or(&[], |governance| &governance.administrators)
+    }
+
+    /// g+1: how many operators have to vote for a proposal under joint governance.
+    pub fn votes_needed(&self) -> usize {
+        self.governance.as_ref().map_or(0, |governance| usize::from(governance.faulty_operators)) + 1
+    }
+
+    /// Whether an operator or an administrator of `before` has no such place in this descriptor.
+    pub fn dismisses_somebody_of(&self, before: &Self) -> bool {
+        before.operators.iter().any(|old| self.operators.iter().all(|new| new.name != old.name))
+            || before.administrators().iter().any(|old| !self.administrators().contains(old))
+    }
+}

@@ -1,0 +1,38 @@
+//! Tells the cluster when a ballot of joint governance has expired by this replica's clock.
+//!
+//! The state says when that is due, so a restart forgets nothing. While no ballot is due, nothing is connected or sent.
+
+use super::{Desk, now_ms};
+use crate::{Client, ClientOptions};
+use std::sync::Arc;
+use std::time::Duration;
+use synod_state::governance::SystemOperation;
+use tokio::time::{sleep, timeout};
+
+/// How long to wait before the time is read again, at most. The clock may have been set meanwhile.
+const WAIT_MAX: Duration = Duration::from_secs(60);
+/// The pause after each report, so that an operator's short-lived ballots cannot keep the replicas busy.
+const PAUSE: Duration = Duration::from_secs(1);
+
+/// Never returns.
+pub(super) async fn run(desk: Arc<Desk>) {
+    let mut next_expiry = desk.next_expiry.subscribe();
+    loop {
+        let left = next_expiry.borrow_and_update().map_or(u64::MAX, |due_ms| due_ms.saturating_sub(now_ms()));
+        if left > 0 {
+            // Either way it is time to look again.
+            let _ = timeout(Duration::from_millis(left).min(WAIT_MAX), next_expiry.changed()).await;
+            continue;
+        }
+        match desk.folder().own_client() {
+            Ok(folder) => {
+                let options = ClientOptions::new(folder.cluster().contents().protocol.number());
+                let client = Client::connect_without_proofs(&folder, options).await;
+                // If this fails, the ballot is still due in the next round.
+                let _ = client.call(vec![SystemOperation::Expire { now_ms: now_ms() }.encoded()]).await;
+            }
+            Err(error) => tracing::warn!("cannot report that a ballot has expired: {error}"),
+        }
+        sleep(PAUSE).await;
+    }
+}

@@ -1,0 +1,173 @@
+//! What the operators have to decide under joint governance: proposals with their ballots, and suspensions.
+
+use super::Rights;
+use super::operation::{read_keys, write_keys};
+use alloc::boxed::Box;
+use alloc::string::String;
+use alloc::vec::Vec;
+use bytes::Bytes;
+use synod_kernel::change::Possession;
+use synod_kernel::descriptor::{ClientEntry, Cluster, MAX_ENTRIES, read_text, write_text};
+use synod_kernel::membership::MAX_REPLICAS;
+use synod_kernel::{ClientId, Digest, Encode, Malformed, Reader, Writer, wire};
+
+/// Open proposals for which one operator has voted, at most. The operator's own proposals are among them.
+pub const MAX_BALLOTS: usize = 16;
+/// Operations of the service in one proposal, at most.
+pub const MAX_VOTED_OPERATIONS: usize = 64;
+/// Bytes of each of these operations, and of each of their results, at most.
+pub const MAX_VOTED_BYTES: usize = 512;
+
+/// What administrators decide: each alone, or together under joint governance.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Action {
+    /// Adds a client.
+    Register {
+        /// What people call it.
+        name: String,
+        /// The key that signs its requests, and its transport key.
+        keys: Box<[Possession; 2]>,
+        /// What it may do.
+        rights: Rights,
+    },
+    /// Replaces the rights of a client.
+    Grant {
+        /// The client.
+        client: ClientId,
+        /// What it may do from now on.
+        rights: Rights,
+    },
+    /// Removes a client for good.
+    Revoke {
+        /// The client.
+        client: ClientId,
+    },
+    /// Gives a suspended client its rights back.
+    Resume {
+        /// The client.
+        client: ClientId,
+    },
+    /// Lets an operator that has used its suspension suspend one more client.
+    Renew {
+        /// The name of the operator.
+        operator: String,
+    },
+    /// Has the service execute operations one after another, with all rights and nothing in between.
+    Execute {
+        /// The operations.
+        operations: Vec<Bytes>,
+    },
+}
+
+/// An action that waits for votes.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Proposal {
+    /// Counts the proposals of the cluster from 1 on, through all epochs.
+    pub number: u64,
+    /// The position of the operator that has made it.
+    pub proposer: u16,
+    /// What is to be done.
+    pub action: Action,
+    /// The votes for it: at least one, and at most one of each operator.
+    pub ballots: Vec<Ballot>,
+}
+
+/// The vote of one operator for a proposal.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Ballot {
+    /// The position of the operator.
+    pub operator: u16,
+    /// When the ballot expires, in milliseconds since 1970.
+    pub expires_ms: u64,
+    /// The clients of the replicas that have said that this time has come. At f+1 of them the ballot is removed.
+    pub expired_for: Vec<ClientId>,
+}
+
+/// The suspensions of one client.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Suspension {
+    /// How often the client was suspended or resumed. It is suspended while this is odd.
+    pub turns: u64,
+    /// The name of the operator that has suspended it last.
+    pub by: String,
+}
+
+/// One entry of the agenda.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Item {
+    /// A proposal waits for votes.
+    Proposal {
+        /// The proposal.
+        proposal: Proposal,
+        /// The registered client that its action concerns, if there is one.
+        client: Option<ClientEntry>,
+    },
+    /// A client is suspended.
+    Suspended {
+        /// The client.
+        client: ClientEntry,
+        /// The name of the operator that has suspended it.
+        by: String,
+    },
+    /// The operator of this name has used its suspension.
+    Spent(String),
+}
+
+impl Action {
+    /// The registered client that it concerns.
+    pub fn client(&self) -> Option<ClientId> {
+        match self {
+            Self::Grant { client, .. } | Self::Revoke { client } | Self::Resume { client } => Some(*client),
+            Self::Register { .. } | Self::Renew { .. } | Self::Execute { .. } => None,
+        }
+    }
+}
+
+impl Proposal {
+    /// What a vote names: the cluster, its epoch, the number of the proposal, its proposer and the whole action.
+    pub fn digest(&self, cluster: &Cluster) -> Digest {
+        let (number, proposer) = (self.number.to_le_bytes(), self.proposer.to_le_bytes());
+        let parts = [&cluster.digest().0[..], &number, &proposer, &self.action.to_bytes()];
+        Digest::of_parts("synod proposal v1", &parts)
+    }
+
+    /// Whether the operator at this position has voted for it.
+    pub fn has_ballot_of(&self, operator: u16) -> bool {
+        self.ballots.iter().any(|ballot| ballot.operator == operator)
+    }
+}
+
+impl Suspension {
+    /// Whether the client is suspended now.
+    pub fn is_active(&self) -> bool {
+        self.turns % 2 == 1
+    }
+}
+
+wire!(enum Action("action") {
+    0 => Register { name: with(write_text, read_text), keys: with(write_keys, read_keys), rights },
+    1 => Grant { client, rights },
+    2 => Revoke { client },
+    3 => Resume { client },
+    4 => Renew { operator: with(write_text, read_text) },
+    5 => Execute { operations: with(write_voted, read_voted) },
+});
+wire!(struct Proposal { number, proposer, action, ballots: list("ballots", MAX_ENTRIES) });
+wire!(struct Ballot { operator, expires_ms, expired_for: list("replicas", usize::from(MAX_REPLICAS)) });
+wire!(struct Suspension { turns, by: with(write_text, read_text) });
+wire!(enum Item("item of the agenda") {
+    0 => Proposal { proposal, client },
+    1 => Suspended { client, by: with(write_text, read_text) },
+    2 => Spent(operator: with(write_text, read_text)),
+});
+
+/// Writes the operations of a proposal, or their results.
+pub(super) fn write_voted(all: &[Bytes], writer: &mut Writer) {
+    writer.count(all.len());
+    all.iter().for_each(|bytes| writer.bytes(bytes));
+}
+
+pub(super) fn read_voted(reader: &mut Reader<'_>) -> Result<Vec<Bytes>, Malformed> {
+    let count = reader.count("operations of a proposal", MAX_VOTED_OPERATIONS)?;
+    (0..count).map(|_| reader.bytes("operation of a proposal", MAX_VOTED_BYTES)).collect()
+}

@@ -1,0 +1,70 @@
+//! `synod alarm`: raises and disarms etcd's alarms, which stop writes at every gateway.
+
+use crate::ceremony::connection::{self, unexpected_answer};
+use crate::ceremony::text::say;
+use crate::failure::Failure;
+use crate::session::block_on;
+use crate::vote::{self, Voter};
+use clap::{Subcommand, ValueEnum};
+use synod_etcd::{Alarm, AlarmKind, AlarmRequest, Answer, Operation};
+use synod_kernel::Encode;
+
+/// Stop the writes of etcd's clients with an alarm, or let them go on
+///
+/// Under joint governance these commands make a proposal, for which other operators vote with `synod vote`.
+#[derive(Debug, Subcommand)]
+#[command(after_help = "\
+Examples:
+  synod alarm raise corrupt --dir alice
+  synod alarm disarm --dir alice")]
+pub enum AlarmCommand {
+    /// Raise an alarm
+    Raise {
+        /// Which alarm
+        kind: Kind,
+        /// Who asks.
+        #[command(flatten)]
+        by: Voter,
+    },
+    /// End all alarms
+    Disarm(Voter),
+}
+
+/// What an alarm stops.
+#[derive(Clone, Copy, Debug, ValueEnum)]
+pub enum Kind {
+    /// Stops puts and grants of leases, as a full store does
+    Nospace,
+    /// Also stops deletions and compactions
+    Corrupt,
+}
+
+/// Runs one command about alarms.
+pub fn run(command: &AlarmCommand) -> Result<(), Failure> {
+    match command {
+        AlarmCommand::Raise { kind, by } => block_on(raise(*kind, by)),
+        AlarmCommand::Disarm(by) => block_on(disarm(by)),
+    }
+}
+
+async fn raise(kind: Kind, by: &Voter) -> Result<(), Failure> {
+    let kind = match kind {
+        Kind::Nospace => AlarmKind::NoSpace,
+        Kind::Corrupt => AlarmKind::Corrupt,
+    };
+    let raise = Operation::Alarm(AlarmRequest::Raise(Alarm { kind, member: 0 }));
+    vote::execute(&vote::connect_to_etcd(by).await?, by, &[raise], "The alarm is raised.").await
+}
+
+async fn disarm(by: &Voter) -> Result<(), Failure> {
+    let client = vote::connect_to_etcd(by).await?;
+    let listed = connection::call(&client, vec![Operation::Alarm(AlarmRequest::List).to_bytes().into()]).await?;
+    let Some(Ok(Answer::Alarms { alarms, .. })) = listed.first().map(Answer::parse) else {
+        return Err(unexpected_answer());
+    };
+    if alarms.is_empty() {
+        return say("No alarm is raised.");
+    }
+    let operations: Vec<_> = alarms.into_iter().map(|alarm| Operation::Alarm(AlarmRequest::Disarm(alarm))).collect();
+    vote::execute(&client, by, &operations, "All alarms have ended.").await
+}

@@ -1,0 +1,74 @@
+//! `synod auth`: switches etcd's authentication on and off, and takes it back from whoever holds the root password.
+//!
+//! These requests name no user, so they work whatever the users and their passwords are.
+
+use crate::ceremony::text::{parse_name, say};
+use crate::failure::Failure;
+use crate::session::block_on;
+use crate::vote::{self, Voter};
+use bytes::Bytes;
+use clap::Subcommand;
+use synod_etcd::{AuthRequest, Operation};
+use synod_node::genesis::new_seed;
+
+/// The role that allows everything, and the user that has to have it.
+const ROOT: &str = "root";
+/// The cost of bcrypt, as in etcd.
+const COST: u32 = 10;
+
+/// Require logins at the gateways, or replace a root password that is lost or hostile
+///
+/// Under joint governance these commands make a proposal, for which other operators vote with `synod vote`.
+#[derive(Debug, Subcommand)]
+#[command(after_help = "\
+Examples:
+  synod auth reset-root --dir alice
+  synod auth enable --dir alice")]
+pub enum AuthCommand {
+    /// Require a login at every gateway; the user root has to exist
+    Enable(Voter),
+    /// Let every gateway serve everybody without a login
+    Disable(Voter),
+    /// Give root a new random password and print it; adds the user and its role if they are missing
+    ResetRoot {
+        /// The user that gets the password and the role root. Name a new one if root was added without a password
+        #[arg(long, value_name = "NAME", default_value = ROOT, value_parser = parse_name)]
+        user: String,
+        /// Who asks.
+        #[command(flatten)]
+        by: Voter,
+    },
+}
+
+/// Runs one command about authentication.
+pub fn run(command: &AuthCommand) -> Result<(), Failure> {
+    match command {
+        AuthCommand::Enable(by) => block_on(ask(by, vec![AuthRequest::Enable], "Every gateway requires a login now.")),
+        AuthCommand::Disable(by) => block_on(ask(by, vec![AuthRequest::Disable], "No gateway requires a login now.")),
+        AuthCommand::ResetRoot { user, by } => block_on(reset_root(user, by)),
+    }
+}
+
+async fn ask(by: &Voter, requests: Vec<AuthRequest>, done: &str) -> Result<(), Failure> {
+    let operations: Vec<_> = requests.into_iter().map(Operation::Auth).collect();
+    vote::execute(&vote::connect_to_etcd(by).await?, by, &operations, done).await
+}
+
+/// Authentication stays on throughout, so a step that fails never opens the gateways.
+async fn reset_root(user: &str, by: &Voter) -> Result<(), Failure> {
+    let random = new_seed()?;
+    let (password, salt) = (hex::encode(&random[..16]), *random.last_chunk().expect("a seed has 32 bytes"));
+    let hash = Bytes::from(bcrypt::hash_with_salt(&password, COST, salt).expect("the cost is valid").to_string());
+    let requests = vec![
+        AuthRequest::UserAdd { name: user.to_owned(), password: Some(hash.clone()) },
+        AuthRequest::UserChangePassword { name: user.to_owned(), password: hash },
+        AuthRequest::UserGrantRole { name: user.to_owned(), role: ROOT.to_owned() },
+    ];
+    ask(
+        by,
+        requests,
+        "The old password and its logins are void. Other users stay; check them with `etcdctl user list`.",
+    )
+    .await?;
+    say(format_args!("\nThe new password of {user} is shown only this once:\n  {password}"))
+}

@@ -1,0 +1,64 @@
+//! Chooses the clients that outlast a departure, the adoption of joint governance, or a restore.
+//!
+//! A client that one administrator has registered may be that administrator's own. So it stays only if that
+//! administrator is still trusted to decide alone, or if it is named.
+
+use super::text::{fingerprint, label, misuse, say};
+use crate::failure::Failure;
+use synod_state::governance::Registration;
+
+/// Clients that are listed one by one as left out, at most. A faulty administrator can register thousands.
+const LISTED_MAX: usize = 50;
+
+/// The names or fingerprints that were given with `--keep` and with `--remove-client`.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Choice<'a> {
+    pub(crate) keep: &'a [String],
+    pub(crate) remove: &'a [String],
+}
+
+impl Choice<'_> {
+    /// Divides clients into those that stay and those that do not. `is_trusted` decides for clients that are not named.
+    pub(crate) fn divide(
+        self,
+        mut clients: Vec<Registration>,
+        is_trusted: impl Fn(&Registration) -> bool,
+    ) -> Result<(Vec<Registration>, Vec<Registration>), Failure> {
+        clients.retain(|client| !client.is_replica);
+        clients.sort_by(|one, other| one.name.cmp(&other.name));
+        for name in self.keep.iter().chain(self.remove) {
+            match clients.iter().filter(|client| is_called(client, name)).count() {
+                0 => return Err(misuse(format_args!("there is no client {name}"))),
+                1 => {}
+                _ => return Err(misuse(format_args!("several clients are called {name}; give the fingerprint"))),
+            }
+        }
+        let is_among = |client: &Registration, names: &[String]| names.iter().any(|name| is_called(client, name));
+        if let Some(client) = clients.iter().find(|it| is_among(it, self.keep) && is_among(it, self.remove)) {
+            return Err(misuse(format_args!("{} is both kept and removed; leave one option out", client.name)));
+        }
+        Ok(clients
+            .into_iter()
+            .partition(|it| !is_among(it, self.remove) && (is_among(it, self.keep) || is_trusted(it))))
+    }
+}
+
+/// The fingerprint of both keys of a client.
+pub(crate) fn fingerprint_of(client: &Registration) -> String {
+    fingerprint(&[*client.client.as_bytes(), client.transport_key])
+}
+
+/// Whether a client has this name or this fingerprint.
+pub(crate) fn is_called(client: &Registration, name: &str) -> bool {
+    client.name == name || fingerprint_of(client) == name
+}
+
+/// Prints a sentence and the clients that it is about; nothing if there are none.
+pub(crate) fn tell_of(sentence: &str, clients: &[Registration]) -> Result<(), Failure> {
+    if clients.is_empty() {
+        return Ok(());
+    }
+    let line = |client: &Registration| format!("  {}, {}\n", label(&client.name), fingerprint_of(client));
+    let more = clients.len().checked_sub(LISTED_MAX + 1).map(|more| format!("  and {} more\n", more + 1));
+    say(format_args!("{sentence}\n{}", clients.iter().take(LISTED_MAX).map(line).chain(more).collect::<String>()))
+}

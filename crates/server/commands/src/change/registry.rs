@@ -1,0 +1,95 @@
+//! Fixes in a change which clients outlast it, if somebody leaves or joint governance begins.
+//!
+//! Revoking clients one by one would lose the race against an administrator that registers further ones.
+
+use crate::ceremony::retention::{self, Choice};
+use crate::ceremony::text::misuse;
+use crate::ceremony::{connection, review};
+use crate::failure::Failure;
+use std::time::Duration;
+use synod_kernel::descriptor::{Descriptor, Grant, Registry, Rights};
+use synod_node::ClientFolder;
+use synod_state::governance::{self, Registration};
+use synod_state::map::MerkleMap;
+
+/// How long to wait for a page of the list of clients.
+const PATIENCE: Duration = Duration::from_secs(15);
+
+/// Whether a change has to name the clients that stay.
+pub(super) fn is_needed(before: &Descriptor, after: &Descriptor, Choice { keep, remove }: Choice<'_>) -> bool {
+    let is_registered = |name: &String| before.clients.iter().all(|client| client.name != *name);
+    let has_administrators = !before.administrators().is_empty();
+    (after.is_joint() && !before.is_joint())
+        || (has_administrators && after.dismisses_somebody_of(before))
+        || !keep.is_empty()
+        || remove.iter().any(is_registered)
+}
+
+/// All clients that the cluster serves; none if the client of this folder may not list them.
+pub(super) async fn served(folder: &ClientFolder) -> Result<Option<Vec<Registration>>, Failure> {
+    if folder.cluster().contents().administrators().is_empty() {
+        return Ok(Some(governance::clients(folder.cluster(), &MerkleMap::new())));
+    }
+    let clients = connection::clients(&connection::connect(folder, PATIENCE).await?).await?;
+    Ok(clients.iter().any(|it| it.client == folder.id() && it.rights.administer).then_some(clients))
+}
+
+/// Writes the clients that stay into a successor.
+pub(super) fn choose(
+    before: &Descriptor,
+    after: &mut Descriptor,
+    served: Vec<Registration>,
+    choice: Choice<'_>,
+) -> Result<(), Failure> {
+    let was_voted_on = before.is_joint() && before.votes_needed() > 1;
+    let is_adopted = after.is_joint() && !before.is_joint();
+    let is_trusted = |client: &Registration| match client.by {
+        _ if has_no_place(client, before, after) => false,
+        _ if was_voted_on => true,
+        // The rights of an administrator come with its office.
+        None => !client.rights.administer && !after.administrators().contains(&client.client),
+        Some(by) => !is_adopted && [before, &*after].iter().all(|it| it.administrators().contains(&by)),
+    };
+    let (kept, _) = choice.divide(served, is_trusted)?;
+    if let Some(Registration { name, .. }) = kept.iter().find(|client| has_no_place(client, before, after)) {
+        return Err(misuse(format_args!("{name} cannot be kept: it leaves, or a member gets its name or its keys")));
+    }
+    let is_joint = after.is_joint();
+    let grant = |client: Registration| {
+        let Rights { users, snapshots, .. } = client.rights;
+        let (users, snapshots) = (users && is_joint, snapshots && is_joint);
+        Grant { client: client.entry(), rights: Rights { administer: false, users, snapshots, ..client.rights } }
+    };
+    let has_office = |it: &Registration| after.administrators().contains(&it.client);
+    let kept = kept.into_iter().filter(|it| !has_office(it) || is_joint && !review::rights(&it.rights).is_empty());
+    let registry = Some(Registry { grants: kept.map(grant).collect() });
+    after.governance.as_mut().expect("a successor has it").rules.get_or_insert_default().registry = registry;
+    Ok(())
+}
+
+/// Whether a client leaves the descriptor, or stands in the way of somebody who enters it.
+fn has_no_place(client: &Registration, before: &Descriptor, after: &Descriptor) -> bool {
+    let (entry, keys) = (client.entry(), after.keys());
+    !after.clients.contains(&entry)
+        && (before.clients.contains(&entry)
+            || after.clients.iter().any(|listed| listed.name == entry.name)
+            || [entry.key, entry.transport_key].iter().any(|key| keys.contains_key(key)))
+}
+
+/// Says which of the clients that are served now lose their rights at the switch to a successor with a registry.
+pub(super) fn tell_of_losers([before, after]: [&Descriptor; 2], served: Vec<Registration>) -> Result<(), Failure> {
+    let is_kept = |client: &Registration| after.grants().iter().any(|grant| grant.client == client.entry());
+    let loses = |it: &Registration| !it.is_replica && !is_kept(it) && !review::rights(&it.rights).is_empty();
+    // The plan shows those that leave the descriptor.
+    let leaves = |it: &Registration| before.clients.contains(&it.entry()) && !after.clients.contains(&it.entry());
+    let losers = served.into_iter().filter(|it| loses(it) && !leaves(it));
+    let (administrators, others): (Vec<_>, _) = losers.partition(|it| after.administrators().contains(&it.client));
+    if after.is_joint() {
+        let sentence = "These operators' own clients lose their rights to data at the switch. Give the programs that \
+                        use them clients of their own first:";
+        retention::tell_of(sentence, &administrators)?;
+    }
+    let sentence = "These clients ARE REVOKED at the switch, and programs that use them will stop. To keep one, propose \
+                    the change with --keep NAME:";
+    retention::tell_of(sentence, &others)
+}

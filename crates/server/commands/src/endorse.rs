@@ -1,0 +1,60 @@
+//! `synod endorse`: signs a card with an operator's key, which shows the others that the card is that operator's.
+
+use crate::ceremony::card::Card;
+use crate::ceremony::folders::{self, OPERATOR_KEY, OWN_CARD, Role};
+use crate::ceremony::text::{label, say, unusable};
+use crate::failure::Failure;
+use crate::output::typed;
+use clap::Args;
+use std::path::{Path, PathBuf};
+use synod_kernel::ed25519::SecretKey;
+use synod_node::files::{self, DESCRIPTOR_FILE};
+
+/// Sign the card of a further replica or of a new administrator as your own
+///
+/// Anybody can make a card in your name. With your signature on it, the review of a draft or a change shows that the
+/// card is yours. The cards of `rotate`, and the first card of `init`, need no further signature.
+#[derive(Args, Debug)]
+#[command(after_help = "\
+This command needs no network. Compare the fingerprints that it prints with
+those that were printed when the card was made.
+
+Example:
+  synod endorse second/alice-replica.card --dir alice")]
+pub struct Endorse {
+    /// The card; the signature is added to it
+    card: PathBuf,
+    /// The operator's folder
+    #[arg(long)]
+    dir: PathBuf,
+}
+
+/// Adds the signature to the card.
+pub fn run(Endorse { card: path, dir }: &Endorse) -> Result<(), Failure> {
+    let ((name, key), mut card) = (own_key(&Role::Operator.folder(dir)?)?, Card::read(path)?);
+    if card.name != name {
+        return Err(unusable(path, format_args!("this is a card of {}, and you are {name}", card.name)));
+    }
+    if card.operator.is_some_and(|operator| operator.key != key.public().to_bytes()) {
+        return Err(unusable(
+            path,
+            "this card has another operator's key in your name; to get one, use `synod rotate`",
+        ));
+    }
+    card.sign(&key);
+    card.write(path)?;
+    let address = card.replica.as_ref().map(|replica| format!("  {:17} {}\n", "address", label(&replica.address)));
+    let (fingerprints, address) = (card.fingerprints(), address.unwrap_or_default());
+    say(format_args!("You have signed {} as yours:\n{fingerprints}{address}", typed(path)))?;
+    say("Hand the card out only if these are the fingerprints that were printed when you made it.")
+}
+
+/// The name and the current key of the operator of a folder.
+fn own_key(folder: &Path) -> Result<(String, SecretKey), Failure> {
+    if !folder.join(DESCRIPTOR_FILE).exists() {
+        let key = SecretKey::from_seed(&files::read_key(&folder.join(OPERATOR_KEY))?);
+        return Ok((Card::read(&folder.join(OWN_CARD))?.name, key));
+    }
+    let chain = folders::chain(folder)?;
+    folders::operator(folder, chain.current().contents()).map(|(entry, key)| (entry.name.clone(), key))
+}

@@ -1,0 +1,47 @@
+//! What `status` says about governance: what one operator can do alone, and what waits for a vote.
+
+use crate::ceremony::connection::unexpected_answer;
+use crate::ceremony::review;
+use crate::output;
+use crate::vote::{self, words::Agenda};
+use serde::Serialize;
+use synod_kernel::descriptor::Cluster;
+use synod_node::Client;
+use synod_state::governance::{SystemAnswer, SystemOperation};
+
+/// Who decides in a cluster.
+#[derive(Clone, Debug, Default, Serialize)]
+pub(super) struct Governance {
+    joint: bool,
+    /// How many operators it takes to give a client all rights.
+    votes_needed: usize,
+    /// Only an operator's client gets it, under joint governance.
+    #[serde(flatten)]
+    agenda: Option<Agenda>,
+    #[serde(skip)]
+    text: String,
+}
+
+impl Governance {
+    /// Asks for the agenda without having anything ordered.
+    pub(super) async fn ask(client: &Client, cluster: &Cluster) -> Self {
+        let (descriptor, joint) = (cluster.contents(), cluster.contents().is_joint());
+        // One person holds all keys of a development cluster anyway.
+        let mut text = if descriptor.dev && !joint { String::new() } else { review::governance(descriptor) + "\n" };
+        let mut agenda = None;
+        if vote::is_voter(client, descriptor) {
+            let page = async |question: SystemOperation| {
+                let found = client.query(question.encoded()).await;
+                found.and_then(|found| SystemAnswer::parse(&found.result)).ok_or_else(unexpected_answer)
+            };
+            agenda = vote::read_agenda(page).await.ok().map(|items| Agenda::new(descriptor, &items));
+            text += &agenda.as_ref().map_or("`synod vote` lists what waits for a vote.\n".to_owned(), Agenda::to_text);
+        }
+        Self { joint, votes_needed: if joint { descriptor.votes_needed() } else { 1 }, agenda, text }
+    }
+
+    /// The lines below the table, of at most `width` columns if that is given.
+    pub(super) fn to_text(&self, width: Option<usize>) -> String {
+        output::fitted(&self.text, width.unwrap_or(usize::MAX))
+    }
+}

@@ -1,0 +1,203 @@
+//! `synod vote`, and how every command has an action decided: at once, or by a proposal under joint governance.
+
+pub(crate) mod words;
+
+use crate::arguments::{parse_duration, parse_validity};
+use crate::ceremony::connection::{self, order, unexpected_answer};
+use crate::ceremony::text::{next, now_ms, say};
+use crate::failure::{Cause, Failure};
+use crate::genesis::is_etcd;
+use crate::output;
+use crate::session::block_on;
+use bytes::Bytes;
+use clap::Args;
+use std::path::PathBuf;
+use std::time::Duration;
+use synod_etcd::Operation;
+use synod_kernel::Encode;
+use synod_kernel::descriptor::{ClientEntry, Descriptor};
+use synod_node::Client;
+use synod_state::governance::{Action, Denial, Item, Proposal, SystemAnswer, SystemOperation};
+use words::Agenda;
+
+/// Under joint governance, list what waits for a vote, or vote for a proposal
+///
+/// The commands `client`, `auth` and `alarm` make proposals. A proposal is carried out as soon as more operators have
+/// voted for it than may be faulty. A number always stands for the same proposal. To oppose a proposal, do not vote.
+#[derive(Args, Debug)]
+#[command(after_help = "\
+Examples:
+  synod vote --dir bob
+  synod vote 7 --dir bob
+  synod vote 7 --withdraw --dir bob")]
+pub struct Vote {
+    /// The number of the proposal [default: list all proposals, and vote for none]
+    number: Option<u64>,
+    /// Take your vote back
+    #[arg(long, requires = "number")]
+    withdraw: bool,
+    /// List as JSON
+    #[arg(long, conflicts_with = "number")]
+    json: bool,
+    #[command(flatten)]
+    by: Voter,
+}
+
+/// The client that sends a request about the cluster.
+#[derive(Args, Debug)]
+pub struct Administrator {
+    /// The folder of an administrator
+    #[arg(long)]
+    pub(crate) dir: PathBuf,
+    /// How long to wait for the result, e.g. 500ms or 30s
+    #[arg(long, value_name = "TIME", default_value = "15s", value_parser = parse_duration)]
+    pub(crate) timeout: Duration,
+}
+
+/// The same for a request that is a vote under joint governance.
+#[derive(Args, Debug)]
+pub struct Voter {
+    #[command(flatten)]
+    pub(crate) administrator: Administrator,
+    /// Under joint governance, how long your vote waits for the others, e.g. 10m or 3days
+    #[arg(long, value_name = "TIME", default_value = "1day", value_parser = parse_validity)]
+    valid_for: Duration,
+}
+
+impl Administrator {
+    pub(crate) async fn connect(&self) -> Result<Client, Failure> {
+        connection::connect(&connection::open(&self.dir).await?, self.timeout).await
+    }
+}
+
+impl Voter {
+    fn expires_ms(&self) -> u64 {
+        now_ms().saturating_add(u64::try_from(self.valid_for.as_millis()).unwrap_or(u64::MAX))
+    }
+}
+
+/// Lists the agenda, or casts or withdraws a vote.
+pub fn run(Vote { number, withdraw, json, by }: &Vote) -> Result<(), Failure> {
+    block_on(async {
+        let client = joint(by.administrator.connect().await?)?;
+        let (items, cluster) = (agenda(&client).await?, client.cluster());
+        let Some(number) = *number else {
+            let agenda = Agenda::new(cluster.contents(), &items);
+            return if *json { output::print_json(&agenda) } else { say(agenda.to_text()) };
+        };
+        let found = items.into_iter().find_map(|item| match item {
+            Item::Proposal { proposal, client } if proposal.number == number => Some((proposal, client)),
+            Item::Proposal { .. } | Item::Suspended { .. } | Item::Spent(_) => None,
+        });
+        let (proposal, about) = found.ok_or_else(|| Failure::new(Cause::Failed, Denial::NoSuchProposal))?;
+        if *withdraw {
+            order(&client, &SystemOperation::Withdraw { proposal: proposal.digest(&cluster) }).await?;
+            return say(format_args!("Proposal {number} does not have your vote any more."));
+        }
+        cast(&client, by, &proposal, about.as_ref()).await
+    })
+}
+
+async fn cast(client: &Client, by: &Voter, proposal: &Proposal, about: Option<&ClientEntry>) -> Result<(), Failure> {
+    let cluster = client.cluster();
+    // Another service could read the bytes of etcd's operations in another way.
+    let is_foreign = matches!(proposal.action, Action::Execute { .. }) && !cluster.service().is_some_and(is_etcd);
+    if is_foreign || words::action(cluster.contents(), proposal, about).is_none() {
+        let why = "this program cannot show what the proposal would do, so it does not vote for it";
+        return Err(Failure::new(Cause::Failed, why));
+    }
+    let vote = SystemOperation::Vote { proposal: proposal.digest(&cluster), expires_ms: by.expires_ms() };
+    let Some(results) = outcome(client, order(client, &vote).await?, about)? else { return Ok(()) };
+    say(words::Open::new(cluster.contents(), proposal, about).heading())?;
+    words::check_results(&results)?;
+    say("Yours was the last vote that it needed, so it was carried out.")
+}
+
+/// Has an action carried out, or under joint governance proposes it. `about` is the client that it concerns. Returns
+/// the results of its operations, or none if it waits for votes.
+pub(crate) async fn decide(
+    client: &Client,
+    by: &Voter,
+    action: Action,
+    about: Option<&ClientEntry>,
+) -> Result<Option<Vec<Bytes>>, Failure> {
+    let cluster = client.cluster();
+    let operation = match action {
+        action if cluster.contents().is_joint() => {
+            SystemOperation::Propose { epoch: cluster.epoch(), action, expires_ms: by.expires_ms() }
+        }
+        Action::Register { name, keys, rights } => SystemOperation::Register { name, keys, rights },
+        Action::Grant { client, rights } => SystemOperation::Grant { client, rights },
+        Action::Revoke { client } => SystemOperation::Revoke { client },
+        Action::Execute { operations } => return connection::call(client, operations).await.map(Some),
+        Action::Resume { .. } | Action::Renew { .. } => return Err(not_joint()),
+    };
+    outcome(client, order(client, &operation).await?, about)
+}
+
+/// The results of an action that was carried out. Says what is missing if it was not.
+fn outcome(client: &Client, answer: SystemAnswer, about: Option<&ClientEntry>) -> Result<Option<Vec<Bytes>>, Failure> {
+    match answer {
+        SystemAnswer::Done => Ok(Some(Vec::new())),
+        SystemAnswer::Executed { results } => Ok(Some(results)),
+        SystemAnswer::Pending(proposal) => {
+            say(words::Open::new(client.cluster().contents(), &proposal, about).to_text())?;
+            let vote = format_args!("vote {} --dir FOLDER", proposal.number);
+            next("Nothing has changed yet. Another operator who agrees runs:", vote).map(|()| None)
+        }
+        SystemAnswer::Denied(_) | SystemAnswer::Clients { .. } | SystemAnswer::Agenda { .. } => {
+            Err(unexpected_answer())
+        }
+    }
+}
+
+/// Connects to a store for etcd's clients.
+pub(crate) async fn connect_to_etcd(by: &Voter) -> Result<Client, Failure> {
+    let client = by.administrator.connect().await?;
+    if client.cluster().service().is_some_and(is_etcd) {
+        return Ok(client);
+    }
+    Err(Failure::new(Cause::Configuration, "only a cluster that runs the service etcd has users and alarms"))
+}
+
+/// Has operations of etcd's data model carried out or proposed, and says `done` if they were carried out.
+pub(crate) async fn execute(client: &Client, by: &Voter, operations: &[Operation], done: &str) -> Result<(), Failure> {
+    let operations = operations.iter().map(|operation| operation.to_bytes().into()).collect();
+    let Some(results) = decide(client, by, Action::Execute { operations }, None).await? else { return Ok(()) };
+    words::check_results(&results).and_then(|()| say(done))
+}
+
+/// The whole agenda, from ordered requests.
+pub(crate) async fn agenda(client: &Client) -> Result<Vec<Item>, Failure> {
+    read_agenda(async |question| order(client, &question).await).await
+}
+
+/// The whole agenda, from whatever answers the question for a page.
+pub(crate) async fn read_agenda(
+    ask: impl AsyncFn(SystemOperation) -> Result<SystemAnswer, Failure>,
+) -> Result<Vec<Item>, Failure> {
+    let (mut all, mut after) = (Vec::new(), Some(Bytes::new()));
+    while let Some(place) = after {
+        let SystemAnswer::Agenda { items, next } = ask(SystemOperation::Agenda { after: place }).await? else {
+            return Err(unexpected_answer());
+        };
+        all.extend(items);
+        after = next;
+    }
+    Ok(all)
+}
+
+/// Whether an operator votes with this client.
+pub(crate) fn is_voter(client: &Client, descriptor: &Descriptor) -> bool {
+    descriptor.is_joint() && descriptor.administrators().contains(&client.identity())
+}
+
+/// Refuses a cluster without joint governance.
+pub(crate) fn joint(client: Client) -> Result<Client, Failure> {
+    if client.cluster().contents().is_joint() { Ok(client) } else { Err(not_joint()) }
+}
+
+fn not_joint() -> Failure {
+    let why = "this needs joint governance; adopt it with `synod change propose --governance joint`";
+    Failure::new(Cause::Configuration, why)
+}

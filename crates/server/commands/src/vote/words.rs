@@ -1,0 +1,157 @@
+//! Says what a proposal would do. An operator votes only for what can be said here in full.
+
+use crate::ceremony::review;
+use crate::ceremony::text::{date, label};
+use crate::failure::{Cause, Failure};
+use bytes::Bytes;
+use serde::Serialize;
+use synod_etcd::{Alarm, AlarmKind, AlarmRequest, Answer, AuthRequest, Error, Operation, Request};
+use synod_kernel::descriptor::{ClientEntry, Descriptor, Grant};
+use synod_state::governance::{Action, Ballot, Item, Proposal};
+
+/// What stands for an action that cannot be said in full.
+const UNKNOWN: &str = "do something that this program cannot show; do not vote for it";
+
+/// What waits for the operators.
+#[derive(Clone, Debug, Default, Serialize)]
+pub(crate) struct Agenda {
+    proposals: Vec<Open>,
+    suspended: Vec<Suspended>,
+    /// The operators that have used their suspension.
+    spent_suspensions: Vec<String>,
+}
+
+/// A proposal that waits for votes.
+#[derive(Clone, Debug, Serialize)]
+pub(crate) struct Open {
+    number: u64,
+    proposer: String,
+    action: String,
+    votes: Vec<Cast>,
+    votes_needed: usize,
+}
+
+#[derive(Clone, Debug, Serialize)]
+struct Cast {
+    operator: String,
+    expires: String,
+}
+
+#[derive(Clone, Debug, Serialize)]
+struct Suspended {
+    client: String,
+    by: String,
+}
+
+impl Agenda {
+    pub(crate) fn new(descriptor: &Descriptor, items: &[Item]) -> Self {
+        let mut agenda = Self::default();
+        for item in items {
+            match item {
+                Item::Proposal { proposal, client } => {
+                    agenda.proposals.push(Open::new(descriptor, proposal, client.as_ref()));
+                }
+                Item::Suspended { client, by } => {
+                    agenda.suspended.push(Suspended { client: client.name.clone(), by: by.clone() });
+                }
+                Item::Spent(operator) => agenda.spent_suspensions.push(operator.clone()),
+            }
+        }
+        agenda
+    }
+
+    pub(crate) fn to_text(&self) -> String {
+        let none = self.proposals.is_empty().then(|| "No proposal waits for a vote.\n".to_owned());
+        let suspended = self
+            .suspended
+            .iter()
+            .map(|Suspended { client, by }| format!("The client {} is SUSPENDED by {}.\n", label(client), label(by)));
+        let spent = self.spent_suspensions.iter().map(|name| format!("{} has no suspension left.\n", label(name)));
+        self.proposals.iter().map(Open::to_text).chain(none).chain(suspended).chain(spent).collect()
+    }
+}
+
+impl Open {
+    pub(crate) fn new(descriptor: &Descriptor, proposal: &Proposal, about: Option<&ClientEntry>) -> Self {
+        let cast = |it: &Ballot| Cast { operator: operator(descriptor, it.operator), expires: date(it.expires_ms) };
+        Self {
+            number: proposal.number,
+            proposer: operator(descriptor, proposal.proposer),
+            action: action(descriptor, proposal, about).unwrap_or(UNKNOWN.to_owned()),
+            votes: proposal.ballots.iter().map(cast).collect(),
+            votes_needed: descriptor.votes_needed(),
+        }
+    }
+
+    /// Who has proposed what.
+    pub(crate) fn heading(&self) -> String {
+        format!("Proposal {} by {}:\n  {}\n", self.number, label(&self.proposer), self.action)
+    }
+
+    pub(crate) fn to_text(&self) -> String {
+        let votes: Vec<_> =
+            self.votes.iter().map(|it| format!("{} until {}", label(&it.operator), it.expires)).collect();
+        format!("{}  It has {} of {} votes: {}.\n", self.heading(), votes.len(), self.votes_needed, votes.join(", "))
+    }
+}
+
+/// The name of an operator. The answer that names it may be of a later epoch than the descriptor.
+fn operator(descriptor: &Descriptor, position: u16) -> String {
+    descriptor.operators.get(usize::from(position)).map_or(position.to_string(), |entry| entry.name.clone())
+}
+
+/// All that a proposal does; none if that cannot be said. `about` is the registered client that it concerns.
+pub(super) fn action(descriptor: &Descriptor, proposal: &Proposal, about: Option<&ClientEntry>) -> Option<String> {
+    let grant = |client, rights: &_| review::grant(&Grant { client, rights: Clone::clone(rights) });
+    Some(match &proposal.action {
+        Action::Register { name, keys, rights } => {
+            let client = ClientEntry { name: name.clone(), key: keys[0].key, transport_key: keys[1].key };
+            format!("register the client {}", grant(client, rights))
+        }
+        Action::Grant { rights, .. } => format!("set the rights of the client {}", grant(about?.clone(), rights)),
+        Action::Revoke { .. } => format!("revoke the client {}", review::entry(about?)),
+        Action::Resume { .. } => format!("resume the client {}", review::entry(about?)),
+        Action::Renew { operator } => format!("let {} suspend a client again", label(operator)),
+        Action::Execute { operations } => {
+            let proposer = label(&operator(descriptor, proposal.proposer));
+            let phrases = operations.iter().map(|operation| of_etcd(operation, &proposer));
+            Some(phrases.collect::<Option<Vec<_>>>()?.join("; ")).filter(|phrases| !phrases.is_empty())?
+        }
+    })
+}
+
+/// The operations that `synod auth` and `synod alarm` propose.
+fn of_etcd(bytes: &Bytes, proposer: &str) -> Option<String> {
+    let name = |Alarm { kind, .. }: Alarm| match kind {
+        AlarmKind::NoSpace => "NOSPACE, which stops puts",
+        AlarmKind::Corrupt => "CORRUPT, which stops all writes",
+    };
+    let password = format!("a password that {proposer} knows");
+    Some(match Request::parse(bytes).ok().filter(|request| request.caller.is_none())?.operation {
+        Operation::Alarm(AlarmRequest::Raise(alarm)) => format!("raise the alarm {}", name(alarm)),
+        Operation::Alarm(AlarmRequest::Disarm(alarm)) => format!("disarm the alarm {}", name(alarm)),
+        Operation::Auth(AuthRequest::Enable) => "require a login at every gateway".to_owned(),
+        Operation::Auth(AuthRequest::Disable) => "let every gateway serve everybody without a login".to_owned(),
+        Operation::Auth(AuthRequest::UserAdd { name, password: Some(_) }) => {
+            format!("add the user {} with {password}, unless it exists", label(&name))
+        }
+        Operation::Auth(AuthRequest::UserChangePassword { name, .. }) => format!("give {} {password}", label(&name)),
+        Operation::Auth(AuthRequest::UserGrantRole { name, role }) => {
+            format!("give {} the role {}", label(&name), label(&role))
+        }
+        _ => return None,
+    })
+}
+
+/// Fails if the store has refused one of these operations. A user that exists already is no obstacle.
+pub(crate) fn check_results(results: &[Bytes]) -> Result<(), Failure> {
+    let refused = |why| Err(Failure::new(Cause::Failed, format_args!("the store has refused: {why}")));
+    results.iter().try_for_each(|result| match Answer::parse(result) {
+        Ok(Answer::Refused(Error::RootUserNotFound | Error::RootRoleNotGranted)) => {
+            refused("there is no user root with the role root; run `synod auth reset-root` first")
+        }
+        Ok(Answer::Refused(why)) if why != Error::UserExists => refused(why.text()),
+        Ok(_) => Ok(()),
+        Err(_) => refused("it does not know the operation"),
+    })
+}
