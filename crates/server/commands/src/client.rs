@@ -114,8 +114,8 @@ async fn grant(name: &str, rights: &GivenRights, by: &Voter) -> Result<(), Failu
 fn check_rights(descriptor: &Descriptor, rights: &Rights) -> Result<(), Failure> {
     if rights.need_joint_governance() && !descriptor.is_joint() {
         return Err(misuse(
-            "--users and --snapshots need joint governance. Without it, --write '' allows a client to change users, and \
-             --read '' to save snapshots",
+            "--users and --snapshots need joint governance. Without it, --write '' allows a client to change users, \
+             and --read '' to save snapshots",
         ));
     }
     Ok(())

@@ -128,7 +128,8 @@ fn a_new_administrator_finds_the_cluster_after_all_replicas_of_a_handover_have_g
     site.run("kv --dir dev/client put color blue --timeout 1m");
     let replaced: String = (0..4).map(|at| format!(" --replace {at}={0}/{0}.card", NAMES[at])).collect();
     site.run(&format!(
-        "change propose{replaced} --remove-operator dev --remove-client dev --governance joint --dir dev/client --out change"
+        "change propose{replaced} --remove-operator dev --remove-client dev --governance joint --dir dev/client \
+         --out change"
     ));
     for name in &NAMES[..4] {
         assert!(site.run(&format!("join change --dir {name}")).contains("development cluster"));

@@ -64,8 +64,8 @@ wire!(enum Objection("objection") {
 wire!(struct Trial { seq, root });
 
 impl Handover {
-    /// Signs this replica's consent. `own` has each set of keys with which it could start, and `now_ms` is its clock, in
-    /// milliseconds since 1970. A driver gives the signature away only if it can run the successor at its addresses,
+    /// Signs this replica's consent. `own` has each set of keys with which it could start, and `now_ms` is its clock,
+    /// in milliseconds since 1970. A driver gives the signature away only if it can run the successor at its addresses,
     /// and has tried the migration.
     ///
     /// # Errors

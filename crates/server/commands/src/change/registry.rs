@@ -89,7 +89,7 @@ pub(super) fn tell_of_losers([before, after]: [&Descriptor; 2], served: Vec<Regi
                         use them clients of their own first:";
         retention::tell_of(sentence, &administrators)?;
     }
-    let sentence = "These clients ARE REVOKED at the switch, and programs that use them will stop. To keep one, propose \
-                    the change with --keep NAME:";
+    let sentence = "These clients ARE REVOKED at the switch, and programs that use them will stop. To keep one, \
+                    propose the change with --keep NAME:";
     retention::tell_of(sentence, &others)
 }
