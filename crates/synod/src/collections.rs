@@ -28,7 +28,7 @@ use std::ops::{Bound, RangeBounds};
 use synod_state::Space;
 
 /// Between the name of a collection and a key. No name contains it, so no collection has keys of another.
-const SEPARATOR: u8 = 0;
+pub(crate) const SEPARATOR: u8 = 0;
 
 /// An ordered map. Iteration is in the order of the keys.
 #[derive(Debug)]

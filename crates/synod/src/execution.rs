@@ -129,7 +129,7 @@ impl<S: Service> Machine<S> {
                 let (Setting { voters, step, .. }, before) = (&self.setting, timers::totals(space));
                 let fired = timers::count(space, (id, Renewal(renewal)), context.client, (voters, *step));
                 self.check_writes(space, before)?;
-                let fired = fired.map(|key| self.fire(space, &Timer { key, batch: context.seq.get() }));
+                let fired = fired.map(|key| self.fire(space, &Timer::new(key, context.seq.get())));
                 Ok(answer(&fired.is_some()))
             }
             Some(Envelope::Call { .. } | Envelope::Read { .. } | Envelope::Events { .. }) | None => {

@@ -64,8 +64,12 @@ pub trait Service: Send + Sync + 'static {
 
     /// Is called when one of the service's [`Timers`](crate::Timers) fires. It has to be deterministic, like `apply`.
     /// If it panics or exceeds a limit, its writes are undone, and the timer does not fire again.
+    ///
+    /// By default it does nothing, also in a later version of a service. The trial of an [upgrade](Service::upgrade)
+    /// fails if pending timers would be lost by that.
     fn on_timer(&self, space: &mut Space<'_>, timer: &Timer) {
-        let _ = (space, timer);
+        let _ = space;
+        timer.pass_over();
     }
 
     /// Whether a client may follow the [`Events`](crate::Events) with this name. By default every client may that has
@@ -76,6 +80,8 @@ pub trait Service: Send + Sync + 'static {
     }
 
     /// The version before this one, and how its state becomes that of this version. By default there is none.
+    ///
+    /// This version inherits no method from that one, so repeat `on_timer`, `may_follow` and `may_grow`.
     fn upgrade(&self) -> Option<Upgrade> {
         None
     }

@@ -1,5 +1,7 @@
 //! Timers of a service, which the [clocks](synod_state::clock) of the replicas fire as they end etcd's leases.
 
+pub(crate) mod lost;
+
 use crate::collections::{Item, Key, Map, Name, OwnedKey};
 use crate::request::Envelope;
 use crate::service::{Failure, decode};
@@ -7,6 +9,8 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use std::borrow::Borrow;
 use std::marker::PhantomData;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use synod_kernel::ClientId;
 use synod_state::Space;
@@ -71,7 +75,17 @@ pub struct Timers<K> {
 #[derive(Clone, Debug)]
 pub struct Timer {
     pub(crate) key: Vec<u8>,
-    pub(crate) batch: u64,
+    batch: u64,
+    notice: Arc<Notice>,
+}
+
+/// What a service has shown of whether it knows a timer. It can show both, or neither.
+#[derive(Debug, Default)]
+struct Notice {
+    /// It has taken the key of the timer.
+    is_recognised: AtomicBool,
+    /// It has tried another collection, or has no `on_timer` at all.
+    is_passed_over: AtomicBool,
 }
 
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
@@ -126,11 +140,25 @@ impl<K: Key> Timers<K> {
     where
         K: OwnedKey,
     {
-        timer.key.strip_prefix(&self.name.prefix()[..]).map(|key| self.name.read_key(key))
+        let Some(key) = timer.key.strip_prefix(&self.name.prefix()[..]) else {
+            timer.pass_over();
+            return None;
+        };
+        timer.notice.is_recognised.store(true, Ordering::Relaxed);
+        Some(self.name.read_key(key))
     }
 }
 
 impl Timer {
+    pub(crate) fn new(key: Vec<u8>, batch: u64) -> Self {
+        Self { key, batch, notice: Arc::default() }
+    }
+
+    /// Notes that the service has looked at this timer without finding it to be one of its own.
+    pub(crate) fn pass_over(&self) {
+        self.notice.is_passed_over.store(true, Ordering::Relaxed);
+    }
+
     /// The number of the batch in which it has fired, like [`Context::batch`](crate::Context::batch).
     pub fn batch(&self) -> u64 {
         self.batch

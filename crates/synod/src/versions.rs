@@ -2,6 +2,7 @@
 
 use crate::execution::{Machine, Setting};
 use crate::service::{self, Failure, Service};
+use crate::timers::lost::{self, OnTimer, Side, Sides};
 use crate::timers::{self, MAX_TIMERS, OfService};
 use std::fmt;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -9,6 +10,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use synod_kernel::descriptor::ServiceName;
 use synod_node::{ReplicaFolder, ReplicaOptions, RunError, RunningClock, Services};
+use synod_state::map::MerkleMap;
 use synod_state::{Space, StateMachine};
 use synod_storage::panic_message;
 
@@ -41,43 +43,81 @@ struct Version {
     name: ServiceName,
     machine: Box<dyn Fn(Setting) -> Arc<dyn StateMachine> + Send + Sync>,
     upgrade: Box<dyn Fn() -> Option<Upgrade> + Send + Sync>,
+    on_timer: OnTimer,
 }
 
 impl Version {
     fn of<S: Service>(service: Arc<S>) -> Self {
-        let asked = service.clone();
+        let (asked, timed) = (service.clone(), service.clone());
+        let on_timer: OnTimer = Arc::new(move |space, timer| timed.on_timer(space, timer));
         let machine = Box::new(move |setting| Arc::new(Machine { service: service.clone(), setting }) as Arc<_>);
-        Self { name: service::name::<S>(), machine, upgrade: Box::new(move || asked.upgrade()) }
+        Self { name: service::name::<S>(), machine, upgrade: Box::new(move || asked.upgrade()), on_timer }
     }
 }
 
-/// The versions that follow some version, oldest first, each with the migration that leads to it.
+/// The versions that follow some version, oldest first.
 #[derive(Clone, Default)]
-pub(crate) struct Migrations(Vec<(ServiceName, Migration)>);
+pub(crate) struct Migrations(Vec<Step>);
+
+/// The way from one version to the next.
+#[derive(Clone)]
+struct Step {
+    name: ServiceName,
+    migration: Migration,
+    on_timer_before: OnTimer,
+    on_timer_after: OnTimer,
+}
 
 impl Migrations {
     /// Migrates a state to `successor`, through all versions between. Returns false if a migration fails.
     ///
     /// A program that does not know the successor must not deny the switch, which the others carry out. It leaves the
     /// state as it is, and the node stops the replica before it reports or saves that state.
+    ///
+    /// Lost timers fail only a trial. A switch has to replay as earlier releases have executed it, so it logs the loss.
     pub(crate) fn run(&self, space: &mut Space<'_>, successor: Option<&ServiceName>) -> bool {
-        let steps = self.0.iter().position(|(name, _)| Some(name) == successor).map_or(0, |last| last + 1);
-        self.0[..steps].iter().all(|(name, migration)| {
+        let count = self.0.iter().position(|step| Some(&step.name) == successor).map_or(0, |last| last + 1);
+        let (steps, before) = (&self.0[..count], space.to_map());
+        let is_migrated = steps.iter().all(|Step { name, migration, .. }| {
             let migrated = catch_unwind(AssertUnwindSafe(|| migration(space)));
             let migrated = migrated.map_err(|panic| format!("it panicked: {}", panic_message(&*panic)));
             let failed = |why: &String| tracing::error!("the migration to `{name}` has failed, and is undone: {why}");
             migrated.and_then(|()| check(space).map_err(|why| why.to_string())).inspect_err(failed).is_ok()
-        })
+        });
+        match is_migrated.then(|| lost_timer(steps, before, space)).flatten() {
+            None => is_migrated,
+            Some((name, why)) if space.is_trial() => {
+                tracing::error!("the trial of the migration to `{name}` has failed: {why}");
+                false
+            }
+            Some((name, why)) => {
+                tracing::error!("the switch to `{name}` goes on, although a trial would fail now: {why}");
+                true
+            }
+        }
     }
 
-    /// Runs all migrations for a test, in which a failure is a panic.
+    /// Tries all migrations for a test, in which a failure is a panic.
     #[cfg(feature = "testing")]
     pub(crate) fn run_or_panic(&self, space: &mut Space<'_>) {
-        for (name, migration) in &self.0 {
+        let before = space.to_map();
+        for Step { name, migration, .. } in &self.0 {
             migration(space);
             check(space).unwrap_or_else(|why| panic!("the migration to `{name}` has failed: {why}"));
         }
+        if let Some((name, why)) = lost_timer(&self.0, before, space) {
+            panic!("the migration to `{name}` has failed: {why}");
+        }
     }
+}
+
+/// The version that these steps lead to, and which timer of the state before them it loses, if it loses one.
+fn lost_timer<'s>(steps: &'s [Step], mut before: MerkleMap, after: &Space<'_>) -> Option<(&'s ServiceName, String)> {
+    let (first, last, mut before) = (steps.first()?, steps.last()?, Space::new(&mut before));
+    before.set_past(after.past());
+    let before = Side { on_timer: &first.on_timer_before, space: &before };
+    let after = Side { on_timer: &last.on_timer_after, space: after };
+    Some((&last.name, lost::find(&Sides { before, after })?))
 }
 
 /// Checks the limits of what a migration has written.
@@ -102,7 +142,8 @@ impl Program {
         while let Some(Upgrade { from, migration }) = (versions[0].upgrade)() {
             let is_new = versions.iter().all(|version| version.name != from.name);
             assert!(is_new, "`{}` is an upgrade of itself; give each version a NAME of its own", from.name);
-            migrations.insert(0, (versions[0].name.clone(), migration));
+            let (on_timer_before, on_timer_after) = (from.on_timer.clone(), versions[0].on_timer.clone());
+            migrations.insert(0, Step { name: versions[0].name.clone(), migration, on_timer_before, on_timer_after });
             versions.insert(0, from);
         }
         Self { versions, migrations: Migrations(migrations), running: AtomicUsize::new(0) }

@@ -1,5 +1,6 @@
 //! Services of one's own over the years: users, timers, events, backups, and new versions.
 
+mod lost_timers;
 mod versions;
 
 use crate::support::{Ended, synod, text};

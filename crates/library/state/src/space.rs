@@ -32,6 +32,7 @@ pub struct Space<'a> {
     refused: Option<MapError>,
     is_aborted: bool,
     is_further: bool,
+    is_trial: bool,
     work: u64,
     /// The rights of the client, unless it may read and write everything.
     rights: Option<Arc<Rights>>,
@@ -60,6 +61,7 @@ impl<'a> Space<'a> {
             refused: None,
             is_aborted: false,
             is_further: false,
+            is_trial: false,
             work: 0,
             rights: None,
             are_rights_checked: false,
@@ -85,6 +87,19 @@ impl<'a> Space<'a> {
     #[doc(hidden)]
     pub fn is_further_operation(&self) -> bool {
         self.is_further
+    }
+
+    /// The same for a migration that is only tried, on a copy of the state.
+    #[must_use]
+    #[doc(hidden)]
+    pub fn for_trial(self) -> Self {
+        Self { is_trial: true, ..self }
+    }
+
+    /// Whether a migration is only tried. A trial is in no log, so it may refuse more than the switch does.
+    #[doc(hidden)]
+    pub fn is_trial(&self) -> bool {
+        self.is_trial
     }
 
     /// The work that the service has [counted](Space::count_work) for this client in this batch. By this a service can

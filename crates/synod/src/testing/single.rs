@@ -89,8 +89,8 @@ impl<S: Service> Single<S> {
     /// Migrates the state to a later version of the service. The migration runs twice, and the results are compared.
     ///
     /// # Panics
-    /// If `next` has no [upgrade](Service::upgrade) from this version, or if the migration panics, exceeds a limit or
-    /// is not deterministic.
+    /// If `next` has no [upgrade](Service::upgrade) from this version, or if the migration panics, exceeds a limit, is
+    /// not deterministic, or leaves a timer pending that this version handles and `next` does not.
     pub fn upgrade<T: Service>(self, next: T) -> Single<T> {
         let Self { machine: Machine { setting, .. }, state, batch, time } = self;
         let machine = Machine { service: Arc::new(next), setting };

@@ -36,7 +36,7 @@ fn capitalize(space: &mut Space<'_>) {
 }
 
 /// Proposes the second version and applies it, with this exit code and these words.
-fn switch(client: &Path, code: i32, words: &[&str]) {
+pub(super) fn switch(client: &Path, code: i32, words: &[&str]) {
     let (place, operator) = (tempfile::tempdir().unwrap(), home(client).join("operator"));
     let (change, approval) = (place.path().join("change.toml"), place.path().join("dev.approval"));
     let (change, client) = (text(&change), text(client));

@@ -177,7 +177,8 @@ fn try_migration(desk: &Arc<Desk>, successor: &Successor) -> Result<Option<Trial
     tokio::task::spawn_blocking(move || {
         let migrate = || {
             let mut map = state.to_map();
-            synod_storage::migrate(&*machine, &mut Space::new(&mut map), service.as_ref()).then(|| map.root())
+            let mut space = Space::new(&mut map).for_trial();
+            synod_storage::migrate(&*machine, &mut space, service.as_ref()).then(|| map.root())
         };
         // Any client can collect consents and order the switch, without comparing the trials of the replicas.
         let trial = migrate().filter(|root| {

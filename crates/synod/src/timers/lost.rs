@@ -1,0 +1,70 @@
+//! Finds pending timers that one version of a service handles and the next one does not.
+//!
+//! Both versions get the timer, each on a copy of its own state, so the search changes nothing. A timer that the
+//! earlier version does not handle either is not lost: a service may set timers only to ask whether they are set.
+
+use super::{IDS, Timer, remove};
+use crate::collections::{SEPARATOR, readable_key};
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use synod_state::Space;
+use synod_storage::panic_message;
+
+/// So many timers of each collection are tried. A version that does not know a collection fails at the first.
+const TRIED_MAX: usize = 100;
+
+/// The `on_timer` of a version.
+pub(crate) type OnTimer = Arc<dyn Fn(&mut Space<'_>, &Timer) + Send + Sync>;
+
+/// A version of a service with its state.
+pub(crate) struct Side<'a> {
+    pub(crate) on_timer: &'a OnTimer,
+    pub(crate) space: &'a Space<'a>,
+}
+
+/// The two sides of a migration.
+pub(crate) struct Sides<'a> {
+    pub(crate) before: Side<'a>,
+    pub(crate) after: Side<'a>,
+}
+
+/// Says which timer the migration loses and why, if it loses one.
+pub(crate) fn find(Sides { before, after }: &Sides<'_>) -> Option<String> {
+    let mut from = Vec::new();
+    loop {
+        let (first, _) = IDS.iter_from(after.space, &from).next()?;
+        let name = first.split(|byte| *byte == SEPARATOR).next().unwrap_or_default();
+        let end = [name, &[SEPARATOR + 1]].concat();
+        let pending = IDS.iter_from(after.space, &first).map(|(key, _)| key).take_while(|key| *key < end);
+        let lost = pending.take(TRIED_MAX).filter(|key| IDS.contains(before.space, key)).find_map(|key| {
+            let why = after.fire(&key).err().filter(|_| before.fire(&key).is_ok())?;
+            Some(format!(
+                "the pending timer of {} would be lost, because {why}. Handle it in `on_timer` of the new version, or \
+                 cancel it in the migration",
+                readable_key(&key)
+            ))
+        });
+        if lost.is_some() {
+            return lost;
+        }
+        from = end;
+    }
+}
+
+impl Side<'_> {
+    /// Fires a pending timer on a copy of the state. Says why the version does not handle it.
+    fn fire(&self, key: &[u8]) -> Result<(), String> {
+        let (mut map, timer) = (self.space.to_map(), Timer::new(key.to_vec(), 0));
+        let mut copy = Space::new(&mut map);
+        copy.set_past(self.space.past());
+        IDS.get(&copy, key).and_then(|id| remove(&mut copy, id));
+        let unhandled = copy.to_map();
+        catch_unwind(AssertUnwindSafe(|| (self.on_timer)(&mut copy, &timer)))
+            .map_err(|panic| format!("the new `on_timer` panics: {}", panic_message(&*panic)))?;
+        let is_ignored = timer.notice.is_passed_over.load(Ordering::Relaxed)
+            && !timer.notice.is_recognised.load(Ordering::Relaxed)
+            && map.root() == unhandled.root();
+        if is_ignored { Err("the new version has no `on_timer` for its collection".to_owned()) } else { Ok(()) }
+    }
+}
