@@ -16,6 +16,7 @@ mod folders;
 mod gateway;
 mod import;
 mod lab;
+mod late_replicas;
 mod levels;
 mod old_paths;
 mod page;

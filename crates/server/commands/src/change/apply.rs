@@ -53,12 +53,6 @@ pub(super) async fn run(Apply { file, approvals, dir, timeout }: &Apply) -> Resu
     plan.check_time(now_ms()).map_err(|why| unusable(file, why))?;
     successor.approvals = signed::read(approvals, &cluster.contents().operators, &digest)?;
     successor.verify(cluster).map_err(|why| unusable(file, why))?;
-    check_survey(&folder, &successor.draft.descriptor).await?;
-    if successor.draft.descriptor.registry().is_some() {
-        // The list only informs, so whatever stands in its way is left for the announcement to report.
-        let served = registry::served(&folder).await.ok().flatten().unwrap_or_default();
-        registry::tell_of_losers([cluster.contents(), &successor.draft.descriptor], served)?;
-    }
     let patience = ORDER_MIN.max(*timeout);
     if let Err(failure) = switch(&folder, &successor, until, patience).await {
         // Somebody else may have applied it meanwhile, or the answer to the switch was lost.
@@ -104,24 +98,39 @@ async fn survey(folder: &ClientFolder, descriptor: &Descriptor) -> Vec<Result<Bo
     reports.collect()
 }
 
-/// Refuses to announce a change that too many replicas would not understand: they would pass it to their service.
-async fn check_survey(folder: &ClientFolder, successor: &Descriptor) -> Result<(), Failure> {
-    let descriptor = folder.cluster().contents();
+/// Waits until enough replicas answer that understand a change. Others would pass its announcement to their service.
+async fn await_replicas(folder: &ClientFolder, successor: &Descriptor, until: Instant) -> Result<(), Failure> {
+    let (descriptor, mut told, mut is_waiting) = (folder.cluster().contents(), BTreeMap::new(), false);
     let understands = |report: Box<Report>| match successor.rules() {
         Some(_) if !reads_format_4(&report.version) => Err(format!("it runs {}, and needs 0.7.0", report.version)),
         Some(_) | None => Ok(report),
     };
-    let reports: Vec<_> = survey(folder, descriptor).await.into_iter().map(|it| it.and_then(understands)).collect();
-    for (position, why) in reports.iter().enumerate().filter_map(|(at, report)| Some((at, report.as_ref().err()?))) {
-        say(format_args!("Replica {position} does not take part: {why}."))?;
+    loop {
+        let reports: Vec<_> = survey(folder, descriptor).await.into_iter().map(|it| it.and_then(understands)).collect();
+        for (position, why) in reports.iter().enumerate().filter_map(|(at, it)| Some((at, it.as_ref().err()?))) {
+            if told.insert(position, why.clone()).as_ref() != Some(why) {
+                say(format_args!("Replica {position} does not take part: {why}."))?;
+            }
+        }
+        let (answered, needed) = (reports.iter().flatten().count(), reports.len() - usize::from(descriptor.faults));
+        if answered >= needed {
+            return Ok(());
+        }
+        if Instant::now() >= until {
+            let why = format!(
+                "{answered} replicas are ready for a change and {needed} are needed; start or upgrade the others"
+            );
+            return Err(Failure::new(Cause::Unreachable, why));
+        }
+        if !std::mem::replace(&mut is_waiting, true) {
+            say(format_args!("Waiting until {needed} replicas answer."))?;
+        }
+        // Replicas that have started meanwhile may be in a later epoch, with keys that this folder does not know yet.
+        if caught_up(folder.path()).await?.epoch() > folder.chain().epoch() {
+            return Err(overtaken());
+        }
+        sleep(PAUSE).await;
     }
-    let (answered, needed) = (reports.iter().flatten().count(), reports.len() - usize::from(descriptor.faults));
-    if answered >= needed {
-        return Ok(());
-    }
-    let why =
-        format!("{answered} replicas are ready for a change and {needed} are needed; start or upgrade the others");
-    Err(Failure::new(Cause::Unreachable, why))
 }
 
 fn reads_format_4(version: &str) -> bool {
@@ -144,6 +153,12 @@ async fn reach_checkpoint(client: &Client, until: Instant) {
 }
 
 async fn switch(folder: &ClientFolder, successor: &Successor, until: Instant, wait: Duration) -> Result<(), Failure> {
+    await_replicas(folder, &successor.draft.descriptor, until).await?;
+    if successor.draft.descriptor.registry().is_some() {
+        // The list only informs, so whatever stands in its way is left for the announcement to report.
+        let served = registry::served(folder).await.ok().flatten().unwrap_or_default();
+        registry::tell_of_losers([folder.cluster().contents(), &successor.draft.descriptor], served)?;
+    }
     let client = connection::connect(folder, wait).await?;
     order_step(&client, &successor.draft, &SystemOperation::Announce(Box::new(successor.clone()))).await?;
     say("\nThe change is announced. Waiting for the consent of the replicas.")?;
