@@ -248,13 +248,14 @@ def ceremony(run: Run) -> None:
         later.save()
         old.kill(list(old.processes))
 
-        later.restore()
-        ended = new.execute(backup.command("restore", "--check", later.first))
+        kept = ("--keep", "shop", "--keep", "gateway")
+        later.restore(*kept)
+        ended = new.execute(backup.command("restore", "--check", later.first, *kept))
         require(ended.returncode == 1 and "/later" in flowed(ended), f"another state was not refused: {flowed(ended)}")
-        backup.restore()
+        backup.restore(*kept)
         for name in FOUNDERS:
             backup.descriptor = old.root / name / "client"
-            output(backup.command("restore", "--check", backup.first))
+            output(backup.command("restore", "--check", backup.first, *kept))
         new.found(first=str(backup.first))
         new.stop("alice")  # The replica that had to fetch the state is needed now.
         require(contents(new) == data, "the restored cluster has other keys than the old one had")
