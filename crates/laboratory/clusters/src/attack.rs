@@ -7,7 +7,8 @@ use synod_attacks::pbft::CONSPIRE;
 use synod_attacks::{Description, clients};
 use synod_kernel::adversary::ClientAdversary;
 use synod_kernel::chooser::{Chooser, Seeded};
-use synod_sim::options::{Faults, Network, Options, SECOND};
+use synod_kernel::descriptor::Parameters;
+use synod_sim::options::{Faults, Load, MILLISECOND, Network, Options, SECOND, Speed};
 
 /// Keeps the draw of attacks independent of the other draws of a seed.
 const DRAW: u64 = 0xA77A_C4ED_0F5E_ED00;
@@ -27,6 +28,11 @@ const PEACE: usize = 8;
 /// The same for protocols that tolerate only crashes. Attacks on them look like crashes and bad networks, which honest
 /// replicas have anyway; and checkers learn nothing about corrupted replicas.
 const PEACE_AMONG_HONEST: usize = 2;
+
+/// Requests of a run for an attack on the pace. At one in 110 ms they outlast the first trial by more than half.
+const PACED_REQUESTS: u64 = 400;
+
+const WITHHOLD_CERTIFICATES: &str = "withhold-certificates";
 
 /// The attack of the corrupted replicas of a run, or of its lying clients. None if there are none.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -89,10 +95,18 @@ impl Attack {
         self.name() == CONSPIRE
     }
 
-    /// Gives some attacks, in every second seed, what they rarely get by chance: the first primary is corrupted, no
-    /// fault replaces it, and the load lasts or ends as the attack needs it.
-    pub(crate) fn prepare(self, options: &mut Options) {
+    /// Gives some attacks, in every second or third seed, what they rarely get by chance: the first primary is
+    /// corrupted, no fault replaces it, and the load lasts or ends as the attack needs it.
+    pub(crate) fn prepare(self, options: &mut Options, parameters: &mut Parameters) {
+        // In these seeds all requests ask for speculative answers.
+        let is_paced = options.seed % 3 == 2;
         match self.name() {
+            "rare-rounds" if is_paced => *parameters = pace(options, 20 * MILLISECOND),
+            "late-commits" if is_paced => *parameters = pace(options, 300 * MILLISECOND),
+            WITHHOLD_CERTIFICATES if is_paced => {
+                *parameters = Parameters { status_interval_ms: 40, ..pace(options, 10 * MILLISECOND) };
+                options.heal_at = SECOND / 5;
+            }
             _ if !options.seed.is_multiple_of(2) => return,
             "censor" => {
                 (options.heal_at, options.restless, options.load.clients) = (0, true, options.load.clients.max(2))
@@ -107,6 +121,11 @@ impl Attack {
     /// Whether the corrupted replicas ask for view after view.
     pub(crate) fn asks_for_views(self) -> bool {
         self.name() == "ask-for-views"
+    }
+
+    /// Whether the corrupted replicas do nothing but withhold certificates.
+    pub(crate) fn only_withholds(self) -> bool {
+        self.name() == WITHHOLD_CERTIFICATES
     }
 
     /// Whether a single faulty replica breaks the protocol with it.
@@ -147,6 +166,20 @@ impl fmt::Display for Attack {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.pad(self.name())
     }
+}
+
+/// Prepares a run in which an attack on the pace shows: the machines are fast, and one client sends request after
+/// request, with pauses up to this length. Returns the parameters for it, which are those of a real cluster.
+fn pace(options: &mut Options, pause_max: u64) -> Parameters {
+    let (widen, deadline) = (300 * MILLISECOND, 30 * SECOND);
+    let alone = Load { clients: 1, outstanding: 1, operations_max: 1, broadcast: 0, programs: 0, ..options.load };
+    options.load = Load { requests: PACED_REQUESTS, pause_max, widen, deadline, ..alone };
+    options.speed = Speed { sync_min: 1, sync_max: MILLISECOND, task_max: 200, save_max: MILLISECOND, ..options.speed };
+    (options.heal_at, options.outsiders) = (2 * SECOND, false);
+    // Copies of replicas with such a window take long.
+    (options.audit_every, options.trial_restart_every, options.redeliver_every) = (0, 0, 0);
+    options.repeat_steps = false;
+    Parameters::default()
 }
 
 fn unknown(name: &str, protocol: Protocol, more: &[&'static str]) -> UnknownName {

@@ -22,8 +22,8 @@ use synod_kernel::descriptor::Parameters;
 use synod_kernel::process::{Message, Process, Proof, Question, Record, Shown, Status};
 use synod_kernel::{Digest, Membership, ReplicaId, Seq, Signer};
 use synod_sim::checkers::{Acceptance, Account, Prerequisite};
-use synod_sim::options::{Faults, Options, Speed};
-use synod_sim::{Agent, Backend, Booted, EngineError, Model, Scenario, Setting};
+use synod_sim::options::{Faults, MILLISECOND, Options, Speed};
+use synod_sim::{Agent, Backend, Booted, EngineError, Model, Scenario, Setting, Timing};
 use synod_state::StateMachine;
 use synod_storage::MemoryDisk;
 
@@ -42,8 +42,8 @@ pub(crate) struct Cluster<S: Subject> {
     pub(crate) subject: S,
     pub(crate) sizes: Sizes,
     pub(crate) adversary: Attacker<S::Process>,
-    /// Whether the corrupted replicas ask for view after view.
-    pub(crate) asks_for_views: bool,
+    /// What that adversary does.
+    pub(crate) attack: Attack,
     /// What its lying clients do.
     pub(crate) clients: Attack,
     pub(crate) service: Arc<dyn ServiceUnderTest>,
@@ -127,6 +127,18 @@ impl<S: Subject> Scenario for Cluster<S> {
         S::RECOVERY_INTERVALS * 1000 * u64::from(self.sizes.parameters.status_interval_ms)
     }
 
+    fn timing(&self) -> Option<Timing> {
+        let Parameters { status_interval_ms, view_timeout_ms, checkpoint_interval, pipeline, .. } =
+            self.sizes.parameters;
+        S::WATCHES_PACE.then(|| Timing {
+            status_interval: MILLISECOND * u64::from(status_interval_ms),
+            view_timeout: MILLISECOND * u64::from(view_timeout_ms),
+            checkpoint_interval,
+            pipeline,
+            only_withholds: self.attack.only_withholds(),
+        })
+    }
+
     fn prerequisites(&self, record: &Record<S::Process>) -> Vec<Prerequisite> {
         S::prerequisites(record)
     }
@@ -181,7 +193,7 @@ impl<S: Subject> Scenario for Cluster<S> {
         let Faults { lost_log, old_log, .. } = setting.options.faults;
         // A replica that has forgotten its votes asks for a view, which may have an absent primary.
         let recovery = if lost_log + old_log > 0 { 2 } else { 0 };
-        let favours = if self.asks_for_views { FAVOURS_MAX } else { 0 };
+        let favours = if self.attack.asks_for_views() { FAVOURS_MAX } else { 0 };
         let changes = absent + 1 + fetching + doublings + recovery + favours;
         changes * S::views_each(members)
     }

@@ -39,6 +39,9 @@ pub(crate) trait Subject {
     /// Whether a replica that starts asks the others if its log is an older copy.
     const NOTICES_OLD_COPIES: bool = false;
 
+    /// Whether replicas replace a primary that is slow.
+    const WATCHES_PACE: bool = false;
+
     /// Status intervals for which a replica that has forgotten its votes may be kept waiting.
     const RECOVERY_INTERVALS: u64 = 0;
 

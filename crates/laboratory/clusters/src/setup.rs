@@ -128,8 +128,8 @@ impl Setup {
     /// honest.
     pub fn draw(protocol: Protocol, membership: Membership, attack: Attack, corrupt: u16, seed: u64) -> Self {
         let corrupt = if attack == Attack::NONE { 0 } else { corrupt };
-        let (sizes, mut options) = (Sizes::draw(seed), Options::draw(seed, membership, corrupt));
-        attack.prepare(&mut options);
+        let (mut sizes, mut options) = (Sizes::draw(seed), Options::draw(seed, membership, corrupt));
+        attack.prepare(&mut options, &mut sizes.parameters);
         Self { protocol, service: NamedService::DEFAULT, attack, clients: Attack::NONE, sizes, options }.bounded()
     }
 
@@ -308,8 +308,7 @@ impl<T: Stage> Visitor for Match<'_, T> {
         let its = known.find(|attack| Some(attack.description()) == setup.attack.description());
         let adversary = its.map_or_else(|| Attacker::new(Honest), |attack| attack.adversary());
         let (sizes, clients, service) = (setup.sizes, setup.clients, Arc::clone(service));
-        let asks_for_views = setup.attack.asks_for_views();
-        stage.play(Cluster { subject, sizes, adversary, asks_for_views, clients, service }, setup)
+        stage.play(Cluster { subject, sizes, adversary, attack: setup.attack, clients, service }, setup)
     }
 }
 

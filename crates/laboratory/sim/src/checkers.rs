@@ -7,8 +7,10 @@
 
 mod agreement;
 mod beliefs;
+mod bypass;
 mod certificate;
 mod clients;
+mod commits;
 mod damage;
 mod determinism;
 mod disk;
@@ -26,14 +28,17 @@ mod proposals;
 mod reference;
 mod sessions;
 mod states;
+mod tenure;
 mod view_changes;
 mod views;
 mod vows;
 
 pub use agreement::{Agreement, Novelty};
 pub use beliefs::{Belief, Beliefs};
+pub use bypass::Bypass;
 pub use certificate::convinces;
 pub use clients::Clients;
+pub use commits::Commits;
 pub use damage::Damage;
 pub use determinism::repeats;
 pub use disk::Disks;
@@ -47,6 +52,7 @@ pub use proofs::Proofs;
 pub use proposals::{Acceptance, Proposals};
 pub use reference::{Effect, Model, Reference, Submission};
 pub use states::States;
+pub use tenure::Tenure;
 pub use view_changes::{Account, ViewChanges};
 pub use views::Views;
 pub use vows::Vows;
@@ -113,7 +119,8 @@ pub enum Rule {
     NoticedOldCopy,
     /// A replica that may have forgotten what it prepared answers no read.
     SilentRecovery,
-    /// No replica holds a read for long. After everything healed, no request waits long in one view.
+    /// No replica holds a read for long. After everything healed, no request waits long in one view. In a quiet
+    /// run no belief waits long for its commit, a busy view ends, and a collector that withholds is bypassed.
     BoundedWaiting,
     /// The service changes only as real clients asked: the keys of a replica do a replica's job and nothing else.
     Authority,

@@ -29,4 +29,4 @@ pub use checkers::{Model, Rule, Violation};
 pub use counters::{Count, Counters};
 pub use options::Options;
 pub use run::{Failure, Report, TranscriptText};
-pub use scenario::{Booted, Engine, EngineError, Scenario, Setting};
+pub use scenario::{Booted, Engine, EngineError, Scenario, Setting, Timing};

@@ -17,6 +17,21 @@ use synod_kernel::{ClientId, Digest, Membership, ReplicaId, Scope, Seq, Signer};
 use synod_storage::checkpoint::CheckpointError;
 use synod_storage::{DiskError, ExecutorError, Failure, Identity, MemoryDisk};
 
+/// The times of a protocol whose replicas watch the pace of their primary, in microseconds.
+#[derive(Clone, Copy, Debug)]
+pub struct Timing {
+    /// From one look of a replica to the next.
+    pub status_interval: u64,
+    /// How long a request may wait in the first view.
+    pub view_timeout: u64,
+    /// Batches from one checkpoint to the next.
+    pub checkpoint_interval: u64,
+    /// Batches that a primary may have in flight.
+    pub pipeline: u64,
+    /// Whether the corrupted replicas do nothing but withhold certificates as collectors.
+    pub only_withholds: bool,
+}
+
 /// What all parts of a world know.
 #[derive(Clone, Debug)]
 pub struct Setting {
@@ -125,6 +140,11 @@ pub trait Scenario {
     /// For how many microseconds after everything healed a replica that has forgotten its votes may be kept waiting.
     fn recovery_max(&self) -> u64 {
         0
+    }
+
+    /// The times by which replicas judge the pace of their primary, if they do.
+    fn timing(&self) -> Option<Timing> {
+        None
     }
 
     /// The parts of a log record that later vows depend on.

@@ -22,6 +22,7 @@ mod memory;
 mod network;
 mod node;
 mod old_copy;
+mod pace;
 mod queries;
 mod records;
 mod redelivery;
@@ -132,6 +133,7 @@ struct Checkers<M> {
     history: History,
     latency: Latency,
     old_copies: OldCopies,
+    pace: pace::Pace,
     proofs: Proofs,
     proposals: Proposals,
     views: Views,
@@ -158,6 +160,7 @@ impl<M: Model> Checkers<M> {
             history: History::default(),
             latency: Latency::default(),
             old_copies: OldCopies::new(members),
+            pace: pace::Pace::default(),
             proofs: Proofs::new(members),
             proposals: Proposals::new(members),
             views: Views::new(scenario.views_max(setting), leap),

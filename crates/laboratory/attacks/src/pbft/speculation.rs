@@ -1,10 +1,11 @@
-//! Attacks on answers after one round: on offers, on rounds, on the answers themselves, and on what a view change
-//! hears.
+//! Attacks on answers after one round: on offers, on rounds, on the answers themselves, on their pace, and on what a
+//! view change hears.
 
 mod answers;
 mod offers;
 mod reports;
 mod rounds;
+mod slow;
 
 use crate::catalogue::Attack;
 use crate::description::Protocols;
@@ -15,11 +16,13 @@ use synod_protocols::pbft::Replica;
 const HERE: Protocols = Protocols::Only(&[Protocol::SpeculativePbft.name()]);
 
 /// All of them.
-pub(super) fn catalogue() -> [Attack<Replica>; 4] {
+pub(super) fn catalogue() -> [Attack<Replica>; 6] {
     [
         Attack::of::<offers::SplitOffers>(&offers::DESCRIPTION),
         Attack::of::<reports::FalseAcceptances>(&reports::DESCRIPTION),
         Attack::of::<rounds::OddRounds>(&rounds::DESCRIPTION),
         Attack::of::<answers::LateAnswers>(&answers::DESCRIPTION),
+        Attack::of::<slow::RareRounds>(&slow::RARE_ROUNDS),
+        Attack::of::<slow::LateCommits>(&slow::LATE_COMMITS),
     ]
 }

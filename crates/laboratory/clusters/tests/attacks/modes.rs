@@ -2,7 +2,9 @@
 //! break with one corrupted replica too many is broken then.
 
 use crate::cluster::run_mode;
-use synod_clusters::{Attack, Protocol};
+use synod_clusters::{Attack, Protocol, Report, Rule, Setup};
+use synod_kernel::chooser::Seeded;
+use synod_sim::options::{MILLISECOND, SECOND};
 use synod_sim::{Count, Counters};
 
 /// Runs of each attack, and runs within which an attack with one corrupted replica too many succeeds.
@@ -58,4 +60,54 @@ fn clients_do_without_answers_that_come_late() {
 fn a_collector_that_withholds_is_bypassed() {
     let (with, without) = withstood(Protocol::LinearPbft, "withhold-certificates", |it| it.rule("Bypass"));
     assert!(with > without, "{with} and {without}");
+}
+
+/// A quiet run with the parameters of a real cluster, in which the checkers of the pace look at the first primary.
+fn paced(protocol: Protocol, name: &str) -> Setup {
+    Setup::draw(protocol, protocol.membership(4, 1).unwrap(), Attack::named(name, protocol).unwrap(), 1, 2)
+}
+
+fn run(setup: &Setup) -> Report {
+    let report = setup.run(&Rule::ALL, &mut Seeded::new(0));
+    assert!(report.is_good(), "{report}");
+    report
+}
+
+#[test]
+fn a_slow_primary_with_rare_rounds_leads_until_the_first_trial() {
+    let report = run(&paced(Protocol::SpeculativePbft, "rare-rounds"));
+    assert!((23 * SECOND..27 * SECOND).contains(&report.ended_at), "{report}");
+    assert_eq!(report.counters.rule("EnterView"), 3);
+}
+
+#[test]
+fn a_primary_whose_commits_fall_behind_is_replaced_within_seconds() {
+    let mut setup = paced(Protocol::SpeculativePbft, "late-commits");
+    (setup.options.load.requests, setup.options.checkpoints) = (60, 0);
+    let report = run(&setup);
+    assert_eq!(report.counters.rule("EnterView"), 3);
+    assert!(report.counters.get(Count::Beliefs) > 50 && report.ended_at < 12 * SECOND, "{report}");
+}
+
+#[test]
+fn a_collector_that_always_withholds_costs_little_time_and_keeps_its_view() {
+    let mut setup = paced(Protocol::LinearPbft, "withhold-certificates");
+    (setup.options.load.requests, setup.options.checkpoints) = (200, 0);
+    let report = run(&setup);
+    assert!(report.counters.rule("Bypass") > 0 && report.ended_at < 3 * SECOND, "{report}");
+    assert_eq!(report.counters.rule("EnterView"), 0);
+}
+
+/// With syncs of 300 ms a round follows the one before it just within the view timeout.
+#[test]
+fn a_correct_primary_with_slow_disks_meets_its_deadlines() {
+    for sync in [1, 100, 200, 300] {
+        let mut setup = paced(Protocol::SpeculativePbft, "rare-rounds");
+        let options = &mut setup.options;
+        (setup.attack, options.corrupt, options.checkpoints) = (Attack::NONE, Vec::new(), 0);
+        (options.load.requests, options.load.outstanding, options.load.widen) = (60, 4, 10 * SECOND);
+        (options.speed.sync_min, options.speed.sync_max) = (sync * MILLISECOND, sync * MILLISECOND);
+        let report = run(&setup);
+        assert_eq!((report.counters.get(Count::Beliefs), report.counters.rule("Suspect")), (60, 0), "{sync} ms");
+    }
 }

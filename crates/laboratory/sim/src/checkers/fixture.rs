@@ -98,3 +98,12 @@ impl Process for Coin {
         }
     }
 }
+
+/// The times of a cluster with the default parameters.
+pub(super) const TIMING: crate::scenario::Timing = crate::scenario::Timing {
+    status_interval: 250_000,
+    view_timeout: 1_000_000,
+    checkpoint_interval: 128,
+    pipeline: 8,
+    only_withholds: false,
+};

@@ -264,6 +264,10 @@ impl<S: Scenario> World<S> {
         choose: &mut dyn Chooser,
     ) -> Result<Option<Ticket>, Violation> {
         let patience = self.draw_patience(choose);
+        let is_idle = |caller: &Caller| caller.agent.is_some() || caller.is_idle();
+        if self.callers[client].agent.is_none() && self.callers.iter().all(is_idle) {
+            self.note_resumed();
+        }
         let (caller, count) = (&mut self.callers[client], operations.len() as u64);
         let mut effects = Vec::new();
         let Ok(ticket) = caller.client.submit_with(operations, destination, patience, &mut effects) else {
@@ -294,6 +298,7 @@ impl<S: Scenario> World<S> {
     /// Compares what clients have believed speculatively with the agreed order, as far as that is known.
     pub(super) fn check_beliefs(&mut self) -> Result<(), Violation> {
         let agreed = Seq::new(self.checkers.agreement.order().len() as u64);
+        self.check_commits(agreed)?;
         self.checkers.beliefs.take_agreed(agreed).iter().try_for_each(|belief| self.acknowledge(belief))
     }
 
@@ -305,6 +310,7 @@ impl<S: Scenario> World<S> {
     /// A client believes speculative answers. Its request counts as open until its batch is committed.
     fn believe_early(&mut self, belief: Belief) -> Result<(), Violation> {
         self.counters.add(Count::Beliefs);
+        self.note_believed(belief.seq);
         let agreed = Seq::new(self.checkers.agreement.order().len() as u64);
         let honest: Vec<ReplicaId> = self.honest().collect();
         self.violations.record(self.checkers.beliefs.believe(belief, agreed, &honest))?;
@@ -409,6 +415,7 @@ impl<S: Scenario> World<S> {
                 self.counters.add_many(Count::Operations, count);
                 self.tell_agent(client, &results)?;
                 self.check_latency()?;
+                self.check_pace(client)?;
             }
             Outcome::Rejected(refusal) => {
                 self.note(location, Event::Learned(ticket.get(), refusal.to_string()));

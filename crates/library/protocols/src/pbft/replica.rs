@@ -24,6 +24,7 @@ use super::rule::{Rule, Timer};
 use super::speculation::answer::Speculation;
 use super::speculation::vote::Rounds;
 use super::stale::Settled;
+use super::view_change::deadlines::Deadlines;
 use super::view_change::excuses::Excuses;
 use super::view_change::favours::Favours;
 use super::view_change::justified::JustifiedViewChanges;
@@ -77,6 +78,8 @@ pub struct Replica {
     pub(super) pace: Pace,
     /// The prepared batch that it waits for.
     pub(super) stall: Stall,
+    /// By when batches have to commit.
+    pub(super) deadlines: Deadlines,
     /// Long tasks of its service, which the primary has as well.
     pub(super) excuses: Excuses,
     /// Views that were left because somebody asked for the next.
@@ -121,6 +124,7 @@ impl Replica {
             view_changes: JustifiedViewChanges::default(),
             pace: Pace::default(),
             stall: Stall::default(),
+            deadlines: Deadlines::default(),
             excuses: Excuses::default(),
             favours: Favours::default(),
             requests: Requests::default(),

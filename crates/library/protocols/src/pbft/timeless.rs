@@ -13,6 +13,7 @@
 use super::catch_up::old_copy::LatestVotes;
 use super::normal::gathering::Gathering;
 use super::replica::Replica;
+use super::view_change::deadlines::Deadlines;
 use super::view_change::excuses::Excuses;
 use super::view_change::pace::Pace;
 use super::view_change::stall::Stall;
@@ -25,6 +26,7 @@ impl Replica {
         self.early_votes.clear();
         self.pace = Pace::default();
         self.stall = Stall::default();
+        self.deadlines = Deadlines::default();
         self.excuses = Excuses::default();
         self.latest_votes = LatestVotes::default();
         self.gathering = Gathering::default();

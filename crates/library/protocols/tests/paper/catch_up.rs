@@ -49,7 +49,8 @@ fn pbft_tocs_a_history_is_bounded_and_a_replica_behind_it_fetches_the_state() {
 fn pbft_tocs_a_replica_that_the_primary_keeps_in_the_dark_stays_near() {
     let mut cluster = remembering();
     cluster.lose(|from, to, _| (from, to) == (0, 3));
-    for number in 1..=1_000 {
+    // The view has its trial after 91 status intervals.
+    for number in 1..=4 * 90 {
         cluster.run([number]);
         if number % 4 == 0 {
             cluster.tick(1);

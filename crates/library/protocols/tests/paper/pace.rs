@@ -143,6 +143,15 @@ fn a_primary_that_is_not_there_is_tried_late() {
     assert_eq!(load.cluster.status(0).view, View::new(0));
 }
 
+/// Or a slow primary would only have to keep one other backup idle.
+#[test]
+fn the_next_primary_knows_that_it_is_there() {
+    let mut load = Load::new();
+    load.cluster.crash(2);
+    assert_eq!(load.pass(TRIAL - 1, 1), 0);
+    assert_eq!(load.pass(1, 1), 1);
+}
+
 #[test]
 fn a_load_that_ends_and_begins_again_is_no_reason_to_blame_a_primary() {
     let mut load = Load::new();

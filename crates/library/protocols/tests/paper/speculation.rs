@@ -1,11 +1,12 @@
-//! What speculation may cost a replica. Its safety is shown by the laboratory's scripts and mutants.
+//! What speculation may cost a replica, and how slow its primary may be. Its safety is shown by the laboratory's
+//! scripts and mutants.
 
 use crate::support::{CLIENT, Cluster, id};
 use bytes::Bytes;
 use synod_kernel::descriptor::Parameters;
 use synod_kernel::signature::Author;
 use synod_kernel::{Address, Batch, Input, Message, Request, RequestId, Seq, SessionId, View};
-use synod_protocols::pbft::{Hint, Rule, Timer};
+use synod_protocols::pbft::{Hint, Prepare, Round, Rule, Timer};
 
 fn parameters() -> Parameters {
     Parameters { checkpoint_interval: 16, window: 32, pipeline: 2, batch_bytes: 4096, ..Parameters::default() }
@@ -41,4 +42,113 @@ fn the_primary_offers_no_more_bytes_than_its_pipeline_holds_until_they_are_commi
     cluster.fire(0, Timer::Round);
     cluster.deliver_all();
     assert_eq!(cluster.applied(0, Rule::Offer), 4);
+}
+
+/// Backups with the default times, whose primary is played by the test.
+struct Led {
+    cluster: Cluster,
+    offered: Vec<Batch>,
+    committed: usize,
+}
+
+impl Led {
+    fn new() -> Self {
+        let mut cluster = Cluster::speculative(Parameters { pipeline: 2, batch_bytes: 4096, ..Parameters::default() });
+        cluster.crash(0);
+        Self { cluster, offered: Vec::new(), committed: 0 }
+    }
+
+    fn tell(&mut self, hint: Hint) {
+        let message = Message::Hint(hint);
+        (1..4).for_each(|at| self.cluster.deliver_now(0, at, &message));
+        self.cluster.deliver_all();
+    }
+
+    fn offer(&mut self, batches: usize, bytes: usize) {
+        for _ in 0..batches {
+            let seq = self.offered.len() as u64 + 1;
+            let batch = Batch::new(vec![speculative(&self.cluster, seq, bytes)]);
+            self.offered.push(batch.clone());
+            self.tell(Hint::Offer { view: View::new(0), seq: Seq::new(seq), batch });
+        }
+    }
+
+    fn commit(&mut self, batches: usize) {
+        let digests = self.offered[self.committed..][..batches].iter().map(Batch::digest).collect();
+        self.committed += batches;
+        let round = Round::new(Seq::new(self.committed as u64), digests).unwrap();
+        let vote = self.cluster.sign(0, Prepare { view: View::new(0), seq: round.last(), digest: round.digest() });
+        self.tell(Hint::Round { vote, round });
+    }
+
+    /// After how many status intervals the primary is suspected, if within `most`. It acts before the end of each.
+    fn tenure(&mut self, most: usize, act: impl Fn(&mut Self, usize)) -> Option<usize> {
+        (1..=most).find(|interval| {
+            act(self, *interval);
+            self.cluster.tick(1);
+            self.cluster.applied(3, Rule::Suspect) + self.cluster.applied(3, Rule::LeaveView) > 0
+        })
+    }
+
+    /// The same for a primary that has offered these batches, and has some of them committed in every third interval.
+    fn tenure_after(&mut self, (batches, bytes): (usize, usize), in_a_round: usize) -> Option<usize> {
+        self.offer(batches, bytes);
+        self.tenure(3 * batches / in_a_round, |led, interval| {
+            if interval % 3 == 0 {
+                led.commit(in_a_round);
+            }
+        })
+    }
+}
+
+#[test]
+fn a_batch_has_three_view_timeouts_to_commit_whatever_commits_meanwhile() {
+    assert_eq!(Led::new().tenure_after((4, 1), 1), None);
+    assert_eq!(Led::new().tenure_after((5, 1), 1), Some(14));
+}
+
+#[test]
+fn full_rounds_and_large_batches_put_a_deadline_off_but_not_for_ever() {
+    assert_eq!(Led::new().tenure_after((96, 1), 16), None);
+    assert_eq!(Led::new().tenure_after((128, 1), 16), Some(20));
+    assert_eq!(Led::new().tenure_after((30, 3000), 2), None);
+    assert_eq!(Led::new().tenure_after((32, 3000), 2), Some(47));
+}
+
+#[test]
+fn batches_that_were_in_the_log_at_the_start_have_no_deadline() {
+    let mut led = Led::new();
+    led.offer(20, 1);
+    (1..4).for_each(|at| led.cluster.reboot(at));
+    assert_eq!(led.tenure(20, |led, _| led.commit(1)), None);
+    assert_eq!(led.tenure_after((5, 1), 1), Some(14));
+}
+
+#[test]
+fn a_view_whose_clients_are_answered_all_the_time_has_its_trial_however_rare_its_rounds() {
+    for every in [1, 2, 4] {
+        let tenure = Led::new().tenure(100, |led, interval| {
+            led.offer(1, 1);
+            if interval % every == 0 {
+                led.commit(every);
+            }
+        });
+        assert_eq!(tenure, Some(91), "a round in {every} intervals");
+    }
+}
+
+#[test]
+fn a_view_whose_batches_wait_all_the_time_has_its_trial() {
+    let tenure = Led::new().tenure(100, |led, interval| match interval % 4 {
+        1 => led.offer(1, 1),
+        0 => led.commit(1),
+        _ => {}
+    });
+    assert_eq!(tenure, Some(91));
+}
+
+#[test]
+fn a_request_that_is_answered_in_one_interval_and_committed_in_the_next_is_work_only_once() {
+    let act = |led: &mut Led, interval| if interval % 2 == 1 { led.offer(1, 1) } else { led.commit(1) };
+    assert_eq!(Led::new().tenure(200, act), None);
 }

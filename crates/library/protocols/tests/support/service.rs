@@ -208,7 +208,7 @@ impl Service {
                 self.sealed = self.kept.clone();
                 Some(Completion::Installed { seq, state: root })
             }
-            Task::Speculate { seq, .. } => Some(Completion::Executed { seq, outcomes: Vec::new() }),
+            Task::Speculate { seq, batch, .. } => Some(self.speculate(seq, batch)),
             Task::Rollback { .. } => panic!("PBFT rolls nothing back"),
         }
     }
@@ -217,6 +217,13 @@ impl Service {
     fn trim(&mut self, stable: Seq) {
         let is_new = |seq: &Seq| seq.plus(3 * 4) > stable;
         self.sealed.retain(|seq, _| is_new(seq) || self.served.values().any(|served| served == seq));
+    }
+
+    /// Executes a batch on a copy of the committed state, without the batches between the two.
+    fn speculate(&self, seq: Seq, batch: Batch) -> Completion {
+        let mut copy = self.clone();
+        copy.state.seq = seq.minus(1);
+        copy.execute(seq, batch)
     }
 
     fn execute(&mut self, seq: Seq, batch: Batch) -> Completion {

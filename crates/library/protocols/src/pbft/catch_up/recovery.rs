@@ -6,6 +6,7 @@ use crate::pbft::normal::slot::Slot;
 use crate::pbft::replica::{Out, Replica};
 use crate::pbft::rule::Timer;
 use crate::pbft::statement::{NewView, Prepare};
+use crate::pbft::view_change::deadlines::Deadlines;
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 use synod_kernel::process::Record;
@@ -85,6 +86,7 @@ impl Replica {
         let low = self.slots.low();
         self.execution.restart_after(executed);
         self.peers.note_told(executed);
+        self.deadlines = Deadlines::after(self.slots.range(..).next_back().map_or(low, |(seq, _)| seq));
         self.checkpoints.note_durable(executed, state);
         out.arm(Timer::Status, self.config.status_interval());
         if executed > low && self.config.is_checkpoint(executed) {

@@ -37,6 +37,11 @@ impl Requests {
         self.backlog.count()
     }
 
+    /// How many large batches were executed.
+    pub(crate) fn full_batches(&self) -> u64 {
+        self.full_batches
+    }
+
     /// Their keys.
     pub(crate) fn keys(&self) -> BTreeSet<RequestKey> {
         self.backlog.keys()

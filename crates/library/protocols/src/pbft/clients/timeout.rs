@@ -7,7 +7,7 @@ use synod_kernel::{RequestKey, Seq, View};
 
 /// How often a primary that works as hard as it can is given more time for one request. What a primary has to do before
 /// a request that a correct backup waits for is bounded, so its turn comes (decision 0005).
-const GRANTS_MAX: u8 = 8;
+pub(crate) const GRANTS_MAX: u8 = 8;
 
 /// What a backup notes about a request that the primary has to have executed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]

@@ -72,8 +72,10 @@ impl Replica {
 
     /// The service executed a batch.
     pub(crate) fn on_executed(&mut self, seq: Seq, outcomes: Vec<Executed>, out: &mut Out) {
+        let work = outcomes.iter().filter(|outcome| self.config.is_work(outcome)).count();
         let was_answered = match self.purpose_of(seq) {
             Some(Purpose::Accepted(view, history, batch)) => {
+                self.pace.note_work_if(work > 0);
                 return self.answer_speculatively((seq, &batch), (view, history), outcomes, out);
             }
             Some(Purpose::Committed { was_answered }) if seq > self.execution.executed => was_answered,
@@ -85,7 +87,8 @@ impl Replica {
         self.gather_answered(seq, out);
         if self.is_active() && outcomes.iter().any(|outcome| outcome.fate == ExecutionOutcome::Executed) {
             self.view.note_progress();
-            self.pace.note_executed(outcomes.iter().filter(|outcome| self.config.is_work(outcome)).count());
+            self.pace.note_executed(work);
+            self.pace.note_work_if(work > 0 && !was_answered);
         }
         let batch = self.slots.get(seq).and_then(Slot::decided).and_then(|digest| self.batches.get(digest));
         self.requests.note_work(&outcomes, batch.as_ref(), &self.config);

@@ -6,7 +6,6 @@
 
 use super::new_view;
 use super::notes::{Cause, Reason};
-use super::stall::Stall;
 use super::view::{Mode, Wait};
 use crate::pbft::message::{Fact, Hint, Vow};
 use crate::pbft::replica::{Out, Replica};
@@ -118,7 +117,7 @@ impl Replica {
         out.applied(Rule::EnterView);
         self.tell_entry(message.statement(), out);
         self.view.tell_decision();
-        self.stall = Stall::default();
+        (self.stall, self.deadlines) = Default::default();
         self.pace.begin_view(self.config.membership().tolerated());
         self.note_beginning();
         self.stop_request_timers(out);

@@ -9,11 +9,13 @@
 //!   [`NewView::new`](super::NewView::new).
 //! * [`pace`]: what a primary should deliver.
 //! * [`stall`]: a prepared batch that does not commit.
+//! * [`deadlines`]: a batch that waits long for its commit, although others commit.
 //! * [`excuses`]: a batch or a checkpoint that takes every service long.
 //! * [`favours`]: views that begin because a replica asks for one.
 //! * [`succession`]: the rules that Byzantine Paxos replaces.
 //! * [`notes`]: a view change in words, for the operator.
 
+pub(crate) mod deadlines;
 pub(crate) mod enter;
 pub(crate) mod excuses;
 pub(crate) mod favours;

@@ -33,6 +33,8 @@ pub(crate) enum Reason {
     Wanted(ReplicaId),
     /// The batch with this number is prepared, and has waited as long as the view allows.
     Stalled(Seq),
+    /// The batch with this number has missed the deadline for its commit.
+    Late(Seq),
     /// It has signed contradictory statements.
     Convicted,
     /// It delivers too little beside the primary before it.
@@ -80,6 +82,7 @@ impl Replica {
                 return tell(Chapter::GoesOn, sentence, out);
             }
             Reason::Stalled(seq) => format!("batch {seq} is prepared, and could not be executed in {waited:?}"),
+            Reason::Late(seq) => format!("it commits too slowly, and batch {seq} has missed its deadline"),
             Reason::Convicted => "it has signed contradictory statements".to_string(),
             Reason::Slower => "it delivers less than half of what the primary before it did".to_string(),
             Reason::Trial => {

@@ -13,6 +13,10 @@
 //!   that has changed: the next view is compared with the last of them. While nobody asks for anything, nothing is
 //!   compared: a primary that does nothing in spite of requests is suspected for these.
 //!
+//! A status interval has work if clients were answered in it, be it speculatively, or if a request or a batch has
+//! waited. Commits alone do not show that: a faulty primary can make them rare at most replicas, and have its clients
+//! answered all the same. A request counts when it is first answered, so a load is as busy with speculation as without.
+//!
 //! Requests that replicas send as clients do not count, or a slow primary could look fast by serving itself.
 //!
 //! This decides only whether to suspect a primary, which binds nobody, and f+1 replicas have to agree before a view is
@@ -28,8 +32,7 @@ use synod_kernel::ReplicaId;
 pub(super) const WARM_UP: u32 = 4;
 /// Status intervals that are compared: two seconds by default.
 pub(super) const MEASURED: u32 = 8;
-/// How many of them have work, at least, if a view is busy: otherwise a load begins or ends. A request that waits is
-/// work, too, or a primary could make its view look idle by being slow enough.
+/// How many of them have work, at least, if a view is busy: otherwise a load begins or ends.
 const BUSY: usize = 6;
 /// Status intervals in which a view is busy before the first trial: twenty seconds by default.
 const TRIAL_AFTER: u32 = 80;
@@ -47,6 +50,8 @@ const COMPARABLE: u64 = 16;
 pub(crate) struct Pace {
     /// Requests executed since the last status interval began.
     executed: u64,
+    /// Whether there was work in this interval.
+    has_work: bool,
     /// The same for the last intervals since the view has warmed up, and whether each had work.
     recent: VecDeque<(u64, bool)>,
     /// Status intervals since it began.
@@ -73,9 +78,14 @@ impl Pace {
         self.executed += requests as u64;
     }
 
+    /// This status interval has work, if the condition holds.
+    pub(crate) fn note_work_if(&mut self, has_work: bool) {
+        self.has_work |= has_work;
+    }
+
     /// What was executed in this interval does not count.
     fn note_nothing(&mut self) {
-        self.executed = 0;
+        (self.executed, self.has_work) = (0, false);
     }
 
     /// A replica says that it keeps up.
@@ -115,10 +125,9 @@ impl Pace {
         (self.recent.len() >= MEASURED as usize).then(|| self.recent.iter().map(|(executed, _)| executed).sum())
     }
 
-    /// A status interval of a view has passed, in which `next` would be the next primary. So many requests are
-    /// `waiting`. Returns a reason to leave it.
-    fn pass(&mut self, next: ReplicaId, waiting: usize) -> Option<Reason> {
-        let executed = core::mem::take(&mut self.executed);
+    /// A status interval of a view has passed, in which `next` would be the next primary. Returns a reason to leave it.
+    fn pass(&mut self, next: ReplicaId) -> Option<Reason> {
+        let interval = (core::mem::take(&mut self.executed), core::mem::take(&mut self.has_work));
         self.age = self.age.saturating_add(1);
         if self.age <= WARM_UP {
             return None;
@@ -126,7 +135,7 @@ impl Pace {
         if self.delivered().is_some() {
             self.recent.pop_front();
         }
-        self.recent.push_back((executed, executed > 0 || waiting > 0));
+        self.recent.push_back(interval);
         let delivered = self.delivered()?;
         let is_busy = delivered > 0 && self.recent.iter().filter(|(_, had_work)| *had_work).count() >= BUSY;
         let before = self.before.filter(|before| *before >= COMPARABLE);
@@ -157,6 +166,8 @@ impl Replica {
             return None;
         }
         let next = self.config.primary(self.view().next());
-        self.pace.pass(next, self.requests.waiting()).filter(|_| !self.config.is_primary(self.view()))
+        self.pace.hear(self.config.id());
+        self.pace.note_work_if(self.requests.waiting() > 0 || self.deadlines.has_waited());
+        self.pace.pass(next).filter(|_| !self.config.is_primary(self.view()))
     }
 }

@@ -168,7 +168,8 @@ impl Replica {
         self.suspicions.grow_old();
         self.favours.grow_old();
         self.note_long_tasks();
-        let (stalled, slow) = (self.stalled().map(Reason::Stalled), self.compare_primaries());
+        let stalled = self.stalled().map(Reason::Stalled).or(self.missed_deadline().map(Reason::Late));
+        let slow = self.compare_primaries();
         let convicted = self.is_led_by_liar().then_some(Reason::Convicted);
         let reason = convicted.or(stalled).or(slow);
         if let Some(reason) = reason.as_ref().filter(|_| self.is_active() && !self.is_suspecting()) {
