@@ -121,7 +121,7 @@ impl World {
         let keys = |rotations| ReplicaKeys {
             voting: Owner::Voting(host, rotations).public(),
             transport: Owner::Transport(host, rotations).public(),
-            client: None,
+            client: Some([Owner::Clock, Owner::ClockTransport].map(|owner| owner(host, rotations).public())),
         };
         (0..=self.hosts[host].rotations).map(keys).collect()
     }
