@@ -49,6 +49,9 @@ pub const DELTA_HINT: u8 = 14;
 /// The number of the kind by which a client asks the service of one replica for what only that replica knows, and by
 /// which the replica answers.
 pub const LOCAL: u8 = 15;
+/// The number of the kind by which a client asks a replica whether deleting keys can relieve its disk, with an empty
+/// body, and by which the replica answers with a [`bool`].
+pub const REMEDY: u8 = 16;
 
 /// What a frame carries.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

@@ -7,7 +7,9 @@
 //! 1. The state is saved anew from time to time, beside the last full checkpoint and the changes since then, which are
 //!    removed afterwards. When the disk is too small to hold all of that, and the log, the replica takes only requests
 //!    that cannot grow its state. That depends on the size of the state, not on what happens to be on the disk now:
-//!    otherwise a replica could stop just before the next checkpoint frees space, and then never take it.
+//!    otherwise a replica could stop just before the next checkpoint frees space, and then never take it. The replica
+//!    also stops while the changes that are only in its log still fit into a checkpoint. A checkpoint that is due has
+//!    to be saved as it is, whatever is deleted later.
 //! 2. If a write finds no space nevertheless, because something else has filled the disk or a quota is smaller than it,
 //!    the [reserve](Reserve) is given back. Until there is space for a new one, the disk counts as full.
 //! 3. If not even that is enough, the write waits for space. A replica that waits is as good as one that is switched
@@ -18,10 +20,14 @@
 //!
 //! Nothing here is part of a protocol: a request that is refused looks like one that was lost in the network.
 
+mod budget;
 mod measure;
 mod reserve;
 
+use crate::files::ClientFolder;
 use crate::metrics::Metrics;
+pub(crate) use budget::Demand;
+use budget::{Budget, SEGMENT_SHARE};
 pub(crate) use measure::{Gauge, Measured, measure};
 use reserve::Reserve;
 use std::collections::BTreeMap;
@@ -45,19 +51,10 @@ const GRACE: Duration = Duration::from_secs(3);
 pub(crate) const REMIND: Duration = Duration::from_millis(500);
 /// How long that counts unless it is repeated.
 const REMEMBERED: Duration = Duration::from_secs(5);
-/// The smallest part of a disk that is too large for the reserve, and for a segment of the log.
-const RESERVE_SHARE: u64 = 16;
-const SEGMENT_SHARE: u64 = 32;
-/// Thirds of the size of the state that checkpoints take, at most, on a disk that is short of space: the last full one,
-/// changes of a third of it, and a new full one.
-const CHECKPOINT_THIRDS: u64 = 7;
-/// The same on other disks, where there may be as many changes as there was state, and one more state in addition. From
-/// here on the disk is short of space, so that the changes can still be replaced with a full checkpoint.
-const COMFORTABLE_THIRDS: u64 = 12;
-/// The log gets at most one of so many parts of the disk.
-const LOG_SHARE: u64 = 4;
-/// The reserve on a large disk, in bytes: space for two segments of the log, and as much for checkpoints.
-const RESERVE_MAX: u64 = 48 << 20;
+/// How many times a checkpoint that is not expected to fit waits, before it is tried all the same.
+const CHECKPOINT_WAITS: u32 = 40;
+/// The disk is measured out of turn when the demand has changed by one of so many parts of the margin.
+const STEPS_PER_MARGIN: u64 = 8;
 
 /// How much space the disk of a replica has, as it reports itself.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -81,16 +78,19 @@ pub(crate) struct Setting {
     pub(crate) witnesses: usize,
     /// Bytes of the log, at most, without faulty replicas.
     pub(crate) log_bytes_max: u64,
+    /// Whether the replica has a client of its own, with which it can bring the next checkpoints about.
+    pub(crate) has_client: bool,
 }
 
 impl Setting {
-    /// The setting of a cluster.
-    pub(crate) fn of(cluster: &Cluster) -> Self {
+    /// The setting of a cluster, for a replica with this client of its own.
+    pub(crate) fn of(cluster: &Cluster, client: Option<&ClientFolder>) -> Self {
         let Parameters { window, batch_bytes, .. } = cluster.contents().parameters;
         Self {
             witnesses: usize::from(cluster.scope().membership.tolerated()) + 1,
             // Two windows of batches, and one more while it is written anew.
             log_bytes_max: 3 * window * u64::from(batch_bytes),
+            has_client: client.is_some(),
         }
     }
 }
@@ -99,8 +99,6 @@ impl Setting {
 pub(crate) struct DiskSpace {
     folder: PathBuf,
     gauge: Gauge,
-    /// As in [`Setting`].
-    witnesses: usize,
     metrics: Arc<Metrics>,
     state: Mutex<State>,
     ending: Condvar,
@@ -113,10 +111,10 @@ pub(crate) struct DiskSpace {
 #[derive(Debug)]
 struct State {
     measured: Measured,
-    /// Bytes of the state as a full checkpoint.
-    state_bytes: u64,
-    /// As in [`Setting`].
-    log_bytes_max: u64,
+    demand: Demand,
+    /// The demand when the disk was last measured.
+    assessed: Demand,
+    setting: Setting,
     report: DiskReport,
     /// Since when the disk is full, if it is.
     full_since: Option<Instant>,
@@ -124,8 +122,10 @@ struct State {
     /// When each of the other replicas last said that its disk is full: at most one entry for each.
     others: BTreeMap<ReplicaId, Instant>,
     phase: Phase,
-    /// Whether a write waits for space.
-    is_waited_for: bool,
+    /// When a write last waited for space, since the disk is full.
+    waited: Option<Instant>,
+    /// Whether the log has last advised deleting keys.
+    advised_deletion: bool,
 }
 
 /// Whether a write may wait for space.
@@ -141,22 +141,22 @@ enum Phase {
 impl DiskSpace {
     /// Watches the disk of the data folder `folder`, which may not exist yet.
     pub(crate) fn new(folder: PathBuf, gauge: Gauge, setting: Setting, metrics: Arc<Metrics>) -> Self {
-        let Setting { witnesses, log_bytes_max } = setting;
         let state = State {
             measured: Measured::default(),
-            state_bytes: 0,
-            log_bytes_max,
+            demand: Demand::default(),
+            assessed: Demand::default(),
+            setting,
             report: DiskReport::default(),
             full_since: None,
             reserve: Reserve::find(&folder),
             others: BTreeMap::new(),
             phase: Phase::Starting,
-            is_waited_for: false,
+            waited: None,
+            advised_deletion: false,
         };
         Self {
             folder,
             gauge,
-            witnesses,
             metrics,
             state: Mutex::new(state),
             ending: Condvar::new(),
@@ -169,7 +169,7 @@ impl DiskSpace {
     #[cfg(test)]
     pub(crate) fn unknown(metrics: &Arc<Metrics>) -> Arc<Self> {
         let gauge = |_: &Path| Err(io::Error::other("as the test wants it"));
-        let setting = Setting { witnesses: 1, log_bytes_max: 0 };
+        let setting = Setting { witnesses: 1, log_bytes_max: 0, has_client: false };
         Arc::new(Self::new(PathBuf::new(), Box::new(gauge), setting, metrics.clone()))
     }
 
@@ -186,8 +186,9 @@ impl DiskSpace {
     /// only smaller than theirs, and a faulty replica beside it, must not stop all writes.
     pub(crate) fn needs_help(&self) -> bool {
         let state = self.state();
-        let Measured { total, free, .. } = state.measured;
-        state.has_no_space() && (!state.reserve.is_made() || free < state.state_bytes + reserve_bytes(total))
+        let budget = state.budget();
+        let is_tight = budget.measured.free < budget.demand.state.max(budget.unsaved()) + budget.margin();
+        state.has_no_space() && (!budget.has_reserve || is_tight)
     }
 
     /// Whether requests that may grow the state are taken.
@@ -195,16 +196,33 @@ impl DiskSpace {
         self.takes_growth.load(Ordering::Relaxed)
     }
 
-    /// The state takes at most `most` bytes as a full checkpoint, and as many as `exactly` returns, which is asked only
-    /// if it matters.
-    pub(crate) fn holds(&self, most: u64, exactly: impl FnOnce() -> u64) {
-        let is_short = {
-            let state = self.state();
-            state.measured.free < state.comfortable(most)
-        };
-        let state_bytes = if is_short { exactly() } else { most };
-        self.state().state_bytes = state_bytes;
-        self.update();
+    /// Whether the disk would stop being full if enough keys were deleted.
+    pub(crate) fn can_deletion_help(&self) -> bool {
+        self.state().can_deletion_help()
+    }
+
+    /// Whether the disk is full only of what the next checkpoints remove.
+    pub(crate) fn awaits_checkpoints(&self) -> bool {
+        let state = self.state();
+        state.report.is_full && state.budget().suffices_after_checkpoints()
+    }
+
+    /// Bytes of the current state as a full checkpoint.
+    pub(crate) fn state_bytes(&self) -> u64 {
+        self.state().demand.state
+    }
+
+    /// Checkpoints will have to hold this much. Clients can write more than the margin between two measurements.
+    pub(crate) fn expect(&self, demand: Demand) {
+        let mut state = self.state();
+        state.demand = demand;
+        let (before, step) = (state.assessed, state.budget().margin() / STEPS_PER_MARGIN);
+        let has_moved = demand.state.abs_diff(before.state).max(demand.written.abs_diff(before.written)) > step;
+        let is_measured = state.measured.total > 0;
+        drop(state);
+        if is_measured && (has_moved || demand.sealed != before.sealed) {
+            self.update();
+        }
     }
 
     /// Another replica says that its disk is full.
@@ -242,11 +260,25 @@ impl DiskSpace {
         if was_given_back || state.phase != Phase::Running {
             return was_given_back;
         }
-        if !std::mem::replace(&mut state.is_waited_for, true) {
+        if state.waited.replace(Instant::now()).is_none() {
             tracing::error!("{}: the disk is full, and this replica waits until there is space again", self.name());
         }
         let waited = self.ending.wait_timeout_while(state, INTERVAL, |state| state.phase == Phase::Running);
         waited.unwrap_or_else(PoisonError::into_inner).0.phase == Phase::Running
+    }
+
+    /// The same for a checkpoint. Each attempt fills the disk for a moment, so this waits until the checkpoint is
+    /// expected to fit, or for a while.
+    pub(crate) fn find_space_for_checkpoint(&self) -> bool {
+        for _ in 0..CHECKPOINT_WAITS {
+            if !self.find_space() {
+                return false;
+            }
+            if self.state().budget().holds_sealed() {
+                break;
+            }
+        }
+        true
     }
 
     /// Measures the disk, and decides what the replica takes.
@@ -264,18 +296,24 @@ impl DiskSpace {
         if state.report.is_full {
             state.full_since.get_or_insert_with(Instant::now);
         } else {
-            (state.full_since, state.is_waited_for) = (None, false);
+            (state.full_since, state.waited) = (None, None);
         }
         state.others.retain(|_, said| said.elapsed() < REMEMBERED);
-        self.tell(before, state.report);
+        self.tell(before, &mut state);
         self.show(&state);
     }
 
     /// Logs what has changed.
-    fn tell(&self, before: DiskReport, now: DiskReport) {
+    fn tell(&self, before: DiskReport, state: &mut State) {
+        let (now, can_deletion_help) = (state.report, state.can_deletion_help());
         let (name, free, needed) = (self.name(), now.free_bytes >> 20, now.needed_bytes >> 20);
-        let remedy = "delete keys or other files, or enlarge the disk";
-        if now.is_full && !before.is_full {
+        let remedy = match can_deletion_help {
+            true => "enlarge the disk, remove other files, or delete keys and compact their history",
+            false => "enlarge the disk or remove other files; deleting keys is not enough",
+        };
+        let is_advice_outdated = state.advised_deletion && !can_deletion_help;
+        if now.is_full && (!before.is_full || is_advice_outdated) {
+            state.advised_deletion = can_deletion_help;
             tracing::error!(
                 "{name}: the disk is full: {free} MiB are free, and {needed} MiB are needed to save the state anew; \
                  this replica serves reads and deletions only, until there is space again: {remedy}"
@@ -293,7 +331,8 @@ impl DiskSpace {
     /// Sets what others read without waiting.
     fn show(&self, state: &State) {
         let DiskReport { free_bytes, needed_bytes, is_full, .. } = state.report;
-        self.takes_growth.store(!state.has_no_space() && state.others.len() < self.witnesses, Ordering::Relaxed);
+        let others_are_full = state.others.len() >= state.setting.witnesses;
+        self.takes_growth.store(!state.has_no_space() && !others_are_full, Ordering::Relaxed);
         self.metrics.disk_free_bytes.set(i64::try_from(free_bytes).unwrap_or(i64::MAX));
         self.metrics.disk_needed_bytes.set(i64::try_from(needed_bytes).unwrap_or(i64::MAX));
         self.metrics.disk_full.set(i64::from(is_full));
@@ -310,45 +349,43 @@ impl DiskSpace {
 }
 
 impl State {
+    fn budget(&self) -> Budget {
+        let Self { measured, demand, setting, .. } = *self;
+        Budget { measured, demand, log_bytes_max: setting.log_bytes_max, has_reserve: self.reserve.is_made() }
+    }
+
     /// Whether this disk alone is reason enough to take no requests that may grow the state.
     fn has_no_space(&self) -> bool {
         let is_over = || self.full_since.is_none_or(|since| since.elapsed() >= GRACE);
-        let margin = reserve_bytes(self.measured.total);
-        self.report.is_full && (is_over() || !self.reserve.is_made() || self.report.free_bytes < margin)
+        let budget = self.budget();
+        // What is taken meanwhile goes into the log, and once more into a checkpoint.
+        let is_tight = self.report.free_bytes < 2 * budget.unsaved() + budget.margin();
+        self.report.is_full && (is_over() || !budget.has_reserve || is_tight)
     }
 
-    /// Free bytes without which the disk does not hold so many thirds of the state, the log, and the margin.
-    fn needed(&self, state_bytes: u64, thirds: u64) -> u64 {
-        let Measured { total, free, data } = self.measured;
-        let log = self.log_bytes_max.min((free + data) / LOG_SHARE);
-        (state_bytes / 3 * thirds + log).saturating_sub(data) + reserve_bytes(total)
-    }
-
-    /// With fewer free bytes and a state of this size the disk is short of space.
-    fn comfortable(&self, state_bytes: u64) -> u64 {
-        self.needed(state_bytes, COMFORTABLE_THIRDS) + reserve_bytes(self.measured.total)
+    fn can_deletion_help(&self) -> bool {
+        // A replica whose log waits executes no deletion, and a checkpoint that waits does not shrink.
+        let is_waiting = self.waited.is_some_and(|waited| waited.elapsed() < 4 * INTERVAL);
+        let budget = self.budget();
+        let helps_later = self.setting.has_client && budget.emptied().suffices_after_checkpoints();
+        !is_waiting && (helps_later || budget.suffices_at_once_if_emptied())
     }
 
     /// Assesses a measurement. Makes the reserve if it is missing and there is plenty of space.
     fn assess(&mut self, measured: Measured) -> DiskReport {
-        self.measured = measured;
-        let margin = reserve_bytes(measured.total);
-        let needed = self.needed(self.state_bytes, CHECKPOINT_THIRDS);
+        (self.measured, self.assessed) = (measured, self.demand);
+        let budget = self.budget();
+        let (needed, margin) = (budget.needed(), budget.margin());
         // A full disk needs an extra margin before it stops counting as full, or its state would change all the time.
         let enough = if self.report.is_full { needed + margin } else { needed };
-        let mut free = measured.free;
-        if !self.reserve.is_made() && free >= enough + margin && self.reserve.make(margin) {
-            free -= margin;
+        if !self.reserve.is_made() && measured.free >= enough + margin && self.reserve.make(margin) {
+            self.measured.free -= margin;
         }
+        let free = self.measured.free;
         let is_full = !self.reserve.is_made() || free < enough;
-        let is_nearly_full = is_full || free < self.comfortable(self.state_bytes);
+        let is_nearly_full = is_full || free < budget.comfortable();
         DiskReport { free_bytes: free, needed_bytes: needed, is_nearly_full, is_full }
     }
-}
-
-/// The size of the reserve on a disk of `total` bytes.
-fn reserve_bytes(total: u64) -> u64 {
-    RESERVE_MAX.min(total / RESERVE_SHARE)
 }
 
 /// The largest segment of a log that suits the disk of `folder`, in bytes: the log needs several of them, also if it

@@ -2,8 +2,8 @@
 #![allow(clippy::unwrap_used)]
 
 use crate::disk_space::{Gauge, measure};
-use crate::files::ReplicaFolder;
-use crate::genesis::{self, DevCluster, DevOptions, Endpoints};
+use crate::files::{ReplicaFolder, ReplicaSettings};
+use crate::genesis::{self, DevCluster, DevOptions, Endpoints, GenesisError};
 use crate::replica::run_measured;
 use crate::{ReplicaOptions, RunError, Shutdown, ShutdownHandle, shutdown};
 use bytes::Bytes;
@@ -14,7 +14,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
-use synod_kernel::descriptor::{Cluster, Parameters};
+use synod_kernel::descriptor::{Cluster, Parameters, ServiceName};
 use synod_kernel::{Protocol, ReplicaId, Signer};
 use synod_protocols::pbft::{self, Config, Replica};
 use synod_state::{Context, Space, StateMachine};
@@ -28,7 +28,7 @@ pub(crate) async fn soon<T>(what: impl Future<Output = T>) -> T {
 }
 
 /// Answers every operation with the number of operations so far. Panics for the operation `panic`, and does not count
-/// the operation `look`.
+/// the operation `look`. Stores an operation of over a kibibyte under its first byte, until the operation `clear`.
 pub(crate) struct Counter;
 
 impl StateMachine for Counter {
@@ -37,6 +37,11 @@ impl StateMachine for Counter {
         if operation == "look" {
             return Bytes::copy_from_slice(&before.to_le_bytes());
         }
+        if operation.len() > 1024 {
+            space.set(&operation[..1], operation);
+        } else if operation == "clear" {
+            (0..=u8::MAX).for_each(|key| drop(space.remove(&[key])));
+        }
         let count = before + 1;
         space.insert(b"count", &count.to_le_bytes()).unwrap();
         assert!(operation != "panic", "as the test wants it");
@@ -44,7 +49,7 @@ impl StateMachine for Counter {
     }
 
     fn may_grow(&self, operation: &Bytes) -> bool {
-        operation != "look"
+        operation != "look" && operation != "clear"
     }
 
     /// Repeats the question twice, unless it is empty or `panic`.
@@ -81,6 +86,18 @@ fn bind() -> TcpListener {
 
 impl Site {
     pub(crate) fn new() -> Self {
+        Self::made_by(8, genesis::dev)
+    }
+
+    /// Replicas that have clients of their own, and take a checkpoint after so many batches.
+    pub(crate) fn with_own_clients(checkpoint_interval: u64) -> Self {
+        Self::made_by(checkpoint_interval, |folder, options| {
+            let service = ServiceName::new("counter/1").unwrap();
+            genesis::dev_with_replica_clients(folder, options, service, |_| ReplicaSettings::default())
+        })
+    }
+
+    fn made_by(checkpoint_interval: u64, make: fn(&Path, &DevOptions) -> Result<DevCluster, GenesisError>) -> Self {
         let folder = TempDir::new().unwrap();
         let listeners: Vec<_> = (0..4).map(|_| (bind(), bind())).collect();
         let address = |listener: &TcpListener| listener.local_addr().unwrap().to_string();
@@ -88,9 +105,9 @@ impl Site {
             .iter()
             .map(|(peers, admin)| Endpoints { address: address(peers), admin: address(admin) })
             .collect();
-        let parameters = Parameters { checkpoint_interval: 8, window: 16, ..Parameters::default() };
+        let parameters = Parameters { checkpoint_interval, window: 2 * checkpoint_interval, ..Parameters::default() };
         let options = DevOptions { protocol: Protocol::Pbft, faults: 1, endpoints, parameters, clients: 2 };
-        let made = genesis::dev(&folder.path().join("cluster"), &options).unwrap();
+        let made = make(&folder.path().join("cluster"), &options).unwrap();
         Self { _folder: folder, made, listeners }
     }
 

@@ -398,7 +398,14 @@ impl Client {
         answered.await.ok()
     }
 
-    /// The same for how far it had fetched a state. `None` also if it fetches none, or has no piece of it yet.
+    /// Whether it said then that deleting keys can relieve that disk.
+    #[doc(hidden)]
+    pub async fn can_deletion_help(&self, replica: ReplicaId) -> bool {
+        let (answer, answered) = oneshot::channel();
+        self.commands.send(Command::Remedy { replica, answer }).await.is_ok() && answered.await.unwrap_or(false)
+    }
+
+    /// How far it had fetched a state then. `None` also if it fetches none, or has no piece of it yet.
     pub async fn fetched(&self, replica: ReplicaId) -> Option<Fetched> {
         let (answer, answered) = oneshot::channel();
         self.commands.send(Command::Fetched { replica, answer }).await.ok()?;

@@ -8,7 +8,7 @@ use crate::transport::{Origin, Permits, Refusal, Sink};
 use crate::verify::{BatchVerifier, CountedVerifier, Remembering};
 use bytes::Bytes;
 use std::sync::Arc;
-use synod_kernel::frame::{CHANGED, DISK, FETCHED, Foreign, FrameKind, HEADER_BYTES, Header, LOCAL, QUERY};
+use synod_kernel::frame::{CHANGED, DISK, FETCHED, Foreign, FrameKind, HEADER_BYTES, Header, LOCAL, QUERY, REMEDY};
 use synod_kernel::signature::{Author, Check};
 use synod_kernel::{Address, Decode, Invalid, ReplicaId, Reply, Scope, Seq, Unverified, Verifier};
 use synod_state::local::LocalAnswer;
@@ -29,6 +29,8 @@ pub(super) enum Heard {
     Local { from: ReplicaId, answer: LocalAnswer },
     /// How much space its disk has, as it reports itself.
     Disk { from: ReplicaId, disk: DiskReport },
+    /// Whether deleting keys can relieve that disk, as it reports itself.
+    Remedy { from: ReplicaId, can_deletion_help: bool },
     /// How far it has fetched a state, as it reports itself.
     Fetched { from: ReplicaId, fetched: Fetched },
 }
@@ -90,6 +92,11 @@ impl Sink for Replies {
             Err(Foreign::Kind(DISK)) => {
                 let disk = self.read(from, frame.slice(HEADER_BYTES..))?;
                 let _ = self.heard.send(Heard::Disk { from, disk }).await;
+                return Ok(());
+            }
+            Err(Foreign::Kind(REMEDY)) => {
+                let can_deletion_help = self.read(from, frame.slice(HEADER_BYTES..))?;
+                let _ = self.heard.send(Heard::Remedy { from, can_deletion_help }).await;
                 return Ok(());
             }
             Err(Foreign::Kind(FETCHED)) => {

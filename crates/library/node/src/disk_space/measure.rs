@@ -5,6 +5,7 @@ use rustix::fs::{StatVfs, statvfs};
 use std::fs;
 use std::io::{self, ErrorKind};
 use std::path::Path;
+use synod_storage::checkpoint::TEMPORARY;
 
 /// Measures the disk of a data folder: the system does, or a test.
 pub(crate) type Gauge = Box<dyn Fn(&Path) -> io::Result<Measured> + Send + Sync>;
@@ -18,12 +19,15 @@ pub(crate) struct Measured {
     pub(crate) free: u64,
     /// What log and checkpoints take.
     pub(crate) data: u64,
+    /// The part of that which belongs to the checkpoint that is being saved.
+    pub(crate) unfinished: u64,
 }
 
 /// Measures the disk of a data folder.
 pub(crate) fn measure(folder: &Path) -> io::Result<Measured> {
     let (total, free) = disk(folder)?;
-    Ok(Measured { total, free, data: data(folder)? })
+    let unfinished = fs::metadata(folder.join(TEMPORARY)).map_or(0, |metadata| metadata.len());
+    Ok(Measured { total, free, data: data(folder)?, unfinished })
 }
 
 /// The size of the disk on which `folder` is, and how much of it is free.

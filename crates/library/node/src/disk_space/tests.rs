@@ -15,7 +15,7 @@ const DATA: u64 = 3 << 20;
 /// What must be free with this state and a log of 2 MiB.
 const NEEDED: u64 = (7 << 20) + (2 << 20) - DATA + MARGIN;
 
-const SETTING: Setting = Setting { witnesses: 2, log_bytes_max: 2 << 20 };
+const SETTING: Setting = Setting { witnesses: 2, log_bytes_max: 2 << 20, has_client: false };
 
 struct Site {
     folder: TempDir,
@@ -27,11 +27,12 @@ impl Site {
     fn new() -> Self {
         let (folder, free) = (TempDir::new().unwrap(), Arc::new(Mutex::new(TOTAL)));
         let measured = free.clone();
-        let gauge = move |_: &Path| Ok(Measured { total: TOTAL, free: *measured.lock().unwrap(), data: DATA });
+        let gauge =
+            move |_: &Path| Ok(Measured { total: TOTAL, free: *measured.lock().unwrap(), data: DATA, unfinished: 0 });
         let space = DiskSpace::new(folder.path().to_owned(), Box::new(gauge), SETTING, Arc::default());
         let space = Arc::new(space);
         space.update();
-        space.holds(3 * DATA, || DATA);
+        space.expect(Demand { state: DATA, ..Demand::default() });
         Self { folder, free, space }
     }
 
@@ -66,9 +67,9 @@ fn it_does_not_matter_how_many_checkpoints_are_on_the_disk_now() {
     let mut site = Site::new();
     let state = Arc::get_mut(&mut site.space).unwrap().state.get_mut().unwrap();
     let mut is_full = |state_bytes, data| {
-        state.state_bytes = state_bytes;
+        state.demand.state = state_bytes;
         state.report.is_full = false;
-        state.assess(Measured { total: TOTAL, free: TOTAL - MARGIN - data, data }).is_full
+        state.assess(Measured { total: TOTAL, free: TOTAL - MARGIN - data, data, unfinished: 0 }).is_full
     };
     for data in [3 << 20, 8 << 20, 12 << 20] {
         assert!(!is_full(5 << 20, data) && is_full(6 << 20, data), "{data}");
@@ -86,6 +87,39 @@ fn a_replica_reports_a_full_disk_before_it_refuses_anything_if_there_is_space_fo
         assert_eq!(site.space.takes_growth(), takes_growth, "{free}");
     }
     assert!(!site.takes_growth_with(NEEDED - 1), "later");
+}
+
+#[test]
+fn a_replica_stops_while_what_is_only_in_its_log_still_fits_into_a_checkpoint() {
+    let site = Site::new();
+    let takes_growth = |demand, free| {
+        site.space.expect(demand);
+        assert!(site.takes_growth_with(4 * TOTAL));
+        site.takes_growth_with(free)
+    };
+    let large = Demand { state: 0, sealed: 10 * MARGIN, written: 0 };
+    assert!(takes_growth(large, 11 * MARGIN) && !takes_growth(large, 11 * MARGIN - 1));
+    let overwritten = Demand { state: MARGIN, sealed: 5 * MARGIN, written: 100 * MARGIN };
+    assert!(takes_growth(overwritten, 7 * MARGIN) && !takes_growth(overwritten, 7 * MARGIN - 1));
+}
+
+#[test]
+fn deleting_keys_is_advised_only_if_it_can_help() {
+    let mut site = Site::new();
+    let state = Arc::get_mut(&mut site.space).unwrap().state.get_mut().unwrap();
+    // In MiB. Returns the advice without and with a client that brings checkpoints about.
+    let mut helps = |[size, sealed, free, data]: [u64; 4]| {
+        state.demand = Demand { state: size << 20, sealed: sealed << 20, written: 0 };
+        assert!(state.assess(Measured { total: TOTAL, free: free << 20, data: data << 20, unfinished: 0 }).is_full);
+        [false, true].map(|has_client| {
+            state.setting.has_client = has_client;
+            state.can_deletion_help()
+        })
+    };
+    assert_eq!(helps([6, 0, 8, 7]), [true, true], "the state is too large");
+    assert_eq!(helps([6, 0, 0, 7]), [false, true], "the space is free only after checkpoints");
+    assert_eq!(helps([1, 0, 0, 2]), [false, false], "other files fill the disk");
+    assert_eq!(helps([0, 8, 6, 9]), [false, false], "a checkpoint is due that does not fit");
 }
 
 #[test]

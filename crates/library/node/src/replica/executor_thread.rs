@@ -13,6 +13,7 @@ use super::queries::{Queries, Question};
 use super::reader_thread::{self, InspectionOptions, Reading};
 use super::replay::Replay;
 use super::saver_thread::{self, Order, Saves};
+use super::unsaved::Unsaved;
 use crate::disk_space::DiskSpace;
 use crate::files::FileError;
 use crate::metrics::{Meter, Metrics, Stage, count};
@@ -103,13 +104,14 @@ impl ExecutorThread {
         let stop = Arc::new(AtomicBool::new(false));
         let inspector = saver.inspector();
         let (saves, saver) =
-            saver_thread::start(saver, path.clone(), work.clone(), stop.clone(), metrics.clone(), space)?;
+            saver_thread::start(saver, path.clone(), work.clone(), stop.clone(), metrics.clone(), space.clone())?;
         let reading = reader_thread::start(inspector, path.clone(), inspection, &saves, metrics.clone())?;
         let meter = metrics.stage(Stage::Execute);
         let (held, stopped) = (VecDeque::new(), stop.clone());
         // Nobody knows what has changed in the state that was loaded.
         notifier.changed(executor.executed());
         let answering = Answering::new(queries, executor.executed());
+        let unsaved = Unsaved::after(&executor.service().seal());
         let worker = Worker {
             executor,
             saves,
@@ -121,6 +123,8 @@ impl ExecutorThread {
             notifier,
             differences: Differences::default(),
             answering,
+            unsaved,
+            space,
             observer,
             checks,
         };
@@ -205,6 +209,8 @@ struct Worker<M, D: Disk> {
     notifier: Arc<Notifier>,
     differences: Differences,
     answering: Answering<M>,
+    unsaved: Unsaved,
+    space: Arc<DiskSpace>,
     observer: Observer<M, D>,
     checks: Option<Checks>,
 }
@@ -268,6 +274,7 @@ impl<M: StateMachine, D: Disk + 'static> Worker<M, D> {
             self.checks.iter_mut().flat_map(|checks| &mut checks.replay).for_each(Replay::forget);
         }
         self.differences.note(&task, |seq| self.executor.checkpoint_digest(seq), &self.metrics);
+        self.unsaved.note(&task);
         let begun = self.meter.waited(since, Instant::now());
         let performed = self.executor.carry_out(task)?;
         let done = self.meter.worked(begun);
@@ -303,15 +310,21 @@ impl<M: StateMachine, D: Disk + 'static> Worker<M, D> {
         if let Completion::Installed { seq, .. } = &completion {
             self.notifier.changed(*seq);
             self.answering.replace(*seq, self.executor.service());
+            self.unsaved = Unsaved::after(&self.executor.service().seal());
+        } else if let Completion::CheckpointTaken { seq, .. } = &completion {
+            self.unsaved.saved(*seq);
         }
         let done = self.meter.worked(begun);
         self.complete(Some(completion), done);
         Ok(())
     }
 
-    /// Shows in the metrics how large the state is, and how much of another one is fetched.
-    fn measure(&self) {
+    /// Shows in the metrics how large the state is, and how much of another one is fetched. Tells the disk what
+    /// to expect.
+    fn measure(&mut self) {
         let (state, gauge) = (self.executor.service().seal(), |count| i64::try_from(count).unwrap_or(i64::MAX));
+        self.unsaved.see(&state);
+        self.space.expect(self.unsaved.demand());
         self.metrics.state_entries.set(gauge(state.len()));
         self.metrics.state_bytes.set(gauge(state.map().bytes()));
         let (entries, total) = self.executor.fetched();

@@ -17,7 +17,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant as StdInstant};
 use synod_kernel::frame::{
     CHANGED, DELTA_HINT, DISK, Empty, FETCHED, FOLLOW, Foreign, FrameKind, HEADER_BYTES, Header, LOCAL, PROCESS, QUERY,
-    RECOVERY_HINT,
+    RECOVERY_HINT, REMEDY,
 };
 use synod_kernel::{Address, ClientId, Domain, SessionId};
 use synod_state::local::{LocalAnswer, LocalQuestion, MAX_LOCAL_BYTES};
@@ -148,6 +148,11 @@ impl Ingress {
                 answer(origin, header.frame_of(DISK, &self.shared.reporter.disk().report()));
                 Ok(())
             }
+            (REMEDY, Address::Client(_)) if body.is_empty() => {
+                let can_deletion_help = self.shared.reporter.disk().can_deletion_help();
+                answer(origin, self.header(FrameKind::Status).frame_of(REMEDY, &can_deletion_help));
+                Ok(())
+            }
             (FETCHED, Address::Client(_)) if body.is_empty() => {
                 answer(origin, self.header(FrameKind::Status).frame_of(FETCHED, &self.shared.reporter.fetched()));
                 Ok(())
@@ -167,7 +172,7 @@ impl Ingress {
                 }
                 Ok(())
             }
-            (FOLLOW | DISK | FETCHED, Address::Client(_)) => Err(Refusal("a question with a body")),
+            (FOLLOW | DISK | REMEDY | FETCHED, Address::Client(_)) => Err(Refusal("a question with a body")),
             (_, Address::Client(_) | Address::Replica(_)) => Err(Refusal("an answer that nobody asked for")),
         }
     }
@@ -237,7 +242,7 @@ impl Sink for Ingress {
             }
             Err(Foreign::Kind(QUERY)) => return self.shared.queries.take(origin, frame.slice(HEADER_BYTES..)),
             Err(Foreign::Kind(LOCAL)) => return self.answer_locally(origin, frame.slice(HEADER_BYTES..)),
-            Err(Foreign::Kind(kind @ (FOLLOW | CHANGED | DISK | FETCHED | PROCESS))) => {
+            Err(Foreign::Kind(kind @ (FOLLOW | CHANGED | DISK | REMEDY | FETCHED | PROCESS))) => {
                 return self.take_numbered(origin, kind, &frame[HEADER_BYTES..]);
             }
             Err(foreign) => {

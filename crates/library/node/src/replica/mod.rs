@@ -40,6 +40,7 @@ mod shortage;
 mod shutdown;
 mod stages;
 mod undo;
+mod unsaved;
 mod waiting;
 
 pub use data::stored_states;

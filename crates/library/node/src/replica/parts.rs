@@ -15,7 +15,7 @@ use super::notifier::Notifier;
 use super::options::ReplicaOptions;
 use super::outgoing::Outgoing;
 use super::queries::Progress;
-use super::shortage::tell_of_shortage;
+use super::shortage::{bring_checkpoints_about, own_client, tell_of_shortage};
 use crate::admin::{self, Admin};
 use crate::disk_space::{DiskSpace, Gauge, Setting, Watch, segment_bytes_max};
 use crate::files::{RecoveringMarker, ReplicaFolder};
@@ -100,7 +100,8 @@ impl<'a> Base<'a> {
         gauge: Gauge,
     ) -> Result<Self, RunError> {
         let cluster = folder.cluster();
-        let space = Arc::new(DiskSpace::new(folder.data(), gauge, Setting::of(cluster), metrics.clone()));
+        let setting = Setting::of(cluster, own_client(folder).as_ref());
+        let space = Arc::new(DiskSpace::new(folder.data(), gauge, setting, metrics.clone()));
         let limits = affordable(with_idle_timeout(options.limits.clone(), cluster), resources::open_files_max());
         let connectivity = Connectivity::new(&cluster.scope().membership);
         let roster = Arc::new(Roster::new(limits, connectivity.clone(), metrics.clone()));
@@ -181,6 +182,9 @@ impl<'a> Base<'a> {
             dial_others(folder, &identity, limits, (connectivity, metrics), (header, &reporter), main);
         let mut observers = observe(folder, members, connectivity.clone(), notifier.clone());
         observers.spawn(tell_of_shortage(space.clone(), origins.values().cloned().collect(), header));
+        if let Some(client) = own_client(folder) {
+            observers.spawn(bring_checkpoints_about(space.clone(), client));
+        }
         let admin = Admin::new(folder.id(), scope.membership, reporter, connectivity.clone(), metrics.clone());
         let admin = admin::serve(admin_listener, Arc::new(admin));
 

@@ -59,7 +59,6 @@ where
     let thread = thread::Builder::new().name("checkpoints".to_owned()).spawn(move || {
         lower_priority();
         let done = Listener(done);
-        space.holds(saver.newest_bytes(), || saver.state_bytes());
         for order in waiting {
             if stop.load(Ordering::Relaxed) {
                 break;
@@ -81,7 +80,6 @@ where
                 saver.renew()?;
                 meter.worked(saved_at);
             }
-            space.holds(saver.newest_bytes(), || saver.state_bytes());
         }
         Returned::Ok(Box::new(saver))
     })?;
@@ -124,7 +122,7 @@ fn save_when_there_is_space<D: Disk>(
         let saved = if is_short { saver.save_compactly(save.clone()) } else { saver.save(save.clone()) };
         match saved {
             Err(ExecutorError::Checkpoint(CheckpointError::Disk(error))) if error.is_for_want_of_room() => {
-                if !space.find_space() {
+                if !space.find_space_for_checkpoint() {
                     return Ok(None);
                 }
             }

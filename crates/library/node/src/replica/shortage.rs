@@ -1,12 +1,21 @@
-//! Tells the other replicas that the disk of this one is full, so that they stop what would fill it up further when f+1
-//! replicas say so.
+//! What a replica does about its full disk.
+//!
+//! It tells the other replicas, so that they stop what would fill the disk up further when f+1 replicas say so. And it
+//! brings checkpoints about if these would free space: they come only with batches, and writes are refused.
 
 use crate::disk_space::{DiskSpace, REMIND};
 use crate::transport::{Origin, Weight};
+use crate::{Client, ClientFolder, ClientOptions, ReplicaFolder};
 use bytes::Bytes;
 use std::sync::Arc;
+use synod_kernel::ClientId;
 use synod_kernel::frame::{DISK, Header};
+use synod_state::client::Outcome;
+use synod_state::governance::SystemOperation;
 use tokio::time::sleep;
+
+/// So many checkpoints free all that they can: one may be under way, one is full, and one removes those before it.
+const CHECKPOINTS_MAX: u64 = 3;
 
 /// Tells it on these connections as long as it is so, and when it is over. Never returns. The header may be of any
 /// kind.
@@ -23,5 +32,37 @@ pub(super) async fn tell_of_shortage(space: Arc<DiskSpace>, others: Vec<Arc<Orig
         }
         was_full = is_full;
         sleep(REMIND).await;
+    }
+}
+
+/// The replica's own client, if the descriptor lists one.
+pub(super) fn own_client(folder: &ReplicaFolder) -> Option<ClientFolder> {
+    folder.own_client().ok().filter(|client| folder.cluster().contents().replica_clients().contains(&client.id()))
+}
+
+/// Has requests ordered that change nothing, while the disk is full only of what checkpoints remove. If
+/// [`CHECKPOINTS_MAX`] have not helped, it goes on only after the state has lost a quarter. Never returns.
+pub(super) async fn bring_checkpoints_about(space: Arc<DiskSpace>, folder: ClientFolder) {
+    let descriptor = folder.cluster().contents();
+    // The page after the last client is empty. Whether this client may see it does not matter.
+    let nothing = SystemOperation::Clients { after: Some(ClientId::new([u8::MAX; 32])) }.encoded();
+    let requests_max = CHECKPOINTS_MAX * descriptor.parameters.checkpoint_interval;
+    let (mut left, mut state_bytes) = (requests_max, space.state_bytes());
+    loop {
+        sleep(REMIND).await;
+        if !space.report().is_full || space.state_bytes() < state_bytes / 4 * 3 {
+            (left, state_bytes) = (requests_max, space.state_bytes());
+        }
+        if left == 0 || !space.awaits_checkpoints() {
+            continue;
+        }
+        tracing::info!("empty requests are ordered, so that the next checkpoints free space on the disk");
+        let client = Client::connect_without_proofs(&folder, ClientOptions::new(descriptor.protocol.number())).await;
+        while left > 0 && space.awaits_checkpoints() {
+            match client.read(vec![nothing.clone()]).await {
+                Ok(Outcome::Committed { .. }) => left -= 1,
+                Ok(_) | Err(_) => sleep(REMIND).await,
+            }
+        }
     }
 }

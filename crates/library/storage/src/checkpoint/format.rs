@@ -4,8 +4,8 @@ use super::error::CheckpointError;
 use crate::Identity;
 use crate::tag::{Tag, TagKey, array};
 
-/// The name of the file that is being written at once.
-pub(super) const TEMPORARY: &str = "checkpoint.new";
+/// The name of the file of a checkpoint that is written at once, until it is durable.
+pub const TEMPORARY: &str = "checkpoint.new";
 
 /// The name of the draft. It may be large, and earlier releases remove no other unfinished file.
 pub(super) const DRAFT: &str = "checkpoint.tmp";

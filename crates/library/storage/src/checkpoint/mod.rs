@@ -42,6 +42,7 @@ mod store;
 
 pub(crate) use draft::Draft;
 pub use error::CheckpointError;
+pub use format::TEMPORARY;
 pub(crate) use format::sequence_of;
 pub(crate) use inspection::Inspection;
 pub(crate) use parity::repair;

@@ -22,6 +22,8 @@ pub struct Saver<D: Disk> {
     newest: Option<(Seq, Snapshot)>,
     /// Checkpoints since a full one was due and found no space.
     crowded: u32,
+    /// The bytes of the state for which a full checkpoint last found no space.
+    crowded_bytes: u64,
     /// The large full checkpoint that is being written.
     renewal: Option<Renewal<D::File>>,
     /// Checkpoints to wait for before another one is begun, because the last one failed.
@@ -32,7 +34,8 @@ pub struct Saver<D: Disk> {
     pub(super) repaired: Vec<String>,
 }
 
-/// After so many of them a full one is tried again: for a moment it uses up all free space.
+/// After so many of them a full one is tried again, unless the state shrinks earlier: for a moment it uses up all free
+/// space.
 const TRY_EVERY: u32 = 16;
 /// A full checkpoint with more bytes is written in parts of at least as many.
 const PART_BYTES: u64 = 1 << 20;
@@ -89,6 +92,7 @@ impl<D: Disk> Saver<D> {
             store,
             newest,
             crowded: 0,
+            crowded_bytes: 0,
             renewal: None,
             postponed: 0,
             part_bytes: PART_BYTES,
@@ -193,12 +197,17 @@ impl<D: Disk> Saver<D> {
     }
 
     /// The same on a disk that is short of space: prefers a full checkpoint also if it takes at most three quarters of
-    /// what the last one takes with all the changes before it, such as after many deletions.
+    /// what the last one takes with all the changes before it, such as after many deletions. Files that are no
+    /// longer needed are removed first.
     ///
     /// # Errors
     /// As [`Saver::save`].
     pub fn save_compactly(&mut self, save: Save) -> Result<Saved, ExecutorError> {
         self.stop_renewal()?;
+        // An installed state makes the older ones superfluous only once it is durable.
+        if save.keep_from < save.seq {
+            self.store.prune(save.keep_from.get())?;
+        }
         let is_due = self.store.should_rebase() || size(&save.state) <= self.store.newest_bytes() / 4 * 3;
         self.save_as(save, is_due)
     }
@@ -229,12 +238,16 @@ impl<D: Disk> Saver<D> {
         }
         match &self.newest {
             Some((parent, before)) if !self.store.must_rebase() => {
-                let is_tried = is_due && self.crowded.is_multiple_of(TRY_EVERY);
+                let has_shrunk = size(&state) < self.crowded_bytes / 4 * 3;
+                let is_tried = is_due && (has_shrunk || self.crowded.is_multiple_of(TRY_EVERY));
                 if is_tried && !found_no_space(save_base(&mut self.store, seq, &state))? {
                     self.crowded = 0;
                 } else {
                     self.store.save(seq.get(), root.0, Some(parent.get()), before.diff(&state))?;
                     self.crowded = if is_due { self.crowded + 1 } else { 0 };
+                    if is_tried {
+                        self.crowded_bytes = size(&state);
+                    }
                 }
             }
             Some(_) | None => {

@@ -1,7 +1,7 @@
 //! Replicas whose disks are full go on serving what needs no space, and take everything again by themselves.
 
 use super::{connect, count, end_all};
-use crate::disk_space::Measured;
+use crate::disk_space::{Measured, measure};
 use crate::fixture::{Running, Site, soon};
 use crate::{Client, ClientFolder, ClientOptions, DiskReport};
 use bytes::Bytes;
@@ -20,7 +20,8 @@ const TOTAL: u64 = 64 << 20;
 fn start(site: &Site, positions: std::ops::Range<usize>, free: &Arc<AtomicU64>) -> Vec<Running> {
     let gauge = || {
         let free = free.clone();
-        Box::new(move |_: &Path| Ok(Measured { total: TOTAL, free: free.load(Ordering::Relaxed), data: 1 << 20 }))
+        let measured = Measured { total: TOTAL, data: 1 << 20, ..Measured::default() };
+        Box::new(move |_: &Path| Ok(Measured { free: free.load(Ordering::Relaxed), ..measured }))
     };
     positions.map(|position| site.start_measured(position, gauge())).collect()
 }
@@ -108,5 +109,80 @@ async fn a_write_that_full_replicas_do_not_take_blocks_nothing_once_its_caller_h
     for _ in 0..synod_state::sessions::WINDOW {
         assert!(matches!(look(&client).await, Outcome::Committed { .. }));
     }
+    end_all(running);
+}
+
+/// The size of the disks that the replicas' own files fill, and of the values that do it.
+const SMALL: u64 = 32 << 20;
+const VALUE_BYTES: usize = 512 << 10;
+
+/// Starts the replicas on small disks, of which other files take `taken` bytes. No write fails there.
+fn start_small(site: &Site, taken: &Arc<AtomicU64>) -> Vec<Running> {
+    let gauge = || {
+        let taken = taken.clone();
+        Box::new(move |path: &Path| {
+            let measured = measure(path)?;
+            let reserve = path.join("reserve").metadata().map_or(0, |reserve| reserve.len());
+            let free = SMALL.saturating_sub(measured.data + reserve + taken.load(Ordering::Relaxed));
+            Ok(Measured { total: SMALL, free, ..measured })
+        })
+    };
+    (0..4).map(|position| site.start_measured(position, gauge())).collect()
+}
+
+async fn disk(client: &Client, replica: u16) -> DiskReport {
+    wait_until(client, replica, |_| true).await;
+    client.disk(ReplicaId::new(replica)).await.unwrap()
+}
+
+/// Stores a large value, and returns whether it did: not if the first replica says that its disk is full.
+async fn store(client: &Client, key: u8) -> bool {
+    tokio::select! {
+        () = wait_until(client, 0, |disk| disk.is_full) => false,
+        outcome = soon(client.call(vec![vec![key; VALUE_BYTES].into()])) => {
+            matches!(outcome, Ok(Outcome::Committed { .. }))
+        }
+    }
+}
+
+/// Does what the replicas advise, and waits until they take writes again.
+async fn delete_everything(client: &Client) {
+    for replica in 0..4 {
+        wait_until(client, replica, |disk| disk.is_full).await;
+        assert!(client.can_deletion_help(ReplicaId::new(replica)).await, "{:?}", disk(client, replica).await);
+    }
+    assert!(matches!(soon(client.call(vec![Bytes::from_static(b"clear")])).await, Ok(Outcome::Committed { .. })));
+    for replica in 0..4 {
+        wait_until(client, replica, |disk| !disk.is_full).await;
+    }
+    count(client).await;
+}
+
+#[tokio::test]
+async fn writes_stop_before_the_first_checkpoint_outgrows_the_disk_and_go_on_after_a_deletion() {
+    // The log of 40 values would fit, and their checkpoint would not.
+    let site = Site::with_own_clients(40);
+    let running = start_small(&site, &Arc::default());
+    let client = connect(&site).await;
+    let mut stored = 0;
+    while store(&client, stored).await {
+        stored += 1;
+        assert!(stored < 40, "the checkpoint is due");
+    }
+    assert!(disk(&client, 0).await.free_bytes > u64::from(stored) * VALUE_BYTES as u64, "{stored}");
+    delete_everything(&client).await;
+    end_all(running);
+}
+
+#[tokio::test]
+async fn space_that_only_checkpoints_free_comes_back_although_no_client_sends_anything() {
+    let (site, taken) = (Site::with_own_clients(16), Arc::new(AtomicU64::new(0)));
+    let running = start_small(&site, &taken);
+    let client = connect(&site).await;
+    for key in 0..14 {
+        assert!(store(&client, key).await, "{key}");
+    }
+    taken.store(disk(&client, 0).await.free_bytes - (1 << 20), Ordering::Relaxed);
+    delete_everything(&client).await;
     end_all(running);
 }

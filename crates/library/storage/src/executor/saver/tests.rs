@@ -303,6 +303,38 @@ fn on_a_disk_that_is_short_of_space_deletions_free_space_at_once() {
     assert!(sizes[0] > 10_000 && sizes[1] < 6_000, "{sizes:?}");
 }
 
+/// A state of so many entries of 1,000 bytes, as the checkpoint at `seq`, for which the one before it has to be kept.
+fn shrunk(seq: u64, entries: u8) -> Save {
+    let mut map = MerkleMap::new();
+    (0..entries).for_each(|key| drop(map.insert(&[key], &[key; 1000]).unwrap()));
+    Save { keep_from: Seq::new(seq - 1), ..checkpoint(Seq::new(seq), map.seal()) }
+}
+
+#[test]
+fn further_deletions_free_space_at_once_after_the_first_ones_were_too_few() {
+    let disk = MemoryDisk::new();
+    let mut saver = opened(&disk).saver;
+    saver.save_compactly(shrunk(1, 100)).unwrap();
+    disk.set_capacity(Some(disk.used() + 20_000));
+    saver.save_compactly(shrunk(2, 50)).unwrap();
+    assert!(saver.newest_bytes() > 100_000, "there is no space for half of the state");
+    saver.save_compactly(shrunk(3, 10)).unwrap();
+    assert!(saver.newest_bytes() < 20_000, "{}", saver.newest_bytes());
+}
+
+#[test]
+fn a_checkpoint_gets_the_space_of_those_that_are_no_longer_needed() {
+    let disk = MemoryDisk::new();
+    let mut saver = opened(&disk).saver;
+    saver.save_compactly(shrunk(1, 100)).unwrap();
+    saver.save_compactly(shrunk(2, 10)).unwrap();
+    disk.set_capacity(Some(disk.used()));
+    let root = saver.save_compactly(shrunk(3, 20)).unwrap().root;
+    assert_eq!(saver.store.sequences().collect::<Vec<_>>(), [2, 3]);
+    drop(saver);
+    assert_eq!(opened(&disk).state, root);
+}
+
 /// The states 1 to `count`: of some entries a few change each time, one is added, and one is removed.
 fn changing(entries: u8, bytes: usize, count: u64) -> Vec<(Seq, Snapshot)> {
     let mut map = MerkleMap::new();

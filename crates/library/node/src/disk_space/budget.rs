@@ -1,0 +1,104 @@
+//! How much of a disk has to be free, and what would help if less is. This only computes.
+
+use super::Measured;
+
+/// The smallest part of a disk that is too large for the reserve, and for a segment of the log.
+const RESERVE_SHARE: u64 = 16;
+pub(super) const SEGMENT_SHARE: u64 = 32;
+/// The reserve on a large disk, in bytes: space for two segments of the log, and as much for checkpoints.
+const RESERVE_MAX: u64 = 48 << 20;
+/// Thirds of the size of the state that checkpoints take, at most, on a disk that is short of space: the last full one,
+/// changes of a third of it, and a new full one.
+const CHECKPOINT_THIRDS: u64 = 7;
+/// The same on other disks, where there may be as many changes as there was state, and one more state in addition. From
+/// here on the disk is short of space, so that the changes can still be replaced with a full checkpoint.
+const COMFORTABLE_THIRDS: u64 = 12;
+/// The log is expected to take one of so many parts of the disk.
+const LOG_SHARE: u64 = 4;
+/// So many times the reserve is what an empty log may take: one segment and its spares.
+const EMPTY_LOG_RESERVES: u64 = 3;
+
+/// What checkpoints will have to hold, in bytes.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Demand {
+    /// The current state as a full checkpoint.
+    pub(crate) state: u64,
+    /// The changes in checkpoints that are sealed, and not durable yet. No deletion makes these smaller.
+    pub(crate) sealed: u64,
+    /// What was written since the last of them. The next checkpoint takes that much, or `state` if that is less.
+    pub(crate) written: u64,
+}
+
+/// A disk, and what is to be stored on it.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Budget {
+    pub(super) measured: Measured,
+    pub(super) demand: Demand,
+    /// Bytes of the log, at most, without faulty replicas.
+    pub(super) log_bytes_max: u64,
+    pub(super) has_reserve: bool,
+}
+
+impl Budget {
+    /// The size of the reserve, and of the distance that is kept from each limit.
+    pub(super) fn margin(&self) -> u64 {
+        RESERVE_MAX.min(self.measured.total / RESERVE_SHARE)
+    }
+
+    /// Bytes that the checkpoints up to the next one have yet to write. The log is shortened only after that.
+    pub(super) fn unsaved(&self) -> u64 {
+        let Demand { state, sealed, written } = self.demand;
+        sealed.saturating_sub(self.measured.unfinished) + written.min(state)
+    }
+
+    /// With fewer free bytes the disk is full.
+    pub(super) fn needed(&self) -> u64 {
+        self.lacking(CHECKPOINT_THIRDS).max(self.unsaved()) + self.margin()
+    }
+
+    /// With fewer free bytes the disk is short of space.
+    pub(super) fn comfortable(&self) -> u64 {
+        self.lacking(COMFORTABLE_THIRDS).max(self.unsaved()) + 2 * self.margin()
+    }
+
+    /// Whether there is space for the checkpoints that are sealed, if the reserve is given back.
+    pub(super) fn holds_sealed(&self) -> bool {
+        self.demand.sealed <= self.usable() + self.measured.unfinished
+    }
+
+    /// Whether the next checkpoints fit, and leave enough space when they have replaced the log and the older ones.
+    pub(super) fn suffices_after_checkpoints(&self) -> bool {
+        let log = self.log().max(EMPTY_LOG_RESERVES * self.margin());
+        let kept = self.demand.state / 3 * CHECKPOINT_THIRDS + log;
+        self.unsaved() <= self.usable() && kept + self.margin() + self.slack() <= self.usable() + self.measured.data
+    }
+
+    /// Whether there would be enough space at once if the state were empty, even after one more checkpoint of it.
+    pub(super) fn suffices_at_once_if_emptied(&self) -> bool {
+        self.emptied().needed() + self.unsaved() + self.slack() <= self.usable()
+    }
+
+    /// The same after all keys were deleted.
+    pub(super) fn emptied(&self) -> Self {
+        Self { demand: Demand { state: 0, ..self.demand }, ..*self }
+    }
+
+    /// Free bytes without which the disk does not hold so many thirds of the state, and the log.
+    fn lacking(&self, thirds: u64) -> u64 {
+        (self.demand.state / 3 * thirds + self.log()).saturating_sub(self.measured.data)
+    }
+
+    fn log(&self) -> u64 {
+        self.log_bytes_max.min((self.measured.free + self.measured.data) / LOG_SHARE)
+    }
+
+    /// Free bytes with those of the reserve.
+    fn usable(&self) -> u64 {
+        self.measured.free + if self.has_reserve { self.margin() } else { 0 }
+    }
+
+    /// What a disk has to leave free beyond what is needed, before it stops counting as full: the reserve and a margin.
+    fn slack(&self) -> u64 {
+        2 * self.margin()
+    }
+}
