@@ -90,7 +90,7 @@ tests:
           - exp_labels: {severity: warning, job: synod-replica, instance: a}
             exp_annotations:
               summary: No checkpoint becomes stable at replica a.
-              runbook: docs/operating/failures.md#a-replica-diverges
+              runbook: docs/operating/failures.md#check-the-cluster
 
   - name: six changes count, and a jump or a new epoch is one change
     interval: 1m
@@ -122,7 +122,7 @@ tests:
           - exp_labels: {severity: warning, job: synod-replica, instance: a}
             exp_annotations:
               summary: Replica a fetches the state, and makes no progress.
-              runbook: docs/operating/failures.md#no-replica-has-the-state
+              runbook: docs/operating/failures.md#check-the-cluster
 
   - name: a new epoch is reported
     interval: 1m
@@ -166,8 +166,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: synod-replica, instance: a}
             exp_annotations:
-              summary: Replica a holds evidence that a replica has lied.
-              runbook: docs/operating/failures.md#a-replica-is-accused
+              summary: Replica a says that it holds evidence against a replica.
+              runbook: docs/operating/failures.md#check-the-cluster
 
   - name: a bad frame of a replica counts, and neither a client nor another descriptor does
     interval: 1m

@@ -2,6 +2,8 @@
 #
 # An operator may be able to read only its own replica, so the rules judge the cluster by what one process reports.
 # Counters start again at each epoch, so the rules look only at their increase. `runbook` names a page of the manual.
+# A replica may lie, so its alerts lead to no procedure that gives up data or acts against another replica. They lead to
+# the status, which hears all replicas.
 groups:
   - name: synod-replica
     rules:
@@ -51,7 +53,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: No checkpoint becomes stable at replica {{ $labels.instance }}.
-          runbook: docs/operating/failures.md#a-replica-diverges
+          runbook: docs/operating/failures.md#check-the-cluster
 
       # Healthy replicas also change the view now and then, to try whether another primary is faster.
       - alert: SynodPrimaryKeepsChanging
@@ -69,7 +71,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Replica {{ $labels.instance }} fetches the state, and makes no progress.
-          runbook: docs/operating/failures.md#no-replica-has-the-state
+          runbook: docs/operating/failures.md#check-the-cluster
 
       - alert: SynodEpochChanged
         expr: changes(synod_epoch{job="synod-replica"}[15m]) > 0
@@ -91,8 +93,8 @@ groups:
         expr: synod_accused{job="synod-replica"} > 0
         labels: {severity: critical}
         annotations:
-          summary: Replica {{ $labels.instance }} holds evidence that a replica has lied.
-          runbook: docs/operating/failures.md#a-replica-is-accused
+          summary: Replica {{ $labels.instance }} says that it holds evidence against a replica.
+          runbook: docs/operating/failures.md#check-the-cluster
 
       # The reason `foreign` means only that the peer has another descriptor.
       - alert: SynodPeerSendsBadFrames

@@ -18,6 +18,7 @@ mod import;
 mod lab;
 mod late_replicas;
 mod levels;
+mod lost_writes;
 mod old_paths;
 mod page;
 mod prices;

@@ -88,8 +88,8 @@ impl Session {
         let full = full.iter().map(ReplicaId::to_string).collect::<Vec<_>>().join(", ");
         is_cause.then(|| {
             format!(
-                "THE DISKS ARE FULL of replicas {full}: they take no writes, only reads and deletions, until keys are \
-                 deleted or the disks enlarged"
+                "THE DISKS ARE FULL of replicas {full}: they take only reads and deletions until they have space \
+                 again; `synod status` says what helps"
             )
         })
     }
@@ -123,6 +123,11 @@ impl Session {
             });
         }
         asked.join_all().await
+    }
+
+    /// Reads again what was proved to the programs of the folder.
+    pub(crate) fn read_newest(&mut self) {
+        self.newest = Newest::read(&self.folder);
     }
 
     /// The client's folder, with the chain up to the newest epoch that the client knows.

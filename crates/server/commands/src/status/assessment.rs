@@ -5,8 +5,8 @@
 //! ordered depends on which replicas are connected: see [`Links`].
 
 use super::links::{Circle, Links};
-use std::collections::BTreeMap;
-use synod_kernel::{Membership, ReplicaId, ReplicaState, Seq, Status, View};
+use std::collections::{BTreeMap, BTreeSet};
+use synod_kernel::{Digest, Membership, ReplicaId, ReplicaState, Seq, Status, View};
 use synod_node::{DiskReport, Fetched};
 
 /// The status that a replica reported, or why it did not answer.
@@ -26,6 +26,8 @@ pub(crate) struct Assessment {
     writes: Writes,
     /// What the replicas report of their disks, as far as they do.
     disks: Vec<Option<DiskReport>>,
+    /// Whether each says that deleting keys can relieve its disk.
+    helped: Vec<bool>,
     /// How far they have fetched a state.
     fetched: Vec<Option<Fetched>>,
 }
@@ -67,16 +69,16 @@ impl Assessment {
         let executed = vouched(membership, answers().map(|status| status.executed)).unwrap_or_default();
         let links = Links::new(membership, connected);
         let (circle, writes) = (Circle::default(), Writes::Stopped);
-        let (membership, disks) = (*membership, Vec::new());
+        let (membership, disks, helped, fetched) = (*membership, Vec::new(), Vec::new(), Vec::new());
         let mut assessment =
-            Self { membership, window, view, executed, words, links, circle, writes, disks, fetched: Vec::new() };
+            Self { membership, window, view, executed, words, links, circle, writes, disks, helped, fetched };
         (assessment.circle, assessment.writes) = assessment.order();
         assessment
     }
 
-    /// The same with what the replicas report of their disks, in order.
-    pub(crate) fn with_disks(self, disks: Vec<Option<DiskReport>>) -> Self {
-        Self { disks, ..self }
+    /// The same with what the replicas report of their disks, and whether deleting keys can relieve these, in order.
+    pub(crate) fn with_disks(self, disks: Vec<Option<DiskReport>>, helped: Vec<bool>) -> Self {
+        Self { disks, helped, ..self }
     }
 
     /// The same with how far the replicas have fetched a state, in order.
@@ -105,6 +107,15 @@ impl Assessment {
     /// Whether replicas take writes: they stop when more disks are full than replicas may be faulty.
     pub(crate) fn have_disk_space(&self) -> bool {
         self.disks().filter(|(_, disk)| disk.is_full).count() <= usize::from(self.membership.tolerated())
+    }
+
+    /// Whether deleting keys makes the replicas take writes again: it relieves the full disk of an honest replica, and
+    /// leaves too few others full.
+    pub(crate) fn can_deletion_help(&self) -> bool {
+        let full = self.disks().filter(|(_, disk)| disk.is_full);
+        let (helped, others): (Vec<_>, Vec<_>) = full.partition(|(id, _)| self.helped.get(id.index()) == Some(&true));
+        let faults = usize::from(self.membership.tolerated());
+        helped.len() > faults && others.len() <= faults
     }
 
     /// The replicas with which a write would be ordered now, and whether they are enough.
@@ -230,12 +241,9 @@ impl Assessment {
         if is_stuck { recovering } else { Vec::new() }
     }
 
-    /// Whether nobody has executed what was proved to be executed up to this sequence number, although a quorum has
-    /// nothing more to load or fetch.
-    pub(crate) fn has_fallen_behind(&self, proved: u64) -> bool {
-        let states = self.words.iter().flatten().map(|status| status.replica_state());
-        let caught_up = states.filter(|state| matches!(state, Some(ReplicaState::Normal | ReplicaState::ViewChange)));
-        caught_up.count() >= self.needed() && self.words.iter().flatten().all(|status| status.executed.get() < proved)
+    /// Whether a quorum answers, and no honest replica is known to have executed this batch. That proves no loss.
+    pub(crate) fn may_lack(&self, seq: u64) -> bool {
+        self.has_quorum() && self.executed.get() < seq
     }
 
     /// How many replicas answer.
@@ -286,17 +294,34 @@ impl Assessment {
     pub(crate) fn awaits_checkpoint(&self) -> bool {
         let ahead = |status: &Status| status.executed.get().saturating_sub(status.checkpoint.get());
         let ahead = vouched(&self.membership, self.words.iter().flatten().map(ahead));
-        self.membership.weak() > 1 && ahead.is_some_and(|ahead| ahead >= self.window)
+        // One slow replica and a liar hold up nobody.
+        let stable = vouched(&self.membership, self.words.iter().flatten().map(|status| status.checkpoint));
+        let is_used_up = self.executed.get().saturating_sub(stable.unwrap_or_default().get()) >= self.window;
+        self.membership.weak() > 1 && is_used_up && ahead.is_some_and(|ahead| ahead >= self.window)
     }
 
     /// Checkpoints for which replicas report different states.
     pub(crate) fn diverged(&self) -> Vec<Seq> {
-        let mut states: BTreeMap<Seq, Vec<_>> = BTreeMap::new();
-        for status in self.words.iter().filter_map(|word| word.as_ref().ok()) {
-            states.entry(status.checkpoint).or_default().push(status.digest);
+        let checkpoints: BTreeSet<Seq> = self.words.iter().flatten().map(|status| status.checkpoint).collect();
+        checkpoints.into_iter().filter(|checkpoint| self.states_at(*checkpoint).len() > 1).collect()
+    }
+
+    /// The replicas that report another state at this checkpoint than f+1 others. None unless one state has so many.
+    pub(crate) fn outvoted(&self, checkpoint: Seq) -> Option<Vec<ReplicaId>> {
+        let (vouched, others): (Vec<_>, Vec<_>) =
+            self.states_at(checkpoint).into_values().partition(|replicas| replicas.len() >= self.membership.weak());
+        (vouched.len() == 1).then(|| others.concat())
+    }
+
+    /// Who reports which state at a checkpoint. A replica that knows none reports zeros.
+    fn states_at(&self, checkpoint: Seq) -> BTreeMap<Digest, Vec<ReplicaId>> {
+        let mut states: BTreeMap<_, Vec<_>> = BTreeMap::new();
+        for (id, status) in self.words().filter_map(|(id, word)| Some((id, word.as_ref().ok()?))) {
+            if status.checkpoint == checkpoint && status.digest != Digest::ZERO {
+                states.entry(status.digest).or_default().push(id);
+            }
         }
-        let differ = |(_, digests): &(Seq, Vec<_>)| digests.windows(2).any(|pair| pair[0] != pair[1]);
-        states.into_iter().filter(differ).map(|(seq, _)| seq).collect()
+        states
     }
 }
 

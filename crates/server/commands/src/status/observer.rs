@@ -1,6 +1,8 @@
-//! Asks a cluster about its state again and again, and follows it through its epochs. Nothing is ordered for that.
+//! Asks a cluster about its state again and again, and follows it through its epochs.
+//!
+//! Nothing is ordered for that, except one read if the cluster seems to have lost writes and cannot be read otherwise.
 
-use super::assessment::Assessment;
+use super::assessment::{Assessment, Writes};
 use super::culprits::{Culprits, Proofs};
 use super::governance::Governance;
 use super::implementations::Implementations;
@@ -18,6 +20,7 @@ use std::time::{Duration, Instant};
 use synod_kernel::Encode;
 use synod_kernel::descriptor::Cluster;
 use synod_kv::Operation;
+use synod_state::client::Outcome;
 use synod_stores::level;
 use synod_stores::quota::QuotaUsage;
 use synod_stores::store::Store;
@@ -85,6 +88,7 @@ impl Observer {
 
     /// Queries every replica, and does so again if the cluster turns out to have changed.
     pub(super) async fn sample(&mut self, timeout: Duration) -> Vec<Answer> {
+        self.session.read_newest();
         loop {
             let cluster = self.session.cluster();
             let answers = sample(&self.session.client, &cluster, timeout).await;
@@ -103,11 +107,13 @@ impl Observer {
         let words = answers.iter().map(|answer| answer.clone().map(|said| said.status.protocol)).collect();
         let usages = answers.iter().map(|answer| answer.as_ref().ok().map(|said| &said.status.usage));
         let disks = answers.iter().map(|answer| answer.as_ref().ok()?.disk).collect();
+        let helped = answers.iter().map(|answer| answer.as_ref().is_ok_and(|said| said.can_deletion_help)).collect();
         let fetched = answers.iter().map(|answer| answer.as_ref().ok()?.fetched).collect();
         let connected: Vec<Vec<_>> =
             usages.map(|usage| usage.into_iter().flat_map(table::connected).collect()).collect();
         let scope = self.cluster.scope();
-        Assessment::new(&scope.membership, scope.window, words, &connected).with_disks(disks).with_fetched(fetched)
+        let assessment = Assessment::new(&scope.membership, scope.window, words, &connected);
+        assessment.with_disks(disks, helped).with_fetched(fetched)
     }
 
     /// Asks for all else that a report has, and computes the rates since the previous answers.
@@ -126,8 +132,7 @@ impl Observer {
         let culprits = self.proofs.against(&self.cluster, &assessment, &self.dir);
         let addresses = self.cluster.contents().replicas.iter().map(|entry| entry.address.clone()).collect();
         self.last = answers;
-        let newest = Some(self.session.newest.clone())
-            .filter(|newest| newest.is_behind() || assessment.has_fallen_behind(self.committed(newest.seq())));
+        let newest = self.has_fallen_behind(&assessment).await.then(|| self.session.newest.clone());
         Findings {
             assessment,
             newest,
@@ -142,12 +147,27 @@ impl Observer {
         }
     }
 
-    /// What is certainly committed if a client was answered at this sequence number. Speculative answers come earlier,
-    /// but never before the last checkpoint is committed. A gateway notices the loss of what comes after that.
-    fn committed(&self, answered: u64) -> u64 {
-        let descriptor = self.cluster.contents();
-        let (before, interval) = (answered.saturating_sub(1), descriptor.parameters.checkpoint_interval);
-        if descriptor.protocol.speculates() { before - before % interval } else { answered }
+    /// Whether it is proved that acknowledged writes are lost.
+    ///
+    /// What replicas have executed is only a reason to look: after a restart they have to commit the end of their logs
+    /// again, and a speculative answer comes before the commit. But a verified read sees every acknowledged write.
+    async fn has_fallen_behind(&self, assessment: &Assessment) -> bool {
+        let Session { client, newest, .. } = &self.session;
+        if newest.is_behind() {
+            return true;
+        }
+        if !assessment.may_lack(newest.seq()) || Store::of(&self.cluster).is_err() {
+            return false;
+        }
+        if let Some(found) = client.query(probing_read()).await {
+            return found.seq.get() < newest.seq();
+        }
+        if assessment.writes() == Writes::Stopped {
+            return false;
+        }
+        // This read takes one of the lost sequence numbers, so a loss is recorded in the folder, as by other commands.
+        let outcome = client.read(vec![probing_read()]).await;
+        matches!(outcome, Ok(Outcome::Committed { seq, .. }) if newest.vouched(seq.get()).is_err())
     }
 
     async fn probe(&self) -> Probe {
@@ -155,7 +175,7 @@ impl Observer {
             return Probe::Impossible;
         }
         let begun = Instant::now();
-        let found = self.session.client.query(Operation::Get { key: PROBED_KEY }.to_bytes().into()).await;
+        let found = self.session.client.query(probing_read()).await;
         found.map_or(Probe::Unanswered, |_| Probe::Took(begun.elapsed()))
     }
 }
@@ -176,6 +196,10 @@ impl Findings {
             governance: self.governance.clone(),
         }
     }
+}
+
+fn probing_read() -> Bytes {
+    Operation::Get { key: PROBED_KEY }.to_bytes().into()
 }
 
 fn vitals(new: &Answer, old: &Answer) -> Option<Vitals> {

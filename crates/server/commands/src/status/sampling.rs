@@ -22,6 +22,8 @@ pub(super) struct Said {
     pub(super) status: NodeStatus,
     /// The space on its disk; `None` if it is of a release that does not say.
     pub(super) disk: Option<DiskReport>,
+    /// Whether deleting keys can relieve that disk.
+    pub(super) can_deletion_help: bool,
     /// How far it has fetched a state.
     pub(super) fetched: Option<Fetched>,
     /// How long its answer took, by our clock.
@@ -53,7 +55,8 @@ async fn ask(client: &Client, id: ReplicaId, address: &str, until: Instant) -> A
         match tokio::time::timeout_at(until, client.status(id)).await {
             Ok(Ok(status)) => {
                 let took = asked.elapsed();
-                return Ok(Said { disk: client.disk(id).await, fetched: client.fetched(id).await, status, took });
+                let (disk, can_deletion_help) = (client.disk(id).await, client.can_deletion_help(id).await);
+                return Ok(Said { disk, can_deletion_help, fetched: client.fetched(id).await, status, took });
             }
             Ok(Err(StatusError::NotConnected(_))) => {}
             Ok(Err(error @ (StatusError::NotAMember(_) | StatusError::Ended))) => return Err(error.to_string()),

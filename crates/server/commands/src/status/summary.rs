@@ -69,7 +69,16 @@ fn reasons(assessment: &Assessment) -> String {
 
 /// Warnings that must not be overlooked, one line each.
 pub(super) fn alarms(assessment: &Assessment) -> Vec<String> {
-    let contradiction = |seq| format!("DIVERGED: replicas report different states at checkpoint {seq}");
+    let contradiction = |seq| {
+        let blame = assessment.outvoted(seq).map_or_else(
+            || "too few agree to tell which of them is faulty".to_owned(),
+            |outvoted| {
+                let outvoted: Vec<String> = outvoted.iter().map(|id| format!("replica {id}")).collect();
+                format!("the fault lies with {}, and the others agree", outvoted.join(" and "))
+            },
+        );
+        format!("DIVERGED: replicas report different states at checkpoint {seq}; {blame}")
+    };
     let diverging = |(id, differing, checkpoints): (ReplicaId, u8, u8)| {
         format!(
             "DIVERGING: the state of replica {id} differs from the others' at {differing} of the last {checkpoints} \
@@ -87,7 +96,7 @@ pub(super) fn alarms(assessment: &Assessment) -> Vec<String> {
     let twice = assessment.running_twice().map(twice);
     let unstable = assessment.awaits_checkpoint().then(|| {
         "NO STABLE CHECKPOINT: writes wait until a quorum has saved the same state. Look for slow or full disks. If it \
-         lasts while the disks are idle, compare the states of two stopped replicas with `synod state diff`"
+         lasts while the disks are idle, compare copies of two replicas' folders with `synod state diff`"
             .to_owned()
     });
     contradictions
@@ -129,9 +138,14 @@ fn repairs(assessment: &Assessment) -> Vec<String> {
 
 fn full_disks(assessment: &Assessment) -> Option<String> {
     let disks = disks(assessment, |disk| disk.is_full)?;
+    let remedy = match (assessment.have_disk_space(), assessment.can_deletion_help()) {
+        (true, _) => "Do not delete keys for this: the other replicas take writes",
+        (false, true) => "Or delete keys; a store for etcd's clients also needs `etcdctl compact REVISION` afterwards",
+        (false, false) => "Do not delete keys for this: too few replicas say that it would help",
+    };
     Some(format!(
-        "DISK FULL: {disks}. A replica without space serves reads and deletions, and takes writes again by itself: \
-         delete keys, or enlarge its disk"
+        "DISK FULL: {disks}. A replica without space serves reads and deletions, and takes writes again by itself. \
+         Enlarge its disk, or remove other files from it. {remedy}"
     ))
 }
 

@@ -348,9 +348,12 @@ fn row(shown: &Shown<'_>, id: ReplicaId, word: &Word, columns: usize) -> Vec<Str
     row.push(state(assessment, id, status));
     row.extend([status.view.get(), status.executed.get(), assessment.lag(status)].map(|n| n.to_string()));
     row.push(status.checkpoint.to_string());
+    let is_doubtful = |checkpoint| assessment.outvoted(checkpoint).is_none_or(|outvoted| outvoted.contains(&id));
     row.push(match status.checkpoint {
         none if none == Seq::default() || status.digest == synod_kernel::Digest::ZERO => "-".to_owned(),
-        checkpoint if assessment.diverged().contains(&checkpoint) => format!("{} DIFFERS", status.digest),
+        checkpoint if assessment.diverged().contains(&checkpoint) && is_doubtful(checkpoint) => {
+            format!("{} DIFFERS", status.digest)
+        }
         _ => status.digest.to_string(),
     });
     row.extend(match &shown.vitals[id.index()] {

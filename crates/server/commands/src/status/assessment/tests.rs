@@ -173,6 +173,10 @@ fn different_states_at_one_checkpoint_are_noticed() {
     };
     let differ = assess(1, [checkpoint(b"a"), checkpoint(b"a"), checkpoint(b"b"), gone()]);
     assert_eq!(differ.diverged(), [Seq::new(4)]);
+    assert_eq!(differ.outvoted(Seq::new(4)), Some(vec![ReplicaId::new(2)]));
+    assert_eq!(assess(1, [checkpoint(b"a"), checkpoint(b"b"), gone(), gone()]).outvoted(Seq::new(4)), None);
+    let unknown = checkpoint(b"a").map(|status| Status { digest: Digest::ZERO, ..status });
+    assert_eq!(assess(1, [checkpoint(b"a"), checkpoint(b"a"), unknown, gone()]).diverged(), []);
     let agree = assess(1, [checkpoint(b"a"), checkpoint(b"a"), word(0, 5, &[]), gone()]);
     assert_eq!(agree.diverged(), []);
 }
@@ -199,12 +203,17 @@ fn what_is_repaired_is_named_with_its_progress_whatever_numbers_a_faulty_replica
 }
 
 #[test]
-fn a_cluster_has_not_fallen_behind_while_its_replicas_load_or_fetch() {
-    for (state, has) in [("normal", true), ("view-change", true), ("starting", false), ("transfer", false)] {
-        let words = || [word(0, 5, &[]), word(0, 5, &[]), doing(state, word(0, 0, &[])), gone()];
-        assert_eq!(assess(1, words()).has_fallen_behind(6), has, "{state}");
-        assert!(!assess(1, words()).has_fallen_behind(5));
-    }
+fn a_liar_can_neither_cause_nor_prevent_the_search_for_lost_writes() {
+    let may_lack = |lie, seq| assess(1, [5, 5, 5, lie].map(|executed| word(0, executed, &[]))).may_lack(seq);
+    assert!(may_lack(u64::MAX, 6) && !may_lack(0, 5));
+    assert!(!assess(1, [word(0, 5, &[]), word(0, 5, &[]), gone(), gone()]).may_lack(6), "nothing can be read");
+}
+
+#[test]
+fn a_liar_and_a_slow_replica_do_not_make_writes_wait_for_a_checkpoint() {
+    let at = |executed, stable| word(0, executed, &[]).map(|status| Status { checkpoint: Seq::new(stable), ..status });
+    assert!(!assess(1, [at(300, 256), at(300, 256), at(256, 0), at(300, 0)]).awaits_checkpoint());
+    assert!(assess(1, [at(256, 0), at(256, 0), at(256, 0), at(256, 256)]).awaits_checkpoint(), "nor hide that they do");
 }
 
 #[test]

@@ -29,15 +29,18 @@ fn vitals() -> Option<Vitals> {
 }
 
 fn shown<T>(words: Vec<Word>, show: impl FnOnce(&Shown<'_>) -> T) -> T {
-    shown_with(words, Vec::new(), show)
+    shown_with(words, Default::default(), show)
 }
 
-fn shown_with<T>(words: Vec<Word>, disks: Vec<Option<DiskReport>>, show: impl FnOnce(&Shown<'_>) -> T) -> T {
+/// What each replica says of its disk, and whether deleting keys can relieve it.
+type Disks = (Vec<Option<DiskReport>>, Vec<bool>);
+
+fn shown_with<T>(words: Vec<Word>, (disks, helped): Disks, show: impl FnOnce(&Shown<'_>) -> T) -> T {
     let members = Membership::new(4, Faults::Byzantine(1)).unwrap();
     let everybody: Vec<ReplicaId> = members.replicas().collect();
     let assessment =
         Assessment::new(&members, 256, words, &[const { Vec::new() }; 4].map(|_: Vec<ReplicaId>| everybody.clone()));
-    let assessment = assessment.with_disks(disks);
+    let assessment = assessment.with_disks(disks, helped);
     let addresses: Vec<String> = (0..4).map(|number| format!("10.0.0.{number}:7600")).collect();
     let vitals = [vitals(), vitals(), None, None];
     show(&Shown {
@@ -75,12 +78,14 @@ fn the_table_shows_who_leads_who_lags_and_who_is_gone() {
 #[test]
 fn a_faulty_replica_and_its_accusers_have_a_column() {
     let mut words = vec![status("normal", &[]), status("normal", &[0]), status("normal", &[0])];
-    words.push(status("normal", &[]).map(|status| Status { digest: Digest::ZERO, ..status }));
+    words.push(status("normal", &[]).map(|status| Status { digest: Digest::of("test", b"lie"), ..status }));
     let text = shown(words, |shown| to_text(shown, None));
     assert!(text.contains("DIVERGED: replicas report different states at checkpoint 128"), "{text}");
+    assert!(text.contains("the fault lies with replica 3,"), "{text}");
+    assert!(text.lines().filter(|line| line.contains("DIFFERS")).map(|line| &line[..1]).eq(["3"]), "{text}");
     assert!(text.contains("ACCUSED BY"), "{text}");
     let accused = text.lines().find(|line| line.starts_with("0 ")).unwrap();
-    assert!(accused.contains("ACCUSED") && accused.contains("DIFFERS") && accused.ends_with("1, 2"), "{accused}");
+    assert!(accused.contains("ACCUSED") && accused.ends_with("1, 2"), "{accused}");
     assert!(!text.contains("PROVED") && !text.contains("propose"), "accusations prove nothing: {text}");
 }
 
@@ -105,7 +110,8 @@ fn full_disks_are_named_and_stop_writes_when_there_are_too_many() {
     };
     let report = |disks: [Option<DiskReport>; 4]| {
         let words = vec![status("normal", &[]); 4];
-        let (text, json) = shown_with(words, disks.to_vec(), |shown| (to_text(shown, None), to_json(shown)));
+        let (text, json) =
+            shown_with(words, (disks.to_vec(), Vec::new()), |shown| (to_text(shown, None), to_json(shown)));
         (text, serde_json::to_value(json).unwrap())
     };
     let (text, json) = report([Some(disk(5 << 20)), Some(disk(30 << 20)), None, Some(disk(1 << 40))]);
@@ -121,6 +127,52 @@ fn full_disks_are_named_and_stop_writes_when_there_are_too_many() {
     let (text, json) = report([disk(0), disk(0), disk(1 << 40), disk(1 << 40)].map(Some));
     assert!(text.starts_with("no write is taken, because disks are full; tolerates 1 more fault: "), "{text}");
     assert_eq!(json["writes"], "stopped");
+}
+
+const FULL: DiskReport = DiskReport { free_bytes: 0, needed_bytes: 1, is_nearly_full: true, is_full: true };
+
+#[test]
+fn deleting_keys_is_advised_only_if_it_makes_the_replicas_take_writes_again() {
+    // For each replica whose disk is full, whether it says that deleting keys helps.
+    let is_advised = |helped: &[bool]| {
+        let disks = (vec![Some(FULL); helped.len()], helped.to_vec());
+        let text = shown_with(vec![status("normal", &[]); 4], disks, |shown| to_text(shown, None));
+        assert_ne!(text.contains("Or delete keys"), text.contains("Do not delete keys"), "{text}");
+        text.contains("Or delete keys")
+    };
+    assert!(is_advised(&[true; 4]) && is_advised(&[true; 2]));
+    assert!(is_advised(&[true, true, true, false]), "a liar does not hide the remedy");
+    assert!(!is_advised(&[true]) && !is_advised(&[true, false]), "a liar does not make up the remedy");
+    assert!(!is_advised(&[false; 4]) && !is_advised(&[true, true, false, false]));
+}
+
+#[test]
+fn whatever_one_replica_says_no_alarm_blames_another_or_asks_to_give_up_data() {
+    let states = ["normal", "starting", "recovering", "transfer", "view-change", "runs-twice", "diverging:8/8"];
+    let numbers = [0, 128, u64::MAX];
+    for (liar, state) in (0..4).flat_map(|liar| states.map(|state| (liar, state))) {
+        for (executed, checkpoint) in numbers.into_iter().flat_map(|one| numbers.map(|other| (one, other))) {
+            let mut words = vec![status("normal", &[]); 4];
+            words[liar] = status(state, &[0, 1, 2, 3]).map(|status| Status {
+                view: View::new(executed),
+                executed: Seq::new(executed),
+                checkpoint: Seq::new(checkpoint),
+                digest: Digest::of("test", b"lie"),
+                ..status
+            });
+            let disks = ((0..4).map(|id| (id == liar).then_some(FULL)).collect(), vec![true; 4]);
+            let (text, alarms) =
+                shown_with(words, disks, |shown| (to_text(shown, None), warnings(shown).collect::<String>()));
+            for remedy in ["no write", "put back", "Or delete", "NO STABLE CHECKPOINT", "STATE MISSING"] {
+                assert!(!text.contains(remedy), "{text}");
+            }
+            for honest in (0..4).filter(|id| *id != liar) {
+                assert!(!alarms.contains(&format!("replica {honest}")), "{text}");
+                let row = text.lines().find(|line| line.starts_with(&format!("{honest} "))).unwrap();
+                assert!(row.contains(" normal ") && !row.contains("DIFFERS"), "{text}");
+            }
+        }
+    }
 }
 
 #[test]

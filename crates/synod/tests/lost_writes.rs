@@ -1,0 +1,108 @@
+//! `synod status` reports lost writes if they are lost, and only then.
+
+use crate::support::{Cluster, Ended, Running, synod, text};
+use serde_json::Value;
+use std::fs;
+use std::ops::Range;
+use std::process::Command;
+
+/// So many reports are awaited, at most, until replicas have started.
+const REPORTS_MAX: usize = 100;
+
+fn put(cluster: &Cluster, count: usize) {
+    for _ in 0..count {
+        synod(&["kv", "--dir", text(&cluster.path("client")), "put", "key", "value"]).expect(0, &[]);
+    }
+}
+
+fn status(cluster: &Cluster) -> Ended {
+    synod(&["status", "--dir", text(&cluster.path("client")), "--json"])
+}
+
+fn start(cluster: &Cluster, id: u16) -> Running {
+    Running::start(cluster, &format!("replica-{id}"), "runs")
+}
+
+/// Loses the last write of a cluster with this protocol, and expects the alarm until the operator has acted.
+fn lose_one_write(protocol: &str) {
+    let cluster = Cluster::with(4, &["--protocol", protocol]);
+    let folders = [0, 1, 2, 3].map(|id| cluster.path(&format!("replica-{id}")));
+    let running = cluster.run();
+    put(&cluster, 2);
+    drop(running);
+    for folder in &folders {
+        assert!(Command::new("cp").arg("-a").arg(folder).arg(folder.with_extension("old")).status().unwrap().success());
+    }
+    let running = cluster.run();
+    put(&cluster, 1);
+    assert_eq!(status(&cluster).json()["fallen_behind"], false);
+    drop(running);
+    for folder in &folders {
+        fs::remove_dir_all(folder).unwrap();
+        fs::rename(folder.with_extension("old"), folder).unwrap();
+    }
+
+    let _running = cluster.run();
+    assert!((0..REPORTS_MAX).any(|_| status(&cluster).code == 4), "{protocol}");
+    assert_eq!(status(&cluster).expect(4, &[]).json()["fallen_behind"], true);
+    fs::remove_file(cluster.path("client").join("newest")).unwrap();
+    assert_eq!(status(&cluster).json()["fallen_behind"], false);
+}
+
+#[test]
+fn one_lost_write_is_reported_with_speculation() {
+    lose_one_write("speculative-pbft");
+}
+
+#[test]
+fn one_lost_write_is_reported_where_all_reads_are_ordered() {
+    lose_one_write("paxos");
+}
+
+/// Waits until these replicas all say what `is_so` expects. No report up to then may raise the alarm.
+fn wait_without_alarm(cluster: &Cluster, replicas: Range<usize>, is_so: impl Fn(&Value) -> bool) {
+    let has_come = |_| {
+        let report = status(cluster).json();
+        assert_eq!(report["fallen_behind"], false, "{report:#}");
+        report["replicas"].as_array().unwrap()[replicas.clone()].iter().all(&is_so)
+    };
+    assert!((0..REPORTS_MAX).any(has_come));
+}
+
+/// Restarts all replicas of a cluster that was changed to this protocol, so that they cannot commit their logs again
+/// until the primary is back.
+fn restart_without_the_primary(protocol: &str) {
+    let cluster = Cluster::with(4, &["--service", "etcd", "--checkpoint-interval", "8"]);
+    let [client, operator, change, approval] =
+        ["client", "operator", "change.toml", "dev.approval"].map(|name| cluster.path(name));
+    let (client, change) = (text(&client), text(&change));
+    let [voters @ .., absent] = cluster.run();
+    put(&cluster, 2);
+    let terms = ["--protocol", protocol, "--checkpoint-interval", "16", "--view-timeout-ms", "600000"];
+    synod(&[&["change", "propose", "--dir", client, "--out", change], &terms[..]].concat()).expect(0, &[]);
+    synod(&["change", "approve", change, "--dir", text(&operator)]).expect(0, &[]);
+    synod(&["change", "apply", change, text(&approval), "--dir", client]).expect(0, &[]);
+    wait_without_alarm(&cluster, 0..4, |replica| replica["state"] == "normal");
+    drop(absent);
+    // Beyond a multiple of the interval, and before the first checkpoint of the epoch.
+    let write = || synod(&["kv", "--dir", client, "--json", "put", "key", "value"]).expect(0, &[]).json();
+    let written = (0..=16).map(|_| write()["seq"].as_u64()).find(|seq| *seq > Some(16)).unwrap();
+    drop(voters);
+
+    let _backups = [1, 2, 3].map(|id| start(&cluster, id));
+    wait_without_alarm(&cluster, 1..4, |replica| {
+        replica["state"] == "normal" && replica["sequence"].as_u64() < written
+    });
+    let _primary = start(&cluster, 0);
+    wait_without_alarm(&cluster, 0..4, |replica| replica["sequence"].as_u64() >= written);
+}
+
+#[test]
+fn writes_that_replicas_have_yet_to_commit_again_are_not_lost() {
+    restart_without_the_primary("pbft");
+}
+
+#[test]
+fn speculative_writes_are_not_lost_in_an_epoch_that_began_between_two_checkpoints() {
+    restart_without_the_primary("speculative-pbft");
+}
