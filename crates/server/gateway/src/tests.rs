@@ -18,6 +18,7 @@ mod members;
 mod misuse;
 mod monitoring;
 mod options;
+mod queues;
 mod restricted;
 mod store;
 mod tls;

@@ -1,4 +1,7 @@
 //! TLS towards clients, with the files that etcd takes for it.
+//!
+//! The files are read again while the gateway runs. Its own certificate restricts nobody, so the last good one stays in
+//! use. The authorities do restrict, so only those count that are in their file now, whatever is wrong with the others.
 
 mod protocols;
 mod refusal;
@@ -17,10 +20,10 @@ use std::fmt::Display;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
-use std::time::{Duration, Instant, SystemTime};
+use std::time::{Duration, SystemTime};
 use synod_etcd::{Caller, MAX_NAME_BYTES};
 use tokio::task::spawn_blocking;
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
 use verifier::Verifier;
@@ -29,6 +32,8 @@ use x509_cert::der::{Decode, Encode};
 
 /// How often the files are read again, because certificates are renewed.
 const READ_AGAIN: Duration = Duration::from_secs(60);
+/// The same while nobody gets in, because the authorities cannot be read.
+const TRY_AGAIN: Duration = Duration::from_secs(1);
 /// How long a client may take to agree on keys.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -46,7 +51,7 @@ pub struct TlsFiles {
 /// Which certificate a client must have.
 #[derive(Clone, Debug)]
 pub struct ClientCertificates {
-    /// The authorities, one of which must have issued it.
+    /// The authorities, one of which must have issued it. While the file cannot be used, nobody gets in.
     pub authorities: PathBuf,
     /// Whether its common name is the name of a user, who does not have to log in then.
     pub name_users: bool,
@@ -68,7 +73,16 @@ pub struct TlsError {
 pub struct Tls {
     files: TlsFiles,
     protocols: TlsProtocols,
-    current: Mutex<(Arc<ServerConfig>, Instant)>,
+    current: Mutex<Loaded>,
+}
+
+/// What came of the last reading of the files.
+#[derive(Debug)]
+struct Loaded {
+    own: Arc<CertifiedKey>,
+    /// The error is that of the authorities.
+    config: Result<Arc<ServerConfig>, TlsError>,
+    read_at: Instant,
 }
 
 impl TlsFiles {
@@ -84,22 +98,23 @@ impl Tls {
     /// If one cannot be read or has not what it should have, if they do not belong together, or if the certificate has
     /// expired.
     pub fn open(files: TlsFiles, protocols: TlsProtocols) -> Result<Self, TlsError> {
-        let config = load(&files, &protocols)?;
+        let own = Arc::new(certified_key(&files, &protocols)?);
+        let config = Ok(configure(own.clone(), &files, &protocols)?);
         files.revoked().map(revocation::read_list).transpose()?;
-        Ok(Self { files, protocols, current: Mutex::new((config, Instant::now())) })
+        Ok(Self { files, protocols, current: Mutex::new(Loaded { own, config, read_at: Instant::now() }) })
     }
 
-    fn config(&self) -> Arc<ServerConfig> {
+    fn config(&self) -> Result<Arc<ServerConfig>, TlsError> {
         let mut current = self.current.lock().unwrap_or_else(PoisonError::into_inner);
-        let (config, read_at) = &mut *current;
-        if read_at.elapsed() > READ_AGAIN {
-            *read_at = Instant::now();
-            match load(&self.files, &self.protocols) {
-                Ok(new) => *config = new,
-                Err(error) => tracing::warn!("the gateway keeps the certificate that it has: {error}"),
+        if current.read_at.elapsed() > if current.config.is_ok() { READ_AGAIN } else { TRY_AGAIN } {
+            current.read_at = Instant::now();
+            let own = certified_key(&self.files, &self.protocols).map(|own| current.own = Arc::new(own));
+            current.config = configure(current.own.clone(), &self.files, &self.protocols);
+            if let (Err(error), Ok(_)) = (own, &current.config) {
+                tracing::warn!("the gateway keeps the certificate that it has: {error}");
             }
         }
-        config.clone()
+        current.config.clone()
     }
 
     /// Does the handshake with a client, and says which user it is if its certificate does. The error is `None` if the
@@ -108,7 +123,8 @@ impl Tls {
         &self,
         socket: S,
     ) -> Result<(TlsStream<S>, Option<Caller>), Option<Refusal>> {
-        let stream = timeout(HANDSHAKE_TIMEOUT, TlsAcceptor::from(self.config()).accept(socket)).await;
+        let config = self.config().map_err(Refusal::BrokenAuthorities)?;
+        let stream = timeout(HANDSHAKE_TIMEOUT, TlsAcceptor::from(config).accept(socket)).await;
         let stream = stream.map_err(|_| Refusal::Slow)?.map_err(|error| Refusal::of(&error))?;
         // After the handshake, so that it holds for resumed sessions, too, and strangers cannot have the file read.
         if let Some(file) = self.files.revoked().map(Path::to_owned) {
@@ -130,8 +146,12 @@ fn common_name(certificate: &CertificateDer<'_>) -> Option<String> {
     Some(name.value().into_owned()).filter(|name| !name.is_empty())
 }
 
-fn load(files: &TlsFiles, protocols: &TlsProtocols) -> Result<Arc<ServerConfig>, TlsError> {
-    let own = SingleCertAndKey::from(certified_key(files, protocols)?);
+/// Reads the authorities. The result resumes no session of an earlier one, which other authorities may have admitted.
+fn configure(
+    own: Arc<CertifiedKey>,
+    files: &TlsFiles,
+    protocols: &TlsProtocols,
+) -> Result<Arc<ServerConfig>, TlsError> {
     let builder = match &files.clients {
         None => protocols.builder().with_no_client_auth(),
         Some(clients) => {
@@ -139,7 +159,7 @@ fn load(files: &TlsFiles, protocols: &TlsProtocols) -> Result<Arc<ServerConfig>,
             protocols.builder().with_client_cert_verifier(Arc::new(verifier))
         }
     };
-    let mut config = builder.with_cert_resolver(Arc::new(own));
+    let mut config = builder.with_cert_resolver(Arc::new(SingleCertAndKey::from(own)));
     config.alpn_protocols = vec![b"h2".to_vec(), b"http/1.1".to_vec()];
     Ok(Arc::new(config))
 }

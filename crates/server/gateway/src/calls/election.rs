@@ -28,7 +28,8 @@ pub(super) async fn campaign(
     if before.is_some_and(|before| before.value != value) {
         say(&gateway, &key, value).await?;
     }
-    let revision = entry.wait(&key.name).await?;
+    // etcd answers that the candidate leads even if its key is gone, which makes two leaders at once.
+    let revision = entry.wait(&key.name).await?.ok_or_else(|| Status::unknown("election: session is expired"))?;
     entry.keep();
     Ok(pb::CampaignResponse { header: Some(gateway.header(revision)), leader: Some(key) })
 }

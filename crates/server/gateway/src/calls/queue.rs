@@ -89,8 +89,18 @@ impl QueueEntry {
         Ok((Self { gateway, key, created, lease, is_kept: false }, before))
     }
 
-    /// Waits until all older keys are deleted, and returns the revision of the store.
-    pub(super) async fn wait(&self, name: &Bytes) -> Result<Revision, Status> {
+    /// Waits until this entry is the oldest, and returns a revision at which it was. None if it has left the queue
+    /// meanwhile, mostly because its lease has ended.
+    pub(super) async fn wait(&self, name: &Bytes) -> Result<Option<Revision>, Status> {
+        self.wait_for_older(name).await?;
+        let range = KeyRange::one(self.key.clone());
+        let own = self.gateway.range(RangeRequest { range, ..RangeRequest::default() }).await?;
+        // A key of the same name that was created later is another entry, further back in the queue.
+        Ok(own.kvs.iter().any(|kv| kv.create_revision == self.created).then_some(own.revision))
+    }
+
+    /// Waits until all older keys are deleted.
+    async fn wait_for_older(&self, name: &Bytes) -> Result<(), Status> {
         let older = RangeRequest {
             range: members(name),
             limit: 1,
@@ -101,7 +111,7 @@ impl QueueEntry {
         };
         loop {
             let RangeResponse { revision, mut kvs, .. } = self.gateway.range(older.clone()).await?;
-            let Some(last) = kvs.pop() else { return Ok(revision) };
+            let Some(last) = kvs.pop() else { return Ok(()) };
             let mut follower = Follower::new(&self.gateway.feed, KeyRange::one(last.key), revision)?;
             while let Some(events) = follower.next().await? {
                 if events.iter().any(|event| event.kind == EventKind::Delete) {
@@ -120,15 +130,10 @@ impl QueueEntry {
 pub(super) async fn lock(gateway: Arc<Gateway>, request: pb::LockRequest) -> Result<pb::LockResponse, Status> {
     let (entry, _) =
         QueueEntry::join(gateway.clone(), &request.name, LeaseId::new(request.lease), Bytes::new()).await?;
-    entry.wait(&request.name).await?;
+    let revision = entry.wait(&request.name).await?.ok_or_else(|| Status::unknown("mutex: session is expired"))?;
     let key = entry.key.clone();
-    let range = KeyRange::one(key.clone());
-    let own = gateway.range(RangeRequest { range, ..RangeRequest::default() }).await?;
-    if own.kvs.is_empty() {
-        return Err(Status::unknown("mutex: session is expired"));
-    }
     entry.keep();
-    Ok(pb::LockResponse { header: Some(gateway.header(own.revision)), key })
+    Ok(pb::LockResponse { header: Some(gateway.header(revision)), key })
 }
 
 pub(super) async fn unlock(gateway: Arc<Gateway>, request: pb::UnlockRequest) -> Result<pb::UnlockResponse, Status> {

@@ -24,7 +24,7 @@ use synod_etcd::Error;
 use synod_kernel::request::MAX_REQUEST_BYTES;
 use tokio::task::spawn_blocking;
 use tokio::time::timeout;
-use tokio_stream::StreamExt;
+use tokio_stream::{Stream, StreamExt};
 use tonic::body::Body;
 use tonic::{Code, Status, Streaming};
 
@@ -38,8 +38,10 @@ const TRANSLATED_AT_ONCE: usize = 256 << 10;
 /// How many times its own bytes an answer is charged for its translation.
 const JSON_GROWTH: usize = 3;
 
+const SNAPSHOT: &str = "Snapshot";
+
 /// The paths below `/v3/`, and the services and methods behind them.
-const PATHS: [(&str, &str, &str); 45] = [
+const PATHS: [(&str, &str, &str); 46] = [
     ("kv/range", "etcdserverpb.KV", "Range"),
     ("kv/put", "etcdserverpb.KV", "Put"),
     ("kv/deleterange", "etcdserverpb.KV", "DeleteRange"),
@@ -60,6 +62,7 @@ const PATHS: [(&str, &str, &str); 45] = [
     ("maintenance/defragment", "etcdserverpb.Maintenance", "Defragment"),
     ("maintenance/hash", "etcdserverpb.Maintenance", "Hash"),
     ("maintenance/hashkv", "etcdserverpb.Maintenance", "HashKV"),
+    ("maintenance/snapshot", "etcdserverpb.Maintenance", SNAPSHOT),
     ("maintenance/transfer-leadership", "etcdserverpb.Maintenance", "MoveLeader"),
     ("auth/status", "etcdserverpb.Auth", "AuthStatus"),
     ("auth/authenticate", "etcdserverpb.Auth", "Authenticate"),
@@ -88,11 +91,8 @@ const PATHS: [(&str, &str, &str); 45] = [
 ];
 
 /// The paths of calls that the gateway refuses, and the services that they belong to.
-const REFUSED: [(&str, &str); 3] = [
-    ("cluster/", "etcdserverpb.Cluster/"),
-    ("maintenance/downgrade", "etcdserverpb.Maintenance/Downgrade"),
-    ("maintenance/snapshot", "etcdserverpb.Maintenance/Snapshot"),
-];
+const REFUSED: [(&str, &str); 2] =
+    [("cluster/", "etcdserverpb.Cluster/"), ("maintenance/downgrade", "etcdserverpb.Maintenance/Downgrade")];
 
 /// What follows the version in the path of a call; `None` for other paths. etcd 3.3 named the version `v3beta`.
 pub(super) fn call_path(uri: &Uri) -> Option<&str> {
@@ -123,6 +123,9 @@ pub(super) async fn answer(gateway: Arc<Gateway>, request: Request<Body>) -> Res
         let messages = encode(&method, &collect(body).await?)?;
         let pool = gateway.long_answers.clone();
         let mut answers = call(gateway, &method, parts, Body::new(Full::new(messages))).await?;
+        if method.name() == SNAPSHOT {
+            return download(method, answers, pool).await;
+        }
         if method.is_server_streaming() {
             let lines = answers.then(move |answer| {
                 let (method, pool) = (method.clone(), pool.clone());
@@ -136,6 +139,24 @@ pub(super) async fn answer(gateway: Arc<Gateway>, request: Request<Body>) -> Res
         Ok(Body::new(Full::new(translate(method.output(), answer, &pool, ("", String::new())).await?)))
     };
     body.await.map_or_else(|status| refusal(&status), |body| respond(StatusCode::OK, body))
+}
+
+/// The lines of a stream that is of use only if it is whole. A program like curl takes any body that ends in good order
+/// for a success. So a failure before the first answer is the response's status, and a later one breaks the body off.
+async fn download(
+    method: MethodDescriptor,
+    mut answers: impl Stream<Item = Result<Bytes, Status>> + Send + Unpin + 'static,
+    pool: Pool,
+) -> Result<Body, Status> {
+    let first = answers.next().await.transpose()?;
+    let lines = tokio_stream::iter(first.map(Ok)).chain(answers).then(move |answer| {
+        let (kind, pool) = (method.output(), pool.clone());
+        async move {
+            let line = async { translate(kind, answer?, &pool, ("{\"result\":", "}\n".to_owned())).await }.await;
+            line.map(Frame::data).inspect_err(|why| tracing::warn!("a snapshot is broken off: {}", why.message()))
+        }
+    });
+    Ok(Body::new(StreamBody::new(lines)))
 }
 
 /// The whole body of a request.
@@ -300,3 +321,6 @@ fn http_code(code: Code) -> StatusCode {
         Code::Cancelled | Code::Unknown | Code::Internal | Code::DataLoss => StatusCode::INTERNAL_SERVER_ERROR,
     }
 }
+
+#[cfg(test)]
+mod tests;

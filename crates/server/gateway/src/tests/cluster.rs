@@ -322,6 +322,12 @@ async fn root_gets_a_snapshot_that_verifies_and_nobody_else_does() {
     assert!(matches!(reader.header(), Header::Backup(backup) if backup.verify(site.client().chain()).is_ok()));
     reader.read(|_, value| is_found |= String::from_utf8_lossy(value).contains("in the file")).unwrap();
     assert!(is_found);
+    let (code, lines) = gateway.fetch("POST /v3/maintenance/snapshot", "{}").await;
+    // The file begins with "synod snapshot ", and the body ends with the empty chunk of HTTP.
+    assert!(
+        code == 200 && lines.contains(r#""blob":"c3lub2Qgc25hcHNob3Qg"#) && lines.ends_with("\n0\r\n\r\n"),
+        "{lines}"
+    );
 
     let (name, role, store) = ("root".to_owned(), "root".to_owned(), site.connect().await);
     let add = AuthRequest::UserAdd { name: name.clone(), password: None };
@@ -329,5 +335,7 @@ async fn root_gets_a_snapshot_that_verifies_and_nobody_else_does() {
         store.call(Operation::Auth(request).into()).await.unwrap();
     }
     assert_eq!(fetch().await.unwrap_err().code(), Code::InvalidArgument);
+    let (code, refusal) = gateway.fetch("POST /v3/maintenance/snapshot", "{}").await;
+    assert!(code == 400 && refusal.contains("user name is empty"), "{code} {refusal}");
     site.end();
 }

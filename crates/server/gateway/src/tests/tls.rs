@@ -127,6 +127,36 @@ async fn a_revoked_certificate_is_refused_from_the_next_handshake_on_and_all_are
     assert_eq!(heard().await, [false, false]);
 }
 
+/// `authority.pem` has issued `ann.pem`, and `self-signed.pem` has issued `reissued.pem`.
+#[tokio::test(start_paused = true)]
+async fn a_withdrawn_authority_ends_within_a_minute_whatever_is_wrong_with_the_files() {
+    let folder = tempfile::tempdir().unwrap();
+    let [own, authorities] = ["own", "trusted"].map(|name| folder.path().join(name));
+    let install = |name, path: &Path| fs::write(path, fs::read(file(name)).unwrap()).unwrap();
+    for unusable in ["ann.pem", "expired.pem", "revokes-ann.crl"] {
+        install("gateway.pem", &own);
+        install("authority.pem", &authorities);
+        let clients = Some(ClientCertificates { authorities: authorities.clone(), name_users: false, revoked: None });
+        let tls = open(TlsFiles { certificate: own.clone(), key: file("gateway.pem"), clients }).unwrap();
+        // Each client remembers its sessions, and tries to resume them.
+        let [old, new] = ["ann.pem", "reissued.pem"].map(|name| client(&TLS12, Some(name)));
+        let admitted = async || [shake(&tls, old.clone()).await.is_ok(), shake(&tls, new.clone()).await.is_ok()];
+        assert_eq!(admitted().await, [true, false]);
+
+        install(unusable, &own);
+        install("self-signed.pem", &authorities);
+        tokio::time::advance(Duration::from_secs(61)).await;
+        assert_eq!(admitted().await, [false, true], "{unusable}");
+
+        fs::write(&authorities, "").unwrap();
+        tokio::time::advance(Duration::from_secs(61)).await;
+        assert!(shake(&tls, new.clone()).await.unwrap_err().contains("nobody gets in while the authorities"));
+        install("authority.pem", &authorities);
+        tokio::time::advance(Duration::from_secs(2)).await;
+        assert_eq!(admitted().await, [true, false]);
+    }
+}
+
 #[test]
 fn what_is_wrong_with_a_file_is_said_before_anybody_connects() {
     for (certificate, key, wanted) in [

@@ -53,6 +53,8 @@ pub(crate) enum Refusal {
     Revoked(String),
     #[error("nobody gets in while the CRL cannot be read: {0}")]
     BrokenList(TlsError),
+    #[error("nobody gets in while the authorities of --trusted-ca-file cannot be read: {0}")]
+    BrokenAuthorities(TlsError),
     #[error(
         "the client has broken off with the alert {0:?}; most often the client does not trust the gateway's authority, \
          or misses the name that it has dialled in the subjectAltName of --cert-file"
