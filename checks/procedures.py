@@ -266,6 +266,15 @@ def drill(site: Deployment) -> None:
         raise Bad("the cluster of the drill lacks the first key")
 
 
+def piped_backups(site: Deployment) -> None:
+    """Nightly jobs compress a snapshot on its way, and fetch one with curl."""
+    site.follow("Compress or send a snapshot")
+    heading = "Save a snapshot through a gateway"
+    if not shutil.which("jq"):
+        raise LeftOut("jq is not installed", heading)
+    site.follow(heading)
+
+
 def upgrades(site: Deployment) -> None:
     """The cluster is restarted as for an upgrade, in both ways."""
     heading = "Upgrade one replica at a time"
@@ -304,7 +313,7 @@ def accused(site: Deployment) -> None:
 # `accused` leaves no cluster behind, so it comes last, and verifies the outcome itself.
 FAILURES: tuple[Callable[[Deployment], None], ...] = (
     *(down, cut_off, damaged, data_lost, machine_lost, older_copy, logs_lost, state_missing, rolled_back, runs_twice),
-    *(disk_full, store_full, diverges, view_changes, keys_deleted, drill, upgrades, accused),
+    *(disk_full, store_full, diverges, view_changes, keys_deleted, drill, piped_backups, upgrades, accused),
 )
 
 
@@ -344,7 +353,7 @@ def manual(run: Run, only: str | None = None) -> None:
 
     The pages are docs/tutorial.md, and failures.md, backup.md and upgrades.md in docs/operating. After each procedure
     the cluster has to be healthy and to hold exactly the acknowledged keys. A block of commands that no part runs is
-    an error. Parts that need etcdctl, or the right to mount a small disk, are left out with a message without them."""
+    an error. Parts that lack etcdctl, jq or the right to mount a small disk are left out with a message."""
     parts = ["tutorial", *map(part, FAILURES)]
     if only not in (None, *parts):
         raise CannotTry(f"there is no part `{only}`; there are {', '.join(parts)}")

@@ -1,6 +1,6 @@
 //! The evidence against a real replica that lies, from its discovery to a stranger who verifies it.
 
-use crate::support::{Cluster, Ended, Running, command, free_ports};
+use crate::support::{Cluster, Ended, Running, command, free_ports, text};
 use serde_json::{Value, json};
 use std::fs;
 use std::path::Path;
@@ -77,6 +77,12 @@ fn evidence_outlasts_restarts_epochs_and_the_liar_and_convinces_a_stranger() {
     assert_eq!((list["evidence"].as_array().unwrap().len(), &list["problems"][0]["replica"]), (1, &0.into()));
     run(&cluster, "evidence export e0-r0 --dir client --out early.evidence");
     run_in(&cluster.path(""), "evidence export e0-r0 --dir client --out early.evidence").expect(78, &["exists"]);
+    let client = cluster.path("client");
+    let mut export = command(&["evidence", "export", "e0-r0", "--dir", text(&client), "--out", "-"]);
+    let mut export = export.stdout(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap();
+    let mut verify = command(&["evidence", "verify", "-", "--descriptor", text(&client)]);
+    Ended::from(verify.stdin(export.stdout.take().unwrap()).output().unwrap()).expect(0, &[]);
+    assert!(export.wait().unwrap().success());
     run_in(&cluster.path(""), "evidence show e0-r1 --dir client").expect(1, &["no evidence e0-r1"]);
 
     // Replica 3 has its evidence in the log alone, as release 0.4.0 leaves it.

@@ -4,20 +4,23 @@
 //! root in the header. So it is written and verified in constant memory. `docs/auditing/backups.md` has the format.
 //!
 //! * `header` says which state a file holds, and verifies that a cluster had that state.
-//! * `format` encodes and reads the file, and `output` puts it on a disk.
+//! * `format` encodes and reads the file, and `packing` recognizes one that is compressed.
 //! * `certify` finds a recent state that f+1 replicas sign, and `download` fetches it from them.
+//! * `earlier` reads what an interrupted download has left.
 
 mod certify;
 mod download;
+mod earlier;
 mod format;
 mod header;
-mod output;
+mod packing;
 
 pub use certify::SaveError;
 pub use download::{Download, Progress};
-pub use format::{Reader, SnapshotError, encode};
+pub use earlier::Earlier;
+pub use format::{KIND, Reader, SnapshotError, encode};
 pub use header::{Backup, FirstState, Header, MAX_SOURCE_BYTES};
-pub use output::{Earlier, Output};
+pub use packing::Packed;
 
 use crate::files::{self, FileError};
 use std::fs::File;

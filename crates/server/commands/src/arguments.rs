@@ -1,6 +1,9 @@
 //! Values that several commands take.
 
+use crate::files::is_standard;
+use clap::builder::{PathBufValueParser, TypedValueParser};
 use std::ops::RangeInclusive;
+use std::path::PathBuf;
 use std::time::Duration;
 
 /// The durations that the command line accepts.
@@ -33,6 +36,12 @@ pub fn parse_seconds(text: &str, allowed: RangeInclusive<u64>) -> Result<u64, St
         return Ok(seconds);
     }
     Err(format!("between {} and {} seconds are possible", allowed.start(), allowed.end()))
+}
+
+/// Reads the name of a file to write, for a command that does not stream it through standard output.
+pub fn named_file() -> impl TypedValueParser<Value = PathBuf> {
+    let why = "this file cannot go to standard output; give it a name";
+    PathBufValueParser::new().try_map(move |path| if is_standard(&path) { Err(why) } else { Ok(path) })
 }
 
 /// humantime panics if a sum exceeds 2^64 seconds by a fraction. That takes a longer text than any valid duration.

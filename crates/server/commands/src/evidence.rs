@@ -8,8 +8,9 @@ mod report;
 
 pub use arguments::EvidenceCommand;
 
-use crate::ceremony::text::{next, say, shown, unusable};
+use crate::ceremony::text::{next, say, shown};
 use crate::failure::{Cause, Failure};
+use crate::files::{Target, advised, input};
 use crate::output::{self, typed};
 use crate::stderr::tell;
 use crate::trust::{tell_if_development, unverified};
@@ -17,9 +18,7 @@ use arguments::{Export, List, Show, Source, Verify};
 use gather::Held;
 use serde_json::json;
 use synod_kernel::change::Chain;
-use synod_node::files::{read_evidence, write_evidence};
-use synod_node::{FileError, FileProblem};
-use synod_state::evidence::EvidenceId;
+use synod_state::evidence::{EvidenceId, MAX_FILE_BYTES};
 
 /// Runs one of the commands.
 pub fn run(command: &EvidenceCommand) -> Result<(), Failure> {
@@ -53,28 +52,24 @@ fn show(Show { id, source, json }: &Show) -> Result<(), Failure> {
 }
 
 fn export(Export { id, source, out, json }: &Export) -> Result<(), Failure> {
-    if out.exists() {
-        return Err(unusable(out, "this file exists; remove it, or choose another --out"));
-    }
+    let target = Target::unused(out)?;
     let (_, Held { file, .. }) = find(source, *id)?;
-    write_evidence(out, &file)?;
+    target.write(&file)?;
     if *json {
         return output::print_json(
             &json!({ "id": id.to_string(), "file": out.to_string_lossy(), "bytes": file.len() }),
         );
     }
-    say(format_args!("Wrote evidence {id} to {} ({} bytes).", typed(out), file.len()))?;
+    say(format_args!("Wrote evidence {id} to {} ({} bytes).", target.name(), file.len()))?;
     let sentence = "Anybody who has the cluster's first descriptor can verify it offline:";
-    next(sentence, format_args!("evidence verify {} --descriptor descriptor.toml", typed(out)))
+    next(sentence, format_args!("evidence verify {} --descriptor descriptor.toml", advised(out)))
 }
 
 fn verify(Verify { file, trust, json }: &Verify) -> Result<(), Failure> {
     let trusted = trust.chain()?;
-    let verified = match read_evidence(file) {
-        Ok(bytes) => synod_replica::evidence::verify(&bytes, &trusted).map_err(|error| error.to_string()),
-        Err(FileError { problem: problem @ FileProblem::TooLarge { .. }, .. }) => Err(problem.to_string()),
-        Err(FileError { problem: FileProblem::Missing { .. }, .. }) => Err(unusable(file, "there is no such file"))?,
-        Err(error) => Err(error)?,
+    let verified = match input::read(file, MAX_FILE_BYTES)? {
+        bytes if bytes.len() > MAX_FILE_BYTES => Err(format!("it has more than {MAX_FILE_BYTES} bytes")),
+        bytes => synod_replica::evidence::verify(&bytes, &trusted).map_err(|error| error.to_string()),
     };
     let verified = match verified {
         Ok(verified) => verified,

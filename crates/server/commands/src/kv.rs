@@ -46,7 +46,7 @@ pub fn run(arguments: &Kv) -> Result<(), Failure> {
         },
     };
     check(&operation)?;
-    arguments.command.receipt().map_or(Ok(()), proof::file::check_free)?;
+    arguments.command.receipt().map(proof::file::target).transpose()?;
     let verified = session::block_on(async {
         let session = Session::open(&arguments.dir, arguments.timeout).await?;
         ask(&session, arguments, &operation).await
@@ -113,7 +113,8 @@ async fn ask_in<T>(
 
 /// Writes the receipt of an operation that was executed.
 fn keep(path: &Path, proved: Result<Proved, ProofError>) -> Result<(), Failure> {
-    let written = proved.map_err(|why| unverified(path, why)).and_then(|it| proof::file::write(path, it.proof()));
+    let proved = proved.map_err(|why| unverified(path, why));
+    let written = proved.and_then(|proved| proof::file::target(path)?.write(&proved.proof().to_file()));
     written.map_err(|failure| failure.and("the operation WAS executed, and only its receipt is missing"))
 }
 

@@ -15,6 +15,7 @@ pub mod client;
 pub mod completion;
 pub mod endorse;
 pub mod evidence;
+pub mod files;
 pub mod gateway;
 pub mod genesis;
 pub mod init;

@@ -2,17 +2,19 @@
 
 pub(crate) mod first;
 mod import;
+mod output;
 mod restore;
 mod save;
 mod summary;
 mod verify;
 
 use crate::failure::{Cause, Failure};
+use crate::files::input;
 use crate::trust::unverified;
 use clap::Subcommand;
 use std::fs::File;
 use std::path::Path;
-use synod_node::snapshot::{self, Reader, SnapshotError};
+use synod_node::snapshot::{Reader, SnapshotError};
 
 /// Save and verify backups, and make the first state of a new cluster
 #[derive(Debug, Subcommand)]
@@ -39,10 +41,7 @@ pub fn run(command: &SnapshotCommand) -> Result<(), Failure> {
 
 /// Opens a backup or a first state.
 pub(crate) fn open(path: &Path) -> Result<Reader<File>, Failure> {
-    if matches!(path.try_exists(), Ok(false)) {
-        return Err(Failure::new(Cause::Configuration, format_args!("{}: there is no such file", path.display())));
-    }
-    snapshot::open(path)?.map_err(refusal(path))
+    Reader::new(input::open(path)?).map_err(refusal(path))
 }
 
 /// Makes the failure for a file that is refused.

@@ -5,7 +5,8 @@ pub(crate) mod differences;
 use crate::ceremony::folders::Role;
 use crate::ceremony::text::{say, unusable};
 use crate::failure::{Cause, Failure};
-use crate::output::{self, typed};
+use crate::files::{input, is_standard};
+use crate::output;
 use crate::snapshot;
 use clap::{Args, Subcommand};
 use differences::{Differences, USUAL_LIMIT};
@@ -37,7 +38,7 @@ Examples:
   synod state diff cluster/replica-0 cluster/replica-2
   synod state diff monday.snapshot tuesday.snapshot --limit 50")]
 pub struct Diff {
-    /// A snapshot, or the folder of a replica that is stopped
+    /// A snapshot, - for one on standard input, or the folder of a replica that is stopped
     left: PathBuf,
     /// Another one
     right: PathBuf,
@@ -71,7 +72,12 @@ pub fn run(StateCommand::Diff(Diff { left, right, limit, json }): &StateCommand)
         output::print_json(&report)?;
     } else {
         for (at, (side, path)) in [("left: ", left), ("right:", right)].into_iter().enumerate() {
-            output::print(&format!("{side} {}, state {} after batch {}", typed(path), states[at].root(), seqs[at]))?;
+            output::print(&format!(
+                "{side} {}, state {} after batch {}",
+                input::name(path),
+                states[at].root(),
+                seqs[at]
+            ))?;
         }
         output::show(&differences.text(["left", "right"]))?;
         say(match (is_same, common) {
@@ -90,7 +96,7 @@ pub fn run(StateCommand::Diff(Diff { left, right, limit, json }): &StateCommand)
 }
 
 fn read(path: &Path) -> Result<States, Failure> {
-    if !path.is_dir() {
+    if is_standard(path) || !path.is_dir() {
         let reader = snapshot::open(path)?;
         let (seq, service) = (reader.header().name().seq, reader.header().service().cloned());
         return Ok(States::from([(seq, (reader.load().map_err(snapshot::refusal(path))?, service))]));

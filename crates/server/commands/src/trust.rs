@@ -3,6 +3,7 @@
 use crate::ceremony::folders::Role;
 use crate::ceremony::text::shown;
 use crate::failure::{Cause, Failure};
+use crate::files::is_standard;
 use crate::output;
 use crate::stderr::tell;
 use clap::Args;
@@ -48,7 +49,8 @@ pub(crate) fn tell_if_development(chain: &Chain) {
 
 /// The failure for a file that does not prove what it claims.
 pub(crate) fn unverified(path: &Path, why: impl Display) -> Failure {
-    Failure::new(Cause::Unverified, format_args!("{}: {}", path.display(), shown(&why.to_string())))
+    let name = if is_standard(path) { Path::new("standard input") } else { path };
+    Failure::new(Cause::Unverified, format_args!("{}: {}", name.display(), shown(&why.to_string())))
 }
 
 /// A replica with its operator, as in `2 (carol)`.

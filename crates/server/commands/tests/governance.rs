@@ -98,7 +98,7 @@ fn what_an_administrator_has_registered_ends_with_a_restore_a_removal_and_the_ad
     site.run("snapshot save nightly --dir alice/client");
     let restore = "snapshot restore nightly --descriptor alice/client";
     let restored = site.run(&format!("{restore} --keep shop --out first"));
-    let (left_out, kept) = restored.split_once("Wrote first").unwrap();
+    let (left_out, kept) = restored.split_once("Wrote the first state").unwrap();
     assert!(["dave", "backdoor"].iter().all(|name| left_out.contains(name) && !kept.contains(name)), "{restored}");
     assert!(site.ends_with(1, &format!("{restore} --check first")).contains("other clients"));
 

@@ -8,6 +8,7 @@ mod import;
 mod operators;
 mod proofs;
 mod readiness;
+mod streams;
 
 use std::process::Command;
 

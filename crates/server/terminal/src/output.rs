@@ -1,4 +1,6 @@
 //! Writes results to standard output, as text or as JSON. Everything else goes to standard error.
+//!
+//! A command that streams a file through standard output has its results written to standard error instead.
 
 mod columns;
 mod shell;
@@ -12,8 +14,11 @@ use crate::failure::{Cause, Failure};
 use serde::{Serialize, Serializer};
 use std::fmt::Write as _;
 use std::io::{self, ErrorKind, Write};
+use std::sync::atomic::{AtomicBool, Ordering};
 
 const SAYABLE: &str = "our reports have nothing that JSON cannot say";
+
+static IS_TAKEN_BY_FILE: AtomicBool = AtomicBool::new(false);
 
 /// Whether somebody still reads standard output.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -22,6 +27,11 @@ pub enum Reader {
     Listens,
     /// The reader has closed it.
     Gone,
+}
+
+/// From now on prints everything to standard error, because standard output carries a file.
+pub fn report_to_standard_error() {
+    IS_TAKEN_BY_FILE.store(true, Ordering::Relaxed);
 }
 
 /// Prints text, and a line end if it has none.
@@ -47,7 +57,10 @@ pub fn show_bytes(bytes: &[u8]) -> Result<Reader, Failure> {
 }
 
 fn write(pieces: &[&[u8]]) -> Result<Reader, Failure> {
-    let mut output = io::stdout().lock();
+    let mut output: Box<dyn Write> = match IS_TAKEN_BY_FILE.load(Ordering::Relaxed) {
+        true => Box::new(io::stderr().lock()),
+        false => Box::new(io::stdout().lock()),
+    };
     let written = pieces.iter().try_for_each(|piece| output.write_all(piece)).and_then(|()| output.flush());
     match written {
         Err(error) if error.kind() == ErrorKind::BrokenPipe => Ok(Reader::Gone),

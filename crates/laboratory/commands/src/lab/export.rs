@@ -21,7 +21,7 @@ Examples:
 pub(super) struct Export {
     /// A script or a trace [default: the whole course]
     file: Option<PathBuf>,
-    /// The file to write
+    /// The file to write, or - for standard output
     #[arg(long, value_name = "FILE")]
     out: PathBuf,
 }
@@ -31,6 +31,9 @@ pub(super) fn run(Export { file, out }: &Export) -> Result<(), Failure> {
         Some(file) => export_run(&read(file)?),
         None => export_course(),
     };
+    if synod_server::files::is_standard(out) {
+        return output::print(&page);
+    }
     fs::write(out, page).map_err(|error| Failure::new(Cause::Disk, format_args!("{}: {error}", out.display())))?;
     output::print(&format!("Wrote {}. Open it in a browser.", typed(out)))
 }

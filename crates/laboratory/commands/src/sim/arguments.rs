@@ -161,7 +161,7 @@ pub(super) struct Shrink {
     /// The trace file
     pub(super) file: PathBuf,
     /// The file for the shortened trace [default: beside the original, ending in .min.trace]
-    #[arg(long)]
+    #[arg(long, value_parser = synod_server::arguments::named_file())]
     pub(super) out: Option<PathBuf>,
     /// Try at most so many shorter candidates
     #[arg(long, value_name = "N", default_value_t = synod_lab::shrink::ATTEMPTS_MAX)]

@@ -79,14 +79,6 @@ pub fn read_evidence(path: &Path) -> Result<Bytes, FileError> {
     read(path, 0, MAX_FILE_BYTES)
 }
 
-/// Writes a new file with evidence that everybody may read, durably.
-///
-/// # Errors
-/// If the file exists, or the system refuses.
-pub fn write_evidence(path: &Path, file: &[u8]) -> Result<(), FileError> {
-    durable::write_new(path, 0o644, file)
-}
-
 fn check_length(path: &Path, bytes: u64) -> Result<(), FileError> {
     let maximum = MAX_FILE_BYTES as u64;
     if bytes > maximum { Err(FileError::new(path, FileProblem::TooLarge { bytes, maximum })) } else { Ok(()) }

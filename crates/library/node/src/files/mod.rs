@@ -22,11 +22,11 @@ mod undone;
 
 pub use client_folder::{CLIENT_KEY, ClientFolder, replica_client_seeds, write_client_folder};
 pub use cluster::{ClusterFile, OperatorSignature, RightsTable};
+pub(crate) use durable::open;
 pub use durable::{create_folder, read_small_text, write_text};
-pub(crate) use durable::{open, sync_parent};
 pub(crate) use entered::{entered, mark_as_entered};
 pub use error::{FileError, FileProblem};
-pub use evidence::{EvidenceFolder, read_evidence, write_evidence};
+pub use evidence::{EvidenceFolder, read_evidence};
 pub use folder::{
     DATA_FOLDER, DESCRIPTOR_FILE, FIRST_STATE_FILE, ReplicaFolder, ReplicaSettings, write_newcomer_folder,
     write_replica_folder,

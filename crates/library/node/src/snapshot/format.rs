@@ -7,7 +7,7 @@
 //! The chunks cover all keys in order. Zeros fill the file to a multiple of 512 bytes, and the SHA-256 of all that ends
 //! it, because etcd's clients expect that of a snapshot. The checksum only finds accidents in bytes that mean nothing.
 
-use super::Header;
+use super::{Header, Packed};
 use bytes::Bytes;
 use sha2::{Digest as _, Sha256};
 use std::io::{self, Read};
@@ -18,7 +18,7 @@ use synod_state::plain;
 use synod_storage::CHUNK_BYTES;
 
 /// What the first line of every format begins with.
-pub(super) const KIND: &[u8] = b"synod snapshot ";
+pub const KIND: &[u8] = b"synod snapshot ";
 const FORMAT: &[u8] = b"1\n";
 /// Bytes of a header, at most: as many as the file of a descriptor may have.
 const MAX_HEADER_BYTES: usize = 16 << 20;
@@ -33,6 +33,9 @@ pub enum SnapshotError {
     /// It does not begin like a snapshot.
     #[error("it is no snapshot of synod; if etcd has made it, use `synod snapshot import`")]
     NoSnapshot,
+    /// It is compressed, or wrapped in another way.
+    #[error(transparent)]
+    Packed(Packed),
     /// It has a format that this program does not know.
     #[error("its format is not 1; use the release of synod that has made it, or a later one")]
     OtherFormat,
@@ -161,8 +164,9 @@ impl<R: Read> Reader<R> {
     /// If the bytes do not begin like a snapshot of format 1.
     pub fn new(source: R) -> Result<Self, SnapshotError> {
         let mut input = Input { source, seen: Encoder::default() };
-        if !KIND.starts_with(&input.up_to(KIND.len())?) {
-            return Err(SnapshotError::NoSnapshot);
+        let head = input.up_to(KIND.len())?;
+        if !KIND.starts_with(&head) {
+            return Err(Packed::of(&head).map_or(SnapshotError::NoSnapshot, SnapshotError::Packed));
         }
         if input.exactly(FORMAT.len())? != FORMAT {
             return Err(SnapshotError::OtherFormat);

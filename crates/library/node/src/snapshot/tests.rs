@@ -113,26 +113,11 @@ async fn a_second_attempt_fetches_little_although_the_state_has_changed_and_the_
     let origin = synod_kernel::descriptor::Origin { seq: Seq::new(1), state: older.root() };
     let header = Header::First(FirstState { origin, service: None, source: String::new() });
     let bytes: Vec<u8> = encode(&header, &older).flatten().collect();
-    let mut interrupted = Output::create(&path).unwrap();
-    interrupted.write(&bytes[..bytes.len() - 1000]).unwrap();
-    assert!(Output::create(&path).is_err(), "it is still being written");
-    drop(interrupted);
-    // An attempt that fails at once loses nothing.
-    drop(Output::create(&path).unwrap());
+    fs::write(&path, &bytes[..bytes.len() - 1000]).unwrap();
 
-    let (mut output, mut download) = (Output::create(&path).unwrap(), download_from(&site, &[HONEST]).await);
-    download.reuse(output.earlier().unwrap());
-    output.write(&rest_of(&mut download).await.unwrap()).unwrap();
-    assert!(!path.exists());
-    output.finish().unwrap();
+    let mut download = download_from(&site, &[HONEST]).await;
+    download.reuse(Earlier::open(&path).unwrap());
+    let file = rest_of(&mut download).await.unwrap();
     assert!(download.progress().received < download.progress().bytes / 5, "{:?}", download.progress());
-    assert_eq!(open(&path).unwrap().unwrap().load().unwrap(), state(1));
-    assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 1);
-}
-
-#[test]
-fn a_file_that_is_no_snapshot_is_never_replaced() {
-    let file = tempfile::NamedTempFile::new().unwrap();
-    fs::write(file.path(), "the only copy of a key, which somebody has named by mistake").unwrap();
-    assert!(Output::create(file.path()).is_err());
+    assert_eq!(Reader::new(&file[..]).unwrap().load().unwrap(), state(1));
 }

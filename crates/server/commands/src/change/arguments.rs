@@ -33,7 +33,7 @@ pub struct Propose {
     #[arg(long)]
     pub(super) dir: PathBuf,
     /// The file to create
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, value_name = "FILE", value_parser = crate::arguments::named_file())]
     pub(super) out: PathBuf,
     /// How long the change can be approved and applied, e.g. 12h or 30days
     #[arg(long, value_name = "TIME", default_value = "14days", value_parser = parse_validity)]

@@ -77,7 +77,7 @@ Examples:
 pub struct Export {
     /// The ID from `evidence list`
     pub(super) id: EvidenceId,
-    /// The file to create
+    /// The file to create, or - for standard output
     #[arg(long, value_name = "FILE")]
     pub(super) out: PathBuf,
     #[command(flatten)]
@@ -96,7 +96,7 @@ a replica faulty, and with code 4 if it does not.
 Examples:
   synod evidence verify carol.evidence --descriptor descriptor.toml")]
 pub struct Verify {
-    /// The file that `evidence export` has written
+    /// The file that `evidence export` has written, or - for standard input
     pub(super) file: PathBuf,
     #[command(flatten)]
     pub(super) trust: Trust,

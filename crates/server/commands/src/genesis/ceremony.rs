@@ -33,7 +33,7 @@ pub struct DraftGenesis {
     #[arg(value_name = "CARD", required = true)]
     cards: Vec<PathBuf>,
     /// The file to create
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, value_name = "FILE", value_parser = crate::arguments::named_file())]
     out: PathBuf,
     /// The state to start from, which `synod snapshot restore` or `synod snapshot import` has made [default: the empty
     /// state]
@@ -84,7 +84,7 @@ pub(super) fn draft(DraftGenesis { cards, out, from, terms }: &DraftGenesis) -> 
             "Send {} and {} to every operator. Each of them checks the state, with the option --check of the command \
              that has made it, and then runs:",
             typed(out),
-            typed(from)
+            crate::files::advised(from)
         ),
     };
     next(sentence, sign)
@@ -92,7 +92,7 @@ pub(super) fn draft(DraftGenesis { cards, out, from, terms }: &DraftGenesis) -> 
 
 /// The option that names a first state, if there is one.
 fn option_from(path: Option<&Path>) -> String {
-    path.map(|path| format!(" --from {}", typed(path))).unwrap_or_default()
+    path.map(|path| format!(" --from {}", crate::files::advised(path))).unwrap_or_default()
 }
 
 /// The first descriptor of the cluster of these cards.

@@ -129,7 +129,8 @@ impl KvCommand {
 /// Whether a write is to be proved.
 #[derive(Args, Debug)]
 pub(crate) struct ReceiptArguments {
-    /// Write a receipt to this new file, with which `proof verify` shows the outcome to a third party
+    /// Write a receipt to this new or empty file, or with - to standard output. With it `proof verify` shows the
+    /// outcome to a third party
     #[arg(long, value_name = "FILE")]
     receipt: Option<PathBuf>,
 }

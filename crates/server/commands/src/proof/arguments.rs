@@ -37,7 +37,7 @@ pub struct Make {
     /// Prove it as of this revision, which must not be compacted; only with etcd's data model [default: the newest]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(i64).range(1..))]
     pub(super) rev: Option<i64>,
-    /// The file to write; it must not exist
+    /// The file to write, which must be new or empty, or - for standard output
     #[arg(long, value_name = "FILE")]
     pub(super) out: PathBuf,
     /// The client's folder
@@ -72,7 +72,7 @@ Examples:
   synod proof verify color.proof --descriptor descriptor.toml
   synod proof verify shop.proof --descriptor cluster/client --json")]
 pub struct Verify {
-    /// The proof or the receipt
+    /// The proof or the receipt, or - for standard input
     pub(super) file: PathBuf,
     #[command(flatten)]
     pub(super) trust: Trust,

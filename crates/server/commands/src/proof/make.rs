@@ -8,6 +8,7 @@ use super::file;
 use super::report::Report;
 use crate::ceremony::text::{misuse, next, say};
 use crate::failure::{Cause, Failure};
+use crate::files::advised;
 use crate::output;
 use crate::session::{self, Session};
 use bytes::Bytes;
@@ -33,7 +34,7 @@ enum Wanted {
 
 pub(super) fn run(arguments: &Make) -> Result<(), Failure> {
     let wanted = Wanted::of(&arguments.subject)?;
-    file::check_free(&arguments.out)?;
+    let target = file::target(&arguments.out)?;
     let (proved, claim) = session::block_on(async {
         let session = Session::open(&arguments.dir, arguments.timeout).await?;
         for _ in 0..ATTEMPTS {
@@ -50,14 +51,14 @@ pub(super) fn run(arguments: &Make) -> Result<(), Failure> {
         );
         Err(Failure::new(Cause::Failed, sentence))
     })?;
-    file::write(&arguments.out, proved.proof())?;
+    target.write(&proved.proof().to_file())?;
     let report = Report::new(&proved, &claim, proved.chain());
     if arguments.json {
         return output::print_json(&report);
     }
     report.print()?;
-    say(format_args!("\nWrote {}.", arguments.out.display()))?;
-    let verify = format_args!("proof verify {} --descriptor descriptor.toml", output::typed(&arguments.out));
+    say(format_args!("\nWrote the proof to {}.", target.name()))?;
+    let verify = format_args!("proof verify {} --descriptor descriptor.toml", advised(&arguments.out));
     next("Anybody who has the cluster's descriptor can verify it:", verify)
 }
 

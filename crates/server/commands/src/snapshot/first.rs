@@ -1,20 +1,27 @@
 //! The first state of a new cluster: how it is written and checked, and how the ceremony reads it.
 
+use super::output::Output;
+use super::refusal;
 use super::summary::Summary;
-use super::{open, refusal};
 use crate::ceremony::review;
 use crate::ceremony::terms::Terms;
 use crate::ceremony::text::{misuse, next, refused, say, shown, spelled, unusable};
 use crate::failure::{Cause, Failure};
-use crate::output::{self, typed};
+use crate::files::{
+    Target, advised,
+    input::{self, subject},
+};
+use crate::output;
 use crate::state::differences::{Differences, USUAL_LIMIT};
 use clap::Args;
-use std::fs::{self, File};
+use std::fs::{self, File, OpenOptions};
+use std::io::{self, Read, Seek};
+use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 use synod_kernel::descriptor::{Draft, Grant, Origin, ServiceName};
 use synod_node::files::FIRST_STATE_FILE;
-use synod_node::snapshot::{self, FirstState, Header, Output, Reader};
+use synod_node::snapshot::{self, FirstState, Header, KIND, Reader};
 use synod_state::governance::{Inherited, Registration};
 use synod_state::map::Snapshot;
 use synod_stores::quota::Quota;
@@ -25,22 +32,20 @@ use synod_stores::store::Store;
 #[derive(Args, Debug)]
 #[group(required = true, multiple = false)]
 pub(crate) struct Destination {
-    /// The file to create
+    /// The file to create, or - for standard output
     #[arg(long, value_name = "FILE")]
     out: Option<PathBuf>,
-    /// Write nothing, and check that somebody else's file has the same state
+    /// Write nothing, and check that somebody else's file has the same state; - is standard input
     #[arg(long, value_name = "FILE")]
     check: Option<PathBuf>,
 }
 
 impl Destination {
-    /// The state that is to be checked, if there is one. Refuses a file to create that exists.
+    /// The state that is to be checked, if there is one. Refuses a file to create that has content.
     pub(crate) fn given(&self) -> Result<Option<(FirstState, Snapshot)>, Failure> {
-        if let Some(out) = self.out.as_ref().filter(|out| out.exists()) {
-            return Err(unusable(out, "this file exists; remove it, or choose another --out"));
-        }
+        self.out.as_deref().map(Target::unused).transpose()?;
         let load = |path: &PathBuf| {
-            let (reader, about) = open_first(path)?;
+            let (reader, about) = open_first(path, input::open(path)?)?;
             Ok((about, reader.load().map_err(refusal(path))?))
         };
         self.check.as_ref().map(load).transpose()
@@ -57,15 +62,16 @@ impl Destination {
         let mut first = First::new(path, about.clone());
         state.range(&[], None).for_each(|(key, value)| first.see(key, value));
         let Some((theirs, their_state)) = given else {
-            write(path, about, state)?;
-            say(format_args!("Wrote {}. {}", typed(path), first.describe()))?;
-            let from = typed(path);
+            let target = Target::unused(path)?;
+            write(&target, about, state)?;
+            say(format_args!("Wrote the first state to {}. {}", target.name(), first.describe()))?;
+            let from = advised(path);
             next("For a development cluster, run:", format_args!("genesis dev --from {from} --dir FOLDER"))?;
             let sentence = "For a cluster of several operators, each makes a card with `init`. Then run:";
             return next(sentence, format_args!("genesis draft *.card --from {from} --out draft.toml"));
         };
         if (theirs.origin, &theirs.service) == (about.origin, &about.service) {
-            return say(format_args!("{} has the same state as yours. {}", typed(path), first.describe()));
+            return say(format_args!("{} has the same state as yours. {}", subject(path), first.describe()));
         }
         let differences =
             Differences::between(Store::of_service(about.service.as_ref()), [&their_state, state], USUAL_LIMIT);
@@ -90,14 +96,14 @@ fn clients_of(state: &Snapshot) -> Vec<Registration> {
     inherited.clients
 }
 
-fn write(path: &Path, about: &FirstState, state: &Snapshot) -> Result<(), Failure> {
-    let mut output = Output::create(path)?;
+fn write(target: &Target, about: &FirstState, state: &Snapshot) -> Result<(), Failure> {
+    let mut output = Output::create(target)?;
     snapshot::encode(&Header::First(about.clone()), state).try_for_each(|bytes| output.write(&bytes))?;
-    Ok(output.finish()?)
+    output.finish()
 }
 
-fn open_first(path: &Path) -> Result<(Reader<File>, FirstState), Failure> {
-    let reader = open(path)?;
+fn open_first<R: Read>(path: &Path, source: R) -> Result<(Reader<R>, FirstState), Failure> {
+    let reader = Reader::new(source).map_err(refusal(path))?;
     match reader.header().clone() {
         Header::First(about) => Ok((reader, about)),
         Header::Backup(_) => {
@@ -109,6 +115,8 @@ fn open_first(path: &Path) -> Result<(Reader<File>, FirstState), Failure> {
 /// The file of a first state, which was read to its end.
 pub(crate) struct First {
     path: PathBuf,
+    /// What was read, because a pipe cannot be opened again. None if the state was made here.
+    file: Option<File>,
     about: FirstState,
     summary: Summary,
     inherited: Inherited,
@@ -117,7 +125,7 @@ pub(crate) struct First {
 impl First {
     fn new(path: &Path, about: FirstState) -> Self {
         let summary = Summary::new(about.service.as_ref());
-        Self { path: path.to_owned(), about, summary, inherited: Inherited::default() }
+        Self { path: path.to_owned(), file: None, about, summary, inherited: Inherited::default() }
     }
 
     fn see(&mut self, key: &[u8], value: &bytes::Bytes) {
@@ -127,13 +135,14 @@ impl First {
 
     /// Reads the file of an option `--from`, and verifies that it has the whole state that it names.
     pub(crate) fn read(path: &Path) -> Result<Self, Failure> {
-        let (reader, about) = open_first(path)?;
+        let file = input::open_seekable(path, |head| head.starts_with(KIND))?;
+        let (reader, about) = open_first(path, &file)?;
         let mut first = Self::new(path, about);
         reader.read(|key, value| first.see(key, value)).map_err(refusal(path))?;
         if first.inherited.has_foreign_record {
             return Err(unusable(path, "it has records of governance that no restore makes; do not use it"));
         }
-        Ok(first)
+        Ok(Self { file: Some(file), ..first })
     }
 
     /// Reads the file, if one is given, and checks that a descriptor starts from it.
@@ -194,7 +203,13 @@ impl First {
     /// Puts the file into the folder of a replica, which loads it at its first start.
     pub(crate) fn install(&self, replica: &Path) -> Result<(), Failure> {
         let (path, unfinished) = (replica.join(FIRST_STATE_FILE), replica.join("first.unfinished"));
-        let copied = fs::copy(&self.path, &unfinished).and_then(|_| File::open(&unfinished)?.sync_all());
+        let mut source = self.file.as_ref().expect("only a state that was read is installed");
+        let copy = OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&unfinished);
+        let copied = copy.and_then(|mut copy| {
+            source.rewind()?;
+            io::copy(&mut source, &mut copy)?;
+            copy.sync_all()
+        });
         let named = copied.and_then(|()| fs::rename(&unfinished, &path)).and_then(|()| File::open(replica)?.sync_all());
         named.inspect_err(|_| drop(fs::remove_file(&unfinished))).map_err(|error| refused(&path, &error))
     }

@@ -7,15 +7,19 @@ use super::first::Destination;
 use super::summary::counted;
 use crate::ceremony::text::{say, shown};
 use crate::failure::{Cause, Failure};
+use crate::files::{input, is_standard};
 use crate::output::{self, Layout};
+use crate::trust::unverified;
 use clap::{ArgGroup, Args};
-use std::io::ErrorKind;
+use std::fs::File;
+use std::io::{Cursor, ErrorKind};
+use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use synod_etcd::Contents;
 use synod_import::{Access, FileError, Identity, Item, Login, Loss, RunningError, Source};
 use synod_kernel::Seq;
 use synod_kernel::descriptor::{Origin, ServiceName};
-use synod_node::snapshot::FirstState;
+use synod_node::snapshot::{FirstState, Packed};
 use synod_state::Space;
 use synod_state::map::{MerkleMap, Snapshot};
 use synod_stores::quota::Quota;
@@ -38,7 +42,8 @@ Examples:
   synod snapshot import --endpoint https://etcd.example:2379 --cacert ca.pem \\
       --user root --check first.state")]
 pub struct Import {
-    /// A file of `etcdctl snapshot save`, or the member/snap/db of a stopped etcd, of etcd 3.4 to 3.6
+    /// A file of `etcdctl snapshot save`, or the member/snap/db of a stopped etcd, of etcd 3.4 to 3.6; - is
+    /// standard input
     #[arg(long, value_name = "FILE", group = "etcd")]
     file: Option<PathBuf>,
     /// One member of a running etcd
@@ -67,7 +72,7 @@ pub(super) fn run(arguments: &Import) -> Result<(), Failure> {
     let given = arguments.destination.given()?;
     let login = arguments.user.as_deref().map(login_of).transpose()?;
     let import = match &arguments.file {
-        Some(path) => synod_import::read_file(path).map_err(|error| file_failure(path, &error))?,
+        Some(path) => read_file(path)?,
         None => read_running(arguments, login.clone())?,
     };
     say(describe(&import))?;
@@ -103,6 +108,18 @@ pub(super) fn run(arguments: &Import) -> Result<(), Failure> {
     let about = FirstState { origin, service: Some(at_newest_level(&service)), source: "etcd".to_owned() };
     arguments.destination.deliver(&about, &state, given)?;
     caveat.iter().try_for_each(|caveat| say(format_args!("\n{caveat}")))
+}
+
+/// A database is not read from front to back, so a stream has to be copied first.
+fn read_file(path: &Path) -> Result<synod_import::Import, Failure> {
+    let is_database = |head: &[u8]| !matches!(synod_import::read_database(Cursor::new(head)), Err(FileError::Foreign));
+    let copy = input::is_stream(path).then(|| input::open_seekable(path, is_database)).transpose()?;
+    let read = copy.as_ref().map_or_else(|| synod_import::read_file(path), synod_import::read_database);
+    read.map_err(|error| {
+        let (file, mut head) = (copy.map_or_else(|| File::open(path), Ok), [0; 16]);
+        let packed = file.and_then(|file| file.read_exact_at(&mut head, 0)).ok().and_then(|()| Packed::of(&head));
+        packed.map_or_else(|| file_failure(path, &error), |packed| unverified(path, packed))
+    })
 }
 
 fn login_of(user: &str) -> Result<Login, Failure> {
@@ -224,7 +241,8 @@ fn file_failure(path: &Path, error: &FileError) -> Failure {
         | FileError::Damaged(_)
         | FileError::Impossible(_) => Cause::Unverified,
     };
-    Failure::new(cause, format_args!("{}: {error}", path.display()))
+    let name = if is_standard(path) { Path::new("standard input") } else { path };
+    Failure::new(cause, format_args!("{}: {error}", name.display()))
 }
 
 fn running_failure(error: &RunningError) -> Failure {

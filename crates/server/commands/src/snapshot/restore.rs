@@ -6,7 +6,7 @@ use super::{refusal, summary};
 use crate::ceremony::retention::{Choice, tell_of};
 use crate::ceremony::text::{misuse, say};
 use crate::failure::Failure;
-use crate::output::typed;
+use crate::files::input::subject;
 use crate::trust::Trust;
 use clap::Args;
 use std::path::PathBuf;
@@ -33,7 +33,7 @@ Examples:
   synod snapshot restore nightly.snapshot --descriptor old/descriptor.toml \\
       --check first.state")]
 pub struct Restore {
-    /// The backup
+    /// The backup, or - for standard input
     file: PathBuf,
     #[command(flatten)]
     trust: Trust,
@@ -67,7 +67,7 @@ pub(super) fn run(
     let why = "the descriptor names no service, but the state is not that of the key-value store; add --own-service";
     let Restored { seq: first, service, state } = restored.ok_or_else(|| misuse(why))?;
     drop(old);
-    say(format_args!("{} is whole. {}", typed(file), summary::proved(cluster, &certificate)))?;
+    say(format_args!("{} is whole. {}", subject(file), summary::proved(cluster, &certificate)))?;
     tell_of("These clients of the old cluster are left out. To keep one, add --keep NAME:", &left_out)?;
     let kind = if cluster.contents().dev { "development cluster" } else { "cluster" };
     let source = format!("a backup of {kind} {} after batch {seq}", cluster.scope().domain.cluster);

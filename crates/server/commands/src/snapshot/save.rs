@@ -1,21 +1,26 @@
 //! `synod snapshot save`: fetches a certified state from a running cluster.
 
+use super::output::Output;
 use super::summary::{self, size};
 use crate::arguments::parse_duration;
 use crate::ceremony::connection;
 use crate::ceremony::text::{say, shown};
 use crate::failure::{Cause, Failure};
-use crate::output::{self, Layout, typed};
+use crate::files::{Place, Target};
+use crate::output::{self, Layout};
 use crate::session::block_on;
 use crate::stderr::tell;
 use clap::Args;
 use serde_json::json;
+use std::io::{self, IsTerminal};
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
-use synod_node::snapshot::{Download, Output, Progress, SaveError};
+use synod_node::snapshot::{Download, Progress, SaveError};
 
 /// From one line about the progress to the next.
 const PROGRESS_APART: Duration = Duration::from_secs(2);
+/// An output that stands still for so long is the likely cause if the replicas give up, which they do after 30 s.
+const STALL: Duration = Duration::from_secs(20);
 
 /// The arguments of `synod snapshot save`.
 #[derive(Args, Debug)]
@@ -25,10 +30,16 @@ gets its name only when it is whole, and replaces an earlier snapshot then.
 After an interruption the same command fetches only what is still missing or
 has changed. The file is not encrypted.
 
-Example:
-  synod snapshot save nightly.snapshot --dir cluster/client")]
+A file that exists keeps its owner and mode, and a symbolic link stays. An empty
+file or a pipe is written directly, and has a whole snapshot only if the exit
+code is 0. With - the report goes to standard error, if that is a terminal or
+--json is given.
+
+Examples:
+  synod snapshot save nightly.snapshot --dir cluster/client
+  synod snapshot save - --dir cluster/client | gzip > nightly.snapshot.gz")]
 pub struct Save {
-    /// The file to write
+    /// The file to write, or - for standard output
     file: PathBuf,
     /// The folder of a client that may read all keys; for a service of your own, that of an administrator
     #[arg(long)]
@@ -46,8 +57,11 @@ pub(super) fn run(arguments: &Save) -> Result<(), Failure> {
 }
 
 async fn save(Save { file, dir, timeout, json }: &Save) -> Result<(), Failure> {
+    let target = Target::of(file)?;
     let (folder, begun) = (connection::open(dir).await?, Instant::now());
-    let mut output = Output::create(file)?;
+    let mut output = Output::create(&target)?;
+    // Cron mails whatever a job writes to standard error, so only a person is told that all is well.
+    let is_watched = io::stderr().is_terminal();
     let client = connection::connect(&folder, *timeout).await?;
     let mut download = match Download::begin(&folder, &client, *timeout).await {
         Err(_) if client.is_shut_out() => return Err(connection::shut_out()),
@@ -58,10 +72,12 @@ async fn save(Save { file, dir, timeout, json }: &Save) -> Result<(), Failure> {
         tell!("continuing an interrupted attempt: only what differs from it is fetched");
         download.reuse(earlier);
     }
-    let mut told = Instant::now();
-    while let Some(bytes) = download.next().await.map_err(failure)? {
+    let (mut told, mut longest_write) = (Instant::now(), Duration::ZERO);
+    while let Some(bytes) = download.next().await.map_err(|error| interruption(error, longest_write))? {
+        let writing = Instant::now();
         output.write(&bytes)?;
-        if told.elapsed() >= PROGRESS_APART {
+        longest_write = longest_write.max(writing.elapsed());
+        if is_watched && told.elapsed() >= PROGRESS_APART {
             let Progress { entries, total, bytes, .. } = download.progress();
             tell!("{} so far: {entries} of {total} entries", size(bytes));
             told = Instant::now();
@@ -77,8 +93,20 @@ async fn save(Save { file, dir, timeout, json }: &Save) -> Result<(), Failure> {
         report["received_bytes"] = json!(received);
         return output::print_json(&report);
     }
+    if matches!(target.place(), Place::Standard) && !is_watched {
+        return Ok(());
+    }
     let (proved, seconds) = (summary::proved(cluster, download.certificate()), begun.elapsed().as_secs_f32());
-    say(format_args!("Saved {} ({}) in {seconds:.1} s. {proved}", typed(file), size(bytes)))
+    say(format_args!("Saved {} to {} in {seconds:.1} s. {proved}", size(bytes), target.name()))
+}
+
+fn interruption(error: SaveError, longest_write: Duration) -> Failure {
+    if longest_write < STALL {
+        return failure(error);
+    }
+    let seconds = longest_write.as_secs();
+    let why = format!("the output took nothing for {seconds} s, and the replicas wait for 30 s; save to a file first");
+    Failure::new(Cause::Disk, why)
 }
 
 fn failure(error: SaveError) -> Failure {
@@ -86,8 +114,6 @@ fn failure(error: SaveError) -> Failure {
     match error {
         SaveError::NotAllowed => Failure::new(Cause::Configuration, text),
         SaveError::NoQuorum | SaveError::Uncertified(_) => Failure::new(Cause::Unreachable, text),
-        SaveError::Interrupted(_) => {
-            Failure::new(Cause::Unreachable, format!("{text}\nRun the command again to go on."))
-        }
+        SaveError::Interrupted(_) => Failure::new(Cause::Unreachable, format!("{text}\nRun the command again.")),
     }
 }

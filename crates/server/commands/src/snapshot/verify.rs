@@ -4,7 +4,8 @@ use super::summary::{self, Summary};
 use super::{open, refusal};
 use crate::ceremony::text::say;
 use crate::failure::Failure;
-use crate::output::{self, typed};
+use crate::files::input::subject;
+use crate::output;
 use crate::trust::{Trust, tell_if_development, unverified};
 use clap::Args;
 use std::fs::File;
@@ -19,10 +20,11 @@ use synod_state::handover::StateCertificate;
 This command needs no network and no key. It ends with exit code 4 if the file
 is damaged, forged or of another cluster.
 
-Example:
-  synod snapshot verify nightly.snapshot --descriptor descriptor.toml")]
+Examples:
+  synod snapshot verify nightly.snapshot --descriptor descriptor.toml
+  synod snapshot verify - --descriptor descriptor.toml < nightly.snapshot")]
 pub struct Verify {
-    /// The backup
+    /// The backup, or - for standard input
     file: PathBuf,
     #[command(flatten)]
     trust: Trust,
@@ -41,7 +43,10 @@ pub(super) fn run(Verify { file, trust, json }: &Verify) -> Result<(), Failure> 
         return output::print_json(&report);
     }
     let (proved, contents) = (summary::proved(chain.current(), &certificate), contents.contents());
-    say(format_args!("{} is whole, and holds {contents}. {proved} The file does not show how old it is.", typed(file)))
+    say(format_args!(
+        "{} is whole, and holds {contents}. {proved} The file does not show how old it is.",
+        subject(file)
+    ))
 }
 
 /// Opens a backup, and verifies its header. Returns the chain up to the epoch of its state.
