@@ -43,15 +43,14 @@ pub enum AuthCommand {
 /// Runs one command about authentication.
 pub fn run(command: &AuthCommand) -> Result<(), Failure> {
     match command {
-        AuthCommand::Enable(by) => block_on(ask(by, vec![AuthRequest::Enable], "Every gateway requires a login now.")),
-        AuthCommand::Disable(by) => block_on(ask(by, vec![AuthRequest::Disable], "No gateway requires a login now.")),
+        AuthCommand::Enable(by) => block_on(ask(by, AuthRequest::Enable, "Every gateway requires a login now.")),
+        AuthCommand::Disable(by) => block_on(ask(by, AuthRequest::Disable, "No gateway requires a login now.")),
         AuthCommand::ResetRoot { user, by } => block_on(reset_root(user, by)),
     }
 }
 
-async fn ask(by: &Voter, requests: Vec<AuthRequest>, done: &str) -> Result<(), Failure> {
-    let operations: Vec<_> = requests.into_iter().map(Operation::Auth).collect();
-    vote::execute(&vote::connect_to_etcd(by).await?, by, &operations, done).await
+async fn ask(by: &Voter, request: AuthRequest, done: &str) -> Result<(), Failure> {
+    vote::execute(&vote::connect_to_etcd(by).await?, by, &[Operation::Auth(request)], done).await
 }
 
 /// Authentication stays on throughout, so a step that fails never opens the gateways.
@@ -59,16 +58,14 @@ async fn reset_root(user: &str, by: &Voter) -> Result<(), Failure> {
     let random = new_seed()?;
     let (password, salt) = (hex::encode(&random[..16]), *random.last_chunk().expect("a seed has 32 bytes"));
     let hash = Bytes::from(bcrypt::hash_with_salt(&password, COST, salt).expect("the cost is valid").to_string());
-    let requests = vec![
+    let requests = [
         AuthRequest::UserAdd { name: user.to_owned(), password: Some(hash.clone()) },
         AuthRequest::UserChangePassword { name: user.to_owned(), password: hash },
         AuthRequest::UserGrantRole { name: user.to_owned(), role: ROOT.to_owned() },
     ];
-    ask(
-        by,
-        requests,
-        "The old password and its logins are void. Other users stay; check them with `etcdctl user list`.",
-    )
-    .await?;
-    say(format_args!("\nThe new password of {user} is shown only this once:\n  {password}"))
+    let client = vote::connect_to_etcd(by).await?;
+    // First, because the password may be set although another step is refused, or although no answer comes.
+    say(format_args!("The new password of {user} is shown only this once:\n  {password}\n"))?;
+    let done = "The old password and its logins are void. Other users stay; check them with `etcdctl user list`.";
+    vote::execute(&client, by, &requests.map(Operation::Auth), done).await
 }

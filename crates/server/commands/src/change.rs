@@ -12,10 +12,11 @@ mod registry;
 
 pub use arguments::{Apply, Approve, ChangeCommand, Propose};
 
-use crate::ceremony::card::Card;
+use crate::ceremony::card::{Card, Retired};
 use crate::ceremony::folders::{self, OPERATOR_KEY, Role};
+use crate::ceremony::notes::{self, Purpose};
 use crate::ceremony::text::{next, now_ms, say, unusable};
-use crate::ceremony::{notes, review, signed};
+use crate::ceremony::{review, signed};
 use crate::failure::Failure;
 use crate::output::typed;
 use crate::session::block_on;
@@ -40,10 +41,12 @@ fn approve(Approve { file, dir, review, unsigned: excused }: &Approve) -> Result
     let chain = folders::longer_chain(&folder, &chain)?;
     let plan = Plan::new(&chain, &successor, &cards).map_err(|why| unusable(file, why))?;
     say(format_args!("{plan}{}", review::memory(&successor.draft)))?;
+    let purpose = if *review { Purpose::Review } else { Purpose::Signature };
+    notes::note_shown(&folder, file, &successor.draft.digest(), purpose)?;
     plan.check_time(now_ms()).map_err(|why| unusable(file, why))?;
-    let (before, after) = (chain.current().contents(), &successor.draft.descriptor);
-    let (operator, key) = folders::operator(&folder, before)?;
-    if let Some(what) = exchanged_key(dir, operator, [before, after])? {
+    let (after, (operator, key)) =
+        (&successor.draft.descriptor, folders::operator(&folder, chain.current().contents())?);
+    if let Some(what) = exchanged_key(dir, operator, after, &cards)? {
         let why =
             format!("it replaces {what} by one that is not in your folder; do not approve it, and tell the others");
         return Err(unusable(file, why));
@@ -51,10 +54,9 @@ fn approve(Approve { file, dir, review, unsigned: excused }: &Approve) -> Result
     plan.check_signatures(excused).map_err(|why| unusable(file, why))?;
     let (typed_file, dir) = (typed(file), typed(dir));
     if *review {
-        notes::note_review(&folder, file, &successor.draft.digest())?;
         return next("Nothing was signed. To approve, run:", format_args!("change approve {typed_file} --dir {dir}"));
     }
-    notes::check_review(&folder, file, &successor.draft.digest())?;
+    notes::forget_shown(&folder, file, &successor.draft.digest())?;
     folders::store_chain(&folder, &chain)?;
     folders::finish_rotation(&folder, &chain)?;
     let path = signed::beside(file, operator, "approval");
@@ -67,7 +69,8 @@ fn approve(Approve { file, dir, review, unsigned: excused }: &Approve) -> Result
 fn exchanged_key(
     dir: &Path,
     own: &OperatorEntry,
-    [before, after]: [&Descriptor; 2],
+    after: &Descriptor,
+    cards: &[Card],
 ) -> Result<Option<&'static str>, Failure> {
     let waiting = |role: Role, name| {
         let path = role.find(dir).map(|folder| folder.join(NEXT_FOLDER).join(name)).filter(|path| path.exists());
@@ -78,13 +81,11 @@ fn exchanged_key(
         return Ok(Some("your operator's key"));
     }
     // Whoever has stolen the replica's key can sign a rotation, too. Only a replica's folder that is at hand can tell.
-    let Some((replica, next)) = Role::Replica.find(dir).zip(waiting(Role::Replica, VOTING_KEY)?) else {
-        return Ok(None);
-    };
-    let key = folders::public_key(&replica.join(VOTING_KEY))?;
-    let address = before.replicas.iter().find(|old| old.voting_key == key).map(|old| &old.address);
-    let mut in_its_place = after.replicas.iter().filter(|new| Some(&new.address) == address);
-    Ok(in_its_place.any(|new| ![key, next].contains(&new.voting_key)).then_some("your replica's voting key"))
+    let Some(replica) = Role::Replica.find(dir) else { return Ok(None) };
+    let key = Retired(folders::public_key(&replica.join(VOTING_KEY))?);
+    let next = waiting(Role::Replica, VOTING_KEY)?;
+    let mut rotations = cards.iter().filter(|card| card.replaces == Some(key)).filter_map(|card| card.replica.as_ref());
+    Ok(rotations.any(|new| Some(new.keys.signing.key) != next).then_some("your replica's voting key"))
 }
 
 /// Reads the file of a change, and verifies its chain and its cards.

@@ -77,10 +77,14 @@ fn a_further_replica_is_an_operators_only_with_its_endorsement() {
     assert!(site.run("genesis sign files/draft.toml --dir alice").contains("alice has NOT SIGNED"));
     draft(&site, "files", &format!("{cards} --governance joint"));
     site.ends_with(78, "genesis sign files/draft.toml --dir alice");
+    // The refusal has shown the draft, so another one does not get the signature that is meant for it.
+    draft(&site, "files", &format!("{cards} --governance joint --threshold 2"));
+    let refusal = site.ends_with(78, "genesis sign files/draft.toml --dir alice --unsigned alice");
+    assert!(refusal.contains("changed since you reviewed"), "{refusal}");
     site.ends_with(78, "endorse second/alice-replica.card --dir dave");
     site.run("endorse second/alice-replica.card --dir alice");
     draft(&site, "files", &format!("{cards} --governance joint"));
-    assert!(!site.run("genesis sign files/draft.toml --dir alice").contains("NOT SIGNED"));
+    assert!(!site.run("genesis sign files/draft.toml --dir alice --review").contains("NOT SIGNED"));
 }
 
 #[test]
@@ -101,6 +105,15 @@ fn a_forged_rotation_gets_neither_its_owners_approval_nor_the_replicas_consent()
     fs::write(site.path("operator.card"), forged).unwrap();
     site.run("change propose --rotate operator.card --dir dave --out operator.toml");
     assert!(site.ends_with(78, "change approve operator.toml --dir alice").contains("not in your folder"));
+
+    // A thief has the key of carol's replica, and so can sign a rotation.
+    fs::create_dir(site.path("thief")).unwrap();
+    for file in ["descriptor.toml", "voting.key"] {
+        fs::copy(site.path("carol/replica").join(file), site.path("thief").join(file)).unwrap();
+    }
+    site.run("rotate --dir thief");
+    site.run("change propose --rotate thief/replica-2-next.card --dir dave --out stolen.toml");
+    assert!(site.ends_with(78, "change approve stolen.toml --dir carol").contains("not in your folder"));
 
     site.run("rotate --dir bob/replica");
     let card = "bob/replica/replica-1-next.card";

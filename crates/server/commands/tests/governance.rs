@@ -55,6 +55,8 @@ fn under_joint_governance_one_operator_can_only_suspend_one_client_and_is_remove
 
     site.run("client suspend shop --dir dave");
     site.ends_with(1, "kv --dir shop get shop/hat");
+    let careless = site.ends_with(64, "change propose --remove 3 --remove-operator dave --dir alice --out careless");
+    assert!(careless.contains("dave has suspended shop"), "{careless}");
     site.run("client resume shop --dir alice");
     assert!(site.run("vote 5 --dir bob").contains("resume the client shop"));
     site.ends_with(1, "client suspend shop --dir dave");
@@ -76,6 +78,9 @@ fn under_joint_governance_one_operator_can_only_suspend_one_client_and_is_remove
     site.run("vote 8 --dir alice");
     site.run("kv --dir shop put shop/hat blue");
     site.run("snapshot save nightly --dir shop");
+    site.run("snapshot restore nightly --descriptor shop --out first");
+    site.run("init --name zoe --address 127.0.0.1:9 --dir zoe");
+    assert!(site.ends_with(78, "genesis draft zoe/zoe.card --from first --out new").contains("--governance joint"));
 
     // Each question waits for the cluster to order it.
     site.run("client revoke shop --valid-for 1s --dir alice");

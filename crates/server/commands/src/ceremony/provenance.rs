@@ -36,7 +36,7 @@ impl Unsigned {
         for (position, member) in new.replicas.iter().enumerate() {
             if !old.replicas.iter().any(|other| identity(other) == identity(member)) {
                 let proves = |card: &Card| {
-                    has_replica(card, member) && (is_owners(card) || is_rotation(card, &old, &new, cards))
+                    has_replica(card, member) && (is_owners(card) || is_rotation(card, member, [&old, &new], cards))
                 };
                 require(&member.operator.name, format!("replica {position}"), &proves);
             }
@@ -124,13 +124,14 @@ fn has_replica(card: &Card, Member { entry, client, .. }: &Member) -> bool {
     })
 }
 
-/// Whether a replica of the card's operator has signed the card, and gives way to this card alone. Otherwise whoever
-/// has hacked one replica could sign for any number of further ones.
-fn is_rotation(card: &Card, old: &Members, new: &Members, cards: &[Card]) -> bool {
+/// Whether a replica of the card's operator has signed the card, and gives way to this card alone, at the same address.
+/// Otherwise whoever has hacked one replica could sign for further ones, or move it to a machine of its own.
+fn is_rotation(card: &Card, successor: &Member, [old, new]: [&Members; 2], cards: &[Card]) -> bool {
     card.replaces.is_some_and(|Retired(key)| {
         let has_key = |member: &Member| member.entry.voting_key == key;
+        let is_in_place = |it: &Member| it.operator.name == card.name && it.entry.address == successor.entry.address;
         card.is_signed_by(&key)
-            && old.replicas.iter().any(|member| has_key(member) && member.operator.name == card.name)
+            && old.replicas.iter().any(|member| has_key(member) && is_in_place(member))
             && !new.replicas.iter().any(has_key)
             && cards.iter().all(|other| other == card || other.replaces != card.replaces)
     })

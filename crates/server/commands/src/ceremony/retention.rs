@@ -18,6 +18,11 @@ pub(crate) struct Choice<'a> {
 }
 
 impl Choice<'_> {
+    /// Whether one of the options names this client.
+    pub(crate) fn names(self, client: &Registration) -> bool {
+        self.keep.iter().chain(self.remove).any(|name| is_called(client, name))
+    }
+
     /// Divides clients into those that stay and those that do not. `is_trusted` decides for clients that are not named.
     pub(crate) fn divide(
         self,
@@ -48,9 +53,12 @@ pub(crate) fn fingerprint_of(client: &Registration) -> String {
     fingerprint(&[*client.client.as_bytes(), client.transport_key])
 }
 
-/// Whether a client has this name or this fingerprint.
+/// Whether a client has this name or this fingerprint. What looks like a fingerprint is never taken for a name, or two
+/// clients that are named after each other's fingerprints could not be told apart.
 pub(crate) fn is_called(client: &Registration, name: &str) -> bool {
-    client.name == name || fingerprint_of(client) == name
+    let is_group = |group: &str| group.len() == 4 && group.bytes().all(|digit| digit.is_ascii_hexdigit());
+    let is_fingerprint = name.split('-').count() == 6 && name.split('-').all(is_group);
+    name == if is_fingerprint { fingerprint_of(client) } else { client.name.clone() }
 }
 
 /// Prints a sentence and the clients that it is about; nothing if there are none.

@@ -106,7 +106,9 @@ async fn await_replicas(folder: &ClientFolder, successor: &Descriptor, until: In
         Some(_) | None => Ok(report),
     };
     loop {
-        let reports: Vec<_> = survey(folder, descriptor).await.into_iter().map(|it| it.and_then(understands)).collect();
+        let reports = survey(folder, descriptor).await;
+        check_releases(descriptor, successor, &reports)?;
+        let reports: Vec<_> = reports.into_iter().map(|it| it.and_then(understands)).collect();
         for (position, why) in reports.iter().enumerate().filter_map(|(at, it)| Some((at, it.as_ref().err()?))) {
             if told.insert(position, why.clone()).as_ref() != Some(why) {
                 say(format_args!("Replica {position} does not take part: {why}."))?;
@@ -131,6 +133,27 @@ async fn await_replicas(folder: &ClientFolder, successor: &Descriptor, until: In
         }
         sleep(PAUSE).await;
     }
+}
+
+/// Refuses the first descriptor of format 4 while a replica that stays runs an older release. That replica would compute
+/// another state from the announcement on, and so be a fault besides the one that the change is meant to remove.
+fn check_releases(
+    before: &Descriptor,
+    after: &Descriptor,
+    reports: &[Result<Box<Report>, String>],
+) -> Result<(), Failure> {
+    if before.rules().is_some() || after.rules().is_none() {
+        return Ok(());
+    }
+    for (position, (report, entry)) in reports.iter().zip(&before.replicas).enumerate() {
+        let stays = after.replicas.iter().any(|new| new.address == entry.address);
+        if stays && report.as_ref().is_ok_and(|report| !reads_format_4(&report.version)) {
+            let why =
+                format!("replica {position} runs a release before 0.7.0; upgrade it, or replace it in this change");
+            return Err(Failure::new(Cause::Unreachable, why));
+        }
+    }
+    Ok(())
 }
 
 fn reads_format_4(version: &str) -> bool {

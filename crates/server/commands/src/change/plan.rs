@@ -131,7 +131,8 @@ impl<'a> Plan<'a> {
         let (before, after) = (&self.before.descriptor, &self.after.descriptor);
         let (dismisses, adopts) = (after.dismisses_somebody_of(before), after.is_joint() && !before.is_joint());
         let warnings = [
-            (before.is_joint() && !after.is_joint(), "JOINT GOVERNANCE ENDS."),
+            (before.is_joint() && !after.is_joint(), "JOINT GOVERNANCE ENDS, and all suspensions with it."),
+            (dismisses && before.is_joint(), "A client that stays is no longer suspended by an operator that leaves."),
             (
                 after.is_joint() && before.is_joint() && after.votes_needed() < before.votes_needed(),
                 "Proposals will need fewer votes than now.",
@@ -140,6 +141,13 @@ impl<'a> Plan<'a> {
                 dismisses && after.registry().is_none() && before.governance.is_some(),
                 "The change does not name the clients that stay, so those that were registered by whoever leaves go on \
                  working. Have it proposed again by an administrator with release 0.7.0 or later.",
+            ),
+            (
+                before.votes_needed() == 1
+                    && after.votes_needed() > 1
+                    && after.is_joint()
+                    && after.registry().is_none(),
+                "The change does not name the clients that stay, although one operator could register them alone.",
             ),
             (
                 dismisses && !after.grants().is_empty(),

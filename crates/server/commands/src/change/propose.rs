@@ -46,6 +46,7 @@ pub(super) async fn run(options: &Propose) -> Result<(), Failure> {
     if registry::is_needed(cluster.contents(), &successor.draft.descriptor, choice) {
         let why = "this change has to name the clients that stay, and only an administrator can list them";
         served = registry::served(&folder).await?.ok_or_else(|| unusable(&options.dir, why))?;
+        registry::check_suspensions(&folder, &successor.draft.descriptor, &served, choice).await?;
         registry::choose(cluster.contents(), &mut successor.draft.descriptor, served.clone(), choice)?;
     }
     let cards: Vec<Card> = edits.cards().cloned().collect();

@@ -3,13 +3,14 @@
 //! Revoking clients one by one would lose the race against an administrator that registers further ones.
 
 use crate::ceremony::retention::{self, Choice};
-use crate::ceremony::text::misuse;
+use crate::ceremony::text::{label, misuse};
 use crate::ceremony::{connection, review};
 use crate::failure::Failure;
+use crate::vote;
 use std::time::Duration;
 use synod_kernel::descriptor::{Descriptor, Grant, Registry, Rights};
 use synod_node::ClientFolder;
-use synod_state::governance::{self, Registration};
+use synod_state::governance::{self, Item, Registration};
 use synod_state::map::MerkleMap;
 
 /// How long to wait for a page of the list of clients.
@@ -19,10 +20,40 @@ const PATIENCE: Duration = Duration::from_secs(15);
 pub(super) fn is_needed(before: &Descriptor, after: &Descriptor, Choice { keep, remove }: Choice<'_>) -> bool {
     let is_registered = |name: &String| before.clients.iter().all(|client| client.name != *name);
     let has_administrators = !before.administrators().is_empty();
-    (after.is_joint() && !before.is_joint())
+    is_adopted(before, after)
+        || (before.is_joint() && !after.is_joint())
         || (has_administrators && after.dismisses_somebody_of(before))
         || !keep.is_empty()
         || remove.iter().any(is_registered)
+}
+
+/// Whether the change ends the power of each operator to decide alone.
+fn is_adopted(before: &Descriptor, after: &Descriptor) -> bool {
+    after.is_joint() && (!before.is_joint() || before.votes_needed() == 1 && after.votes_needed() > 1)
+}
+
+/// Refuses to lift a suspension in passing. The client may be a thief's, or the victim of the operator that leaves.
+pub(super) async fn check_suspensions(
+    folder: &ClientFolder,
+    after: &Descriptor,
+    served: &[Registration],
+    choice: Choice<'_>,
+) -> Result<(), Failure> {
+    if !folder.cluster().contents().is_joint() {
+        return Ok(());
+    }
+    for item in vote::agenda(&connection::connect(folder, PATIENCE).await?).await? {
+        let Item::Suspended { client, by } = item else { continue };
+        let is_upheld = after.is_joint() && after.operators.iter().any(|operator| operator.name == by);
+        if !is_upheld && !served.iter().any(|it| it.entry() == client && choice.names(it)) {
+            let name = label(&client.name);
+            return Err(misuse(format_args!(
+                "{by} has suspended {name}, and this change ends that suspension; add --keep {name} to give the client \
+                 its rights back, or --remove-client {name}"
+            )));
+        }
+    }
+    Ok(())
 }
 
 /// All clients that the cluster serves; none if the client of this folder may not list them.
@@ -42,7 +73,7 @@ pub(super) fn choose(
     choice: Choice<'_>,
 ) -> Result<(), Failure> {
     let was_voted_on = before.is_joint() && before.votes_needed() > 1;
-    let is_adopted = after.is_joint() && !before.is_joint();
+    let is_adopted = is_adopted(before, after);
     let is_trusted = |client: &Registration| match client.by {
         _ if has_no_place(client, before, after) => false,
         _ if was_voted_on => true,

@@ -4,10 +4,11 @@ use super::has_clocks;
 use crate::ceremony::card::Card;
 use crate::ceremony::folders::{self, OWN_CARD, Role};
 use crate::ceremony::members::Members;
+use crate::ceremony::notes::{self, Purpose};
 use crate::ceremony::provenance::{self, Unsigned};
 use crate::ceremony::terms::Terms;
 use crate::ceremony::text::{misuse, next, say, spelled, unusable};
-use crate::ceremony::{notes, review, signed};
+use crate::ceremony::{review, signed};
 use crate::failure::Failure;
 use crate::output::typed;
 use crate::snapshot::first::First;
@@ -172,15 +173,16 @@ pub(super) fn sign(SignGenesis { file, dir, from, review, unsigned: excused }: &
     let unsigned = Unsigned::find(None, &draft.descriptor, &cards);
     show(&draft, first.as_ref(), &unsigned)?;
     say(review::memory(&draft) + "The draft has your card as you made it.")?;
+    let purpose = if *review { Purpose::Review } else { Purpose::Signature };
+    notes::note_shown(&folder, file, &draft.digest(), purpose)?;
     unsigned
         .check(|name| draft.descriptor.is_joint() && name == operator.name, excused)
         .map_err(|why| unusable(file, why))?;
     let (typed_file, dir, from) = (typed(file), typed(dir), option_from(from.as_deref()));
     if *review {
-        notes::note_review(&folder, file, &draft.digest())?;
         return next("Nothing was signed. To sign, run:", format_args!("genesis sign {typed_file}{from} --dir {dir}"));
     }
-    notes::check_review(&folder, file, &draft.digest())?;
+    notes::forget_shown(&folder, file, &draft.digest())?;
     notes::note_signature(&folder, file, &draft.digest())?;
     let path = signed::beside(file, operator, "signature");
     signed::write(&path, operator, &key, &draft.digest())?;

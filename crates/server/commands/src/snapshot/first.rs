@@ -68,7 +68,10 @@ impl Destination {
             let from = advised(path);
             next("For a development cluster, run:", format_args!("genesis dev --from {from} --dir FOLDER"))?;
             let sentence = "For a cluster of several operators, each makes a card with `init`. Then run:";
-            return next(sentence, format_args!("genesis draft *.card --from {from} --out draft.toml"));
+            return next(
+                sentence,
+                format_args!("genesis draft *.card --governance joint --from {from} --out draft.toml"),
+            );
         };
         if (theirs.origin, &theirs.service) == (about.origin, &about.service) {
             return say(format_args!("{} has the same state as yours. {}", subject(path), first.describe()));
@@ -156,12 +159,15 @@ impl First {
     pub(crate) fn check(&self, Draft { descriptor, service }: &Draft) -> Result<(), Failure> {
         let quota = service.as_ref().and_then(Store::named).map(|(_, quota)| quota);
         let granted = descriptor.grants().iter().flat_map(|grant| [grant.client.key, grant.client.transport_key]);
+        let needs_joint = |client: &Registration| client.rights.need_joint_governance();
         let why = if descriptor.origin() != Some(self.origin()) {
             "the descriptor does not start from this state; get the file from whoever has made the draft"
         } else if *service != self.about.service && self.service(quota).ok().as_ref() != Some(service) {
             "the descriptor names another service than this state is for; have the draft made again"
         } else if descriptor.keys().into_keys().chain(granted).any(|key| self.inherited.taken.contains(&key)) {
             "the descriptor has a key of a client of the old cluster; make new keys with `synod init`"
+        } else if !descriptor.is_joint() && !descriptor.dev && self.inherited.clients.iter().any(needs_joint) {
+            "a client in this state has a right that exists only under joint governance; add --governance joint"
         } else {
             return Ok(());
         };

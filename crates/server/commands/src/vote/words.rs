@@ -143,15 +143,24 @@ fn of_etcd(bytes: &Bytes, proposer: &str) -> Option<String> {
     })
 }
 
-/// Fails if the store has refused one of these operations. A user that exists already is no obstacle.
+/// Fails if the store has refused some of these operations. A user that exists already is no obstacle.
 pub(crate) fn check_results(results: &[Bytes]) -> Result<(), Failure> {
-    let refused = |why| Err(Failure::new(Cause::Failed, format_args!("the store has refused: {why}")));
-    results.iter().try_for_each(|result| match Answer::parse(result) {
+    let refusal = |result| match Answer::parse(result) {
         Ok(Answer::Refused(Error::RootUserNotFound | Error::RootRoleNotGranted)) => {
-            refused("there is no user root with the role root; run `synod auth reset-root` first")
+            Some("there is no user root with the role root; run `synod auth reset-root` first")
         }
-        Ok(Answer::Refused(why)) if why != Error::UserExists => refused(why.text()),
-        Ok(_) => Ok(()),
-        Err(_) => refused("it does not know the operation"),
-    })
+        Ok(Answer::Refused(why)) if why != Error::UserExists => Some(why.text()),
+        Ok(_) => None,
+        Err(_) => Some("it does not know the operation"),
+    };
+    let refused: Vec<_> = (1..).zip(results).filter_map(|(step, result)| Some((step, refusal(result)?))).collect();
+    let sentence = match refused[..] {
+        [] => return Ok(()),
+        [(_, why), ..] if refused.len() == results.len() => format!("the store has refused: {why}"),
+        _ => {
+            let steps: Vec<_> = refused.iter().map(|(step, why)| format!("step {step} ({why})")).collect();
+            format!("the store has refused {}, and has carried out the other steps", steps.join(" and "))
+        }
+    };
+    Err(Failure::new(Cause::Failed, sentence))
 }

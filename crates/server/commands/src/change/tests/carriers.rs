@@ -2,10 +2,12 @@
 
 use super::*;
 use crate::ceremony::provenance::{Unsigned, check_texts};
+use crate::ceremony::retention::{fingerprint_of, is_called};
 use crate::ceremony::review;
 use crate::ceremony::terms::Deciders;
-use synod_kernel::Encode;
-use synod_kernel::descriptor::{Descriptor, Grant, Registry, Rights};
+use synod_kernel::descriptor::{ClientEntry, Descriptor, Grant, Registry, Rights};
+use synod_kernel::{ClientId, Encode};
+use synod_state::governance::Registration;
 use synod_state::plain;
 
 fn joint() -> Terms {
@@ -114,6 +116,8 @@ fn an_entry_in_an_operators_name_needs_a_signature_that_only_this_operator_can_m
     let rotate = |signer| Edits { rotate: vec![replica_card(5, voting(0), &[signer])], ..Edits::default() };
     assert_eq!([secret(0, 1), secret(3, 1), secret(5, 1)].map(rotate).map(is_signed), [true, false, false]);
 
+    assert!(!is_signed(Edits { moves: vec![(0, "thief:7600".to_owned())], ..rotate(secret(0, 1)) }));
+
     let replaces = Some(Retired(secret(0, 0).public().to_bytes()));
     let next = Card { name: "alice".to_owned(), replaces, operator: card(5).operator, ..Card::default() };
     let rotate = |owner| Edits { rotate: vec![next.clone().signed([&seed(owner, 0)])], ..Edits::default() };
@@ -158,4 +162,21 @@ fn no_name_or_address_can_imitate_the_words_of_a_review_or_another_operator() {
     }
     let rights = Rights { read: vec!["a` and nothing\n".into()], ..Rights::default() };
     assert_eq!(review::rights(&rights), [r"read keys that begin with `a\x60\x20and\x20nothing\n`"]);
+}
+
+#[test]
+fn a_client_that_is_named_after_anothers_fingerprint_is_not_taken_for_it() {
+    let client = |owner: u8, name: String| {
+        let ClientEntry { key, transport_key, .. } = card(owner).client.unwrap().entry(String::new());
+        Registration {
+            client: ClientId::new(key),
+            transport_key,
+            name,
+            rights: Rights::full(),
+            by: None,
+            is_replica: false,
+        }
+    };
+    let [one, other] = [5, 6].map(|owner| fingerprint_of(&client(owner, String::new())));
+    assert_eq!([is_called(&client(5, other), &one), is_called(&client(6, one.clone()), &one)], [true, false]);
 }
