@@ -135,8 +135,8 @@ async fn await_replicas(folder: &ClientFolder, successor: &Descriptor, until: In
     }
 }
 
-/// Refuses the first descriptor of format 4 while a replica that stays runs an older release. That replica would compute
-/// another state from the announcement on, and so be a fault besides the one that the change is meant to remove.
+/// Refuses the first descriptor of format 4 while a replica that stays runs an older release. That replica would
+/// compute another state from the announcement on, and be a fault besides the one that the change is meant to remove.
 fn check_releases(
     before: &Descriptor,
     after: &Descriptor,
