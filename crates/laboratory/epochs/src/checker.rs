@@ -2,17 +2,19 @@
 //!
 //! The first correct replica that durably executes a batch extends the model. Everything else is compared with it.
 
+mod agenda;
 mod model;
+mod roster;
 mod timers;
 
-use crate::plan::Plan;
+use crate::plan::{PARTIES, PUPPET, Plan, TRAITOR, client_id, number};
 use bytes::Bytes;
 pub(crate) use model::Proposal;
 use model::{Model, Switch};
 use std::collections::{BTreeMap, BTreeSet};
 use synod_kernel::change::{Chain, Closing};
 use synod_kernel::process::Question;
-use synod_kernel::{Batch, Digest, Executed, RequestKey, Seq};
+use synod_kernel::{Batch, ClientId, Digest, Executed, RequestKey, Seq};
 use synod_state::handover::StateName;
 
 /// What has to hold in every run.
@@ -30,6 +32,14 @@ pub enum Rule {
     Reads,
     /// Nothing is executed or read beyond the rights of a client.
     Rights,
+    /// Under joint governance an action is carried out exactly when g+1 operators have a live ballot for it.
+    Ballots,
+    /// An operator suspends one client once, until that is renewed, and never another operator or a replica.
+    Suspensions,
+    /// Nothing that a removed operator had, or has registered, acts any more.
+    Dismissal,
+    /// Each correct replica holds all the keys that an accepted change names for it, and its client is served.
+    Start,
     /// A timer fires when f+1 members of the current epoch have voted for that, and not before.
     Timers,
     /// No correct replica contradicts a vow.
@@ -183,6 +193,24 @@ impl Checker {
             Departure,
             "host {host} leaves when {holders} correct members have a state of epoch {epoch}"
         );
+        Ok(())
+    }
+
+    /// A correct replica starts an epoch with a state that serves these clients, each of which may read or not.
+    pub(crate) fn serves(&self, plan: &Plan, (epoch, seq): (usize, Seq), served: &BTreeMap<ClientId, bool>) -> Verdict {
+        let shape = &plan.shapes[epoch];
+        let has_clocks = shape.members.iter().all(|member| served.get(&member.clock()) == Some(&false));
+        ensure!(has_clocks, Start, "in epoch {epoch} the client of a member is not served, or has rights");
+        for client in 0..PARTIES {
+            let (standing, found) =
+                (self.model.history[self.index(seq)].clients[client], served.get(&client_id(client)));
+            let is_gone = plan.is_dismissed(epoch) && [TRAITOR, PUPPET].contains(&client);
+            ensure!(!is_gone || found.is_none(), Dismissal, "client {client} is served after its operator has left");
+            let is_right = found.copied() == standing.is_served().then_some(standing.may_read());
+            ensure!(is_right, Rights, "client {client} should be {standing:?} at {seq}, and may read: {found:?}");
+        }
+        let strangers = served.keys().filter(|client| number(**client).is_none()).count() - shape.members.len();
+        ensure!(strangers == 0 || !plan.is_dismissed(epoch), Dismissal, "epoch {epoch} serves {strangers} strangers");
         Ok(())
     }
 

@@ -3,27 +3,29 @@
 //! No epoch has more than f liars. Logs are lost only in runs without liars, because a replica that has forgotten its
 //! votes counts among the f.
 
+mod descriptors;
+mod government;
 mod past;
 
+pub(crate) use descriptors::approve;
+pub(crate) use government::{Form, Government};
+
 use crate::dice::Dice;
-use crate::service;
 use bytes::Bytes;
 use past::Past;
-use synod_kernel::change::{Endorsement, Possession, Successor};
-use synod_kernel::descriptor::{
-    ClientEntry, Cluster, Descriptor, Draft, Governance, OperatorEntry, Parameters, ReplicaEntry, Succession,
-};
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use synod_kernel::change::Possession;
+use synod_kernel::descriptor::Parameters;
 use synod_kernel::ed25519::SecretKey;
 use synod_kernel::{ClientId, Digest, Protocol, SessionId};
-use synod_state::governance::{Rights, SystemOperation};
-
-use std::collections::BTreeMap;
+use synod_state::governance::{Action, Rights, SystemOperation};
 
 /// The changes of a run.
 pub(crate) const CHANGES: usize = 3;
 /// The client that the operators name as administrator. It applies the planned changes.
 pub(crate) const ADMINISTRATOR: usize = 0;
-/// The client that tries other changes, and what only administrators may do.
+/// The client that carries and tries other changes, and what only administrators may do.
 pub(crate) const ROGUE: usize = 1;
 /// The client that also makes backups.
 pub(crate) const WORKER: usize = 2;
@@ -31,14 +33,27 @@ pub(crate) const WORKER: usize = 2;
 pub(crate) const SUSPECT: usize = 3;
 /// The client that no descriptor lists.
 pub(crate) const GUEST: usize = 4;
+/// The clients up to here wait for their answers.
 pub(crate) const CLIENTS: usize = 5;
+/// The clients of two further correct operators.
+pub(crate) const COLLEAGUES: [usize; 2] = [5, 6];
+/// The client of the correct operator that may replace the faulty one.
+pub(crate) const HEIR: usize = 7;
+/// The client of the faulty operator.
+pub(crate) const TRAITOR: usize = 8;
+/// A second client of the faulty operator, which no correct operator wants.
+pub(crate) const PUPPET: usize = 9;
+/// All clients, except those of replicas.
+pub(crate) const PARTIES: usize = 10;
 /// The session in which each client begins.
 pub(crate) const SESSION: SessionId = SessionId::new(1);
-const OPERATORS: usize = 3;
+
+thread_local!(static KNOWN: RefCell<BTreeMap<Owner, [u8; 32]>> = RefCell::default());
 
 /// The owner of a key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Owner {
+    /// By the client with which it votes.
     Operator(usize),
     /// A host, and how often it has rotated its keys.
     Voting(usize, usize),
@@ -48,6 +63,8 @@ pub(crate) enum Owner {
     ClockTransport(usize, usize),
     Client(usize),
     ClientTransport(usize),
+    /// A key that signs no request.
+    Stranger(usize),
 }
 
 impl Owner {
@@ -56,13 +73,30 @@ impl Owner {
     }
 
     pub(crate) fn public(self) -> [u8; 32] {
-        thread_local!(static KNOWN: std::cell::RefCell<BTreeMap<Owner, [u8; 32]>> = Default::default());
         KNOWN.with_borrow_mut(|known| *known.entry(self).or_insert_with(|| self.secret().public().to_bytes()))
+    }
+
+    pub(crate) fn possession(self) -> Possession {
+        Possession::prove(&self.secret())
+    }
+
+    fn of(key: [u8; 32]) -> Self {
+        let owner = KNOWN.with_borrow(|known| known.iter().find(|(_, it)| **it == key).map(|(owner, _)| *owner));
+        owner.expect("every key of a run was made for an owner")
     }
 }
 
 pub(crate) fn client_id(client: usize) -> ClientId {
     ClientId::new(Owner::Client(client).public())
+}
+
+/// The client with this key; none for a replica's client, and for a key that signs no request.
+pub(crate) fn number(client: ClientId) -> Option<usize> {
+    (0..PARTIES).find(|number| client_id(*number) == client)
+}
+
+pub(crate) fn operator_name(operator: usize) -> String {
+    format!("operator-{operator}")
 }
 
 /// A member in one epoch.
@@ -100,8 +134,9 @@ pub(crate) struct Shape {
     pub(crate) faults: u16,
     pub(crate) parameters: Parameters,
     pub(crate) service: u64,
-    /// How many clients the descriptor lists.
+    /// How many clients the descriptor lists, besides further administrators.
     pub(crate) clients: usize,
+    pub(crate) government: Government,
 }
 
 /// All that is decided before a run.
@@ -114,6 +149,8 @@ pub(crate) struct Plan {
     /// The host that may lose its log.
     pub(crate) forgetful: Option<usize>,
     pub(crate) is_format_1: bool,
+    /// The replica of the faulty operator, if there is one. It leaves with its operator, and lies if any replica does.
+    pub(crate) traitors_host: Option<usize>,
     /// None if the cluster starts with the empty state.
     pub(crate) past: Option<Past>,
     protocols: &'static [Protocol],
@@ -130,107 +167,60 @@ impl Plan {
             Protocol::Paxos,
         ];
         let protocols = if has_liars { &all[..4] } else { &all[..] };
-        let is_format_1 = dice.percent(30);
+        let has_traitor = dice.percent(if has_liars { 75 } else { 50 });
+        let is_format_1 = !has_traitor && dice.percent(55);
+        let governments =
+            if has_traitor { Government::draw_with_traitor(dice) } else { Government::draw_correct(dice) };
         let mut plan = Self {
             shapes: Vec::new(),
             hosts: 0,
             liars: Vec::new(),
             forgetful: None,
             is_format_1,
+            traitors_host: None,
             past: None,
             protocols,
         };
         let (protocol, parameters, members) = (dice.pick(protocols), draw_parameters(dice), Vec::new());
         let faults = if dice.percent(6) { 2 } else { 1 };
-        let mut shape = Shape { change: "genesis", members, protocol, faults, parameters, service: 0, clients: GUEST };
+        let (change, government) = ("genesis", governments[0].clone());
+        let mut shape = Shape { change, members, protocol, faults, parameters, service: 0, clients: GUEST, government };
         plan.fill(&mut shape, dice);
         if dice.percent(25) {
             plan.add(&mut shape, dice);
         }
         plan.shapes.push(shape.clone());
-        for _ in 0..CHANGES {
-            shape.change = plan.change(&mut shape, dice);
+        for government in governments.into_iter().skip(1) {
+            let is_dismissal = shape.government.has_traitor() && !government.has_traitor();
+            plan.traitors_host = plan.traitors_host.or(is_dismissal.then(|| dice.pick(&shape.members).host));
+            (shape.change, shape.government) = (plan.change(&mut shape, dice), government);
+            shape.members.retain(|member| Some(member.host) != plan.traitors_host);
             plan.fill(&mut shape, dice);
             plan.shapes.push(shape.clone());
         }
         if has_liars {
+            plan.traitors_host.into_iter().for_each(|host| plan.try_to_corrupt(host));
             (0..plan.hosts).for_each(|_| plan.try_to_corrupt(dice.below(plan.hosts)));
         } else {
             plan.forgetful = Some(dice.below(plan.hosts));
         }
-        plan.past = (!is_format_1 && dice.percent(40)).then(|| Past::draw(&plan, dice));
+        if !is_format_1 && dice.percent(35) {
+            plan.past = Some(Past::draw(&plan, dice));
+            // These have the rights that the old cluster has given them.
+            let first = plan.shapes[0].government.registry.iter_mut();
+            first.for_each(|registry| registry.retain(|client, _| ![ROGUE, SUSPECT, GUEST].contains(client)));
+        }
         plan
     }
 
-    /// The first descriptor, signed.
-    pub(crate) fn first(&self) -> Cluster {
-        let mut draft = self.draft(0, None);
-        draft.descriptor.governance.take_if(|_| self.is_format_1);
-        sign(draft)
+    /// Whether the faulty operator was in office before this epoch, and is no longer.
+    pub(crate) fn is_dismissed(&self, epoch: usize) -> bool {
+        self.traitors_host.is_some() && !self.shapes[epoch].government.has_traitor()
     }
 
-    /// Whether a client comes from the old cluster, so that no descriptor lists it.
-    pub(crate) fn is_inherited(&self, client: usize) -> bool {
-        self.past.is_some() && [ROGUE, SUSPECT].contains(&client)
-    }
-
-    /// The descriptor that is planned for an epoch.
-    pub(crate) fn draft(&self, epoch: usize, succession: Option<Succession>) -> Draft {
-        let Shape { members, protocol, faults, parameters, service, clients, .. } = self.shapes[epoch].clone();
-        let operator = |it| OperatorEntry { name: format!("operator-{it}"), key: Owner::Operator(it).public() };
-        let replica = |member: Member| ReplicaEntry {
-            operator: 0,
-            voting_key: Owner::Voting(member.host, member.rotations).public(),
-            transport_key: Owner::Transport(member.host, member.rotations).public(),
-            address: member.address(),
-            admin: String::new(),
-        };
-        let client = |it| ClientEntry {
-            name: format!("client-{it}"),
-            key: Owner::Client(it).public(),
-            transport_key: Owner::ClientTransport(it).public(),
-        };
-        let clock = |(position, member): (usize, &Member)| ClientEntry {
-            name: Descriptor::replica_client_name(position),
-            key: *member.clock().as_bytes(),
-            transport_key: Owner::ClockTransport(member.host, member.rotations).public(),
-        };
-        let clients = (0..clients).filter(|it| !self.is_inherited(*it)).map(client);
-        let clients = clients.chain(members.iter().enumerate().map(clock)).collect();
-        let administrators = vec![client_id(ADMINISTRATOR)];
-        let descriptor = Descriptor {
-            dev: self.is_format_1,
-            epoch: epoch as u64,
-            protocol,
-            faults,
-            parameters,
-            operators: (0..OPERATORS).map(operator).collect(),
-            replicas: members.into_iter().map(replica).collect(),
-            clients,
-            governance: Some(Governance {
-                faulty_operators: 1,
-                threshold: 2,
-                administrators,
-                succession,
-                origin: self.past.as_ref().map(|past| past.origin).filter(|_| epoch == 0),
-                rules: None,
-            }),
-        };
-        Draft { descriptor, service: service::name(service) }
-    }
-
-    /// Adds to a draft for the epoch after `epoch` the proofs of its new keys, and just enough approvals.
-    pub(crate) fn approve(&self, epoch: usize, draft: Draft) -> Successor {
-        let new = self.newcomers(epoch + 1).map(|(_, it)| it);
-        let keys = [Owner::Voting, Owner::Transport, Owner::Clock, Owner::ClockTransport];
-        let owners = new.flat_map(|it| keys.map(|owner| owner(it.host, it.rotations)));
-        let (digest, needed) = (draft.digest(), if self.is_format_1 && epoch == 0 { 3 } else { 2 });
-        let approval = |position: u16| {
-            let signature = Owner::Operator(position.into()).secret().sign(&digest);
-            Endorsement { position, signature }
-        };
-        let possessions = owners.map(|owner| Possession::prove(&owner.secret())).collect();
-        Successor { draft, possessions, approvals: (0..needed).map(approval).collect() }
+    /// Whether a client may lack a right at some time, so that its requests may be refused.
+    pub(crate) fn may_be_refused(&self, client: usize) -> bool {
+        client >= SUSPECT || (client == ADMINISTRATOR && self.shapes.iter().any(|it| it.government.is_joint()))
     }
 
     /// The members that have new keys in an epoch after the first, with their positions.
@@ -318,15 +308,14 @@ impl Shape {
         self.protocol.membership(size, self.faults).expect("the plan makes a cluster").strong()
     }
 
+    /// How many members include a correct one.
+    pub(crate) fn weak(&self) -> usize {
+        if self.protocol == Protocol::Paxos { 1 } else { usize::from(self.faults) + 1 }
+    }
+
     fn fewest(&self) -> usize {
         self.protocol.fewest_replicas(self.faults) as usize
     }
-}
-
-/// The cluster of a first descriptor.
-fn sign(Draft { descriptor, service }: Draft) -> Cluster {
-    let signatures = [0, 1, 2].map(|operator| Some(descriptor.sign(&Owner::Operator(operator).secret())));
-    descriptor.verify_with(service, &signatures).expect("the plan makes a cluster")
 }
 
 /// The right to read, no right that the service knows, or all rights.
@@ -339,9 +328,20 @@ pub(crate) fn draw_rights(dice: &mut Dice) -> Rights {
     }
 }
 
-pub(crate) fn register_guest(rights: Rights) -> SystemOperation {
-    let keys = [Owner::Client(GUEST), Owner::ClientTransport(GUEST)].map(|it| Possession::prove(&it.secret()));
-    SystemOperation::Register { name: "guest".into(), keys: Box::new(keys), rights }
+/// Registers the guest or the puppet.
+pub(crate) fn register(client: usize, rights: Rights) -> Action {
+    let keys = [Owner::Client(client), Owner::ClientTransport(client)].map(Owner::possession);
+    Action::Register { name: format!("client-{client}"), keys: Box::new(keys), rights }
+}
+
+/// The operation with which an administrator decides an action alone, if there is one.
+pub(crate) fn alone(action: Action) -> Option<SystemOperation> {
+    match action {
+        Action::Register { name, keys, rights } => Some(SystemOperation::Register { name, keys, rights }),
+        Action::Grant { client, rights } => Some(SystemOperation::Grant { client, rights }),
+        Action::Revoke { client } => Some(SystemOperation::Revoke { client }),
+        Action::Resume { .. } | Action::Renew { .. } | Action::Execute { .. } => None,
+    }
 }
 
 fn draw_parameters(dice: &mut Dice) -> Parameters {

@@ -3,6 +3,7 @@
 //! After that everybody is up and connected, and liars go on lying. The run ends when all has completed.
 
 mod backups;
+mod carrier;
 mod changes;
 mod clients;
 mod clocks;
@@ -11,17 +12,19 @@ mod faults;
 mod handover;
 mod host;
 mod lies;
+mod operators;
 mod reads;
 
 use crate::campaign::{Failure, Report};
 use crate::checker::{Checker, Rule, Verdict, ensure};
 use crate::dice::Dice;
-use crate::plan::{CHANGES, CLIENTS, Member, Plan, client_id};
+use crate::plan::{CHANGES, CLIENTS, Government, Member, PARTIES, Plan, client_id};
 use backups::Backups;
 use bytes::Bytes;
 use clients::User;
 use faults::Weather;
 use host::Host;
+use operators::Operators;
 use std::collections::{BTreeMap, VecDeque};
 use std::panic::{self, AssertUnwindSafe};
 use synod_kernel::change::{Chain, Successor};
@@ -51,8 +54,8 @@ enum End {
 enum Frame {
     Message(Bytes),
     Request(Bytes),
-    /// A request of this client of a replica.
-    OfClock(ClientId, Bytes),
+    /// A request of this client, which waits for no answer.
+    Posted(ClientId, Bytes),
     Reply(Bytes),
     Query(Bytes),
     Told(Bytes),
@@ -102,6 +105,7 @@ enum Event {
         ticket: u64,
     },
     Clock,
+    Operator,
     Fault,
     Review,
 }
@@ -118,8 +122,9 @@ pub(crate) struct World {
     weather: Weather,
     hosts: Vec<Host>,
     users: Vec<User>,
-    /// How many requests the client of each replica has sent.
-    votes: BTreeMap<ClientId, u64>,
+    /// How many requests each client has signed that waits for no answers.
+    posted: BTreeMap<ClientId, u64>,
+    operators: Operators,
     backups: Backups,
     /// The longest chain that a correct replica has.
     longest: Chain,
@@ -145,13 +150,14 @@ impl World {
         let chain = Chain::new(plan.first());
         // A position has the same symbolic key in all epochs, so only the epoch in a statement tells them apart.
         let positions = Membership::new(16, Faults::Crash(0)).expect("that is a membership");
-        let referee = Referee::new(seed, positions, (0..CLIENTS).map(client_id).chain(plan.clocks()));
+        let referee = Referee::new(seed, positions, (0..PARTIES).map(client_id).chain(plan.clocks()));
         Self {
             seed,
             weather: Weather::draw(&mut dice),
             hosts: (0..plan.hosts).map(|_| Host::new(chain.clone())).collect(),
             users: (0..CLIENTS).map(|client| User::new(client, chain.clone(), &referee)).collect(),
-            votes: BTreeMap::new(),
+            posted: BTreeMap::new(),
+            operators: Operators::default(),
             backups: Backups::default(),
             checker: Checker::new(&plan),
             dice,
@@ -182,8 +188,12 @@ impl World {
         self.counts.insert("timers that votes of former members did not fire", model.timers.near_misses);
         self.counts.insert("batches", self.checker.last().get() - self.checker.first.get());
         self.counts.insert("restored clusters", self.plan.past.is_some().into());
-        for shape in self.plan.shapes.iter().skip(1).take(model.epoch()) {
-            *self.counts.entry(shape.change).or_default() += 1;
+        let is_joint = self.plan.shapes[0].government.is_joint();
+        self.counts.insert("clusters that govern jointly from the start", is_joint.into());
+        self.counts.insert("restored clusters that govern jointly", (is_joint && self.plan.past.is_some()).into());
+        let changes = self.plan.shapes.iter().skip(1).take(model.epoch()).map(|shape| shape.change);
+        for event in changes.chain(model.events()) {
+            *self.counts.entry(event).or_default() += 1;
         }
         let failure =
             verdict.err().map(|(rule, sentence)| Failure { seed: self.seed, rule, sentence, story: self.story() });
@@ -194,6 +204,9 @@ impl World {
         self.plan.shapes[0].members.clone().iter().for_each(|member| self.after(0, Event::Boot(member.host)));
         (0..CLIENTS).for_each(|client| self.after(MILLISECOND, Event::Turn(client)));
         self.after(MILLISECOND, Event::Clock);
+        if self.plan.traitors_host.is_some() {
+            self.after(MILLISECOND, Event::Operator);
+        }
         self.after(0, Event::Fault);
         self.after(self.weather.heals_at, Event::Review);
         while !self.is_complete
@@ -237,6 +250,10 @@ impl World {
                 self.on_clock();
                 Ok(())
             }
+            Event::Operator => {
+                self.on_operator();
+                Ok(())
+            }
             Event::Fault => self.on_fault(),
             Event::Review => self.on_review(),
         }
@@ -256,6 +273,12 @@ impl World {
         if self.checker.model.epoch() < CHANGES {
             return Some(format!("epoch {} does not end", self.checker.model.epoch()));
         }
+        if self.plan.traitors_host.is_some() && !self.operators.are_finished() {
+            return Some("the operators have turns left".to_owned());
+        }
+        if self.checker.model.agenda.is_overdue(self.now / MILLISECOND) {
+            return Some("a ballot does not expire".to_owned());
+        }
         let is_settled = |host: usize| match self.plan.seat(CHANGES, host) {
             Some(_) => self.hosts[host].running().is_some_and(|running| running.epoch == CHANGES),
             None => self.hosts[host].has_left || (0..CHANGES).all(|epoch| self.plan.seat(epoch, host).is_none()),
@@ -274,7 +297,13 @@ impl World {
     fn story(&self) -> Vec<String> {
         let shapes = self.plan.shapes.iter().enumerate().map(|(epoch, it)| {
             let members: Vec<String> = it.members.iter().map(|member| member.address()).collect();
-            format!("epoch {epoch} ({}): {} with f = {} at {members:?}", it.change, it.protocol, it.faults)
+            let Government { form, operators, registry, .. } = &it.government;
+            let kept = registry.as_ref().map(|registry| registry.keys().collect::<Vec<_>>());
+            let government = format!("{form:?} government by {operators:?}, registry {kept:?}");
+            format!(
+                "epoch {epoch} ({}): {} with f = {} at {members:?}; {government}",
+                it.change, it.protocol, it.faults
+            )
         });
         let faults =
             format!("liars {:?}; the faults end at {} ms", self.plan.liars, self.weather.heals_at / MILLISECOND);

@@ -1,31 +1,23 @@
 //! What the replicated state has to be: the counters, the rights of the clients, and the change that is under way.
 
+use super::agenda::{Agenda, Cast};
+use super::roster::{Roster, Standing};
 use super::timers::Timers;
 use super::{Verdict, ensure};
-use crate::plan::{ADMINISTRATOR, CLIENTS, GUEST, Plan, SESSION, SUSPECT, client_id};
+use crate::plan::{PARTIES, PUPPET, Plan, SESSION, TRAITOR, number};
 use crate::service::{ADD, COUNTERS, GET, shown};
 use bytes::Bytes;
 use std::collections::{BTreeMap, BTreeSet};
 use synod_kernel::change::{Endorsement, consent_statement};
 use synod_kernel::{Batch, ClientId, Digest, Executed, ExecutionOutcome, Request, RequestKey, Seq};
-use synod_state::governance::{Denial, Rights, SystemAnswer, SystemOperation};
+use synod_state::governance::{Action, Denial, SystemAnswer, SystemOperation};
 use synod_state::{ReplyBody, Resolution, plain};
-
-/// What a client may do.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Standing {
-    Unknown,
-    Revoked,
-    Nothing,
-    Reader,
-    Writer,
-}
 
 /// The state after a batch.
 #[derive(Clone, Copy)]
 pub(crate) struct State {
     pub(super) counters: [u64; COUNTERS as usize],
-    clients: [Standing; CLIENTS],
+    pub(super) clients: [Standing; PARTIES],
 }
 
 /// What is known of a successor that somebody has made.
@@ -35,8 +27,13 @@ pub(crate) struct Proposal {
     pub(crate) epoch: usize,
     pub(crate) proposed_ms: u64,
     pub(crate) last_seq: Seq,
-    pub(crate) is_approved: bool,
+    /// Whether it is approved as it is, and has the format, the registry and the voters that it needs.
+    pub(crate) is_lawful: bool,
     pub(crate) can_migrate: bool,
+    /// Whether each of its correct replicas holds all the keys that it names for that replica.
+    pub(crate) can_start: bool,
+    /// Whether it has a key that has left the cluster.
+    pub(crate) revives_a_key: bool,
 }
 
 /// The end of an epoch.
@@ -50,7 +47,9 @@ pub(crate) struct Switch {
 pub(crate) struct Model {
     /// The state after each batch, from the first state on.
     pub(crate) history: Vec<State>,
-    state: State,
+    counters: [u64; COUNTERS as usize],
+    pub(crate) roster: Roster,
+    pub(crate) agenda: Agenda,
     pub(crate) timers: Timers,
     /// The batch and the result of each request that was executed.
     pub(crate) executions: BTreeMap<RequestKey, (Seq, Option<Bytes>)>,
@@ -64,11 +63,13 @@ pub(crate) struct Model {
     pub(crate) refusals: u64,
     /// How many requests were ordered again in a later epoch than that of their execution.
     pub(crate) repetitions: u64,
+    /// What else has happened, for the counts of a run.
+    events: Vec<&'static str>,
 }
 
 impl State {
     pub(crate) fn may_read(&self, client: usize) -> bool {
-        matches!(self.clients[client], Standing::Reader | Standing::Writer)
+        self.clients[client].may_read()
     }
 
     pub(crate) fn shown(&self, counter: u8) -> Bytes {
@@ -76,35 +77,14 @@ impl State {
     }
 }
 
-impl Standing {
-    fn of(rights: &Rights) -> Self {
-        let everything = [Bytes::new()];
-        match (rights.read == everything, rights.write == everything) {
-            (true, true) => Self::Writer,
-            (true, false) => Self::Reader,
-            (false, _) => Self::Nothing,
-        }
-    }
-}
-
-fn number(client: ClientId) -> usize {
-    (0..CLIENTS).find(|number| client_id(*number) == client).expect("only the planned clients can sign")
-}
-
 impl Model {
     pub(super) fn new(plan: &Plan) -> Self {
-        let mut state = State { counters: Default::default(), clients: [Standing::Writer; CLIENTS] };
-        state.clients[GUEST] = Standing::Unknown;
-        if let Some(past) = &plan.past {
-            state.counters = past.counters;
-            for (client, rights) in &past.grants {
-                state.clients[*client] = rights.as_ref().map_or(Standing::Revoked, Standing::of);
-            }
-        }
-        let (executions, proposals, switches) = Default::default();
-        Self {
-            history: vec![state],
-            state,
+        let (executions, proposals, switches, agenda) = Default::default();
+        let mut model = Self {
+            history: Vec::new(),
+            counters: plan.past.as_ref().map(|past| past.counters).unwrap_or_default(),
+            roster: Roster::new(plan),
+            agenda,
             timers: Timers::new(plan),
             executions,
             proposals,
@@ -113,7 +93,15 @@ impl Model {
             switches,
             refusals: 0,
             repetitions: 0,
-        }
+            events: Vec::new(),
+        };
+        model.remember();
+        model
+    }
+
+    /// What has happened in governance, once for each time.
+    pub(crate) fn events(&self) -> impl Iterator<Item = &'static str> {
+        self.events.iter().chain(&self.roster.events).chain(&self.agenda.events).copied()
     }
 
     pub(crate) fn epoch(&self) -> usize {
@@ -122,7 +110,7 @@ impl Model {
 
     /// Whether replicas take the requests of a client now.
     pub(crate) fn is_listed(&self, client: usize) -> bool {
-        !matches!(self.state.clients[client], Standing::Unknown | Standing::Revoked)
+        self.roster.standing(client).is_served()
     }
 
     pub(super) fn execute(&mut self, plan: &Plan, seq: Seq, batch: &Batch, outcomes: &[Executed]) -> Verdict {
@@ -134,16 +122,22 @@ impl Model {
             match outcome.fate {
                 ExecutionOutcome::Executed => self.apply(plan, request, outcome)?,
                 ExecutionOutcome::Repeated => self.repetitions += u64::from(Some(outcome.seq) <= start),
-                ExecutionOutcome::Refused | ExecutionOutcome::Deferred if plan.clocks().any(|it| it == key.client) => {}
                 ExecutionOutcome::Refused | ExecutionOutcome::Deferred => {
-                    self.refusals += u64::from(!self.is_listed(number(key.client)));
+                    let client = number(key.client).filter(|client| !self.is_listed(*client));
+                    self.refusals += u64::from(client.is_some());
+                    self.events.extend((client == Some(TRAITOR)).then_some("requests of a dismissed operator refused"));
                 }
             }
         }
         let is_whole = outcomes.len() == batch.requests().len() || self.epoch() > epoch;
         ensure!(is_whole, ExactlyOnce, "requests of batch {seq} have no outcome");
-        self.history.push(self.state);
+        self.remember();
         Ok(())
+    }
+
+    fn remember(&mut self) {
+        let clients = std::array::from_fn(|client| self.roster.standing(client));
+        self.history.push(State { counters: self.counters, clients });
     }
 
     fn apply(&mut self, plan: &Plan, request: &Request, outcome: &Executed) -> Verdict {
@@ -154,69 +148,148 @@ impl Model {
         };
         let earlier = self.executions.insert(key, (outcome.seq, result.clone()));
         ensure!(earlier.is_none(), ExactlyOnce, "{key:?} is executed twice");
-        if plan.clocks().any(|clock| clock == key.client) {
-            let shape = &plan.shapes[self.epoch()];
-            return self.timers.apply(shape, key.client, &operation, result);
-        }
-        let client = number(key.client);
+        let Some(client) = number(key.client) else { return self.apply_of_clock(plan, key.client, &operation, result) };
+        let is_gone = plan.is_dismissed(self.epoch()) && [TRAITOR, PUPPET].contains(&client);
+        ensure!(!is_gone, Dismissal, "{key:?} of client {client} is executed after its operator has left");
         ensure!(self.is_listed(client), Rights, "{key:?} of client {client} is executed, which is not registered");
         // Clients leave a session in which they are refused, so their outcomes would not show a session from the past.
-        let is_expected = key.session == SESSION || client >= SUSPECT;
+        let is_expected = key.session == SESSION || plan.may_be_refused(client);
         ensure!(is_expected, ExactlyOnce, "client {client} was driven out of its session, and sends {key:?}");
-        let [kind @ (ADD | GET), counter] = operation[..] else {
-            return match SystemOperation::parse(&operation).zip(result.as_ref().and_then(SystemAnswer::parse)) {
-                Some((done, SystemAnswer::Done)) => self.govern(plan, (client, outcome.seq), done),
-                Some((SystemOperation::Switch { successor, .. }, SystemAnswer::Denied(Denial::MigrationFailed))) => {
-                    ensure!(self.spent.insert(successor), Legitimacy, "a migration that has failed is run again");
-                    Ok(())
-                }
-                _ => Ok(()),
-            };
+        let [kind @ (ADD | GET), _] = operation[..] else {
+            let done = SystemOperation::parse(&operation).zip(result.as_ref().and_then(SystemAnswer::parse));
+            return done.map_or(Ok(()), |(done, answer)| self.govern(plan, (client, outcome.seq), done, &answer));
         };
-        if self.state.clients[client] != Standing::Writer && !(kind == GET && self.state.may_read(client)) {
+        let standing = self.roster.standing(client);
+        if standing != Standing::Writer && !(kind == GET && standing.may_read()) {
             self.refusals += 1;
+            self.events.extend((client == TRAITOR).then_some("writes of the faulty operator refused"));
+            self.events.extend(self.roster.is_suspended(client).then_some("requests of suspended clients refused"));
             ensure!(result.is_none(), Rights, "{key:?} of client {client} has a result beyond its rights");
             return Ok(());
         }
-        self.state.counters[usize::from(counter)] += u64::from(kind == ADD);
-        let expected = self.state.shown(counter);
+        let expected = self.compute(&operation);
         ensure!(result.as_ref() == Some(&expected), ExactlyOnce, "{key:?} returns {result:?}, not {expected:?}");
         Ok(())
     }
 
-    /// The replicas have carried out a system operation.
-    fn govern(&mut self, plan: &Plan, (sender, seq): (usize, Seq), operation: SystemOperation) -> Verdict {
-        let (client, standing) = match operation {
-            SystemOperation::Announce(successor) => return self.announce(successor.draft.digest(), seq),
-            SystemOperation::Switch { successor, consents } => {
+    /// Applies an operation on a counter, and returns its result.
+    fn compute(&mut self, operation: &[u8]) -> Bytes {
+        let counter = &mut self.counters[usize::from(operation[1])];
+        *counter += u64::from(operation[0] == ADD);
+        shown(*counter)
+    }
+
+    /// The client of a replica may vote on timers and tell the time, and nothing else.
+    fn apply_of_clock(&mut self, plan: &Plan, clock: ClientId, operation: &Bytes, result: Option<Bytes>) -> Verdict {
+        let shape = &plan.shapes[self.epoch()];
+        let is_member = shape.members.iter().any(|member| member.clock() == clock);
+        ensure!(is_member, Rights, "a request of {clock} is executed, whose replica is no member");
+        match (SystemOperation::parse(operation), result.as_ref().and_then(SystemAnswer::parse)) {
+            (None, _) => return self.timers.apply(shape, clock, operation, result),
+            (Some(SystemOperation::Expire { now_ms }), _) if shape.government.is_joint() => {
+                self.agenda.expire(shape, clock, now_ms);
+            }
+            (Some(operation), answer) => {
+                let is_denied = matches!(answer, Some(SystemAnswer::Denied(_)));
+                ensure!(is_denied, Ballots, "the client of a replica gets {answer:?} for {operation:?}");
+            }
+        }
+        Ok(())
+    }
+
+    /// The replicas have answered a system operation.
+    fn govern(
+        &mut self,
+        plan: &Plan,
+        (sender, seq): (usize, Seq),
+        operation: SystemOperation,
+        answer: &SystemAnswer,
+    ) -> Verdict {
+        let is_done = *answer == SystemAnswer::Done;
+        let action = match operation {
+            SystemOperation::Announce(it) if is_done => return self.announce(it.draft.digest(), seq),
+            SystemOperation::Switch { successor, consents } if is_done => {
                 return self.switch(plan, Switch { successor, seq }, &consents);
             }
-            SystemOperation::Clients { .. } => return Ok(()),
+            SystemOperation::Switch { successor, .. } => return self.deny_switch(successor, answer),
+            SystemOperation::Announce(_) | SystemOperation::Clients { .. } | SystemOperation::Agenda { .. } => {
+                return Ok(());
+            }
+            SystemOperation::Register { name, keys, rights } => Action::Register { name, keys, rights },
+            SystemOperation::Grant { client, rights } => Action::Grant { client, rights },
+            SystemOperation::Revoke { client } => Action::Revoke { client },
             SystemOperation::Propose { .. }
             | SystemOperation::Vote { .. }
             | SystemOperation::Withdraw { .. }
             | SystemOperation::Suspend { .. }
-            | SystemOperation::Expire { .. }
-            | SystemOperation::Agenda { .. } => unreachable!("no client of the simulator sends these"),
-            SystemOperation::Register { keys, rights, .. } => (ClientId::new(keys[0].key), Standing::of(&rights)),
-            SystemOperation::Grant { client, rights } => (client, Standing::of(&rights)),
-            SystemOperation::Revoke { client } => (client, Standing::Revoked),
+            | SystemOperation::Expire { .. } => return self.govern_jointly(plan, sender, operation, answer),
         };
-        let client = number(client);
-        ensure!(sender == ADMINISTRATOR && client != ADMINISTRATOR, Rights, "client {sender} changes client {client}");
-        ensure!(
-            self.state.clients[client] != Standing::Revoked,
-            Rights,
-            "client {client} is back after its revocation"
-        );
-        self.state.clients[client] = standing;
+        if is_done {
+            let shape = &plan.shapes[self.epoch()];
+            let is_right =
+                self.roster.decides_alone(shape, sender) && self.roster.allows(shape, &action) != Some(false);
+            ensure!(is_right, Rights, "client {sender} alone decides {action:?}");
+            self.roster.carry_out(plan, &action);
+            self.events.extend((sender == PUPPET).then_some("decisions of the faulty operator's second client"));
+        }
+        Ok(())
+    }
+
+    fn govern_jointly(
+        &mut self,
+        plan: &Plan,
+        operator: usize,
+        operation: SystemOperation,
+        answer: &SystemAnswer,
+    ) -> Verdict {
+        let (current, roster) = (self.epoch(), &self.roster);
+        let shape = &plan.shapes[current];
+        let has_vote = shape.government.is_joint() && shape.government.operators.contains(&operator);
+        let cast = |expires_ms| Cast { shape, roster, operator, expires_ms, answer };
+        let decided = match operation {
+            SystemOperation::Propose { epoch, action, expires_ms } if has_vote && epoch.get() == current as u64 => {
+                self.agenda.propose(&cast(expires_ms), action)?
+            }
+            SystemOperation::Vote { proposal, expires_ms } if has_vote => {
+                self.agenda.vote(&cast(expires_ms), current, &proposal)?
+            }
+            SystemOperation::Withdraw { proposal } if has_vote => {
+                self.agenda.withdraw(operator, current, &proposal);
+                None
+            }
+            SystemOperation::Suspend { client } if has_vote => {
+                return self.roster.suspend(shape, operator, client, answer);
+            }
+            operation => {
+                let is_denied = matches!(answer, SystemAnswer::Denied(_));
+                ensure!(is_denied, Ballots, "client {operator} gets {answer:?} for {operation:?}");
+                let is_late = has_vote && matches!(operation, SystemOperation::Propose { .. });
+                self.events.extend(is_late.then_some("proposals for another epoch"));
+                None
+            }
+        };
+        decided.iter().for_each(|action| self.roster.carry_out(plan, action));
+        if let Some(Action::Execute { operations }) = decided {
+            let expected = SystemAnswer::Executed { results: operations.iter().map(|it| self.compute(it)).collect() };
+            ensure!(*answer == expected, Ballots, "a decision is carried out with {answer:?}, not {expected:?}");
+            self.events.push("writes by vote");
+        }
+        Ok(())
+    }
+
+    fn deny_switch(&mut self, successor: Digest, answer: &SystemAnswer) -> Verdict {
+        if *answer == SystemAnswer::Denied(Denial::MigrationFailed) {
+            ensure!(self.spent.insert(successor), Legitimacy, "a migration that has failed is run again");
+        } else if *answer == SystemAnswer::Denied(Denial::TooFewConsents) && !self.proposals[&successor].can_start {
+            self.events.push("switches with an exchanged key denied for want of consent");
+        }
         Ok(())
     }
 
     fn announce(&mut self, successor: Digest, seq: Seq) -> Verdict {
         let proposal = self.proposals[&successor];
         let earlier = self.announced.filter(|it| *it != successor).map(|it| self.proposals[&it].proposed_ms);
-        let is_valid = proposal.is_approved && proposal.epoch == self.epoch() && seq <= proposal.last_seq;
+        let is_valid = proposal.is_lawful && proposal.epoch == self.epoch() && seq <= proposal.last_seq;
         ensure!(is_valid, Legitimacy, "{proposal:?} is announced at {seq}");
         ensure!(earlier < Some(proposal.proposed_ms), Legitimacy, "{proposal:?} is announced after a later change");
         self.announced = Some(successor);
@@ -228,6 +301,8 @@ impl Model {
         let proposal = self.proposals[&successor];
         let is_valid = self.announced.take() == Some(successor) && seq <= proposal.last_seq && proposal.can_migrate;
         ensure!(is_valid, Legitimacy, "the replicas switch to {proposal:?} at {seq}");
+        ensure!(!proposal.revives_a_key, Dismissal, "the replicas switch to a descriptor with a key that has left");
+        ensure!(proposal.can_start, Start, "the replicas switch to a descriptor with which one of them cannot start");
         let shape = &plan.shapes[next];
         let is_genuine = |consent: &&Endorsement| {
             let member = shape.members.get(usize::from(consent.position));
@@ -237,9 +312,17 @@ impl Model {
         let given: BTreeSet<u16> = consents.iter().filter(is_genuine).map(|consent| consent.position).collect();
         let is_enough = given.len() >= shape.strong() && plan.newcomers(next).all(|(it, _)| given.contains(&it));
         ensure!(is_enough, Legitimacy, "the replicas switch to epoch {next} with the consents of {given:?}");
-        for client in (shape.clients..GUEST).filter(|client| !plan.is_inherited(*client)) {
-            self.state.clients[client] = Standing::Revoked;
-        }
+        let (before, after) = (&plan.shapes[next - 1].government, &shape.government);
+        let is_dismissal = before.has_traitor() && !after.has_traitor();
+        let events = [
+            (!before.is_joint() && after.is_joint(), "adoptions of joint governance"),
+            (before.is_joint() && !after.is_joint(), "ends of joint governance"),
+            (is_dismissal && before.is_joint(), "dismissals of an operator that has a vote"),
+            (is_dismissal && !before.is_joint(), "dismissals of an operator that decides alone"),
+        ];
+        self.events.extend(events.into_iter().filter(|(is_so, _)| *is_so).map(|(_, event)| event));
+        self.roster.switch(plan, next);
+        self.agenda.end_epoch();
         self.switches.push(switch);
         Ok(())
     }

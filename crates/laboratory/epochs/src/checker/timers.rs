@@ -6,7 +6,7 @@ use crate::plan::{Plan, Shape};
 use crate::service::{TIMERS, parse_vote, shown};
 use bytes::Bytes;
 use std::collections::BTreeSet;
-use synod_kernel::{ClientId, Protocol};
+use synod_kernel::ClientId;
 
 /// The timers after the last batch.
 pub(crate) struct Timers {
@@ -31,7 +31,7 @@ impl Timers {
         self.timers.iter().map(|(renewal, _)| renewal).sum()
     }
 
-    /// The replicas of an epoch have executed an operation of a replica's client, with this result.
+    /// The replicas of an epoch have executed an operation of a member's client, with this result.
     pub(super) fn apply(
         &mut self,
         shape: &Shape,
@@ -40,12 +40,11 @@ impl Timers {
         result: Option<Bytes>,
     ) -> Verdict {
         let members: BTreeSet<ClientId> = shape.members.iter().map(|member| member.clock()).collect();
-        ensure!(members.contains(&voter), Rights, "a request of {voter} is executed, whose replica is no member");
         let Some((timer, voted)) = parse_vote(operation) else {
             ensure!(result.is_none(), Rights, "{voter} is the client of a replica, and has written a counter");
             return Ok(());
         };
-        let needed = if shape.protocol == Protocol::Paxos { 1 } else { usize::from(shape.faults) + 1 };
+        let needed = shape.weak();
         let (renewal, votes) = &mut self.timers[usize::from(timer)];
         votes.extend((voted == *renewal).then_some(voter));
         let (present, all) = (votes.intersection(&members).count(), votes.len());

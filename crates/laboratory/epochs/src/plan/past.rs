@@ -1,19 +1,23 @@
 //! The past of a restored cluster: an old cluster runs a few requests, and its last state becomes the first one.
 //!
 //! The rogue was the administrator of the old cluster, and the suspect its other client. The new descriptor lists
-//! neither. The old cluster may have changed once, and may have been about to change again.
+//! neither. The old cluster may have changed once, and may have been about to change again. If that change has brought
+//! joint governance, a proposal is open and the suspect may be suspended.
 
-use super::{GUEST, Owner, Plan, ROGUE, SESSION, SUSPECT, client_id, draw_rights, register_guest, sign};
+use super::descriptors::sign;
+use super::{ADMINISTRATOR, GUEST, Owner, PARTIES, PUPPET, Plan, ROGUE, SESSION, SUSPECT};
+use super::{alone, approve, client_id, draw_rights, number, register};
 use crate::dice::Dice;
 use crate::service::{ADD, COUNTERS, Counters, TIMERS, set_timer};
 use bytes::Bytes;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use synod_kernel::change::{Endorsement, Successor, consent_statement};
-use synod_kernel::descriptor::{Cluster, Draft, Origin, Succession};
+use synod_kernel::descriptor::{ClientEntry, Cluster, Descriptor, Draft, Grant, Origin, Registry, Rules, Succession};
 use synod_kernel::signature::Author;
 use synod_kernel::symbolic::Referee;
 use synod_kernel::{Batch, ClientId, Request, RequestId, Seq};
-use synod_state::governance::{self, Rights, SystemAnswer, SystemOperation};
+use synod_state::governance::{self, Action, Rights, SystemAnswer, SystemOperation};
 use synod_state::map::Snapshot;
 use synod_state::{ReplyBody, Resolution, Service, Space, plain};
 
@@ -28,7 +32,7 @@ pub(crate) struct Past {
     pub(crate) counters: [u64; COUNTERS as usize],
     /// The client of one of its replicas, which has voted on every timer.
     pub(crate) voter: ClientId,
-    /// The rights that it has given to clients, in their order. None is a revocation.
+    /// The rights that it has given to clients, in their order. None is a revocation, also by the restore.
     pub(crate) grants: Vec<(usize, Option<Rights>)>,
 }
 
@@ -41,22 +45,32 @@ struct Old {
 
 impl Past {
     pub(super) fn draw(plan: &Plan, dice: &mut Dice) -> Self {
-        let cluster = Arc::new(sign(draft(plan, 0, None)));
+        let cluster = Arc::new(sign(draft(plan)));
         let service = Service::new(Arc::new(Counters::of(&cluster))).in_epoch(cluster.clone());
         let mut old = Old { cluster, service, seq: Seq::default() };
         let counters = std::array::from_fn(|_| dice.between(0, 3));
         for (counter, count) in (0..).zip(counters) {
-            (0..count).for_each(|_| drop(old.execute(vec![ADD, counter].into())));
+            (0..count).for_each(|_| drop(old.execute(client_id(ROGUE), vec![ADD, counter].into())));
         }
-        let grants = old.administer(dice);
+        let mut grants = old.administer(dice);
+        match dice.below(3) {
+            0 => old.change(old.cluster.contents().clone()),
+            1 => old.govern_jointly(plan),
+            _ => {}
+        }
         if dice.percent(50) {
-            let successor = old.announce(plan);
-            old.switch(plan, &successor);
+            old.announce(old.cluster.contents().clone());
         }
-        if dice.percent(50) {
-            old.announce(plan);
+        let mut kept = BTreeSet::from([client_id(ROGUE)]);
+        for client in
+            governance::clients(&old.cluster, old.service.seal().map()).iter().filter_map(|it| number(it.client))
+        {
+            if client == PUPPET || (client != ROGUE && dice.percent(20)) {
+                grants.push((client, None));
+            } else {
+                kept.insert(client_id(client));
+            }
         }
-        let kept = (0..super::CLIENTS).map(client_id).collect();
         let mut map = governance::restored(&old.cluster, &old.service.seal(), &kept);
         // A transfer of the first state has to take several chunks.
         (0..20).for_each(|number| Space::new(&mut map).set(&[COUNTERS, number], &[number; 256]));
@@ -71,21 +85,21 @@ impl Past {
     }
 }
 
-/// A descriptor of the old cluster, which has the first members of the new one in all its epochs.
-fn draft(plan: &Plan, epoch: u64, succession: Option<Succession>) -> Draft {
-    let mut draft = plan.draft(0, succession);
-    draft.descriptor.epoch = epoch;
-    draft.descriptor.clients.retain(|entry| [ROGUE, SUSPECT].map(|it| Owner::Client(it).public()).contains(&entry.key));
-    draft.descriptor.governance.iter_mut().for_each(|governance| governance.administrators = vec![client_id(ROGUE)]);
+/// The first descriptor of the old cluster, which has the first members of the new one in all its epochs.
+fn draft(plan: &Plan) -> Draft {
+    let mut draft = plan.draft(0, None);
+    draft.descriptor.clients = vec![plan.entry(ROGUE), plan.entry(SUSPECT)];
+    let governance = draft.descriptor.governance.as_mut().expect("a draft has it");
+    (governance.administrators, governance.rules) = (vec![client_id(ROGUE)], None);
     draft
 }
 
 impl Old {
-    /// Executes an operation of the rogue, in the session that it will also use in the new cluster.
-    fn execute(&mut self, operation: Bytes) -> Option<Bytes> {
+    /// Executes an operation, in the session that the rogue will also use in the new cluster.
+    fn execute(&mut self, sender: ClientId, operation: Bytes) -> Option<Bytes> {
         self.seq = self.seq.next();
         let (scope, id) = (self.cluster.scope(), RequestId::new(self.seq.get()));
-        let signer = Referee::new(0, scope.membership, []).signer(Author::Client(client_id(ROGUE)));
+        let signer = Referee::new(0, scope.membership, []).signer(Author::Client(sender));
         let request = Request::sign(SESSION, id, vec![operation], &scope.domain, &signer).ok()?;
         let outcome = self.service.execute(self.seq, &Batch::new(vec![request])).pop()?;
         match plain::decode::<Resolution>(outcome.result).ok()?.body {
@@ -95,21 +109,22 @@ impl Old {
     }
 
     fn govern(&mut self, operation: &SystemOperation) {
-        let answer = self.execute(operation.encoded()).as_ref().and_then(SystemAnswer::parse);
+        let answer = self.execute(client_id(ROGUE), operation.encoded()).as_ref().and_then(SystemAnswer::parse);
         assert_eq!(answer, Some(SystemAnswer::Done), "the old cluster does what is planned");
     }
 
-    /// Perhaps restricts the suspect and registers the guest, and perhaps revokes either.
+    /// Perhaps restricts the suspect and registers the guest and the puppet, and perhaps revokes them.
     fn administer(&mut self, dice: &mut Dice) -> Vec<(usize, Option<Rights>)> {
         let mut grants = Vec::new();
-        for number in [SUSPECT, GUEST] {
-            let (client, rights, is_granted) = (client_id(number), draw_rights(dice), dice.percent(70));
+        for (number, chance) in [(SUSPECT, 70), (GUEST, 70), (PUPPET, 30)] {
+            let (client, rights, is_granted) = (client_id(number), draw_rights(dice), dice.percent(chance));
             if is_granted {
                 grants.push((number, Some(rights.clone())));
-                let is_new = number == GUEST;
-                self.govern(&if is_new { register_guest(rights) } else { SystemOperation::Grant { client, rights } });
+                let action =
+                    if number == SUSPECT { Action::Grant { client, rights } } else { register(number, rights) };
+                alone(action).iter().for_each(|operation| self.govern(operation));
             }
-            if (is_granted || number == SUSPECT) && dice.percent(40) {
+            if (is_granted || number == SUSPECT) && dice.percent(30) {
                 grants.push((number, None));
                 self.govern(&SystemOperation::Revoke { client });
             }
@@ -117,24 +132,50 @@ impl Old {
         grants
     }
 
-    fn announce(&mut self, plan: &Plan) -> Successor {
-        let succession = Succession {
+    /// Adopts joint governance with all clients. An operator whose name the new cluster has too proposes and suspends.
+    fn govern_jointly(&mut self, plan: &Plan) {
+        let (mut descriptor, new) = (self.cluster.contents().clone(), plan.draft(0, None).descriptor);
+        let voters = descriptor
+            .operators
+            .iter()
+            .zip(PARTIES..)
+            .map(|(operator, number)| ClientEntry { name: operator.name.clone(), ..plan.entry(number) });
+        let voters: Vec<ClientEntry> = voters.collect();
+        let served = governance::clients(&self.cluster, self.service.seal().map()).into_iter();
+        let grants = served.map(|it| Grant { client: it.entry(), rights: Rights { administer: false, ..it.rights } });
+        let governance = descriptor.governance.as_mut().expect("a draft has it");
+        governance.rules = Some(Rules { is_joint: true, registry: Some(Registry { grants: grants.collect() }) });
+        governance.administrators = voters.iter().map(|voter| ClientId::new(voter.key)).collect();
+        let clocks = new.clients.into_iter().filter(|client| client.name.starts_with("replica-"));
+        descriptor.clients.extend(voters.into_iter().chain(clocks));
+        self.change(descriptor);
+        let position = plan.shapes[0].government.position(ADMINISTRATOR).unwrap_or_default();
+        let (voter, epoch) = (client_id(PARTIES + usize::from(position)), self.cluster.epoch());
+        let action = Action::Execute { operations: vec![vec![ADD, 0].into()] };
+        self.execute(voter, SystemOperation::Propose { epoch, action, expires_ms: u64::MAX }.encoded());
+        assert_eq!(self.service.records().proposals().count(), 1, "the old cluster does what is planned");
+        self.execute(voter, SystemOperation::Suspend { client: client_id(SUSPECT) }.encoded());
+    }
+
+    fn announce(&mut self, mut descriptor: Descriptor) -> Successor {
+        descriptor.epoch += 1;
+        descriptor.governance.as_mut().expect("a draft has it").succession = Some(Succession {
             cluster: self.cluster.scope().domain.cluster,
             predecessor: self.cluster.digest(),
             proposed_ms: u64::MAX,
             expires_ms: u64::MAX,
             last_seq: Seq::new(u64::MAX),
-        };
-        let draft = draft(plan, self.cluster.epoch().next().get(), Some(succession));
-        let successor = Successor { possessions: Vec::new(), ..plan.approve(0, draft) };
+        });
+        let successor = approve(self.cluster.contents(), Draft { descriptor, service: None });
         self.govern(&SystemOperation::Announce(Box::new(successor.clone())));
         successor
     }
 
-    fn switch(&mut self, plan: &Plan, successor: &Successor) {
+    fn change(&mut self, descriptor: Descriptor) {
+        let successor = self.announce(descriptor);
         let digest = successor.draft.digest();
-        let consents = (0..).zip(&plan.shapes[0].members).map(|(position, member)| {
-            let signature = Owner::Voting(member.host, member.rotations).secret().sign(&consent_statement(&digest));
+        let consents = (0..).zip(&successor.draft.descriptor.replicas).map(|(position, entry)| {
+            let signature = Owner::of(entry.voting_key).secret().sign(&consent_statement(&digest));
             Endorsement { position, signature }
         });
         self.govern(&SystemOperation::Switch { successor: digest, consents: consents.collect() });

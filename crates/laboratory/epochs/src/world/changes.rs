@@ -1,19 +1,17 @@
 //! Who governs: the administrator applies the planned changes, and a rogue tries others.
 //!
-//! All of the rogue's successors were proposed before the administrator's, and have the planned members. So a run goes
-//! on as planned, whichever wins.
+//! All of the rogue's successors were proposed before the administrator's. Those that may win are as planned, so a run
+//! goes on as planned, whichever wins.
 
 use super::{End, Event, MILLISECOND, World, epoch_of};
-use crate::checker::{Proposal, Verdict};
-use crate::plan::{ADMINISTRATOR, CHANGES, GUEST, SUSPECT, WORKER, client_id, draw_rights, register_guest};
-use crate::service::{self, BROKEN};
+use crate::checker::Verdict;
+use crate::plan::{ADMINISTRATOR, CHANGES, GUEST, SUSPECT, WORKER, alone, client_id, draw_rights, register};
 use bytes::Bytes;
 use std::collections::BTreeMap;
 use std::fmt;
+use synod_kernel::Signature;
 use synod_kernel::change::{Endorsement, Successor, consent_statement, has_signed};
-use synod_kernel::descriptor::Succession;
-use synod_kernel::{Seq, Signature};
-use synod_state::governance::{Denial, SystemAnswer, SystemOperation};
+use synod_state::governance::{Action, Denial, SystemAnswer, SystemOperation};
 use synod_state::handover::Question;
 
 /// The pause between two requests for consent.
@@ -38,21 +36,6 @@ struct Attempt {
     consents: BTreeMap<u16, Endorsement>,
     asks_from: u64,
     requests: u32,
-}
-
-/// What is wrong with a successor.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Flaw {
-    /// Nothing: it is the administrator's.
-    None,
-    /// The operators have approved a later one.
-    Rival,
-    LastSeqIsNear,
-    ExpiredByClock,
-    ApprovalMissing,
-    ApprovalRepeated,
-    ApprovalForged,
-    MigrationPanics,
 }
 
 impl Campaign {
@@ -87,8 +70,12 @@ impl World {
         user.campaign.attempt.take_if(|it| if is_rogue { it.requests >= ROGUE_REQUESTS } else { it.epoch < epoch });
         let has_attempt = user.campaign.attempt.is_some();
         if self.dice.percent(if is_rogue { 5 } else { 20 }) {
-            let operation = self.draw_administration();
-            return self.submit(client, operation.encoded());
+            let operation = match self.plan.shapes[epoch].government.is_joint() {
+                true if is_rogue => Some(self.draw_intrigue()),
+                true => Some(self.draw_ballot(client)),
+                false => alone(self.draw_administration()),
+            };
+            return operation.map_or(Ok(()), |operation| self.submit(client, operation.encoded()));
         }
         if !has_attempt && epoch < CHANGES && self.dice.percent(if is_rogue { 30 } else { 25 }) {
             self.propose(client, epoch);
@@ -98,57 +85,19 @@ impl World {
         if matches!(operation, SystemOperation::Switch { .. }) && !is_rogue { self.crowd() } else { Ok(()) }
     }
 
-    fn draw_administration(&mut self) -> SystemOperation {
+    fn draw_administration(&mut self) -> Action {
         let rights = draw_rights(&mut self.dice);
         let client = client_id(self.dice.pick(&[ADMINISTRATOR, SUSPECT, SUSPECT, GUEST, GUEST]));
         match self.dice.below(5) {
-            0 => SystemOperation::Revoke { client },
-            1 | 2 => SystemOperation::Grant { client, rights },
-            _ => register_guest(rights),
+            0 => Action::Revoke { client },
+            1 | 2 => Action::Grant { client, rights },
+            _ => register(GUEST, rights),
         }
     }
 
     fn propose(&mut self, client: usize, epoch: usize) {
-        use Flaw::{
-            ApprovalForged, ApprovalMissing, ApprovalRepeated, ExpiredByClock, LastSeqIsNear, MigrationPanics, Rival,
-        };
-        let flaws = [
-            Rival,
-            Rival,
-            LastSeqIsNear,
-            ExpiredByClock,
-            ApprovalMissing,
-            ApprovalRepeated,
-            ApprovalForged,
-            MigrationPanics,
-        ];
-        let flaw = if client == ADMINISTRATOR { Flaw::None } else { self.dice.pick(&flaws) };
-        let (predecessor, ticket) = (self.users[client].chain.current().clone(), self.ticket());
-        let succession = Succession {
-            cluster: predecessor.scope().domain.cluster,
-            predecessor: predecessor.digest(),
-            proposed_ms: if flaw == Flaw::None { u64::MAX } else { ticket },
-            expires_ms: if flaw == ExpiredByClock { 0 } else { u64::MAX },
-            last_seq: if flaw == LastSeqIsNear { self.checker.last().plus(4) } else { Seq::new(u64::MAX) },
-        };
-        let mut draft = self.plan.draft(epoch + 1, Some(succession));
-        if flaw == MigrationPanics {
-            draft.service = service::name(BROKEN);
-        }
-        let mut successor = self.plan.approve(epoch, draft);
-        match flaw {
-            ApprovalMissing => drop(successor.approvals.pop()),
-            ApprovalRepeated => successor.approvals[1] = successor.approvals[0],
-            ApprovalForged => successor.approvals[1].signature = successor.approvals[0].signature,
-            Flaw::None | Rival | LastSeqIsNear | ExpiredByClock | MigrationPanics => {}
-        }
-        let is_approved = !matches!(flaw, ApprovalMissing | ApprovalRepeated | ApprovalForged);
-        let Succession { proposed_ms, last_seq, .. } = succession;
-        let proposal = Proposal { epoch, proposed_ms, last_seq, is_approved, can_migrate: flaw != MigrationPanics };
-        self.checker.model.proposals.insert(successor.draft.digest(), proposal);
-        self.successors.push(successor.clone());
-        self.note(End::Client(client), "successors proposed", format_args!("for epoch {}, flaw: {flaw:?}", epoch + 1));
-        let (consents, requests) = (BTreeMap::new(), if is_approved { 0 } else { ROGUE_REQUESTS - 1 });
+        let ((successor, proposal), ticket) = (self.make_successor(client, epoch), self.ticket());
+        let (consents, requests) = (BTreeMap::new(), if proposal.is_lawful { 0 } else { ROGUE_REQUESTS - 1 });
         self.users[client].campaign.attempt =
             Some(Attempt { ticket, epoch, successor, is_announced: false, consents, asks_from: 0, requests });
         self.prepare(client, epoch + 1);

@@ -249,9 +249,13 @@ impl World {
                 self.on_ordered(&operation, seq)?;
             }
             // That is the answer to an operation beyond the client's rights, which the model has checked.
-            Outcome::Rejected(Refusal::ResultForgotten { .. }) if client >= SUSPECT => {}
+            Outcome::Rejected(Refusal::ResultForgotten { .. }) if self.plan.may_be_refused(client) => {}
             Outcome::Rejected(_) | Outcome::Unavailable | Outcome::Unknown => {
-                ensure!(client >= SUSPECT, ExactlyOnce, "a request of client {client} ends as {outcome:?}");
+                ensure!(
+                    self.plan.may_be_refused(client),
+                    ExactlyOnce,
+                    "a request of client {client} ends as {outcome:?}"
+                );
             }
         }
         Ok(())

@@ -1,13 +1,19 @@
 //! The clocks: the clients with which replicas vote on timers. They vote at random, so that votes wait at each switch.
 //!
-//! A correct replica votes with its key of the epoch that it runs. A liar also uses its keys of earlier and later
-//! epochs, and tries to write with them. No clock waits for an answer, because the model checks every outcome.
+//! A correct replica votes with its key of the epoch that it runs, and says when a ballot has expired. A liar also uses
+//! its keys of earlier and later epochs, tries to write and to govern with them, and lies about the time. No clock
+//! waits for an answer, because the model checks every outcome.
 
 use super::{End, Event, Frame, MILLISECOND, World, epoch_of};
-use crate::plan::{CHANGES, SESSION};
+use crate::plan::CHANGES;
 use crate::service::{ADD, TIMERS, vote};
+use bytes::Bytes;
 use synod_kernel::signature::Author;
-use synod_kernel::{Encode, Request, RequestId};
+use synod_kernel::{ClientId, Encode, Request, RequestId, SessionId};
+use synod_state::governance::SystemOperation;
+
+/// Requests in a session of a client that waits for no answers. They fit into its window, however many get lost.
+const SESSION_REQUESTS: u64 = 48;
 
 impl World {
     /// Some replica has its turn to vote, until the last change is made and the last fault is over.
@@ -27,14 +33,45 @@ impl World {
         let has_clocks = epoch > 0 || !self.plan.is_format_1;
         let Some((_, member)) = self.plan.seat(keys_of, host).filter(|_| has_clocks) else { return };
         let timer = u8::try_from(self.dice.below(TIMERS.into())).unwrap_or_default();
-        let operation = match !self.is_correct(host) && self.dice.percent(25) {
-            true => vec![ADD, self.draw_counter()].into(),
-            false => vote(timer, self.checker.model.timers.renewal(timer)),
+        let is_joint = self.plan.shapes[epoch].government.is_joint();
+        let operation = match self.dice.below(8) {
+            _ if self.is_correct(host) => None,
+            0 | 1 => Some(vec![ADD, self.draw_counter()].into()),
+            2..=4 if is_joint => Some(SystemOperation::Expire { now_ms: u64::MAX }.encoded()),
+            5 if is_joint => Some(self.draw_intrigue().encoded()),
+            _ => None,
         };
-        let (clock, signer) = (member.clock(), self.referee.signer(Author::Client(member.clock())));
-        let id = RequestId::new(*self.votes.entry(clock).and_modify(|sent| *sent += 1).or_insert(1));
-        let request = Request::sign(SESSION, id, vec![operation], &self.longest.current().scope().domain, &signer);
-        let frame = Frame::OfClock(clock, request.expect("one short operation").to_bytes().into());
+        let operation = operation.unwrap_or_else(|| vote(timer, self.checker.model.timers.renewal(timer)));
+        let frame = self.sign(member.clock(), operation);
+        self.post((host, epoch), &frame);
+    }
+
+    /// Some of the correct replicas look whether their state has a ballot whose time has come, and say so.
+    pub(super) fn report_expiries(&mut self) {
+        let now_ms = self.now / MILLISECOND;
+        for host in 0..self.hosts.len() {
+            let Some(process) = self.hosts[host].process.as_ref().filter(|_| self.is_correct(host)) else { continue };
+            let Some(epoch) = process.running.as_ref().map(|running| running.epoch) else { continue };
+            let Some((_, member)) = self.plan.seat(epoch, host) else { continue };
+            let due_ms = process.executor.service().records().next_expiry(member.clock());
+            if due_ms.is_some_and(|due_ms| due_ms <= now_ms) && self.dice.percent(20) {
+                let frame = self.sign(member.clock(), SystemOperation::Expire { now_ms }.encoded());
+                self.post((host, epoch), &frame);
+            }
+        }
+    }
+
+    /// The next request of a client that waits for no answers.
+    pub(super) fn sign(&mut self, client: ClientId, operation: Bytes) -> Frame {
+        let sent = *self.posted.entry(client).and_modify(|sent| *sent += 1).or_default();
+        let (session, id) = (SessionId::new(1 + sent / SESSION_REQUESTS), RequestId::new(1 + sent % SESSION_REQUESTS));
+        let signer = self.referee.signer(Author::Client(client));
+        let request = Request::sign(session, id, vec![operation], &self.longest.current().scope().domain, &signer);
+        Frame::Posted(client, request.expect("one short operation").to_bytes().into())
+    }
+
+    /// Sends such a request from a host to all members of an epoch.
+    pub(super) fn post(&mut self, (host, epoch): (usize, usize), frame: &Frame) {
         for position in 0..self.plan.shapes[epoch].members.len() {
             self.send_to_member(End::Host(host), (epoch, position), frame.clone());
         }

@@ -39,7 +39,7 @@ impl World {
                 self.on_request(host, Address::Client(client_id(client)), bytes)
             }
             (Frame::Request(bytes), _, Some(peer)) => self.on_request(host, Address::Replica(peer), bytes),
-            (Frame::OfClock(clock, bytes), ..) => self.on_request(host, Address::Client(clock), bytes),
+            (Frame::Posted(client, bytes), ..) => self.on_request(host, Address::Client(client), bytes),
             (Frame::Query(bytes), End::Client(client), _) => self.on_query(host, client, bytes),
             _ => Ok(()),
         }

@@ -10,7 +10,7 @@ use synod_kernel::change::{Endorsement, Successor};
 use synod_kernel::descriptor::Descriptor;
 use synod_kernel::descriptor::ReplicaKeys;
 use synod_kernel::process::Memory;
-use synod_state::handover::{Answer, Consent, Question};
+use synod_state::handover::{Answer, Consent, Objection, Question};
 use synod_state::plain;
 
 /// The pause between two surveys if clients wait, and otherwise.
@@ -118,12 +118,13 @@ impl World {
 
     /// Each set of keys with which a host could start.
     fn startable_keys(&self, host: usize) -> Vec<ReplicaKeys> {
-        let keys = |rotations| ReplicaKeys {
-            voting: Owner::Voting(host, rotations).public(),
-            transport: Owner::Transport(host, rotations).public(),
-            client: Some([Owner::Clock, Owner::ClockTransport].map(|owner| owner(host, rotations).public())),
+        let keys = |rotations| {
+            let [voting, transport, client @ ..] =
+                [Owner::Voting, Owner::Transport, Owner::Clock, Owner::ClockTransport]
+                    .map(|owner| owner(host, rotations).public());
+            [None, Some(client)].map(|client| ReplicaKeys { voting, transport, client })
         };
-        (0..=self.hosts[host].rotations).map(keys).collect()
+        (0..=self.hosts[host].rotations).flat_map(keys).collect()
     }
 
     fn answer(
@@ -153,7 +154,15 @@ impl World {
                     self.audit_consent(host, successor)?;
                     Answer::Consent(Consent { endorsement, trial: None })
                 }
-                Err(objection) => Answer::Objection(objection),
+                Err(objection) => {
+                    let reasons = [
+                        (Objection::NotNamed, "objections to a key that the replica lacks"),
+                        (Objection::Unawaited, "objections to a key for which the switch would not wait"),
+                        (Objection::KeyReturns, "objections to a key that has left"),
+                    ];
+                    reasons.iter().filter(|(it, _)| *it == objection).for_each(|(_, what)| self.count(what));
+                    Answer::Objection(objection)
+                }
             },
             Question::Vouch { at_least } => {
                 let (vouchers, states) = handover.vouch(*at_least);
@@ -183,13 +192,15 @@ impl World {
         Ok(())
     }
 
-    /// Checks that a correct replica consents in time, that it remembers its votes, and that it has a state.
+    /// Checks that a correct replica consents in time, and that it has its keys, its memory and a state.
     fn audit_consent(&self, host: usize, successor: &Successor) -> Verdict {
         let (machine, epoch) = (&self.hosts[host], epoch_of(&self.hosts[host].chain));
         let expires_ms = successor.draft.descriptor.succession().map(|succession| succession.expires_ms);
         let has_new_key = self.plan.newcomers(epoch + 1).any(|(_, member)| member.host == host);
         let remembers = has_new_key || machine.memory.memory() == Memory::Kept;
         let executed = machine.process.as_ref().map(|process| process.executor.executed());
+        let can_start = self.plan.can_start((epoch + 1, host), &successor.draft.descriptor);
+        ensure!(can_start || !self.is_correct(host), Start, "host {host} consents to keys with which it cannot start");
         let faults = [
             (Some(self.now / MILLISECOND) > expires_ms, "after the change has expired"),
             (!remembers, "although it has forgotten its votes"),

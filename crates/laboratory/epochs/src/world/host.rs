@@ -4,10 +4,10 @@
 
 use super::reads::Reads;
 use super::{End, Event, World, epoch_of};
-use crate::checker::{Rule, Verdict, ensure};
+use crate::checker::{Verdict, ensure};
 use crate::instance::{self, Instance, Stimulus};
 use crate::plan::Owner;
-use crate::service::Counters;
+use crate::service::{Counters, GET};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fmt;
 use std::sync::Arc;
@@ -16,6 +16,7 @@ use synod_kernel::ed25519::SecretKey;
 use synod_kernel::gate::LogCommand;
 use synod_kernel::process::{Memory, MemoryNote};
 use synod_kernel::{Batch, ClientId, Epoch, Executed, ReplicaId, Seq, Task};
+use synod_state::governance;
 use synod_state::handover::{Duty, Evidence, Handover, Start};
 use synod_state::map::Snapshot;
 use synod_storage::{Executor, ExecutorError, Identity, MemoryDisk, Opened, Save, Saver};
@@ -341,12 +342,12 @@ impl World {
         });
         if attack.is_none() {
             self.checker.believes(host, executed, state)?;
-            if executed < cluster.start() {
-                return Err((
-                    Rule::Agreement,
-                    format!("host {host} starts epoch {epoch} with the state at {executed}"),
-                ));
-            }
+            ensure!(
+                executed >= cluster.start(),
+                Agreement,
+                "host {host} starts epoch {epoch} with the state at {executed}"
+            );
+            self.audit_clients(host)?;
         }
         let what = match start {
             _ if attack.is_some() => "starts of liars",
@@ -357,5 +358,18 @@ impl World {
         let name = attack.map_or("", |attack| attack.description().name);
         self.note(End::Host(host), what, format_args!("epoch {epoch} at {executed} {name}"));
         self.step(host, Stimulus::Start { records, executed, state })
+    }
+
+    /// Shows the checker whom a replica serves when it starts, and who of them may read.
+    fn audit_clients(&self, host: usize) -> Verdict {
+        let Host { chain, process: Some(Process { executor, .. }), .. } = &self.hosts[host] else { return Ok(()) };
+        let (service, seq, read) = (executor.service(), executor.executed(), vec![GET, 0].into());
+        // A closed state answers nobody, and with format 1 every client has all rights.
+        if service.is_closed() || chain.current().contents().governance.is_none() {
+            return Ok(());
+        }
+        let clients = governance::clients(chain.current(), service.seal().map()).into_iter().map(|it| it.client);
+        let served = clients.map(|client| (client, synod_storage::read(service, client, seq, &read).is_some()));
+        self.checker.serves(&self.plan, (epoch_of(chain), seq), &served.collect())
     }
 }

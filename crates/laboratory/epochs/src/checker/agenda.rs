@@ -1,0 +1,170 @@
+//! When a proposal has to be carried out: once, when g+1 operators of the epoch have a live ballot for it.
+//!
+//! A ballot lives until its operator withdraws it, f+1 members say that its time has come, or the epoch ends. Each
+//! answer is compared with that, so the faulty operator can neither force a decision nor prevent one.
+
+use super::roster::Roster;
+use super::{Verdict, Violation, ensure};
+use crate::plan::{Government, Shape, TRAITOR};
+use std::collections::{BTreeMap, BTreeSet};
+use synod_kernel::{ClientId, Digest};
+use synod_state::governance::{Action, MAX_BALLOTS, Proposal, SystemAnswer};
+
+/// The proposals after the last request.
+#[derive(Default)]
+pub(crate) struct Agenda {
+    /// The epoch and the proposal that each digest has stood for when an operator first saw it.
+    pub(crate) names: BTreeMap<Digest, (usize, Proposal)>,
+    /// By number.
+    open: BTreeMap<u64, Motion>,
+    /// For each proposal that has ended, what a vote for it counts as.
+    ended: BTreeMap<u64, &'static str>,
+    /// What has happened, for the counts of a run.
+    pub(super) events: Vec<&'static str>,
+}
+
+/// An open proposal.
+struct Motion {
+    proposer: u16,
+    action: Action,
+    /// By operator: when its ballot expires, and the clients of the replicas that have said so.
+    ballots: BTreeMap<usize, (u64, BTreeSet<ClientId>)>,
+}
+
+/// A vote of an operator, and what the replicas have answered.
+pub(super) struct Cast<'a> {
+    pub(super) shape: &'a Shape,
+    pub(super) roster: &'a Roster,
+    pub(super) operator: usize,
+    pub(super) expires_ms: u64,
+    pub(super) answer: &'a SystemAnswer,
+}
+
+/// The action that was carried out, if any.
+type Decision = Result<Option<Action>, Violation>;
+
+impl Agenda {
+    /// Whether a ballot lives although its time has come.
+    pub(crate) fn is_overdue(&self, now_ms: u64) -> bool {
+        self.open.values().flat_map(|motion| motion.ballots.values()).any(|(expires_ms, _)| *expires_ms <= now_ms)
+    }
+
+    pub(super) fn propose(&mut self, cast: &Cast<'_>, action: Action) -> Decision {
+        if let Some((&number, _)) = self.open.iter().find(|(_, motion)| motion.action == action) {
+            return self.count(cast, number);
+        }
+        let (&Cast { shape, operator, answer, .. }, is_full) = (cast, self.ballots_of(cast.operator) >= MAX_BALLOTS);
+        let is_due = if is_full { Some(false) } else { cast.roster.allows(shape, &action) };
+        let SystemAnswer::Pending(Proposal { number, .. }) = *answer else {
+            let is_right = is_due != Some(true) && matches!(answer, SystemAnswer::Denied(_));
+            ensure!(is_right, Ballots, "operator {operator} is the first to propose {action:?}, with {answer:?}");
+            self.events.extend(is_full.then_some("proposals beyond an operator's share"));
+            return Ok(None);
+        };
+        ensure!(is_due != Some(false), Ballots, "operator {operator} opens a proposal for {action:?}");
+        let is_new = !self.open.contains_key(&number) && !self.ended.contains_key(&number);
+        ensure!(is_new, Ballots, "two proposals have the number {number}");
+        if self.ballots_of(TRAITOR) >= MAX_BALLOTS {
+            self.events.push("proposals opened while the faulty operator's share is full");
+        }
+        let proposer = shape.government.position(operator).unwrap_or_default();
+        self.open.insert(number, Motion { proposer, action, ballots: BTreeMap::new() });
+        self.count(cast, number)
+    }
+
+    pub(super) fn vote(&mut self, cast: &Cast<'_>, epoch: usize, digest: &Digest) -> Decision {
+        if let Some(number) = self.find(epoch, digest) {
+            return self.count(cast, number);
+        }
+        let (Cast { operator, answer, .. }, number) = (cast, self.names[digest].1.number);
+        let is_denied = matches!(answer, SystemAnswer::Denied(_));
+        ensure!(is_denied, Ballots, "operator {operator} votes for the ended proposal {number}, with {answer:?}");
+        self.events.extend(self.ended.get(&number));
+        Ok(None)
+    }
+
+    pub(super) fn withdraw(&mut self, operator: usize, epoch: usize, digest: &Digest) {
+        if let Some(motion) = self.find(epoch, digest).and_then(|number| self.open.get_mut(&number)) {
+            let is_own = motion.ballots.remove(&operator).is_some();
+            self.events.push(if is_own { "ballots withdrawn" } else { "withdrawals without a ballot" });
+        }
+        self.end_unsupported("votes after a withdrawal");
+    }
+
+    /// The client of a member says what time it is.
+    pub(super) fn expire(&mut self, shape: &Shape, clock: ClientId, now_ms: u64) {
+        for motion in self.open.values_mut() {
+            motion.ballots.retain(|_, (expires_ms, clocks)| {
+                let is_news = *expires_ms <= now_ms && clocks.insert(clock);
+                let lives = clocks.len() < shape.weak();
+                if !lives {
+                    self.events.push("ballots expired");
+                } else if is_news && now_ms == u64::MAX {
+                    self.events.push("ballots that outlive a false time");
+                }
+                lives
+            });
+        }
+        self.end_unsupported("votes after an expiry");
+    }
+
+    pub(super) fn end_epoch(&mut self) {
+        self.open.values_mut().for_each(|motion| motion.ballots.clear());
+        self.end_unsupported("votes after the end of an epoch");
+    }
+
+    /// Counts a ballot for an open proposal.
+    fn count(&mut self, cast: &Cast<'_>, number: u64) -> Decision {
+        let (&Cast { shape, operator, answer, .. }, before) = (cast, self.ballots_of(cast.operator));
+        let motion = self.open.get_mut(&number).expect("it is open");
+        let is_repeated = motion.ballots.insert(operator, (cast.expires_ms, BTreeSet::new())).is_some();
+        let voters: Vec<usize> = motion.ballots.keys().copied().collect();
+        if voters.len() > usize::from(Government::FAULTY) {
+            let Motion { action, .. } = self.open.remove(&number).expect("it is open");
+            self.ended.insert(number, "votes after a decision");
+            let is_done = matches!(answer, SystemAnswer::Done | SystemAnswer::Executed { .. });
+            let is_right = cast.roster.allows(shape, &action).is_none_or(|is_due| is_due == is_done)
+                && !matches!(answer, SystemAnswer::Pending(_));
+            ensure!(is_right, Ballots, "operators {voters:?} have voted for {action:?}, with {answer:?}");
+            let is_without = shape.government.has_traitor() && !voters.contains(&TRAITOR);
+            self.events.push(if is_without { "decisions without the faulty operator" } else { "other decisions" });
+            return Ok(is_done.then_some(action));
+        }
+        if !is_repeated && before >= MAX_BALLOTS {
+            motion.ballots.remove(&operator);
+            ensure!(matches!(answer, SystemAnswer::Denied(_)), Ballots, "operator {operator} exceeds its share");
+            return Ok(None);
+        }
+        self.events.extend(is_repeated.then_some("votes repeated"));
+        check_pending(shape, (number, &voters), answer).map(|()| None)
+    }
+
+    fn find(&self, epoch: usize, digest: &Digest) -> Option<u64> {
+        let (named_in, Proposal { number, proposer, action, .. }) = &self.names[digest];
+        let is_meant = |motion: &Motion| *named_in == epoch && (&motion.proposer, &motion.action) == (proposer, action);
+        self.open.get(number).is_some_and(is_meant).then_some(*number)
+    }
+
+    fn ballots_of(&self, operator: usize) -> usize {
+        self.open.values().filter(|motion| motion.ballots.contains_key(&operator)).count()
+    }
+
+    fn end_unsupported(&mut self, late_vote: &'static str) {
+        let ended = self.open.iter().filter(|(_, motion)| motion.ballots.is_empty());
+        self.ended.extend(ended.map(|(number, _)| (*number, late_vote)));
+        self.open.retain(|_, motion| !motion.ballots.is_empty());
+    }
+}
+
+/// Checks that an answer shows an open proposal with just these voters.
+fn check_pending(shape: &Shape, (number, voters): (u64, &[usize]), answer: &SystemAnswer) -> Verdict {
+    let is_right = matches!(answer, SystemAnswer::Pending(it) if it.number == number
+        && it.ballots.len() == voters.len()
+        && voters.iter().all(|voter| shape.government.position(*voter).is_some_and(|at| it.has_ballot_of(at))));
+    ensure!(
+        is_right,
+        Ballots,
+        "only operators {voters:?} have a live ballot for proposal {number}, and get {answer:?}"
+    );
+    Ok(())
+}
