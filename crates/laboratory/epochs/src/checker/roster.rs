@@ -161,7 +161,7 @@ impl Roster {
         answer: &SystemAnswer,
     ) -> Verdict {
         let target = number(client).filter(|_| self.is_changeable(shape, client) == Some(true));
-        let is_repeated = target.is_some_and(|it| self.is_suspended(it));
+        let is_repeated = target.and_then(|it| self.suspended.get(&it)).is_some_and(|by| by.contains(&operator));
         let is_due = target.is_some() && (is_repeated || !self.has_suspended(operator));
         ensure!(
             is_due == (*answer == SystemAnswer::Done),
@@ -200,9 +200,11 @@ impl Roster {
         let stays = |operator: &usize| government.is_joint() && government.operators.contains(operator);
         self.spent.retain(stays);
         self.suspended.retain(|client, operators| {
+            let is_shared = operators.len() > 1 && !operators.iter().all(stays);
             operators.retain(stays);
             let lasts = !operators.is_empty() && self.standings[*client].is_served();
             self.events.push(if lasts { "suspensions across a switch" } else { "suspensions ended by a switch" });
+            self.events.extend((lasts && is_shared).then_some("suspensions that outlast one of their operators"));
             lasts
         });
     }

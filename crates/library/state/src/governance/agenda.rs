@@ -88,8 +88,8 @@ pub struct Ballot {
 pub struct Suspension {
     /// How often the client was suspended or resumed. It is suspended while this is odd.
     pub turns: u64,
-    /// The name of the operator that has suspended it last.
-    pub by: String,
+    /// The names of the operators that have suspended it, in that order. Empty while it is not suspended.
+    pub by: Vec<String>,
 }
 
 /// One entry of the agenda.
@@ -106,7 +106,7 @@ pub enum Item {
     Suspended {
         /// The client.
         client: ClientEntry,
-        /// The name of the operator that has suspended it.
+        /// The name of the first of the operators that have suspended it.
         by: String,
     },
     /// The operator of this name has used its suspension.
@@ -154,12 +154,21 @@ wire!(enum Action("action") {
 });
 wire!(struct Proposal { number, proposer, action, ballots: list("ballots", MAX_ENTRIES) });
 wire!(struct Ballot { operator, expires_ms, expired_for: list("replicas", usize::from(MAX_REPLICAS)) });
-wire!(struct Suspension { turns, by: with(write_text, read_text) });
+wire!(struct Suspension { turns, by: with(write_names, read_names) });
 wire!(enum Item("item of the agenda") {
     0 => Proposal { proposal, client },
     1 => Suspended { client, by: with(write_text, read_text) },
     2 => Spent(operator: with(write_text, read_text)),
 });
+
+fn write_names(names: &[String], writer: &mut Writer) {
+    writer.count(names.len());
+    names.iter().for_each(|name| write_text(name, writer));
+}
+
+fn read_names(reader: &mut Reader<'_>) -> Result<Vec<String>, Malformed> {
+    (0..reader.count("operators", MAX_ENTRIES)?).map(|_| read_text(reader)).collect()
+}
 
 /// Writes the operations of a proposal, or their results.
 pub(super) fn write_voted(all: &[Bytes], writer: &mut Writer) {

@@ -122,7 +122,8 @@ impl Authority {
             let client = proposal.action.client().and_then(entry);
             (place(PROPOSALS, &proposal.number.to_be_bytes()), Item::Proposal { proposal, client })
         });
-        let suspended = records.suspended().into_iter().filter_map(|(client, by)| {
+        let suspended = records.suspended().into_iter().filter_map(|(client, suspension)| {
+            let by = suspension.by.into_iter().next()?;
             Some((place(SUSPENSIONS, client.as_bytes()), Item::Suspended { client: entry(client)?, by }))
         });
         let spent = records.suspenders().into_iter().map(|it| (place(SUSPENDERS, it.as_bytes()), Item::Spent(it)));

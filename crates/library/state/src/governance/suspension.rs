@@ -2,6 +2,9 @@
 //!
 //! A suspended client has no rights, and keeps its keys and its sessions. Each operator has one suspension, in all
 //! epochs together, until a proposal renews it. So a faulty operator interrupts one client once, under its own name.
+//!
+//! A suspension ends when its operator leaves. So another operator can add its own to it, or a faulty one could shield
+//! a client by being the first to suspend it.
 
 use super::table::{self, SUSPENDERS, SUSPENSIONS};
 use super::{Authority, Denial, Records, Suspension, SystemAnswer};
@@ -19,23 +22,24 @@ impl Authority {
     ) -> Result<SystemAnswer, Denial> {
         let by = self.cluster.contents().operators[usize::from(self.voter(sender)?)].name.clone();
         self.changeable(map, client)?;
-        let before = Records::of(map).suspension(client);
-        if before.is_active() {
+        let mut suspension = Records::of(map).suspension(client);
+        if suspension.by.contains(&by) {
             return Ok(SystemAnswer::Done);
         }
         if Records::of(map).has_suspended(&by) {
             return Err(Denial::SuspensionSpent);
         }
         table::set(map, SUSPENDERS, by.as_bytes(), Some(Vec::new()));
-        table::set(map, SUSPENSIONS, client.as_bytes(), Some(Suspension { turns: before.turns + 1, by }.to_bytes()));
+        suspension.turns += u64::from(!suspension.is_active());
+        suspension.by.push(by);
+        store(map, client, &suspension);
         Ok(SystemAnswer::Done)
     }
 }
 
 pub(super) fn resume(map: &mut MerkleMap, client: ClientId) -> Result<(), Denial> {
-    let Suspension { turns, by } =
-        Some(Records::of(map).suspension(client)).filter(Suspension::is_active).ok_or(Denial::NotSuspended)?;
-    table::set(map, SUSPENSIONS, client.as_bytes(), Some(Suspension { turns: turns + 1, by }.to_bytes()));
+    let before = Some(Records::of(map).suspension(client)).filter(Suspension::is_active).ok_or(Denial::NotSuspended)?;
+    store(map, client, &Suspension { turns: before.turns + 1, by: Vec::new() });
     Ok(())
 }
 
@@ -54,16 +58,23 @@ pub(super) fn forget(map: &mut MerkleMap, client: ClientId) {
     }
 }
 
-/// Lifts the suspensions that `successor` does not uphold: those by an operator that leaves, those of its
+/// Lifts the suspensions that `successor` does not uphold: those whose operators all leave, those of its
 /// administrators, and all if joint governance ends.
 pub(super) fn carry_over(map: &mut MerkleMap, successor: &Descriptor) {
     let stays = |name: &str| successor.is_joint() && successor.operators.iter().any(|it| it.name == name);
-    for (client, by) in Records::of(map).suspended() {
-        if !stays(&by) || successor.administrators().contains(&client) {
+    for (client, mut suspension) in Records::of(map).suspended() {
+        suspension.by.retain(|operator| stays(operator));
+        if suspension.by.is_empty() || successor.administrators().contains(&client) {
             resume(map, client).expect("it is suspended");
+        } else {
+            store(map, client, &suspension);
         }
     }
     for operator in Records::of(map).suspenders().into_iter().filter(|operator| !stays(operator)) {
         table::set(map, SUSPENDERS, operator.as_bytes(), None);
     }
+}
+
+fn store(map: &mut MerkleMap, client: ClientId, suspension: &Suspension) {
+    table::set(map, SUSPENSIONS, client.as_bytes(), Some(suspension.to_bytes()));
 }

@@ -145,11 +145,11 @@ impl<'a> Records<'a> {
         self.0.contains_key(&key(SUSPENDERS, operator.as_bytes()))
     }
 
-    /// The clients that are suspended, each with the name of the operator that has suspended it.
-    pub(super) fn suspended(self) -> Vec<(ClientId, String)> {
+    /// The clients that are suspended, each with its suspension.
+    pub(super) fn suspended(self) -> Vec<(ClientId, Suspension)> {
         let all =
             self.0.prefix(&key(SUSPENSIONS, &[])).map(|(key, it)| (read(&key.slice(2..)), read::<Suspension>(it)));
-        all.filter(|(_, it)| it.is_active()).map(|(client, it)| (client, it.by)).collect()
+        all.filter(|(_, it)| it.is_active()).collect()
     }
 
     /// The names of the operators that have used their suspension.

@@ -13,7 +13,7 @@ impl World {
 
     /// Writes the record of governance that says how often Alice was suspended or resumed.
     fn set_turns(&mut self, turns: u64) {
-        let record = Suspension { turns, by: String::new() }.to_bytes();
+        let record = Suspension { turns, ..Suspension::default() }.to_bytes();
         self.map.insert(&[&[0, 13], &ALICE.as_bytes()[..]].concat(), &record).unwrap();
     }
 
