@@ -2,11 +2,11 @@
 #![allow(clippy::unwrap_used)]
 
 use super::*;
-use crate::governance::fixture::{Governed, WORKER, governance, public, replica, secret};
+use crate::governance::fixture::{GUEST, Governed, WORKER, client, governance, public, replica, secret};
 use crate::map::MerkleMap;
 use crate::plain;
 use synod_kernel::Encode;
-use synod_kernel::descriptor::{Governance, Origin};
+use synod_kernel::descriptor::{ClientEntry, Governance, Origin};
 
 type States = BTreeMap<Seq, Snapshot>;
 
@@ -140,7 +140,7 @@ fn a_newcomer_does_not_consent_with_a_state_of_an_earlier_epoch() {
     ask(&mut newcomer, &chain, 12, &closed);
     let successor = governed.successor(1, |draft| {
         draft.descriptor.replicas[3] = replica(15);
-        draft.descriptor.clients.retain(|client| client.name != "replica-0");
+        draft.descriptor.clients.push(ClientEntry { name: "replica-3".into(), ..client(GUEST) });
     });
     let own = successor.draft.descriptor.replica_keys();
     let consent = |newcomer: &Handover| newcomer.consent(&successor, &own, synod_kernel::process::Memory::Kept, 0);
