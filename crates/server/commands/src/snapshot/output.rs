@@ -8,12 +8,15 @@
 use crate::ceremony::text::unusable;
 use crate::failure::Failure;
 use crate::files::{Place, Sink, Target, folder_of, open_existing, unwritable};
+use crate::output::typed;
+use crate::stderr::tell;
 use rustix::fs::{XattrFlags, fremovexattr, fsetxattr, getxattr};
 use std::fs::{self, File, OpenOptions, Permissions};
 use std::io::{self, Read, Seek, SeekFrom};
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt, PermissionsExt, fchown};
 use std::path::{Path, PathBuf};
 use synod_node::snapshot::{Earlier, KIND};
+use tempfile::NamedTempFile;
 
 /// The extended attribute in which Linux keeps an access control list, and the bytes of an attribute, at most.
 const ACCESS_LIST: &str = "system.posix_acl_access";
@@ -25,6 +28,20 @@ pub(super) struct Output {
     given: PathBuf,
     sink: Sink,
     ending: Ending,
+}
+
+/// Why a whole snapshot is not in its place.
+enum Unfinished {
+    /// What was there is still there.
+    Harmless(io::Error),
+    /// The earlier snapshot is partly overwritten.
+    Damaging(io::Error),
+}
+
+impl From<io::Error> for Unfinished {
+    fn from(error: io::Error) -> Self {
+        Self::Harmless(error)
+    }
 }
 
 /// How the bytes get from the sink to their place.
@@ -66,17 +83,32 @@ impl Output {
 
     /// Puts the snapshot in its place, durably.
     pub(super) fn finish(mut self) -> Result<(), Failure> {
-        let finished = self.sink.finish().and_then(|()| match &self.ending {
+        let finished = self.sink.finish().map_err(Unfinished::Harmless).and_then(|()| match &self.ending {
             Ending::InPlace => Ok(()),
             Ending::Copy(path) => overwrite(path, self.sink.file()),
             Ending::Rename(path) => match fs::rename(beside(path, "partial"), path) {
                 // The file is mounted by itself, as into a container.
                 Err(error) if error.kind() == io::ErrorKind::ResourceBusy => overwrite(path, self.sink.file()),
-                renamed => renamed.and_then(|()| File::open(folder_of(path))?.sync_all()),
+                renamed => Ok(renamed.and_then(|()| File::open(folder_of(path))?.sync_all())?),
             },
         });
-        self.clear();
-        finished.map_err(|error| unwritable(&self.given, &error))
+        match finished {
+            Ok(()) => self.clear(),
+            Err(Unfinished::Harmless(error)) => {
+                self.clear();
+                return Err(unwritable(&self.given, &error));
+            }
+            Err(Unfinished::Damaging(error)) => return Err(self.keep_after(&error)),
+        }
+        Ok(())
+    }
+
+    /// Keeps the new snapshot after its copy has damaged the earlier one, and says where it is.
+    fn keep_after(&self, error: &io::Error) -> Failure {
+        let partial = self.ending.path().map(|path| beside(path, "partial")).filter(|path| path.exists());
+        let kept = partial.or_else(|| named_copy(self.sink.file()).ok());
+        let place = kept.map(|path| format!(", and the whole new one is {}", typed(path))).unwrap_or_default();
+        unwritable(&self.given, error).and(format_args!("the earlier snapshot there IS DAMAGED{place}"))
     }
 
     fn clear(&self) {
@@ -125,11 +157,15 @@ fn replacement(path: &Path) -> io::Result<(Sink, Ending)> {
         Err(error) if !is_ours => return Err(error),
         opened => opened.map(drop),
     };
-    match partial(path) {
-        Ok(file) if take_rights(&file, path).is_ok() => Ok((Sink::new(file), Ending::Rename(path.to_owned()))),
-        file => {
-            writable.inspect_err(|_| drop(fs::remove_file(beside(path, "partial"))))?;
-            Ok((Sink::new(file.or_else(|_| tempfile::tempfile())?), Ending::Copy(path.to_owned())))
+    match (partial(path), writable) {
+        (Ok(file), _) if take_rights(&file, path).is_ok() => Ok((Sink::new(file), Ending::Rename(path.to_owned()))),
+        (Ok(file), Ok(())) => Ok((Sink::new(file), Ending::Copy(path.to_owned()))),
+        (Ok(file), Err(_)) => {
+            tell!("{} can be neither written nor given to its group, so only you can read its successor", typed(path));
+            Ok((Sink::new(file), Ending::Rename(path.to_owned())))
+        }
+        (Err(_), writable) => {
+            Ok((Sink::new(writable.and_then(|()| tempfile::tempfile())?), Ending::Copy(path.to_owned())))
         }
     }
 }
@@ -146,8 +182,9 @@ fn take_rights(file: &File, of: &Path) -> io::Result<()> {
     file.set_permissions(Permissions::from_mode(other.mode() & 0o777))
 }
 
-/// Copies a file over another. What needs more space is written first, so a full disk leaves the old content whole.
-fn overwrite(path: &Path, mut source: &File) -> io::Result<()> {
+/// Copies a file over another. What makes the file longer is written first, so that a full disk leaves the old content
+/// whole, unless the file system also needs space to overwrite.
+fn overwrite(path: &Path, mut source: &File) -> Result<(), Unfinished> {
     let mut file = &open_existing(path)?;
     let (old, new) = (file.metadata()?.len(), source.metadata()?.len());
     let mut copy = |start, bytes| {
@@ -156,10 +193,18 @@ fn overwrite(path: &Path, mut source: &File) -> io::Result<()> {
         io::copy(&mut source.take(bytes), &mut file).and_then(|_| file.sync_data())
     };
     if let Err(error) = copy(old, new.saturating_sub(old)) {
-        return file.set_len(old).and(Err(error));
+        return Err(file.set_len(old).map_or_else(Unfinished::Damaging, |()| error.into()));
     }
-    copy(0, old)?;
-    file.set_len(new).and_then(|()| file.sync_all())
+    copy(0, old).and_then(|()| file.set_len(new)).and_then(|()| file.sync_all()).map_err(Unfinished::Damaging)
+}
+
+/// Copies a temporary file that has no name into one that has a name, and stays.
+fn named_copy(mut source: &File) -> io::Result<PathBuf> {
+    let mut copy = NamedTempFile::with_prefix("synod-snapshot-")?;
+    source.rewind()?;
+    io::copy(&mut source, &mut copy)?;
+    copy.as_file().sync_all()?;
+    Ok(copy.into_temp_path().keep()?)
 }
 
 fn is_being_written(path: &Path) -> bool {

@@ -136,3 +136,28 @@ fn a_snapshot_beside_which_no_file_can_be_made_is_overwritten_when_the_next_is_w
     save(&path, &snapshot(9000));
     save(&path, &snapshot(1000));
 }
+
+#[test]
+fn the_new_snapshot_is_kept_if_its_copy_damages_the_earlier_one() {
+    let folder = tempfile::tempdir().unwrap();
+    let [path, partial] = ["nightly", "nightly.partial"].map(|name| folder.path().join(name));
+    save(&path, &snapshot(2000));
+    let mut output = begin(&path, &snapshot(1000));
+    // A file that is not open for reading fails the copy as a bad disk would.
+    output.sink = Sink::new(OpenOptions::new().append(true).open(&partial).unwrap());
+    output.ending = Ending::Copy(path);
+    let failure = output.finish().unwrap_err();
+    assert!(failure.message().unwrap().ends_with(&format!("the whole new one is {}", typed(&partial))), "{failure:?}");
+    assert_eq!(fs::read(&partial).unwrap(), snapshot(1000));
+}
+
+#[test]
+fn a_new_snapshot_in_a_file_without_a_name_gets_one_after_such_damage() {
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("n".repeat(255));
+    fs::write(&path, snapshot(2000)).unwrap();
+    let failure = begin(&path, &snapshot(1000)).keep_after(&io::ErrorKind::StorageFull.into());
+    let (_, kept) = failure.message().unwrap().rsplit_once("the whole new one is ").unwrap();
+    assert_eq!(fs::read(kept).unwrap(), snapshot(1000));
+    fs::remove_file(kept).unwrap();
+}
