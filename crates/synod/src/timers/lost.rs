@@ -31,28 +31,45 @@ pub(crate) struct Sides<'a> {
 
 /// Says which timer the migration loses and why, if it loses one.
 pub(crate) fn find(Sides { before, after }: &Sides<'_>) -> Option<String> {
-    let mut from = Vec::new();
-    loop {
-        let (first, _) = IDS.iter_from(after.space, &from).next()?;
-        let name = first.split(|byte| *byte == SEPARATOR).next().unwrap_or_default();
-        let end = [name, &[SEPARATOR + 1]].concat();
-        let pending = IDS.iter_from(after.space, &first).map(|(key, _)| key).take_while(|key| *key < end);
-        let lost = pending.take(TRIED_MAX).filter(|key| IDS.contains(before.space, key)).find_map(|key| {
-            let why = after.fire(&key).err().filter(|_| before.fire(&key).is_ok())?;
-            Some(format!(
-                "the pending timer of {} would be lost, because {why}. Handle it in `on_timer` of the new version, or \
-                 cancel it in the migration",
-                readable_key(&key)
-            ))
-        });
-        if lost.is_some() {
-            return lost;
-        }
-        from = end;
-    }
+    let lost = |key: &[u8], why: String| {
+        format!(
+            "the pending timer of {} would be lost, because {why}. Handle it in `on_timer` of the new version, or \
+             cancel it in the migration",
+            readable_key(key)
+        )
+    };
+    let kept = after.search(
+        |key| before.is_pending(key),
+        |key| Some(lost(key, after.fire(key).err().filter(|_| before.fire(key).is_ok())?)),
+    );
+    kept.or_else(|| {
+        // A migration that cancels timers and sets others may have moved them to other collections or keys.
+        before.search(|key| !after.is_pending(key), |key| before.fire(key).ok())?;
+        after.search(|key| !before.is_pending(key), |key| Some(lost(key, after.fire(key).err()?)))
+    })
 }
 
 impl Side<'_> {
+    fn is_pending(&self, key: &[u8]) -> bool {
+        IDS.contains(self.space, key)
+    }
+
+    /// The first finding among the pending timers that are wanted, of which so many are tried in each collection.
+    fn search<T>(&self, is_wanted: impl Fn(&[u8]) -> bool, finding: impl Fn(&[u8]) -> Option<T>) -> Option<T> {
+        let mut from = Vec::new();
+        loop {
+            let (first, _) = IDS.iter_from(self.space, &from).next()?;
+            let name = first.split(|byte| *byte == SEPARATOR).next().unwrap_or_default();
+            let end = [name, &[SEPARATOR + 1]].concat();
+            let pending = IDS.iter_from(self.space, &first).map(|(key, _)| key).take_while(|key| *key < end);
+            let found = pending.filter(|key| is_wanted(key)).take(TRIED_MAX).find_map(|key| finding(&key));
+            if found.is_some() {
+                return found;
+            }
+            from = end;
+        }
+    }
+
     /// Fires a pending timer on a copy of the state. Says why the version does not handle it.
     fn fire(&self, key: &[u8]) -> Result<(), String> {
         let (mut map, timer) = (self.space.to_map(), Timer::new(key.to_vec(), 0));

@@ -60,6 +60,21 @@ fn a_test_finds_a_version_without_on_timer_also_behind_a_collection_of_new_timer
 }
 
 #[test]
+#[should_panic(expected = "the pending timer of `expiry`, key \"a\" would be lost")]
+fn a_test_finds_a_lost_timer_behind_new_timers_of_its_collection() {
+    with_a_timer().upgrade(Forgetful(|space| (0..200).for_each(|key| EXPIRY.set(space, &key.to_string(), HOUR))));
+}
+
+#[test]
+#[should_panic(expected = "the pending timer of `deadlines`, key \"a\" would be lost")]
+fn a_test_finds_a_version_that_does_not_handle_the_timers_that_its_migration_has_moved() {
+    with_a_timer().upgrade(Forgetful(|space| {
+        EXPIRY.cancel(space, "a");
+        RENAMED.set(space, "a", HOUR);
+    }));
+}
+
+#[test]
 #[should_panic(expected = "the migration to `notes/3` has failed: the pending timer of `expiry`")]
 fn a_test_finds_a_version_that_knows_the_timers_by_another_name() {
     with_a_timer().upgrade(Third(only_renamed));
