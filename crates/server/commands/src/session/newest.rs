@@ -52,6 +52,15 @@ impl Newest {
         Err(Failure::new(Cause::Unverified, sentence))
     }
 
+    /// Whether a verified read of the state after this batch shows a loss, which is then recorded.
+    pub(crate) fn is_lost_at(&self, seq: Seq) -> bool {
+        let is_lost = seq < self.proved.seq();
+        if is_lost {
+            self.file.add(self.proved.found_behind());
+        }
+        is_lost
+    }
+
     /// An answer to a request of this command was proved, for this sequence number.
     ///
     /// # Errors

@@ -160,12 +160,13 @@ impl Observer {
             return false;
         }
         if let Some(found) = client.query(probing_read()).await {
-            return found.seq.get() < newest.seq();
+            return newest.is_lost_at(found.seq);
         }
-        if assessment.writes() == Writes::Stopped {
+        // An ordered read takes one of the lost sequence numbers. If it were executed only after this command has given
+        // up, it would hide a loss.
+        if assessment.writes() != Writes::Ordered {
             return false;
         }
-        // This read takes one of the lost sequence numbers, so a loss is recorded in the folder, as by other commands.
         let outcome = client.read(vec![probing_read()]).await;
         matches!(outcome, Ok(Outcome::Committed { seq, .. }) if newest.vouched(seq.get()).is_err())
     }
