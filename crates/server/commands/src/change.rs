@@ -14,7 +14,7 @@ pub use arguments::{Apply, Approve, ChangeCommand, Propose};
 
 use crate::ceremony::card::{Card, Retired};
 use crate::ceremony::folders::{self, OPERATOR_KEY, Role};
-use crate::ceremony::notes::{self, Purpose};
+use crate::ceremony::notes::{self, Purpose, Shown};
 use crate::ceremony::text::{next, now_ms, say, unusable};
 use crate::ceremony::{review, signed};
 use crate::failure::Failure;
@@ -22,6 +22,7 @@ use crate::output::typed;
 use crate::session::block_on;
 use plan::Plan;
 use std::path::Path;
+use std::time::Duration;
 use synod_kernel::change::{Chain, Successor};
 use synod_kernel::descriptor::{Descriptor, OperatorEntry};
 use synod_node::files::{ClusterFile, NEXT_FOLDER, VOTING_KEY};
@@ -42,7 +43,7 @@ fn approve(Approve { file, dir, review, unsigned: excused }: &Approve) -> Result
     let plan = Plan::new(&chain, &successor, &cards).map_err(|why| unusable(file, why))?;
     say(format_args!("{plan}{}", review::memory(&successor.draft)))?;
     let purpose = if *review { Purpose::Review } else { Purpose::Signature };
-    notes::note_shown(&folder, file, &successor.draft.digest(), purpose)?;
+    notes::note_shown(&folder, &Shown { file, draft: &successor.draft, is_joint: plan.is_joint() }, purpose)?;
     plan.check_time(now_ms()).map_err(|why| unusable(file, why))?;
     let (after, (operator, key)) =
         (&successor.draft.descriptor, folders::operator(&folder, chain.current().contents())?);
@@ -56,13 +57,28 @@ fn approve(Approve { file, dir, review, unsigned: excused }: &Approve) -> Result
     if *review {
         return next("Nothing was signed. To approve, run:", format_args!("change approve {typed_file} --dir {dir}"));
     }
-    notes::forget_shown(&folder, file, &successor.draft.digest())?;
+    await_date(&plan)?;
+    notes::forget_shown(&folder, &successor.draft.digest())?;
     folders::store_chain(&folder, &chain)?;
     folders::finish_rotation(&folder, &chain)?;
     let path = signed::beside(file, operator, "approval");
     signed::write(&path, operator, &key, &successor.draft.digest())?;
     let sentence = format!("Wrote {}. Whoever has collected enough approvals runs:", typed(&path));
     next(sentence, format_args!("change apply {typed_file} *.approval --dir CLIENT"))
+}
+
+/// Waits until the date of a change has come, which the plan has found to be ten minutes away at most.
+///
+/// An approved change supersedes all changes with an earlier date. If its date lay ahead, its proposer could hold off
+/// the changes that others propose until then, and so its own removal.
+fn await_date(plan: &Plan<'_>) -> Result<(), Failure> {
+    let wait = plan.time_until_date(now_ms());
+    if wait >= Duration::from_secs(1) {
+        let seconds = wait.as_secs();
+        say(format_args!("The change is dated {seconds} s ahead of this machine's clock. Waiting until its date."))?;
+    }
+    std::thread::sleep(wait);
+    Ok(())
 }
 
 /// The key of this operator that a change replaces by another one than the next key in `dir`.

@@ -66,7 +66,8 @@ fn init_first(name: &str, dir: &Path, rights: &Rights) -> Result<(), Failure> {
     say(format_args!("It asks for these rights:\n{}", allowed(rights)))?;
     let draft = format_args!("genesis draft {path} OTHER.card... --governance joint --out draft.toml");
     next("Send the card to whoever makes the draft, who runs:", draft)?;
-    next("When all operators have signed, run:", format_args!("join draft.toml *.signature --dir {}", typed(dir)))
+    let join = format_args!("join draft.toml *.signature --dir {} --name DIGEST", typed(dir));
+    next("When all operators have signed, ask one of them for the digest of the draft, and run:", join)
 }
 
 /// Makes the folder and the card of a client. Returns the card's path as it is typed.

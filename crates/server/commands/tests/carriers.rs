@@ -2,6 +2,7 @@
 
 use super::operators::{NAMES, Site, make_cards};
 use std::fs;
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 const CARDS: &str = "alice/alice.card bob/bob.card carol/carol.card dave/dave.card";
 
@@ -65,6 +66,43 @@ fn an_operator_signs_what_it_has_reviewed_and_joins_what_it_has_signed_last() {
     let agreed = sign(&site, "second", "");
     assert!(site.ends_with(78, &format!("join {abandoned} --dir alice")).contains("signed last"));
     site.run(&format!("join {agreed} --dir alice"));
+}
+
+#[test]
+fn a_draft_does_not_take_the_place_of_the_reviewed_one_under_another_name() {
+    let site = Site::new();
+    make_cards(&site);
+    draft(&site, "agreed", &format!("{CARDS} --governance joint"));
+    draft(&site, "other", CARDS);
+    draft(&site, "third", &format!("{CARDS} --threshold 2"));
+    site.run("genesis sign other/draft.toml --dir alice --review");
+    site.run("genesis sign agreed/draft.toml --dir alice --review");
+    fs::copy(site.path("other/draft.toml"), site.path("renamed.toml")).unwrap();
+    assert!(site.ends_with(78, "genesis sign renamed.toml --dir alice").contains("--review first"));
+    fs::copy(site.path("agreed/draft.toml"), site.path("copy.toml")).unwrap();
+    site.run("genesis sign copy.toml --dir alice");
+    assert!(site.run("genesis sign third/draft.toml --dir alice").contains("THIS IS ANOTHER FILE"));
+}
+
+#[test]
+fn a_change_that_is_dated_ahead_is_not_approved_before_its_date() {
+    let mut site = Site::new();
+    make_cards(&site);
+    draft(&site, "files", CARDS);
+    let signed = sign(&site, "files", "");
+    for name in &NAMES[..4] {
+        site.run(&format!("join {signed} --dir {name}"));
+        site.start(name);
+    }
+    site.run("kv --dir alice/client put color blue --timeout 1m");
+    site.run("change propose --quota 3GiB --dir dave --out change.toml");
+    let date = SystemTime::now() + Duration::from_secs(2);
+    let text = fs::read_to_string(site.path("change.toml")).unwrap();
+    let line = text.lines().find(|line| line.starts_with("proposed_ms")).unwrap();
+    let ahead = format!("proposed_ms = {}", date.duration_since(UNIX_EPOCH).unwrap().as_millis() + 1);
+    fs::write(site.path("change.toml"), text.replace(line, &ahead)).unwrap();
+    site.run("change approve change.toml --dir alice");
+    assert!(SystemTime::now() >= date);
 }
 
 #[test]

@@ -8,6 +8,7 @@ use crate::output::typed;
 use serde::{Deserialize, Serialize};
 use std::path::{self, Path};
 use synod_kernel::Digest;
+use synod_kernel::descriptor::Draft;
 
 /// The files that were shown, and not signed yet.
 const REVIEWED: &str = "reviewed.toml";
@@ -29,12 +30,22 @@ struct Note {
     path: String,
     #[serde(with = "digits")]
     digest: [u8; 32],
+    /// None if the file was only shown on the way to a signature that was refused.
+    review: Option<Review>,
+}
+
+/// What a file was about that the operator has asked to review.
+#[derive(Clone, Copy, Deserialize, Serialize)]
+#[serde(deny_unknown_fields)]
+struct Review {
+    epoch: u64,
+    is_joint: bool,
 }
 
 impl Note {
     fn new(file: &Path, digest: &Digest) -> Self {
         let file = path::absolute(file).unwrap_or_else(|_| file.to_owned());
-        Self { path: file.to_string_lossy().into_owned(), digest: digest.0 }
+        Self { path: file.to_string_lossy().into_owned(), digest: digest.0, review: None }
     }
 }
 
@@ -56,26 +67,62 @@ pub(crate) enum Purpose {
     Signature,
 }
 
+/// A draft or a change that is shown to an operator.
+pub(crate) struct Shown<'a> {
+    pub(crate) file: &'a Path,
+    pub(crate) draft: &'a Draft,
+    /// Whether the cluster is governed jointly, or is going to be.
+    pub(crate) is_joint: bool,
+}
+
 /// Notes that the operator has seen a file, whatever the command then refuses. Refuses to go on to a signature if the
-/// file has changed since the operator saw it last.
-pub(crate) fn note_shown(folder: &Path, file: &Path, digest: &Digest, purpose: Purpose) -> Result<(), Failure> {
-    let (path, now) = (folder.join(REVIEWED), Note::new(file, digest));
+/// file has taken the place of one that the operator has seen before.
+pub(crate) fn note_shown(folder: &Path, shown: &Shown<'_>, purpose: Purpose) -> Result<(), Failure> {
+    let (path, mut now) = (folder.join(REVIEWED), Note::new(shown.file, &shown.draft.digest()));
     let mut notes = Notes::read(&path)?;
-    if purpose == Purpose::Signature && notes.files.iter().any(|it| it.path == now.path && it.digest != now.digest) {
-        return Err(unusable(file, "this file has changed since you reviewed it; read it again with --review"));
-    }
+    now.review = match purpose {
+        Purpose::Review => Some(Review { epoch: shown.draft.descriptor.epoch, is_joint: shown.is_joint }),
+        Purpose::Signature => check_unexchanged(&notes, &now, shown)?,
+    };
     notes.files.retain(|earlier| earlier.path != now.path);
     notes.files.insert(0, now);
     notes.files.truncate(REVIEWED_MAX);
     notes.write(&path)
 }
 
-/// Forgets a file that was signed, because the next file of that name is another matter.
-pub(crate) fn forget_shown(folder: &Path, file: &Path, digest: &Digest) -> Result<(), Failure> {
-    let (path, signed) = (folder.join(REVIEWED), Note::new(file, digest));
+/// Compares a file with the earlier one of its name, or else with the latest review for its epoch. Returns the review
+/// that the file has had.
+///
+/// Scripts for earlier releases may review one file and sign another, so without joint governance that is a warning.
+fn check_unexchanged(notes: &Notes, now: &Note, shown: &Shown<'_>) -> Result<Option<Review>, Failure> {
+    let namesake = notes.files.iter().find(|earlier| earlier.path == now.path);
+    if namesake.is_some_and(|earlier| earlier.digest != now.digest) {
+        return Err(unusable(shown.file, "this file has changed since you reviewed it; read it again with --review"));
+    }
+    if let Some(review) = namesake.and_then(|earlier| earlier.review) {
+        return Ok(Some(review));
+    }
+    let mut reviews = notes.files.iter().filter_map(|earlier| Some((earlier, earlier.review?)));
+    let Some((latest, review)) = reviews.find(|(_, review)| review.epoch == shown.draft.descriptor.epoch) else {
+        return Ok(None);
+    };
+    if latest.digest == now.digest {
+        return Ok(Some(review));
+    }
+    let difference = format!("differs from {}, which you have reviewed last", typed(Path::new(&latest.path)));
+    if review.is_joint {
+        return Err(unusable(shown.file, format_args!("this file {difference}; read it with --review first")));
+    }
+    say(format_args!("THIS IS ANOTHER FILE: it {difference}. Read the text above before you pass your signature on."))?;
+    Ok(None)
+}
+
+/// Forgets a file that was signed, because the next file is another matter.
+pub(crate) fn forget_shown(folder: &Path, digest: &Digest) -> Result<(), Failure> {
+    let path = folder.join(REVIEWED);
     let mut notes = Notes::read(&path)?;
     let before = notes.files.len();
-    notes.files.retain(|earlier| earlier.path != signed.path);
+    notes.files.retain(|earlier| earlier.digest != digest.0);
     if notes.files.len() < before { notes.write(&path) } else { Ok(()) }
 }
 

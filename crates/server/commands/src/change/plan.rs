@@ -10,6 +10,7 @@ use crate::ceremony::review;
 use crate::ceremony::text::{date, label, spelled};
 use crate::genesis::is_etcd;
 use std::fmt;
+use std::time::Duration;
 use synod_kernel::Protocol;
 use synod_kernel::change::{Chain, Successor};
 use synod_kernel::descriptor::{Cluster, Draft, ReplicaEntry, ServiceName, Succession};
@@ -64,9 +65,8 @@ impl<'a> Plan<'a> {
     /// Under joint governance, refuses new entries in the name of an operator that has not signed for them, unless that
     /// operator is `excused`. Such an entry can give somebody a second vote or a second replica.
     pub(super) fn check_signatures(&self, excused: &[String]) -> Result<(), String> {
-        let (before, after) = (&self.before.descriptor, &self.after.descriptor);
-        let is_operator = |name: &str| before.operators.iter().any(|operator| operator.name == name);
-        self.unsigned.check(|name| (before.is_joint() || after.is_joint()) && is_operator(name), excused)
+        let is_operator = |name: &str| self.before.descriptor.operators.iter().any(|operator| operator.name == name);
+        self.unsigned.check(|name| self.is_joint() && is_operator(name), excused)
     }
 
     /// Refuses a change that has expired, or whose date would supersede the changes of the days to come.
@@ -81,6 +81,16 @@ impl<'a> Plan<'a> {
             return Err(format!("the change is dated {proposed}, and it is {now}; set the clocks, and propose again"));
         }
         Ok(())
+    }
+
+    /// How long it is until the date of the change.
+    pub(super) fn time_until_date(&self, now_ms: u64) -> Duration {
+        Duration::from_millis(self.succession.proposed_ms.saturating_sub(now_ms))
+    }
+
+    /// Whether the cluster is governed jointly before or after the change.
+    pub(super) fn is_joint(&self) -> bool {
+        self.before.descriptor.is_joint() || self.after.descriptor.is_joint()
     }
 
     /// Whether the successor has the same members and terms.

@@ -64,7 +64,8 @@ pub(super) async fn run(options: &Propose) -> Result<(), Failure> {
     let out = typed(&options.out);
     if !edits.add.is_empty() || !edits.replace.is_empty() {
         let sentence = format!("Send {out} to each newcomer, who runs this and then starts the replica:");
-        next(sentence, format_args!("join {out} --dir FOLDER"))?;
+        let name = hex::encode(chain.clusters()[0].digest().0);
+        next(sentence, format_args!("join {out} --dir FOLDER --name {name}"))?;
     }
     next(format_args!("Send {out} to the operators. Each runs:"), format_args!("change approve {out} --dir FOLDER"))
 }

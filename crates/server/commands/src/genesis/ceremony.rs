@@ -4,7 +4,7 @@ use super::has_clocks;
 use crate::ceremony::card::Card;
 use crate::ceremony::folders::{self, OWN_CARD, Role};
 use crate::ceremony::members::Members;
-use crate::ceremony::notes::{self, Purpose};
+use crate::ceremony::notes::{self, Purpose, Shown};
 use crate::ceremony::provenance::{self, Unsigned};
 use crate::ceremony::terms::Terms;
 use crate::ceremony::text::{misuse, next, say, spelled, unusable};
@@ -174,7 +174,7 @@ pub(super) fn sign(SignGenesis { file, dir, from, review, unsigned: excused }: &
     show(&draft, first.as_ref(), &unsigned)?;
     say(review::memory(&draft) + "The draft has your card as you made it.")?;
     let purpose = if *review { Purpose::Review } else { Purpose::Signature };
-    notes::note_shown(&folder, file, &draft.digest(), purpose)?;
+    notes::note_shown(&folder, &Shown { file, draft: &draft, is_joint: draft.descriptor.is_joint() }, purpose)?;
     unsigned
         .check(|name| draft.descriptor.is_joint() && name == operator.name, excused)
         .map_err(|why| unusable(file, why))?;
@@ -182,7 +182,7 @@ pub(super) fn sign(SignGenesis { file, dir, from, review, unsigned: excused }: &
     if *review {
         return next("Nothing was signed. To sign, run:", format_args!("genesis sign {typed_file}{from} --dir {dir}"));
     }
-    notes::forget_shown(&folder, file, &draft.digest())?;
+    notes::forget_shown(&folder, &draft.digest())?;
     notes::note_signature(&folder, file, &draft.digest())?;
     let path = signed::beside(file, operator, "signature");
     signed::write(&path, operator, &key, &draft.digest())?;
