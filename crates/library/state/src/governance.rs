@@ -179,7 +179,7 @@ impl Authority {
             }
             Some(SystemOperation::Withdraw { proposal }) => self.withdraw(map, sender, &proposal),
             Some(SystemOperation::Suspend { client }) => self.suspend(map, sender, client),
-            Some(SystemOperation::Agenda { after }) => self.agenda(map, sender, &after),
+            Some(SystemOperation::Agenda { after }) => Ok(self.agenda(map, sender, &after)),
         };
         if !is_known && Records::of(map).version() == 0 {
             return None;
@@ -192,7 +192,7 @@ impl Authority {
         let SystemOperation::Agenda { after } = self.is_joint().then(|| SystemOperation::parse(operation))?? else {
             return None;
         };
-        Some(self.agenda(map, sender, &after).unwrap_or_else(SystemAnswer::Denied).encoded())
+        Some(self.agenda(map, sender, &after).encoded())
     }
 
     /// False for what releases before 0.7.0 cannot decode, unless the operators have chosen it. Old logs may hold such

@@ -47,6 +47,7 @@ impl Session {
     /// The same for a caller that repeats its request until `in_all` has passed; connecting and the first attempt take
     /// at most `attempt` together.
     pub async fn open_for(dir: &Path, attempt: Duration, in_all: Duration) -> Result<Self, Failure> {
+        let dir = &Role::Client.find(dir).unwrap_or_else(|| dir.to_owned());
         let folder = ClientFolder::open(dir)?;
         Store::of(folder.cluster())?;
         let begun = Instant::now();

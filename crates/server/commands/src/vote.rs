@@ -167,8 +167,11 @@ pub(crate) async fn execute(client: &Client, by: &Voter, operations: &[Operation
     words::check_results(&results).and_then(|()| say(done))
 }
 
-/// The whole agenda, from ordered requests.
+/// The whole agenda, from ordered requests. Only an operator gets it.
 pub(crate) async fn agenda(client: &Client) -> Result<Vec<Item>, Failure> {
+    if !is_voter(client, client.cluster().contents()) {
+        return Err(Failure::new(Cause::Failed, Denial::NotAllowed));
+    }
     read_agenda(async |question| order(client, &question).await).await
 }
 

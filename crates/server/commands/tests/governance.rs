@@ -2,6 +2,9 @@
 
 use super::operators::{NAMES, Site, make_cards};
 use serde_json::Value;
+use std::io::{BufRead, BufReader, Write};
+use std::net::TcpStream;
+use std::process::{Child, Stdio};
 use std::time::{Duration, Instant};
 
 fn found(options: &str) -> Site {
@@ -18,6 +21,34 @@ fn found(options: &str) -> Site {
     }
     site.run("join alice/client/descriptor.toml --dir shop");
     site
+}
+
+/// A gateway that runs until it is dropped.
+struct Gateway {
+    process: Child,
+    address: String,
+}
+
+impl Gateway {
+    fn start(site: &Site, folder: &str) -> Self {
+        let mut command = site.command(&format!("gateway --dir {folder} --listen 127.0.0.1:0"));
+        let mut process = command.stdout(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap();
+        let line = BufReader::new(process.stdout.take().unwrap()).lines().next().unwrap().unwrap();
+        Self { process, address: line.rsplit_once("http://").unwrap().1.to_owned() }
+    }
+
+    fn is_green(&self, path: &str) -> bool {
+        let mut socket = TcpStream::connect(&self.address).unwrap();
+        write!(socket, "GET {path} HTTP/1.0\r\nHost: localhost\r\n\r\n").unwrap();
+        BufReader::new(socket).lines().next().unwrap().unwrap().contains(" 200 ")
+    }
+}
+
+impl Drop for Gateway {
+    fn drop(&mut self) {
+        self.process.kill().unwrap();
+        self.process.wait().unwrap();
+    }
 }
 
 fn json(site: &Site, line: &str) -> Value {
@@ -42,7 +73,7 @@ fn propose_replacement(site: &mut Site) -> String {
 fn under_joint_governance_one_operator_can_only_suspend_one_client_and_is_removed() {
     let mut site = found("shop/shop.card --governance joint");
     site.run("kv --dir shop put shop/hat red --timeout 1m");
-    for line in ["kv --dir dave/client get shop/hat", "kv --dir dave/client del shop/hat"] {
+    for line in ["kv --dir dave get shop/hat", "kv --dir dave/client del shop/hat"] {
         assert!(site.ends_with(1, line).contains("lacks the right"));
     }
     assert!(!site.command("snapshot save stolen --dir dave/client").output().unwrap().status.success());
@@ -53,12 +84,17 @@ fn under_joint_governance_one_operator_can_only_suspend_one_client_and_is_remove
     site.run("kv --dir shop put shop/hat green");
     assert_eq!(json(&site, "status --json --dir bob/client")["governance"]["proposals"][3]["proposer"], "dave");
 
+    let gateway = Gateway::start(&site, "shop");
     site.run("client suspend shop --dir dave");
     site.ends_with(1, "kv --dir shop get shop/hat");
+    assert!(site.run("status --dir shop").contains("The client shop is SUSPENDED by dave."));
+    assert!(!gateway.is_green("/health") && !gateway.is_green("/readyz") && gateway.is_green("/livez"));
+    site.ends_with(1, "vote --dir shop");
     let careless = site.ends_with(64, "change propose --remove 3 --remove-operator dave --dir alice --out careless");
     assert!(careless.contains("dave has suspended shop"), "{careless}");
     site.run("client resume shop --dir alice");
     assert!(site.run("vote 5 --dir bob").contains("resume the client shop"));
+    assert!(gateway.is_green("/health") && gateway.is_green("/readyz"));
     site.ends_with(1, "client suspend shop --dir dave");
 
     assert!(

@@ -57,6 +57,11 @@ pub trait Backend: Send + Sync + 'static {
         Box::pin(pending())
     }
 
+    /// Whether an operator has suspended the key of this gateway. False if the store does not tell.
+    fn is_suspended(&self) -> Answered<'_, bool> {
+        Box::pin(async { false })
+    }
+
     /// How much time a lease has left since this renewal or a later one. None if the store cannot tell.
     fn time_left(&self, _lease: &LeaseStatus) -> Answered<'_, Option<Duration>> {
         Box::pin(async { None })

@@ -367,6 +367,10 @@ impl Backend for Cluster {
         Box::pin(self.replicas.standing.gets_shut_out())
     }
 
+    fn is_suspended(&self) -> Answered<'_, bool> {
+        Box::pin(self.replicas.standing.is_suspended(&self.replicas.client))
+    }
+
     fn time_left(&self, lease: &LeaseStatus) -> Answered<'_, Option<Duration>> {
         let question = Bytes::from(Question::TimeLeft { id: lease.id, renewal: lease.renewal }.to_bytes());
         Box::pin(async move {

@@ -59,8 +59,16 @@ impl Gateway {
             self.itself().condition().await
         };
         match asked.await {
-            Ok(condition) => (Some(condition), Ok(())),
+            Ok(condition) => (Some(condition), self.check_suspension().await),
             Err(why) => (self.known_condition(), Err(why)),
+        }
+    }
+
+    /// Fails if an operator has suspended the gateway's key.
+    pub(crate) async fn check_suspension(&self) -> Result<(), Status> {
+        match self.backend.is_suspended().await {
+            true => Err(Status::permission_denied("synod: an operator has suspended this gateway's key")),
+            false => Ok(()),
         }
     }
 

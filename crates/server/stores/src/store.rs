@@ -142,8 +142,8 @@ pub fn refusal(result: &Bytes) -> Option<Failure> {
             "the store has forgotten this revision meanwhile, because somebody has compacted it; read again".to_owned()
         }
         Error::PermissionDenied => {
-            "the store refused, because this client lacks the right; `synod client list` shows its rights. The key of \
-             a replica's own client only says when leases have expired"
+            "the store refused, because this client lacks the right, is suspended, or is a replica's own client; \
+             `synod client list` shows its rights, and `synod status` a suspension"
                 .to_owned()
         }
         why => format!("the store refused: {}", why.text()),

@@ -88,7 +88,8 @@ pub enum SystemOperation {
         /// Milliseconds since 1970 on the replica's clock.
         now_ms: u64,
     },
-    /// Lists proposals and suspensions for an operator. It need not be ordered.
+    /// Lists proposals and suspensions for an operator, and for another client its own suspension. It need not be
+    /// ordered.
     Agenda {
         /// Where the page before has ended; empty for the first page.
         after: Bytes,

@@ -7,7 +7,8 @@
 //! Otherwise a faulty operator could cast the last vote at any later moment that suits it.
 
 use super::table::{self, PROPOSALS, PROPOSED, SUSPENDERS, SUSPENSIONS};
-use super::{Action, Authority, Ballot, Consequences, Denial, Item, MAX_BALLOTS, Proposal, Records, SystemAnswer};
+use super::{Action, Authority, Ballot, Consequences, Denial, Item, MAX_BALLOTS};
+use super::{Proposal, Records, Suspension, SystemAnswer};
 use crate::map::MerkleMap;
 use alloc::vec::Vec;
 use bytes::Bytes;
@@ -114,17 +115,23 @@ impl Authority {
         SystemAnswer::Done
     }
 
-    /// A page of the agenda. It is for the operators alone, because a proposal can hold the hash of a password.
-    pub(super) fn agenda(&self, map: &MerkleMap, sender: ClientId, after: &[u8]) -> Result<SystemAnswer, Denial> {
-        self.voter(sender)?;
+    /// A page of the agenda. It is for the operators, because a proposal can hold the hash of a password. Any other
+    /// client sees only its own suspension.
+    pub(super) fn agenda(&self, map: &MerkleMap, sender: ClientId, after: &[u8]) -> SystemAnswer {
         let (records, entry) = (Records::of(map), |client| Some(self.registration(map, client)?.entry()));
+        let suspended = |client, suspension: Suspension| {
+            Some(Item::Suspended { client: entry(client)?, by: suspension.by.into_iter().next()? })
+        };
+        if self.voter(sender).is_err() {
+            let items = suspended(sender, records.suspension(sender)).into_iter().collect();
+            return SystemAnswer::Agenda { items, next: None };
+        }
         let proposals = records.proposals().map(|proposal| {
             let client = proposal.action.client().and_then(entry);
             (place(PROPOSALS, &proposal.number.to_be_bytes()), Item::Proposal { proposal, client })
         });
         let suspended = records.suspended().into_iter().filter_map(|(client, suspension)| {
-            let by = suspension.by.into_iter().next()?;
-            Some((place(SUSPENSIONS, client.as_bytes()), Item::Suspended { client: entry(client)?, by }))
+            Some((place(SUSPENSIONS, client.as_bytes()), suspended(client, suspension)?))
         });
         let spent = records.suspenders().into_iter().map(|it| (place(SUSPENDERS, it.as_bytes()), Item::Spent(it)));
         let (mut items, mut bytes) = (Vec::new(), 0);
@@ -132,10 +139,10 @@ impl Authority {
             bytes += item.to_bytes().len();
             items.push(item);
             if bytes >= PAGE_BYTES {
-                return Ok(SystemAnswer::Agenda { items, next: Some(place) });
+                return SystemAnswer::Agenda { items, next: Some(place) };
             }
         }
-        Ok(SystemAnswer::Agenda { items, next: None })
+        SystemAnswer::Agenda { items, next: None }
     }
 
     fn find(&self, map: &MerkleMap, digest: &Digest) -> Result<Proposal, Denial> {

@@ -15,7 +15,7 @@ pub(super) struct Governance {
     joint: bool,
     /// How many operators it takes to give a client all rights.
     votes_needed: usize,
-    /// Only an operator's client gets it, under joint governance.
+    /// An operator's client gets it under joint governance. Another client gets only its own suspension.
     #[serde(flatten)]
     agenda: Option<Agenda>,
     #[serde(skip)]
@@ -29,13 +29,20 @@ impl Governance {
         // One person holds all keys of a development cluster anyway.
         let mut text = if descriptor.dev && !joint { String::new() } else { review::governance(descriptor) + "\n" };
         let mut agenda = None;
-        if vote::is_voter(client, descriptor) {
+        if joint {
             let page = async |question: SystemOperation| {
                 let found = client.query(question.encoded()).await;
                 found.and_then(|found| SystemAnswer::parse(&found.result)).ok_or_else(unexpected_answer)
             };
-            agenda = vote::read_agenda(page).await.ok().map(|items| Agenda::new(descriptor, &items));
-            text += &agenda.as_ref().map_or("`synod vote` lists what waits for a vote.\n".to_owned(), Agenda::to_text);
+            let read = vote::read_agenda(page).await.ok().map(|items| Agenda::new(descriptor, &items));
+            if vote::is_voter(client, descriptor) {
+                text +=
+                    &read.as_ref().map_or("`synod vote` lists what waits for a vote.\n".to_owned(), Agenda::to_text);
+                agenda = read;
+            } else {
+                agenda = read.filter(|own| own.suspensions().next().is_some());
+                text.extend(agenda.iter().flat_map(Agenda::suspensions));
+            }
         }
         Self { joint, votes_needed: if joint { descriptor.votes_needed() } else { 1 }, agenda, text }
     }

@@ -62,12 +62,13 @@ impl Agenda {
 
     pub(crate) fn to_text(&self) -> String {
         let none = self.proposals.is_empty().then(|| "No proposal waits for a vote.\n".to_owned());
-        let suspended = self
-            .suspended
-            .iter()
-            .map(|Suspended { client, by }| format!("The client {} is SUSPENDED by {}.\n", label(client), label(by)));
         let spent = self.spent_suspensions.iter().map(|name| format!("{} has no suspension left.\n", label(name)));
-        self.proposals.iter().map(Open::to_text).chain(none).chain(suspended).chain(spent).collect()
+        self.proposals.iter().map(Open::to_text).chain(none).chain(self.suspensions()).chain(spent).collect()
+    }
+
+    /// A line for each suspended client.
+    pub(crate) fn suspensions(&self) -> impl Iterator<Item = String> {
+        self.suspended.iter().map(|it| format!("The client {} is SUSPENDED by {}.\n", label(&it.client), label(&it.by)))
     }
 }
 
@@ -130,7 +131,9 @@ fn of_etcd(bytes: &Bytes, proposer: &str) -> Option<String> {
     Some(match Request::parse(bytes).ok().filter(|request| request.caller.is_none())?.operation {
         Operation::Alarm(AlarmRequest::Raise(alarm)) => format!("raise the alarm {}", name(alarm)),
         Operation::Alarm(AlarmRequest::Disarm(alarm)) => format!("disarm the alarm {}", name(alarm)),
-        Operation::Auth(AuthRequest::Enable) => "require a login at every gateway".to_owned(),
+        Operation::Auth(AuthRequest::Enable) => {
+            "require a login at every gateway, which locks out all programs that have no credentials".to_owned()
+        }
         Operation::Auth(AuthRequest::Disable) => "let every gateway serve everybody without a login".to_owned(),
         Operation::Auth(AuthRequest::UserAdd { name, password: Some(_) }) => {
             format!("add the user {} with {password}, unless it exists", label(&name))

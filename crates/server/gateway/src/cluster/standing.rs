@@ -3,9 +3,12 @@
 //! A switch to the next epoch closes all connections, and the client learns why only when it has dialled again. So a
 //! quorum counts for a moment after it was last seen, and for longer once a new epoch has begun.
 
+use bytes::Bytes;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use synod_node::Client;
+use synod_state::governance::{Item, SystemAnswer, SystemOperation};
 use tokio::sync::watch;
 use tokio::time::Instant;
 
@@ -21,6 +24,8 @@ pub(super) struct Standing {
     /// Until when the last quorum counts.
     grace_ends: Mutex<Option<Instant>>,
     is_shut_out: watch::Sender<bool>,
+    /// Whether the key was suspended when the replicas last said so.
+    is_suspended: AtomicBool,
 }
 
 impl Standing {
@@ -61,6 +66,32 @@ impl Standing {
     pub(super) async fn gets_shut_out(&self) {
         // Fails only if the sender is gone, and `self` holds it.
         let _ = self.is_shut_out.subscribe().wait_for(|is_shut_out| *is_shut_out).await;
+    }
+
+    /// Asks whether an operator has suspended the gateway's key, and logs a change. Without an answer, the last one
+    /// holds.
+    pub(super) async fn is_suspended(&self, client: &Client) -> bool {
+        let items = if client.cluster().contents().is_joint() {
+            let found = client.query(SystemOperation::Agenda { after: Bytes::new() }.encoded()).await;
+            let Some(SystemAnswer::Agenda { items, .. }) = found.and_then(|it| SystemAnswer::parse(&it.result)) else {
+                return self.is_suspended.load(Ordering::Relaxed);
+            };
+            items
+        } else {
+            Vec::new()
+        };
+        let own = client.identity();
+        let is_suspended =
+            items.iter().any(|item| matches!(item, Item::Suspended { client, .. } if client.key == *own.as_bytes()));
+        match (self.is_suspended.swap(is_suspended, Ordering::Relaxed), is_suspended) {
+            (false, true) => tracing::error!(
+                "reads and writes are refused, because an operator has suspended this gateway's key; the operators \
+                 can propose `synod client resume`"
+            ),
+            (true, false) => tracing::info!("this gateway's key is suspended no longer"),
+            (false, false) | (true, true) => {}
+        }
+        is_suspended
     }
 
     fn grace_ends(&self) -> MutexGuard<'_, Option<Instant>> {

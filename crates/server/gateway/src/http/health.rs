@@ -102,11 +102,14 @@ async fn run(gateway: &Gateway, check: Check) -> Result<(), String> {
                     RangeRequest { range: KeyRange::one(&b"health"[..]), count_only: true, ..RangeRequest::default() };
                 gateway.range_with(consistency, request).await
             };
-            match read.await {
+            let outcome = match read.await {
                 // The replicas have answered, although the gateway's key may not read this key.
-                Err(why) if is_refusal(&why, Error::PermissionDenied) && !gateway.backend.is_shut_out() => Ok(()),
-                read => read.map(drop).map_err(|why| why.message().to_owned()),
-            }
+                Err(why) if is_refusal(&why, Error::PermissionDenied) && !gateway.backend.is_shut_out() => {
+                    gateway.check_suspension().await
+                }
+                read => read.map(drop),
+            };
+            outcome.map_err(|why| why.message().to_owned())
         }
     }
 }

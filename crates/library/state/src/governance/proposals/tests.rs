@@ -133,7 +133,9 @@ fn an_operator_that_fills_its_share_of_the_agenda_hinders_nobody() {
         (after, seen) = (next, seen + items.len());
     }
     assert_eq!(seen, MAX_BALLOTS + 3);
-    assert_eq!(it.govern(SHOP, &SystemOperation::Agenda { after: Bytes::new() }), Err(Denial::NotAllowed));
+    let own = it.answer(SHOP, &SystemOperation::Agenda { after: Bytes::new() });
+    let SystemAnswer::Agenda { items, next: None } = own else { panic!("{own:?}") };
+    assert!(matches!(&items[..], [Item::Suspended { client, .. }] if client.key == *id(SHOP).as_bytes()), "{items:?}");
 }
 
 #[test]
@@ -149,6 +151,17 @@ fn an_operator_suspends_one_client_once_even_across_epochs() {
     assert_eq!(Space::new(&mut it.service.seal().to_map()).suspension(id(SHOP)).turns, 2);
     it.decide(Action::Renew { operator: DAVE.to_string() });
     it.suspend(DAVE, SHOP).unwrap();
+}
+
+#[test]
+fn an_operator_cannot_shield_a_client_by_suspending_it_first() {
+    let mut it = Governed::joint();
+    it.suspend(DAVE, SHOP).unwrap();
+    it.suspend(ALICE, SHOP).unwrap();
+    let suspension = Space::new(&mut it.service.seal().to_map()).suspension(id(SHOP));
+    assert_eq!(suspension, Suspension { turns: 1, by: vec![DAVE.to_string(), ALICE.to_string()] });
+    it.decide(Action::Resume { client: id(SHOP) });
+    assert_eq!(it.suspend(ALICE, SHOP), Err(Denial::SuspensionSpent));
 }
 
 #[test]
