@@ -18,7 +18,16 @@ from releases import ARCHIVES, commit_of, minor_version
 from traffic import Gateway, need_etcdctl
 
 FIRST_PORT, PORTS_OF_RELEASE, PORTS_OF_CLUSTER = 30_000, 100, 12
-CLUSTERS = ("etcd-pbft", "etcd-changed", "etcd-restored", "etcd-speculative", "linear", "registry", "parking")
+CLUSTERS = (
+    "etcd-pbft",
+    "etcd-changed",
+    "etcd-restored",
+    "etcd-speculative",
+    "linear",
+    "registry",
+    "parking",
+    "etcd-joint",
+)
 OFTEN = ("--checkpoint-interval", 16, "--window", 32)
 SELDOM = ("--checkpoint-interval", 128, "--window", 256)
 CENTURY = 100 * 365 * 86_400
@@ -108,7 +117,7 @@ def etcdctl(gateway: Gateway, line: str) -> Report:
     return shown
 
 
-def write_etcd(site: Writer) -> None:
+def write_etcd(site: Writer, alarms: Sequence[str] = ("ACTIVATE", "DEACTIVATE")) -> None:
     """Writes history, a compaction, a lease, users and roles, and raises and clears an alarm."""
     with etcd_served(site) as gateway:
         revisions = [etcdctl(gateway, f"put e/history v{number}")["header"]["revision"] for number in range(4)]
@@ -119,7 +128,7 @@ def write_etcd(site: Writer) -> None:
             etcdctl(gateway, line)
         for line in ("role add reader", "role grant-permission reader read e/ --prefix", "user grant-role ann reader"):
             etcdctl(gateway, line)
-        for action in ("ACTIVATE", "DEACTIVATE"):
+        for action in alarms:
             answer = gateway.call("/v3/maintenance/alarm", {"action": action, "alarm": "NOSPACE", "memberID": "1"})
             require("header" in answer, f"the alarm has yielded {answer}")
 
@@ -228,6 +237,47 @@ def changed(site: Writer) -> None:
     site.write_last()
 
 
+def joint(site: Writer) -> None:
+    """A jointly governed cluster that has replaced an operator, with a suspended client and an open proposal.
+
+    The last epoch has no checkpoint, so its votes are replayed from the log.
+    """
+
+    def decide(*words: object) -> None:
+        for operator in ("alice", "bob"):
+            site.synod(operator, *words)
+
+    site.synod("client", "client", "init", "--name", "app", "--write", "", "--users", "--snapshots")
+    site.client = "alice/client"
+    site.found("client/app.card", "--governance", "joint", *OFTEN)
+    site.keep_descriptor()
+    site.synod("client", "join", "first-descriptor.toml")
+    site.synod("shop", "client", "init", "--name", "shop", "--descriptor", "first-descriptor.toml")
+    decide("client", "add", "shop/shop.card", "--write", "shop/")
+    site.kv("put", "shop/order-1", "tea", client="shop")
+    site.synod("carol", "client", "suspend", "shop")
+    decide("client", "resume", "shop")
+    site.change("--replace", f"3={site.init('erin')}", "--remove-operator", "dave", *SELDOM, newcomers=["erin"])
+    site.settle(len(FOUNDERS))
+    site.expect_retirement("dave")
+
+    site.client = "client"
+    site.write_keys("key/", 20)
+    site.synod(site.client, "snapshot", "save", "backup.snapshot")
+    site.keep_verdict("snapshot", "backup.snapshot")
+    write_etcd(site, alarms=())
+    decide("alarm", "raise", "nospace")
+    decide("alarm", "disarm")
+    site.synod("erin", "client", "suspend", "shop")
+    site.synod("erin", "client", "revoke", "shop", "--valid-for", "1year")
+    site.synod(site.client, "proof", "make", "--prefix", "shop/", "--out", "shop.proof")
+    site.keep_verdict("proof", "shop.proof")
+    keep_etcd(site)
+    site.keep("expected-clients.json", json.loads(site.synod("alice", "client", "list", "--json")))
+    site.keep("expected-agenda.json", json.loads(site.synod("alice", "vote", "--json")))
+    site.write_last()
+
+
 def restored(site: Writer) -> None:
     """A development cluster that has started from the snapshot of the changed cluster."""
     backup, descriptor = "backup.snapshot", "first-descriptor.toml"
@@ -302,6 +352,7 @@ def archive(run: Run) -> None:
         "etcd-changed": (4, changed),
         "etcd-restored": (5, restored),
         "etcd-speculative": (6, lambda site: development(site, "--service", "etcd", "--protocol", "speculative-pbft")),
+        "etcd-joint": (7, joint),
         "linear": (6, lambda site: development(site, "--protocol", "linear-pbft")),
         "registry" if minor < 6 else "parking": (3, registry if minor < 6 else parking),
     }

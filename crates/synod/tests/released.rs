@@ -11,6 +11,7 @@ use serde_json::{Value, json};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::time::SystemTime;
 use tempfile::TempDir;
 
 /// The folders of a released cluster.
@@ -116,7 +117,7 @@ fn opens_whole(archive: &str) -> Released {
             let answer = gateway.call(path, &body);
             assert!(shows(&answer, &check["shows"]), "{words:?}: {answer} instead of {}", check["shows"]);
         }
-        if !archive.ends_with("changed") {
+        if cluster.dir.join("replica-1").exists() {
             cluster.kv("replica-1/client", &["put", "hello", "mallory"]).expect(1, &["replica's own client"]);
         }
     }
@@ -299,4 +300,49 @@ fn speculative_pbft_of_a659f0f0() {
 #[test]
 fn linear_pbft_of_a659f0f0() {
     opens_whole("a659f0f0/linear");
+}
+
+#[test]
+fn etcd_with_a_liar_of_d674a682() {
+    evidence_is_kept("d674a682");
+}
+
+#[test]
+fn changed_cluster_of_d674a682() {
+    changed_goes_on_and_its_files_verify("d674a682");
+}
+
+#[test]
+fn restored_cluster_of_d674a682() {
+    restored_goes_on("d674a682");
+}
+
+#[test]
+fn speculative_pbft_of_d674a682() {
+    opens_whole("d674a682/etcd-speculative");
+}
+
+#[test]
+fn linear_pbft_of_d674a682() {
+    opens_whole("d674a682/linear");
+}
+
+#[test]
+fn jointly_governed_cluster_of_d674a682() {
+    let cluster = opens_whole("d674a682/etcd-joint");
+    cluster.reports("client list --json --dir alice", "expected-clients.json");
+    let (agenda, released) =
+        (cluster.run("vote --json --dir bob").expect(0, &[]).json(), cluster.read("expected-agenda.json"));
+    // The ballot on the open proposal expires a year after the release.
+    let expires = released["proposals"][0]["votes"][0]["expires"].as_str().unwrap();
+    let is_open = SystemTime::now() < humantime::parse_rfc3339(expires).unwrap();
+    for key in ["suspended", "spent_suspensions"].into_iter().chain(is_open.then_some("proposals")) {
+        assert!(includes(&agenda[key], &released[key]), "{agenda:#}");
+    }
+    cluster.kv("shop", &["get", "shop/order-1"]).expect(1, &[]);
+    cluster.run("client resume shop --dir alice").expect(0, &[]);
+    cluster.run("vote 6 --dir carol").expect(0, &[]);
+    assert_eq!(cluster.kv("shop", &["get", "--raw", "shop/order-1"]).expect(0, &[]).output, "tea");
+    cluster.verifies("snapshot", "backup.snapshot");
+    cluster.verifies("proof", "shop.proof");
 }

@@ -70,9 +70,9 @@ fn only_the_bus(counted: u64) -> parking::Answer {
     parking::Answer::Cars(vec![("bus".into(), "dev".into())], counted)
 }
 
-#[tokio::test]
-async fn a_service_of_a659f0f0_has_its_events_and_fires_the_timer_that_was_pending() {
-    let cluster = Released::unpack("a659f0f0/parking");
+/// The service has its events, and fires the timer that was pending.
+async fn parking_goes_on(commit: &str) {
+    let cluster = Released::unpack(&format!("{commit}/parking"));
     let test = async {
         let client = Client::<Second>::connect(cluster.dir.join("client")).await.unwrap();
         let mut gate = client.follow(&GATE, 0);
@@ -86,9 +86,8 @@ async fn a_service_of_a659f0f0_has_its_events_and_fires_the_timer_that_was_pendi
     during(&cluster, || Second, test).await;
 }
 
-#[test]
-fn the_receipt_and_the_snapshot_of_a_service_of_a659f0f0_verify() {
-    let cluster = Released::unpack("a659f0f0/parking");
+fn files_of_parking_verify(commit: &str) {
+    let cluster = Released::unpack(&format!("{commit}/parking"));
     let receipt = Receipt::from_bytes(fs::read(cluster.dir.join("first.receipt")).unwrap());
     let proved = receipt.verify::<First>(cluster.dir.join("first-descriptor.toml")).unwrap();
     assert_eq!((proved.operation, proved.answer), (Order::List, only_the_bus(0)));
@@ -96,4 +95,24 @@ fn the_receipt_and_the_snapshot_of_a_service_of_a659f0f0_verify() {
     let mut migrated = Single::from_snapshot(Second, cluster.dir.join("backup.snapshot"));
     assert_eq!(migrated.call("dev", Order::List), Ok(only_the_bus(1)));
     assert!(METERS.is_set(&migrated.space(), "bus"));
+}
+
+#[tokio::test]
+async fn a_service_of_a659f0f0() {
+    parking_goes_on("a659f0f0").await;
+}
+
+#[test]
+fn the_receipt_and_the_snapshot_of_a_service_of_a659f0f0_verify() {
+    files_of_parking_verify("a659f0f0");
+}
+
+#[tokio::test]
+async fn a_service_of_d674a682() {
+    parking_goes_on("d674a682").await;
+}
+
+#[test]
+fn the_receipt_and_the_snapshot_of_a_service_of_d674a682_verify() {
+    files_of_parking_verify("d674a682");
 }
