@@ -13,7 +13,7 @@ const ANY: &[&str] = &["*"];
 const WORLD: &[&str] = &["synod-sim", "synod-state", "synod-kv", "synod-storage"];
 
 /// From the bottom up: a crate, the crates of ours that it may use, and those that its tests may use besides.
-const LAYERS: [(&str, &[&str], &[&str]); 26] = [
+const LAYERS: [(&str, &[&str], &[&str]); 27] = [
     ("synod-kernel", &[], ANY),
     ("synod-protocols", &["synod-kernel"], WORLD),
     ("synod-attacks", &["synod-kernel", "synod-protocols"], WORLD),
@@ -21,8 +21,13 @@ const LAYERS: [(&str, &[&str], &[&str]); 26] = [
     ("synod-kv", &["synod-kernel", "synod-state"], ANY),
     ("synod-etcd", &["synod-kernel", "synod-state", "synod-kv"], ANY),
     ("synod-storage", &["synod-kernel", "synod-state"], ANY),
-    ("synod-sim", &["synod-kernel", "synod-state", "synod-storage"], &["synod-protocols", "synod-attacks", "synod-kv"]),
-    ("synod-node", &["synod-kernel", "synod-state", "synod-storage"], ANY),
+    ("synod-driver", &["synod-kernel", "synod-state", "synod-storage"], &[]),
+    (
+        "synod-sim",
+        &["synod-kernel", "synod-state", "synod-storage", "synod-driver"],
+        &["synod-protocols", "synod-attacks", "synod-kv"],
+    ),
+    ("synod-node", &["synod-kernel", "synod-state", "synod-storage", "synod-driver"], ANY),
     ("synod-gateway", &["synod-kernel", "synod-state", "synod-etcd", "synod-node"], ANY),
     ("synod-import", &["synod-kernel", "synod-etcd"], &["synod-state", "synod-gateway"]),
     // Brings protocols, attacks and services together with the simulator, which knows none of them.
@@ -32,7 +37,11 @@ const LAYERS: [(&str, &[&str], &[&str]); 26] = [
         &[],
     ),
     // The simulator for epochs has a world of its own, because that of `synod-sim` has fixed members.
-    ("synod-epochs", &["synod-kernel", "synod-protocols", "synod-attacks", "synod-state", "synod-storage"], &[]),
+    (
+        "synod-epochs",
+        &["synod-kernel", "synod-protocols", "synod-attacks", "synod-state", "synod-storage", "synod-driver"],
+        &[],
+    ),
     (
         "synod-lab",
         &[

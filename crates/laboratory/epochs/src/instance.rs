@@ -1,4 +1,4 @@
-//! One instance of a protocol with its gate and its numbering, behind an interface that names no protocol.
+//! The driver of one epoch, behind an interface that names no protocol.
 //!
 //! So only this module is compiled once for each protocol. Messages and records cross it as bytes.
 
@@ -7,10 +7,11 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use synod_attacks::Attack;
+use synod_driver::{Driver, Recovered, Start};
 use synod_kernel::adversary::{ByzantineReplicas, Corrupted};
 use synod_kernel::codec::decode_own;
 use synod_kernel::descriptor::Cluster;
-use synod_kernel::gate::{Admitted, Gate, LogCommand};
+use synod_kernel::gate::LogCommand;
 use synod_kernel::process::{Binding, Memory, Question};
 use synod_kernel::signature::Author;
 use synod_kernel::symbolic::Referee;
@@ -19,15 +20,10 @@ use synod_kernel::{
     ReplicaId, Reply, Request, Scope, Seq, Signer, Status, Target, Task, Unverified,
 };
 use synod_protocols::{byzantine_paxos, paxos, pbft};
-use synod_state::handover::Numbering;
 
 /// What can happen to an instance. Sequence numbers are those of the cluster.
 pub(crate) enum Stimulus {
-    Start {
-        records: Vec<Vec<u8>>,
-        executed: Seq,
-        state: Digest,
-    },
+    Start,
     Frame {
         from: ReplicaId,
         bytes: Bytes,
@@ -43,8 +39,12 @@ pub(crate) enum Stimulus {
     Durable(u64),
 }
 
-/// What has passed the gate.
+/// What the driver has let out, in order.
 pub(crate) enum Output {
+    /// The marker has to say this from now on.
+    Marker(Memory),
+    /// The protocol takes part for the first time.
+    Begun,
     Log(LogCommand),
     Send {
         to: Target,
@@ -67,16 +67,27 @@ pub(crate) enum Output {
     Ask(Task, u64),
 }
 
+/// What an instance starts from.
+pub(crate) struct Origin {
+    pub(crate) start: Start,
+    /// No other start of the run has it.
+    pub(crate) nonce: u64,
+    /// What the marker says.
+    pub(crate) memory: Memory,
+    pub(crate) records: Vec<Vec<u8>>,
+    pub(crate) executed: Seq,
+    pub(crate) state: Digest,
+}
+
 /// A replica of any protocol.
 pub(crate) trait Instance {
-    fn resume(&mut self, memory: Memory, nonce: u64) -> bool;
     /// None if a frame is refused.
     fn step(&mut self, stimulus: Stimulus, referee: &Referee) -> Option<Vec<Output>>;
     /// Whether a frame has signatures, and they are valid in the epoch of this instance.
     fn is_convinced_by(&self, bytes: Bytes, referee: &Referee) -> bool;
     fn status(&self) -> Status;
     fn frontier(&self) -> Option<Seq>;
-    fn has_forgotten(&self) -> bool;
+    fn visible(&mut self) -> Seq;
     /// How many commands to the log were given.
     fn commanded(&self) -> u64;
 }
@@ -86,13 +97,15 @@ pub(crate) fn receive<T: Decode>(bytes: Bytes, scope: &Scope, referee: &Referee)
     Unverified::<T>::decode(bytes, scope).ok()?.verify(referee).ok()
 }
 
-/// The replica of the protocol that a descriptor names, which carries out an attack if one is given.
+/// The replica of the protocol that a descriptor names, which carries out an attack if one is given. None if
+/// the protocol cannot start from that origin.
 pub(crate) fn create(
     cluster: &Cluster,
     id: ReplicaId,
     referee: &Referee,
     attack: Option<Attack<pbft::Replica>>,
-) -> Box<dyn Instance> {
+    origin: Origin,
+) -> Option<Box<dyn Instance>> {
     let (scope, parameters) = (*cluster.scope(), cluster.contents().parameters);
     let signer: Arc<dyn Signer> = Arc::new(referee.signer(Author::Replica(id)));
     // Half of the replicas keep no history, so that those who lag have to fetch states.
@@ -104,51 +117,55 @@ pub(crate) fn create(
         Protocol::ByzantinePaxos => byzantine_paxos::config(scope, parameters, signer.clone()),
         Protocol::Paxos | Protocol::GuardedPaxos => {
             let config = paxos::Config::of(scope, parameters, signer).with_history(history);
-            return Driven::boxed(paxos::Replica::new(config), cluster);
+            return Driven::boxed(paxos::Replica::new(config), cluster, origin);
         }
     };
     let replica =
         pbft::Replica::new(config.with_history(history).with_replica_clients(&cluster.contents().replica_clients()));
-    let Some(attack) = attack else { return Driven::boxed(replica, cluster) };
+    let Some(attack) = attack else { return Driven::boxed(replica, cluster, origin) };
     let nobody = ByzantineReplicas::new(scope.domain, scope.membership);
-    Driven::boxed(Corrupted::new(id, nobody, replica, signer, attack.adversary()), cluster)
+    Driven::boxed(Corrupted::new(id, nobody, replica, signer, attack.adversary()), cluster, origin)
 }
 
 struct Driven<P: Process> {
-    process: P,
+    driver: Driver<P>,
     scope: Scope,
-    gate: Gate<P>,
-    numbering: Numbering,
+    /// The first input, until it is given.
+    first: Option<Input<P>>,
     /// The ticket of each timer that is armed.
     timers: BTreeMap<P::Timer, u64>,
     tickets: u64,
 }
 
 impl<P: Process> Driven<P> {
-    fn boxed(process: P, cluster: &Cluster) -> Box<dyn Instance> {
-        let (scope, numbering) = (*cluster.scope(), Numbering::new(cluster.start()));
-        Box::new(Self { process, scope, gate: Gate::new(&[]), numbering, timers: BTreeMap::new(), tickets: 0 })
+    fn boxed(mut process: P, cluster: &Cluster, origin: Origin) -> Option<Box<dyn Instance>> {
+        let (scope, Origin { start, nonce, memory, records, executed, state }) = (*cluster.scope(), origin);
+        if matches!(start, Start::Resumed(memory) if !process.resume(memory, nonce)) {
+            return None;
+        }
+        let decode = |bytes: Vec<u8>| decode_own(bytes.into(), &scope).expect("a log holds records");
+        let records: Vec<_> = records.into_iter().map(decode).collect();
+        let driver = Driver::new(process, cluster.start(), &Recovered { records: &records, executed, memory });
+        let first = Some(Input::Start { records, executed, state });
+        Some(Box::new(Self { driver, scope, first, timers: BTreeMap::new(), tickets: 0 }))
     }
 
-    fn feed(&mut self, input: Option<Input<P>>, outputs: &mut Vec<Output>) {
-        let Some(input) = input else { return };
-        let mut outbox = Outbox::default();
-        self.process.step(input, &mut outbox);
+    fn feed(&mut self, input: Option<Input<P>>) -> Vec<Output> {
+        let (Some(input), mut outbox) = (input, Outbox::default()) else { return Vec::new() };
+        let news = self.driver.step(input, &mut outbox);
+        let mut outputs = Vec::from_iter(news.has_forgotten.then_some(Output::Marker(Memory::Lost)));
+        outputs.extend(news.has_begun.then_some(Output::Begun));
         for effect in outbox.take() {
-            let effect = if let Effect::Ask(task) = effect { Effect::Ask(self.numbering.task(task)) } else { effect };
-            self.admit(effect, outputs);
+            outputs.extend(self.driver.admit(effect).and_then(|output| self.translate(output)));
         }
+        outputs
     }
 
-    fn admit(&mut self, effect: Effect<P>, outputs: &mut Vec<Output>) {
-        match self.gate.admit(effect) {
-            Admitted::Now(effect) => outputs.extend(self.translate(effect, self.gate.commanded())),
-            Admitted::Log(command) => outputs.push(Output::Log(command)),
-            Admitted::Held | Admitted::Elided => {}
-        }
-    }
-
-    fn translate(&mut self, effect: Effect<P>, position: u64) -> Option<Output> {
+    fn translate(&mut self, output: synod_driver::Output<P>) -> Option<Output> {
+        let (effect, position) = match output {
+            synod_driver::Output::Log(command) => return Some(Output::Log(command)),
+            synod_driver::Output::Effect { effect, position } => (effect, position),
+        };
         match effect {
             Effect::Send { to, message } => {
                 let vow = if let Message::Vow(vow) = &message { Some((vow.question(), vow.answer())) } else { None };
@@ -169,19 +186,9 @@ impl<P: Process> Driven<P> {
 }
 
 impl<P: Process> Instance for Driven<P> {
-    fn resume(&mut self, memory: Memory, nonce: u64) -> bool {
-        self.process.resume(memory, nonce)
-    }
-
     fn step(&mut self, stimulus: Stimulus, referee: &Referee) -> Option<Vec<Output>> {
-        let (mut outputs, mut closing) = (Vec::new(), None);
         let input = match stimulus {
-            Stimulus::Start { records, executed, state } => {
-                let decode = |bytes: Vec<u8>| decode_own(bytes.into(), &self.scope).expect("a log holds records");
-                let records: Vec<_> = records.into_iter().map(decode).collect();
-                self.gate = Gate::new(&records);
-                Some(Input::Start { records, executed: self.numbering.of_instance(executed), state })
-            }
+            Stimulus::Start => self.first.take(),
             Stimulus::Frame { from, bytes } => {
                 Some(Input::Deliver { from, message: receive(bytes, &self.scope, referee)? })
             }
@@ -192,20 +199,19 @@ impl<P: Process> Instance for Driven<P> {
                 timer.map(Input::Timeout)
             }
             Stimulus::Done(completion, closed) => {
-                closing = self.numbering.close(closed);
-                self.numbering.completion(completion).map(Input::Done)
+                let mut outputs = self.feed(Some(Input::Done(completion)));
+                outputs.extend(self.driver.save_if_closed(closed).and_then(|output| self.translate(output)));
+                return Some(outputs);
             }
             Stimulus::Durable(position) => {
-                self.gate.durable(position);
-                while let Some((position, effect)) = self.gate.release_with_position() {
-                    outputs.extend(self.translate(effect, position));
+                let mut outputs = Vec::from_iter(self.driver.durable(position).then_some(Output::Marker(Memory::Kept)));
+                while let Some(output) = self.driver.release() {
+                    outputs.extend(self.translate(output));
                 }
-                None
+                return Some(outputs);
             }
         };
-        self.feed(input, &mut outputs);
-        closing.into_iter().for_each(|task| self.admit(Effect::Ask(task), &mut outputs));
-        Some(outputs)
+        Some(self.feed(input))
     }
 
     fn is_convinced_by(&self, bytes: Bytes, referee: &Referee) -> bool {
@@ -215,18 +221,18 @@ impl<P: Process> Instance for Driven<P> {
     }
 
     fn status(&self) -> Status {
-        self.numbering.status(self.process.status())
+        self.driver.status()
     }
 
     fn frontier(&self) -> Option<Seq> {
-        self.process.frontier().map(|seq| self.numbering.of_cluster(seq))
+        self.driver.frontier()
     }
 
-    fn has_forgotten(&self) -> bool {
-        self.process.has_forgotten()
+    fn visible(&mut self) -> Seq {
+        self.driver.visible()
     }
 
     fn commanded(&self) -> u64 {
-        self.gate.commanded()
+        self.driver.gate().commanded()
     }
 }

@@ -112,7 +112,8 @@ impl StateMachine for Counters {
             let value = self.get(space, counter);
             next.set(space, counter, value);
         }
-        if next.0 == BROKEN {
+        // It passes its trial, so that it reaches the switch.
+        if next.0 == BROKEN && !space.is_trial() {
             // Unlike `panic!`, this prints nothing.
             std::panic::resume_unwind(Box::new("a planned panic of the migration"));
         }

@@ -74,6 +74,7 @@ enum Chore {
     Sync,
     Work,
     Save,
+    Try,
     ExpireReads,
 }
 
@@ -217,7 +218,6 @@ impl World {
             match self.liar_of(&event) {
                 // An attack may ask its executor for nonsense. That ends the liar, and is no failure.
                 Some(liar) => panic::catch_unwind(AssertUnwindSafe(|| self.handle(event))).unwrap_or_else(|_| {
-                    self.end_instance(liar);
                     self.hosts[liar].is_stubborn = false;
                     self.crash(liar);
                     Ok(())
@@ -242,8 +242,13 @@ impl World {
             Event::Chore { host, instance, chore } => self.on_chore(host, instance, chore),
             Event::Boot(host) => self.boot(host),
             Event::Adopt(host) => self.adopt(host),
-            Event::Poll(host) => self.on_poll(host),
-            Event::GiveUp { host, address, ticket } => self.hear(host, (&address, ticket), None),
+            Event::Poll(host) => {
+                if self.hosts[host].process.as_ref().is_some_and(|process| process.polls_at == self.now) {
+                    self.poll(host);
+                }
+                Ok(())
+            }
+            Event::GiveUp { host, address, ticket } => self.hear(host, &address, ticket, None),
             Event::Turn(client) => self.on_turn(client),
             Event::Wake { client, timer, ticket } => self.on_wake(client, timer, ticket),
             Event::Clock => {
@@ -349,7 +354,7 @@ impl World {
     /// The host that listens at an address. One that has moved listens at its old address until it knows of the switch.
     fn listener(&self, address: &str) -> Option<usize> {
         let (host, moves) = Member::locate(address)?;
-        let epoch = epoch_of(self.hosts[host].process.as_ref()?.handover.chain());
+        let epoch = epoch_of(self.hosts[host].process.as_ref()?.coordinator.chain());
         (0..=epoch)
             .rev()
             .find_map(|epoch| self.plan.seat(epoch, host))
@@ -370,13 +375,19 @@ impl World {
         }
     }
 
-    /// Whether somebody is connected to a strong quorum of the members that are in this epoch.
+    /// Whether a client is connected to a strong quorum of the members that are in this epoch.
     fn has_quorum(&self, who: End, epoch: usize) -> bool {
+        self.connected(who, epoch) >= self.plan.shapes[epoch].strong()
+    }
+
+    /// To how many other members somebody is connected that are in this epoch.
+    fn connected(&self, who: End, epoch: usize) -> usize {
         let is_connected = |member: &&Member| {
             let process = self.hosts[member.host].process.as_ref();
-            process.is_some_and(|process| epoch_of(process.handover.chain()) == epoch)
+            process.is_some_and(|process| epoch_of(process.coordinator.chain()) == epoch)
+                && End::Host(member.host) != who
                 && !self.weather.is_cut(self.now, (who, End::Host(member.host)))
         };
-        self.plan.shapes[epoch].members.iter().filter(is_connected).count() >= self.plan.shapes[epoch].strong()
+        self.plan.shapes[epoch].members.iter().filter(is_connected).count()
     }
 }

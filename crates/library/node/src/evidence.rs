@@ -3,7 +3,7 @@
 //! What arrives is bounded in size and is not verified. The caller verifies it, and bounds the time.
 
 use crate::files::{EvidenceFolder, SecretSeed};
-use crate::handover::{AskError, Visit};
+use crate::handover::{AskError, HandoverConnection};
 use crate::transport::TlsIdentity;
 use bytes::Bytes;
 use std::collections::BTreeSet;
@@ -15,7 +15,7 @@ use synod_state::handover;
 
 /// A connection on which one replica is asked for its evidence.
 pub struct Witness {
-    visit: Visit,
+    connection: HandoverConnection,
     /// The transport key that has to answer.
     key: [u8; 32],
 }
@@ -49,8 +49,9 @@ impl Witness {
     /// # Errors
     /// If the replica cannot be reached.
     pub async fn open(transport: &SecretSeed, replica: &ReplicaEntry) -> Result<Self, WitnessError> {
-        let visit = Visit::open(TlsIdentity::new(transport).visitor(), &replica.address, None).await?;
-        Ok(Self { visit, key: replica.transport_key })
+        let connection =
+            HandoverConnection::open(TlsIdentity::new(transport).handover_client(), &replica.address, None).await?;
+        Ok(Self { connection, key: replica.transport_key })
     }
 
     /// The names of the evidence that the replica says it has.
@@ -87,7 +88,7 @@ impl Witness {
     }
 
     async fn ask(&mut self, question: Question) -> Result<Answer, WitnessError> {
-        match self.visit.ask(&handover::Question::Evidence(question)).await {
+        match self.connection.ask(&handover::Question::Evidence(question)).await {
             Ok((key, _)) if key != self.key => Err(WitnessError::Stranger),
             Ok((_, handover::Answer::Evidence(answer))) => Ok(answer),
             Ok(_) => Err(WitnessError::Unfitting),

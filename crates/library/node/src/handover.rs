@@ -51,13 +51,13 @@ impl From<io::Error> for AskError {
 }
 
 /// A connection on which a replica is asked.
-pub(crate) struct Visit {
+pub(crate) struct HandoverConnection {
     stream: TlsStream<TcpStream>,
     /// The transport key that the replica has proved.
     key: [u8; 32],
 }
 
-impl Visit {
+impl HandoverConnection {
     pub(crate) async fn open(tls: Arc<ClientConfig>, address: &str, source: Option<IpAddr>) -> io::Result<Self> {
         let socket = Addresses::of(address, source).await?.connect(SILENCE_MAX).await?;
         prepare_socket(&socket, SILENCE_MAX)?;
@@ -102,7 +102,12 @@ pub async fn ask(
     question: &Question,
     timeout: Duration,
 ) -> Result<([u8; 32], Answer), AskError> {
-    let asked = async { Visit::open(TlsIdentity::new(transport).visitor(), address, None).await?.ask(question).await };
+    let asked = async {
+        HandoverConnection::open(TlsIdentity::new(transport).handover_client(), address, None)
+            .await?
+            .ask(question)
+            .await
+    };
     let silent = |_| AskError::Unreachable("it does not answer".to_owned());
     Ok(tokio::time::timeout(timeout, asked).await.map_err(silent)??)
 }

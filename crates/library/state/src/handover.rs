@@ -1,8 +1,8 @@
 //! Takes a replica from one epoch to the next, whatever the protocols are.
 //!
 //! An epoch is an instance of a protocol that starts from the closed state of the epoch before. [`Handover`] decides
-//! when a replica runs that instance, and [`Numbering`] hides from the protocol that it is not the first. Both are
-//! deterministic: the node and the simulator carry out what they decide.
+//! when a replica runs that instance. The `EpochCoordinator` of the crate `synod-driver` tells it what happens, and
+//! describes a change step by step.
 //!
 //! # The rules
 //! 1. **Closing.** A replica that holds a [closed](crate::governance) state durably signs that it does. It goes on
@@ -29,14 +29,10 @@
 mod consent;
 mod fetch;
 mod message;
-mod numbering;
-mod start;
 mod vouch;
 
 pub use consent::{Objection, Trial};
 pub use message::{Answer, Consent, MAX_ANSWER_BYTES, Question, Report, StateName};
-pub use numbering::Numbering;
-pub use start::{Evidence, Start};
 pub use vouch::{StateCertificate, Voucher, Withheld};
 
 use crate::governance::Records;
@@ -116,10 +112,11 @@ impl Handover {
         self.keys = keys;
     }
 
-    /// These states are durable now, and no others.
-    pub fn hold(&mut self, states: BTreeMap<Seq, Snapshot>) {
-        self.states = states;
+    /// These states are durable now, and no others. Returns those that were durable before.
+    pub fn hold(&mut self, states: BTreeMap<Seq, Snapshot>) -> BTreeMap<Seq, Snapshot> {
+        let before = core::mem::replace(&mut self.states, states);
         self.close();
+        before
     }
 
     /// The protocol of the current epoch has found enough other members to take part.
@@ -229,7 +226,8 @@ impl Handover {
         (report, states)
     }
 
-    fn newest(&self) -> Option<(Seq, &Snapshot)> {
+    /// The newest durable state.
+    pub fn newest(&self) -> Option<(Seq, &Snapshot)> {
         self.states.last_key_value().map(|(seq, state)| (*seq, state))
     }
 

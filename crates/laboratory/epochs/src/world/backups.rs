@@ -117,7 +117,7 @@ impl World {
                 self.count("answers of impostors");
             } else {
                 let question = Question::Vouch { at_least };
-                self.put_question((End::Client(WORKER), [0; 32]), (ticket, &member.address()), &question);
+                self.put_question(End::Client(WORKER), [0; 32], ticket, &member.address(), &question);
             }
         }
         if let Some(backup) = &mut self.backups.current {
@@ -148,7 +148,7 @@ impl World {
             let counters = states.get(&name.seq).filter(|it| it.root() == name.root).map(|it| service.all(it));
             self.checker.vouches((host, epoch), *name, counters)?;
         }
-        if machine.process.as_ref().is_some_and(|it| it.handover.is_urgent() && it.running.is_some()) {
+        if machine.process.as_ref().is_some_and(|it| it.coordinator.situation().is_urgent && it.running.is_some()) {
             self.count("vouchers asked of a closed state");
         }
         Ok(())

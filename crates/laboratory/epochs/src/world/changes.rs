@@ -114,7 +114,7 @@ impl World {
             let keys = self.keys(member.host);
             let machine = &mut self.hosts[member.host];
             if let Some(process) = &mut machine.process {
-                process.handover.use_keys(keys);
+                process.coordinator.use_keys(keys);
             } else if member.rotations == 0 {
                 // Some newcomers get only the first descriptor.
                 if self.dice.percent(70) {
@@ -149,7 +149,7 @@ impl World {
             let missing = members.filter(|(position, _)| !attempt.consents.contains_key(position));
             let addresses: Vec<String> = missing.map(|(_, member)| member.address()).collect();
             let (ticket, question) = (attempt.ticket, Question::Consent(Box::new(attempt.successor.clone())));
-            addresses.iter().for_each(|it| self.put_question((End::Client(client), [0; 32]), (ticket, it), &question));
+            addresses.iter().for_each(|it| self.put_question(End::Client(client), [0; 32], ticket, it, &question));
         }
         None
     }

@@ -132,7 +132,7 @@ impl World {
             user.surveys_from = self.now + SURVEY_PAUSE;
             let question = Question::Survey { epoch: user.chain.epoch(), wants_states: false };
             for entry in &user.chain.current().clone().contents().replicas {
-                self.put_question((End::Client(client), [0; 32]), (0, &entry.address), &question);
+                self.put_question(End::Client(client), [0; 32], 0, &entry.address, &question);
             }
         }
     }

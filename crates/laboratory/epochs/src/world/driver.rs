@@ -6,8 +6,10 @@ use crate::checker::{Verdict, ensure};
 use crate::instance::{Output, Stimulus, receive};
 use crate::plan::{CLIENTS, client_id};
 use bytes::Bytes;
-use synod_kernel::{Address, Completion, Encode, ReplicaId, ReplicaState, Request, Target, Task};
-use synod_state::governance;
+use std::time::Duration;
+use synod_kernel::gate::LogCommand;
+use synod_kernel::process::Memory;
+use synod_kernel::{Address, Completion, Encode, ReplicaId, Request, Target, Task};
 use synod_storage::Performed;
 
 /// How long a task takes, at most, in microseconds.
@@ -16,18 +18,20 @@ const TASK_MAX: u64 = 300;
 impl World {
     pub(super) fn on_frame(&mut self, host: usize, from: End, epoch: usize, frame: Frame) -> Verdict {
         let Some(process) = &mut self.hosts[host].process else { return Ok(()) };
-        let own = epoch_of(process.handover.chain());
+        let own = epoch_of(process.coordinator.chain());
         let sender = match from {
             End::Host(peer) => self.plan.seat(epoch, peer).map(|(position, _)| ReplicaId::new(position)),
             End::Client(_) => None,
         };
         match (frame, from, sender) {
             (Frame::Question(ticket, address, key, bytes), ..) => {
-                self.on_question(host, (from, key), (ticket, address), bytes)
+                self.on_question(host, from, key, ticket, address, bytes)
             }
-            (Frame::Answer(ticket, address, key, bytes), ..) => self.hear(host, (&address, ticket), Some((key, bytes))),
+            (Frame::Answer(ticket, address, key, bytes), ..) => self.hear(host, &address, ticket, Some((key, bytes))),
             (frame, ..) if epoch != own => {
-                process.seen = process.seen.max(epoch);
+                if epoch > own {
+                    process.coordinator.see_later_epoch(Duration::from_micros(self.now));
+                }
                 self.on_other_epoch(host, from, frame)
             }
             (Frame::Message(bytes), End::Host(peer), Some(from)) => {
@@ -58,22 +62,14 @@ impl World {
     }
 
     fn on_request(&mut self, host: usize, from: Address, bytes: Bytes) -> Verdict {
-        let is_open = self.weather.are_doors_open || !self.is_correct(host);
+        let admits_all = self.weather.admits_any_key || !self.is_correct(host);
         let cluster = self.hosts[host].chain.current().clone();
-        let Some(Process { executor, running: Some(running), .. }) = &mut self.hosts[host].process else {
-            return Ok(());
-        };
+        let Some(Process { coordinator, running: Some(_), .. }) = &self.hosts[host].process else { return Ok(()) };
         let Some(request) = receive::<Request>(bytes, cluster.scope(), &self.referee) else { return Ok(()) };
-        let version = executor.service().records().version();
-        running.door.take_if(|(known, _)| *known != version);
-        let (_, door) = running.door.get_or_insert_with(|| {
-            let clients = governance::clients(&cluster, executor.service().seal().map());
-            (version, clients.into_iter().map(|registration| registration.client).collect())
-        });
-        if is_open || door.contains(&request.key().client) {
+        if admits_all || coordinator.directory().serves(request.key().client) {
             return self.step(host, Stimulus::Request { from, request });
         }
-        self.count("requests dropped at the door");
+        self.count("requests that were not admitted");
         Ok(())
     }
 
@@ -83,32 +79,38 @@ impl World {
 
     /// Gives an input to the instance, if there is one, and performs the effects. Returns false if it is refused.
     fn try_step(&mut self, host: usize, stimulus: Stimulus) -> Result<bool, crate::checker::Violation> {
-        let machine = &mut self.hosts[host];
-        let Some(Process { handover, running: Some(running), .. }) = &mut machine.process else { return Ok(true) };
+        let Some(running) = self.hosts[host].running_mut() else { return Ok(true) };
         let Some(outputs) = running.instance.step(stimulus, &self.referee) else { return Ok(false) };
-        let (epoch, has_forgotten) = (running.epoch, running.instance.has_forgotten());
-        machine.memory.must_write(has_forgotten);
-        machine.memory.admitted(has_forgotten, running.instance.commanded());
-        if !running.is_witnessed && running.instance.status().replica_state() != Some(ReplicaState::Starting) {
-            running.is_witnessed = true;
-            handover.witness();
-        }
+        let epoch = running.epoch;
         for output in outputs {
             if !self.survives_effect(host) {
                 break;
             }
-            self.perform((host, epoch), output)?;
+            self.perform(host, epoch, output)?;
         }
         Ok(true)
     }
 
-    fn perform(&mut self, (host, epoch): (usize, usize), output: Output) -> Verdict {
+    fn perform(&mut self, host: usize, epoch: usize, output: Output) -> Verdict {
         let from = End::Host(host);
         let Some(running) = self.hosts[host].running_mut() else { return Ok(()) };
         match output {
+            Output::Marker(memory) => {
+                self.hosts[host].memory = memory;
+                if memory == Memory::Kept {
+                    self.note(from, "recoveries from a lost log", "");
+                }
+            }
+            Output::Begun => self.hosts[host].process.iter_mut().for_each(|process| process.coordinator.witness()),
             Output::Log(command) => {
-                running.unsynced.push(command);
-                if running.unsynced.len() == 1 {
+                let written = match command {
+                    LogCommand::Append(record) => running.log.append(&record),
+                    LogCommand::Replace(records) => running.log.sync().and_then(|_| running.log.replace_all(&records)),
+                };
+                if let Err(error) = written {
+                    return self.on_disk_error(host, &error);
+                }
+                if !std::mem::replace(&mut running.is_syncing, true) {
                     self.plan_chore(host, Chore::Sync, self.weather.sync_max);
                 }
             }
@@ -139,9 +141,6 @@ impl World {
                 self.after(delay.max(1), Event::Chore { host, instance, chore: Chore::Fire(ticket) });
             }
             Output::Ask(task, position) => {
-                if let Task::Execute { seq, .. } = task {
-                    running.reads.visible.executes(seq, position);
-                }
                 running.tasks.push_back((task, position));
                 self.plan_chore(host, Chore::Work, TASK_MAX);
             }
@@ -149,7 +148,7 @@ impl World {
         Ok(())
     }
 
-    fn plan_chore(&mut self, host: usize, chore: Chore, delay_max: u64) {
+    pub(super) fn plan_chore(&mut self, host: usize, chore: Chore, delay_max: u64) {
         let Some(instance) = self.hosts[host].running().map(|running| running.number) else { return };
         let delay = self.dice.between(1, delay_max);
         self.after(delay, Event::Chore { host, instance, chore });
@@ -164,17 +163,19 @@ impl World {
             Chore::Sync => self.on_sync(host)?,
             Chore::Work => self.on_work(host)?,
             Chore::Save => self.on_save(host)?,
+            Chore::Try => self.on_trial(host),
             Chore::ExpireReads => {}
         }
         self.answer_reads(host)
     }
 
     fn on_sync(&mut self, host: usize) -> Verdict {
-        self.hosts[host].write_log(usize::MAX);
-        let durable = self.hosts[host].running().map_or(0, |running| running.durable);
-        if self.hosts[host].memory.is_over(durable) {
-            self.note(End::Host(host), "recoveries from a lost log", "");
+        let Some(running) = self.hosts[host].running_mut() else { return Ok(()) };
+        if let Err(error) = running.log.sync() {
+            return self.on_disk_error(host, &error);
         }
+        let durable = running.instance.commanded();
+        (running.durable, running.is_syncing) = (durable, false);
         self.confirm(host)?;
         self.step(host, Stimulus::Durable(durable))
     }
@@ -247,7 +248,7 @@ impl World {
         let saved = saver.save(save).and_then(|saved| executor.saved(saved));
         match saved.and_then(|completion| saver.renew().map(|()| completion)) {
             Ok(completion) => {
-                self.hold(host)?;
+                self.audit_states(host)?;
                 self.complete(host, completion)?;
                 self.settle(host)
             }
@@ -256,10 +257,13 @@ impl World {
     }
 
     fn complete(&mut self, host: usize, completion: Completion) -> Verdict {
-        let Some(Process { executor, running: Some(running), .. }) = &mut self.hosts[host].process else {
+        let Some(Process { executor, coordinator, running: Some(running), .. }) = &mut self.hosts[host].process else {
             return Ok(());
         };
         running.reads.note(&completion, executor.service());
+        if let Some(observation) = running.observer.look(executor, Some(&completion)) {
+            coordinator.observe(observation);
+        }
         let closed = executor.closed();
         if matches!(completion, Completion::Installed { .. }) {
             self.count("states installed by a protocol");

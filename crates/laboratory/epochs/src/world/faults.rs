@@ -17,8 +17,8 @@ pub(super) struct Weather {
     pub(super) save_max: u64,
     /// The mean time between two faults.
     pause: u64,
-    /// Whether replicas take requests of any key, as they do when their doors lag behind the state.
-    pub(super) are_doors_open: bool,
+    /// Whether replicas take requests of any key, as they do when their directories lag behind the state.
+    pub(super) admits_any_key: bool,
     /// Who reaches nobody, and until when.
     isolated: BTreeMap<End, u64>,
     /// One side of a partition, and when it ends.
@@ -34,7 +34,7 @@ impl Weather {
             sync_max: dice.pick(&[1, 3, 10]) * MILLISECOND,
             save_max: dice.pick(&[1, 10, 50]) * MILLISECOND,
             pause: dice.pick(&[200, 500, 1500]) * MILLISECOND,
-            are_doors_open: dice.percent(30),
+            admits_any_key: dice.percent(30),
             isolated: BTreeMap::new(),
             partition: (BTreeSet::new(), 0),
         }
@@ -97,7 +97,7 @@ impl World {
         self.weather.isolated.insert(who, until);
     }
 
-    /// Plans the crash of a correct replica: after a few more effects, or in the middle of writing a state.
+    /// Plans the crash of a correct replica: after a few more effects, or in the middle of a write to its disk.
     fn doom(&mut self, host: usize) {
         if self.is_correct(host) && self.hosts[host].process.is_some() {
             let (is_running, machine) = (self.hosts[host].running().is_some(), &mut self.hosts[host]);
@@ -122,17 +122,16 @@ impl World {
 
     /// The host loses power, and with it some of what was not durable.
     pub(super) fn crash(&mut self, host: usize) {
-        self.end_instance(host);
         let machine = &mut self.hosts[host];
         (machine.process, machine.fuse, machine.is_disk_doomed) = (None, None, false);
         machine.disk.power_cut(|_, _| self.dice.percent(50));
         self.note(End::Host(host), "crashes", "");
         if !self.is_correct(host) {
             // A liar's log holds lies, from which no replica can start.
-            self.hosts[host].logs.clear();
+            self.hosts[host].lose_log();
             self.hosts[host].entered = None;
         } else if self.plan.forgetful == Some(host) && !self.is_healed() && self.dice.percent(50) {
-            self.hosts[host].logs.clear();
+            self.hosts[host].lose_log();
             self.note(End::Host(host), "lost logs", "");
             if self.dice.percent(40) {
                 self.hosts[host].disk = MemoryDisk::new();

@@ -1,86 +1,55 @@
 //! The questions that replicas ask each other about epochs, and their answers.
 
 use super::host::{CHUNK_BYTES, Process};
-use super::{End, Event, Frame, MILLISECOND, World, epoch_of};
+use super::{Chore, End, Event, Frame, MILLISECOND, World, epoch_of};
 use crate::checker::{Verdict, Violation, ensure};
 use crate::plan::Owner;
+use crate::service::Counters;
 use bytes::Bytes;
+use std::time::Duration;
+use synod_driver::{Asker, Role, Round};
 use synod_kernel::Encode;
 use synod_kernel::change::{Endorsement, Successor};
-use synod_kernel::descriptor::Descriptor;
 use synod_kernel::descriptor::ReplicaKeys;
 use synod_kernel::process::Memory;
 use synod_state::handover::{Answer, Consent, Objection, Question};
 use synod_state::plain;
 
-/// The pause between two surveys if clients wait, and otherwise.
-const URGENT_PAUSE: u64 = 10 * MILLISECOND;
-const PAUSE: u64 = 500 * MILLISECOND;
 /// How long an answer is waited for.
 const TIMEOUT: u64 = 200 * MILLISECOND;
 
 impl World {
     /// The transport key that a host shows: that of the last epoch that it knows itself in, or its first one.
-    fn transport_key(&self, host: usize) -> [u8; 32] {
+    pub(super) fn transport_key(&self, host: usize) -> [u8; 32] {
         let seat = (0..=epoch_of(&self.hosts[host].chain)).rev().find_map(|epoch| self.plan.seat(epoch, host));
         Owner::Transport(host, seat.map_or(0, |(_, member)| member.rotations)).public()
     }
 
-    /// Asks for chunks at once, and brings the next survey forward if clients wait.
-    pub(super) fn hurry(&mut self, host: usize) {
-        let Some(process) = &mut self.hosts[host].process else { return };
-        let Process { handover, polls_at, .. } = process;
-        let is_late = handover.is_urgent() && *polls_at > self.now + URGENT_PAUSE;
-        let mut addresses = if process.running.is_none() { handover.addresses() } else { Vec::new() };
-        addresses.retain(|address| handover.has_work_for(address));
-        if is_late {
-            *polls_at = self.now;
-            self.after(0, Event::Poll(host));
+    /// Sends the questions that are due, and plans the next poll.
+    pub(super) fn poll(&mut self, host: usize) {
+        let (me, key, epoch) = (End::Host(host), self.transport_key(host), epoch_of(&self.hosts[host].chain));
+        let (connected, machine) = (self.connected(me, epoch), &mut self.hosts[host]);
+        let Some(process) = machine.process.as_mut().filter(|_| !machine.is_stubborn) else { return };
+        let Round { questions, pause } = process.coordinator.poll(Duration::from_micros(self.now), connected);
+        let pause = u64::try_from(pause.as_micros()).expect("a pause is short");
+        if process.polls_at <= self.now || process.polls_at > self.now + pause {
+            process.polls_at = self.now + pause;
+            self.after(pause, Event::Poll(host));
         }
-        addresses.into_iter().for_each(|address| self.ask(host, address));
-    }
-
-    pub(super) fn on_poll(&mut self, host: usize) -> Verdict {
-        let epoch = epoch_of(&self.hosts[host].chain);
-        let has_quorum = self.has_quorum(End::Host(host), epoch);
-        let Some(process) = self.hosts[host].process.as_mut().filter(|it| it.polls_at == self.now) else {
-            return Ok(());
-        };
-        let has_reason = process.handover.is_curious() || std::mem::take(&mut process.seen) > epoch || !has_quorum;
-        let pause = if process.handover.is_urgent() { URGENT_PAUSE } else { PAUSE };
-        let addresses = if has_reason { process.handover.addresses() } else { Vec::new() };
-        process.polls_at = self.now + pause;
-        self.after(pause, Event::Poll(host));
-        addresses.into_iter().for_each(|address| self.ask(host, address));
-        Ok(())
-    }
-
-    fn ask(&mut self, host: usize, address: String) {
-        if self.hosts[host].is_stubborn || !self.survives_effect(host) {
-            return;
+        for (address, question) in questions {
+            let (ticket, survives) = (self.ticket(), self.survives_effect(host));
+            let Some(process) = self.hosts[host].process.as_mut().filter(|_| survives) else { return };
+            process.asking.insert(address.clone(), ticket);
+            self.put_question(me, key, ticket, &address, &question);
+            self.after(TIMEOUT, Event::GiveUp { host, address, ticket });
         }
-        let (ticket, key) = (self.ticket(), self.transport_key(host));
-        let Some(process) = self.hosts[host].process.as_mut().filter(|it| !it.asking.contains_key(&address)) else {
-            return;
-        };
-        process.asking.insert(address.clone(), ticket);
-        let question = process.handover.question(&address);
-        self.put_question((End::Host(host), key), (ticket, &address), &question);
-        self.after(TIMEOUT, Event::GiveUp { host, address, ticket });
     }
 
-    pub(super) fn put_question(
-        &mut self,
-        (from, key): (End, [u8; 32]),
-        (ticket, address): (u64, &str),
-        question: &Question,
-    ) {
+    /// Sends a question from an end that shows this transport key.
+    pub(super) fn put_question(&mut self, from: End, key: [u8; 32], ticket: u64, address: &str, question: &Question) {
         if let Some(host) = self.listener(address) {
-            self.send(
-                (from, End::Host(host)),
-                0,
-                Frame::Question(ticket, address.into(), key, question.to_bytes().into()),
-            );
+            let frame = Frame::Question(ticket, address.into(), key, question.to_bytes().into());
+            self.send((from, End::Host(host)), 0, frame);
         }
     }
 
@@ -88,30 +57,34 @@ impl World {
     pub(super) fn hear(
         &mut self,
         host: usize,
-        (address, ticket): (&str, u64),
+        address: &str,
+        ticket: u64,
         answer: Option<([u8; 32], Bytes)>,
     ) -> Verdict {
         let is_awaited = |process: &&mut Process| process.asking.get(address) == Some(&ticket);
         let Some(process) = self.hosts[host].process.as_mut().filter(is_awaited) else { return Ok(()) };
         process.asking.remove(address);
-        process.handover.hear(address, answer.and_then(|(key, bytes)| Some((key, plain::decode(bytes).ok()?))));
+        let answer = answer.and_then(|(key, bytes)| Some((key, plain::decode(bytes).ok()?)));
+        process.coordinator.hear(Duration::from_micros(self.now), address, answer);
         self.settle(host)
     }
 
     pub(super) fn on_question(
         &mut self,
         host: usize,
-        asker: (End, [u8; 32]),
-        (ticket, address): (u64, String),
+        from: End,
+        key: [u8; 32],
+        ticket: u64,
+        address: String,
         bytes: Bytes,
     ) -> Verdict {
         let question: Question = plain::decode(bytes).expect("questions are well formed");
-        let truth = self.answer(host, asker, &question)?;
+        let truth = self.answer(host, from, key, &question)?;
         let answer =
-            if self.is_correct(host) { truth } else { truth.and_then(|it| self.lie((host, asker.0), &question, it)) };
+            if self.is_correct(host) { truth } else { truth.and_then(|it| self.lie((host, from), &question, it)) };
         if let Some(answer) = answer.filter(|_| self.survives_effect(host)) {
             let frame = Frame::Answer(ticket, address, self.transport_key(host), answer.to_bytes().into());
-            self.send((End::Host(host), asker.0), 0, frame);
+            self.send((End::Host(host), from), 0, frame);
         }
         Ok(())
     }
@@ -130,49 +103,76 @@ impl World {
     fn answer(
         &mut self,
         host: usize,
-        (asker, key): (End, [u8; 32]),
+        from: End,
+        key: [u8; 32],
         question: &Question,
     ) -> Result<Option<Answer>, Violation> {
-        let (memory, own) = (self.hosts[host].memory.memory(), self.startable_keys(host));
-        let Some(Process { handover, executor, kept, .. }) = &mut self.hosts[host].process else { return Ok(None) };
-        Ok(Some(match question {
+        let Some(Process { coordinator, askers, false_states, .. }) = &mut self.hosts[host].process else {
+            return Ok(None);
+        };
+        // Simulated clients have no transport keys, and may all make backups.
+        let role = if let End::Client(_) = from { Some(Role::Saver) } else { coordinator.directory().role(&key) };
+        let Some(role) = role else {
+            self.count("handover connections of unknown keys");
+            return Ok(None);
+        };
+        // A client opens a new connection for each question.
+        let mut once = Asker::new(key);
+        let asker = if role == Role::Saver { &mut once } else { askers.entry(from).or_insert_with(|| Asker::new(key)) };
+        coordinator.admit(asker, role);
+        let answer = match question {
             Question::Survey { epoch, wants_states } => {
-                let lists =
-                    |descriptor: &Descriptor| descriptor.replicas.iter().any(|entry| entry.transport_key == key);
-                let is_awaited =
-                    || executor.service().records().announced().is_some_and(|it| lists(&it.draft.descriptor));
-                let gets_states = *wants_states && (lists(handover.chain().current().contents()) || is_awaited());
-                let (report, states) = handover.report(*epoch, gets_states);
-                kept.insert(asker, states);
-                report.vote.iter().try_for_each(|vote| self.audit_closing(host, vote))?;
-                Answer::Report(Box::new(report))
+                false_states.remove(&from);
+                coordinator.survey(asker, *epoch, *wants_states)
             }
-            Question::Chunk { seq, range } => Answer::chunk(kept.entry(asker).or_default(), *seq, range, CHUNK_BYTES),
-            // The migration is not tried first, so that one which panics reaches the switch.
-            Question::Consent(successor) => match handover.consent(successor, &own, memory, self.now / MILLISECOND) {
-                Ok(endorsement) => {
-                    self.audit_consent(host, successor)?;
-                    Answer::Consent(Consent { endorsement, trial: None })
-                }
-                Err(objection) => {
-                    let reasons = [
-                        (Objection::NotNamed, "objections to a key that the replica lacks"),
-                        (Objection::Unawaited, "objections to a key for which the switch would not wait"),
-                        (Objection::KeyReturns, "objections to a key that has left"),
-                    ];
-                    reasons.iter().filter(|(it, _)| *it == objection).for_each(|(_, what)| self.count(what));
-                    Answer::Objection(objection)
-                }
+            Question::Chunk { seq, range } => match false_states.get_mut(&from) {
+                Some(states) => Answer::chunk(states, *seq, range, CHUNK_BYTES),
+                None => asker.chunk(*seq, range, CHUNK_BYTES),
             },
-            Question::Vouch { at_least } => {
-                let (vouchers, states) = handover.vouch(*at_least);
-                if self.is_correct(host) {
-                    self.audit_vouchers(host, &vouchers, &states)?;
-                }
-                Answer::Vouchers(vouchers)
-            }
+            Question::Vouch { at_least } => coordinator.vouch(asker, *at_least),
+            Question::Consent(successor) => return self.consent(host, successor),
             Question::ClientKeys | Question::Evidence(_) => return Ok(None),
-        }))
+        };
+        if let Answer::Report(report) = &answer {
+            report.vote.iter().try_for_each(|vote| self.audit_closing(host, vote))?;
+        } else if let Answer::Vouchers(vouchers) = &answer
+            && self.is_correct(host)
+        {
+            self.audit_vouchers(host, vouchers, once.states())?;
+        }
+        Ok(Some(answer))
+    }
+
+    fn consent(&mut self, host: usize, successor: &Successor) -> Result<Option<Answer>, Violation> {
+        let (memory, own, now_ms) = (self.hosts[host].memory, self.startable_keys(host), self.now / MILLISECOND);
+        let Some(Process { coordinator, running, .. }) = &mut self.hosts[host].process else { return Ok(None) };
+        let endorsement = coordinator.consent(successor, &own, memory, now_ms);
+        let consent =
+            endorsement.and_then(|endorsement| Ok(Consent { endorsement, trial: coordinator.trial(successor)? }));
+        if let Some((trial, running)) = coordinator.take_trial().zip(running.as_mut()) {
+            running.trial = Some(trial);
+            self.plan_chore(host, Chore::Try, self.weather.save_max);
+        }
+        let reason = match consent {
+            Ok(_) => return self.audit_consent(host, successor).map(|()| consent.ok().map(Answer::Consent)),
+            Err(Objection::NotNamed) => "objections to a key that the replica lacks",
+            Err(Objection::Unawaited) => "objections to a key for which the switch would not wait",
+            Err(Objection::KeyReturns) => "objections to a key that has left",
+            Err(_) => "other objections",
+        };
+        self.count(reason);
+        Ok(consent.err().map(Answer::Objection))
+    }
+
+    /// The trial of a migration ends.
+    pub(super) fn on_trial(&mut self, host: usize) {
+        let service = Counters::of(self.hosts[host].chain.current());
+        if let Some(Process { coordinator, running: Some(running), .. }) = &mut self.hosts[host].process
+            && let Some(trial) = running.trial.take()
+        {
+            coordinator.end_trial(&trial, trial.run(&service).ok());
+            self.count("trials of a migration");
+        }
     }
 
     /// Checks that a correct replica signs the true closing statement, and would have that state after a power cut.
@@ -197,7 +197,7 @@ impl World {
         let (machine, epoch) = (&self.hosts[host], epoch_of(&self.hosts[host].chain));
         let expires_ms = successor.draft.descriptor.succession().map(|succession| succession.expires_ms);
         let has_new_key = self.plan.newcomers(epoch + 1).any(|(_, member)| member.host == host);
-        let remembers = has_new_key || machine.memory.memory() == Memory::Kept;
+        let remembers = has_new_key || machine.memory == Memory::Kept;
         let executed = machine.process.as_ref().map(|process| process.executor.executed());
         let can_start = self.plan.can_start((epoch + 1, host), &successor.draft.descriptor);
         ensure!(can_start || !self.is_correct(host), Start, "host {host} consents to keys with which it cannot start");

@@ -1,26 +1,30 @@
 //! A replica's machine: what is durable there, and how its process starts and ends the instances of the epochs.
 //!
-//! This mirrors the node. The chain and the notes are written atomically, and each epoch has a log of its own.
+//! The coordinator decides, as in a node. The chain and the markers are models of files that are written atomically.
 
 use super::reads::Reads;
 use super::{End, Event, World, epoch_of};
-use crate::checker::{Verdict, ensure};
-use crate::instance::{self, Instance, Stimulus};
+use crate::checker::{Rule, Verdict, ensure};
+use crate::instance::{self, Instance, Origin, Stimulus};
 use crate::plan::Owner;
 use crate::service::{Counters, GET};
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, VecDeque};
 use std::fmt;
 use std::sync::Arc;
+use synod_driver::{Asker, EpochCoordinator, Markers, MigrationTrial, Observer, OwnPast, Policy, Start};
 use synod_kernel::change::Chain;
 use synod_kernel::ed25519::SecretKey;
-use synod_kernel::gate::LogCommand;
-use synod_kernel::process::{Memory, MemoryNote};
-use synod_kernel::{Batch, ClientId, Epoch, Executed, ReplicaId, Seq, Task};
+use synod_kernel::process::Memory;
+use synod_kernel::{Batch, Epoch, Executed, ReplicaId, Seq, Task};
 use synod_state::governance;
-use synod_state::handover::{Duty, Evidence, Handover, Start};
+use synod_state::handover::Duty;
 use synod_state::map::Snapshot;
-use synod_storage::{Executor, ExecutorError, Identity, MemoryDisk, Opened, Save, Saver};
+use synod_storage::log::{Log, LogError, LogOptions};
+use synod_storage::{Disk, Executor, ExecutorError, Identity, MemoryDisk, Opened, Save, Saver};
 
+/// Small segments, so that a log has several.
+const LOG: LogOptions = LogOptions { segment_bytes: 16 << 10, spares_max: 2 };
+const POLICY: Policy = Policy { shows_all_to_readers: false, checks_migrations: true };
 /// Bytes of a chunk of state. States are small here, and a transfer has to take several chunks.
 pub(super) const CHUNK_BYTES: usize = 4 << 10;
 
@@ -28,10 +32,8 @@ pub(super) const CHUNK_BYTES: usize = 4 << 10;
 pub(super) struct Host {
     pub(super) disk: MemoryDisk,
     pub(super) chain: Chain,
-    /// The durable records of each epoch.
-    pub(super) logs: BTreeMap<usize, Vec<Vec<u8>>>,
     pub(super) entered: Option<Epoch>,
-    pub(super) memory: MemoryNote,
+    pub(super) memory: Memory,
     /// How often its operator has made new keys.
     pub(super) rotations: usize,
     pub(super) has_left: bool,
@@ -49,17 +51,17 @@ pub(super) struct Host {
 pub(super) struct Process {
     pub(super) executor: Executor<Counters, MemoryDisk>,
     pub(super) saver: Saver<MemoryDisk>,
-    pub(super) handover: Handover,
+    pub(super) coordinator: EpochCoordinator,
     pub(super) running: Option<Running>,
     /// A state that was fetched, and is being written.
     pub(super) fetched: Option<(Seq, Snapshot)>,
     /// The ticket of the question that is in flight to each address.
     pub(super) asking: BTreeMap<String, u64>,
-    /// The states that were named to each asker.
-    pub(super) kept: BTreeMap<End, BTreeMap<Seq, Snapshot>>,
+    /// The handover connection of each other host.
+    pub(super) askers: BTreeMap<End, Asker>,
+    /// The states that a liar has made up for each asker.
+    pub(super) false_states: BTreeMap<End, BTreeMap<Seq, Snapshot>>,
     pub(super) polls_at: u64,
-    /// The newest epoch of which it has seen a frame since it has asked.
-    pub(super) seen: usize,
 }
 
 /// The instance of one epoch.
@@ -68,7 +70,9 @@ pub(super) struct Running {
     pub(super) number: u64,
     pub(super) epoch: usize,
     pub(super) instance: Box<dyn Instance>,
-    pub(super) unsynced: Vec<LogCommand>,
+    pub(super) log: Log<MemoryDisk>,
+    /// Whether a sync of the log is planned.
+    pub(super) is_syncing: bool,
     /// How many commands to the log are durable.
     pub(super) durable: u64,
     /// Each with the commands to the log that came before it.
@@ -76,10 +80,19 @@ pub(super) struct Running {
     pub(super) saves: VecDeque<Save>,
     /// Executions that count when so many commands are durable.
     pub(super) tentative: VecDeque<(u64, Seq, Batch, Vec<Executed>)>,
-    /// The version of the records of governance, and the clients in it.
-    pub(super) door: Option<(u64, BTreeSet<ClientId>)>,
     pub(super) reads: Reads,
-    pub(super) is_witnessed: bool,
+    pub(super) observer: Observer,
+    /// The trial of a migration that is under way.
+    pub(super) trial: Option<MigrationTrial>,
+}
+
+/// The log with which an instance starts.
+struct OpenLog {
+    log: Log<MemoryDisk>,
+    records: Vec<Vec<u8>>,
+    start: Start,
+    /// Whether the host has entered the epoch before, and has no log of it.
+    is_lost: bool,
 }
 
 impl Host {
@@ -87,9 +100,8 @@ impl Host {
         Self {
             disk: MemoryDisk::new(),
             chain,
-            logs: BTreeMap::new(),
             entered: None,
-            memory: MemoryNote::default(),
+            memory: Memory::Kept,
             rotations: 0,
             has_left: false,
             fuse: None,
@@ -108,24 +120,25 @@ impl Host {
         self.process.as_mut()?.running.as_mut()
     }
 
-    /// Writes so many of the commands to the log of the running instance.
-    pub(super) fn write_log(&mut self, count: usize) {
-        let Some(running) = self.process.as_mut().and_then(|process| process.running.as_mut()) else { return };
-        let log = self.logs.entry(running.epoch).or_default();
-        for command in running.unsynced.drain(..).take(count) {
-            running.durable += 1;
-            match command {
-                LogCommand::Append(record) => log.push(record),
-                LogCommand::Replace(records) => *log = records,
-            }
-        }
+    /// Removes the files of the log, while the host is down.
+    pub(super) fn lose_log(&self) {
+        let remove = |names: Vec<String>| {
+            names.iter().filter(|it| it.starts_with("log-")).try_for_each(|it| self.disk.remove(it))
+        };
+        let removed = self.disk.list().and_then(remove).and_then(|()| self.disk.sync_dir());
+        removed.expect("a disk that is not in use does as it is told");
+    }
+
+    /// What marks the files of this host. Each epoch has a log of its own.
+    fn identity(&self, epoch: Epoch) -> Identity {
+        Identity { cluster: self.chain.current().scope().domain.cluster.0, replica: 0, incarnation: 1 + epoch.get() }
     }
 }
 
 impl fmt::Display for Host {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Some(process) = &self.process else { return f.write_str(if self.has_left { "has left" } else { "down" }) };
-        let (epoch, duty, memory) = (epoch_of(&self.chain), process.handover.duty(), self.memory.memory());
+        let (epoch, duty, memory) = (epoch_of(&self.chain), process.coordinator.situation().duty, self.memory);
         let (executed, states) = (process.executor.executed(), process.executor.durable_states());
         write!(f, "epoch {epoch}, {duty:?}, memory {memory:?}, executed {executed}, holds {:?}", states.keys())?;
         self.running().iter().try_for_each(|running| write!(f, ", {:?}", running.instance.status()))
@@ -139,9 +152,8 @@ impl World {
     }
 
     pub(super) fn open(&self, host: usize, disk: MemoryDisk) -> Result<Opened<Counters, MemoryDisk>, ExecutorError> {
-        let cluster = self.hosts[host].chain.current();
-        let identity = Identity { cluster: cluster.scope().domain.cluster.0, replica: 0, incarnation: 1 };
-        Executor::open(disk, identity, Arc::new(Counters::of(cluster)))
+        let machine = &self.hosts[host];
+        Executor::open(disk, machine.identity(Epoch::default()), Arc::new(Counters::of(machine.chain.current())))
     }
 
     pub(super) fn boot(&mut self, host: usize) -> Verdict {
@@ -149,14 +161,20 @@ impl World {
             Ok(opened) => opened,
             Err(error) => return self.on_disk_error(host, &error),
         };
-        let handover = Handover::new(self.hosts[host].chain.clone(), self.keys(host), executor.durable_states());
-        let (executor, asking, kept) = (executor.with_chunk_bytes(CHUNK_BYTES), BTreeMap::new(), BTreeMap::new());
-        let polls_at = self.now;
-        self.hosts[host].process =
-            Some(Process { executor, saver, handover, running: None, fetched: None, asking, kept, polls_at, seen: 0 });
-        self.after(0, Event::Poll(host));
+        let chain = self.hosts[host].chain.clone();
+        self.hosts[host].process = Some(Process {
+            coordinator: EpochCoordinator::new(chain, self.keys(host), executor.durable_states(), POLICY),
+            executor: executor.with_chunk_bytes(CHUNK_BYTES),
+            saver,
+            running: None,
+            fetched: None,
+            asking: BTreeMap::new(),
+            askers: BTreeMap::new(),
+            false_states: BTreeMap::new(),
+            polls_at: self.now,
+        });
         self.load_first_state(host)?;
-        self.hold(host)?;
+        self.rest(host)?;
         self.settle(host)
     }
 
@@ -177,32 +195,38 @@ impl World {
         Ok(())
     }
 
-    pub(super) fn on_disk_error(&mut self, host: usize, error: &ExecutorError) -> Verdict {
+    pub(super) fn on_disk_error(&mut self, host: usize, error: &dyn fmt::Display) -> Verdict {
         ensure!(self.hosts[host].is_disk_doomed || !self.is_correct(host), Assertions, "host {host} stops: {error}");
-        self.count("crashes while a state is written");
+        self.count("crashes in the middle of a write");
         self.crash(host);
         Ok(())
     }
 
-    /// Tells the checker and the handover which states are durable.
-    pub(super) fn hold(&mut self, host: usize) -> Verdict {
-        let is_correct = self.is_correct(host);
-        let Some(process) = &mut self.hosts[host].process else { return Ok(()) };
-        let states = process.executor.durable_states();
-        states
+    /// Tells the checker which states are durable.
+    pub(super) fn audit_states(&mut self, host: usize) -> Verdict {
+        let Some(process) = self.hosts[host].process.as_ref().filter(|_| self.is_correct(host)) else { return Ok(()) };
+        process
+            .executor
+            .durable_states()
             .iter()
-            .filter(|_| is_correct)
-            .try_for_each(|(seq, state)| self.checker.holds(host, *seq, state.root()))?;
-        process.handover.hold(states);
-        Ok(())
+            .try_for_each(|(seq, state)| self.checker.holds(host, *seq, state.root()))
     }
 
-    /// Carries out what the handover has decided.
+    /// Tells the coordinator that no protocol runs, and what is durable.
+    fn rest(&mut self, host: usize) -> Verdict {
+        let key = self.transport_key(host);
+        if let Host { chain, process: Some(process), .. } = &mut self.hosts[host] {
+            process.coordinator.rest(chain, key, process.executor.durable_states());
+        }
+        self.audit_states(host)
+    }
+
+    /// Carries out what the coordinator has decided.
     pub(super) fn settle(&mut self, host: usize) -> Verdict {
         self.follow_chain(host)?;
         self.take_fetched(host)?;
         let Some(process) = &self.hosts[host].process else { return Ok(()) };
-        match process.handover.duty() {
+        match process.coordinator.situation().duty {
             Duty::Run(id) if process.running.is_none() && process.fetched.is_none() => self.start(host, id)?,
             Duty::Leave if self.is_correct(host) => {
                 let chain = &self.hosts[host].chain;
@@ -212,14 +236,14 @@ impl World {
             }
             Duty::Run(_) | Duty::Fetch | Duty::Serve | Duty::Leave => {}
         }
-        self.hurry(host);
+        self.poll(host);
         Ok(())
     }
 
-    /// Ends the instance and writes the chain, if the handover has a new link.
+    /// Ends the instance and writes the chain, if the coordinator has a new link.
     fn follow_chain(&mut self, host: usize) -> Verdict {
         let machine = &self.hosts[host];
-        let chain = machine.process.as_ref().map(|process| process.handover.chain());
+        let chain = machine.process.as_ref().map(|process| process.coordinator.chain());
         let Some(chain) = chain.filter(|chain| chain.epoch() != machine.chain.epoch()).cloned() else { return Ok(()) };
         if self.is_correct(host) {
             self.checker.follows(&self.plan, &chain)?;
@@ -233,28 +257,22 @@ impl World {
             return Ok(());
         }
         self.hosts[host].chain = chain;
-        let unreported = self.end_instance(host).filter(|_| self.dice.percent(50));
-        let Some(Process { executor, saver, .. }) = &mut self.hosts[host].process else { return Ok(()) };
+        let Some(Process { executor, saver, running, .. }) = &mut self.hosts[host].process else { return Ok(()) };
+        // The state that the instance was about to save may still be written, although nobody hears of it.
+        let unreported = running.take().and_then(|mut it| it.saves.pop_front()).filter(|_| self.dice.percent(50));
         let saved = unreported.map_or(Ok(()), |save| saver.save(save).map(drop));
         match saved.and_then(|()| executor.rewind(saver)) {
-            Ok(()) => self.hold(host)?,
+            Ok(()) => self.rest(host)?,
             Err(error) => self.on_disk_error(host, &error)?,
         }
         self.follow_chain(host)
-    }
-
-    /// Drops the instance. Some of its records reach the log. Returns the state that it was about to save.
-    pub(super) fn end_instance(&mut self, host: usize) -> Option<Save> {
-        let written = self.dice.below(self.hosts[host].running()?.unsynced.len() + 1);
-        self.hosts[host].write_log(written);
-        self.hosts[host].process.as_mut()?.running.take()?.saves.pop_front()
     }
 
     /// Takes a state that was fetched. Writing it takes time, in which questions and answers go on.
     fn take_fetched(&mut self, host: usize) -> Verdict {
         let is_correct = self.is_correct(host);
         let Some(process) = self.hosts[host].process.as_mut().filter(|it| it.running.is_none()) else { return Ok(()) };
-        let Some((seq, state)) = process.handover.take_fetched() else { return Ok(()) };
+        let Some((seq, state)) = process.coordinator.take_fetched() else { return Ok(()) };
         if is_correct {
             self.checker.believes(host, seq, state.root())?;
         }
@@ -275,70 +293,81 @@ impl World {
         ensure!(seq >= before || !self.is_correct(host), Agreement, "host {host} goes back from {before} to {seq}");
         let what = if seq == self.checker.first { "first states fetched" } else { "states fetched between instances" };
         self.note(End::Host(host), what, format_args!("at {seq}"));
-        self.hold(host)?;
+        self.rest(host)?;
         self.settle(host)
     }
 
-    /// Decides how a member starts its epoch. If it refuses to, its operator runs `recover`.
-    fn decide_start(&mut self, host: usize) -> Start {
+    /// Opens the log of a member's epoch, or creates it. If the member refuses to start, its operator runs `recover`.
+    fn open_log(&mut self, host: usize, executed: Seq, has_witnessed_switch: bool) -> Result<OpenLog, LogError> {
         let machine = &mut self.hosts[host];
-        let (epoch, has_witnessed_switch) =
-            (epoch_of(&machine.chain), machine.process.as_ref().is_some_and(|it| it.handover.has_witnessed_switch()));
-        let rotations = |epoch| self.plan.seat(epoch, host).map(|(_, member)| member.rotations);
-        let has_same_key =
-            machine.entered.and_then(|it| usize::try_from(it.get()).ok()).map(rotations) == Some(rotations(epoch));
-        let memory = if has_same_key { machine.memory.memory() } else { Memory::Kept };
-        machine.memory = MemoryNote::new(memory);
-        let has_log = machine.logs.contains_key(&epoch);
-        match (Evidence { entered: machine.entered, has_log, memory, has_witnessed_switch })
-            .start(machine.chain.epoch())
-        {
-            Start::Refused => {
-                machine.memory = MemoryNote::new(Memory::Lost);
-                self.note(End::Host(host), "refused starts", "");
-                Start::Resumed(Memory::Lost)
-            }
-            start @ (Start::Fresh | Start::Resumed(_)) => start,
+        let (epoch, identity) = (machine.chain.epoch(), machine.identity(machine.chain.epoch()));
+        let rotations =
+            |epoch: Epoch| self.plan.seat(usize::try_from(epoch.get()).ok()?, host).map(|it| it.1.rotations);
+        if machine.entered.map(rotations) != Some(rotations(epoch)) {
+            // A new key has forgotten nothing.
+            machine.memory = Memory::Kept;
         }
+        let markers = Markers { entered: machine.entered, memory: machine.memory, executed, has_witnessed_switch };
+        let (disk, past) = (machine.disk.clone(), OwnPast::find(&machine.disk, &machine.chain, identity, markers)?);
+        let (mut start, is_lost) = (past.start(epoch), machine.entered == Some(epoch) && !past.has_log);
+        if start == Start::Refused {
+            (machine.memory, start) = (Memory::Lost, Start::Resumed(Memory::Lost));
+            self.note(End::Host(host), "refused starts", "");
+        }
+        if !past.has_log {
+            return Ok(OpenLog { log: Log::create(disk, identity, LOG)?, records: Vec::new(), start, is_lost });
+        }
+        let (log, recovered) = Log::open(disk, identity, LOG)?;
+        if recovered.torn_bytes > 0 {
+            self.count("torn logs");
+        }
+        Ok(OpenLog { log, records: recovered.records, start, is_lost })
     }
 
     fn start(&mut self, host: usize, id: ReplicaId) -> Verdict {
         let (cluster, epoch) = (self.hosts[host].chain.current().clone(), epoch_of(&self.hosts[host].chain));
-        let (start, number) = (self.decide_start(host), self.ticket());
-        let attacks = || synod_attacks::pbft::catalogue_of(cluster.contents().protocol);
-        let attack = (!self.is_correct(host)).then(|| self.dice.pick(&attacks()));
-        let mut instance = instance::create(&cluster, id, &self.referee, attack);
-        if let Start::Resumed(memory) = start {
-            ensure!(instance.resume(memory, number), Progress, "host {host} cannot recover in epoch {epoch}");
-        }
-        let machine = &mut self.hosts[host];
-        let has_forgotten = machine.entered == Some(cluster.epoch()) && !machine.logs.contains_key(&epoch);
+        let Some(Process { executor, coordinator, .. }) = &mut self.hosts[host].process else { return Ok(()) };
+        executor.enter(cluster.clone(), Arc::new(Counters::of(&cluster)));
+        let (executed, state, is_witness) =
+            (executor.executed(), executor.service().root(), coordinator.has_witnessed_switch());
+        let OpenLog { log, records, start, is_lost } = match self.open_log(host, executed, is_witness) {
+            Ok(opened) => opened,
+            Err(error) => return self.on_disk_error(host, &error),
+        };
         ensure!(
-            !has_forgotten || start == Start::Resumed(Memory::Lost),
+            !is_lost || start == Start::Resumed(Memory::Lost),
             Vows,
             "host {host} starts {start:?} without its log"
         );
-        // The log comes before the note, or a crash between the two would look like a lost log.
-        let records = machine.logs.entry(epoch).or_default().clone();
+        let attacks = || synod_attacks::pbft::catalogue_of(cluster.contents().protocol);
+        let (attack, number) = ((!self.is_correct(host)).then(|| self.dice.pick(&attacks())), self.ticket());
+        let machine = &mut self.hosts[host];
+        let origin = Origin { start, nonce: number, memory: machine.memory, records, executed, state };
+        let Some(instance) = instance::create(&cluster, id, &self.referee, attack, origin) else {
+            return Err((Rule::Progress, format!("host {host} cannot recover in epoch {epoch}")));
+        };
+        // The log comes before the marker, or a crash between the two would look like a lost log.
         machine.entered = Some(cluster.epoch());
         machine.is_stubborn = attack.is_some() && self.plan.seat(epoch + 1, host).is_none() && self.dice.percent(70);
-        let Some(Process { executor, running, .. }) = &mut machine.process else { return Ok(()) };
-        executor.enter(cluster.clone(), Arc::new(Counters::of(&cluster)));
-        let (executed, state) = (executor.executed(), executor.service().root());
-        let (unsynced, tasks, saves, tentative, door) = Default::default();
-        let (reads, is_witnessed) = (Reads::new(executed), false);
+        let Some(Process { executor, coordinator, running, .. }) = &mut machine.process else { return Ok(()) };
+        let mut observer = Observer::default();
+        coordinator.run(id);
+        if let Some(observation) = observer.look(executor, None) {
+            coordinator.observe(observation);
+        }
         *running = Some(Running {
             number,
             epoch,
             instance,
-            unsynced,
+            log,
+            is_syncing: false,
             durable: 0,
-            tasks,
-            saves,
-            tentative,
-            door,
-            reads,
-            is_witnessed,
+            tasks: VecDeque::new(),
+            saves: VecDeque::new(),
+            tentative: VecDeque::new(),
+            reads: Reads::new(executed),
+            observer,
+            trial: None,
         });
         if attack.is_none() {
             self.checker.believes(host, executed, state)?;
@@ -357,7 +386,7 @@ impl World {
         };
         let name = attack.map_or("", |attack| attack.description().name);
         self.note(End::Host(host), what, format_args!("epoch {epoch} at {executed} {name}"));
-        self.step(host, Stimulus::Start { records, executed, state })
+        self.step(host, Stimulus::Start)
     }
 
     /// Shows the checker whom a replica serves when it starts, and who of them may read.

@@ -124,12 +124,12 @@ impl World {
     /// the one from which the epoch starts. A liar may also serve it under the true name of that one.
     fn false_state(&mut self, host: usize, asker: End) -> Option<StateName> {
         let process = self.hosts[host].process.as_mut()?;
-        let (chain, mut map) = (process.handover.chain(), process.executor.service().seal().to_map());
+        let (chain, mut map) = (process.coordinator.chain(), process.executor.service().seal().to_map());
         Counters::of(chain.current()).set(&mut Space::new(&mut map), 0, u64::from(u16::MAX));
         let (last, state) = (self.checker.last(), map.seal());
         let seq = self.dice.pick(&[last, last.plus(100), chain.current().start()]);
         let origin = chain.origin().filter(|origin| origin.seq == seq && self.dice.percent(40));
-        process.kept.insert(asker, [(seq, state.clone())].into());
+        process.false_states.insert(asker, [(seq, state.clone())].into());
         Some(StateName { seq, root: origin.map_or(state.root(), |origin| origin.state) })
     }
 }

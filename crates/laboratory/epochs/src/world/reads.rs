@@ -9,13 +9,12 @@ use bytes::Bytes;
 use std::time::Duration;
 use synod_kernel::request::Replier;
 use synod_kernel::{Completion, Encode, ReplicaId, Seq};
-use synod_state::query::waiting::{Need, Visible, Waiting};
+use synod_state::query::waiting::{Need, Waiting};
 use synod_state::query::{Course, Query, Reading, Seen, Shown, Told};
 use synod_state::{Service, plain};
 
 /// The reads at a replica.
 pub(super) struct Reads {
-    pub(super) visible: Visible,
     waiting: Waiting<(usize, Query), Service<Counters>>,
 }
 
@@ -30,14 +29,13 @@ pub(super) struct Read {
 
 impl Reads {
     pub(super) fn new(executed: Seq) -> Self {
-        Self { visible: Visible::up_to(executed), waiting: Waiting::new(executed) }
+        Self { waiting: Waiting::new(executed) }
     }
 
     pub(super) fn note(&mut self, completion: &Completion, service: &Service<Counters>) {
         if let Completion::Executed { seq, .. } = completion {
             self.waiting.advance(*seq, service);
         } else if let Completion::Installed { seq, .. } = completion {
-            self.visible = Visible::up_to(*seq);
             self.waiting.replace(*seq, service);
         }
     }
@@ -91,7 +89,7 @@ impl World {
 
     pub(super) fn answer_reads(&mut self, host: usize) -> Verdict {
         let Some(running) = self.hosts[host].running_mut() else { return Ok(()) };
-        let (epoch, visible) = (running.epoch, running.reads.visible.durable(running.durable));
+        let (epoch, visible) = (running.epoch, running.instance.visible());
         for ((client, query), state) in running.reads.waiting.take_ready(visible, Duration::from_micros(self.now)) {
             let mut seen = None;
             if let Some((seq, service)) = state {

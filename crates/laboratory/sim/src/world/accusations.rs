@@ -9,7 +9,7 @@ use super::World;
 use super::node::Node;
 use crate::checkers::Violation;
 use crate::scenario::Scenario;
-use synod_kernel::process::{Binding, Message, Process};
+use synod_kernel::process::{Binding, Message};
 use synod_kernel::{ReplicaId, Seq};
 
 impl<S: Scenario> World<S> {
@@ -28,7 +28,7 @@ impl<S: Scenario> World<S> {
         }
         let life = self.nodes[to.index()].life();
         let Some(running) = self.nodes[to.index()].running() else { return Ok(()) };
-        let status = running.process.status();
+        let status = running.driver.status();
         let question = vow.question();
         let is_late = question.view.is_some() && question.seq.is_some_and(|seq| seq <= executed);
         if is_late || !self.scenario.is_held(&self.setting, &status, from, vow) {
@@ -46,7 +46,7 @@ impl<S: Scenario> World<S> {
             return None;
         }
         let accused = |id: ReplicaId| match &self.nodes[id.index()] {
-            Node::Honest(honest) => honest.running.as_ref().map(|running| (id, running.process.status().accused)),
+            Node::Honest(honest) => honest.running.as_ref().map(|running| (id, running.driver.status().accused)),
             Node::Byzantine(_) => None,
         };
         let accused: Vec<(ReplicaId, Vec<ReplicaId>)> = self.core().filter_map(accused).collect();

@@ -45,7 +45,8 @@ impl<S: Scenario> World<S> {
         let is_paused = host.is_some_and(|at| self.machine_faults.paused_until(at, self.now).is_some());
         let (time, pace) = (self.clock(host), self.pace(host));
         let life = self.life(host).filter(|_| !is_over && !is_paused);
-        let waiting = host.and_then(|at| Some(self.nodes[at.index()].running()?.process.waiting())).unwrap_or_default();
+        let waiting =
+            host.and_then(|at| Some(self.nodes[at.index()].running()?.driver.process().waiting())).unwrap_or_default();
         let (Some(life), Some(process)) = (life, self.callers[client].agent.as_mut()) else {
             self.plan_turn(client, REST);
             return Ok(());

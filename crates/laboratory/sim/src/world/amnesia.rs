@@ -43,7 +43,7 @@ impl<S: Scenario> World<S> {
     /// Whether a replica has forgotten its votes, knowingly or not, and has not made up for that yet.
     pub(super) fn has_forgotten(&self, at: ReplicaId) -> bool {
         self.checkers.old_copies.is_unaware(at)
-            || matches!(&self.nodes[at.index()], Node::Honest(honest) if honest.memory.memory() == Memory::Lost)
+            || matches!(&self.nodes[at.index()], Node::Honest(honest) if honest.memory == Memory::Lost)
     }
 
     /// A replica that has not made up for what it has forgotten, although enough honest others are there.
@@ -113,7 +113,7 @@ impl<S: Scenario> World<S> {
         }
         let removed = names.iter().try_for_each(|name| honest.disk.remove(name)).and_then(|()| honest.disk.sync_dir());
         removed.expect("a disk that is not in use does as it is told");
-        honest.memory.must_write(true);
+        honest.memory = Memory::Lost;
         self.checkers.old_copies.told(at);
         self.note_forgotten(at);
         self.counters.add(Count::LostLogs);
@@ -122,11 +122,10 @@ impl<S: Scenario> World<S> {
         true
     }
 
-    /// Called after a sync of the log, which may complete the recovery of a replica that had forgotten its votes.
-    pub(super) fn note_memory(&mut self, at: ReplicaId, durable: u64) {
-        if let Node::Honest(honest) = &mut self.nodes[at.index()]
-            && honest.memory.is_over(durable)
-        {
+    /// A sync of the log has completed the recovery of a replica that had forgotten its votes.
+    pub(super) fn remove_marker(&mut self, at: ReplicaId) {
+        if let Node::Honest(honest) = &mut self.nodes[at.index()] {
+            honest.memory = Memory::Kept;
             self.counters.add(Count::Remembered);
         }
     }

@@ -1,4 +1,4 @@
-//! Performs the effects of a step: they pass the gate in order, and then change the world.
+//! Performs the effects of a step: they pass the driver in order, and then change the world.
 //!
 //! A replica may crash between any two of them. What the gate holds back is lost then.
 
@@ -15,11 +15,12 @@ use crate::scenario::{EngineError, Scenario};
 use crate::transcript::{Event, Location};
 use std::collections::BTreeSet;
 use std::time::Duration;
+use synod_driver::Output;
 use synod_kernel::adversary::Adversary;
 use synod_kernel::chooser::Chooser;
-use synod_kernel::gate::{Admitted, LogCommand};
+use synod_kernel::gate::LogCommand;
 use synod_kernel::process::{Effect, Input, Outbox, Process};
-use synod_kernel::process::{Message, Record};
+use synod_kernel::process::{Memory, Message, Record};
 use synod_kernel::{Address, ReplicaId};
 use synod_storage::Disk;
 
@@ -47,38 +48,41 @@ impl<S: Scenario> World<S> {
         match &mut self.nodes[at.index()] {
             Node::Honest(honest) => {
                 let Some(running) = honest.running.as_mut() else { return Ok(()) };
-                let had_forgotten = running.process.has_forgotten();
-                let before = is_repeated.then(|| (running.process.clone(), input.clone()));
-                if let Err(Violation { sentence, .. }) = self.take_step(at, input) {
-                    self.outbox = Outbox::default();
-                    self.refuse(at, sentence);
-                    return Ok(());
-                }
+                let had_forgotten = running.driver.process().has_forgotten();
+                let before = is_repeated.then(|| (running.driver.process().clone(), input.clone()));
+                let news = match self.take_step(at, input) {
+                    Ok(news) => news,
+                    Err(Violation { sentence, .. }) => {
+                        self.outbox = Outbox::default();
+                        self.refuse(at, sentence);
+                        return Ok(());
+                    }
+                };
                 self.counters.add(Count::Steps);
                 self.check_old_copy(at, choose)?;
                 let is_honest = self.is_honest(at);
                 let Node::Honest(honest) = &mut self.nodes[at.index()] else { return Ok(()) };
                 let Some(running) = honest.running.as_mut() else { return Ok(()) };
-                let has_forgotten = running.process.has_forgotten();
-                if honest.memory.must_write(has_forgotten) {
+                let has_forgotten = running.driver.process().has_forgotten();
+                if news.has_forgotten {
+                    honest.memory = Memory::Lost;
                     self.counters.add(Count::Forgot);
                 }
                 if is_honest {
                     let seen = if has_forgotten { Views::seen_forgetful } else { Views::seen };
-                    self.violations.record(seen(&mut self.checkers.views, at, running.process.status().view))?;
+                    self.violations.record(seen(&mut self.checkers.views, at, running.driver.status().view))?;
                 }
                 if let Some(before) = before {
                     self.counters.add(Count::Repeats);
-                    self.violations.record(repeats(at, before, (&running.process, &self.outbox)))?;
+                    self.violations.record(repeats(at, before, (running.driver.process(), &self.outbox)))?;
                 }
                 self.follow(at, choose)?;
-                if let Node::Honest(honest) = &mut self.nodes[at.index()]
-                    && let Some(running) = &mut honest.running
+                if let Some(running) = self.nodes[at.index()].running()
+                    && had_forgotten
+                    && !has_forgotten
+                    && is_honest
                 {
-                    honest.memory.admitted(has_forgotten, running.gate.commanded());
-                    if had_forgotten && !has_forgotten && is_honest {
-                        running.accounts.push(Account::MadeUp(running.proved.clone()));
-                    }
+                    running.accounts.push(Account::MadeUp(running.proved.clone()));
                 }
             }
             Node::Byzantine(_) => {
@@ -106,7 +110,7 @@ impl<S: Scenario> World<S> {
     /// Tells an honest replica that it will be shut down.
     pub(super) fn transfer_leadership(&mut self, at: ReplicaId, choose: &mut dyn Chooser) -> Result<(), Violation> {
         let Some(running) = self.nodes[at.index()].running() else { return Ok(()) };
-        running.process.hand_over(&mut self.outbox);
+        running.driver.hand_over(&mut self.outbox);
         self.note(Location::Replica(at), Event::World("ENDS SOON", String::new()));
         self.follow(at, choose)
     }
@@ -131,9 +135,9 @@ impl<S: Scenario> World<S> {
         }
         let summary = if self.is_honest(at) { self.check_records(at, &effect)? } else { RecordSummary::default() };
         let Some(running) = self.nodes[at.index()].running() else { return Ok(()) };
-        match running.gate.admit(effect) {
-            Admitted::Now(effect) => self.act(at, effect, choose),
-            Admitted::Log(command) => {
+        match running.driver.admit(effect) {
+            Some(Output::Effect { effect, .. }) => self.act(at, effect, choose),
+            Some(Output::Log(command)) => {
                 running.accounts.extend(summary.accounts);
                 match command {
                     LogCommand::Append(_) => {
@@ -147,7 +151,7 @@ impl<S: Scenario> World<S> {
                 }
                 self.write_log(at, command, choose)
             }
-            Admitted::Held | Admitted::Elided => Ok(()),
+            None => Ok(()),
         }
     }
 
@@ -241,14 +245,16 @@ impl<S: Scenario> World<S> {
         if let Err(error) = running.log.sync() {
             return self.broken(at, log_error(&error), choose);
         }
-        let commanded = running.gate.commanded();
-        running.gate.durable(commanded);
+        let commanded = running.driver.gate().commanded();
+        let has_recovered = running.driver.durable(commanded);
         self.checkers.vows.synced(at);
         self.checkers.prerequisites.synced(at);
         self.checkers.damage.synced(at);
         let (proofs, executed) = (std::mem::take(&mut running.written), std::mem::take(&mut running.executed));
         let (accepted, accounts) = (std::mem::take(&mut running.accepted), std::mem::take(&mut running.accounts));
-        self.note_memory(at, commanded);
+        if has_recovered {
+            self.remove_marker(at);
+        }
         self.perhaps_back_up(at);
         self.check_proofs(at, &proofs)?;
         self.check_accepted(at, &accepted)?;
@@ -258,7 +264,9 @@ impl<S: Scenario> World<S> {
         }
         self.answer_queries(at, choose);
         self.note(Location::Replica(at), Event::Synced(commanded));
-        while let Some(effect) = self.nodes[at.index()].running().and_then(|running| running.gate.release()) {
+        while let Some(Output::Effect { effect, .. }) =
+            self.nodes[at.index()].running().and_then(|running| running.driver.release())
+        {
             if !self.burn(at, choose)? {
                 return Ok(());
             }
@@ -340,7 +348,7 @@ impl<S: Scenario> World<S> {
     pub(super) fn look_at(&mut self, at: ReplicaId) -> Result<(), Violation> {
         let Node::Honest(honest) = &mut self.nodes[at.index()] else { return Ok(()) };
         let Some(running) = &honest.running else { return Ok(()) };
-        let status = running.process.status();
+        let status = running.driver.status();
         if status.view > honest.view {
             honest.view = status.view;
             self.counters.add(Count::ViewChanges);
@@ -348,7 +356,7 @@ impl<S: Scenario> World<S> {
         honest.looks += 1;
         if honest.looks.is_multiple_of(WEIGH_EVERY) {
             let max = self.scenario.weight_max(&self.setting, self.asked) + self.liars.answers(at);
-            let weighed = weigh(at, &running.process, max);
+            let weighed = weigh(at, running.driver.process(), max);
             self.violations.record(weighed)?;
         }
         let counts = honest.looks.is_multiple_of(COUNT_EVERY);

@@ -31,7 +31,7 @@ impl<S: Scenario> World<S> {
     /// The requests that a replica waits for, if it takes part in the highest view.
     fn waiting_at(&self, at: ReplicaId) -> BTreeSet<RequestKey> {
         let Node::Honest(honest) = &self.nodes[at.index()] else { return BTreeSet::new() };
-        let process = honest.running.as_ref().map(|running| &running.process).filter(|process| {
+        let process = honest.running.as_ref().map(|running| running.driver.process()).filter(|process| {
             let status = process.status();
             status.view == self.checkers.views.highest() && status.replica_state() == Some(ReplicaState::Normal)
         });

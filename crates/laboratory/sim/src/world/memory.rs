@@ -12,9 +12,10 @@ use crate::draw::pick;
 use crate::panics;
 use crate::scenario::{Scenario, Setting};
 use crate::transcript::{Event, Location};
+use synod_driver::News;
 use synod_kernel::chooser::Chooser;
 use synod_kernel::codec::decode_own;
-use synod_kernel::process::{Completion, Input, Process, Task};
+use synod_kernel::process::{Completion, Input, Task};
 use synod_kernel::{Batch, Digest, Encode, ReplicaId, Request, Seq, Signature};
 
 /// Where the next bit flips.
@@ -74,17 +75,11 @@ impl<S: Scenario> World<S> {
     ///
     /// # Errors
     /// If it stops.
-    pub(super) fn take_step(&mut self, at: ReplicaId, input: Input<S::Process>) -> Result<(), Violation> {
-        let Node::Honest(honest) = &mut self.nodes[at.index()] else { return Ok(()) };
-        let Some(running) = honest.running.as_mut() else { return Ok(()) };
-        if !honest.scrambled {
-            running.process.step(input, &mut self.outbox);
-            return Ok(());
-        }
-        panics::caught(|| {
-            running.process.step(input, &mut self.outbox);
-            Ok(())
-        })
+    pub(super) fn take_step(&mut self, at: ReplicaId, input: Input<S::Process>) -> Result<News, Violation> {
+        let Node::Honest(honest) = &mut self.nodes[at.index()] else { return Ok(News::default()) };
+        let Some(running) = honest.running.as_mut() else { return Ok(News::default()) };
+        let step = || Ok(running.driver.step(input, &mut self.outbox));
+        if honest.scrambled { panics::caught(step) } else { step() }
     }
 
     /// Records the state that a frail replica reports.

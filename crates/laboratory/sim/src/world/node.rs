@@ -6,9 +6,9 @@ use super::queries::Reads;
 use crate::checkers::{Acceptance, Account};
 use crate::scenario::{EngineError, Scenario, Setting};
 use std::collections::{BTreeMap, VecDeque};
+use synod_driver::Driver;
 use synod_kernel::codec::decode_own;
-use synod_kernel::gate::Gate;
-use synod_kernel::process::{Completion, MemoryNote, Process, Proof, Record, Task};
+use synod_kernel::process::{Completion, Memory, Process, Proof, Record, Task};
 use synod_kernel::{Batch, Digest, ReplicaId, Seq, View};
 use synod_storage::log::{Log, LogError, LogOptions};
 use synod_storage::{Failure, MemoryDisk};
@@ -52,16 +52,15 @@ pub(crate) struct Honest<S: Scenario> {
     pub(crate) excused: bool,
     /// The last state that it computed or installed, if it is frail.
     pub(crate) state: Option<(Seq, Digest)>,
-    /// Whether it has forgotten what it promised.
-    pub(crate) memory: MemoryNote,
+    /// The marker that says whether it has forgotten what it promised.
+    pub(crate) memory: Memory,
     /// An older copy of its disk and the messages queued for it, in runs that restore such copies.
     pub(crate) backup: Backup<S::Process>,
 }
 
 /// A replica that is up.
 pub(crate) struct Running<S: Scenario> {
-    pub(crate) process: S::Process,
-    pub(crate) gate: Gate<S::Process>,
+    pub(crate) driver: Driver<S::Process>,
     pub(crate) log: Log<MemoryDisk>,
     pub(crate) body: Body<S>,
     /// Whether a sync is planned.
@@ -113,7 +112,7 @@ impl<S: Scenario> Honest<S> {
             scrambled: false,
             excused: false,
             state: None,
-            memory: MemoryNote::default(),
+            memory: Memory::Kept,
             backup: Backup::default(),
         }
     }

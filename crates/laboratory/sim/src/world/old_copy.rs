@@ -16,6 +16,7 @@ use crate::transcript::{Event, Location};
 use std::sync::Arc;
 use synod_kernel::ReplicaId;
 use synod_kernel::chooser::Chooser;
+use synod_kernel::process::Memory;
 use synod_kernel::process::{Binding, Message, Outbox, Process, ReplicaState};
 use synod_storage::MemoryDisk;
 
@@ -100,7 +101,7 @@ impl<S: Scenario> World<S> {
             self.checkers.old_copies.answered(to, (from, their_life));
         }
         if let (Message::Vow(vow), Some(running)) = (message, self.nodes[to.index()].running())
-            && self.scenario.is_held(&self.setting, &running.process.status(), from, vow)
+            && self.scenario.is_held(&self.setting, &running.driver.status(), from, vow)
         {
             self.checkers.old_copies.received(from, (to, life), &vow.question());
         }
@@ -113,17 +114,17 @@ impl<S: Scenario> World<S> {
             return Ok(());
         };
         let Some(running) = honest.running.as_ref().filter(|_| copies.is_unaware(at)) else { return Ok(()) };
-        if running.process.has_forgotten() {
+        if running.driver.process().has_forgotten() {
             copies.told(at);
             return Ok(());
         }
         self.violations.record(copies.unnoticed(at))?;
-        if running.process.status().replica_state() == Some(ReplicaState::Starting) {
+        if running.driver.status().replica_state() == Some(ReplicaState::Starting) {
             return Ok(());
         }
         self.violations.record(copies.begun(at))?;
         copies.told(at);
-        honest.memory.must_write(true);
+        honest.memory = Memory::Lost;
         self.outbox = Outbox::default();
         self.go_down(at, Survival::Everything, (1, "its operator says that its log is an older copy"), choose);
         Ok(())

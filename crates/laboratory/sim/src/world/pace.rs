@@ -7,7 +7,7 @@ use super::node::Node;
 use crate::checkers::{Bypass, Commits, Tenure, Violation};
 use crate::options::{Faults, Network, Speed};
 use crate::scenario::{Scenario, Timing};
-use synod_kernel::process::{Process, ReplicaState};
+use synod_kernel::process::ReplicaState;
 use synod_kernel::{ReplicaId, Seq, View};
 
 /// How many syncs, tasks, saves and message delays fit into a status interval of a quiet run, at least.
@@ -74,7 +74,7 @@ impl<S: Scenario> World<S> {
         let (members, view) = (&self.setting.options.membership, self.checkers.views.highest());
         let executed = |at: ReplicaId| {
             let Node::Honest(honest) = &self.nodes[at.index()] else { return None };
-            let status = honest.running.as_ref()?.process.status();
+            let status = honest.running.as_ref()?.driver.status();
             (status.view == view && status.replica_state() == Some(ReplicaState::Normal)).then_some(status.executed)
         };
         let agreed = Seq::new(self.checkers.agreement.order().len() as u64);

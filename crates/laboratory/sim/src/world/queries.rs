@@ -18,7 +18,7 @@ use std::time::Duration;
 use synod_kernel::chooser::Chooser;
 use synod_kernel::process::{Completion, ReplicaState};
 use synod_kernel::{Process, ReplicaId, Seq};
-use synod_state::query::waiting::{Budget, Need, Visible, Waiting};
+use synod_state::query::waiting::{Budget, Need, Waiting};
 use synod_state::query::{Course, Findings, Reading, Seen, Shown};
 
 /// How long a replica may hold a read. The number is repeated here, so that the check does not rely on the replica's.
@@ -35,8 +35,6 @@ pub(super) struct Queries {
 /// The reads at an honest replica that is up.
 pub(crate) struct Reads {
     budget: Budget,
-    /// Which states may be shown.
-    pub(super) visible: Visible,
     /// Each read with the number of its arrival.
     waiting: Waiting<(u64, Question), ()>,
     /// When each of them came, by these numbers.
@@ -74,8 +72,7 @@ impl Queries {
 impl Reads {
     /// No reads, at a replica that starts from the state after `executed`.
     pub(super) fn new(executed: Seq) -> Self {
-        let (visible, waiting) = (Visible::up_to(executed), Waiting::new(executed));
-        Self { budget: Budget::default(), visible, waiting, arrived: BTreeMap::new() }
+        Self { budget: Budget::default(), waiting: Waiting::new(executed), arrived: BTreeMap::new() }
     }
 
     /// Notes how far the service has executed, according to this completion.
@@ -83,7 +80,6 @@ impl Reads {
         if let Completion::Executed { seq, .. } = completion {
             self.waiting.advance(*seq, &());
         } else if let Completion::Installed { seq, .. } | Completion::RolledBack { to: seq } = completion {
-            self.visible = Visible::up_to(*seq);
             self.waiting.replace(*seq, &());
         }
     }
@@ -136,7 +132,7 @@ impl<S: Scenario> World<S> {
             return Ok(());
         };
         let Some(running) = &mut honest.running else { return Ok(()) };
-        let need = Need::new(question.at, running.process.frontier(), Duration::from_micros(self.now));
+        let need = Need::new(question.at, running.driver.frontier(), Duration::from_micros(self.now));
         let (reads, client) = (&mut running.reads, self.setting.clients[question.client]);
         let Some(need) = need.filter(|_| reads.budget.take(client, READ_BYTES)) else {
             self.tell_state(to, question, None, choose);
@@ -146,12 +142,12 @@ impl<S: Scenario> World<S> {
         reads.waiting.add((self.ticket, question), need, &());
         reads.arrived.insert(self.ticket, self.now);
         self.schedule.plan(self.now + HELD_MAX, Action::Expire { at: to });
-        if running.process.has_forgotten() || self.checkers.old_copies.is_unaware(to) {
+        if running.driver.process().has_forgotten() || self.checkers.old_copies.is_unaware(to) {
             let sentence = format!("replica {to} may have forgotten what it prepared, and answers a read");
             self.violations.record(Err(Violation::of(Rule::SilentRecovery, sentence)))?;
         }
-        if running.process.can_hurry() {
-            running.process.hurry(&mut self.outbox);
+        if running.driver.process().can_hurry() {
+            running.driver.hurry(&mut self.outbox);
             self.follow(to, choose)?;
         }
         self.answer_queries(to, choose);
@@ -161,7 +157,7 @@ impl<S: Scenario> World<S> {
     /// An honest replica answers what it can by now, and refuses what has waited too long.
     pub(super) fn answer_queries(&mut self, at: ReplicaId, choose: &mut dyn Chooser) {
         let Some(running) = self.nodes[at.index()].running() else { return };
-        let (visible, reads) = (running.reads.visible.durable(running.gate.position()), &mut running.reads);
+        let (visible, reads) = (running.driver.visible(), &mut running.reads);
         let settled = reads.waiting.take_ready(visible, Duration::from_micros(self.now));
         for ((number, question), _) in &settled {
             reads.arrived.remove(number);
@@ -187,8 +183,8 @@ impl<S: Scenario> World<S> {
         let is_stalled = |id: &ReplicaId| {
             let Node::Honest(honest) = &self.nodes[id.index()] else { return false };
             honest.running.as_ref().is_some_and(|running| {
-                running.process.frontier() > Some(self.checkers.agreement.executed(*id))
-                    && running.process.status().replica_state() == Some(ReplicaState::Normal)
+                running.driver.frontier() > Some(self.checkers.agreement.executed(*id))
+                    && running.driver.status().replica_state() == Some(ReplicaState::Normal)
             })
         };
         let count = self.core().filter(is_stalled).count();

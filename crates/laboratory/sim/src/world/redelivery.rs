@@ -47,9 +47,9 @@ impl<S: Scenario> World<S> {
         }
         let Node::Honest(honest) = &self.nodes[to.index()] else { return Ok(()) };
         let Some(running) = &honest.running else { return Ok(()) };
-        let status = running.process.status();
+        let status = running.driver.status();
         let now = Some((honest.life, status.view, status.checkpoint, status.state));
-        let settled = running.process.settled();
+        let settled = running.driver.process().settled();
         let heard = &mut self.heard[to.index()];
         let is_vow = matches!(*message, Message::Vow(_));
         let is_proved = !is_vow && heard.settled != settled;
@@ -67,7 +67,7 @@ impl<S: Scenario> World<S> {
             return Ok(());
         }
         self.counters.add(Count::Redeliveries);
-        let (mut copy, mut said) = (running.process.clone(), Outbox::default());
+        let (mut copy, mut said) = (running.driver.process().clone(), Outbox::default());
         for (from, message) in &heard.told {
             copy.step(Input::Deliver { from: *from, message: (**message).clone() }, &mut said);
         }

@@ -10,8 +10,8 @@ use crate::draw::{between, between_late, chance, pick};
 use crate::scenario::{Booted, Scenario};
 use crate::transcript::{Event, Location};
 use std::sync::Arc;
+use synod_driver::{Driver, Recovered};
 use synod_kernel::chooser::Chooser;
-use synod_kernel::gate::Gate;
 use synod_kernel::process::{Input, Process, Record, Shown};
 use synod_kernel::signature::Author;
 use synod_kernel::{Digest, ReplicaId, Seq};
@@ -63,11 +63,11 @@ impl<S: Scenario> World<S> {
         let mut process = self.scenario.process(&self.setting, at, signer);
         // At first nobody can have voted. Afterwards its life numbers its starts.
         if honest.life > 0 {
-            process.resume(honest.memory.memory(), honest.life);
+            process.resume(honest.memory, honest.life);
         }
+        let recovered = Recovered { records: &opened.records, executed, memory: honest.memory };
         honest.running = Some(Running {
-            process,
-            gate: Gate::new(&opened.records),
+            driver: Driver::new(process, Seq::default(), &recovered),
             log: opened.log,
             body: Body::new(engine),
             syncing: false,

@@ -13,10 +13,7 @@ use synod_kernel::{Batch, ReplicaId, Seq};
 
 impl<S: Scenario> World<S> {
     pub(super) fn ask(&mut self, at: ReplicaId, task: Task, choose: &mut dyn Chooser) {
-        let commanded = self.nodes[at.index()].running().map_or(0, |running| running.gate.commanded());
-        if let (Task::Execute { seq, .. }, Some(running)) = (&task, self.nodes[at.index()].running()) {
-            running.reads.visible.executes(*seq, commanded);
-        }
+        let commanded = self.nodes[at.index()].running().map_or(0, |running| running.driver.gate().commanded());
         let Some(body) = self.nodes[at.index()].body().filter(|body| !body.ended) else { return };
         body.tasks.push_back((commanded, task));
         if !std::mem::replace(&mut body.working, true) {
@@ -126,7 +123,7 @@ impl<S: Scenario> World<S> {
             match self.nodes[at.index()].running() {
                 // The result binds the replica only once the records before the task are durable, and others may see
                 // it.
-                Some(running) if asked > running.gate.position() && !binds => {
+                Some(running) if asked > running.driver.gate().position() && !binds => {
                     running.executed.push((batch.cloned(), completion.clone()))
                 }
                 _ => self.check_completion(at, batch, &completion)?,

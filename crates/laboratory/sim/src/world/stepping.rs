@@ -15,7 +15,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use synod_kernel::ReplicaId;
 use synod_kernel::chooser::Chooser;
-use synod_kernel::process::{Process, Status};
+use synod_kernel::process::Status;
 use synod_kernel::signature::Author;
 use synod_state::client::Destination;
 use synod_storage::MemoryDisk;
@@ -90,8 +90,8 @@ impl<S: Scenario> World<S> {
         // A corrupted replica has no log for its effects to wait for.
         self.on_sync(at, life, choose)?;
         let Node::Honest(honest) = &mut self.nodes[at.index()] else { return Ok(false) };
-        let Some(Running { process, body, .. }) = honest.running.take() else { return Ok(false) };
-        self.byzantine.corrupt(at, process, Arc::new(self.referee.signer(Author::Replica(at))));
+        let Some(Running { driver, body, .. }) = honest.running.take() else { return Ok(false) };
+        self.byzantine.corrupt(at, driver.process().clone(), Arc::new(self.referee.signer(Author::Replica(at))));
         self.nodes[at.index()] = Node::Byzantine(Body { life, ..body });
         self.setting.options.corrupt.push(at);
         self.note(Location::Replica(at), Event::World("LIES", "from now on".to_owned()));
@@ -116,7 +116,7 @@ impl<S: Scenario> World<S> {
         match &self.nodes[at.index()] {
             Node::Byzantine(_) => Condition::Corrupted,
             Node::Honest(honest) => {
-                honest.running.as_ref().map_or(Condition::Down, |running| Condition::Up(running.process.status()))
+                honest.running.as_ref().map_or(Condition::Down, |running| Condition::Up(running.driver.status()))
             }
         }
     }

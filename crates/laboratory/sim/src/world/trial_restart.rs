@@ -47,7 +47,7 @@ impl<S: Scenario> World<S> {
         };
         let signer = Arc::new(self.referee.signer(Author::Replica(at)));
         let mut copy = self.scenario.process(&self.setting, at, signer);
-        if honest.memory.memory() == Memory::Lost {
+        if honest.memory == Memory::Lost {
             copy.resume(Memory::Lost, 0);
         }
         let mut said = Outbox::default();

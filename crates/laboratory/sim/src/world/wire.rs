@@ -269,7 +269,7 @@ impl<S: Scenario> World<S> {
     /// after its last step or before it, so it drops only some of them, and both must be right.
     fn is_dropped(&mut self, at: ReplicaId, message: &Message<S::Process>, choose: &mut dyn Chooser) -> bool {
         let Some(running) = self.nodes[at.index()].running() else { return false };
-        S::Process::is_needless(message, &running.process.settled()) && choose.choose("needless", 2) == 1
+        S::Process::is_needless(message, &running.driver.process().settled()) && choose.choose("needless", 2) == 1
     }
 
     pub(super) fn on_request(

@@ -73,7 +73,8 @@ impl Connections {
         metrics: &Arc<Metrics>,
     ) -> Self {
         let (cluster, limits, protocol) = (folder.cluster().clone(), &options.limits, options.protocol);
-        let (scope, (sender, heard), rumour) = (*cluster.scope(), mpsc::channel(HEARD_MAX), Arc::new(Notify::new()));
+        let (scope, (sender, heard), later_epoch) =
+            (*cluster.scope(), mpsc::channel(HEARD_MAX), Arc::new(Notify::new()));
         let header = Header { domain: scope.domain, protocol, kind: FrameKind::Request };
         let (changes, connectivity) = (Changes::new(header, scope.membership), Connectivity::new(&scope.membership));
         let evidence = match proofs {
@@ -84,8 +85,8 @@ impl Connections {
             Proofs::Unchecked => Evidence::Connection,
         };
         let (mut tasks, mut origins) = (JoinSet::new(), Vec::new());
-        tasks.spawn(watch_epoch(folder.clone(), connectivity.clone(), rumour.clone(), sender.clone()));
-        let replies = Replies { scope, protocol, evidence, heard: sender, changes: changes.clone(), rumour };
+        tasks.spawn(watch_epoch(folder.clone(), connectivity.clone(), later_epoch.clone(), sender.clone()));
+        let replies = Replies { scope, protocol, evidence, heard: sender, changes: changes.clone(), later_epoch };
         let (announcement, identity) = (Announcement::new(header, session), TlsIdentity::new(folder.transport()));
         for (id, entry) in (0..).map(ReplicaId::new).zip(&cluster.contents().replicas) {
             let origin = Arc::new(Origin::new(
@@ -122,7 +123,7 @@ impl Connections {
 async fn watch_epoch(
     folder: ClientFolder,
     connectivity: Connectivity,
-    rumour: Arc<Notify>,
+    later_epoch: Arc<Notify>,
     heard: mpsc::Sender<Heard>,
 ) {
     let (quorum, mut links) = (folder.cluster().scope().membership.strong(), connectivity.subscribe());
@@ -131,7 +132,7 @@ async fn watch_epoch(
     loop {
         let cause = async {
             tokio::select! {
-                () = rumour.notified() => {}
+                () = later_epoch.notified() => {}
                 _ = links.wait_for(|links| links.iter().filter(|link| link.outbound).count() < quorum) => {}
             }
         };

@@ -65,7 +65,7 @@ pub(super) struct Replies {
     pub(super) heard: mpsc::Sender<Heard>,
     pub(super) changes: Changes,
     /// Is told of frames of a later epoch.
-    pub(super) rumour: Arc<tokio::sync::Notify>,
+    pub(super) later_epoch: Arc<tokio::sync::Notify>,
 }
 
 impl Replies {
@@ -115,7 +115,7 @@ impl Sink for Replies {
                 return Ok(());
             }
             Err(Foreign::Epoch(epoch)) if epoch > self.scope.domain.epoch => {
-                self.rumour.notify_one();
+                self.later_epoch.notify_one();
                 return Ok(());
             }
             Err(foreign) => {

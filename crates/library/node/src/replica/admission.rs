@@ -25,7 +25,8 @@ impl Admission {
     /// The service `machine` says which operations may grow its state.
     pub(super) fn new(
         machine: Arc<dyn StateMachine>,
-        (space, directory): (Arc<DiskSpace>, Arc<PeerDirectory>),
+        space: Arc<DiskSpace>,
+        directory: Arc<PeerDirectory>,
         metrics: Arc<Metrics>,
     ) -> Self {
         Self { machine, space, directory, metrics }

@@ -18,15 +18,15 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
 use std::sync::Arc;
+use synod_driver::{Markers, OwnPast, Start};
 use synod_kernel::codec::decode_own;
 use synod_kernel::descriptor::Origin;
-use synod_kernel::process::{Memory, MemoryNote};
-use synod_kernel::{Digest, Epoch, Input, Process, Seq};
-use synod_state::handover::{Evidence, Numbering, Start};
+use synod_kernel::process::{Memory, Record};
+use synod_kernel::{Digest, Epoch, Process, Seq};
 use synod_state::map::Snapshot;
 use synod_storage::checkpoint::CheckpointError;
 use synod_storage::log::{Log, LogError, LogOptions};
-use synod_storage::{Disk, Executor, ExecutorError, Identity, Opened, RealDisk, Saver, SyncCounter};
+use synod_storage::{Executor, ExecutorError, Identity, Opened, RealDisk, Saver, SyncCounter};
 
 /// All durable data, open and locked.
 pub(super) struct Data {
@@ -34,10 +34,6 @@ pub(super) struct Data {
     pub(super) states: States,
     /// Counts the syncs of the log.
     pub(super) log_syncs: SyncCounter,
-    /// Whether this replica may have forgotten what it signed.
-    pub(super) memory: MemoryNote,
-    /// Where that is kept.
-    pub(super) marker: RecoveringMarker,
 }
 
 /// The checkpoints and the current state, which outlast the epochs.
@@ -52,23 +48,21 @@ pub(super) struct States {
 pub(super) struct Past {
     records: Vec<Vec<u8>>,
     /// The newest durable checkpoint.
-    executed: Seq,
+    pub(super) executed: Seq,
     /// The digest of the state at that checkpoint.
-    state: Digest,
+    pub(super) state: Digest,
+    /// Whether this replica may have forgotten what it signed.
+    pub(super) memory: Memory,
 }
 
 impl Past {
-    /// The first input of the protocol.
-    pub(super) fn start<P: Process>(self, folder: &ReplicaFolder, numbering: &Numbering) -> Result<Input<P>, RunError> {
-        let records = self.records.into_iter().enumerate().map(|(number, record)| {
+    /// Takes the records of the log.
+    pub(super) fn decode<P: Process>(&mut self, folder: &ReplicaFolder) -> Result<Vec<Record<P>>, RunError> {
+        let records = std::mem::take(&mut self.records).into_iter().enumerate().map(|(number, record)| {
             let record = decode_own(Bytes::from(record), folder.cluster().scope());
             record.map_err(|error| RunError::BadRecord { path: folder.data(), number, error })
         });
-        Ok(Input::Start {
-            records: records.collect::<Result<_, _>>()?,
-            executed: numbering.of_instance(self.executed),
-            state: self.state,
-        })
+        records.collect()
     }
 }
 
@@ -145,24 +139,15 @@ fn last_epoch(folder: &ReplicaFolder) -> Result<Option<Epoch>, FileError> {
     Ok(files::entered(path, cluster.epoch())?.or(has_voted.then(Epoch::default)))
 }
 
-/// Removes the log of an earlier epoch. That of the current epoch stays, whatever the markers say.
-fn remove_earlier_log(folder: &ReplicaFolder, disk: &RealDisk) -> Result<(), LogError> {
-    if Log::exists(disk)? && Log::read(disk, folder.log_identity()).is_err() {
-        for name in disk.list()?.iter().filter(|name| name.starts_with("log-")) {
-            disk.remove(name)?;
-        }
-        disk.sync_dir()?;
-    }
-    Ok(())
-}
-
 /// Opens the log of the current epoch, or creates it. A damaged log is put aside if the protocol has rules for a
 /// replica that has lost its log. `resume` tells the protocol what is known of the log, and returns whether it can
 /// start so.
 pub(super) fn open(
     folder: &ReplicaFolder,
-    (states, has_witnessed_switch): (States, bool),
-    (options, space): (LogOptions, &Arc<DiskSpace>),
+    states: States,
+    has_witnessed_switch: bool,
+    options: LogOptions,
+    space: &Arc<DiskSpace>,
     resume: &mut dyn FnMut(Memory) -> bool,
 ) -> Result<(Data, Past), RunError> {
     let (epoch, path, identity) = (folder.cluster().epoch(), folder.data(), folder.log_identity());
@@ -171,19 +156,15 @@ pub(super) fn open(
     let lost = || RunError::VotesLost { path: path.clone() };
     let log_failed = |error| RunError::log(path.clone(), error);
     let disk = RealDisk::open(&path).map_err(|error| log_failed(error.into()))?.relieved_by(space.clone());
-    if !is_first && entered < Some(epoch) {
-        remove_earlier_log(folder, &disk).map_err(log_failed)?;
-    }
-    let (has_log, log_syncs) = (Log::exists(&disk).map_err(log_failed)?, disk.syncs().clone());
     let (executed, state) = (states.executor.executed(), states.executor.service().root());
-    // A cluster that starts with the empty state has a checkpoint only after votes.
-    let voted = entered.or((folder.chain().origin().is_none() && executed > Seq::default()).then_some(epoch));
-    let start = Evidence { entered: voted, has_log, memory, has_witnessed_switch }.start(epoch);
+    let markers = Markers { entered, memory, executed, has_witnessed_switch };
+    let past = OwnPast::find(&disk, folder.chain(), identity, markers).map_err(log_failed)?;
+    let (start, log_syncs) = (past.start(epoch), disk.syncs().clone());
     if start == Start::Refused {
         return Err(lost());
     }
     let mut is_resumed = false;
-    let (log, records) = match has_log.then(|| Log::open(disk.clone(), identity, options)) {
+    let (log, records) = match past.has_log.then(|| Log::open(disk.clone(), identity, options)) {
         None => (Log::create(disk, identity, options).map_err(log_failed)?, Vec::new()),
         Some(Ok((log, recovered))) => {
             recovered.repaired.iter().for_each(|block| tracing::warn!("{}: {block}", path.display()));
@@ -213,8 +194,7 @@ pub(super) fn open(
         true => mark_as_voted(folder.path(), folder.cluster(), folder.id())?,
         false => files::mark_as_entered(folder.path(), epoch)?,
     }
-    let memory = MemoryNote::new(marker.read()?);
-    Ok((Data { log, states, log_syncs, memory, marker }, Past { records, executed, state }))
+    Ok((Data { log, states, log_syncs }, Past { records, executed, state, memory: marker.read()? }))
 }
 
 /// What is wrong, without what to do about it: that is done here.

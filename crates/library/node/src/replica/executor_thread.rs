@@ -6,7 +6,6 @@
 
 use super::answering::Answering;
 use super::checks::Checks;
-use super::desk::Observer;
 use super::error::RunError;
 use super::notifier::Notifier;
 use super::queries::{Queries, Question};
@@ -27,7 +26,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::thread::{self, JoinHandle};
 use std::time::Instant;
-use synod_kernel::{Completion, Executed, ExecutionOutcome, Task};
+use synod_driver::{Observation, Observer};
+use synod_kernel::{Completion, Executed, ExecutionOutcome, Seq, Task};
 use synod_state::StateMachine;
 use synod_storage::{Disk, Executor, ExecutorError, Performed, Saved, Saver};
 use tokio::sync::mpsc as async_mpsc;
@@ -49,8 +49,29 @@ pub(super) enum Work {
     End,
 }
 
-/// The completion of a task, if it has one, and when the task was done.
-type Done = (Option<Completion>, Instant);
+/// The end of a task.
+#[derive(Debug)]
+pub(super) struct Done {
+    /// Some tasks have none.
+    pub(super) completion: Option<Completion>,
+    /// The state after the task, if that state has closed the epoch.
+    pub(super) closed: Option<Seq>,
+    pub(super) at: Instant,
+}
+
+/// All that the threads work with besides the executor and the saver.
+pub(super) struct Surroundings {
+    /// The data folder.
+    pub(super) path: PathBuf,
+    pub(super) checks: Option<Checks>,
+    pub(super) inspection: InspectionOptions,
+    pub(super) metrics: Arc<Metrics>,
+    pub(super) notifier: Arc<Notifier>,
+    pub(super) queries: Arc<Queries>,
+    pub(super) space: Arc<DiskSpace>,
+    /// Takes what concerns epochs.
+    pub(super) observe: Box<dyn Fn(Observation) + Send>,
+}
 
 /// The result of a step of a thread.
 type Ended = Result<(), Stop>;
@@ -81,21 +102,17 @@ pub(super) struct ExecutorThread {
 }
 
 impl ExecutorThread {
-    /// Starts both threads, with what was read from the data folder `path`, and the one that reads its files again.
-    pub(super) fn start<M, D>(
-        (executor, saver, mut observer): (Executor<M, D>, Saver<D>, Observer<M, D>),
-        (path, checks): (PathBuf, Option<Checks>),
-        inspection: InspectionOptions,
-        metrics: Arc<Metrics>,
-        (notifier, queries, space): (Arc<Notifier>, Arc<Queries>, Arc<DiskSpace>),
-    ) -> io::Result<Self>
+    /// Starts both threads, and the one that reads the files of the data folder again.
+    pub(super) fn start<M, D>(executor: Executor<M, D>, saver: Saver<D>, surroundings: Surroundings) -> io::Result<Self>
     where
         M: StateMachine,
         D: Disk + 'static,
         D::File: 'static,
         D::Lock: 'static,
     {
-        observer(&executor, false);
+        let Surroundings { path, checks, inspection, metrics, notifier, queries, space, observe } = surroundings;
+        let mut observer = Observer::default();
+        observer.look(&executor, None).into_iter().for_each(&observe);
         let (work, given) = mpsc::channel();
         queries.open(work.clone());
         // That state is a durable checkpoint.
@@ -126,6 +143,7 @@ impl ExecutorThread {
             unsaved,
             space,
             observer,
+            observe,
             checks,
         };
         let executor = thread::Builder::new().name("executor".to_owned()).spawn(move || worker.run(&given))?;
@@ -147,12 +165,12 @@ impl ExecutorThread {
         self.pending
     }
 
-    /// Waits until a task is done, and returns its completion, if it has one, and when it was done. Cancel-safe.
-    pub(super) async fn done(&mut self) -> Result<Option<(Completion, Instant)>, RunError> {
+    /// Waits until a task is done. Cancel-safe.
+    pub(super) async fn done(&mut self) -> Result<Done, RunError> {
         match self.done.recv().await {
-            Some((completion, at)) => {
+            Some(done) => {
                 self.pending -= 1;
-                Ok(completion.map(|completion| (completion, at)))
+                Ok(done)
             }
             None => Err(self.end().err().unwrap_or(RunError::ThreadEnded("executor"))),
         }
@@ -211,7 +229,8 @@ struct Worker<M, D: Disk> {
     answering: Answering<M>,
     unsaved: Unsaved,
     space: Arc<DiskSpace>,
-    observer: Observer<M, D>,
+    observer: Observer,
+    observe: Box<dyn Fn(Observation) + Send>,
     checks: Option<Checks>,
 }
 
@@ -333,11 +352,10 @@ impl<M: StateMachine, D: Disk + 'static> Worker<M, D> {
     }
 
     fn complete(&mut self, completion: Option<Completion>, done: Instant) {
-        let has_saved = matches!(completion, Some(Completion::CheckpointTaken { .. } | Completion::Installed { .. }));
-        (self.observer)(&self.executor, has_saved);
+        self.observer.look(&self.executor, completion.as_ref()).into_iter().for_each(&self.observe);
         self.measure();
         // Sending fails only when the replica ends.
-        let _ = self.results.blocking_send((completion, done));
+        let _ = self.results.blocking_send(Done { completion, closed: self.executor.closed(), at: done });
     }
 
     /// Counts what a batch has executed. Repeated requests were counted before, and refused ones are not executed.

@@ -41,7 +41,7 @@ pub(super) struct Ingress {
     shared: Arc<Shared>,
     pool: PoolHandle,
     /// Is told of frames of a later epoch.
-    rumour: Arc<Notify>,
+    later_epoch: Arc<Notify>,
 }
 
 struct Shared {
@@ -88,19 +88,19 @@ impl Ingress {
             notifier,
             queries: Arc::new(Queries::new(domain, protocol, reporter.id())),
         };
-        Self { shared: Arc::new(shared), pool, rumour: Arc::default() }
+        Self { shared: Arc::new(shared), pool, later_epoch: Arc::default() }
     }
 
     /// The same, which tells of frames of a later epoch.
-    pub(super) fn with_rumour(self, rumour: Arc<Notify>) -> Self {
-        Self { rumour, ..self }
+    pub(super) fn reporting_later_epochs_to(self, later_epoch: Arc<Notify>) -> Self {
+        Self { later_epoch, ..self }
     }
 
     /// Drops a frame of another cluster, epoch or protocol. That is no offence: an honest peer sends such frames if it
     /// or this replica has missed a change. A client that has learns it from the header of an empty frame.
     fn drop_foreign(&self, origin: &Origin, foreign: Foreign) {
         match (foreign, origin.peer) {
-            (Foreign::Epoch(epoch), _) if epoch > self.shared.domain.epoch => self.rumour.notify_one(),
+            (Foreign::Epoch(epoch), _) if epoch > self.shared.domain.epoch => self.later_epoch.notify_one(),
             (Foreign::Epoch(_), Address::Client(_)) => answer(origin, self.header(FrameKind::Status).frame(&Empty)),
             _ => {}
         }

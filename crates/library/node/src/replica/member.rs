@@ -4,8 +4,8 @@
 //! The state stays in memory and the socket stays open throughout. The chain is durable before a new epoch runs, and
 //! before a key is destroyed.
 
+use super::coordination::SharedCoordinator;
 use super::data::{self, States};
-use super::desk::Desk;
 use super::error::RunError;
 use super::network::Network;
 use super::options::ReplicaOptions;
@@ -21,6 +21,7 @@ use bytes::Bytes;
 use std::net::TcpListener;
 use std::sync::Arc;
 use std::time::Duration;
+use synod_driver::{EpochCoordinator, Situation};
 use synod_kernel::descriptor::ServiceName;
 use synod_state::StateMachine;
 use synod_state::handover::Duty;
@@ -105,7 +106,7 @@ pub(super) struct Member {
     pub(super) folder: Arc<ReplicaFolder>,
     pub(super) options: ReplicaOptions,
     pub(super) shutdown: Shutdown,
-    pub(super) desk: Arc<Desk>,
+    pub(super) coordinator: Arc<SharedCoordinator>,
     /// `None` while the threads of an epoch have them.
     pub(super) states: Option<States>,
     pub(super) services: Arc<dyn Services>,
@@ -124,9 +125,9 @@ impl Member {
         let (states, folder) = (data::open_states(folder)?, Arc::new(folder.clone()));
         let thread = Network::start("epochs").map_err(failed("start a thread"))?;
         let held = states.executor.durable_states();
-        let desk = thread.enter(async { Desk::start(folder.clone(), held, services.clone()) });
+        let coordinator = thread.enter(async { SharedCoordinator::start(folder.clone(), held, services.clone()) });
         let address = folder.listen_address().to_owned();
-        Ok(Self { folder, options, shutdown, desk, states: Some(states), services, address, thread })
+        Ok(Self { folder, options, shutdown, coordinator, states: Some(states), services, address, thread })
     }
 
     /// `gauge` says how much space the disk has in the first epoch that runs.
@@ -161,13 +162,12 @@ impl Member {
         }
     }
 
-    /// Makes durable what the handover has found, and returns what to do with it.
+    /// Makes durable what the coordinator has found, and returns what to do with it.
     fn settle(&mut self) -> Result<Duty, RunError> {
         loop {
-            let (chain, witnessed) = {
-                let handover = self.desk.handover();
-                (handover.chain().clone(), handover.has_witnessed_switch().then(|| handover.chain().epoch()))
-            };
+            let (chain, has_witnessed_switch) =
+                self.coordinator.with(|coordinator| (coordinator.chain().clone(), coordinator.has_witnessed_switch()));
+            let witnessed = has_witnessed_switch.then(|| chain.epoch());
             let before = self.folder.chain().epoch();
             self.folder = Arc::new(self.folder.follow(chain, witnessed)?);
             let (cluster, path) = (self.folder.cluster().clone(), self.folder.data());
@@ -175,8 +175,7 @@ impl Member {
                 tracing::info!("epoch {} begins after batch {}", cluster.epoch(), cluster.start());
             }
             let States { executor, saver, .. } = self.states.as_mut().ok_or(RunError::ThreadEnded("executor"))?;
-            let is_fetching = self.desk.duty.borrow().1 == Duty::Fetch;
-            if let Some((seq, state)) = self.desk.fetched.send_replace(None).filter(|_| is_fetching) {
+            if let Some((seq, state)) = self.coordinator.with(EpochCoordinator::take_fetched) {
                 let entries = state.len();
                 let is_member = cluster.contents().replicas.contains(self.folder.entry());
                 let adopted =
@@ -184,8 +183,7 @@ impl Member {
                 adopted.map_err(|error| RunError::executor(path, error))?;
                 tracing::info!("fetched the state at {seq}: {entries} entries");
             }
-            self.desk.rest(self.folder.clone(), executor);
-            let (epoch, duty) = *self.desk.duty.borrow();
+            let Situation { epoch, duty, .. } = self.coordinator.rest(self.folder.clone(), executor.durable_states());
             if epoch == cluster.epoch() {
                 return Ok(duty);
             }
@@ -245,19 +243,20 @@ impl Member {
         }
     }
 
-    /// Serves visitors until there is something else to do. Returns whether the replica may leave.
+    /// Serves handover connections until there is something else to do. Returns whether the replica may leave.
     fn wait(&mut self, duty: Duty) -> Result<bool, RunError> {
         let (listener, cluster) = (self.listener()?, self.folder.cluster());
         let (identity, metrics) = (TlsIdentity::new(self.folder.transport()), Arc::new(Metrics::default()));
         let (limits, connectivity) = (self.options.limits.clone(), Connectivity::new(&cluster.scope().membership));
-        let (mut duties, mut fetched) = (self.desk.duty.subscribe(), self.desk.fetched.subscribe());
-        let (desk, shutdown, address) = (&self.desk, &mut self.shutdown, &self.address);
+        let (coordinator, shutdown, address) = (&self.coordinator, &mut self.shutdown, &self.address);
+        let mut situations = coordinator.situations();
+        let has_changed = |now: &Situation| now.epoch != cluster.epoch() || now.duty != duty || now.has_fetched;
         crate::systemd::notify_ready();
         self.thread.enter(async {
             let acceptor = Acceptor {
                 tls: identity.server(Arc::default()),
                 directory: Arc::default(),
-                visitors: Some(desk.visitors(&identity)),
+                handover: Some(coordinator.listener(&identity)),
                 roster: Arc::new(Roster::new(limits.clone(), connectivity, metrics.clone())),
                 limits,
                 metrics,
@@ -270,8 +269,7 @@ impl Member {
             tokio::select! {
                 () = acceptor.run(listen(Some(listener), address).await?, stopped) => Ok(false),
                 () = sleep(LINGER), if duty == Duty::Leave => Ok(true),
-                _ = duties.wait_for(|now| *now != (cluster.epoch(), duty)) => Ok(false),
-                _ = fetched.wait_for(Option::is_some) => Ok(false),
+                _ = situations.wait_for(has_changed) => Ok(false),
                 () = shutdown.requested() => Ok(false),
             }
         })

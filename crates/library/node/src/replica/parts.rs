@@ -2,10 +2,10 @@
 
 use super::announce::announce;
 use super::checks::Checks;
+use super::coordination::SharedCoordinator;
 use super::data::{Data, States};
-use super::desk::Desk;
 use super::error::RunError;
-use super::executor_thread::ExecutorThread;
+use super::executor_thread::{ExecutorThread, Surroundings};
 use super::ingress::{Ingress, Returns};
 use super::log_thread::LogThread;
 use super::machine::Machine;
@@ -14,11 +14,11 @@ use super::network::Network;
 use super::notifier::Notifier;
 use super::options::ReplicaOptions;
 use super::outgoing::Outgoing;
-use super::queries::Progress;
+use super::queries::Queries;
 use super::shortage::{bring_checkpoints_about, own_client, tell_of_shortage};
 use crate::admin::{self, Admin};
 use crate::disk_space::{DiskSpace, Gauge, Setting, Watch, segment_bytes_max};
-use crate::files::{RecoveringMarker, ReplicaFolder};
+use crate::files::ReplicaFolder;
 use crate::metrics::Metrics;
 use crate::resources;
 use crate::status::{Reporter, Sources};
@@ -34,11 +34,10 @@ use std::sync::Arc;
 use std::time::Duration;
 use synod_kernel::descriptor::Cluster;
 use synod_kernel::frame::{FrameKind, HEADER_BYTES, Header, PROCESS};
-use synod_kernel::process::MemoryNote;
 use synod_kernel::{Address, ReplicaId, Status};
 use synod_storage::log::LogOptions;
 use tokio::net::TcpListener;
-use tokio::runtime::{Builder, Handle, Runtime};
+use tokio::runtime::{Builder, Runtime};
 use tokio::sync::{Semaphore, watch};
 use tokio::task::{JoinHandle, JoinSet};
 use tokio::time::timeout;
@@ -63,14 +62,12 @@ pub(super) struct Base<'a> {
     network: Network,
 }
 
-/// The parts with which the driver performs effects.
+/// The parts with which the main loop performs effects.
 pub(super) struct Parts {
     pub(super) log: LogThread,
     pub(super) executor: ExecutorThread,
-    pub(super) queries: Progress,
+    pub(super) queries: Arc<Queries>,
     pub(super) outgoing: Outgoing,
-    pub(super) memory: MemoryNote,
-    pub(super) marker: RecoveringMarker,
 }
 
 /// The parts that work by themselves.
@@ -127,7 +124,7 @@ impl<'a> Base<'a> {
         machine: Arc<Machine>,
     ) -> Result<(Parts, Tasks), RunError> {
         let listener = member.listener()?;
-        let started = self.network.enter(self.assemble(data, (member, listener), pool, status, machine))?;
+        let started = self.network.enter(self.assemble(data, member, listener, pool, status, machine))?;
         crate::systemd::notify_ready();
         let (id, cluster) = (self.folder.id(), self.folder.cluster());
         tracing::info!(
@@ -144,20 +141,20 @@ impl<'a> Base<'a> {
     async fn assemble(
         &self,
         data: Data,
-        (member, listener): (&Member, StdListener),
+        member: &Member,
+        listener: StdListener,
         pool: Pool,
         status: watch::Receiver<Status>,
         machine: Arc<Machine>,
     ) -> Result<(Parts, Tasks), RunError> {
         let Self { folder, metrics, space, connectivity, roster, .. } = self;
-        let (ReplicaOptions { protocol, inspection, .. }, desk) = (&member.options, &member.desk);
-        let (protocol, inspection) = (*protocol, *inspection);
-        let Data { log, states: States { executor, saver, syncs: checkpoint_syncs }, log_syncs, memory, marker } = data;
-        let (scope, limits, main) = (*folder.cluster().scope(), roster.limits(), self.runtime().handle());
+        let (protocol, coordinator) = (member.options.protocol, member.coordinator.clone());
+        let Data { log, states: States { executor, saver, syncs: checkpoint_syncs }, log_syncs } = data;
+        let (scope, limits) = (*folder.cluster().scope(), roster.limits());
         let listener = listen(Some(listener), folder.listen_address()).await?;
         let given = member.options.admin_listener.as_ref().map(StdListener::try_clone).transpose();
         let admin_listener = listen(given.map_err(failed("keep a socket open"))?, folder.admin_address()).await?;
-        let observer = desk.run(connectivity.clone(), machine.clone());
+        coordinator.run(connectivity.clone(), machine.clone());
         let reporter = Reporter::new(Sources {
             id: folder.id(),
             membership: scope.membership,
@@ -169,17 +166,16 @@ impl<'a> Base<'a> {
             checkpoint_syncs,
         });
         let sink = Ingress::new(scope.domain, protocol, limits, pool.handle(), (&reporter, machine), metrics, roster);
-        let sink = sink.with_rumour(desk.rumour.clone());
+        let sink = sink.reporting_later_epochs_to(coordinator.later_epoch.clone());
         let (notifier, queries) = (sink.notifier(), sink.queries());
 
         let identity = TlsIdentity::new(folder.transport());
         let (stop_accepting, stopped) = watch::channel(false);
         let members = Arc::new(MemberAddresses::default());
-        let acceptor = acceptor(folder, (&identity, desk), limits, roster, metrics, members.clone(), (sink, main));
+        let acceptor = self.acceptor(&identity, &coordinator, members.clone(), sink);
         let acceptor = tokio::spawn(acceptor.run(listener, stopped));
         let header = Header { domain: scope.domain, protocol, kind: FrameKind::Status };
-        let (dialers, origins) =
-            dial_others(folder, &identity, limits, (connectivity, metrics), (header, &reporter), main);
+        let (dialers, origins) = self.dial_others(&identity, header, &reporter);
         let mut observers = observe(folder, members, connectivity.clone(), notifier.clone());
         observers.spawn(tell_of_shortage(space.clone(), origins.values().cloned().collect(), header));
         if let Some(client) = own_client(folder) {
@@ -189,20 +185,23 @@ impl<'a> Base<'a> {
         let admin = admin::serve(admin_listener, Arc::new(admin));
 
         let watch = Watch::start(space.clone()).map_err(failed("start the thread that measures the disk"))?;
-        let (executor, others) = (
-            (executor, saver.with_log_of(folder.log_identity()), observer),
-            (notifier, queries.clone(), space.clone()),
-        );
-        let checks = Checks::of(folder, &member.services)?;
+        let surroundings = Surroundings {
+            path: folder.data(),
+            checks: Checks::of(folder, &member.services)?,
+            inspection: member.options.inspection,
+            metrics: metrics.clone(),
+            notifier,
+            queries: queries.clone(),
+            space: space.clone(),
+            observe: Box::new(move |observation| coordinator.observe(observation)),
+        };
         let parts = Parts {
             log: LogThread::start(log, folder.data(), metrics.clone(), space.clone())
                 .map_err(failed("start the log thread"))?,
-            executor: ExecutorThread::start(executor, (folder.data(), checks), inspection, metrics.clone(), others)
+            executor: ExecutorThread::start(executor, saver.with_log_of(folder.log_identity()), surroundings)
                 .map_err(failed("start the threads of the service"))?,
-            queries: Progress::new(queries),
+            queries,
             outgoing: Outgoing::new(scope.domain, protocol, origins, roster.clone()),
-            memory,
-            marker,
         };
         Ok((
             parts,
@@ -210,9 +209,9 @@ impl<'a> Base<'a> {
         ))
     }
 
-    /// Runs the driver on this thread, in turns with the connections to other replicas.
-    pub(super) fn block_on(&self, driver: Pin<Box<dyn Future<Output = Ended> + '_>>) -> Ended {
-        self.runtime().block_on(driver)
+    /// Runs the main loop on this thread, in turns with the connections to other replicas.
+    pub(super) fn block_on(&self, main_loop: Pin<Box<dyn Future<Output = Ended> + '_>>) -> Ended {
+        self.runtime().block_on(main_loop)
     }
 
     /// Sends queued frames for `farewell_max`, finishes the log, and ends all threads.
@@ -236,6 +235,68 @@ impl<'a> Base<'a> {
         tasks.watch.end();
         let (executed, logged) = (executor.end(), log.end());
         logged.and(executed)
+    }
+
+    fn acceptor(
+        &self,
+        identity: &TlsIdentity,
+        coordinator: &SharedCoordinator,
+        members: Arc<MemberAddresses>,
+        sink: Ingress,
+    ) -> Acceptor<Ingress> {
+        let (cluster, directory) = (self.folder.cluster(), coordinator.directory.clone());
+        Acceptor {
+            tls: identity.server(directory.clone()),
+            directory,
+            handover: Some(coordinator.listener(identity)),
+            limits: self.roster.limits().clone(),
+            roster: self.roster.clone(),
+            metrics: self.metrics.clone(),
+            members,
+            replica_frame_max: cluster.contents().parameters.frame_max(&cluster.scope().membership),
+            for_replicas: self.runtime().handle().clone(),
+            sink,
+        }
+    }
+
+    fn dial_others(
+        &self,
+        identity: &TlsIdentity,
+        header: Header,
+        reporter: &Reporter,
+    ) -> (JoinSet<()>, BTreeMap<ReplicaId, Arc<Origin>>) {
+        let Self { folder, metrics, connectivity, .. } = self;
+        let (limits, main) = (self.roster.limits(), self.runtime().handle());
+        let (mut dialers, mut origins) = (JoinSet::new(), BTreeMap::new());
+        let process = Bytes::from(header.frame_of(PROCESS, &reporter.twins().own()));
+        let entries = (0..).map(ReplicaId::new).zip(&folder.cluster().contents().replicas);
+        for (id, entry) in entries.filter(|(id, _)| *id != folder.id()) {
+            let origin = Arc::new(Origin::new(
+                Address::Replica(id),
+                Arc::new(SendQueue::dropping(limits.replica_queue_bytes, limits.replica_queue_frames)),
+                Arc::new(Semaphore::new(0)),
+                metrics.peer(Address::Replica(id)),
+            ));
+            origins.insert(id, origin.clone());
+            let (queue, process) = (origin.queue.clone(), process.clone());
+            let dialer = Dialer {
+                id,
+                address: entry.address.clone(),
+                source: folder.outgoing_address(),
+                tls: identity.client(entry.transport_key),
+                limits: limits.clone(),
+                origin,
+                backlog_max: BACKLOG_BYTES,
+                frame_max: HEADER_BYTES,
+                sink: Returns { header, reporter: reporter.clone() },
+                connectivity: connectivity.clone(),
+                on_up: move || {
+                    queue.push(process.clone(), Weight::Essential);
+                },
+            };
+            dialers.spawn_on(dial_until_finished(dialer), main);
+        }
+        (dialers, origins)
     }
 
     fn runtime(&self) -> &Runtime {
@@ -264,31 +325,6 @@ fn observe(
     observers.spawn(announce(connectivity, folder.id(), cluster.clone()));
     observers.spawn(async move { notifier.run().await });
     observers
-}
-
-fn acceptor(
-    folder: &ReplicaFolder,
-    (identity, desk): (&TlsIdentity, &Desk),
-    limits: &Limits,
-    roster: &Arc<Roster>,
-    metrics: &Arc<Metrics>,
-    members: Arc<MemberAddresses>,
-    (sink, main): (Ingress, &Handle),
-) -> Acceptor<Ingress> {
-    let cluster = folder.cluster();
-    let directory = desk.directory.clone();
-    Acceptor {
-        tls: identity.server(directory.clone()),
-        directory,
-        visitors: Some(desk.visitors(identity)),
-        limits: limits.clone(),
-        roster: roster.clone(),
-        metrics: metrics.clone(),
-        members,
-        replica_frame_max: cluster.contents().parameters.frame_max(&cluster.scope().membership),
-        for_replicas: main.clone(),
-        sink,
-    }
 }
 
 /// The id and the address of every replica.
@@ -325,46 +361,6 @@ pub(super) async fn listen(given: Option<StdListener>, address: &str) -> Result<
         None => TcpListener::bind(address).await,
     };
     listener.map_err(|source| RunError::Listen { address: address.to_owned(), source })
-}
-
-fn dial_others(
-    folder: &ReplicaFolder,
-    identity: &TlsIdentity,
-    limits: &Limits,
-    (connectivity, metrics): (&Connectivity, &Metrics),
-    (header, reporter): (Header, &Reporter),
-    main: &Handle,
-) -> (JoinSet<()>, BTreeMap<ReplicaId, Arc<Origin>>) {
-    let (mut dialers, mut origins) = (JoinSet::new(), BTreeMap::new());
-    let process = Bytes::from(header.frame_of(PROCESS, &reporter.twins().own()));
-    let entries = (0..).map(ReplicaId::new).zip(&folder.cluster().contents().replicas);
-    for (id, entry) in entries.filter(|(id, _)| *id != folder.id()) {
-        let origin = Arc::new(Origin::new(
-            Address::Replica(id),
-            Arc::new(SendQueue::dropping(limits.replica_queue_bytes, limits.replica_queue_frames)),
-            Arc::new(Semaphore::new(0)),
-            metrics.peer(Address::Replica(id)),
-        ));
-        origins.insert(id, origin.clone());
-        let (queue, process) = (origin.queue.clone(), process.clone());
-        let dialer = Dialer {
-            id,
-            address: entry.address.clone(),
-            source: folder.outgoing_address(),
-            tls: identity.client(entry.transport_key),
-            limits: limits.clone(),
-            origin,
-            backlog_max: BACKLOG_BYTES,
-            frame_max: HEADER_BYTES,
-            sink: Returns { header, reporter: reporter.clone() },
-            connectivity: connectivity.clone(),
-            on_up: move || {
-                queue.push(process.clone(), Weight::Essential);
-            },
-        };
-        dialers.spawn_on(dial_until_finished(dialer), main);
-    }
-    (dialers, origins)
 }
 
 #[cfg(test)]

@@ -4,7 +4,7 @@
 //!
 //! * what this replica has *prepared*, after each step and before any message leaves. So whoever sees a decision that
 //!   this replica helped to make, and asks then, is answered from a state that has it.
-//! * which states may be *shown*: see [`Visible`].
+//! * which states may be *shown*: see [`Driver::visible`](synod_driver::Driver::visible).
 //!
 //! A read leaves the budget for frames as soon as it is decoded, and is counted in the [`Budget`] for reads instead.
 
@@ -17,7 +17,7 @@ use std::time::{Duration, Instant};
 use synod_kernel::frame::{FrameKind, Header, QUERY};
 use synod_kernel::{Address, ClientId, Domain, ReplicaId, Seq};
 use synod_state::plain;
-use synod_state::query::waiting::{Budget, Need, Visible};
+use synod_state::query::waiting::{Budget, Need};
 use synod_state::query::{NEWEST, Query, Seen, Told};
 use tokio::sync::Notify;
 
@@ -42,12 +42,6 @@ pub(super) struct Queries {
     budget: Arc<Mutex<Budget>>,
     /// The instant from which time is counted.
     begun: Instant,
-}
-
-/// The numbers that the protocol's thread publishes.
-pub(super) struct Progress {
-    queries: Arc<Queries>,
-    visible: Visible,
 }
 
 /// A query of a client, and what it takes to answer it.
@@ -103,8 +97,14 @@ impl Queries {
     }
 
     /// Everything up to here may have been decided with the help of this replica.
-    pub(super) fn prepared(&self, frontier: Option<Seq>) {
+    pub(super) fn prepared(&self, frontier: Option<Seq>, can_hurry: bool) {
+        self.can_hurry.store(can_hurry, Ordering::Relaxed);
         self.frontier.store(frontier.map_or(NOTHING, Seq::get), Ordering::SeqCst);
+    }
+
+    /// Waits until a read has come that the protocol can hurry for. Cancel-safe.
+    pub(super) async fn awaited(&self) {
+        self.hurry.notified().await;
     }
 
     /// States up to this one may be shown.
@@ -154,41 +154,6 @@ impl Queries {
     fn share(&self, client: ClientId, bytes: usize) -> Option<Share> {
         let has_capacity = self.budget.lock().unwrap_or_else(PoisonError::into_inner).take(client, bytes);
         has_capacity.then(|| Share { budget: self.budget.clone(), client, bytes })
-    }
-}
-
-impl Progress {
-    pub(super) fn new(queries: Arc<Queries>) -> Self {
-        let visible = Visible::up_to(Seq::new(queries.shown.load(Ordering::SeqCst)));
-        Self { queries, visible }
-    }
-
-    /// Everything up to here may have been decided with the help of this replica.
-    pub(super) fn prepared(&self, frontier: Option<Seq>, can_hurry: bool) {
-        self.queries.can_hurry.store(can_hurry, Ordering::Relaxed);
-        self.queries.prepared(frontier);
-    }
-
-    /// Waits until a read has come that the protocol can hurry for. Cancel-safe.
-    pub(super) async fn awaited(&self) {
-        self.queries.hurry.notified().await;
-    }
-
-    /// A batch is handed to the service, after so many log commands.
-    pub(super) fn executes(&mut self, seq: Seq, position: u64, durable: u64) {
-        self.visible.executes(seq, position);
-        self.durable(durable);
-    }
-
-    /// So many log commands are durable.
-    pub(super) fn durable(&mut self, durable: u64) {
-        self.queries.show(self.visible.durable(durable));
-    }
-
-    /// Another state was installed. A certificate vouches for it.
-    pub(super) fn installed(&mut self, seq: Seq) {
-        self.visible = Visible::up_to(seq);
-        self.queries.show(seq);
     }
 }
 

@@ -4,11 +4,11 @@
 
 use super::admission::Admission;
 use super::data::{self, Data, Past};
-use super::driver::{Driver, Epochs};
 use super::error::RunError;
-use super::keeper::Keeper;
+use super::evidence_writer::EvidenceWriter;
 use super::leave::Successors;
 use super::machine::Machine;
+use super::main_loop::MainLoop;
 use super::member::{Member, OneService};
 use super::narration::Narration;
 use super::options::ReplicaOptions;
@@ -16,7 +16,7 @@ use super::parts::{Base, Parts, failed};
 use super::shutdown::Shutdown;
 use super::stages::Stages;
 use crate::disk_space::{Gauge, measure};
-use crate::files::ReplicaFolder;
+use crate::files::{RecoveringMarker, ReplicaFolder};
 use crate::metrics::Metrics;
 use crate::timers::Timers;
 use crate::verify::{BatchVerifier, CountedSigner, Pool, inputs};
@@ -24,12 +24,11 @@ use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
 use std::time::Duration;
+use synod_driver::{Driver, Recovered};
 use synod_kernel::descriptor::Cluster;
-use synod_kernel::gate::Gate;
 use synod_kernel::process::Memory;
 use synod_kernel::{Input, Process, ReplicaId, Signer};
 use synod_state::StateMachine;
-use synod_state::handover::Numbering;
 use tokio::sync::watch;
 
 /// How long an orderly end waits until queued frames are sent.
@@ -124,8 +123,8 @@ fn open_data(
     if member.services.is_checked() {
         states.executor.digest_writes();
     }
-    let is_witness = member.desk.handover().has_witnessed_switch();
-    data::open(base.folder, (states, is_witness), (base.log_options(&member.options), &base.space), resume)
+    let is_witness = member.coordinator.with(|coordinator| coordinator.has_witnessed_switch());
+    data::open(base.folder, states, is_witness, base.log_options(&member.options), &base.space, resume)
 }
 
 fn run_core<P: Process>(
@@ -135,25 +134,24 @@ fn run_core<P: Process>(
     member: &mut Member,
 ) -> Result<(), RunError> {
     let Base { folder, metrics, space, roster, .. } = base;
-    let (scope, nonce, desk) = (*folder.cluster().scope(), nonce()?, member.desk.clone());
-    let admission = Admission::new(service.clone(), (space.clone(), desk.directory.clone()), metrics.clone());
-    let (data, past) = open_data(base, member, service.clone(), &mut |memory| core.resume(memory, nonce))?;
-    let (numbering, syncs) = (Numbering::new(folder.cluster().start()), data.states.syncs.clone());
-    let start = past.start::<P>(folder, &numbering)?;
-    let Input::Start { records, .. } = &start else { unreachable!("that is the first input") };
+    let (scope, nonce, coordinator) = (*folder.cluster().scope(), nonce()?, member.coordinator.clone());
+    let admission = Admission::new(service.clone(), space.clone(), coordinator.directory.clone(), metrics.clone());
+    let (data, mut past) = open_data(base, member, service.clone(), &mut |memory| core.resume(memory, nonce))?;
+    let (records, syncs) = (past.decode::<P>(folder)?, data.states.syncs.clone());
+    let Past { executed, state, memory, .. } = past;
+    let driver = Driver::new(core, folder.cluster().start(), &Recovered { records: &records, executed, memory });
 
     let ((verified, inputs), verifier) = (inputs(), BatchVerifier::with_tables(folder.cluster()));
     let pool = Pool::start::<P>(member.options.verify_threads.get(), scope, &verifier, (roster, metrics), &verified);
     let (pool, inline) = pool.map_err(failed("start the verification threads"))?;
     drop(verified);
-    let status = watch::Sender::new(numbering.status(core.status()));
+    let status = watch::Sender::new(driver.status());
     metrics.show(&status.borrow());
     let questions = std::mem::take(&mut member.options.questions);
     let (parts, tasks) = base.start(data, member, pool, status.subscribe(), service)?;
-    let Parts { log, executor, queries, outgoing, memory, marker } = parts;
-    let mut driver = Driver {
-        core,
-        gate: Gate::new(records),
+    let Parts { log, executor, queries, outgoing } = parts;
+    let mut main_loop = MainLoop {
+        driver,
         log,
         executor,
         queries,
@@ -168,28 +166,28 @@ fn run_core<P: Process>(
         rules: BTreeMap::new(),
         narration: Narration::default(),
         has_told: false,
-        durable: 0,
-        memory,
-        marker,
+        marker: RecoveringMarker::of(folder.path()),
         successors: Successors::new(base.connectivity.clone(), &scope.membership),
         questions,
-        epochs: Epochs { epoch: scope.domain.epoch, numbering, desk, has_begun: false },
-        keeper: Keeper::new(member.folder.clone()),
+        epoch: scope.domain.epoch,
+        coordinator,
+        evidence: EvidenceWriter::new(member.folder.clone()),
     };
-    let result = base.block_on(Box::pin(driver.run(start, &mut member.shutdown)));
-    driver.outgoing.finish();
+    let result =
+        base.block_on(Box::pin(main_loop.run(Input::Start { records, executed, state }, &mut member.shutdown)));
+    main_loop.outgoing.finish();
     let farewell_max = match member.shutdown.is_requested() {
         _ if member.shutdown.is_crash() => Duration::ZERO,
         true => FAREWELL,
         false => FAREWELL_AT_SWITCH,
     };
-    result.and(base.close(tasks, farewell_max, &mut driver.executor, &mut driver.log))?;
+    result.and(base.close(tasks, farewell_max, &mut main_loop.executor, &mut main_loop.log))?;
     if member.shutdown.is_requested() {
         tracing::info!("replica ended");
     } else {
-        member.states = Some(data::take_back(folder, &mut driver.executor, syncs)?);
+        member.states = Some(data::take_back(folder, &mut main_loop.executor, syncs)?);
     }
-    member.options.questions = driver.questions;
+    member.options.questions = main_loop.questions;
     Ok(())
 }
 

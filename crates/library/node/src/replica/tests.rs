@@ -4,10 +4,10 @@
 
 mod evidence;
 mod full_disks;
+mod handover;
 mod peers;
 mod queries;
 mod stuck_reads;
-mod visitors;
 
 use super::*;
 use crate::client::{Client, ClientOptions};

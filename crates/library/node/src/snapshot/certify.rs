@@ -4,7 +4,7 @@
 //! no state before it. In a quiet cluster, further requests that change nothing bring the next checkpoint about.
 
 use crate::files::SecretSeed;
-use crate::handover::{AskError, Visit};
+use crate::handover::{AskError, HandoverConnection};
 use crate::transport::TlsIdentity;
 use crate::{CallError, Client};
 use std::collections::BTreeMap;
@@ -51,14 +51,14 @@ pub enum SaveError {
 pub(super) struct Certified {
     pub(super) chain: Chain,
     pub(super) certificate: StateCertificate,
-    pub(super) visits: BTreeMap<u16, Visit>,
+    pub(super) connections: BTreeMap<u16, HandoverConnection>,
 }
 
 /// What the replicas have said in one round, by their positions.
 #[derive(Default)]
 struct Round {
     vouchers: BTreeMap<u16, Vec<Voucher>>,
-    visits: BTreeMap<u16, Visit>,
+    connections: BTreeMap<u16, HandoverConnection>,
     refusals: usize,
     complaints: BTreeMap<u16, String>,
 }
@@ -74,13 +74,13 @@ pub(super) async fn certify(
     loop {
         let chain = client.chain();
         let (cluster, members) = (chain.current(), chain.current().scope().membership);
-        let Round { vouchers, mut visits, refusals, complaints } = ask_all(transport, cluster, barrier).await;
+        let Round { vouchers, mut connections, refusals, complaints } = ask_all(transport, cluster, barrier).await;
         let is_last = Instant::now() >= until;
         let wanted = if rounds < CHOOSY_ROUNDS && !is_last { members.strong() } else { members.weak() };
         let certificate = StateCertificate::choose(cluster, &vouchers, barrier);
         if let Some(certificate) = certificate.filter(|certificate| certificate.votes.len() >= wanted) {
-            visits.retain(|position, _| certificate.votes.iter().any(|vote| vote.position == *position));
-            return Ok(Certified { chain: Chain::clone(&chain), certificate, visits });
+            connections.retain(|position, _| certificate.votes.iter().any(|vote| vote.position == *position));
+            return Ok(Certified { chain: Chain::clone(&chain), certificate, connections });
         }
         if refusals >= members.strong() {
             return Err(SaveError::NotAllowed);
@@ -88,7 +88,7 @@ pub(super) async fn certify(
         if is_last {
             return Err(SaveError::Uncertified(listed(&complaints)));
         }
-        drop(visits);
+        drop(connections);
         while reached < next_checkpoint(&client.cluster(), barrier) {
             reached = order_nothing(client, patience).await?;
             until = Instant::now() + patience;
@@ -128,12 +128,12 @@ async fn order_nothing(client: &Client, patience: Duration) -> Result<Seq, SaveE
 async fn ask_all(transport: &SecretSeed, cluster: &Cluster, at_least: Seq) -> Round {
     let (mut round, mut asked) = (Round::default(), JoinSet::new());
     for (position, entry) in (0..).zip(&cluster.contents().replicas) {
-        let (tls, address) = (TlsIdentity::new(transport).visitor(), entry.address.clone());
+        let (tls, address) = (TlsIdentity::new(transport).handover_client(), entry.address.clone());
         round.complaints.insert(position, "it does not answer".to_owned());
         asked.spawn(async move {
             let answered = async {
-                let mut visit = Visit::open(tls, &address, None).await?;
-                visit.ask(&Question::Vouch { at_least }).await.map(|(_, answer)| (visit, answer))
+                let mut connection = HandoverConnection::open(tls, &address, None).await?;
+                connection.ask(&Question::Vouch { at_least }).await.map(|(_, answer)| (connection, answer))
             };
             (position, answered.await)
         });
@@ -141,11 +141,11 @@ async fn ask_all(transport: &SecretSeed, cluster: &Cluster, at_least: Seq) -> Ro
     let mut until = Instant::now() + ANSWER_MAX;
     while let Ok(Some(Ok((position, answered)))) = timeout_at(until, asked.join_next()).await {
         let complaint = match answered {
-            Ok((visit, Answer::Vouchers(vouchers))) => {
+            Ok((connection, Answer::Vouchers(vouchers))) => {
                 let newest =
                     vouchers.last().map(|it| format!("it signs the state {} at {}", it.name.root, it.name.seq));
                 round.vouchers.insert(position, vouchers);
-                round.visits.insert(position, visit);
+                round.connections.insert(position, connection);
                 newest.unwrap_or_else(|| format!("it has saved no checkpoint since {at_least}"))
             }
             Ok((_, Answer::Withheld(why))) => {

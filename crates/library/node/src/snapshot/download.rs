@@ -6,7 +6,7 @@
 use super::certify::{Certified, SaveError, certify, listed};
 use super::format::{Encoder, verify};
 use super::{Backup, Earlier, Header};
-use crate::handover::{AskError, Visit};
+use crate::handover::{AskError, HandoverConnection};
 use crate::{Client, ClientFolder};
 use bytes::Bytes;
 use std::collections::BTreeMap;
@@ -60,7 +60,7 @@ pub struct Progress {
 /// A signer that keeps the state for us.
 struct Source {
     position: u16,
-    visit: Visit,
+    connection: HandoverConnection,
     /// Bytes of entries per second, in its last answer.
     rate: u128,
     answered: Instant,
@@ -81,14 +81,19 @@ impl Download {
     /// # Errors
     /// [`SaveError`].
     pub async fn begin(folder: &ClientFolder, client: &Client, patience: Duration) -> Result<Self, SaveError> {
-        let Certified { chain, certificate, visits } = certify(folder.transport(), client, patience).await?;
-        Ok(Self::new(chain, certificate, visits))
+        let Certified { chain, certificate, connections } = certify(folder.transport(), client, patience).await?;
+        Ok(Self::new(chain, certificate, connections))
     }
 
-    pub(super) fn new(chain: Chain, certificate: StateCertificate, visits: BTreeMap<u16, Visit>) -> Self {
+    pub(super) fn new(
+        chain: Chain,
+        certificate: StateCertificate,
+        connections: BTreeMap<u16, HandoverConnection>,
+    ) -> Self {
         let mut encoder = Encoder::default();
         let header = encoder.header(&Header::Backup(Backup::new(&chain, certificate.clone())));
-        let source = |(position, visit)| Source { position, visit, rate: u128::MAX, answered: Instant::now() };
+        let source =
+            |(position, connection)| Source { position, connection, rate: u128::MAX, answered: Instant::now() };
         Self {
             chain,
             certificate,
@@ -97,7 +102,7 @@ impl Download {
             header: Some(header),
             from: Some(Bytes::new()),
             earlier: None,
-            idle: visits.into_iter().map(source).collect(),
+            idle: connections.into_iter().map(source).collect(),
             asked: JoinSet::new(),
             usual: Duration::ZERO,
             complaints: BTreeMap::new(),
@@ -184,7 +189,7 @@ impl Source {
         let failed = |complaint: &str| (position, complaint.to_owned());
         let range = KeyRange::new(from.clone(), to.clone()).expect("the ends of chunks are short, and ascend");
         let range = base.iter().fold(range, |range, base| range.with_fingerprints(base.fingerprints(&name.root)));
-        let bytes = match timeout(CHUNK_MAX, self.visit.ask(&Question::Chunk { seq: name.seq, range })).await {
+        let bytes = match timeout(CHUNK_MAX, self.connection.ask(&Question::Chunk { seq: name.seq, range })).await {
             Ok(Ok((_, Answer::Chunk(Some(bytes))))) => bytes,
             Ok(Ok(_)) => return Err(failed("it does not send the state that it has signed")),
             Ok(Err(error)) => return Err(failed(&AskError::from(error).to_string())),

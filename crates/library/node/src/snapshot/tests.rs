@@ -4,7 +4,7 @@
 use super::*;
 use crate::files::read_key;
 use crate::fixture::{Site, soon};
-use crate::handover::{Visit, receive, send};
+use crate::handover::{HandoverConnection, receive, send};
 use crate::transport::{PeerDirectory, TlsIdentity};
 use crate::{Client, ClientFolder, ClientOptions};
 use bytes::Bytes;
@@ -74,12 +74,12 @@ const WITHOUT_PROGRESS: Script = |range| {
 /// Fetches the first of those states from signers that follow these scripts. The last one is asked first.
 async fn download_from(site: &Site, scripts: &[Script]) -> Download {
     let (folder, directory) = (ClientFolder::open(&site.made.client).unwrap(), Arc::<PeerDirectory>::default());
-    directory.refresh(folder.chain(), &MerkleMap::new(), [0; 32]);
+    directory.publish(&Arc::new(synod_driver::Directory::new(folder.chain(), &MerkleMap::new(), [0; 32])));
     let identity = TlsIdentity::new(&read_key(&site.folder(0).join("transport.key")).unwrap());
-    let mut visits = BTreeMap::new();
+    let mut connections = BTreeMap::new();
     for (position, &script) in (0..).zip(scripts) {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let (address, tls) = (listener.local_addr().unwrap(), identity.server_for_visitors(directory.clone()));
+        let (address, tls) = (listener.local_addr().unwrap(), identity.handover_server(directory.clone()));
         tokio::spawn(async move {
             let mut stream = TlsAcceptor::from(tls).accept(listener.accept().await.unwrap().0).await.unwrap();
             while let Ok(Question::Chunk { range, .. }) = receive(&mut stream, 1 << 20).await {
@@ -88,11 +88,16 @@ async fn download_from(site: &Site, scripts: &[Script]) -> Download {
                 }
             }
         });
-        let visit = Visit::open(TlsIdentity::new(folder.transport()).visitor(), &address.to_string(), None).await;
-        visits.insert(position, visit.unwrap());
+        let connection = HandoverConnection::open(
+            TlsIdentity::new(folder.transport()).handover_client(),
+            &address.to_string(),
+            None,
+        )
+        .await;
+        connections.insert(position, connection.unwrap());
     }
     let name = StateName { seq: Seq::new(8), root: state(1).root() };
-    Download::new(folder.chain().clone(), StateCertificate { name, votes: Vec::new() }, visits)
+    Download::new(folder.chain().clone(), StateCertificate { name, votes: Vec::new() }, connections)
 }
 
 #[tokio::test]

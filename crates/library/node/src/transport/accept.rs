@@ -107,18 +107,18 @@ impl HandshakeError {
     }
 }
 
-/// The connection of a peer; none if it was that of a visitor, which has been passed on.
+/// The connection of a peer; none if it was a handover connection, which has been passed on.
 type Handshake = Result<Option<(TlsStream<TcpStream>, Address)>, HandshakeError>;
 
 /// Where connections go that ask about epochs.
 #[derive(Clone)]
-pub(crate) struct Visitors {
+pub(crate) struct HandoverListener {
     /// The TLS configuration for them.
     pub(crate) tls: Arc<ServerConfig>,
     /// Takes each with the key that it has proved. A connection is dropped if too many wait.
     pub(crate) connections: mpsc::Sender<(TlsStream<TcpStream>, [u8; 32])>,
     /// Whether no protocol runs, so that all other connections are dropped without a verdict on their keys.
-    pub(crate) are_alone: bool,
+    pub(crate) is_alone: bool,
 }
 
 /// What the tasks that handle connections need.
@@ -129,7 +129,7 @@ pub(crate) struct Acceptor<K> {
     /// The keys of peers that may connect.
     pub(crate) directory: Arc<PeerDirectory>,
     /// Takes questions about epochs.
-    pub(crate) visitors: Option<Visitors>,
+    pub(crate) handover: Option<HandoverListener>,
     /// The limits of connections.
     pub(crate) limits: Limits,
     /// The established connections.
@@ -233,17 +233,17 @@ impl<K: Sink> Acceptor<K> {
 
     async fn identify(&self, socket: TcpStream) -> Handshake {
         let begun = LazyConfigAcceptor::new(Default::default(), socket).await.map_err(HandshakeError::from_io)?;
-        let is_visit = begun.client_hello().alpn().into_iter().flatten().any(|protocol| protocol == HANDOVER_ALPN);
-        let visitors = self.visitors.as_ref().filter(|_| is_visit);
-        if !is_visit && self.visitors.as_ref().is_some_and(|visitors| visitors.are_alone) {
+        let is_handover = begun.client_hello().alpn().into_iter().flatten().any(|protocol| protocol == HANDOVER_ALPN);
+        let handover = self.handover.as_ref().filter(|_| is_handover);
+        if !is_handover && self.handover.as_ref().is_some_and(|handover| handover.is_alone) {
             return Ok(None);
         }
-        let tls = visitors.map_or(&self.tls, |visitors| &visitors.tls).clone();
+        let tls = handover.map_or(&self.tls, |handover| &handover.tls).clone();
         let stream = begun.into_stream(tls).await.map_err(HandshakeError::from_io)?;
         let key = proved_key(stream.get_ref().1.peer_certificates()).ok_or(HandshakeError::UnknownKey)?;
-        match visitors {
-            Some(visitors) => {
-                visitors.connections.try_send((stream, key)).map(|()| None).or(Err(HandshakeError::Crowded))
+        match handover {
+            Some(handover) => {
+                handover.connections.try_send((stream, key)).map(|()| None).or(Err(HandshakeError::Crowded))
             }
             None => Ok(Some((stream, self.directory.find(&key).ok_or(HandshakeError::UnknownKey)?))),
         }

@@ -26,7 +26,7 @@ mod socket;
 mod strangers;
 mod tls;
 
-pub(crate) use accept::{Acceptor, Visitors, warn_if_heard_here_only, was_over};
+pub(crate) use accept::{Acceptor, HandoverListener, warn_if_heard_here_only, was_over};
 pub(crate) use addresses::Addresses;
 pub(crate) use bucket::Bucket;
 pub(crate) use connection::{Origin, Permits, Refusal, Sink};
@@ -37,7 +37,7 @@ pub use frames::{FrameError, FrameReader};
 pub use limits::Limits;
 pub(crate) use limits::{MAX_CLIENT_REPLY, clients_memory, replicas_memory};
 pub(crate) use members::MemberAddresses;
-pub(crate) use peers::{PeerDirectory, Visitor};
+pub(crate) use peers::PeerDirectory;
 pub(crate) use queue::{Closing, SendQueue, Weight};
 pub(crate) use roster::Roster;
 pub(crate) use socket::{adopt as adopt_socket, prepare as prepare_socket};

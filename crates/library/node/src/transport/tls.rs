@@ -80,16 +80,16 @@ impl TlsIdentity {
         self.listening(Accepted::Directory(directory))
     }
 
-    /// The configuration for listening to questions about epochs: accepts every visitor in `directory`.
-    pub(crate) fn server_for_visitors(&self, directory: Arc<PeerDirectory>) -> Arc<ServerConfig> {
-        let mut config = Arc::unwrap_or_clone(self.listening(Accepted::Visitors(directory)));
+    /// The configuration for listening to questions about epochs: accepts every key with a role in `directory`.
+    pub(crate) fn handover_server(&self, directory: Arc<PeerDirectory>) -> Arc<ServerConfig> {
+        let mut config = Arc::unwrap_or_clone(self.listening(Accepted::Handover(directory)));
         config.alpn_protocols = vec![HANDOVER_ALPN.to_vec()];
         Arc::new(config)
     }
 
     /// The configuration for asking about epochs. It accepts any key, because the replica may have rotated its own; the
     /// caller decides what an answer under that key is worth.
-    pub(crate) fn visitor(&self) -> Arc<ClientConfig> {
+    pub(crate) fn handover_client(&self) -> Arc<ClientConfig> {
         self.dialling(Accepted::Anyone, HANDOVER_ALPN)
     }
 
@@ -133,7 +133,7 @@ impl TlsIdentity {
 enum Accepted {
     Anyone,
     Directory(Arc<PeerDirectory>),
-    Visitors(Arc<PeerDirectory>),
+    Handover(Arc<PeerDirectory>),
     Exactly([u8; 32]),
 }
 
@@ -151,7 +151,7 @@ impl Pinned {
         let is_known = match &self.accepted {
             Accepted::Anyone => true,
             Accepted::Directory(directory) => directory.find(&key).is_some(),
-            Accepted::Visitors(directory) => directory.visitor(&key).is_some(),
+            Accepted::Handover(directory) => directory.role(&key).is_some(),
             Accepted::Exactly(expected) => key == *expected,
         };
         let unknown = Error::InvalidCertificate(CertificateError::ApplicationVerificationFailure);

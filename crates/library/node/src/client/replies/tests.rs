@@ -27,7 +27,7 @@ fn a_replica_is_believed_for_its_signature_or_on_its_connection() {
     let verifier = CountedVerifier::new(BatchVerifier::new(cluster), &Metrics::default());
     let believes = |evidence, from| {
         let replies = Replies {
-            rumour: Arc::default(),
+            later_epoch: Arc::default(),
             scope,
             protocol: 1,
             evidence,

@@ -33,7 +33,7 @@ impl Site {
         let queries = Arc::new(Queries::new(DOMAIN, 1, ReplicaId::new(0)));
         let (work, asked) = mpsc::channel();
         queries.open(work);
-        queries.prepared(Some(Seq::new(frontier)));
+        queries.prepared(Some(Seq::new(frontier)), false);
         let client = Address::Client(ClientId::new([7; 32]));
         let queue = Arc::new(SendQueue::dropping(QUEUE_BYTES, 1000));
         let counters = Metrics::default().peer(client);

@@ -96,10 +96,17 @@ fn started_with<M: StateMachine>(disk: &SlowDisk, machine: M) -> (ExecutorThread
     let metrics = Arc::new(Metrics::default());
     let domain = Domain { cluster: Digest::ZERO, epoch: Epoch::new(0) };
     let notifier = Arc::new(Notifier::new(Header { domain, protocol: 1, kind: FrameKind::Status }));
-    let others = (notifier, Arc::new(Queries::new(domain, 1, ReplicaId::new(0))), DiskSpace::unknown(&metrics));
-    let observer: Observer<M, SlowDisk> = Box::new(|_, _| {});
-    let parts = (executor, saver, observer);
-    (ExecutorThread::start(parts, ("here".into(), None), inspection, metrics.clone(), others).unwrap(), metrics)
+    let surroundings = Surroundings {
+        path: "here".into(),
+        checks: None,
+        inspection,
+        metrics: metrics.clone(),
+        notifier,
+        queries: Arc::new(Queries::new(domain, 1, ReplicaId::new(0))),
+        space: DiskSpace::unknown(&metrics),
+        observe: Box::new(drop),
+    };
+    (ExecutorThread::start(executor, saver, surroundings).unwrap(), metrics)
 }
 
 fn started(disk: &SlowDisk) -> ExecutorThread {
@@ -123,7 +130,7 @@ fn advance(seq: u64) -> [Task; 3] {
 
 async fn next(thread: &mut ExecutorThread) -> Completion {
     loop {
-        if let Some((completion, _)) = soon(thread.done()).await.unwrap() {
+        if let Some(completion) = soon(thread.done()).await.unwrap().completion {
             return completion;
         }
     }
@@ -190,7 +197,7 @@ async fn more_states_than_may_wait_come_through() {
     disk.pass();
     let mut completions = Vec::new();
     while thread.pending() > 0 {
-        completions.extend(soon(thread.done()).await.unwrap().map(|(completion, _)| completion));
+        completions.extend(soon(thread.done()).await.unwrap().completion);
     }
     let seqs = |wanted: fn(&Completion) -> Option<Seq>| completions.iter().filter_map(wanted).map(Seq::get);
     assert!(

@@ -103,14 +103,15 @@ pub(super) async fn failing_site(limits: Limits, failures: usize, code: i32) -> 
     let roster = Arc::new(Roster::new(limits.clone(), connectivity.clone(), metrics.clone()));
     let (sender, received) = mpsc::unbounded_channel();
     let directory = Arc::new(PeerDirectory::default());
-    directory.refresh(replica.chain(), &synod_state::map::MerkleMap::new(), replica.entry().transport_key);
+    let (state, own) = (synod_state::map::MerkleMap::new(), replica.entry().transport_key);
+    directory.publish(&Arc::new(synod_driver::Directory::new(replica.chain(), &state, own)));
     let tls = TlsIdentity::new(replica.transport()).server(directory.clone());
     let (metrics_kept, roster_kept) = (metrics.clone(), roster.clone());
     let members = Arc::new(MemberAddresses::default());
     let acceptor = Acceptor {
         tls,
         directory,
-        visitors: None,
+        handover: None,
         roster,
         metrics,
         members: members.clone(),

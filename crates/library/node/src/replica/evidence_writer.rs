@@ -1,6 +1,6 @@
 //! Copies the evidence that a protocol finds into files, which outlast its log.
 //!
-//! Each file is written by a thread of its own, so there are at most as many threads as replicas. The keeper waits for
+//! Each file is written by a thread of its own, so there are at most as many threads as replicas. The writer waits for
 //! them when its epoch ends, which is before the next epoch removes the log. No failure here stops the replica.
 
 use crate::files::{EvidenceFolder, ReplicaFolder};
@@ -16,13 +16,13 @@ use synod_state::evidence::{EvidenceFile, EvidenceId};
 const RETRY: Duration = Duration::from_secs(10);
 
 /// Keeps the evidence of one epoch. Dropping it waits until each file is durable or has failed a last time.
-pub(super) struct Keeper {
+pub(super) struct EvidenceWriter {
     folder: Arc<ReplicaFolder>,
     /// Each thread, and what tells it by being dropped that the epoch ends.
     writers: Vec<(JoinHandle<()>, Sender<Infallible>)>,
 }
 
-impl Keeper {
+impl EvidenceWriter {
     /// For the newest epoch in this folder.
     pub(super) fn new(folder: Arc<ReplicaFolder>) -> Self {
         Self { folder, writers: Vec::new() }
@@ -39,7 +39,7 @@ impl Keeper {
     }
 }
 
-impl Drop for Keeper {
+impl Drop for EvidenceWriter {
     fn drop(&mut self) {
         for (writer, end) in self.writers.drain(..) {
             drop(end);

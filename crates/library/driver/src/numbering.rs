@@ -1,15 +1,15 @@
 //! Hides from a protocol that it is not the first instance of its cluster.
 //!
 //! Every instance numbers its batches from 1, and takes the state that it starts from for the empty one. Services,
-//! checkpoints and clients see numbers that go on from epoch to epoch. A driver passes all tasks and completions
+//! checkpoints and clients see numbers that go on from epoch to epoch. The driver passes all inputs and tasks
 //! through here.
 
 use alloc::collections::BTreeSet;
-use synod_kernel::{Completion, Seq, Status, Task};
+use synod_kernel::{Completion, Input, Process, Seq, Status, Task};
 
 /// Translates between the sequence numbers of one instance and those of the cluster.
 #[derive(Clone, Debug)]
-pub struct Numbering {
+pub(crate) struct Numbering {
     start: Seq,
     /// The checkpoints that the protocol has asked for and not heard of. Its window bounds them.
     asked: BTreeSet<Seq>,
@@ -19,27 +19,27 @@ pub struct Numbering {
 
 impl Numbering {
     /// For the instance that starts from the state with this sequence number.
-    pub fn new(start: Seq) -> Self {
+    pub(crate) fn new(start: Seq) -> Self {
         Self { start, asked: BTreeSet::new(), closed: None }
     }
 
     /// The cluster's number for a number of the instance.
-    pub fn of_cluster(&self, seq: Seq) -> Seq {
+    pub(crate) fn of_cluster(&self, seq: Seq) -> Seq {
         seq.plus(self.start.get())
     }
 
     /// The instance's number for a number of the cluster.
-    pub fn of_instance(&self, seq: Seq) -> Seq {
+    fn of_instance(&self, seq: Seq) -> Seq {
         seq.minus(self.start.get())
     }
 
     /// The status of the instance with the cluster's numbers.
-    pub fn status(&self, status: Status) -> Status {
+    pub(crate) fn status(&self, status: Status) -> Status {
         Status { executed: self.of_cluster(status.executed), checkpoint: self.of_cluster(status.checkpoint), ..status }
     }
 
     /// Translates a task of the protocol.
-    pub fn task(&mut self, mut task: Task) -> Task {
+    pub(crate) fn task(&mut self, mut task: Task) -> Task {
         match &mut task {
             Task::Execute { seq, .. }
             | Task::Speculate { seq, .. }
@@ -61,13 +61,23 @@ impl Numbering {
 
     /// The task that makes a closed state durable, once for each such state. It has to pass the gate like a task of the
     /// protocol: a replica counts its own votes before they are durable, and must not sign what it may yet forget.
-    pub fn close(&mut self, closed: Option<Seq>) -> Option<Task> {
+    pub(crate) fn close(&mut self, closed: Option<Seq>) -> Option<Task> {
         let is_new = core::mem::replace(&mut self.closed, closed) != closed;
         closed.filter(|_| is_new).map(|seq| Task::Checkpoint { seq })
     }
 
-    /// Translates a completion for the protocol. None if the protocol has not asked for it.
-    pub fn completion(&mut self, mut completion: Completion) -> Option<Completion> {
+    /// Translates an input for the protocol. None if it is a completion that the protocol has not asked for.
+    pub(crate) fn input<P: Process>(&mut self, input: Input<P>) -> Option<Input<P>> {
+        match input {
+            Input::Start { records, executed, state } => {
+                Some(Input::Start { records, executed: self.of_instance(executed), state })
+            }
+            Input::Done(completion) => self.completion(completion).map(Input::Done),
+            Input::Deliver { .. } | Input::Request { .. } | Input::Timeout(_) => Some(input),
+        }
+    }
+
+    fn completion(&mut self, mut completion: Completion) -> Option<Completion> {
         if let Completion::CheckpointTaken { seq, .. } = completion {
             let was_asked = self.asked.contains(&seq);
             self.asked = self.asked.split_off(&seq.next());

@@ -2,7 +2,7 @@
 //!
 //! The state says when that is due, so a restart forgets nothing. While no ballot is due, nothing is connected or sent.
 
-use super::{Desk, now_ms};
+use super::{SharedCoordinator, now_ms};
 use crate::{Client, ClientOptions};
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,16 +15,17 @@ const WAIT_MAX: Duration = Duration::from_secs(60);
 const PAUSE: Duration = Duration::from_secs(1);
 
 /// Never returns.
-pub(super) async fn run(desk: Arc<Desk>) {
-    let mut next_expiry = desk.next_expiry.subscribe();
+pub(super) async fn run(shared: Arc<SharedCoordinator>) {
+    let mut situations = shared.situations();
     loop {
-        let left = next_expiry.borrow_and_update().map_or(u64::MAX, |due_ms| due_ms.saturating_sub(now_ms()));
+        let next_expiry_ms = situations.borrow_and_update().next_expiry_ms;
+        let left = next_expiry_ms.map_or(u64::MAX, |due_ms| due_ms.saturating_sub(now_ms()));
         if left > 0 {
             // Either way it is time to look again.
-            let _ = timeout(Duration::from_millis(left).min(WAIT_MAX), next_expiry.changed()).await;
+            let _ = timeout(Duration::from_millis(left).min(WAIT_MAX), situations.changed()).await;
             continue;
         }
-        match desk.folder().own_client() {
+        match shared.folder().own_client() {
             Ok(folder) => {
                 let options = ClientOptions::new(folder.cluster().contents().protocol.number());
                 let client = Client::connect_without_proofs(&folder, options).await;

@@ -3,7 +3,7 @@
 use crate::files::{SecretSeed, read_key};
 use crate::fixture::{Site, soon};
 use crate::genesis::new_seed;
-use crate::handover::{AskError, Visit, ask, receive};
+use crate::handover::{AskError, HandoverConnection, ask, receive};
 use crate::transport::TlsIdentity;
 use std::io::ErrorKind;
 use std::time::Duration;
@@ -16,10 +16,11 @@ const SURVEY: Question = Question::Survey { epoch: Epoch::new(0), wants_states: 
 /// How many states the holder of a key is offered, and whether it gets a chunk of the first one.
 async fn fetch_with(site: &Site, key: &SecretSeed) -> (usize, bool) {
     let address = site.address(0).to_string();
-    let mut visit = soon(Visit::open(TlsIdentity::new(key).visitor(), &address, None)).await.unwrap();
-    let (_, Answer::Report(report)) = soon(visit.ask(&SURVEY)).await.unwrap() else { panic!("no report") };
+    let mut connection =
+        soon(HandoverConnection::open(TlsIdentity::new(key).handover_client(), &address, None)).await.unwrap();
+    let (_, Answer::Report(report)) = soon(connection.ask(&SURVEY)).await.unwrap() else { panic!("no report") };
     let chunk = Question::Chunk { seq: Seq::default(), range: KeyRange::all() };
-    (report.states.len(), matches!(soon(visit.ask(&chunk)).await.unwrap(), (_, Answer::Chunk(Some(_)))))
+    (report.states.len(), matches!(soon(connection.ask(&chunk)).await.unwrap(), (_, Answer::Chunk(Some(_)))))
 }
 
 #[tokio::test]

@@ -1,5 +1,5 @@
-//! The main loop of a replica: passes one input after the other to the protocol, and performs its effects as the gate
-//! releases them.
+//! The main loop of a replica: passes one input after the other to the [`Driver`], and performs the effects that the
+//! driver lets out.
 //!
 //! The loop never blocks on an effect: slow work is done by other threads and comes back as an input. When many
 //! effects, log commands or tasks are pending, it takes no more requests, so that there is capacity for messages of
@@ -7,16 +7,16 @@
 //! always served, so it cannot deadlock.
 
 use super::admission::Admission;
-use super::desk::Desk;
+use super::coordination::SharedCoordinator;
 use super::durability;
 use super::error::RunError;
-use super::executor_thread::ExecutorThread;
-use super::keeper::Keeper;
+use super::evidence_writer::EvidenceWriter;
+use super::executor_thread::{Done, ExecutorThread};
 use super::leave::{Leave, Successors};
 use super::log_thread::LogThread;
 use super::narration::{Lines, Narration};
 use super::outgoing::Outgoing;
-use super::queries::Progress;
+use super::queries::Queries;
 use super::shutdown::Shutdown;
 use super::stages::Stages;
 use super::waiting::Questions;
@@ -28,10 +28,9 @@ use prometheus_client::metrics::counter::Counter;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Instant as StdInstant;
-use synod_kernel::gate::{Admitted, Gate};
-use synod_kernel::process::{MemoryNote, Note};
-use synod_kernel::{Completion, Effect, Epoch, Input, Outbox, Process, ReplicaState, Status, Task};
-use synod_state::handover::Numbering;
+use synod_driver::{Driver, EpochCoordinator, News, Output};
+use synod_kernel::process::Note;
+use synod_kernel::{Completion, Effect, Epoch, Input, Outbox, Process, Status, Task};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until};
 
@@ -63,10 +62,9 @@ impl Intake {
     }
 }
 
-/// The protocol, and everything that its effects need.
-pub(super) struct Driver<P: Process> {
-    pub(super) core: P,
-    pub(super) gate: Gate<P>,
+/// The driver of one epoch, and everything that its effects need.
+pub(super) struct MainLoop<P: Process> {
+    pub(super) driver: Driver<P>,
     pub(super) log: LogThread,
     pub(super) executor: ExecutorThread,
     pub(super) outgoing: Outgoing,
@@ -81,38 +79,25 @@ pub(super) struct Driver<P: Process> {
     pub(super) narration: Narration,
     /// Whether the protocol has logged anything since the status was last shown.
     pub(super) has_told: bool,
-    /// How many log commands are durable.
-    pub(super) durable: u64,
-    /// Whether the protocol has forgotten what it promised.
-    pub(super) memory: MemoryNote,
-    /// Where that is kept.
+    /// Says whether the protocol has forgotten what it promised.
     pub(super) marker: RecoveringMarker,
     pub(super) successors: Successors,
     pub(super) questions: Questions,
     /// Clients whose reads are not ordered go by what this replica has prepared.
-    pub(super) queries: Progress,
-    pub(super) epochs: Epochs,
-    pub(super) keeper: Keeper,
-}
-
-/// What a driver has to do with epochs.
-pub(super) struct Epochs {
-    /// The epoch of this instance.
+    pub(super) queries: Arc<Queries>,
     pub(super) epoch: Epoch,
-    pub(super) numbering: Numbering,
-    pub(super) desk: Arc<Desk>,
-    /// Whether the protocol has found enough other members to take part.
-    pub(super) has_begun: bool,
+    pub(super) coordinator: Arc<SharedCoordinator>,
+    pub(super) evidence: EvidenceWriter,
 }
 
-impl<P: Process> Driver<P> {
+impl<P: Process> MainLoop<P> {
     /// Runs until the replica is told to end, the epoch has ended, or something fails without which it cannot go on.
     pub(super) async fn run(&mut self, start: Input<P>, shutdown: &mut Shutdown) -> Result<(), RunError> {
         let (mut messages, mut requests) = (Vec::new(), Vec::new());
         let mut leave: Option<Leave> = None;
         let alarm = sleep_until(Instant::now());
-        let (mut duty, epoch) = (self.epochs.desk.duty.subscribe(), self.epochs.epoch);
-        let switch = async move { drop(duty.wait_for(|(known, _)| *known > epoch).await) };
+        let (mut situations, epoch) = (self.coordinator.situations(), self.epoch);
+        let switch = async move { drop(situations.wait_for(|situation| situation.epoch > epoch).await) };
         tokio::pin!(alarm, switch);
         self.step(start)?;
         loop {
@@ -134,18 +119,14 @@ impl<P: Process> Driver<P> {
                 }
                 () = &mut switch => return Ok(()),
                 durable = self.log.changed() => self.on_durable(durable?),
-                completion = self.executor.done() => {
-                    if let Some((completion, at)) = completion? {
-                        self.on_completion(completion, at)?;
-                    }
-                }
+                done = self.executor.done() => self.on_done(done?)?,
                 () = &mut alarm, if next.is_some() => {
                     if let Some(timer) = self.timers.fire(Instant::now()) {
                         self.step(Input::Timeout(timer))?;
                     }
                 }
                 () = self.queries.awaited() => self.hurry(),
-                answer = self.questions.next() => drop(answer.send(self.core.waiting())),
+                answer = self.questions.next() => drop(answer.send(self.driver.process().waiting())),
                 Some(()) = self.inline.verify_next(), if for_messages => {
                     // Before the next one is verified, which this one may make needless.
                     if let Ok(message) = self.inputs.messages.try_recv() {
@@ -200,72 +181,68 @@ impl<P: Process> Driver<P> {
     }
 
     fn intake(&self) -> Intake {
-        Intake::beside(self.gate.held(), self.gate.commanded() - self.durable, self.executor.pending())
+        let gate = self.driver.gate();
+        Intake::beside(gate.held(), gate.commanded() - gate.position(), self.executor.pending())
     }
 
     fn on_durable(&mut self, durable: u64) {
-        self.durable = durable;
-        self.gate.durable(durable);
-        self.queries.durable(durable);
-        if self.memory.is_over(durable)
+        if self.driver.durable(durable)
             && let Err(error) = self.marker.remove()
         {
             tracing::warn!("{error}; until then this replica recovers again whenever it starts");
         }
-        while let Some((position, effect)) = self.gate.release_with_position() {
-            self.perform(effect, position);
+        self.queries.show(self.driver.visible());
+        while let Some(output) = self.driver.release() {
+            self.carry_out(output);
         }
     }
 
-    /// Passes the completion of a task to the protocol. `at` is when the executor finished.
-    fn on_completion(&mut self, completion: Completion, at: StdInstant) -> Result<(), RunError> {
+    /// Passes the completion of a task to the protocol, if the task has one.
+    fn on_done(&mut self, done: Done) -> Result<(), RunError> {
+        let Done { completion: Some(completion), closed, at } = done else { return Ok(()) };
         match &completion {
             Completion::Executed { seq, .. } => self.stages.executed(*seq, at),
             Completion::CheckpointTaken { seq, state } => tracing::info!("checkpoint at {seq}: state {state}"),
-            Completion::Installed { seq, state } => {
-                tracing::info!("installed the state at {seq}: {state}");
-                self.queries.installed(*seq);
-            }
+            Completion::Installed { seq, state } => tracing::info!("installed the state at {seq}: {state}"),
             Completion::Recalled { .. }
             | Completion::ChunkRead { .. }
             | Completion::TransferBegun { .. }
             | Completion::ChunkStored { .. }
             | Completion::RolledBack { .. } => {}
         }
-        if let Some(completion) = self.epochs.numbering.completion(completion) {
-            self.step(Input::Done(completion))?;
-        }
-        if let Some(task) = self.epochs.numbering.close(self.epochs.desk.closed()) {
-            self.pass(Effect::Ask(task));
+        self.step(Input::Done(completion))?;
+        if let Some(output) = self.driver.save_if_closed(closed) {
+            self.carry_out(output);
         }
         Ok(())
     }
 
     fn step(&mut self, input: Input<P>) -> Result<(), RunError> {
         let mut out = Outbox::default();
-        self.stages.order.time(|| self.core.step(input, &mut out));
-        self.inputs.set_stale_filter(self.core.settled());
+        let News { has_forgotten, has_begun } = self.stages.order.time(|| self.driver.step(input, &mut out));
+        self.inputs.set_stale_filter(self.driver.process().settled());
         // Before any message leaves, so that nobody knows of a decision that this replica helped to make before this.
         self.publish();
-        let has_forgotten = self.core.has_forgotten();
-        if self.memory.must_write(has_forgotten) {
+        if has_forgotten {
             self.marker.write()?;
         }
+        if has_begun {
+            self.coordinator.with(EpochCoordinator::witness);
+        }
         self.admit(out);
-        self.memory.admitted(has_forgotten, self.gate.commanded());
         Ok(())
     }
 
-    /// Tells reads what they have to wait for.
-    fn publish(&self) {
-        let frontier = self.core.frontier().map(|seq| self.epochs.numbering.of_cluster(seq));
-        self.queries.prepared(frontier, self.core.can_hurry());
+    /// Tells reads what they have to wait for, and which states they may show.
+    fn publish(&mut self) {
+        self.queries.prepared(self.driver.frontier(), self.driver.process().can_hurry());
+        self.queries.show(self.driver.visible());
     }
 
     /// A read waits for a decision that the protocol has put off.
     fn hurry(&mut self) {
         let mut out = Outbox::default();
-        self.core.hurry(&mut out);
+        self.driver.hurry(&mut out);
         self.publish();
         self.admit(out);
     }
@@ -277,30 +254,26 @@ impl<P: Process> Driver<P> {
         }
         if leave.handed_over.is_none() {
             let mut out = Outbox::default();
-            let is_done = self.core.hand_over(&mut out);
+            let is_done = self.driver.hand_over(&mut out);
             self.admit(out);
-            leave.handed_over = is_done.then(|| self.gate.commanded());
+            leave.handed_over = is_done.then(|| self.driver.gate().commanded());
         }
         // The last messages leave only when the log is durable up to that position.
-        leave.handed_over.is_some_and(|position| position <= self.durable)
+        leave.handed_over.is_some_and(|position| position <= self.driver.gate().position())
     }
 
     fn admit(&mut self, mut out: Outbox<P>) {
         for effect in out.take() {
-            let effect = match effect {
-                Effect::Ask(task) => Effect::Ask(self.epochs.numbering.task(task)),
-                other => other,
-            };
-            self.pass(effect);
+            if let Some(output) = self.driver.admit(effect) {
+                self.carry_out(output);
+            }
         }
     }
 
-    /// Passes an effect through the gate.
-    fn pass(&mut self, effect: Effect<P>) {
-        match self.gate.admit(effect) {
-            Admitted::Now(effect) => self.perform(effect, self.gate.commanded()),
-            Admitted::Log(command) => self.log.command(command),
-            Admitted::Held | Admitted::Elided => {}
+    fn carry_out(&mut self, output: Output<P>) {
+        match output {
+            Output::Log(command) => self.log.command(command),
+            Output::Effect { effect, position } => self.perform(effect, position),
         }
     }
 
@@ -327,9 +300,7 @@ impl<P: Process> Driver<P> {
                 if let Task::Execute { batch, .. } | Task::Speculate { batch, .. } = &task {
                     self.stages.decided(batch);
                 }
-                if let Task::Execute { seq, .. } = &task {
-                    self.queries.executes(*seq, position, self.durable);
-                }
+                self.queries.show(self.driver.visible());
                 self.executor.ask(task);
             }
             Effect::Applied(rule) => {
@@ -357,16 +328,13 @@ impl<P: Process> Driver<P> {
     fn show(&mut self) {
         let metrics = &self.metrics;
         let count = |count: usize| i64::try_from(count).unwrap_or(i64::MAX);
-        metrics.held_effects.set(count(self.gate.held()));
-        metrics.log_queue.set(i64::try_from(self.gate.commanded() - self.durable).unwrap_or(i64::MAX));
+        let gate = self.driver.gate();
+        metrics.held_effects.set(count(gate.held()));
+        metrics.log_queue.set(i64::try_from(gate.commanded() - gate.position()).unwrap_or(i64::MAX));
         metrics.task_queue.set(count(self.executor.pending()));
         metrics.input_queue.set(count(self.inputs.len()));
         let has_told = std::mem::take(&mut self.has_told);
-        let new = self.epochs.numbering.status(self.core.status());
-        if !self.epochs.has_begun && new.replica_state() == Some(ReplicaState::Normal) {
-            self.epochs.has_begun = true;
-            self.epochs.desk.witness(self.epochs.epoch);
-        }
+        let new = self.driver.status();
         let old = self.status.borrow().clone();
         if new == old {
             return;
@@ -384,8 +352,8 @@ impl<P: Process> Driver<P> {
         }
         for culprit in new.accused.iter().filter(|id| !old.accused.contains(id)) {
             tracing::warn!("replica {culprit} signed contradictory statements: there is evidence against it");
-            if let Some(evidence) = self.core.evidence_against(*culprit) {
-                self.keeper.keep(*culprit, evidence);
+            if let Some(evidence) = self.driver.process().evidence_against(*culprit) {
+                self.evidence.keep(*culprit, evidence);
             }
         }
         metrics.show(&new);

@@ -1,0 +1,197 @@
+//! Takes a replica from epoch to epoch. [`Handover`] has the rules, and this module applies them to what happens.
+
+mod answering;
+mod asking;
+mod observer;
+mod trial;
+
+pub use answering::Asker;
+pub use asking::Round;
+pub use observer::{Observation, Observer};
+pub use trial::{MigrationTrial, TrialError};
+
+use crate::directory::Directory;
+use alloc::collections::BTreeMap;
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+use answering::Backups;
+use asking::Schedule;
+use synod_kernel::change::Chain;
+use synod_kernel::ed25519::SecretKey;
+use synod_kernel::{Epoch, ReplicaId, Seq};
+use synod_state::governance::Records;
+use synod_state::handover::{Duty, Handover};
+use synod_state::map::{MerkleMap, Snapshot};
+use trial::Trials;
+
+/// All that one replica knows and decides about epochs.
+///
+/// After each call, whoever does the I/O looks at the [`Situation`], and acts on what has changed.
+///
+/// # A change, step by step
+/// 1. `synod change apply` has the *announcement* ordered. The replica executes it, and [`observe`](Self::observe) adds
+///    the newcomers to the [`Directory`].
+/// 2. A newcomer has the duty to fetch. [`poll`](Self::poll) gives it questions for the members, which they answer with
+///    [`survey`](Self::survey) and [`Asker::chunk`]. It passes the answers to [`hear`](Self::hear), and saves what
+///    [`take_fetched`](Self::take_fetched) returns.
+/// 3. The command asks each replica of the successor for its [`consent`](Self::consent). If the service changes, the
+///    replica first runs a [`trial`](Self::trial) of the migration.
+/// 4. The command has the *switch* ordered, with the consents. Executing it closes the state, which
+///    [`Driver::save_if_closed`](crate::Driver::save_if_closed) has saved.
+/// 5. [`observe`](Self::observe) learns that the closed state is durable, and the replica signs the closing statement.
+///    It polls the others for their signatures. A strong quorum of them makes the link, which extends the chain.
+/// 6. The situation now has a later epoch. The replica ends the old protocol, makes the [`chain`](Self::chain) durable,
+///    and tells [`rest`](Self::rest).
+/// 7. Its duty is to run, unless it has left or has to fetch the closed state first. [`OwnPast`](crate::OwnPast) says
+///    how the new protocol starts, and the replica tells [`run`](Self::run). The protocol then casts its first vote.
+#[derive(Debug)]
+pub struct EpochCoordinator {
+    handover: Handover,
+    policy: Policy,
+    /// The chain on the disk. The handover may know later epochs.
+    durable_chain: Chain,
+    transport_key: [u8; 32],
+    directory: Arc<Directory>,
+    /// None while no protocol runs.
+    running: Option<Running>,
+    /// A state that was fetched and is not durable yet.
+    fetched: Option<(Seq, Snapshot)>,
+    schedule: Schedule,
+    backups: Backups,
+}
+
+/// What the services of a program ask of the handover.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Policy {
+    /// Whether a client that may read everything may also fetch the whole state.
+    pub shows_all_to_readers: bool,
+    /// Whether a migration is tried twice, and only on the state in which its change was announced.
+    pub checks_migrations: bool,
+}
+
+/// What is known while a protocol runs.
+#[derive(Debug)]
+struct Running {
+    id: ReplicaId,
+    is_change_announced: bool,
+    next_expiry_ms: Option<u64>,
+    trials: Trials,
+}
+
+/// What a replica has to do now.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Situation {
+    /// The newest epoch that is known. A protocol of an earlier epoch has to end.
+    pub epoch: Epoch,
+    /// What the replica has to do in that epoch.
+    pub duty: Duty,
+    /// Whether a fetched state waits to be saved.
+    pub has_fetched: bool,
+    /// Whether clients wait for the handover, so that the next poll should come at once.
+    pub is_urgent: bool,
+    /// When the replica has to report that a ballot has expired, in milliseconds since 1970.
+    pub next_expiry_ms: Option<u64>,
+}
+
+impl EpochCoordinator {
+    /// A replica with this durable chain, these voting keys and these durable states. It admits nobody until it is
+    /// told to [`rest`](Self::rest).
+    pub fn new(chain: Chain, keys: Vec<SecretKey>, states: BTreeMap<Seq, Snapshot>, policy: Policy) -> Self {
+        Self {
+            handover: Handover::new(chain.clone(), keys, states),
+            policy,
+            durable_chain: chain,
+            transport_key: [0; 32],
+            directory: Arc::default(),
+            running: None,
+            fetched: None,
+            schedule: Schedule::default(),
+            backups: Backups::default(),
+        }
+    }
+
+    /// What the replica has to do now.
+    pub fn situation(&self) -> Situation {
+        Situation {
+            epoch: self.chain().epoch(),
+            duty: self.handover.duty(),
+            has_fetched: self.fetched.is_some(),
+            is_urgent: self.handover.is_urgent(),
+            next_expiry_ms: self.running.as_ref().and_then(|running| running.next_expiry_ms),
+        }
+    }
+
+    /// The chain, as far as it is known. It has to be durable before a new epoch runs.
+    pub fn chain(&self) -> &Chain {
+        self.handover.chain()
+    }
+
+    /// Who holds each transport key. It is replaced as a whole when anything in it changes.
+    pub fn directory(&self) -> &Arc<Directory> {
+        &self.directory
+    }
+
+    /// Whether this process has seen the epoch before the newest one running.
+    pub fn has_witnessed_switch(&self) -> bool {
+        self.handover.has_witnessed_switch()
+    }
+
+    /// Replaces the voting keys. An operator may make new keys while the replica runs.
+    pub fn use_keys(&mut self, keys: Vec<SecretKey>) {
+        self.handover.use_keys(keys);
+    }
+
+    /// No protocol runs. The chain and the states are durable, and the replica shows this transport key.
+    pub fn rest(&mut self, chain: &Chain, transport_key: [u8; 32], states: BTreeMap<Seq, Snapshot>) {
+        (self.durable_chain, self.transport_key, self.running) = (chain.clone(), transport_key, None);
+        match states.last_key_value() {
+            Some((_, newest)) => self.refresh_directory(newest.map()),
+            None => self.refresh_directory(&MerkleMap::new()),
+        }
+        self.handover.hold(states);
+    }
+
+    /// The state that was fetched, if the replica still needs it. The replica saves it, and then rests.
+    pub fn take_fetched(&mut self) -> Option<(Seq, Snapshot)> {
+        self.fetched.take().filter(|_| self.handover.duty() == Duty::Fetch)
+    }
+
+    /// The protocol of the durable chain's epoch runs from now on, as this member.
+    pub fn run(&mut self, id: ReplicaId) {
+        self.running =
+            Some(Running { id, is_change_announced: false, next_expiry_ms: None, trials: Trials::default() });
+    }
+
+    /// The protocol that runs has found enough other members to take part.
+    pub fn witness(&mut self) {
+        if self.chain().epoch() == self.durable_chain.epoch() {
+            self.handover.witness();
+        }
+    }
+
+    /// Takes what an [`Observer`] has seen of the executor. Returns the states that were durable before, if they are
+    /// replaced, because freeing a state can take long.
+    pub fn observe(&mut self, observation: Observation) -> BTreeMap<Seq, Snapshot> {
+        if let Some((executed, state)) = observation.governed {
+            self.follow_governance(executed, state);
+        }
+        observation.durable.map(|states| self.handover.hold(states)).unwrap_or_default()
+    }
+
+    /// Clients, proposals or the announced change are different in this state.
+    fn follow_governance(&mut self, executed: Seq, state: Snapshot) {
+        self.refresh_directory(state.map());
+        let (Some(running), cluster) = (&mut self.running, self.durable_chain.current()) else { return };
+        let records = Records::of(state.map());
+        let own_client = cluster.contents().replica_clients().get(running.id.index()).copied();
+        running.next_expiry_ms = own_client.and_then(|client| records.next_expiry(client));
+        let announced = records.announced();
+        running.is_change_announced = announced.is_some();
+        let migrating = announced.filter(|successor| successor.draft.service.as_ref() != cluster.service());
+        running.trials.note_announcement(migrating.map(|successor| successor.draft.digest()), executed, state);
+    }
+
+    fn refresh_directory(&mut self, state: &MerkleMap) {
+        self.directory = Arc::new(Directory::new(&self.durable_chain, state, self.transport_key));
+    }
+}

@@ -1,0 +1,125 @@
+//! Decides what a replica answers on a handover connection, and which states it keeps for whoever asks there.
+
+use super::EpochCoordinator;
+use crate::directory::Role;
+use alloc::boxed::Box;
+use alloc::collections::BTreeMap;
+use alloc::sync::{Arc, Weak};
+use alloc::vec::Vec;
+use synod_kernel::change::{Endorsement, Successor};
+use synod_kernel::descriptor::ReplicaKeys;
+use synod_kernel::process::{KeyRange, Memory};
+use synod_kernel::{Epoch, Seq};
+use synod_state::handover::{Answer, Objection, Withheld};
+use synod_state::map::Snapshot;
+
+/// Backups at a time, at most: of one key, and in all. Each keeps an old state, which may come to be a whole copy.
+const BACKUPS_OF_KEY: usize = 2;
+const BACKUPS_IN_ALL: usize = 4;
+
+/// The other end of one handover connection. Dropping it frees its states and its place among the backups.
+#[derive(Debug)]
+pub struct Asker {
+    transport_key: [u8; 32],
+    role: Role,
+    /// The states that were named to it last.
+    kept: BTreeMap<Seq, Snapshot>,
+    backup: Option<Arc<[u8; 32]>>,
+}
+
+/// The transport key of each backup that is under way.
+#[derive(Debug, Default)]
+pub(super) struct Backups(Vec<Weak<[u8; 32]>>);
+
+impl Asker {
+    /// Somebody who has proved this transport key.
+    pub fn new(transport_key: [u8; 32]) -> Self {
+        Self { transport_key, role: Role::Other, kept: BTreeMap::new(), backup: None }
+    }
+
+    /// Whether it was given vouchers, and may fetch their states.
+    pub fn is_backing_up(&self) -> bool {
+        self.backup.is_some()
+    }
+
+    /// The states that are kept for it.
+    pub fn states(&self) -> &BTreeMap<Seq, Snapshot> {
+        &self.kept
+    }
+
+    /// The answer to its question for a range of a state, in about so many bytes.
+    pub fn chunk(&mut self, seq: Seq, range: &KeyRange, bytes: usize) -> Answer {
+        Answer::chunk(&mut self.kept, seq, range, bytes)
+    }
+}
+
+impl Backups {
+    /// A backup that lasts until it is dropped. None if there are too many.
+    fn begin(&mut self, key: [u8; 32]) -> Option<Arc<[u8; 32]>> {
+        self.0.retain(|backup| backup.strong_count() > 0);
+        let own = self.0.iter().filter_map(Weak::upgrade).filter(|other| **other == key).count();
+        let backup = (self.0.len() < BACKUPS_IN_ALL && own < BACKUPS_OF_KEY).then(|| Arc::new(key))?;
+        self.0.push(Arc::downgrade(&backup));
+        Some(backup)
+    }
+}
+
+impl EpochCoordinator {
+    /// Comes before each question, with the role that the asker's key has in the directory now. An asker that has lost
+    /// the right to a state loses that state.
+    pub fn admit(&self, asker: &mut Asker, role: Role) {
+        asker.role = role;
+        if role != Role::Replica && !(self.may_back_up(role) && asker.is_backing_up()) {
+            (asker.kept, asker.backup) = (BTreeMap::new(), None);
+        }
+    }
+
+    /// The answer to a survey by somebody who knows the chain up to `epoch`. Only a replica is told of states.
+    pub fn survey(&self, asker: &mut Asker, epoch: Epoch, wants_states: bool) -> Answer {
+        let (report, states) = self.handover.report(epoch, wants_states && asker.role == Role::Replica);
+        asker.kept = states;
+        Answer::Report(Box::new(report))
+    }
+
+    /// The answer to somebody who wants to back up a state that has the batch `at_least`.
+    pub fn vouch(&mut self, asker: &mut Asker, at_least: Seq) -> Answer {
+        if !self.may_back_up(asker.role) {
+            return Answer::Withheld(Withheld::NotAllowed);
+        }
+        asker.backup = asker.backup.take().or_else(|| self.backups.begin(asker.transport_key));
+        if !asker.is_backing_up() {
+            return Answer::Withheld(Withheld::Busy);
+        }
+        let (vouchers, states) = self.handover.vouch(at_least);
+        asker.kept = states;
+        Answer::Vouchers(vouchers)
+    }
+
+    /// Signs this replica's consent. `own` has each set of keys with which it could start, and `now_ms` is its clock,
+    /// in milliseconds since 1970. The signature is given away only if the replica can listen at the successor's
+    /// addresses and run its service, and after the [`trial`](Self::trial).
+    ///
+    /// # Errors
+    /// Why the replica does not consent.
+    pub fn consent(
+        &self,
+        successor: &Successor,
+        own: &[ReplicaKeys],
+        memory: Memory,
+        now_ms: u64,
+    ) -> Result<Endorsement, Objection> {
+        self.handover.consent(successor, own, memory, now_ms)
+    }
+
+    fn may_back_up(&self, role: Role) -> bool {
+        match role {
+            Role::Saver => true,
+            Role::Reader => self.policy.shows_all_to_readers,
+            // A replica fetches without signatures. Faulty replicas would otherwise take all places for backups.
+            Role::Replica | Role::Other => false,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,110 @@
+//! Tries a migration on a copy of the state, before the replica consents to a successor with another service.
+
+use super::EpochCoordinator;
+use synod_kernel::change::Successor;
+use synod_kernel::descriptor::ServiceName;
+use synod_kernel::{Digest, Seq};
+use synod_state::handover::{Objection, Trial};
+use synod_state::map::Snapshot;
+use synod_state::{Space, StateMachine};
+
+/// The trials of one epoch. At most one runs at a time.
+#[derive(Debug, Default)]
+pub(super) struct Trials {
+    /// The digest of the announced successor, if it has another service.
+    announced: Option<Digest>,
+    /// The state in which it was announced, until its trial begins. All members have the same state there, so their
+    /// trials can be compared.
+    state: Option<(Seq, Snapshot)>,
+    /// The successor of the latest trial and its result, which is [`Objection::Migrating`] until the trial ends.
+    latest: Option<(Digest, Result<Trial, Objection>)>,
+    /// A trial that nobody has taken yet.
+    due: Option<MigrationTrial>,
+}
+
+/// A trial that has to be run. It can take long, so the node gives it a thread.
+#[derive(Debug)]
+pub struct MigrationTrial {
+    successor: Digest,
+    service: Option<ServiceName>,
+    seq: Seq,
+    state: Snapshot,
+    is_repeated: bool,
+}
+
+/// Why a trial has failed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum TrialError {
+    /// The service cannot migrate, or has panicked.
+    Failed,
+    /// Two migrations of the same state have given different results.
+    NotDeterministic,
+}
+
+impl Trials {
+    /// The records of governance have changed in this state, in which `announced` is the successor to migrate to.
+    pub(super) fn note_announcement(&mut self, announced: Option<Digest>, seq: Seq, state: Snapshot) {
+        if core::mem::replace(&mut self.announced, announced) != announced {
+            self.state = announced.map(|_| (seq, state));
+        }
+    }
+}
+
+impl MigrationTrial {
+    /// Migrates a copy of the state, and returns the digest of the result.
+    ///
+    /// # Errors
+    /// [`TrialError`].
+    pub fn run<M: StateMachine + ?Sized>(&self, machine: &M) -> Result<Digest, TrialError> {
+        let migrate = || {
+            let mut map = self.state.to_map();
+            let mut space = Space::new(&mut map).for_trial();
+            synod_storage::migrate(machine, &mut space, self.service.as_ref()).then(|| map.root())
+        };
+        let root = migrate().ok_or(TrialError::Failed)?;
+        // Any client can collect consents and order the switch, without comparing the trials of the replicas.
+        if self.is_repeated && migrate() != Some(root) { Err(TrialError::NotDeterministic) } else { Ok(root) }
+    }
+}
+
+impl EpochCoordinator {
+    /// The result of the trial that a consent to this successor needs. None if the service stays, or no protocol runs.
+    ///
+    /// # Errors
+    /// [`Objection::Migrating`] until the trial has ended, which [`take_trial`](Self::take_trial) may now return.
+    /// [`Objection::CannotMigrate`] if it has failed.
+    pub fn trial(&mut self, successor: &Successor) -> Result<Option<Trial>, Objection> {
+        let (digest, service) = (successor.draft.digest(), &successor.draft.service);
+        let migrates = service.as_ref() != self.durable_chain.current().service();
+        let Some(trials) = self.running.as_mut().filter(|_| migrates).map(|running| &mut running.trials) else {
+            return Ok(None);
+        };
+        if let Some((_, result)) =
+            trials.latest.filter(|(of, result)| *of == digest || *result == Err(Objection::Migrating))
+        {
+            return result.map(Some);
+        }
+        // Anybody may ask. A question that came early, or was about another successor, must not lead to a trial on
+        // another state, if trials count only when they can be compared.
+        let announced = trials.state.take_if(|_| trials.announced == Some(digest));
+        let newest = self.handover.newest().filter(|_| !self.policy.checks_migrations);
+        let (seq, state) = announced.or(newest.map(|(seq, state)| (seq, state.clone()))).ok_or(Objection::Migrating)?;
+        trials.latest = Some((digest, Err(Objection::Migrating)));
+        let is_repeated = self.policy.checks_migrations;
+        trials.due = Some(MigrationTrial { successor: digest, service: service.clone(), seq, state, is_repeated });
+        Err(Objection::Migrating)
+    }
+
+    /// The trial that has to be run, if there is one.
+    pub fn take_trial(&mut self) -> Option<MigrationTrial> {
+        self.running.as_mut()?.trials.due.take()
+    }
+
+    /// A trial has ended with this digest of the migrated state, or has failed.
+    pub fn end_trial(&mut self, trial: &MigrationTrial, root: Option<Digest>) {
+        let latest = self.running.as_mut().and_then(|running| running.trials.latest.as_mut());
+        if let Some((_, result)) = latest.filter(|(of, _)| *of == trial.successor) {
+            *result = root.map(|root| Trial { seq: trial.seq, root }).ok_or(Objection::CannotMigrate);
+        }
+    }
+}

@@ -1,0 +1,169 @@
+//! Runs the protocol of one epoch: passes it inputs, and passes its effects through the gate.
+//!
+//! Whoever does the I/O repeats three things:
+//!
+//! 1. It gives an input to [`Driver::step`], and acts on the [`News`].
+//! 2. It gives each effect of that step to [`Driver::admit`], in order, and carries out the [`Output`].
+//! 3. Between steps it tells [`Driver::durable`] how far the log is synced, and carries out what [`Driver::release`]
+//!    returns.
+//!
+//! All sequence numbers in inputs and outputs are those of the cluster, which go on from epoch to epoch.
+
+use crate::numbering::Numbering;
+use synod_kernel::gate::{Admitted, Gate, LogCommand};
+use synod_kernel::process::{Memory, MemoryNote, Record};
+use synod_kernel::{Completion, Effect, Input, Outbox, Process, ReplicaState, Seq, Status, Task};
+use synod_state::query::waiting::Visible;
+
+/// A protocol, and all that stands between it and the world.
+#[derive(Debug)]
+pub struct Driver<P: Process> {
+    process: P,
+    gate: Gate<P>,
+    numbering: Numbering,
+    memory: MemoryNote,
+    visible: Visible,
+    has_begun: bool,
+}
+
+/// What a replica has found on its disk when it starts a protocol.
+#[derive(Debug)]
+pub struct Recovered<'a, P: Process> {
+    /// The records of the log, which have to be durable.
+    pub records: &'a [Record<P>],
+    /// The last batch in the newest durable state.
+    pub executed: Seq,
+    /// Whether the marker says that the replica may have forgotten votes.
+    pub memory: Memory,
+}
+
+/// What has to be done after a step, before any of its effects is admitted.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[must_use]
+pub struct News {
+    /// The protocol has found that it has forgotten votes. The marker that says so has to be made durable.
+    pub has_forgotten: bool,
+    /// The protocol takes part for the first time, which the
+    /// [coordinator](crate::EpochCoordinator::witness) has to learn.
+    pub has_begun: bool,
+}
+
+/// What may happen now.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Output<P: Process> {
+    /// The next command to the log.
+    Log(LogCommand),
+    /// Any effect but a record or a compaction.
+    Effect {
+        /// The effect.
+        effect: Effect<P>,
+        /// How many commands to the log came before it.
+        position: u64,
+    },
+}
+
+impl<P: Process> Driver<P> {
+    /// For the epoch that starts from the state after the batch `start`. The first input is [`Input::Start`].
+    pub fn new(process: P, start: Seq, recovered: &Recovered<'_, P>) -> Self {
+        Self {
+            process,
+            gate: Gate::new(recovered.records),
+            numbering: Numbering::new(start),
+            memory: MemoryNote::new(recovered.memory),
+            visible: Visible::up_to(recovered.executed),
+            has_begun: false,
+        }
+    }
+
+    /// Passes an input to the protocol, which writes its effects to the outbox.
+    pub fn step(&mut self, input: Input<P>, out: &mut Outbox<P>) -> News {
+        if let Input::Done(Completion::Installed { seq, .. } | Completion::RolledBack { to: seq }) = &input {
+            // That state is a durable checkpoint.
+            self.visible = Visible::up_to(*seq);
+        }
+        let Some(input) = self.numbering.input(input) else { return News::default() };
+        self.process.step(input, out);
+        let has_begun = !self.has_begun && self.process.status().replica_state() == Some(ReplicaState::Normal);
+        self.has_begun |= has_begun;
+        News { has_forgotten: self.memory.must_write(self.process.has_forgotten()), has_begun }
+    }
+
+    /// A read waits for a decision that the protocol has put off.
+    pub fn hurry(&mut self, out: &mut Outbox<P>) {
+        self.process.hurry(out);
+    }
+
+    /// The replica is about to be shut down. Returns whether the protocol has handed its duties over.
+    pub fn hand_over(&mut self, out: &mut Outbox<P>) -> bool {
+        self.process.hand_over(out)
+    }
+
+    /// Takes the next effect from the outbox. None if it waits for the log, or the log holds it already.
+    pub fn admit(&mut self, effect: Effect<P>) -> Option<Output<P>> {
+        let effect = if let Effect::Ask(task) = effect { Effect::Ask(self.numbering.task(task)) } else { effect };
+        self.pass(effect)
+    }
+
+    /// Follows the step of each completion. `closed` is the executor's state after that task, if the state has closed
+    /// the epoch. Such a state is saved at once, whether or not the protocol takes a checkpoint there.
+    pub fn save_if_closed(&mut self, closed: Option<Seq>) -> Option<Output<P>> {
+        let task = self.numbering.close(closed)?;
+        self.pass(Effect::Ask(task))
+    }
+
+    /// So many commands to the log are durable. Returns whether the replica has now made up for the votes that it had
+    /// forgotten, so that the marker can be removed.
+    #[must_use]
+    pub fn durable(&mut self, position: u64) -> bool {
+        self.gate.durable(position);
+        self.memory.admitted(self.process.has_forgotten(), self.gate.commanded());
+        self.memory.is_over(position)
+    }
+
+    /// The next effect that has waited for the log, and may happen by now.
+    pub fn release(&mut self) -> Option<Output<P>> {
+        let (position, effect) = self.gate.release_with_position()?;
+        Some(self.let_out(effect, position))
+    }
+
+    /// The protocol, whose sequence numbers count from the start of its epoch.
+    pub fn process(&self) -> &P {
+        &self.process
+    }
+
+    /// The gate, which counts the commands to the log and the effects that wait.
+    pub fn gate(&self) -> &Gate<P> {
+        &self.gate
+    }
+
+    /// The status of the protocol.
+    pub fn status(&self) -> Status {
+        self.numbering.status(self.process.status())
+    }
+
+    /// The last batch that may have been decided with this replica's help. A read that is not ordered has to see it,
+    /// so it is published before the effects of a step are admitted.
+    pub fn frontier(&self) -> Option<Seq> {
+        self.process.frontier().map(|seq| self.numbering.of_cluster(seq))
+    }
+
+    /// The last state that such a read may show: a crash of this replica can no longer undo it.
+    pub fn visible(&mut self) -> Seq {
+        self.visible.durable(self.gate.position())
+    }
+
+    fn pass(&mut self, effect: Effect<P>) -> Option<Output<P>> {
+        match self.gate.admit(effect) {
+            Admitted::Now(effect) => Some(self.let_out(effect, self.gate.commanded())),
+            Admitted::Log(command) => Some(Output::Log(command)),
+            Admitted::Held | Admitted::Elided => None,
+        }
+    }
+
+    fn let_out(&mut self, effect: Effect<P>, position: u64) -> Output<P> {
+        if let Effect::Ask(Task::Execute { seq, .. }) = &effect {
+            self.visible.executes(*seq, position);
+        }
+        Output::Effect { effect, position }
+    }
+}

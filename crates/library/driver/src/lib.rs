@@ -1,0 +1,23 @@
+//! What a replica decides around its protocol. The node and the simulators run this same code, and add only sockets,
+//! threads, clocks and files, or models of them.
+//!
+//! * [`Driver`] runs the protocol of one epoch, and says which effects may happen when.
+//! * [`OwnPast`] decides how that protocol starts: whether the replica can have voted and forgotten it.
+//! * [`EpochCoordinator`] outlasts the epochs. It decides when a protocol runs, whom the replica asks about epochs, and
+//!   what it answers. [Its page](EpochCoordinator#a-change-step-by-step) follows a change from beginning to end.
+//! * [`Directory`] says who holds each transport key.
+#![cfg_attr(not(test), no_std)]
+
+extern crate alloc;
+
+mod coordinator;
+mod directory;
+mod driver;
+mod numbering;
+mod start;
+
+pub use coordinator::{Asker, EpochCoordinator, Observation, Observer, Policy, Round, Situation};
+pub use coordinator::{MigrationTrial, TrialError};
+pub use directory::{Directory, Role};
+pub use driver::{Driver, News, Output, Recovered};
+pub use start::{Markers, OwnPast, Start};

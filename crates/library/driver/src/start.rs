@@ -1,0 +1,78 @@
+//! How a member starts the protocol of an epoch: whether it can have voted there and forgotten it.
+
+use synod_kernel::change::Chain;
+use synod_kernel::process::Memory;
+use synod_kernel::{Epoch, Seq};
+use synod_storage::log::{Log, LogError};
+use synod_storage::{Disk, Identity};
+
+/// What a member knows of its past without looking at its log.
+#[derive(Clone, Copy, Debug)]
+pub struct Markers {
+    /// The last epoch for which it has noted, apart from its data and before its first message, that it takes part.
+    pub entered: Option<Epoch>,
+    /// Whether it is noted that it may have forgotten votes.
+    pub memory: Memory,
+    /// The last batch in its newest durable state.
+    pub executed: Seq,
+    /// What the [coordinator](crate::EpochCoordinator::has_witnessed_switch) says.
+    pub has_witnessed_switch: bool,
+}
+
+/// What a member knows of its own past when it starts an epoch.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct OwnPast {
+    /// The last epoch in which it may have voted.
+    pub entered: Option<Epoch>,
+    /// Whether it has a log of this epoch.
+    pub has_log: bool,
+    /// Whether it is noted that it may have forgotten votes. That note outlasts a switch, unless the voting key
+    /// changes.
+    pub memory: Memory,
+    /// Whether this process has seen the epoch before running, so that no earlier process can have voted in this one.
+    pub has_witnessed_switch: bool,
+}
+
+/// How the protocol starts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Start {
+    /// With an empty log that is certainly whole. The protocol need not ask the others, so clients need not wait.
+    Fresh,
+    /// The protocol is [told](synod_kernel::Process::resume) this of its log.
+    Resumed(Memory),
+    /// Not at all: the log is lost, and the operator has not said so.
+    Refused,
+}
+
+impl OwnPast {
+    /// Looks for the log of the chain's newest epoch, which has the identity `log`. Removes the log of an earlier epoch
+    /// if the member has not entered the newest one. The log of the newest epoch stays, whatever the markers say.
+    ///
+    /// # Errors
+    /// If the disk fails.
+    pub fn find<D: Disk>(disk: &D, chain: &Chain, log: Identity, markers: Markers) -> Result<Self, LogError> {
+        let Markers { entered, memory, executed, has_witnessed_switch } = markers;
+        let is_new = chain.epoch() > Epoch::default() && entered < Some(chain.epoch());
+        if is_new && Log::exists(disk)? && Log::read(disk, log).is_err() {
+            for name in disk.list()?.iter().filter(|name| name.starts_with("log-")) {
+                disk.remove(name)?;
+            }
+            disk.sync_dir()?;
+        }
+        // A cluster that starts with the empty state has a checkpoint only after votes.
+        let entered = entered.or((chain.origin().is_none() && executed > Seq::default()).then_some(chain.epoch()));
+        Ok(Self { entered, has_log: Log::exists(disk)?, memory, has_witnessed_switch })
+    }
+
+    /// How the member starts this epoch.
+    pub fn start(self, epoch: Epoch) -> Start {
+        let may_have_voted = self.entered >= Some(epoch);
+        match self.memory {
+            Memory::Lost => Start::Resumed(Memory::Lost),
+            Memory::Kept if self.has_log => Start::Resumed(Memory::Kept),
+            Memory::Kept if may_have_voted => Start::Refused,
+            Memory::Kept if self.has_witnessed_switch => Start::Fresh,
+            Memory::Kept => Start::Resumed(Memory::Kept),
+        }
+    }
+}

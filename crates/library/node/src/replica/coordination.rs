@@ -1,0 +1,145 @@
+//! Connects the [`EpochCoordinator`] of a replica to its threads and sockets. The coordinator takes all decisions.
+//!
+//! One lock guards the coordinator, and its [`Situation`] is published whenever the lock is released. A thread that
+//! outlasts the epochs asks other replicas (`asking`), serves handover connections (`answering`), and reports the time
+//! (`ballots`). The threads of an epoch take the lock only when governance changes or a state is saved.
+
+mod answering;
+mod asking;
+mod ballots;
+
+use super::machine::Machine;
+use super::member::Services;
+use crate::files::ReplicaFolder;
+use crate::transport::{Connectivity, HandoverListener, PeerDirectory, TlsIdentity};
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::UNIX_EPOCH;
+use synod_driver::{EpochCoordinator, Observation, Policy, Situation};
+use synod_kernel::Seq;
+use synod_kernel::ed25519::SecretKey;
+use synod_state::map::Snapshot;
+use tokio::net::TcpStream;
+use tokio::runtime::Handle;
+use tokio::sync::{Notify, mpsc, watch};
+use tokio_rustls::server::TlsStream;
+
+/// Handover connections that wait to be served, at most.
+const ARRIVALS_MAX: usize = 256;
+
+/// The coordinator of a replica, shared by its threads.
+pub(super) struct SharedCoordinator {
+    locked: Mutex<Locked>,
+    situation: watch::Sender<Situation>,
+    pub(super) directory: Arc<PeerDirectory>,
+    /// Is notified when somebody has sent a frame of a later epoch.
+    pub(super) later_epoch: Arc<Notify>,
+    services: Arc<dyn Services>,
+    arrivals: mpsc::Sender<(TlsStream<TcpStream>, [u8; 32])>,
+    runtime: Handle,
+}
+
+/// The coordinator, and the resources of the epoch that it has.
+struct Locked {
+    coordinator: EpochCoordinator,
+    folder: Arc<ReplicaFolder>,
+    /// None while no protocol runs.
+    running: Option<Running>,
+}
+
+#[derive(Clone)]
+struct Running {
+    connectivity: Connectivity,
+    machine: Arc<Machine>,
+}
+
+impl SharedCoordinator {
+    /// Starts to ask and to answer on the current runtime.
+    pub(super) fn start(
+        folder: Arc<ReplicaFolder>,
+        states: BTreeMap<Seq, Snapshot>,
+        services: Arc<dyn Services>,
+    ) -> Arc<Self> {
+        let policy =
+            Policy { shows_all_to_readers: services.shows_all_to_readers(), checks_migrations: services.is_checked() };
+        let coordinator = EpochCoordinator::new(folder.chain().clone(), voting_keys(&folder), states, policy);
+        let (arrivals, arrived) = mpsc::channel(ARRIVALS_MAX);
+        let shared = Arc::new(Self {
+            situation: watch::Sender::new(coordinator.situation()),
+            locked: Mutex::new(Locked { coordinator, folder, running: None }),
+            directory: Arc::default(),
+            later_epoch: Arc::default(),
+            services,
+            arrivals,
+            runtime: Handle::current(),
+        });
+        tokio::spawn(asking::run(shared.clone()));
+        tokio::spawn(ballots::run(shared.clone()));
+        tokio::spawn(answering::run(shared.clone(), arrived));
+        shared
+    }
+
+    /// Calls the coordinator.
+    pub(super) fn with<T>(&self, call: impl FnOnce(&mut EpochCoordinator) -> T) -> T {
+        self.locked(|locked| call(&mut locked.coordinator))
+    }
+
+    /// The situation, now and whenever it changes.
+    pub(super) fn situations(&self) -> watch::Receiver<Situation> {
+        self.situation.subscribe()
+    }
+
+    /// No protocol runs, and these are the folder and the durable states.
+    pub(super) fn rest(&self, folder: Arc<ReplicaFolder>, states: BTreeMap<Seq, Snapshot>) -> Situation {
+        let keys = voting_keys(&folder);
+        self.locked(|locked| {
+            locked.coordinator.use_keys(keys);
+            locked.coordinator.rest(folder.chain(), folder.entry().transport_key, states);
+            (locked.folder, locked.running) = (folder, None);
+            locked.coordinator.situation()
+        })
+    }
+
+    /// A protocol runs with these connections and this service.
+    pub(super) fn run(&self, connectivity: Connectivity, machine: Arc<Machine>) {
+        self.locked(|locked| {
+            locked.coordinator.run(locked.folder.id());
+            locked.running = Some(Running { connectivity, machine });
+        });
+    }
+
+    /// Takes what the executor's thread has seen. States that nobody needs any more are freed on the other thread.
+    pub(super) fn observe(&self, observation: Observation) {
+        let replaced = self.with(|coordinator| coordinator.observe(observation));
+        self.runtime.spawn(async move { drop(replaced) });
+    }
+
+    /// Where an acceptor passes handover connections.
+    pub(super) fn listener(&self, identity: &TlsIdentity) -> HandoverListener {
+        let tls = identity.handover_server(self.directory.clone());
+        let is_alone = self.locked(|locked| locked.running.is_none());
+        HandoverListener { tls, connections: self.arrivals.clone(), is_alone }
+    }
+
+    fn folder(&self) -> Arc<ReplicaFolder> {
+        self.locked(|locked| locked.folder.clone())
+    }
+
+    fn locked<T>(&self, call: impl FnOnce(&mut Locked) -> T) -> T {
+        let mut locked = self.locked.lock().unwrap_or_else(PoisonError::into_inner);
+        let result = call(&mut locked);
+        self.directory.publish(locked.coordinator.directory());
+        let situation = locked.coordinator.situation();
+        self.situation.send_if_modified(|known| std::mem::replace(known, situation) != situation);
+        result
+    }
+}
+
+fn voting_keys(folder: &ReplicaFolder) -> Vec<SecretKey> {
+    folder.voting_seeds().iter().map(SecretKey::from_seed).collect()
+}
+
+/// Milliseconds since 1970.
+fn now_ms() -> u64 {
+    UNIX_EPOCH.elapsed().unwrap_or_default().as_millis().try_into().unwrap_or(u64::MAX)
+}

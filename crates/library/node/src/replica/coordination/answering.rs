@@ -1,0 +1,154 @@
+//! Serves handover connections, one question at a time on each.
+//!
+//! Whoever is no replica pauses between its questions, and a key has only a few connections. So nobody can keep this
+//! thread or much memory to itself.
+
+use super::{Locked, SharedCoordinator, now_ms, voting_keys};
+use crate::files::{RecoveringMarker, ReplicaFolder, replica_client_seeds};
+use crate::handover::{SILENCE_MAX, receive, send};
+use crate::transport::adopt_socket;
+use std::collections::VecDeque;
+use std::io;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+use synod_driver::{Asker, Role, TrialError};
+use synod_kernel::change::{MAX_SUCCESSOR_BYTES, Possession, Successor};
+use synod_kernel::descriptor::ReplicaEntry;
+use synod_kernel::ed25519::SecretKey;
+use synod_kernel::process::Memory;
+use synod_state::handover::{Answer, Consent, Objection, Question, Trial};
+use synod_storage::CHUNK_BYTES;
+use tokio::net::{TcpListener, TcpStream};
+use tokio::sync::mpsc;
+use tokio::task::{AbortHandle, JoinSet};
+use tokio::time::{sleep, timeout};
+use tokio_rustls::server::TlsStream;
+
+/// Connections of one replica, and of any other key, at most. A further one replaces the oldest. Each connection of a
+/// replica may keep a state in memory.
+const OF_REPLICA: usize = 2;
+const OF_OTHER: usize = 16;
+/// Connections of all who are no replicas, at most.
+const OF_OTHERS: usize = 64;
+/// The pause before each further question of somebody who is no replica.
+const PAUSE: Duration = Duration::from_millis(50);
+
+/// Never returns.
+pub(super) async fn run(shared: Arc<SharedCoordinator>, mut arrived: mpsc::Receiver<(TlsStream<TcpStream>, [u8; 32])>) {
+    let (mut tasks, mut open) = (JoinSet::new(), VecDeque::<([u8; 32], AbortHandle)>::new());
+    while let Some((stream, key)) = arrived.recv().await {
+        while tasks.try_join_next().is_some() {}
+        open.retain(|(_, task)| !task.is_finished());
+        let is_replica = |key: &[u8; 32]| shared.directory.role(key) == Some(Role::Replica);
+        let own = open.iter().filter(|(other, _)| *other == key).count();
+        let replaced = if own >= if is_replica(&key) { OF_REPLICA } else { OF_OTHER } {
+            open.iter().position(|(other, _)| *other == key)
+        } else if open.iter().filter(|(other, _)| !is_replica(other)).count() >= OF_OTHERS {
+            // Keys that have no rights any more must not end a backup.
+            let is_lowest = |key| matches!(shared.directory.role(key), None | Some(Role::Other));
+            let lowest = open.iter().position(|(other, _)| is_lowest(other));
+            lowest.or_else(|| open.iter().position(|(other, _)| !is_replica(other)))
+        } else {
+            None
+        };
+        replaced.and_then(|position| open.remove(position)).into_iter().for_each(|(_, task)| task.abort());
+        open.push_back((key, tasks.spawn(serve(shared.clone(), stream, key))));
+    }
+}
+
+async fn serve(shared: Arc<SharedCoordinator>, mut stream: TlsStream<TcpStream>, key: [u8; 32]) -> io::Result<()> {
+    // The thread that has accepted the connection ends with its epoch.
+    adopt_socket(stream.get_mut().0)?;
+    let mut asker = Asker::new(key);
+    loop {
+        let question = timeout(SILENCE_MAX, receive(&mut stream, MAX_SUCCESSOR_BYTES + 1)).await??;
+        let (role, begun) = (shared.directory.role(&key).ok_or(io::ErrorKind::PermissionDenied)?, Instant::now());
+        shared.with(|coordinator| coordinator.admit(&mut asker, role));
+        if asker.is_backing_up() && matches!(&question, Question::Chunk { range, .. } if range.from().is_empty()) {
+            tracing::info!("sending a backup to the transport key {}", hex::encode(&key[..8]));
+        }
+        let answer = answer(&shared, &mut asker, question).await;
+        // A backup gets at most half of this thread's time.
+        let pause = if matches!(answer, Answer::Chunk(Some(_))) { begun.elapsed() } else { PAUSE };
+        timeout(SILENCE_MAX, send(&mut stream, &answer)).await??;
+        if role == Role::Replica { tokio::task::yield_now().await } else { sleep(pause).await }
+    }
+}
+
+async fn answer(shared: &Arc<SharedCoordinator>, asker: &mut Asker, question: Question) -> Answer {
+    match question {
+        Question::Survey { epoch, wants_states } => {
+            shared.with(|coordinator| coordinator.survey(asker, epoch, wants_states))
+        }
+        Question::Vouch { at_least } => shared.with(|coordinator| coordinator.vouch(asker, at_least)),
+        Question::Chunk { seq, range } => asker.chunk(seq, &range, CHUNK_BYTES),
+        Question::Consent(successor) => {
+            consent(shared, &successor).await.map_or_else(Answer::Objection, Answer::Consent)
+        }
+        Question::ClientKeys => {
+            let seeds = replica_client_seeds(&shared.folder().voting_seeds()[0]);
+            let [key, transport_key] = seeds.map(|seed| Possession::prove(&SecretKey::from_seed(&seed)));
+            Answer::ClientKeys { key, transport_key }
+        }
+        Question::Evidence(question) => {
+            Answer::Evidence(crate::evidence::answer(shared.folder().path(), question).await)
+        }
+    }
+}
+
+async fn consent(shared: &Arc<SharedCoordinator>, successor: &Successor) -> Result<Consent, Objection> {
+    let folder = shared.folder();
+    let memory = RecoveringMarker::of(folder.path()).read().unwrap_or(Memory::Lost);
+    let (keys, own) = (voting_keys(&folder), folder.startable_keys());
+    let endorsement = shared.with(|coordinator| {
+        coordinator.use_keys(keys);
+        coordinator.consent(successor, &own, memory, now_ms())
+    })?;
+    let (draft, position) = (&successor.draft, usize::from(endorsement.position));
+    let ReplicaEntry { address, admin, .. } = &draft.descriptor.replicas[position];
+    if *address != folder.entry().address && !is_reached_at(&folder, address).await {
+        return Err(Objection::Elsewhere);
+    }
+    let keeps_admin = folder.has_own_admin_address() || *admin == folder.entry().admin;
+    if !keeps_admin && (admin == address || TcpListener::bind(admin).await.is_err()) {
+        return Err(Objection::NoAdminAddress);
+    }
+    let lacks_client =
+        shared.services.needs_clocks(draft.service.as_ref()) && draft.descriptor.replica_clients().is_empty();
+    if !shared.services.can_run(draft.service.as_ref()) || lacks_client {
+        return Err(Objection::CannotMigrate);
+    }
+    Ok(Consent { endorsement, trial: try_migration(shared, successor)? })
+}
+
+/// Whether this replica will be reached at a new address where it runs. Otherwise it does not consent, so a change that
+/// moves or mistypes too many addresses finds no quorum.
+async fn is_reached_at(folder: &ReplicaFolder, address: &str) -> bool {
+    fn port(address: &str) -> Option<&str> {
+        address.rsplit_once(':').map(|(_, port)| port)
+    }
+    let keeps_port = port(address) == port(folder.listen_address());
+    match TcpListener::bind(address).await {
+        Ok(_) => keeps_port || !folder.has_own_listen_address(),
+        // This replica's own socket may be in the way.
+        Err(error) => keeps_port && error.kind() == io::ErrorKind::AddrInUse,
+    }
+}
+
+/// The result of the trial that a consent needs. Begins that trial on another thread, if it is due.
+fn try_migration(shared: &Arc<SharedCoordinator>, successor: &Successor) -> Result<Option<Trial>, Objection> {
+    let (result, due) = shared.locked(|Locked { coordinator, running, .. }| {
+        (coordinator.trial(successor), coordinator.take_trial().zip(running.clone()))
+    });
+    if let Some((trial, running)) = due {
+        let shared = shared.clone();
+        tokio::task::spawn_blocking(move || {
+            let root = trial.run(&*running.machine);
+            if root == Err(TrialError::NotDeterministic) {
+                tracing::error!("the migration is not deterministic: two trials on the same state differ");
+            }
+            shared.with(|coordinator| coordinator.end_trial(&trial, root.ok()));
+        });
+    }
+    result
+}

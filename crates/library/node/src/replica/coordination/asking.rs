@@ -1,0 +1,77 @@
+//! Sends the questions that the coordinator has for other replicas, and passes it their answers.
+
+use super::{Locked, SharedCoordinator};
+use crate::handover::HandoverConnection;
+use crate::transport::TlsIdentity;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+use synod_driver::Round;
+use synod_state::handover::{Answer, Question};
+use tokio::task::JoinSet;
+use tokio::time::{Instant, sleep, timeout};
+
+/// How long a question may take, with its connection.
+const QUESTION_MAX: Duration = Duration::from_secs(20);
+/// Frames of a later epoch wake this task at most so often, however many arrive.
+const LATER_EPOCH_PAUSE: Duration = Duration::from_millis(100);
+
+/// The end of a question.
+struct Asked {
+    address: String,
+    /// None after a failure, like the answer.
+    connection: Option<HandoverConnection>,
+    answer: Option<([u8; 32], Answer)>,
+}
+
+/// Never returns.
+pub(super) async fn run(shared: Arc<SharedCoordinator>) {
+    let (mut idle, mut asked) = (BTreeMap::<String, HandoverConnection>::new(), JoinSet::<Asked>::new());
+    let (mut situations, begun, mut woken) = (shared.situations(), Instant::now(), None::<Instant>);
+    loop {
+        let Round { questions, pause } = shared.locked(|Locked { coordinator, running, .. }| {
+            let connected = running.as_ref().map_or(0, |running| running.connectivity.connected().len());
+            let round = coordinator.poll(begun.elapsed(), connected);
+            idle.retain(|address, _| coordinator.is_asking(address));
+            round
+        });
+        for (address, question) in questions {
+            asked.spawn(ask(shared.clone(), idle.remove(&address), question, address));
+        }
+        tokio::select! {
+            Some(Ok(Asked { address, connection, answer })) = asked.join_next() => {
+                shared.with(|coordinator| coordinator.hear(begun.elapsed(), &address, answer));
+                idle.extend(connection.map(|connection| (address, connection)));
+            }
+            _ = situations.changed() => {}
+            () = shared.later_epoch.notified(), if woken.is_none_or(|at| at.elapsed() >= LATER_EPOCH_PAUSE) => {
+                woken = Some(Instant::now());
+                shared.with(|coordinator| coordinator.see_later_epoch(begun.elapsed()));
+            }
+            () = sleep(pause) => {}
+        }
+    }
+}
+
+async fn ask(
+    shared: Arc<SharedCoordinator>,
+    connection: Option<HandoverConnection>,
+    question: Question,
+    address: String,
+) -> Asked {
+    let answered = async {
+        let mut connection = match connection {
+            Some(connection) => connection,
+            None => {
+                let folder = shared.folder();
+                let tls = TlsIdentity::new(folder.transport()).handover_client();
+                HandoverConnection::open(tls, &address, folder.outgoing_address()).await?
+            }
+        };
+        connection.ask(&question).await.map(|answer| (connection, answer))
+    };
+    let answered = timeout(QUESTION_MAX, answered).await.unwrap_or_else(|elapsed| Err(elapsed.into()));
+    let answered = answered.inspect_err(|error| tracing::debug!("{address} does not answer about epochs: {error}"));
+    let (connection, answer) = answered.ok().unzip();
+    Asked { address, connection, answer }
+}
