@@ -82,7 +82,10 @@ def released(run: Run, archive: str) -> None:
     """A released cluster is changed, handed over to four operators and moved to etcd's data model, with all data."""
     with site_for_fixed_ports(run) as site:
         replicas, is_etcd = unpack(site, archive), "etcd" in archive
-        if is_etcd:
+        if is_etcd and "paxos" in archive:
+            # The status asks for the level by a read that is not ordered, and Paxos has no such reads.
+            wait_for(lambda: any("at level 2" in site.said(name) for name in replicas), PATIENCE, "it stays at level 0")
+        elif is_etcd:
             site.wait_for_status(lambda status: status.get("level") == 2, "the level was not raised")
         data = contents(site)
         expected = json.loads((site.root / "cluster/expected.json").read_text(encoding="utf-8"))["entries"]

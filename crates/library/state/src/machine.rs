@@ -2,6 +2,7 @@
 
 use crate::space::Space;
 use alloc::boxed::Box;
+use alloc::string::String;
 use bytes::Bytes;
 use synod_kernel::descriptor::ServiceName;
 use synod_kernel::{ClientId, Seq};
@@ -72,6 +73,17 @@ pub trait StateMachine: Send + Sync + 'static {
         let _ = (space, successor);
         false
     }
+
+    /// Says why this program cannot run on a state, if it cannot: the state has rules of a later release, for instance.
+    /// The replica then stops before it shows that state, or any result of the batch that has led to it.
+    ///
+    /// # Errors
+    /// The reason, as a sentence.
+    #[doc(hidden)]
+    fn check_state(&self, space: &Space<'_>) -> Result<(), String> {
+        let _ = space;
+        Ok(())
+    }
 }
 
 /// For code that is compiled once for all services.
@@ -94,6 +106,10 @@ impl StateMachine for Box<dyn StateMachine> {
 
     fn migrate(&self, space: &mut Space<'_>, successor: Option<&ServiceName>) -> bool {
         (**self).migrate(space, successor)
+    }
+
+    fn check_state(&self, space: &Space<'_>) -> Result<(), String> {
+        (**self).check_state(space)
     }
 }
 

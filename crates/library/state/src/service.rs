@@ -230,6 +230,15 @@ impl<M: StateMachine> Service<M> {
         self.writes.unwrap_or(0)
     }
 
+    /// Says why the state machine [cannot run](StateMachine::check_state) on the current state, if it cannot.
+    ///
+    /// # Errors
+    /// The reason, as a sentence.
+    #[doc(hidden)]
+    pub fn check_state(&self) -> Result<(), alloc::string::String> {
+        self.machine.check_state(&Space::new(&mut self.map.clone()))
+    }
+
     /// The state machine.
     pub fn machine(&self) -> &Arc<M> {
         &self.machine

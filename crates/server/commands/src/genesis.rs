@@ -20,7 +20,8 @@ use synod_kernel::descriptor::{DescriptorError, Parameters, ServiceName};
 use synod_kernel::{Membership, Protocol};
 use synod_node::files::ReplicaSettings;
 use synod_node::genesis::{self, DevCluster, DevOptions, GenesisError, ReplicaClients};
-use synod_stores::store::{ETCD, Store, at_newest_level, without_level};
+use synod_stores::name::{StoreName, no_quota_for_own_service};
+use synod_stores::store::Store;
 
 /// The default port of replica 0; the other replicas use the ports after it.
 pub const DEFAULT_BASE_PORT: u16 = 7600;
@@ -67,11 +68,16 @@ fn make_empty(
     options: &DevOptions,
     settings: impl Fn(u16) -> ReplicaSettings,
 ) -> Result<DevCluster, Failure> {
-    let limited = quota.map(|quota| Store::name_with(service.as_ref(), quota)).transpose()?;
-    Ok(match limited.as_ref().or(service.as_ref()) {
+    let store = match quota {
+        Some(quota) => {
+            Some(StoreName::typed(service.as_ref()).ok_or_else(no_quota_for_own_service)?.with_quota(*quota))
+        }
+        None => StoreName::parse(service.as_ref()),
+    };
+    Ok(match &store.map_or(service.clone(), |store| store.at_newest_level().service()) {
         None => genesis::dev_with_settings(dir, options, settings)?,
         Some(service) if is_etcd(service) => {
-            genesis::dev_with_replica_clients(dir, options, at_newest_level(service), settings)?
+            genesis::dev_with_replica_clients(dir, options, service.clone(), settings)?
         }
         Some(service) if is_own(service) => genesis::dev_governed(dir, options, service.clone(), &[], settings)?,
         Some(service) => genesis::dev_for_service(dir, options, service.clone(), settings)?,
@@ -149,17 +155,17 @@ pub fn make_for_etcd(
     settings: impl Fn(u16) -> ReplicaSettings,
 ) -> Result<DevCluster, Failure> {
     make_parent(dir)?;
-    let service = ServiceName::new(ETCD).expect("it is a name");
-    Ok(genesis::dev_with_replica_clients(dir, options, at_newest_level(&service), settings)?)
+    let service = StoreName::of(Store::Etcd).at_newest_level().service().expect("that store has a name");
+    Ok(genesis::dev_with_replica_clients(dir, options, service, settings)?)
 }
 
 pub(crate) fn is_etcd(service: &ServiceName) -> bool {
-    matches!(Store::named(service), Some((Store::Etcd, _)))
+    Store::of_service(Some(service)) == Some(Store::Etcd)
 }
 
 /// Whether a service is somebody's own, and not one of synod's stores.
 pub(crate) fn is_own(service: &ServiceName) -> bool {
-    Store::named(service).is_none()
+    Store::of_service(Some(service)).is_none()
 }
 
 /// Whether each replica of a service gets a client of its own, with which its clock votes on leases or timers.
@@ -238,7 +244,9 @@ impl Report {
         Self {
             cluster: hex::encode(made.cluster.scope().domain.cluster.as_bytes()),
             dev: descriptor.dev,
-            service: made.cluster.service().map(|service| without_level(service).to_owned()),
+            service: made.cluster.service().map(|service| {
+                StoreName::parse(Some(service)).map_or(service.to_string(), |store| store.without_level().to_string())
+            }),
             replicas: made.replicas.iter().zip(&descriptor.replicas).map(replica).collect(),
             faults: descriptor.faults,
             client: made.client.clone(),

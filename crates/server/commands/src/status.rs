@@ -127,7 +127,10 @@ impl Watch<'_> {
         }
         let assessment = findings.assessment;
         match assessment.writes() {
-            Writes::Ordered | Writes::AfterViewChange if assessment.have_disk_space() => Ok(()),
+            Writes::Ordered | Writes::AfterViewChange if assessment.have_disk_space() => {
+                let is_sound = assessment.diverging().is_empty() && assessment.diverged().is_empty();
+                if is_sound { Ok(()) } else { Err(Failure::told(Cause::Failed)) }
+            }
             Writes::Ordered | Writes::AfterViewChange | Writes::Stopped => Err(Failure::told(Cause::Unreachable)),
         }
     }

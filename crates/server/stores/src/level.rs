@@ -1,10 +1,9 @@
-//! The [`Level`] of a store with etcd's data model: how replicas raise it, and how a replica stops that does not know
-//! it.
+//! The [`Level`] of a store with etcd's data model, and how replicas raise it.
 
 use bytes::Bytes;
 use std::collections::BTreeMap;
+use std::thread;
 use std::time::Duration;
-use std::{process, thread};
 use synod_etcd::{Consent, Level, LevelRequest, Levels, Question};
 use synod_kernel::descriptor::Cluster;
 use synod_kernel::{ClientId, Encode};
@@ -12,7 +11,7 @@ use synod_node::files::fence_off_earlier_programs;
 use synod_node::genesis::replica_clients;
 use synod_node::{Client, ClientFolder, ClientOptions, ReplicaFolder};
 use synod_state::client::Outcome;
-use synod_state::{Context, Space, StateMachine, plain};
+use synod_state::plain;
 use synod_terminal::failure::{Cause, Failure};
 
 /// How long replicas have to give their consent, and how long to wait before they are asked again.
@@ -25,10 +24,13 @@ pub(crate) fn levels(cluster: &Cluster, first: Level) -> Levels {
     Levels { cluster: scope.domain.cluster, first, needed }
 }
 
-/// Why this program cannot run a store at this level.
-pub(crate) fn needs_upgrade(level: Level) -> String {
+/// Says why this program cannot run a store at this level, if it cannot.
+pub(crate) fn check_known(level: Level) -> Result<(), String> {
     let newest = Level::NEWEST;
-    format!("the store is at level {level}, and this program knows levels up to {newest}: it needs an upgrade")
+    if level <= newest {
+        return Ok(());
+    }
+    Err(format!("the store is at level {level}, and this program knows levels up to {newest}: it needs an upgrade"))
 }
 
 /// What f+1 replicas say the level is, if they answer without ordering the question.
@@ -51,12 +53,8 @@ pub fn alarm(level: u32) -> Option<String> {
     })
 }
 
-/// Makes a replica take part in levels: it consents to those that it knows, stops at others, and raises an old store.
-pub(crate) fn attend(
-    folder: &ReplicaFolder,
-    levels: Levels,
-    store: Box<dyn StateMachine>,
-) -> Result<Box<dyn StateMachine>, Failure> {
+/// Begins to raise the level of an old store. Returns this replica's consents to the levels that it knows.
+pub(crate) fn take_part(folder: &ReplicaFolder, levels: Levels) -> Result<BTreeMap<Level, Consent>, Failure> {
     // Earlier programs refuse a descriptor that names a level anyway.
     if levels.first == Level::default() {
         fence_off_earlier_programs(folder)?;
@@ -71,7 +69,7 @@ pub(crate) fn attend(
         let run = move || runtime.block_on(raise(&folder, &levels));
         thread::Builder::new().name("level".to_owned()).spawn(run).map_err(refused)?;
     }
-    Ok(Box::new(Levelled { store, levels, consents }))
+    Ok(consents)
 }
 
 /// Tries until the store is at the newest level.
@@ -107,34 +105,4 @@ async fn gather(client: &Client, levels: &Levels, replicas: &[ClientId]) -> Vec<
         (is_own && consent.is_for(Level::NEWEST, &levels.cluster)).then_some(consent)
     });
     valid.collect()
-}
-
-/// A store that gives the consent of its replica, and ends the process at a level that it does not know.
-struct Levelled {
-    store: Box<dyn StateMachine>,
-    levels: Levels,
-    consents: BTreeMap<Level, Consent>,
-}
-
-impl StateMachine for Levelled {
-    fn apply(&self, space: &mut Space<'_>, context: &Context, operation: &Bytes) -> Bytes {
-        let level = self.levels.of(space);
-        if level > Level::NEWEST {
-            // Any result could be wrong. The log has everything, as after a crash.
-            tracing::error!("{}", needs_upgrade(level));
-            process::exit(Cause::Configuration.code().into());
-        }
-        self.store.apply(space, context, operation)
-    }
-
-    fn may_grow(&self, operation: &Bytes) -> bool {
-        self.store.may_grow(operation)
-    }
-
-    fn answer_locally(&self, question: &Bytes) -> Option<Bytes> {
-        let Some(Question::Consent { level }) = Question::parse(question) else {
-            return self.store.answer_locally(question);
-        };
-        self.consents.get(&level).map(|consent| consent.to_bytes().into())
-    }
 }

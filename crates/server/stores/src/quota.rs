@@ -3,7 +3,7 @@
 //! Replicas with different limits would compute different states. So the limit is a part of the service's name in the
 //! descriptor, such as `etcd/quota-8GiB`, and a program that does not know it refuses to start.
 
-use crate::store::Store;
+use crate::name::StoreName;
 use bytes::Bytes;
 use serde::Serialize;
 use std::fmt;
@@ -55,7 +55,7 @@ pub struct QuotaUsage {
 impl QuotaUsage {
     /// What f+1 replicas say, if the store has a quota and they answer without ordering the question.
     pub async fn ask(client: &Client, cluster: &Cluster) -> Option<Self> {
-        Store::quota(cluster)?;
+        StoreName::parse(cluster.service())?.quota()?;
         match Answer::parse(&client.query(status_question()).await?.result) {
             Ok(Answer::Status { bytes, quota, .. }) => Some(Self { used_bytes: bytes, bytes: quota }),
             _ => None,
@@ -104,10 +104,9 @@ impl LimitedStore {
     pub(crate) fn forget_bytes(space: &mut Space<'_>) {
         space.remove(USED);
     }
-}
 
-impl StateMachine for LimitedStore {
-    fn apply(&self, space: &mut Space<'_>, context: &Context, operation: &Bytes) -> Bytes {
+    /// Applies an operation, and counts the bytes that it adds or frees.
+    pub(crate) fn apply(&self, space: &mut Space<'_>, context: &Context, operation: &Bytes) -> Bytes {
         let used: u64 = space.get(USED).map_or(0, |used| plain::decode(used.clone()).expect("written below"));
         let key = match Operation::parse(operation) {
             Ok(parsed) if parsed.may_grow() && used >= self.0.bytes() => {
@@ -132,9 +131,5 @@ impl StateMachine for LimitedStore {
             space.set(USED, &(used + after - before).to_bytes());
         }
         answer
-    }
-
-    fn may_grow(&self, operation: &Bytes) -> bool {
-        KeyValueStore.may_grow(operation)
     }
 }

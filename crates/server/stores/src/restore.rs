@@ -5,8 +5,9 @@
 //! the numbers are beyond those of every earlier cluster, including one that was restored from the same backup. They
 //! stay below 10^14, which Lua prints exactly, for thirty years.
 
+use crate::name::StoreName;
 use crate::quota::USED;
-use crate::store::{Store, at_newest_level};
+use crate::store::Store;
 use std::collections::BTreeSet;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use synod_kernel::descriptor::{Cluster, ServiceName};
@@ -60,7 +61,7 @@ pub fn restore(
             synod_etcd::restore(space, |old| {
                 synod_etcd::Revision::new(beyond(old.get().cast_unsigned(), seq).cast_signed())
             });
-            service = service.as_ref().map(at_newest_level);
+            service = StoreName::parse(service.as_ref())?.at_newest_level().service();
         }
     }
     Some(Restored { seq: Seq::new(seq), service, state: map.seal() })

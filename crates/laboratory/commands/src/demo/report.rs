@@ -13,7 +13,7 @@ use serde::Serialize;
 use std::collections::BTreeSet;
 use std::time::Duration;
 use synod_kernel::ReplicaId;
-use synod_stores::store::ETCD;
+use synod_stores::name::ETCD;
 
 /// The report; its serialized fields are those of `--json`.
 #[derive(Serialize)]

@@ -3,10 +3,10 @@
 //! The checks run after a batch is executed, and before its results are reported or its state is saved.
 
 use super::member::Services;
-use super::replay::Replay;
+use super::replay::{Effects, Replay};
 use crate::files::{FileError, FileProblem, ReplicaFolder, UNDONE_FILE, undone};
 use std::collections::BTreeSet;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use synod_kernel::{Digest, Executed, Seq};
 use synod_state::{Service, StateMachine};
@@ -20,7 +20,7 @@ pub(super) struct Checks {
 }
 
 impl Checks {
-    /// The checks of a replica. A store or a bare state machine has none, unless a switch was undone in its folder.
+    /// The checks of a replica. A bare state machine has none, unless a switch was undone in its folder.
     pub(super) fn of(folder: &ReplicaFolder, services: &Arc<dyn Services>) -> Result<Option<Self>, FileError> {
         let undone = undone(folder.path())?;
         if !services.is_checked() && undone.is_empty() {
@@ -36,7 +36,8 @@ impl Checks {
     /// If the replica has to stop.
     pub(super) fn executed<M: StateMachine>(
         &mut self,
-        (seq, batch): (Seq, Digest),
+        seq: Seq,
+        batch: Digest,
         outcomes: &[Executed],
         service: &Service<M>,
     ) -> Result<(), FileError> {
@@ -46,7 +47,7 @@ impl Checks {
         // A strong quorum has consented, so the others close the epoch. A replica that denied the switch and went on
         // could join the faulty replicas in acknowledging a write that the next epoch lacks.
         if let Some(name) =
-            switched.map(|it| it.successor.draft.service).filter(|name| !self.services.can_run(name.as_ref()))
+            switched.map(|it| it.successor.draft.service).filter(|name| !self.services.can_switch_to(name.as_ref()))
         {
             let place = format!("batch {seq} switches to `{}`", name.as_ref().map_or("kv", |name| name.as_str()));
             return refuse(
@@ -63,7 +64,15 @@ impl Checks {
                 why,
             );
         }
-        let effects = (outcomes, service.writes(), service.is_closed());
-        self.replay.as_mut().map_or(Ok(()), |replay| replay.executed((seq, batch), effects))
+        let effects = Effects { outcomes, writes: service.writes(), has_closed: service.is_closed() };
+        self.replay.as_mut().map_or(Ok(()), |replay| replay.executed(seq, batch, &effects))
     }
+}
+
+/// Stops a replica whose program cannot run on its state. `data` is the data folder. A closed state is only signed and
+/// served, so it passes.
+pub(super) fn check_state<M: StateMachine>(service: &Service<M>, data: &Path) -> Result<(), FileError> {
+    let checked = if service.is_closed() { Ok(()) } else { service.check_state() };
+    let why = "nothing is lost; start a later release on this folder";
+    checked.map_err(|place| FileError { path: data.to_owned(), problem: FileProblem::Value { place, why } })
 }

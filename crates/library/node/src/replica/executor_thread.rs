@@ -5,7 +5,7 @@
 //! wait. Every task is answered, if necessary without a completion, so that the caller knows how many are pending.
 
 use super::answering::Answering;
-use super::checks::Checks;
+use super::checks::{Checks, check_state};
 use super::error::RunError;
 use super::notifier::Notifier;
 use super::queries::{Queries, Question};
@@ -145,6 +145,7 @@ impl ExecutorThread {
             observer,
             observe,
             checks,
+            path: path.clone(),
         };
         let executor = thread::Builder::new().name("executor".to_owned()).spawn(move || worker.run(&given))?;
         let (work, executor, saver) = (Some(work), Some(executor), Some(saver));
@@ -232,10 +233,12 @@ struct Worker<M, D: Disk> {
     observer: Observer,
     observe: Box<dyn Fn(Observation) + Send>,
     checks: Option<Checks>,
+    path: PathBuf,
 }
 
 impl<M: StateMachine, D: Disk + 'static> Worker<M, D> {
     fn run(mut self, given: &mpsc::Receiver<Work>) -> Returned {
+        check_state(self.executor.service(), &self.path)?;
         self.measure();
         loop {
             let work = match self.answering.idle_for() {
@@ -305,8 +308,9 @@ impl<M: StateMachine, D: Disk + 'static> Worker<M, D> {
                     tracing::error!("{panic}");
                 }
                 if let Some((Completion::Executed { seq, outcomes }, batch)) = completion.as_ref().zip(decided) {
+                    check_state(self.executor.service(), &self.path)?;
                     if let Some(checks) = &mut self.checks {
-                        checks.executed((*seq, batch), outcomes, self.executor.service())?;
+                        checks.executed(*seq, batch, outcomes, self.executor.service())?;
                     }
                     self.metrics.execute_batch_seconds.observe(done.duration_since(begun).as_secs_f64());
                     self.count(outcomes, &sizes);
@@ -327,6 +331,7 @@ impl<M: StateMachine, D: Disk + 'static> Worker<M, D> {
         let begun = Instant::now();
         let completion = self.executor.saved(saved)?;
         if let Completion::Installed { seq, .. } = &completion {
+            check_state(self.executor.service(), &self.path)?;
             self.notifier.changed(*seq);
             self.answering.replace(*seq, self.executor.service());
             self.unsaved = Unsaved::after(&self.executor.service().seal());

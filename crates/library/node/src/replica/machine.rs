@@ -28,6 +28,10 @@ impl StateMachine for Machine {
     fn migrate(&self, space: &mut Space<'_>, successor: Option<&ServiceName>) -> bool {
         self.0.migrate(space, successor)
     }
+
+    fn check_state(&self, space: &Space<'_>) -> Result<(), String> {
+        self.0.check_state(space)
+    }
 }
 
 impl Machine {

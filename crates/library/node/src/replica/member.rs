@@ -37,6 +37,11 @@ pub trait Services: Send + Sync {
     /// Whether it can run the service of this name.
     fn can_run(&self, name: Option<&ServiceName>) -> bool;
 
+    /// Whether it computes the switch to that service as every other program does, even if it cannot run the service.
+    fn can_switch_to(&self, name: Option<&ServiceName>) -> bool {
+        self.can_run(name)
+    }
+
     /// Whether that service runs only if each replica has a client of its own.
     fn needs_clocks(&self, name: Option<&ServiceName>) -> bool {
         let _ = name;
@@ -50,7 +55,7 @@ pub trait Services: Send + Sync {
     }
 
     /// Whether replicas guard against mistakes of the service. They try a migration twice, and stop if their replay
-    /// differs from what they computed before, or if the cluster switches to a service that they cannot run.
+    /// differs from what they computed before, or if the cluster switches to a service that they do not know.
     fn is_checked(&self) -> bool {
         false
     }

@@ -36,6 +36,14 @@ pub(super) struct Replay {
     earlier: BTreeMap<Seq, Record>,
 }
 
+/// What a batch has done.
+pub(super) struct Effects<'a> {
+    pub(super) outcomes: &'a [Executed],
+    /// A digest of its writes.
+    pub(super) writes: u64,
+    pub(super) has_closed: bool,
+}
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Record {
     batch: u64,
@@ -55,16 +63,12 @@ impl Replay {
         Some(Self { file: file.ok()?, path, earlier })
     }
 
-    /// The replica has executed a batch, with these outcomes and this digest of its writes. The batch may have closed
-    /// the epoch.
+    /// The replica has executed the batch with this digest.
     ///
     /// # Errors
     /// If an earlier process has computed something else from the same batch.
-    pub(super) fn executed(
-        &mut self,
-        (seq, batch): (Seq, Digest),
-        (outcomes, writes, has_closed): (&[Executed], u64, bool),
-    ) -> Result<(), FileError> {
+    pub(super) fn executed(&mut self, seq: Seq, batch: Digest, effects: &Effects<'_>) -> Result<(), FileError> {
+        let Effects { outcomes, writes, has_closed } = *effects;
         let results: Vec<&[u8]> = outcomes.iter().map(|outcome| &outcome.result[..]).collect();
         let record =
             Record { batch: short(batch), results: short(Digest::of_parts("synod replay v1", &results)), writes };

@@ -43,6 +43,10 @@ impl<M: StateMachine> Speculation<M> {
         }
         let mut state = self.0.back().map_or(service, |last| &last.state).clone();
         let (outcomes, panicked) = panics::execute(&mut state, seq, batch);
+        if state.check_state().is_err() {
+            // The replica stops if this batch is decided.
+            return Vec::new();
+        }
         let bytes = outcomes.iter().map(|outcome| outcome.result.len()).sum();
         self.0.push_back(Speculated { batch: batch.digest(), state, outcomes: outcomes.clone(), bytes, panicked });
         outcomes

@@ -1,7 +1,6 @@
 //! Describes a descriptor to somebody who is to sign it: its terms, its members, and what speaks against it.
 
 use super::members::{Member, Members};
-use super::terms::{KEY_VALUE, without_quota};
 use super::text::{fingerprint, label, quoted};
 use crate::genesis::is_etcd;
 use bytes::Bytes;
@@ -11,7 +10,7 @@ use synod_kernel::descriptor::{
     ClientEntry, Descriptor, Draft, Grant, OperatorEntry, Parameters, ReplicaEntry, Rights,
 };
 use synod_kernel::{ClientId, Membership};
-use synod_stores::store::{Store, without_level};
+use synod_stores::name::{StoreName, short_name};
 
 /// The membership of a descriptor that was checked.
 pub(crate) fn membership(descriptor: &Descriptor) -> Membership {
@@ -21,11 +20,11 @@ pub(crate) fn membership(descriptor: &Descriptor) -> Membership {
 
 /// The terms that every review and every plan shows.
 pub(crate) fn main_terms(Draft { descriptor, service }: &Draft) -> Vec<(&'static str, String)> {
-    let quota = service.as_ref().and_then(Store::named).map(|(_, quota)| quota.to_string());
+    let quota = StoreName::parse(service.as_ref()).and_then(StoreName::quota).map(|quota| quota.to_string());
     let faulty = descriptor.governance.as_ref().map_or(0, |governance| governance.faulty_operators);
     vec![
         ("protocol", descriptor.protocol.to_string()),
-        ("service", service.as_ref().map_or(KEY_VALUE.to_owned(), |service| without_quota(service).to_string())),
+        ("service", short_name(service.as_ref())),
         ("quota", quota.unwrap_or("none".to_owned())),
         ("replicas", descriptor.replicas.len().to_string()),
         ("quorum", membership(descriptor).strong().to_string()),
@@ -40,14 +39,14 @@ pub(crate) fn main_terms(Draft { descriptor, service }: &Draft) -> Vec<(&'static
 pub(crate) fn other_terms(Draft { descriptor, service }: &Draft) -> Vec<(&'static str, String)> {
     let Parameters { checkpoint_interval, window, pipeline, batch_bytes, view_timeout_ms, status_interval_ms } =
         descriptor.parameters;
-    let level = service.as_ref().and_then(|name| name.as_str()[without_level(name).len()..].rsplit_once('-'));
+    let level = StoreName::parse(service.as_ref()).map(StoreName::first_level).unwrap_or_default();
     let format = match &descriptor.governance {
         None => 1,
         Some(governance) if governance.rules.is_some() => 4,
         Some(governance) => 2 + u8::from(governance.origin.is_some()),
     };
     vec![
-        ("first level", level.map_or("0", |(_, level)| level).to_owned()),
+        ("first level", level.to_string()),
         ("checkpoint interval", checkpoint_interval.to_string()),
         ("window", window.to_string()),
         ("pipeline", pipeline.to_string()),
@@ -202,7 +201,7 @@ pub(crate) fn paragraph(warnings: &[String]) -> String {
 
 /// Whether the quota fits into the memory of this machine; empty if either is unknown.
 pub(crate) fn memory(draft: &Draft) -> String {
-    let quota = draft.service.as_ref().and_then(Store::named).map(|(_, quota)| quota);
+    let quota = StoreName::parse(draft.service.as_ref()).and_then(StoreName::quota);
     let Some((quota, memory)) = quota.zip(synod_node::machine_memory()) else { return String::new() };
     // A replica holds older versions of the state for checkpoints and transfers.
     let fits = if quota.bytes().saturating_mul(2) <= memory { "fits" } else { "DOES NOT FIT" };

@@ -6,11 +6,8 @@ use crate::genesis::{is_etcd, protocols};
 use clap::{Args, ValueEnum};
 use synod_kernel::descriptor::{Descriptor, Governance, OperatorEntry, Parameters, Rules, ServiceName};
 use synod_kernel::{ClientId, Protocol};
+use synod_stores::name::{ETCD, StoreName, no_quota_for_own_service};
 use synod_stores::quota::Quota;
-use synod_stores::store::{ETCD, Store, at_newest_level, without_level};
-
-/// What `--service` calls the key-value store, which descriptors do not name.
-pub(crate) const KEY_VALUE: &str = "kv";
 
 /// Who decides about clients, users and alarms.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -69,28 +66,17 @@ pub(crate) struct Terms {
 impl Terms {
     /// The service of a cluster that has run `before` so far.
     pub(crate) fn service(&self, before: Option<&ServiceName>) -> Result<Option<ServiceName>, Failure> {
-        let store = before.and_then(Store::named);
+        let old = StoreName::parse(before);
         let given = self.service.as_ref().filter(|given| given.as_str() != ETCD || !before.is_some_and(is_etcd));
-        let (service, quota) = match given {
-            None if self.quota.is_none() => return Ok(before.cloned()),
-            None => (before.map(without_quota), self.quota),
-            Some(given) => {
-                let is_store = [ETCD, KEY_VALUE].contains(&given.as_str());
-                let kept = store.filter(|_| is_store).map(|(_, quota)| quota);
-                (Some(given.clone()), self.quota.or(kept))
-            }
+        if given.is_none() && self.quota.is_none() {
+            return Ok(before.cloned());
+        }
+        let Some(new) = given.map_or(old, |given| StoreName::typed(Some(given))) else {
+            return if self.quota.is_some() { Err(no_quota_for_own_service()) } else { Ok(given.cloned()) };
         };
-        let service = service.filter(|service| service.as_str() != KEY_VALUE);
-        let service = quota.map(|quota| Store::name_with(service.as_ref(), quota)).transpose()?.or(service);
-        Ok(service.map(|service| match before.filter(|before| is_etcd(before)) {
-            _ if !is_etcd(&service) => service,
-            None => at_newest_level(&service),
-            // Replicas raise the level by themselves, when all of them can.
-            Some(before) => {
-                let level = &before.as_str()[without_level(before).len()..];
-                ServiceName::new(&format!("{}{level}", without_level(&service))).expect("the name of a store is short")
-            }
-        }))
+        let kept = old.and_then(StoreName::quota).filter(|_| new == StoreName::of(new.store));
+        let new = self.quota.or(kept).map_or(new, |quota| new.with_quota(quota));
+        Ok(new.succeeding(old).service())
     }
 
     /// Whether the operators govern jointly from now on.
@@ -183,13 +169,4 @@ fn voters(descriptor: &Descriptor) -> Result<Vec<ClientId>, Failure> {
 
 fn counts(governance: &Governance) -> (u16, u16) {
     (governance.faulty_operators, governance.threshold)
-}
-
-/// The name of a store without its quota and its level, or the whole name of another service.
-pub(crate) fn without_quota(service: &ServiceName) -> ServiceName {
-    match Store::named(service) {
-        Some((Store::Etcd, _)) => ServiceName::new(ETCD).expect("it is a name"),
-        Some((Store::KeyValue, _)) => ServiceName::new(KEY_VALUE).expect("it is a name"),
-        None => service.clone(),
-    }
 }

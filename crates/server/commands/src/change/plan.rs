@@ -15,7 +15,7 @@ use synod_kernel::Protocol;
 use synod_kernel::change::{Chain, Successor};
 use synod_kernel::descriptor::{Cluster, Draft, ReplicaEntry, ServiceName, Succession};
 use synod_stores::migration::can_migrate;
-use synod_stores::store::Store;
+use synod_stores::name::StoreName;
 
 /// How far the clock of whoever proposes may be ahead, in milliseconds.
 const CLOCK_SKEW_MS: u64 = 10 * 60 * 1000;
@@ -39,7 +39,7 @@ impl<'a> Plan<'a> {
         let before = Draft { descriptor: cluster.contents().clone(), service: cluster.service().cloned() };
         let (from, to) = (before.service.as_ref(), after.service.as_ref());
         // Only the program of somebody's own service knows its migrations, and the replicas consent only if they can.
-        let is_store = |name: &ServiceName| Store::named(name).is_some();
+        let is_store = |name: &ServiceName| StoreName::parse(Some(name)).is_some();
         if from != to && (from.is_some_and(is_store) || to.is_none_or(is_store)) && !can_migrate(from, to) {
             return Err("the state cannot be migrated to this service; leave out --service".to_owned());
         }
@@ -208,7 +208,7 @@ impl<'a> Plan<'a> {
                             need a copy of the new descriptor.toml.";
             warnings.push(sentence.to_owned());
         }
-        let quota = |draft: &Draft| draft.service.as_ref().and_then(Store::named).map(|(_, quota)| quota.bytes());
+        let quota = |draft: &Draft| Some(StoreName::parse(draft.service.as_ref())?.quota()?.bytes());
         if quota(self.after).is_some_and(|after| quota(&self.before).is_none_or(|before| after < before)) {
             warnings.push("If the store is larger than the new quota, it refuses writes until it shrinks.".to_owned());
         }

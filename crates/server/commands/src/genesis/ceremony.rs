@@ -17,7 +17,7 @@ use std::path::{Path, PathBuf};
 use synod_kernel::descriptor::{ClientEntry, Descriptor, Draft, Grant, Parameters, Registry, ServiceName};
 use synod_kernel::{ClientId, Protocol};
 use synod_node::files::{ClusterFile, DESCRIPTOR_FILE};
-use synod_stores::store::ETCD;
+use synod_stores::name::ETCD;
 
 /// The arguments of `synod genesis draft`.
 #[derive(Args, Debug)]

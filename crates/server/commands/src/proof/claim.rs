@@ -150,5 +150,5 @@ fn of_key(key: Bytes, entry: Option<KeyValue>, revision: u64) -> Claim {
 
 /// The store that a cluster runs; none for somebody's own service.
 pub(super) fn store(cluster: &Cluster) -> Option<Store> {
-    cluster.service().map_or(Some(Store::KeyValue), |name| Store::named(name).map(|(store, _)| store))
+    Store::of_service(cluster.service())
 }

@@ -24,6 +24,7 @@ use synod_node::files::FIRST_STATE_FILE;
 use synod_node::snapshot::{self, FirstState, Header, KIND, Reader};
 use synod_state::governance::{Inherited, Registration};
 use synod_state::map::Snapshot;
+use synod_stores::name::StoreName;
 use synod_stores::quota::Quota;
 use synod_stores::restore::{AGE_MAX, number_at};
 use synod_stores::store::Store;
@@ -157,7 +158,7 @@ impl First {
 
     /// Checks that a descriptor starts from this state, and can run on it.
     pub(crate) fn check(&self, Draft { descriptor, service }: &Draft) -> Result<(), Failure> {
-        let quota = service.as_ref().and_then(Store::named).map(|(_, quota)| quota);
+        let quota = StoreName::parse(service.as_ref()).and_then(StoreName::quota);
         let granted = descriptor.grants().iter().flat_map(|grant| [grant.client.key, grant.client.transport_key]);
         let needs_joint = |client: &Registration| client.rights.need_joint_governance();
         let why = if descriptor.origin() != Some(self.origin()) {
@@ -181,7 +182,7 @@ impl First {
     /// The service of a cluster that starts from this state, with another quota if one is given.
     pub(crate) fn service(&self, quota: Option<Quota>) -> Result<Option<ServiceName>, Failure> {
         let service = self.about.service.as_ref();
-        if quota.is_some() && service.and_then(Store::named).is_none() {
+        if quota.is_some() && StoreName::parse(service).and_then(StoreName::quota).is_none() {
             return Err(misuse("this state was kept without a quota; leave --quota out, and set it later by a change"));
         }
         Terms { quota, ..Terms::default() }.service(service)

@@ -18,12 +18,13 @@ use std::path::{Path, PathBuf};
 use synod_etcd::Contents;
 use synod_import::{Access, FileError, Identity, Item, Login, Loss, RunningError, Source};
 use synod_kernel::Seq;
-use synod_kernel::descriptor::{Origin, ServiceName};
+use synod_kernel::descriptor::Origin;
 use synod_node::snapshot::{FirstState, Packed};
 use synod_state::Space;
 use synod_state::map::{MerkleMap, Snapshot};
+use synod_stores::name::StoreName;
 use synod_stores::quota::Quota;
-use synod_stores::store::{ETCD, Store, at_newest_level};
+use synod_stores::store::Store;
 use synod_terminal::{password, runtime};
 
 /// Bytes of a key or a name that a list shows.
@@ -102,10 +103,10 @@ pub(super) fn run(arguments: &Import) -> Result<(), Failure> {
     let bytes = contents.write_to(&mut Space::new(&mut map));
     let (quota, state) = (quota_for(bytes), map.seal());
     say(format_args!("\nThe state takes {}MiB of a quota of {quota}.", bytes.div_ceil(1 << 20)))?;
-    let service = ServiceName::new(ETCD).expect("it is a valid name");
-    let service = if quota == Quota::OF_ETCD { service } else { Store::name_with(Some(&service), quota)? };
+    let name = StoreName::of(Store::Etcd).at_newest_level();
+    let name = if quota == Quota::OF_ETCD { name } else { name.with_quota(quota) };
     let origin = Origin { seq: Seq::new(1), state: state.root() };
-    let about = FirstState { origin, service: Some(at_newest_level(&service)), source: "etcd".to_owned() };
+    let about = FirstState { origin, service: name.service(), source: "etcd".to_owned() };
     arguments.destination.deliver(&about, &state, given)?;
     caveat.iter().try_for_each(|caveat| say(format_args!("\n{caveat}")))
 }

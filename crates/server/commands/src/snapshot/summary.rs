@@ -1,6 +1,5 @@
 //! Says what a state holds, and who has signed it.
 
-use crate::ceremony::terms::{KEY_VALUE, without_quota};
 use crate::trust::{replica_with_operator, tolerates_lies};
 use bytes::Bytes;
 use serde_json::{Value, json};
@@ -39,7 +38,7 @@ impl Summary {
     }
 
     fn service(&self) -> String {
-        self.service.as_ref().map_or(KEY_VALUE.to_owned(), |service| without_quota(service).to_string())
+        synod_stores::name::short_name(self.service.as_ref())
     }
 
     /// As in `12 keys at revision 30 (etcd)`.

@@ -2,7 +2,6 @@
 
 use super::assessment::{Assessment, Standing};
 use super::sampling::Answer;
-use crate::ceremony::terms::{KEY_VALUE, without_quota};
 use crate::ceremony::text::shown;
 use crate::session::Session;
 use std::collections::BTreeMap;
@@ -33,7 +32,7 @@ impl Releases {
             Err(AskError::EarlierRelease) => Some((position, EARLIER.to_owned())),
             Err(AskError::Refused | AskError::Unreachable(_)) => None,
         });
-        let service = cluster.service().map_or(KEY_VALUE.to_owned(), |service| without_quota(service).to_string());
+        let service = synod_stores::name::short_name(cluster.service());
         Self {
             epoch: cluster.epoch().get(),
             protocol: cluster.contents().protocol.name(),

@@ -2,14 +2,18 @@
 #![allow(clippy::unwrap_used)]
 
 use super::*;
+use crate::machine::{EtcdMachine, KeyValueMachine};
+use bytes::Bytes;
 use std::sync::Arc;
+use synod_etcd::Level;
 use synod_etcd::{
     Answer, Error, EtcdStore, EventsRequest, KeyRange, LevelRequest, Levels, Position, RangeRequest, Revision,
 };
 use synod_kernel::{ClientId, Digest, Encode, Seq};
-use synod_kv::{KeyValueStore, Operation};
+use synod_kv::Operation;
 use synod_state::governance::Rights;
 use synod_state::map::MerkleMap;
+use synod_state::{Context, StateMachine};
 
 struct Replica {
     map: MerkleMap,
@@ -23,16 +27,13 @@ fn name(text: &str) -> Option<ServiceName> {
 }
 
 fn store(service: &str) -> Box<dyn StateMachine> {
-    let service = name(service);
-    let store: Box<dyn StateMachine> = match service.as_ref().map(|name| (name, Store::named(name).unwrap())) {
-        None => Box::new(KeyValueStore),
-        Some((_, (Store::KeyValue, quota))) => Box::new(LimitedStore(quota)),
-        Some((name, (Store::Etcd, quota))) => {
-            let levels = Levels { cluster: Digest::ZERO, first: first_level(name), needed: 1 };
-            Box::new(EtcdStore::new([ClientId::new([1; 32])], 1, quota.bytes()).with_levels(levels))
-        }
-    };
-    attend(service.as_ref(), store)
+    let name = StoreName::parse(name(service).as_ref()).unwrap();
+    if name.store == Store::KeyValue {
+        return Box::new(KeyValueMachine(name));
+    }
+    let levels = Levels { cluster: Digest::ZERO, first: name.first_level(), needed: 1 };
+    let store = EtcdStore::new([ClientId::new([1; 32])], 1, name.quota().unwrap().bytes());
+    Box::new(EtcdMachine::new(name, store, levels))
 }
 
 impl Replica {
@@ -155,4 +156,13 @@ fn every_store_enforces_the_rights_of_a_client() {
         let denials = [put("a", ""), get("c"), put("c", ""), get("a"), EVERYTHING].map(|it| replica.run(&it) == denied);
         assert_eq!(denials, [false, false, true, true, true], "{service}");
     }
+}
+
+#[test]
+fn a_program_migrates_to_a_level_that_it_does_not_know_and_refuses_to_run_that_state() {
+    let Replica { mut map, store, .. } = Replica::filled("etcd/level-1");
+    let mut space = Space::new(&mut map);
+    assert_eq!(store.check_state(&space), Ok(()));
+    assert!(store.migrate(&mut space, name("etcd/level-99").as_ref()));
+    assert!(store.check_state(&space).unwrap_err().contains("at level 99"));
 }

@@ -1,6 +1,7 @@
 //! What `synod kv` is told by a store with etcd's data model.
 
 use super::*;
+use synod_kernel::Encode;
 
 #[test]
 fn a_full_store_says_so_and_is_not_taken_for_a_faulty_replica() {

@@ -11,7 +11,9 @@ fn run(data: &Path, batches: &[(u8, &'static str)], writes: u64) -> Option<Strin
         let request = RequestKey { client: ClientId::new([1; 32]), session: SessionId::new(1), id: RequestId::new(1) };
         let outcome =
             Executed { request, fate: ExecutionOutcome::Executed, seq, result: result.into(), floor: request.id };
-        if let Err(error) = replay.executed((seq, Digest([batch; 32])), (&[outcome], writes, false)) {
+        if let Err(error) =
+            replay.executed(seq, Digest([batch; 32]), &Effects { outcomes: &[outcome], writes, has_closed: false })
+        {
             return Some(error.to_string());
         }
     }
