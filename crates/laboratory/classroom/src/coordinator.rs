@@ -2,7 +2,7 @@
 
 use crate::arguments::{CoordinatorArguments, cluster, guarded};
 use crate::gathering::{Gathering, News, Nodes};
-use crate::messages::{Answer, Order, Report};
+use crate::messages::{Answer, NodeMessage, Order};
 use crate::record::{Known, Record, named};
 use std::collections::BTreeMap;
 use std::fmt;
@@ -185,20 +185,22 @@ fn forked(position: u64, values: &BTreeMap<String, Known>) -> String {
     format!("position {position} has more than one value: {}", values.join(", "))
 }
 
-fn tell(node: u16, report: Option<Report>) -> Result<(), Failure> {
+fn tell(node: u16, report: Option<NodeMessage>) -> Result<(), Failure> {
     let line = match report {
         None => "is gone".to_owned(),
-        Some(Report::Register(_)) => return Ok(()),
-        Some(Report::Ready) => "is ready".to_owned(),
-        Some(Report::Decided { position, value }) => format!("position {position} is {value}"),
-        Some(Report::Event(line)) => line,
-        Some(Report::Answer { answer: Answer::Stands(value), .. }) => format!("was answered: {value} stands there"),
-        Some(Report::Answer { answer: Answer::Future(next), .. }) => {
+        Some(NodeMessage::Register(_)) => return Ok(()),
+        Some(NodeMessage::Ready) => "is ready".to_owned(),
+        Some(NodeMessage::Decided { position, value }) => format!("position {position} is {value}"),
+        Some(NodeMessage::Event(line)) => line,
+        Some(NodeMessage::Answer { answer: Answer::Stands(value), .. }) => {
+            format!("was answered: {value} stands there")
+        }
+        Some(NodeMessage::Answer { answer: Answer::Future(next), .. }) => {
             format!("was answered: that position is in the future; {next} is next")
         }
-        Some(Report::Answer { answer: Answer::Unknown(why), .. }) => format!("got no answer: {why}"),
-        Some(Report::Accused(accused)) => format!("can prove that {} lied", named(&accused)),
-        Some(Report::Failed(why)) => format!("ends: {why}"),
+        Some(NodeMessage::Answer { answer: Answer::Unknown(why), .. }) => format!("got no answer: {why}"),
+        Some(NodeMessage::Accused(accused)) => format!("can prove that {} lied", named(&accused)),
+        Some(NodeMessage::Failed(why)) => format!("ends: {why}"),
     };
     say(format_args!("node {node}: {}", harmless(&line)))
 }

@@ -6,7 +6,7 @@ use crate::arguments::{DemoArguments, check_victims, cluster, guarded};
 use crate::attacks::attack_by_nodes;
 use crate::coordinator::ENDING_MAX;
 use crate::gathering::{Gathering, News, Nodes};
-use crate::messages::Report;
+use crate::messages::NodeMessage;
 use crate::record::{self, Known, Record, named};
 use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet};
@@ -223,19 +223,19 @@ impl Stage<'_> {
             return Ok(true);
         }
         match &report {
-            Some(Report::Ready) => drop(self.ready.insert(node)),
-            Some(Report::Failed(why)) => {
+            Some(NodeMessage::Ready) => drop(self.ready.insert(node)),
+            Some(NodeMessage::Failed(why)) => {
                 return Err(Failure::new(Cause::Failed, format_args!("node {node} ended: {why}")));
             }
-            Some(Report::Accused(accused)) if !accused.is_empty() => {
+            Some(NodeMessage::Accused(accused)) if !accused.is_empty() => {
                 self.say(&format!("node {node} can prove that {} lied", named(accused)));
             }
             Some(
-                Report::Register(_)
-                | Report::Decided { .. }
-                | Report::Event(_)
-                | Report::Answer { .. }
-                | Report::Accused(_),
+                NodeMessage::Register(_)
+                | NodeMessage::Decided { .. }
+                | NodeMessage::Event(_)
+                | NodeMessage::Answer { .. }
+                | NodeMessage::Accused(_),
             )
             | None => {}
         }

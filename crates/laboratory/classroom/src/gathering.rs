@@ -2,7 +2,7 @@
 //!
 //! Each node proves to hold its transport key, and takes orders from the coordinator's key only.
 
-use crate::messages::{Order, Registration, Report};
+use crate::messages::{NodeMessage, Order, Registration};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -61,7 +61,7 @@ type Connection = u64;
 /// Registered nodes by their numbers.
 type Members = BTreeMap<usize, Member>;
 /// A message from a node, or that its connection is closed.
-type Heard = (Connection, Option<Report>);
+type Heard = (Connection, Option<NodeMessage>);
 
 /// The nodes of a running cluster.
 pub(crate) struct Nodes {
@@ -174,7 +174,7 @@ async fn register(knock: Knock, welcome: Order) -> Option<(Registration, Channel
         let (mut channel, _) = knock.open().await.ok()?;
         channel.sender.send(&welcome).await.ok()?;
         match channel.receiver.receive().await {
-            Ok(Some(Report::Register(registration))) => Some((registration, channel)),
+            Ok(Some(NodeMessage::Register(registration))) => Some((registration, channel)),
             _ => None,
         }
     });
@@ -220,10 +220,10 @@ fn objection(members: &Members, newcomer: &Registration) -> Option<String> {
 }
 
 /// Removes a node that ends before all are there. Its other reports do not matter yet.
-fn remove(members: &mut Members, connection: Connection, report: Option<Report>) -> Option<News> {
+fn remove(members: &mut Members, connection: Connection, report: Option<NodeMessage>) -> Option<News> {
     let why = match report {
         None => None,
-        Some(Report::Failed(why)) => Some(why),
+        Some(NodeMessage::Failed(why)) => Some(why),
         Some(_) => return None,
     };
     let number = members.iter().find(|(_, member)| member.connection == connection).map(|(number, _)| *number)?;
@@ -291,7 +291,7 @@ impl Nodes {
     }
 
     /// The next report of a node, without one if the node is gone. `None` if all are gone. Can be cancelled.
-    pub(crate) async fn next(&mut self) -> Option<(u16, Option<Report>)> {
+    pub(crate) async fn next(&mut self) -> Option<(u16, Option<NodeMessage>)> {
         loop {
             let (connection, report) = self.reports.recv().await?;
             // It may be from a node that left before all were there.
@@ -320,7 +320,7 @@ impl Nodes {
 
 /// Passes on the reports of a node, and that its connection is closed.
 async fn listen(connection: Connection, mut receiver: Receiver, reports: mpsc::Sender<Heard>) {
-    while let Ok(Some(report)) = receiver.receive::<Report>().await {
+    while let Ok(Some(report)) = receiver.receive::<NodeMessage>().await {
         if reports.send((connection, Some(report))).await.is_err() {
             return;
         }

@@ -7,7 +7,7 @@ use synod_node::channel::PeerKey;
 /// What a node sends.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub(crate) enum Report {
+pub(crate) enum NodeMessage {
     /// Its addresses and keys, once it knows which protocol the cluster runs.
     Register(Registration),
     /// Its replica runs, and is connected to enough others.

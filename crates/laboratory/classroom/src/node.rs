@@ -5,7 +5,7 @@
 //! coordinator sends different clusters to different nodes, they refuse each other and report it.
 
 use crate::arguments::NodeArguments;
-use crate::messages::{Answer, Order, Registration, Report};
+use crate::messages::{Answer, NodeMessage, Order, Registration};
 use bytes::Bytes;
 use std::net::{SocketAddr, TcpListener};
 use std::path::Path;
@@ -88,7 +88,7 @@ pub fn run(arguments: &NodeArguments, replica: RunReplica) -> Result<(), Failure
     stderr::go_on_without_readers(arguments.log_format);
     logging::start_overheard(arguments.log_format, "info", move |line| {
         // A line is dropped if the queue is full: the log is only for people to read.
-        let _ = events.try_send(Report::Event(line));
+        let _ = events.try_send(NodeMessage::Event(line));
     })?;
     runtime::block_on(async {
         let mut interrupts = Interrupts::new()?;
@@ -110,8 +110,8 @@ fn listen(address: SocketAddr) -> Result<(TcpListener, SocketAddr), Failure> {
 async fn live(
     arguments: &NodeArguments,
     replica: RunReplica,
-    reports: mpsc::Sender<Report>,
-    waiting: mpsc::Receiver<Report>,
+    reports: mpsc::Sender<NodeMessage>,
+    waiting: mpsc::Receiver<NodeMessage>,
 ) -> Result<(), Failure> {
     let (listener, address) = listen(SocketAddr::new(arguments.ip, arguments.port))?;
     let (admin_listener, admin) = listen(SocketAddr::new(arguments.ip, 0))?;
@@ -120,7 +120,7 @@ async fn live(
     let (protocol, tolerated) = welcomed(&mut receiver).await?;
     // Before it registers, so that the coordinator does not wait for a node that cannot take part.
     let behaviour = arguments.behaviour(protocol, tolerated)?;
-    sender.send(&Report::Register(keys.register(address, admin))).await.map_err(|_| vanished())?;
+    sender.send(&NodeMessage::Register(keys.register(address, admin))).await.map_err(|_| vanished())?;
     tell!("registered {address}; the cluster runs {protocol}, and begins when all nodes are there");
     let (position, descriptor) = match receiver.receive().await {
         Ok(Some(Order::Join { position, descriptor })) => (position, descriptor),
@@ -153,7 +153,7 @@ async fn live(
         && !reporting.is_finished()
     {
         // The coordinator may be gone, so this does not wait long.
-        let last = Report::Failed(failure.message().unwrap_or_default().to_owned());
+        let last = NodeMessage::Failed(failure.message().unwrap_or_default().to_owned());
         let _ = timeout(FAREWELL, async { reports.send(last).await.is_ok() && reporting.await.is_ok() }).await;
     }
     handle.trigger();
@@ -226,14 +226,14 @@ fn start(
     folder: ReplicaFolder,
     behaviour: (Option<String>, Stance),
     options: ReplicaOptions,
-    reports: mpsc::Sender<Report>,
+    reports: mpsc::Sender<NodeMessage>,
 ) -> Result<(ShutdownHandle, oneshot::Receiver<Result<(), RunError>>), Failure> {
     let (handle, shutdown) = shutdown();
     let (ending, ended) = oneshot::channel();
     let machine = Box::new(Positions(move |position, value: &Bytes| {
         let value = String::from_utf8_lossy(value).into_owned();
         // The replica waits while the queue is full, so that no value is lost. An error means that the node is ending.
-        let _ = reports.blocking_send(Report::Decided { position, value });
+        let _ = reports.blocking_send(NodeMessage::Decided { position, value });
     }));
     let run = move || drop(ending.send(replica(&folder, behaviour, machine, options, shutdown)));
     let spawned = thread::Builder::new().name("replica".to_owned()).spawn(run);
@@ -251,10 +251,10 @@ fn replica_ended(ended: Result<Result<(), RunError>, oneshot::error::RecvError>)
 
 /// Sends reports to the coordinator, in order, up to the reason for ending. Fails if the coordinator is gone, or
 /// accepts no report for longer than `limit`, because the replica must not wait for ever.
-async fn report(sender: &mut Sender, mut waiting: mpsc::Receiver<Report>, limit: Duration) -> Result<(), Failure> {
+async fn report(sender: &mut Sender, mut waiting: mpsc::Receiver<NodeMessage>, limit: Duration) -> Result<(), Failure> {
     while let Some(report) = waiting.recv().await {
         match timeout(limit, sender.send(&report)).await {
-            Ok(Ok(())) if matches!(report, Report::Failed(_)) => return Ok(()),
+            Ok(Ok(())) if matches!(report, NodeMessage::Failed(_)) => return Ok(()),
             Ok(Ok(())) => {}
             Ok(Err(_)) => return Err(vanished()),
             Err(_) => {
@@ -284,7 +284,7 @@ async fn obey(
     options: ClientOptions,
     position: u16,
     mut orders: mpsc::Receiver<Order>,
-    reports: &mpsc::Sender<Report>,
+    reports: &mpsc::Sender<NodeMessage>,
 ) -> Result<(), Failure> {
     let client = Client::connect(folder, options).await;
     let (connected, needed) = (client.connected().len(), folder.cluster().scope().membership.strong());
@@ -295,20 +295,20 @@ async fn obey(
         );
         return Err(Failure::new(Cause::Unreachable, sentence));
     }
-    say(reports, Report::Ready).await;
+    say(reports, NodeMessage::Ready).await;
     tokio::spawn(watch(client.clone(), ReplicaId::new(position), reports.clone()));
     while let Some(order) = orders.recv().await {
         let Order::Propagate { order, position, value } = order else { continue };
         let (client, reports) = (client.clone(), reports.clone());
         tokio::spawn(async move {
             let answer = propagate(&client, position, value).await;
-            say(&reports, Report::Answer { order, answer }).await;
+            say(&reports, NodeMessage::Answer { order, answer }).await;
         });
     }
     Ok(())
 }
 
-async fn say(reports: &mpsc::Sender<Report>, report: Report) {
+async fn say(reports: &mpsc::Sender<NodeMessage>, report: NodeMessage) {
     // An error means that the node is ending.
     let _ = reports.send(report).await;
 }
@@ -330,7 +330,7 @@ async fn propagate(client: &Client, position: u64, value: String) -> Answer {
 }
 
 /// Reports whom the replica accuses, whenever that changes.
-async fn watch(client: Client, own: ReplicaId, reports: mpsc::Sender<Report>) {
+async fn watch(client: Client, own: ReplicaId, reports: mpsc::Sender<NodeMessage>) {
     let (mut known, mut ticks) = (Vec::new(), interval(STATUS_INTERVAL));
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     while !reports.is_closed() {
@@ -339,7 +339,7 @@ async fn watch(client: Client, own: ReplicaId, reports: mpsc::Sender<Report>) {
         let accused: Vec<u16> = status.protocol.accused.iter().map(|id| id.get()).collect();
         if accused != known {
             known.clone_from(&accused);
-            say(&reports, Report::Accused(accused)).await;
+            say(&reports, NodeMessage::Accused(accused)).await;
         }
     }
 }

@@ -1,6 +1,6 @@
 //! The values that nodes report at each position, and the verdict on them.
 
-use crate::messages::{Answer, Report};
+use crate::messages::{Answer, NodeMessage};
 use std::collections::{BTreeMap, BTreeSet};
 use synod_lab::Verdict;
 use synod_lab::positions::VALUE_BYTES_MAX;
@@ -55,16 +55,17 @@ pub(crate) struct Record {
 
 impl Record {
     /// Records a report, or that the node is gone.
-    pub(crate) fn hear(&mut self, node: u16, report: Option<&Report>) {
+    pub(crate) fn hear(&mut self, node: u16, report: Option<&NodeMessage>) {
         match report {
-            Some(Report::Decided { position, value }) => self.hold(node, *position, value),
-            Some(Report::Answer { order, answer }) => {
+            Some(NodeMessage::Decided { position, value }) => self.hold(node, *position, value),
+            Some(NodeMessage::Answer { order, answer }) => {
                 if let (Some(position), Answer::Stands(value)) = (self.open.remove(order), answer) {
                     self.note(node, position, value);
                 }
             }
-            Some(Report::Accused(accused)) => self.accused.extend(accused),
-            Some(Report::Register(_) | Report::Ready | Report::Event(_) | Report::Failed(_)) | None => {}
+            Some(NodeMessage::Accused(accused)) => self.accused.extend(accused),
+            Some(NodeMessage::Register(_) | NodeMessage::Ready | NodeMessage::Event(_) | NodeMessage::Failed(_))
+            | None => {}
         }
     }
 

@@ -16,7 +16,7 @@ mod workload;
 
 pub use arguments::Bench;
 pub(crate) use arguments::CLIENTS_MAX;
-pub(crate) use report::{Report, float};
+pub(crate) use report::{BenchReport, float};
 
 use crate::failure::{Cause, Failure};
 use load::Load;
@@ -39,7 +39,7 @@ pub fn run(arguments: &Bench) -> Result<(), Failure> {
 }
 
 /// Loads the cluster and measures it. Failed operations are in the report, which [`verdict`] checks.
-pub(crate) async fn measure(arguments: &Bench) -> Result<Report, Failure> {
+pub(crate) async fn measure(arguments: &Bench) -> Result<BenchReport, Failure> {
     let folder = probe::near(&arguments.dir);
     let probe = Probe::run(&folder)?;
     let recorder = Arc::new(Recorder::default());
@@ -61,7 +61,7 @@ pub(crate) async fn measure(arguments: &Bench) -> Result<Report, Failure> {
     let replicas = load.membership().size();
     load.end(arguments.timeout).await;
     let used = usage::between(&before, &after);
-    Ok(Report::new(arguments, replicas, &tally, took, used, (&folder, probes)))
+    Ok(BenchReport::new(arguments, replicas, &tally, took, used, (&folder, probes)))
 }
 
 /// Whether a measurement with these counts is a success, and otherwise why not.

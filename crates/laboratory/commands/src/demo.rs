@@ -27,7 +27,7 @@ use load::Load;
 use narrator::Narrator;
 use page::DemoPage;
 use prompt::{Lines, Prompt, Remote, is_at_terminal};
-use report::Report;
+use report::DemoReport;
 use scene::Scene;
 use std::time::Duration;
 use synod_kernel::ReplicaId;
@@ -103,7 +103,7 @@ struct Shown {
     replicas: Replicas,
     session: Session,
     seen: Seen,
-    report: Report,
+    report: DemoReport,
 }
 
 /// The demonstration itself, up to its report.
@@ -129,7 +129,7 @@ async fn show(
     };
     let read = load.read_all(&written).await?;
     let seen = watcher.final_observations().await;
-    let report = Report::new(scene, &written, &read, recovered, &seen);
+    let report = DemoReport::new(scene, &written, &read, recovered, &seen);
     drop(watcher);
     Ok(Shown { replicas, session, seen, report })
 }

@@ -14,7 +14,7 @@ const JOBS_MAX: usize = 1024;
 
 /// What one seed has done.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Report {
+pub struct SeedReport {
     /// How often each kind of event has happened.
     pub counts: BTreeMap<&'static str, u64>,
     /// The rule that was broken, if any.
@@ -46,7 +46,7 @@ pub struct Summary {
 }
 
 /// Simulates one seed.
-pub fn run(seed: u64) -> Report {
+pub fn run(seed: u64) -> SeedReport {
     World::new(seed).run()
 }
 
@@ -73,7 +73,7 @@ impl Summary {
         summary
     }
 
-    fn add(&mut self, report: Report) {
+    fn add(&mut self, report: SeedReport) {
         self.seeds += 1;
         report.counts.into_iter().for_each(|(what, count)| *self.counts.entry(what).or_default() += count);
         self.failures.extend(report.failure);

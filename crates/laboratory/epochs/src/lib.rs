@@ -16,5 +16,5 @@ mod plan;
 mod service;
 mod world;
 
-pub use campaign::{Failure, Report, Summary, run};
+pub use campaign::{Failure, SeedReport, Summary, run};
 pub use checker::Rule;

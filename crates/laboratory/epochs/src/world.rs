@@ -15,7 +15,7 @@ mod lies;
 mod operators;
 mod reads;
 
-use crate::campaign::{Failure, Report};
+use crate::campaign::{Failure, SeedReport};
 use crate::checker::{Checker, Rule, Verdict, ensure};
 use crate::dice::Dice;
 use crate::plan::{CHANGES, CLIENTS, Government, Member, PARTIES, Plan, client_id};
@@ -176,7 +176,7 @@ impl World {
         }
     }
 
-    pub(crate) fn run(mut self) -> Report {
+    pub(crate) fn run(mut self) -> SeedReport {
         let verdict = panic::catch_unwind(AssertUnwindSafe(|| self.run_to_end())).unwrap_or_else(|payload| {
             let text = payload.downcast_ref::<String>().map(String::as_str);
             let text = text.or_else(|| payload.downcast_ref::<&str>().copied()).unwrap_or_default();
@@ -198,7 +198,7 @@ impl World {
         }
         let failure =
             verdict.err().map(|(rule, sentence)| Failure { seed: self.seed, rule, sentence, story: self.story() });
-        Report { counts: self.counts, failure }
+        SeedReport { counts: self.counts, failure }
     }
 
     fn run_to_end(&mut self) -> Verdict {

@@ -60,7 +60,7 @@ fn dev(arguments: &DevGenesis) -> Result<(), Failure> {
         Some(first) => make_from(first, arguments, &options, settings)?,
         None => make_empty(arguments, &options, settings)?,
     };
-    if json { output::print_json(&Report::new(&made)) } else { output::print(&tell(&made, &sites)) }
+    if json { output::print_json(&GenesisReport::new(&made)) } else { output::print(&tell(&made, &sites)) }
 }
 
 fn make_empty(
@@ -213,7 +213,7 @@ pub fn options(protocol: Protocol, replicas: u16, faults: u16, base_port: u16) -
 
 /// The JSON report.
 #[derive(Serialize)]
-struct Report {
+struct GenesisReport {
     cluster: String,
     dev: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -233,7 +233,7 @@ struct ReplicaReport {
     admin: String,
 }
 
-impl Report {
+impl GenesisReport {
     fn new(made: &DevCluster) -> Self {
         let descriptor = made.cluster.contents();
         let replica = |(dir, entry): (&PathBuf, &synod_kernel::descriptor::ReplicaEntry)| ReplicaReport {
@@ -257,7 +257,7 @@ impl Report {
 }
 
 fn tell(made: &DevCluster, sites: &[Site]) -> String {
-    let Report { cluster, replicas, faults, clients, operator, .. } = Report::new(made);
+    let GenesisReport { cluster, replicas, faults, clients, operator, .. } = GenesisReport::new(made);
     let mut text =
         format!("made a development cluster of {} replicas that tolerates {faults} faulty\n", replicas.len());
     let mut line = |text_line: String| writeln!(text, "{text_line}").expect("writing to a string never fails");

@@ -17,7 +17,7 @@ use crate::session::{self, Session};
 use crate::trust::unverified;
 use arguments::{ExpectedArguments, KvCommand};
 use bytes::Bytes;
-use report::{Report, Verified};
+use report::{KvReport, Verified};
 use std::ffi::OsStr;
 use std::fs::File;
 use std::io::{self, Read};
@@ -51,7 +51,7 @@ pub fn run(arguments: &Kv) -> Result<(), Failure> {
         let session = Session::open(&arguments.dir, arguments.timeout).await?;
         ask(&session, arguments, &operation).await
     })?;
-    Report { arguments, operation: &operation }.verified(verified)
+    KvReport { arguments, operation: &operation }.verified(verified)
 }
 
 /// Rejects operations that the store would reject.
@@ -62,13 +62,13 @@ fn check(operation: &Operation) -> Result<(), Failure> {
 /// Sends an operation and returns the result that f+1 replicas have signed.
 async fn ask(session: &Session, arguments: &Kv, operation: &Operation) -> Result<Verified, Failure> {
     let encoded = Bytes::from(operation.to_bytes());
-    ask_in(session, Report { arguments, operation }, encoded, |result| Answer::parse(result).ok()).await
+    ask_in(session, KvReport { arguments, operation }, encoded, |result| Answer::parse(result).ok()).await
 }
 
 /// The same for an operation in another encoding, whose result is read by `parse`.
 async fn ask_in<T>(
     session: &Session,
-    report: Report<'_>,
+    report: KvReport<'_>,
     encoded: Bytes,
     parse: impl Fn(&Bytes) -> Option<T>,
 ) -> Result<Verified<T>, Failure> {

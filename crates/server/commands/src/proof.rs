@@ -13,7 +13,7 @@ use crate::output;
 use crate::trust::unverified;
 use arguments::Verify;
 use claim::Claim;
-use report::Report;
+use report::ProofReport;
 use synod_state::receipt::Proof;
 
 /// Makes or verifies a proof.
@@ -29,7 +29,7 @@ fn verify(arguments: &Verify) -> Result<(), Failure> {
     match Proof::from_file(&content).and_then(|proof| proof.verify(&trusted)) {
         Ok(proved) => {
             let claim = Claim::of(proved.executions());
-            let report = Report::new(&proved, &claim, &trusted);
+            let report = ProofReport::new(&proved, &claim, &trusted);
             if arguments.json { output::print_json(&report) } else { report.print_with_data() }
         }
         Err(why) => {

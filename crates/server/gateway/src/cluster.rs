@@ -40,8 +40,8 @@ const ROUND: Duration = Duration::from_secs(1);
 const PROBES_APART: Duration = Duration::from_secs(1);
 /// How long a backup waits for a request, and for the replicas to save a checkpoint.
 const BACKUP_PATIENCE: Duration = Duration::from_secs(30);
-/// How long the replicas have to close their doors to a key whose request they have refused.
-const DOORS_CLOSE: Duration = REDIAL_MAX.saturating_mul(2);
+/// How long the replicas have to refuse the connections of a key whose request they have refused.
+const REFUSAL_MAX: Duration = REDIAL_MAX.saturating_mul(2);
 
 /// The answer to a large operation that was not carried out, but may be in another batch.
 const POSTPONED: Answer = Answer::Refused(Error::Postponed);
@@ -131,7 +131,7 @@ impl Cluster {
     async fn execute(&self, request: Request) -> Result<Answer, CallError> {
         let Replicas { presence, history, .. } = &*self.replicas;
         history.begin()?;
-        self.replicas.check_door()?;
+        self.replicas.check_admission()?;
         if request.operation.may_grow() && presence.are_disks_full() {
             // The replicas would not answer, and reads would wait behind it. As beyond the quota, a refused write helps
             // to free space: with each operation that may write the store removes some of what is compacted.
@@ -231,7 +231,7 @@ impl Replicas {
     async fn follow_standing(self: Arc<Self>) {
         let mut had_quorum = false;
         loop {
-            self.standing.see_door(&self.client);
+            self.standing.see_admission(&self.client);
             if self.sees_quorum() {
                 self.standing.see_quorum(Instant::now());
             }
@@ -250,22 +250,22 @@ impl Replicas {
         }
     }
 
-    fn check_door(&self) -> Result<(), CallError> {
+    fn check_admission(&self) -> Result<(), CallError> {
         if self.client.is_shut_out() { Err(CallError::ShutOut) } else { Ok(()) }
     }
 
     /// Fails if a request has no results because the gateway's key is refused.
     async fn check_revocation(&self, outcome: &Outcome) -> Result<(), CallError> {
-        // A revoked client has no sessions. Only the replicas' doors tell that from a session that was evicted.
+        // A revoked client has no sessions. Only refused connections tell that from a session that was evicted.
         if matches!(outcome, Outcome::Rejected(Refusal::SessionEvicted { .. })) {
-            let _ = timeout(DOORS_CLOSE, self.standing.gets_shut_out()).await;
+            let _ = timeout(REFUSAL_MAX, self.standing.gets_shut_out()).await;
         }
-        if matches!(outcome, Outcome::Committed { .. }) { Ok(()) } else { self.check_door() }
+        if matches!(outcome, Outcome::Committed { .. }) { Ok(()) } else { self.check_admission() }
     }
 
     /// The answer to an operation that changes nothing, and the first batch that may not be in it.
     async fn read(&self, operation: Operation) -> Result<(Answer, Seq), CallError> {
-        self.check_door()?;
+        self.check_admission()?;
         let operation = Bytes::from(Request::from(operation).to_bytes());
         match self.query(operation.clone()).await {
             Some(found) => found,
@@ -333,7 +333,7 @@ impl Backend for Cluster {
 
     fn call_stale(&self, request: Request) -> Answered<'_, Option<Answer>> {
         Box::pin(async move {
-            self.replicas.check_door().ok()?;
+            self.replicas.check_admission().ok()?;
             let result = self.replicas.client.query_stale(request.to_bytes().into()).await?;
             Answer::parse(&result).ok().filter(|_| !self.is_behind())
         })

@@ -43,7 +43,7 @@ impl Coordinator {
             node.receiver.receive().await.unwrap(),
             Some(Order::Welcome { protocol: "paxos".to_owned(), tolerated: 1 })
         );
-        node.sender.send(&Report::Register(registration)).await.unwrap();
+        node.sender.send(&NodeMessage::Register(registration)).await.unwrap();
         (node, self.news.recv().await.unwrap())
     }
 }

@@ -10,7 +10,7 @@ fn nodes_that_agree_are_safe() {
         record.hold(node, 0, "a");
     }
     record.open(1, 0);
-    record.hear(0, Some(&Report::Answer { order: 1, answer: Answer::Stands("a".to_owned()) }));
+    record.hear(0, Some(&NodeMessage::Answer { order: 1, answer: Answer::Stands("a".to_owned()) }));
     assert_eq!((record.verdict(0..3), record.positions(), record.fork()), (Verdict::Safe, 1, None));
 }
 
@@ -20,7 +20,7 @@ fn two_values_at_one_position_are_a_violation_whatever_else_there_is() {
     record.note(0, 7, "a");
     record.note(2, 7, "b");
     record.open(1, 0);
-    record.hear(0, Some(&Report::Accused(vec![1])));
+    record.hear(0, Some(&NodeMessage::Accused(vec![1])));
     assert_eq!(record.verdict(0..3), Verdict::Violated);
     let (position, values) = record.fork().unwrap();
     assert_eq!((position, &values["b"].told), (7, &BTreeSet::from([2])));
@@ -29,7 +29,7 @@ fn two_values_at_one_position_are_a_violation_whatever_else_there_is() {
 #[test]
 fn a_proposal_without_an_outcome_is_stuck_and_a_proved_lie_is_detected() {
     let mut record = Record::default();
-    record.hear(0, Some(&Report::Accused(vec![1])));
+    record.hear(0, Some(&NodeMessage::Accused(vec![1])));
     assert_eq!(record.verdict(0..3), Verdict::Detected);
     record.open(1, 0);
     assert_eq!(record.verdict(0..3), Verdict::Stuck);
@@ -40,7 +40,7 @@ fn an_honest_node_without_a_value_is_stuck_even_if_it_was_told_of_it() {
     let mut record = Record::default();
     record.hold(1, 0, "a");
     record.note(2, 0, "a");
-    record.hear(1, Some(&Report::Accused(vec![0])));
+    record.hear(1, Some(&NodeMessage::Accused(vec![0])));
     assert_eq!((record.verdict(1..3), record.lacking(1..3)), (Verdict::Stuck, BTreeSet::from([2])));
     // Node 0 attacks, so it does not count.
     record.hold(2, 0, "a");

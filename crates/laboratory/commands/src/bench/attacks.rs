@@ -5,7 +5,7 @@
 //! The peaceful cluster is measured first and last, because other work on the machine affects all of them.
 
 use super::report::milliseconds;
-use super::{Bench, Report, measure, verdict};
+use super::{Bench, BenchReport, measure, verdict};
 use crate::failure::{Cause, Failure};
 use crate::interrupts::Interrupts;
 use crate::local::{self, ClusterFolder, Liar, Replicas};
@@ -50,7 +50,7 @@ struct Line {
     /// The rate, as a share of that of the peaceful clusters.
     of_peaceful: f64,
     #[serde(flatten)]
-    report: Report,
+    report: BenchReport,
 }
 
 /// All results: the first and the last cluster are peaceful.
@@ -90,13 +90,13 @@ async fn measure_all(arguments: &Bench) -> Result<Table, Failure> {
 }
 
 /// Starts a cluster, measures it and ends it. If that fails, its folders are kept.
-async fn measure_under(attack: Attack, arguments: &Bench) -> Result<Report, Failure> {
+async fn measure_under(attack: Attack, arguments: &Bench) -> Result<BenchReport, Failure> {
     let folder = ClusterFolder::new(None)?;
     let measured = measure_in(&folder, attack, arguments).await;
     measured.inspect_err(|_| tell!("folders and logs are kept in {}", folder.keep().display()))
 }
 
-async fn measure_in(folder: &ClusterFolder, attack: Attack, arguments: &Bench) -> Result<Report, Failure> {
+async fn measure_in(folder: &ClusterFolder, attack: Attack, arguments: &Bench) -> Result<BenchReport, Failure> {
     let protocol = arguments.protocol;
     let replicas = protocol.usual_replicas();
     let options = local::options(protocol, replicas, protocol.most_faults(replicas), None)?;
@@ -112,10 +112,10 @@ async fn measure_in(folder: &ClusterFolder, attack: Attack, arguments: &Bench) -
 }
 
 impl Table {
-    fn new(reports: Vec<(&'static str, Report)>) -> Self {
+    fn new(reports: Vec<(&'static str, BenchReport)>) -> Self {
         let peaceful = [reports.first(), reports.last()].into_iter().flatten().map(|(_, report)| report.ops_per_second);
         let peaceful = peaceful.sum::<f64>() / 2.0;
-        let line = |(attack, report): (&'static str, Report)| {
+        let line = |(attack, report): (&'static str, BenchReport)| {
             let of_peaceful = if peaceful > 0.0 { report.ops_per_second / peaceful } else { 0.0 };
             Line { attack, of_peaceful, report }
         };

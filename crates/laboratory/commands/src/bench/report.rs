@@ -17,7 +17,7 @@ const SERIAL_SYNCS: u64 = 3;
 
 /// The measured values, as `--json` prints them; what is not known is null.
 #[derive(Debug, Default, Serialize)]
-pub(crate) struct Report {
+pub(crate) struct BenchReport {
     /// Acknowledged operations a second.
     pub(crate) ops_per_second: f64,
     pub(crate) p50_us: Option<u64>,
@@ -68,7 +68,7 @@ pub(crate) struct Report {
     counts: Counts,
 }
 
-impl Report {
+impl BenchReport {
     /// Computes the report.
     pub(super) fn new(
         arguments: &Bench,

@@ -17,7 +17,7 @@ use synod_stores::name::ETCD;
 
 /// The report; its serialized fields are those of `--json`.
 #[derive(Serialize)]
-pub(crate) struct Report {
+pub(crate) struct DemoReport {
     /// The data model of the store.
     service: &'static str,
     /// Where etcd's clients are served while the cluster stays up.
@@ -68,7 +68,7 @@ struct Accused {
     held_by: Vec<u16>,
 }
 
-impl Report {
+impl DemoReport {
     /// Assembles the report.
     pub(crate) fn new(
         scene: &Scene,

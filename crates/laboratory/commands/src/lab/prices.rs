@@ -6,7 +6,7 @@
 mod list;
 mod quantities;
 
-use crate::bench::{self, Bench, Report};
+use crate::bench::{self, Bench, BenchReport};
 use crate::failure::{Cause, Failure};
 use crate::interrupts::Interrupts;
 use crate::local::{self, ClusterFolder, Replicas};
@@ -126,7 +126,7 @@ pub(super) fn run(arguments: &Prices) -> Result<(), Failure> {
 }
 
 async fn measure_all(arguments: &Prices) -> Result<PriceList, Failure> {
-    let mut services: Vec<(Service, Vec<Report>)> =
+    let mut services: Vec<(Service, Vec<BenchReport>)> =
         Service::chosen(arguments).into_iter().map(|service| (service, Vec::new())).collect();
     for round in 1..=arguments.rounds {
         for (service, reports) in &mut services {
@@ -139,13 +139,13 @@ async fn measure_all(arguments: &Prices) -> Result<PriceList, Failure> {
 }
 
 /// Starts a service, measures it and ends it. If that fails, its folders are kept.
-async fn measure(service: Service, arguments: &Prices) -> Result<Report, Failure> {
+async fn measure(service: Service, arguments: &Prices) -> Result<BenchReport, Failure> {
     let folder = ClusterFolder::new(None)?;
     let measured = measure_in(&folder, service, arguments).await;
     measured.inspect_err(|_| tell!("folders and logs are kept in {}", folder.keep().display()))
 }
 
-async fn measure_in(folder: &ClusterFolder, service: Service, arguments: &Prices) -> Result<Report, Failure> {
+async fn measure_in(folder: &ClusterFolder, service: Service, arguments: &Prices) -> Result<BenchReport, Failure> {
     let Service { protocol, replicas, faults } = service;
     let made = genesis::make(folder.path(), &local::options(protocol, replicas, faults, None)?)?;
     let mut replicas = Replicas::start(&made.replicas, None)?;

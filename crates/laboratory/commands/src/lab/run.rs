@@ -71,7 +71,7 @@ pub(super) struct Run {
 }
 
 #[derive(Serialize)]
-struct Report<'a> {
+struct ScriptReport<'a> {
     protocol: &'static str,
     replicas: u16,
     attack: &'static str,
@@ -108,7 +108,7 @@ pub(super) fn run(arguments: &Run) -> Result<(), Failure> {
     traces::write(&path, &shown.trace)?;
     if arguments.json {
         let liars = shown.trace.setup.options.corrupt.iter().map(|id| id.get()).collect();
-        output::print_json(&Report {
+        output::print_json(&ScriptReport {
             protocol: protocol.name(),
             replicas,
             attack: attack.name(),

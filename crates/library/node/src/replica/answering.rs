@@ -6,7 +6,7 @@
 //! Batches do not wait for questions, whatever these ask for: the thread does a little for a question between two of
 //! its tasks, and clients take turns.
 
-use super::queries::{Queries, Question};
+use super::queries::{PendingRead, Queries};
 use bytes::Bytes;
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -28,14 +28,14 @@ const EFFORT_MAX: Duration = Duration::from_millis(100);
 pub(super) struct Answering<M> {
     queries: Arc<Queries>,
     /// The questions that wait until their state exists and may be shown.
-    waiting: Waiting<Question, Service<M>>,
+    waiting: Waiting<PendingRead, Service<M>>,
     /// The questions that have their state and wait for their turn.
     ready: VecDeque<Ready<M>>,
 }
 
 /// A question, and the state that it is answered from.
 struct Ready<M> {
-    question: Question,
+    question: PendingRead,
     seq: Seq,
     state: Service<M>,
     results: Vec<Shown>,
@@ -51,7 +51,7 @@ impl<M: StateMachine> Answering<M> {
     }
 
     /// A question has come.
-    pub(super) fn take(&mut self, question: Question, service: &Service<M>) {
+    pub(super) fn take(&mut self, question: PendingRead, service: &Service<M>) {
         let need = question.need;
         self.waiting.add(question, need, service);
         self.go_through();
@@ -116,7 +116,7 @@ impl<M: StateMachine> Answering<M> {
 }
 
 impl<M: StateMachine> Ready<M> {
-    fn new(question: Question, seq: Seq, state: Service<M>) -> Self {
+    fn new(question: PendingRead, seq: Seq, state: Service<M>) -> Self {
         let bytes_left = MAX_RESULT_BYTES - RESULT_BYTES * question.query.operations.len();
         Self { question, seq, state, results: Vec::new(), bytes_left, effort: Duration::ZERO }
     }

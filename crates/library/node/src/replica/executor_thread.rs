@@ -8,7 +8,7 @@ use super::answering::Answering;
 use super::checks::{Checks, check_state};
 use super::error::RunError;
 use super::notifier::Notifier;
-use super::queries::{Queries, Question};
+use super::queries::{PendingRead, Queries};
 use super::reader_thread::{self, InspectionOptions, Reading};
 use super::replay::Replay;
 use super::saver_thread::{self, Order, Saves};
@@ -40,7 +40,7 @@ pub(super) enum Work {
     /// Perform a task, which was requested at that time.
     Task(Instant, Task),
     /// Answer a read that is not ordered.
-    Answer(Question),
+    Answer(PendingRead),
     /// Another state may be shown to those who read so.
     Show,
     /// A state is durable.

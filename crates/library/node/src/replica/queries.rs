@@ -45,7 +45,7 @@ pub(super) struct Queries {
 }
 
 /// A query of a client, and what it takes to answer it.
-pub(super) struct Question {
+pub(super) struct PendingRead {
     /// The client that asks.
     pub(super) client: ClientId,
     /// The query.
@@ -147,7 +147,7 @@ impl Queries {
         }
         let (header, id, origin) = (self.header, self.id, origin.clone());
         // Fails only when the replica ends.
-        let _ = service.send(Work::Answer(Question { client, query, need, id, header, origin, _share: share }));
+        let _ = service.send(Work::Answer(PendingRead { client, query, need, id, header, origin, _share: share }));
         Ok(())
     }
 
@@ -157,7 +157,7 @@ impl Queries {
     }
 }
 
-impl Question {
+impl PendingRead {
     /// Tells the client what this replica sees; none if it cannot answer.
     pub(super) fn answer(self, seen: Option<Seen>) {
         tell(&self.origin, &self.header, &self.query, seen);

@@ -6,7 +6,7 @@
 use super::catch_up::amnesia::Past;
 use super::catch_up::help::Help;
 use super::catch_up::history::History;
-use super::catch_up::old_copy::{Inquest, LatestVotes};
+use super::catch_up::old_copy::{LatestVotes, RollbackCheck};
 use super::catch_up::progress::Peers;
 use super::catch_up::transfer::StateTransfer;
 use super::checkpoints::votes::Checkpoints;
@@ -101,7 +101,7 @@ pub struct Replica {
     /// What it may have forgotten.
     pub(super) past: Past,
     /// Whether its log is an older copy, as long as it asks the others about that.
-    pub(super) inquest: Option<Inquest>,
+    pub(super) rollback_check: Option<RollbackCheck>,
     /// What shows others that theirs is.
     pub(super) latest_votes: LatestVotes,
 }
@@ -135,7 +135,7 @@ impl Replica {
             transfer: StateTransfer::default(),
             evidence: Accusations::default(),
             past: Past::default(),
-            inquest: None,
+            rollback_check: None,
             latest_votes: LatestVotes::default(),
             config,
         }

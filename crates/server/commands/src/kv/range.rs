@@ -7,7 +7,7 @@
 //! each of its lines would be parsed as the same key and value.
 
 use super::arguments::RangeArguments;
-use super::report::{Report, Style, Verified, quoted};
+use super::report::{KvReport, Style, Verified, quoted};
 use super::{Kv, ask, ask_in, bytes, check, json, nonsense, text};
 use crate::failure::{Cause, Failure};
 use crate::output::{self, Layout, Reader};
@@ -23,7 +23,7 @@ use synod_stores::store::Store;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Form {
     /// All keys in one JSON report.
-    Report,
+    KvReport,
     /// One line of JSON for each key.
     Json,
     /// One line of text for each key.
@@ -52,7 +52,7 @@ struct Reading<'a> {
 pub(super) fn run(arguments: &Kv, wanted: &RangeArguments) -> Result<(), Failure> {
     let form = match (arguments.json, wanted.jsonl) {
         (true, true) => return Err(Failure::new(Cause::Usage, "range: either --json or --jsonl, not both")),
-        (true, false) => Form::Report,
+        (true, false) => Form::KvReport,
         (false, true) => Form::Json,
         (false, false) => Form::Text(Style::of(arguments)),
     };
@@ -74,7 +74,7 @@ pub(super) fn run(arguments: &Kv, wanted: &RangeArguments) -> Result<(), Failure
         kept: Vec::new(),
     };
     check(&reading.page())?;
-    if reading.from.is_empty() && reading.to.is_none() && wanted.is_none() && form != Form::Report {
+    if reading.from.is_empty() && reading.to.is_none() && wanted.is_none() && form != Form::KvReport {
         tell!("note: an export has no leases, revisions or users; for a backup, use `synod snapshot save`");
     }
     session::block_on(async {
@@ -98,7 +98,7 @@ impl Reading<'_> {
                 Store::Etcd => self.ask_etcd(session, &operation).await,
             };
             let verified = verified.map_err(|why| self.amend(why))?;
-            let report = Report { arguments: self.arguments, operation: &operation };
+            let report = KvReport { arguments: self.arguments, operation: &operation };
             let Verified { answer: Answer::Range { entries, more, revision }, seq, replicas } = verified else {
                 return report.verified(verified).and(Err(nonsense()));
             };
@@ -118,7 +118,7 @@ impl Reading<'_> {
                 continue;
             }
             let mixed = first.filter(|first| *first != revision).map(|first| mixed(first, revision));
-            if self.form == Form::Report {
+            if self.form == Form::KvReport {
                 let answer = Answer::Range { entries: self.kept, more, revision };
                 return report.tell(Verified { answer, seq, replicas }, mixed);
             }
@@ -167,7 +167,7 @@ impl Reading<'_> {
         request: &RangeRequest,
     ) -> Result<Verified<RangeResponse>, Failure> {
         let encoded = synod_etcd::Operation::Range(request.clone()).to_bytes().into();
-        let report = Report { arguments: self.arguments, operation };
+        let report = KvReport { arguments: self.arguments, operation };
         ask_in(session, report, encoded, |result| match synod_etcd::Answer::parse(result) {
             Ok(synod_etcd::Answer::Range(response)) => Some(response),
             _ => None,
@@ -180,7 +180,7 @@ impl Reading<'_> {
         let mut page = Vec::new();
         for KeyValue { key, value, .. } in &entries {
             match self.form {
-                Form::Report => {}
+                Form::KvReport => {}
                 Form::Json => page.extend(json::line(key, value).into_bytes()),
                 Form::Text(style) => {
                     if let Some(obstacle) = text::obstacle(key, value).filter(|_| style == Style::Raw) {
@@ -193,7 +193,7 @@ impl Reading<'_> {
                 }
             }
         }
-        if self.form == Form::Report {
+        if self.form == Form::KvReport {
             self.kept.extend(entries);
             return Ok(Reader::Listens);
         }

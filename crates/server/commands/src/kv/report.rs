@@ -20,7 +20,7 @@ pub(super) struct Verified<T = Answer> {
 }
 
 /// Reports the outcome of one operation.
-pub(super) struct Report<'a> {
+pub(super) struct KvReport<'a> {
     /// The command line.
     pub(super) arguments: &'a Kv,
     /// The operation that was sent.
@@ -102,7 +102,7 @@ pub(super) fn quoted(bytes: &[u8]) -> String {
     format!("`{}`", output::escaped(bytes, Layout::Cell))
 }
 
-impl Report<'_> {
+impl KvReport<'_> {
     /// Reports an answer that enough replicas have signed.
     pub(super) fn verified(&self, verified: Verified) -> Result<(), Failure> {
         let failure = self.failure(&verified.answer);

@@ -5,7 +5,7 @@
 use super::arguments::{Make, Subject};
 use super::claim::{Claim, Finding, Span};
 use super::file;
-use super::report::Report;
+use super::report::ProofReport;
 use crate::ceremony::text::{misuse, next, say};
 use crate::failure::{Cause, Failure};
 use crate::files::advised;
@@ -52,7 +52,7 @@ pub(super) fn run(arguments: &Make) -> Result<(), Failure> {
         Err(Failure::new(Cause::Failed, sentence))
     })?;
     target.write(&proved.proof().to_file())?;
-    let report = Report::new(&proved, &claim, proved.chain());
+    let report = ProofReport::new(&proved, &claim, proved.chain());
     if arguments.json {
         return output::print_json(&report);
     }

@@ -24,7 +24,7 @@ const KEPT_SPACE: &str = "\0";
 
 /// What is reported of a proof that has verified.
 #[derive(Serialize)]
-pub(super) struct Report<'a> {
+pub(super) struct ProofReport<'a> {
     verified: bool,
     claim: Said<'a>,
     cluster: String,
@@ -48,7 +48,7 @@ pub(super) struct Report<'a> {
 /// A claim and the receipts from which it follows.
 struct Said<'a>(&'a Claim, &'a [Execution]);
 
-impl<'a> Report<'a> {
+impl<'a> ProofReport<'a> {
     pub(super) fn new(proved: &'a Proved, claim: &'a Claim, trusted: &Chain) -> Self {
         let (signing, executions) = (proved.signing_cluster(), proved.executions());
         let descriptor = signing.contents();

@@ -49,7 +49,7 @@ impl Standing {
 
     /// Notes whether the replicas refuse the gateway's key, and logs a change. A key that is not registered yet may be
     /// accepted later.
-    pub(super) fn see_door(&self, client: &Client) {
+    pub(super) fn see_admission(&self, client: &Client) {
         let is_shut_out = client.is_shut_out();
         if self.is_shut_out.send_if_modified(|known| std::mem::replace(known, is_shut_out) != is_shut_out) {
             match is_shut_out {

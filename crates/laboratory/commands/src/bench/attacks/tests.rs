@@ -28,7 +28,7 @@ fn attacks_are_named_one_by_one_or_all_together() {
 #[test]
 fn the_table_compares_each_attack_with_peace() {
     let report = |rate| {
-        let mut report = Report::default();
+        let mut report = BenchReport::default();
         (report.ops_per_second, report.p50_us) = (rate, Some(1500));
         report
     };

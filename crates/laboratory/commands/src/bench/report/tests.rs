@@ -14,7 +14,7 @@ fn arguments(more: &[&str]) -> Bench {
 }
 
 /// Ten operations of 4 ms in two requests, in half a second.
-fn report(more: &[&str], failed: &[Ended], used: Used) -> Report {
+fn report(more: &[&str], failed: &[Ended], used: Used) -> BenchReport {
     let recorder = Recorder::default();
     for number in 0..10 {
         recorder.record(Duration::from_millis(4), Ended::Acknowledged { first: number % 5 == 0 });
@@ -22,7 +22,7 @@ fn report(more: &[&str], failed: &[Ended], used: Used) -> Report {
     failed.iter().for_each(|ended| recorder.record(Duration::from_secs(1), *ended));
     let probes = Probes { before: Probe { p50_us: 100 }, beside: Probe { p50_us: 1000 } };
     let probed = (Path::new("somewhere"), probes);
-    Report::new(&arguments(more), 4, &recorder.finish(), Duration::from_millis(500), used, probed)
+    BenchReport::new(&arguments(more), 4, &recorder.finish(), Duration::from_millis(500), used, probed)
 }
 
 fn used() -> Used {
@@ -40,7 +40,7 @@ fn used() -> Used {
     }
 }
 
-fn json(report: &Report) -> serde_json::Value {
+fn json(report: &BenchReport) -> serde_json::Value {
     serde_json::to_value(report).unwrap()
 }
 

@@ -2,7 +2,7 @@
 
 use super::quantities::{QUANTITIES, Quantity, median, times};
 use super::{Prices, Service, load};
-use crate::bench::Report;
+use crate::bench::BenchReport;
 use crate::failure::Failure;
 use crate::output;
 use crate::sim::report::count;
@@ -36,11 +36,11 @@ pub(super) struct Priced {
     faults: u16,
     /// By the keys of the quantities.
     medians: BTreeMap<&'static str, Option<f64>>,
-    rounds: Vec<Report>,
+    rounds: Vec<BenchReport>,
 }
 
 impl Priced {
-    pub(super) fn new(service: Service, rounds: Vec<Report>) -> Self {
+    pub(super) fn new(service: Service, rounds: Vec<BenchReport>) -> Self {
         let median_of = |quantity: &Quantity| (quantity.key, median(rounds.iter().map(quantity.of)));
         let medians = QUANTITIES.iter().map(median_of).collect();
         let Service { protocol, replicas, faults } = service;

@@ -1,6 +1,6 @@
 //! The quantities that are compared, their medians, and their ratios to those of the single server.
 
-use crate::bench::{Report, float};
+use crate::bench::{BenchReport, float};
 
 /// A quantity that every round measures.
 pub(super) struct Quantity {
@@ -11,7 +11,7 @@ pub(super) struct Quantity {
     /// How many decimals are shown.
     pub(super) digits: usize,
     /// Its value in a report. `None` if it is unknown.
-    pub(super) of: fn(&Report) -> Option<f64>,
+    pub(super) of: fn(&BenchReport) -> Option<f64>,
 }
 
 /// All of them, in the order of the table.

@@ -8,7 +8,7 @@ use clap::Parser;
 
 /// A round in which everything cost this much.
 fn round(cost: f64) -> Report {
-    let mut report = Report::default();
+    let mut report = BenchReport::default();
     report.ops_per_second = 10_000.0 / cost;
     for price in [&mut report.cpu_us_per_op, &mut report.signatures_made_per_op, &mut report.fsyncs_per_op] {
         *price = Some(cost);

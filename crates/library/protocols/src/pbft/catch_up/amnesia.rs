@@ -38,7 +38,7 @@
 //! gaining by that. All this takes a strong quorum of others, so a replica that has forgotten counts as one of the f
 //! that may be faulty until it votes again.
 
-use super::old_copy::Inquest;
+use super::old_copy::RollbackCheck;
 use crate::pbft::message::{Hint, Inquiry};
 use crate::pbft::replica::{Out, Replica};
 use crate::pbft::rule::{Rule, Timer};
@@ -117,7 +117,7 @@ impl Replica {
         }
         self.past.nonce = nonce;
         match memory {
-            Memory::Kept => self.inquest = Some(Inquest::default()),
+            Memory::Kept => self.rollback_check = Some(RollbackCheck::default()),
             Memory::Lost => self.past.stage = Stage::Forgotten(None),
         }
         true
@@ -125,8 +125,8 @@ impl Replica {
 
     /// The records are read. Begins, or asks the others first.
     pub(crate) fn restart(&mut self, restart: Restart, out: &mut Out) {
-        if self.inquest.is_some() {
-            return self.open_inquest(restart, out);
+        if self.rollback_check.is_some() {
+            return self.open_rollback_check(restart, out);
         }
         if self.past.is_forgotten() {
             self.forget(out);
@@ -150,7 +150,7 @@ impl Replica {
 
     /// The questions whose answers are still wanted.
     pub(crate) fn wanted_answers(&self) -> Option<u64> {
-        (self.past.is_forgotten() || self.inquest.is_some()).then_some(self.past.nonce)
+        (self.past.is_forgotten() || self.rollback_check.is_some()).then_some(self.past.nonce)
     }
 
     /// A status interval has passed: asks again for what is missing.

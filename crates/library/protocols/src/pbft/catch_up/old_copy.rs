@@ -36,7 +36,7 @@ const WINDOWS_MAX: u64 = 16;
 
 /// The questions of a replica that has started, while answers to them count.
 #[derive(Clone, Debug, Default, Hash)]
-pub(crate) struct Inquest {
+pub(crate) struct RollbackCheck {
     /// What the replica begins with, as long as it has not begun.
     restart: Option<Restart>,
     /// The view of its log. What it signed in earlier views is forgotten on purpose.
@@ -53,7 +53,7 @@ pub(crate) struct Inquest {
     waited: u32,
 }
 
-impl Inquest {
+impl RollbackCheck {
     /// Notes the statements in a log.
     pub(crate) fn read(&mut self, records: &[Record<Replica>]) {
         for record in records {
@@ -121,38 +121,38 @@ impl LatestVotes {
 impl Replica {
     /// The records are read: asks the others, also if there were none. Perhaps somebody has made the folder anew for a
     /// replica that has voted.
-    pub(super) fn open_inquest(&mut self, restart: Restart, out: &mut Out) {
+    pub(super) fn open_rollback_check(&mut self, restart: Restart, out: &mut Out) {
         let (view, is_active, low) = (self.view(), self.is_active(), self.slots.low());
-        let Some(inquest) = &mut self.inquest else { return };
-        (inquest.restart, inquest.view, inquest.is_active) = (Some(restart), view, is_active);
-        inquest.forget_up_to(low);
+        let Some(check) = &mut self.rollback_check else { return };
+        (check.restart, check.view, check.is_active) = (Some(restart), view, is_active);
+        check.forget_up_to(low);
         out.arm(Timer::Status, self.config.status_interval());
         self.ask_unanswered(out);
     }
 
     /// Whether this replica does nothing but ask.
     pub(crate) fn is_asking(&self) -> bool {
-        self.inquest.as_ref().is_some_and(Inquest::is_open)
+        self.rollback_check.as_ref().is_some_and(RollbackCheck::is_open)
     }
 
     /// Takes an input while this replica only asks. What it ignores comes again: the network might have lost it.
     pub(crate) fn step_while_asking(&mut self, input: Input<Self>, out: &mut Out) {
         let strong = self.config.membership().strong();
-        let Some(inquest) = &mut self.inquest else { return };
+        let Some(check) = &mut self.rollback_check else { return };
         match input {
             Input::Deliver { from, message: Message::Hint(Hint::Inquiry(inquiry)) } => {
                 self.on_inquiry(from, inquiry, out);
             }
             Input::Deliver { from, message: Message::Hint(Hint::Progress(_)) } => {
-                let (intervals, has_reported) = inquest.unanswered.entry(from).or_default();
+                let (intervals, has_reported) = check.unanswered.entry(from).or_default();
                 *intervals += u32::from(!core::mem::replace(has_reported, true));
                 if *intervals > UNANSWERED_MAX {
-                    inquest.answered.insert(from);
+                    check.answered.insert(from);
                 }
             }
             Input::Timeout(Timer::Status) => {
-                inquest.unanswered.values_mut().for_each(|(_, has_reported)| *has_reported = false);
-                inquest.waited += u32::from(inquest.answered.len() + 1 >= strong);
+                check.unanswered.values_mut().for_each(|(_, has_reported)| *has_reported = false);
+                check.waited += u32::from(check.answered.len() + 1 >= strong);
                 out.arm(Timer::Status, self.config.status_interval());
                 self.renew_shares(out);
                 self.ask_unanswered(out);
@@ -163,38 +163,38 @@ impl Replica {
     }
 
     fn ask_unanswered(&self, out: &mut Out) {
-        let Some(inquest) = &self.inquest else { return };
-        let ask = Hint::Inquiry(Inquiry::Ask { nonce: self.past.nonce(), view: inquest.view, wanted: View::default() });
-        if inquest.answered.is_empty() {
+        let Some(check) = &self.rollback_check else { return };
+        let ask = Hint::Inquiry(Inquiry::Ask { nonce: self.past.nonce(), view: check.view, wanted: View::default() });
+        if check.answered.is_empty() {
             return out.hint(Target::Others, ask);
         }
         let others = self.config.membership().replicas().filter(|id| *id != self.config.id());
-        others.filter(|id| !inquest.answered.contains(id)).for_each(|id| out.hint(Target::One(id), ask.clone()));
+        others.filter(|id| !check.answered.contains(id)).for_each(|id| out.hint(Target::One(id), ask.clone()));
     }
 
     /// A peer tells which statements of this replica it holds.
     pub(super) fn on_held(&mut self, from: ReplicaId, held: &[Vow], out: &mut Out) {
-        let Some(inquest) = &mut self.inquest else { return };
-        if held.iter().all(|vow| inquest.explains(self.config.id(), vow)) {
-            inquest.answered.insert(from);
+        let Some(check) = &mut self.rollback_check else { return };
+        if held.iter().all(|vow| check.explains(self.config.id(), vow)) {
+            check.answered.insert(from);
             return self.begin_if_answered(out);
         }
-        let restart = inquest.restart;
-        self.inquest = None;
+        let restart = check.restart;
+        self.rollback_check = None;
         self.tell_forgotten(from, out);
         self.find_forgotten(restart, out);
     }
 
     /// Begins with the log as it is, once all have answered, or enough of them and the others have had their time.
     fn begin_if_answered(&mut self, out: &mut Out) {
-        let Some(inquest) = &mut self.inquest else { return };
-        let is_complete = inquest.answered.len() + 1 == usize::from(self.config.membership().size());
-        let restart = inquest.restart.take_if(|_| is_complete || inquest.waited >= STRAGGLERS_MAX);
+        let Some(check) = &mut self.rollback_check else { return };
+        let is_complete = check.answered.len() + 1 == usize::from(self.config.membership().size());
+        let restart = check.restart.take_if(|_| is_complete || check.waited >= STRAGGLERS_MAX);
         if restart.is_some() {
-            inquest.waited = 0;
+            check.waited = 0;
         }
         if is_complete {
-            self.inquest = None;
+            self.rollback_check = None;
         }
         if let Some(restart) = restart {
             self.begin(restart, out);
@@ -202,27 +202,27 @@ impl Replica {
     }
 
     /// A status interval has passed since this replica has begun: asks those again that have not answered.
-    pub(crate) fn repeat_inquest(&mut self, out: &mut Out) {
-        if let Some(inquest) = &mut self.inquest {
-            inquest.waited += 1;
+    pub(crate) fn repeat_rollback_check(&mut self, out: &mut Out) {
+        if let Some(check) = &mut self.rollback_check {
+            check.waited += 1;
         }
-        self.inquest.take_if(|inquest| inquest.waited >= LATE_MAX);
+        self.rollback_check.take_if(|check| check.waited >= LATE_MAX);
         self.ask_unanswered(out);
     }
 
     /// Notes what this replica has just signed, so that a late answer can be told from what it has done since.
     pub(crate) fn note_signed(&mut self, out: &Out) {
-        let Some(inquest) = &mut self.inquest else { return };
+        let Some(check) = &mut self.rollback_check else { return };
         for effect in out.effects() {
             if let Effect::Persist(Record::Vow(vow)) = effect {
-                inquest.signed.extend(promises(vow));
+                check.signed.extend(promises(vow));
             }
         }
-        if inquest.low < self.slots.low() {
-            inquest.forget_up_to(self.slots.low());
+        if check.low < self.slots.low() {
+            check.forget_up_to(self.slots.low());
         }
         let most = WINDOWS_MAX * self.config.window();
-        self.inquest.take_if(|inquest| !inquest.is_open() && inquest.signed.len() as u64 > most);
+        self.rollback_check.take_if(|check| !check.is_open() && check.signed.len() as u64 > most);
     }
 
     /// What is kept here of another replica's statements: its latest vote, its votes above the stable checkpoint, its

@@ -108,7 +108,7 @@ impl Replica {
         self.repeat_suspicion(out);
         self.fetch_for_new_view(out);
         self.remind_primary(out);
-        self.repeat_inquest(out);
+        self.repeat_rollback_check(out);
         self.repeat_inquiry(out);
         let helper = self.peers.next_ahead_of(self.execution.ordered());
         match helper.filter(|_| self.lag() > self.config.pipeline()) {

@@ -65,8 +65,8 @@ impl Replica {
     /// First of all, and after a crash with everything that was durable: the old vows bind again. (C3)
     pub(crate) fn on_start(&mut self, records: Vec<Record<Self>>, executed: Seq, state: Digest, out: &mut Out) {
         let restart = Restart { records: records.len(), executed, state };
-        if let Some(inquest) = &mut self.inquest {
-            inquest.read(&records);
+        if let Some(check) = &mut self.rollback_check {
+            check.read(&records);
         }
         for record in records {
             match record {
