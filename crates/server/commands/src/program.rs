@@ -9,6 +9,7 @@ use crate::output::{self, Layout};
 use crate::stderr::tell;
 use clap::{Command, CommandFactory, Parser};
 use std::backtrace::{Backtrace, BacktraceStatus};
+use std::io::{self, IsTerminal};
 use std::process::{self, ExitCode};
 use std::{panic, thread};
 
@@ -48,7 +49,9 @@ pub fn main<Cli: Parser>(run: impl FnOnce(Cli) -> Result<(), Failure>) -> ExitCo
     };
     let Err(failure) = run(cli) else { return ExitCode::SUCCESS };
     if let Some(message) = failure.message() {
-        tell!("error: {message}");
+        // In a file or a pipe an error stays one line, which scripts and journals rely on.
+        let columns = if io::stderr().is_terminal() { output::columns() } else { usize::MAX };
+        tell!("{}", output::fitted(&format!("error: {message}"), columns).trim_end());
     }
     ExitCode::from(failure.cause().code())
 }

@@ -1,13 +1,13 @@
-//! Reads small files with bounded memory, and writes new ones durably.
+//! Reads small files with bounded memory, and writes files durably.
 //!
 //! After a crash, a file written here is either complete or absent, because its content is durable before it gets its
-//! name. It never replaces another file, except one that is known to be damaged.
+//! name. The log and the checkpoints have their own rules, in the storage crate.
 
 use super::error::{FileError, FileProblem};
 use super::text;
 use std::borrow::Cow;
 use std::fs::{self, DirBuilder, File, OpenOptions};
-use std::io::{self, Read, Write};
+use std::io::{self, Read};
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use zeroize::Zeroizing;
@@ -54,7 +54,7 @@ pub(crate) fn open(path: &Path, what: &'static str) -> Result<File, FileError> {
 /// Writes a new file with the permission bits `mode`, durably. Fails if the name is taken.
 pub(super) fn write_new(path: &Path, mode: u32, content: &(impl AsRef<[u8]> + ?Sized)) -> Result<(), FileError> {
     let fail = |source: io::Error| FileError::system(path, "its folder", "write it", source);
-    let unfinished = write_unfinished(path, mode, content).map_err(fail)?;
+    let unfinished = write_unfinished(path, mode, content.as_ref()).map_err(fail)?;
     // A link, unlike a rename, fails if the name is taken.
     let named = fs::hard_link(&unfinished, path);
     let cleared = fs::remove_file(&unfinished);
@@ -66,16 +66,13 @@ pub(super) fn write_new(path: &Path, mode: u32, content: &(impl AsRef<[u8]> + ?S
 
 /// Replaces a damaged file, with the permission bits `mode`, durably.
 pub(super) fn write_anew(path: &Path, mode: u32, content: &(impl AsRef<[u8]> + ?Sized)) -> Result<(), FileError> {
-    let written = write_unfinished(path, mode, content).and_then(|unfinished| fs::rename(unfinished, path));
-    let written = written.and_then(|()| sync_parent(path));
-    written.map_err(|source| FileError::system(path, "its folder", "write it", source))
+    replace(path, mode, content.as_ref()).map_err(|source| FileError::system(path, "its folder", "write it", source))
 }
 
 /// Replaces a file that other programs may replace at the same time, durably.
 pub(super) fn replace_shared(path: &Path, mode: u32, content: &str) -> Result<(), FileError> {
     let own = path.with_extension(format!("{:016x}.new", getrandom::u64().unwrap_or(std::process::id().into())));
-    let written = write_unfinished(&own, mode, content).and_then(|unfinished| fs::rename(unfinished, path));
-    let written = written.and_then(|()| sync_parent(path));
+    let written = write_unfinished(&own, mode, content.as_bytes()).and_then(|unfinished| rename(&unfinished, path));
     written.map_err(|source| FileError::system(path, "its folder", "write it", source))
 }
 
@@ -97,20 +94,38 @@ pub fn write_text(path: &Path, content: &str) -> Result<(), FileError> {
 
 /// Moves a file over another one, or removes it if there is no target, durably.
 pub(super) fn move_or_remove(path: &Path, target: Option<&Path>) -> Result<(), FileError> {
-    let done = target.map_or_else(|| fs::remove_file(path), |target| fs::rename(path, target));
-    let done = done.and_then(|()| target.map_or(Ok(()), sync_parent)).and_then(|()| sync_parent(path));
+    let done = target.map_or_else(|| fs::remove_file(path).and_then(|()| sync_parent(path)), |to| rename(path, to));
     done.map_err(|source| FileError::system(path, "a file", "move or remove it", source))
 }
 
+/// Writes a file with the permission bits `mode`, durably, in place of any file of that name.
+///
+/// # Errors
+/// If the content cannot be read, or the system refuses.
+pub fn replace(path: &Path, mode: u32, content: impl Read) -> io::Result<()> {
+    let unfinished = write_unfinished(path, mode, content)?;
+    rename(&unfinished, path).inspect_err(|_| drop(fs::remove_file(&unfinished)))
+}
+
+/// Gives a file another name, durably, in place of any file of that name. Its content has to be durable already.
+///
+/// # Errors
+/// If the system refuses.
+pub fn rename(from: &Path, to: &Path) -> io::Result<()> {
+    fs::rename(from, to)?;
+    sync_parent(to)?;
+    if from.parent() == to.parent() { Ok(()) } else { sync_parent(from) }
+}
+
 /// Writes a durable file under a temporary name, and returns its path.
-fn write_unfinished(path: &Path, mode: u32, content: &(impl AsRef<[u8]> + ?Sized)) -> io::Result<PathBuf> {
+fn write_unfinished(path: &Path, mode: u32, mut content: impl Read) -> io::Result<PathBuf> {
     let unfinished = path.with_extension("unfinished");
     match fs::remove_file(&unfinished) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
         Ok(()) | Err(_) => {}
     }
     let mut file = OpenOptions::new().write(true).create_new(true).mode(mode).open(&unfinished)?;
-    let written = file.write_all(content.as_ref()).and_then(|()| file.sync_all());
+    let written = io::copy(&mut content, &mut file).and_then(|_| file.sync_all());
     written.inspect_err(|_| drop(fs::remove_file(&unfinished)))?;
     Ok(unfinished)
 }
@@ -131,7 +146,11 @@ pub fn create_folder(path: &Path) -> Result<(), FileError> {
     }
 }
 
-fn sync_parent(path: &Path) -> io::Result<()> {
+/// Makes the name of a file durable, or its removal.
+///
+/// # Errors
+/// If the system refuses.
+pub fn sync_parent(path: &Path) -> io::Result<()> {
     let parent = path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
     File::open(parent)?.sync_all()
 }

@@ -6,7 +6,7 @@
 
 mod client_folder;
 mod cluster;
-mod durable;
+pub mod durable;
 mod entered;
 mod error;
 mod evidence;

@@ -3,8 +3,8 @@
 //! They go to a folder beside the good ones, in case somebody wants to look at them or nobody else has what is in them.
 //! Only the files of the last damage are kept, so they take no more space than the data itself.
 
-use crate::files::{FileError, FileProblem};
-use std::fs::{self, DirBuilder, File};
+use crate::files::{FileError, FileProblem, durable};
+use std::fs::{self, DirBuilder};
 use std::io;
 use std::iter;
 use std::os::unix::fs::DirBuilderExt;
@@ -25,10 +25,9 @@ pub(super) fn put_aside(data: &Path, prefix: &str, keeps_earlier: bool) -> Resul
             let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
             let names = (1..).map(|number| aside.join(format!("{name}.{number}")));
             let free = iter::once(aside.join(&name)).chain(names).find(|target| !target.exists());
-            fs::rename(&path, free.unwrap_or_else(|| aside.join(&name)))?;
+            durable::rename(&path, &free.unwrap_or_else(|| aside.join(&name)))?;
         }
-        File::open(&aside)?.sync_all()?;
-        File::open(data)?.sync_all()
+        Ok(())
     });
     moved.map(|()| aside).map_err(|source| {
         let action = "put its damaged files aside";

@@ -8,7 +8,7 @@
 
 use super::text::{refused, say, unusable};
 use crate::failure::Failure;
-use std::fs::{self, File};
+use std::fs;
 use std::path::{Path, PathBuf};
 use synod_kernel::change::Chain;
 use synod_kernel::descriptor::{Descriptor, OperatorEntry};
@@ -149,8 +149,7 @@ pub(crate) fn finish_rotation(dir: &Path, chain: &Chain) -> Result<(), Failure> 
     if !next.exists() || !is_listed(public_key(&next)?) || is_listed(public_key(&old)?) {
         return Ok(());
     }
-    let renamed = fs::rename(&next, &old).and_then(|()| File::open(dir)?.sync_all());
-    renamed.map_err(|error| refused(&old, &error))?;
+    files::durable::rename(&next, &old).map_err(|error| refused(&old, &error))?;
     // A folder in which the operator has put other files stays.
     let _ = fs::remove_dir(dir.join(NEXT_FOLDER));
     say("The cluster has the operator's new key, so the old one was deleted. Destroy its backups, too.")

@@ -102,7 +102,7 @@ impl Target {
                 file.as_file_mut().write_all(content)?;
                 file.as_file().sync_all()?;
                 file.persist_noclobber(path)?;
-                File::open(folder_of(path))?.sync_all()
+                synod_node::files::durable::sync_parent(path)
             }),
             Place::Standard | Place::Stream | Place::Empty | Place::Taken(_) => {
                 let mut sink = self.open()?;

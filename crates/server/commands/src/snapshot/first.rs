@@ -14,13 +14,13 @@ use crate::files::{
 use crate::output;
 use crate::state::differences::{Differences, USUAL_LIMIT};
 use clap::Args;
-use std::fs::{self, File, OpenOptions};
-use std::io::{self, Read, Seek};
-use std::os::unix::fs::OpenOptionsExt;
+use std::fs::File;
+use std::io::{Read, Seek};
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 use synod_kernel::descriptor::{Draft, Grant, Origin, ServiceName};
 use synod_node::files::FIRST_STATE_FILE;
+use synod_node::files::durable;
 use synod_node::snapshot::{self, FirstState, Header, KIND, Reader};
 use synod_state::governance::{Inherited, Registration};
 use synod_state::map::Snapshot;
@@ -209,15 +209,8 @@ impl First {
 
     /// Puts the file into the folder of a replica, which loads it at its first start.
     pub(crate) fn install(&self, replica: &Path) -> Result<(), Failure> {
-        let (path, unfinished) = (replica.join(FIRST_STATE_FILE), replica.join("first.unfinished"));
+        let path = replica.join(FIRST_STATE_FILE);
         let mut source = self.file.as_ref().expect("only a state that was read is installed");
-        let copy = OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&unfinished);
-        let copied = copy.and_then(|mut copy| {
-            source.rewind()?;
-            io::copy(&mut source, &mut copy)?;
-            copy.sync_all()
-        });
-        let named = copied.and_then(|()| fs::rename(&unfinished, &path)).and_then(|()| File::open(replica)?.sync_all());
-        named.inspect_err(|_| drop(fs::remove_file(&unfinished))).map_err(|error| refused(&path, &error))
+        source.rewind().and_then(|()| durable::replace(&path, 0o600, source)).map_err(|error| refused(&path, &error))
     }
 }

@@ -7,7 +7,7 @@
 
 use crate::ceremony::text::unusable;
 use crate::failure::Failure;
-use crate::files::{Place, Sink, Target, folder_of, open_existing, unwritable};
+use crate::files::{Place, Sink, Target, open_existing, unwritable};
 use crate::output::typed;
 use crate::stderr::tell;
 use rustix::fs::{XattrFlags, fremovexattr, fsetxattr, getxattr};
@@ -15,6 +15,7 @@ use std::fs::{self, File, OpenOptions, Permissions};
 use std::io::{self, Read, Seek, SeekFrom};
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt, PermissionsExt, fchown};
 use std::path::{Path, PathBuf};
+use synod_node::files::durable;
 use synod_node::snapshot::{Earlier, KIND};
 use tempfile::NamedTempFile;
 
@@ -86,10 +87,10 @@ impl Output {
         let finished = self.sink.finish().map_err(Unfinished::Harmless).and_then(|()| match &self.ending {
             Ending::InPlace => Ok(()),
             Ending::Copy(path) => overwrite(path, self.sink.file()),
-            Ending::Rename(path) => match fs::rename(beside(path, "partial"), path) {
+            Ending::Rename(path) => match durable::rename(&beside(path, "partial"), path) {
                 // The file is mounted by itself, as into a container.
                 Err(error) if error.kind() == io::ErrorKind::ResourceBusy => overwrite(path, self.sink.file()),
-                renamed => Ok(renamed.and_then(|()| File::open(folder_of(path))?.sync_all())?),
+                renamed => Ok(renamed?),
             },
         });
         match finished {
