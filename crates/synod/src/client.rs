@@ -16,9 +16,10 @@ use std::marker::PhantomData;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
+use synod_client::Bundler;
+use synod_client::ClientOptions;
+use synod_folders::ClientFolder;
 use synod_kernel::Seq;
-use synod_node::Bundler;
-use synod_node::{ClientFolder, ClientOptions};
 use synod_state::Refusal;
 use synod_state::client::SubmitError;
 use synod_state::client::{Destination, Outcome};
@@ -36,7 +37,7 @@ const LOOK: Duration = Duration::from_millis(2);
 ///
 /// Clones share its connections. Any number of calls may wait at once; see also [`Client::bundled`].
 pub struct Client<S> {
-    client: synod_node::Client,
+    client: synod_client::Client,
     bundler: Option<Bundler>,
     /// Turns for operations that need a request of their own.
     turns: Arc<Semaphore>,
@@ -102,7 +103,7 @@ impl<S: Service> Client<S> {
         // same, so the replicas are asked for later epochs.
         let (asked, client) = tokio::join!(
             folder.clone().catch_up(options.connect_timeout),
-            synod_node::Client::connect_without_proofs(folder, options)
+            synod_client::Client::connect_without_proofs(folder, options)
         );
         let followed = client.chain();
         let chain = if followed.epoch() > asked.chain().epoch() { &followed } else { asked.chain() };
@@ -157,7 +158,7 @@ impl<S: Service> Client<S> {
         let outcome =
             timeout(self.call_timeout, bundler.call(operation.clone())).await.map_err(|_| CallError::Unknown)?;
         let outcome = match outcome {
-            Err(synod_node::CallError::Submit(SubmitError::Busy { .. })) => return self.call_alone(operation).await,
+            Err(synod_client::CallError::Submit(SubmitError::Busy { .. })) => return self.call_alone(operation).await,
             outcome => outcome.map_err(not_executed)?,
         };
         match answer(outcome.request(), outcome.index()) {
@@ -190,13 +191,13 @@ impl<S: Service> Client<S> {
     /// Sends a request as soon as the session has capacity for it.
     async fn in_turn<T, F>(&self, send: impl Fn() -> F) -> Result<T, CallError>
     where
-        F: Future<Output = Result<T, synod_node::CallError>>,
+        F: Future<Output = Result<T, synod_client::CallError>>,
     {
         let (begun, crowded) = (Instant::now(), || not_executed("too many earlier calls wait for their answers"));
         let _turn = timeout(self.call_timeout, self.turns.acquire()).await.map_err(|_| crowded())?;
         loop {
             match send().await {
-                Err(synod_node::CallError::Submit(SubmitError::Busy { .. })) => sleep(LOOK).await,
+                Err(synod_client::CallError::Submit(SubmitError::Busy { .. })) => sleep(LOOK).await,
                 outcome => return outcome.map_err(not_executed),
             }
             if begun.elapsed() >= self.call_timeout {
@@ -276,8 +277,8 @@ impl<S: Service> Client<S> {
     }
 
     /// The client underneath, for the status of replicas and operations without an encoding. It is one
-    /// [without proofs](synod_node::Client::connect_without_proofs).
-    pub fn inner(&self) -> &synod_node::Client {
+    /// [without proofs](synod_client::Client::connect_without_proofs).
+    pub fn inner(&self) -> &synod_client::Client {
         &self.client
     }
 }

@@ -1,10 +1,11 @@
 //! Why a replica or a client does not start.
 
 use std::io;
+use synod_folders::FileError;
+use synod_folders::genesis::GenesisError;
 use synod_kernel::descriptor::ServiceName;
-use synod_node::genesis::GenesisError;
+use synod_node::RunError;
 use synod_node::signals::SignalError;
-use synod_node::{FileError, RunError};
 
 /// Gives an error its message as its `Debug` output, which is what a `main` prints that returns the error.
 macro_rules! debug_as_display {

@@ -40,7 +40,7 @@ pub use events::{Events, FollowError, Follower};
 pub use receipt::{Proved, Receipt, ReceiptError};
 pub use replica::{Replica, create_cluster, create_cluster_with_clients};
 pub use service::{Failure, Service};
-pub use synod_node::genesis::DevCluster;
+pub use synod_folders::genesis::DevCluster;
 pub use synod_replica::run_state_machine;
 pub use synod_state::Space;
 pub use timers::{Timer, Timers};
@@ -58,6 +58,10 @@ pub use compat::{kernel, node, protocols, state, storage};
 /// Descriptors and folders of clusters, and the names of their members.
 pub mod cluster {
     pub use crate::compat::genesis::{DevOptions, dev_for_service};
+    pub use synod_client::ClientOptions;
+    pub use synod_folders::ReplicaSettings;
+    pub use synod_folders::genesis::{Endpoints, GenesisError};
+    pub use synod_folders::{ClientFolder, FileError, FileProblem, ReplicaFolder};
     pub use synod_kernel::descriptor::{
         BadServiceName, ClientEntry, Cluster, DescriptorError, OperatorEntry, ReplicaEntry, ServiceName,
     };
@@ -65,16 +69,14 @@ pub mod cluster {
     pub use synod_kernel::frozen::{Descriptor, Parameters, Protocol};
     pub use synod_kernel::membership::MembershipError;
     pub use synod_kernel::{ClientId, Digest, Faults, Membership, ReplicaId, Signature};
-    pub use synod_node::files::ReplicaSettings;
-    pub use synod_node::genesis::{Endpoints, GenesisError};
-    pub use synod_node::{ClientFolder, ClientOptions, FileError, FileProblem, ReplicaFolder};
     pub use synod_state::client::Timeouts;
 }
 
 /// Replicas of a state machine whose operations and answers are bytes. A [`Service`] is simpler.
 pub mod machine {
     pub use synod_kernel::Seq;
-    pub use synod_node::{Limits, ReplicaOptions, RunError, Shutdown, ShutdownHandle, shutdown};
+    pub use synod_net::transport::Limits;
+    pub use synod_node::{ReplicaOptions, RunError, Shutdown, ShutdownHandle, shutdown};
     pub use synod_replica::run_state_machine;
     pub use synod_state::map::{MapError, MerkleMap};
     pub use synod_state::{Context, StateMachine};

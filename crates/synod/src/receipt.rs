@@ -7,10 +7,10 @@ use crate::service::{self, Failure, Service};
 use bytes::Bytes;
 use std::fmt;
 use std::path::Path;
+use synod_folders::ClusterFile;
+use synod_folders::FileError;
 use synod_kernel::descriptor::Cluster;
 use synod_kernel::{ClientId, ReplicaId};
-use synod_node::FileError;
-use synod_node::files::ClusterFile;
 use synod_state::receipt::{Proof, ProofError};
 
 /// What [`Client::call_with_receipt`](crate::Client::call_with_receipt) returns besides the answer: the operation, the

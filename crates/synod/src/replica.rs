@@ -7,11 +7,12 @@ use std::future::Future;
 use std::path::Path;
 use std::sync::Arc;
 use std::thread;
+use synod_folders::ReplicaFolder;
+use synod_folders::ReplicaSettings;
+use synod_folders::genesis::{self, DevCluster, DevOptions};
 use synod_kernel::descriptor::Cluster;
-use synod_node::files::ReplicaSettings;
-use synod_node::genesis::{self, DevCluster, DevOptions};
 use synod_node::signals::end_on_signals;
-use synod_node::{ReplicaFolder, ReplicaOptions, Services, Shutdown, shutdown};
+use synod_node::{ReplicaOptions, Services, Shutdown, shutdown};
 use synod_replica::{Stance, run_services};
 use tokio::sync::oneshot;
 

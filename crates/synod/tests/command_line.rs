@@ -86,7 +86,7 @@ fn genesis_makes_folders_for_machines_of_their_own_and_says_what_to_do_with_them
     let addresses: Vec<_> = file.descriptor.replicas.iter().map(|replica| replica.address.as_str()).collect();
     assert_eq!(addresses, ["alpha:7600", "10.0.0.2:7600", "beta:7700", "[fd00::4]:7600"]);
     let listens = |position: usize| {
-        let replica = synod_node::ReplicaFolder::open(&dir.join(format!("replica-{position}"))).unwrap();
+        let replica = synod_folders::ReplicaFolder::open(&dir.join(format!("replica-{position}"))).unwrap();
         assert_eq!(replica.id().index(), position);
         replica.listen_address().to_owned()
     };

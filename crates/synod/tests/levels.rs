@@ -4,8 +4,9 @@ use crate::support::{Cluster, Running, command, synod, text};
 use std::process::Stdio;
 use std::time::Duration;
 use synod::kernel::Encode;
+use synod_client::{Client, ClientOptions};
 use synod_etcd::{Consent, Level, LevelRequest};
-use synod_node::{Client, ClientFolder, ClientOptions};
+use synod_folders::ClientFolder;
 use tokio::time::{sleep, timeout};
 
 #[test]
@@ -22,6 +23,8 @@ fn a_replica_changes_nothing_in_a_new_store_as_a_client_or_as_the_primary() {
     let read = kv("client", &["--json", "range", ""]).expect(0, &[]).json();
     assert_eq!((read["entries"].as_array().unwrap().len(), &read["revision"]), (1, &21.into()), "{read}");
     assert!(read["seq"].as_u64().unwrap() > 21, "the primary has proposed requests of its own: {read}");
+    let noted = std::fs::metadata(cluster.path("replica-1/data/results")).unwrap().len();
+    assert!(noted > 0, "a store notes its results, to compare them with a replay");
 }
 
 #[tokio::test]

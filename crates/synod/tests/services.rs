@@ -1,5 +1,6 @@
 //! Services of one's own over the years: users, timers, events, backups, and new versions.
 
+mod diverging;
 mod lost_timers;
 mod versions;
 
@@ -112,7 +113,7 @@ fn home(client: &Path) -> &Path {
 async fn the_key_of_a_replica_gets_no_receipt_for_an_operation_of_the_service() {
     let cluster = Cluster::start(1, notes);
     let clock = ReplicaFolder::open(&home(cluster.client_folder()).join("replica-0")).unwrap().own_client().unwrap();
-    let client = synod_node::Client::connect(&clock, ClientOptions::new(Protocol::Pbft.number())).await;
+    let client = synod_client::Client::connect(&clock, ClientOptions::new(Protocol::Pbft.number())).await;
     let operation = postcard::to_allocvec(&Order::List).unwrap().into();
     let (_, proved) = client.call_with_receipt(vec![operation], Default::default()).await.unwrap();
     let receipt = synod::Receipt::from_bytes(proved.unwrap().proof().to_file());

@@ -13,7 +13,7 @@ const ANY: &[&str] = &["*"];
 const WORLD: &[&str] = &["synod-sim", "synod-state", "synod-kv", "synod-storage"];
 
 /// From the bottom up: a crate, the crates of ours that it may use, and those that its tests may use besides.
-const LAYERS: [(&str, &[&str], &[&str]); 27] = [
+const LAYERS: [(&str, &[&str], &[&str]); 31] = [
     ("synod-kernel", &[], ANY),
     ("synod-protocols", &["synod-kernel"], WORLD),
     ("synod-attacks", &["synod-kernel", "synod-protocols"], WORLD),
@@ -27,8 +27,20 @@ const LAYERS: [(&str, &[&str], &[&str]); 27] = [
         &["synod-kernel", "synod-state", "synod-storage", "synod-driver"],
         &["synod-protocols", "synod-attacks", "synod-kv"],
     ),
-    ("synod-node", &["synod-kernel", "synod-state", "synod-storage", "synod-driver"], ANY),
-    ("synod-gateway", &["synod-kernel", "synod-state", "synod-etcd", "synod-node"], ANY),
+    ("synod-net", &["synod-kernel", "synod-state", "synod-driver"], ANY),
+    ("synod-folders", &["synod-kernel", "synod-state", "synod-storage", "synod-net"], &[]),
+    ("synod-client", &["synod-kernel", "synod-state", "synod-storage", "synod-net", "synod-folders"], ANY),
+    ("synod-channel", &["synod-kernel", "synod-net", "synod-folders"], &[]),
+    (
+        "synod-node",
+        &["synod-kernel", "synod-state", "synod-storage", "synod-driver", "synod-net", "synod-folders", "synod-client"],
+        ANY,
+    ),
+    (
+        "synod-gateway",
+        &["synod-kernel", "synod-state", "synod-etcd", "synod-net", "synod-folders", "synod-client"],
+        ANY,
+    ),
     ("synod-import", &["synod-kernel", "synod-etcd"], &["synod-state", "synod-gateway"]),
     // Brings protocols, attacks and services together with the simulator, which knows none of them.
     (
@@ -58,7 +70,7 @@ const LAYERS: [(&str, &[&str], &[&str]); 27] = [
     ("synod-lessons", &["synod-sim", "synod-lab"], &["synod-kernel"]),
     ("synod-web", &["synod-kernel", "synod-protocols", "synod-lab", "synod-lessons"], &[]),
     // What commands share: exit codes, output, logs, signals.
-    ("synod-terminal", &["synod-node"], &[]),
+    ("synod-terminal", &["synod-folders", "synod-node"], &[]),
     (
         "synod-classroom",
         &[
@@ -67,14 +79,34 @@ const LAYERS: [(&str, &[&str], &[&str]); 27] = [
             "synod-attacks",
             "synod-state",
             "synod-lab",
+            "synod-folders",
+            "synod-client",
+            "synod-channel",
             "synod-node",
             "synod-terminal",
         ],
         &[],
     ),
     // Where protocols and the node meet.
-    ("synod-replica", &["synod-kernel", "synod-protocols", "synod-state", "synod-node"], &[]),
-    ("synod-stores", &["synod-kernel", "synod-state", "synod-kv", "synod-etcd", "synod-node", "synod-terminal"], &[]),
+    (
+        "synod-replica",
+        &["synod-kernel", "synod-protocols", "synod-state", "synod-net", "synod-folders", "synod-node"],
+        &[],
+    ),
+    (
+        "synod-stores",
+        &[
+            "synod-kernel",
+            "synod-state",
+            "synod-kv",
+            "synod-etcd",
+            "synod-folders",
+            "synod-client",
+            "synod-node",
+            "synod-terminal",
+        ],
+        &[],
+    ),
     // The lean program: nothing of the laboratory, neither here nor in the crates that it names.
     (
         "synod-server",
@@ -82,6 +114,9 @@ const LAYERS: [(&str, &[&str], &[&str]); 27] = [
             "synod-kernel",
             "synod-state",
             "synod-storage",
+            "synod-net",
+            "synod-folders",
+            "synod-client",
             "synod-node",
             "synod-replica",
             "synod-kv",
@@ -95,7 +130,15 @@ const LAYERS: [(&str, &[&str], &[&str]); 27] = [
     ),
     (
         "synod-liars",
-        &["synod-kernel", "synod-protocols", "synod-attacks", "synod-state", "synod-node", "synod-replica"],
+        &[
+            "synod-kernel",
+            "synod-protocols",
+            "synod-attacks",
+            "synod-state",
+            "synod-folders",
+            "synod-node",
+            "synod-replica",
+        ],
         &[],
     ),
     ("synod-lab-commands", ANY, ANY),

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use std::net::SocketAddr;
-use synod_node::channel::PeerKey;
+use synod_channel::PeerKey;
 
 /// What a node sends.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -11,15 +11,15 @@ use std::net::{SocketAddr, TcpListener};
 use std::path::Path;
 use std::thread;
 use std::time::Duration;
+use synod_channel::{ChannelError, Identity, PeerKey, Receiver, Sender};
+use synod_client::{Client, ClientOptions};
+use synod_folders::genesis::new_seed;
+use synod_folders::{ClientFolder, ReplicaFolder};
+use synod_folders::{ClusterFile, ReplicaSettings, SecretSeed};
 use synod_kernel::{Protocol, ReplicaId};
 use synod_lab::positions::{Decision, Positions, Proposal};
 use synod_lab::protocol;
-use synod_node::channel::{self, ChannelError, Identity, PeerKey, Receiver, Sender};
-use synod_node::files::{self, ClusterFile, ReplicaSettings, SecretSeed};
-use synod_node::genesis::new_seed;
-use synod_node::{
-    Client, ClientFolder, ClientOptions, ReplicaFolder, ReplicaOptions, RunError, Shutdown, ShutdownHandle, shutdown,
-};
+use synod_node::{ReplicaOptions, RunError, Shutdown, ShutdownHandle, shutdown};
 use synod_protocols::guard::Stance;
 use synod_state::StateMachine;
 use synod_state::client::Outcome;
@@ -188,7 +188,7 @@ async fn connect(arguments: &NodeArguments) -> Result<(Sender, Receiver), Failur
         let cause = if matches!(error, ChannelError::OtherKey { .. }) { Cause::Unverified } else { Cause::Unreachable };
         Failure::new(cause, format_args!("no coordinator at {there}: {error}"))
     };
-    let dialled = channel::dial(there, &Identity::new()?, arguments.coord_key).await;
+    let dialled = synod_channel::dial(there, &Identity::new()?, arguments.coord_key).await;
     let (channel, key) = dialled.map_err(refused)?;
     if arguments.coord_key.is_none() {
         tell!("taking orders from whoever is at {there}; with --coord-key {key} from nobody else");
@@ -214,8 +214,8 @@ fn write_folders(
     }
     let settings = ReplicaSettings { position, ..ReplicaSettings::default() };
     let (replica, client) = (home.join("replica"), home.join("client"));
-    files::write_replica_folder(&replica, &file, &settings, &keys.voting, &keys.transport)?;
-    files::write_client_folder(&client, &file, &keys.client, &keys.client_transport)?;
+    synod_folders::write_replica_folder(&replica, &file, &settings, &keys.voting, &keys.transport)?;
+    synod_folders::write_client_folder(&client, &file, &keys.client, &keys.client_transport)?;
     let opened = ReplicaFolder::open(&replica).and_then(|replica| Ok((replica, ClientFolder::open(&client)?)));
     opened.map_err(|error| refused(&error))
 }

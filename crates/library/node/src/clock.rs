@@ -2,12 +2,14 @@
 //!
 //! What it says and when is decided by [`Clock`].
 
-use crate::{CallError, Client, ClientOptions, ReplicaFolder, ReplicaOptions, RunError};
+use crate::{ReplicaOptions, RunError};
 use crate::{WaitingRequests, waiting_requests};
 use bytes::Bytes;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread;
 use std::time::Duration;
+use synod_client::{CallError, Client, ClientOptions};
+use synod_folders::ReplicaFolder;
 use synod_state::client::Outcome;
 use synod_state::clock::{Clock, Encoding, Step};
 use tokio::sync::Notify;

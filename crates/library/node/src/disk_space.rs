@@ -24,11 +24,9 @@ mod budget;
 mod measure;
 mod reserve;
 
-use crate::files::ClientFolder;
-use crate::metrics::Metrics;
 pub(crate) use budget::Demand;
 use budget::{Budget, SEGMENT_SHARE};
-pub(crate) use measure::{Gauge, Measured, measure};
+pub use measure::{Gauge, Measured, measure};
 use reserve::Reserve;
 use std::collections::BTreeMap;
 use std::fmt;
@@ -38,8 +36,11 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
+use synod_folders::ClientFolder;
+use synod_kernel::ReplicaId;
 use synod_kernel::descriptor::{Cluster, Parameters};
-use synod_kernel::{ReplicaId, wire};
+use synod_net::metrics::Metrics;
+use synod_net::status::DiskReport;
 use synod_storage::Relief;
 
 /// How often the disk is measured, and how often a write that waits for space is repeated.
@@ -55,21 +56,6 @@ const REMEMBERED: Duration = Duration::from_secs(5);
 const CHECKPOINT_WAITS: u32 = 40;
 /// The disk is measured out of turn when the demand has changed by one of so many parts of the margin.
 const STEPS_PER_MARGIN: u64 = 8;
-
-/// How much space the disk of a replica has, as it reports itself.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct DiskReport {
-    /// Bytes that the replica can still write, without its reserve.
-    pub free_bytes: u64,
-    /// With fewer free bytes it takes no requests that may grow its state.
-    pub needed_bytes: u64,
-    /// Whether that will soon be so if its state goes on growing, or is so.
-    pub is_nearly_full: bool,
-    /// Whether it takes none now, or will take none in a few seconds.
-    pub is_full: bool,
-}
-
-wire!(struct DiskReport { free_bytes, needed_bytes, is_nearly_full, is_full });
 
 /// What depends on the cluster of the replica.
 #[derive(Clone, Copy, Debug)]

@@ -1,11 +1,7 @@
-//! Shared by the tests of this crate: a PBFT cluster on real sockets of this machine, with a service that counts.
+//! Shared by the tests of the node and of the client: a PBFT cluster on real sockets of this machine, with a
+//! service that counts.
 #![allow(clippy::unwrap_used)]
 
-use crate::disk_space::{Gauge, measure};
-use crate::files::{ReplicaFolder, ReplicaSettings};
-use crate::genesis::{self, DevCluster, DevOptions, Endpoints, GenesisError};
-use crate::replica::run_measured;
-use crate::{ReplicaOptions, RunError, Shutdown, ShutdownHandle, shutdown};
 use bytes::Bytes;
 use std::fs;
 use std::future::Future;
@@ -14,8 +10,12 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
+use synod_folders::genesis::{self, DevCluster, DevOptions, Endpoints, GenesisError};
+use synod_folders::{ReplicaFolder, ReplicaSettings};
 use synod_kernel::descriptor::{Cluster, Parameters, ServiceName};
 use synod_kernel::{Protocol, ReplicaId, Signer};
+use synod_node::{Gauge, measure, run_measured};
+use synod_node::{ReplicaOptions, RunError, Shutdown, ShutdownHandle, shutdown};
 use synod_protocols::pbft::{self, Config, Replica};
 use synod_state::{Context, Space, StateMachine};
 use tempfile::TempDir;

@@ -3,11 +3,11 @@
 //! docs/reference/limits.md explains each part. Not included are the service's own data, of which there is a second
 //! copy during a state transfer, and the memory that the system needs for sockets and files.
 
-use crate::transport::{self, Limits};
-use crate::verify;
 use synod_kernel::Membership;
 use synod_kernel::descriptor::Parameters;
 use synod_kernel::signature::KnownGood;
+use synod_net::transport::{self, Limits};
+use synod_net::verify;
 use synod_state::MAX_BATCH_RESULTS;
 use synod_state::sessions::MAX_CLIENT_BYTES;
 use synod_storage::log::MAX_PENDING;

@@ -19,13 +19,13 @@ mod samples;
 mod verdict;
 
 use harness::{Decoder, Files};
+use synod_client::snapshot::{self, Backup, SnapshotError};
 use synod_kernel::change::Endorsement;
 use synod_kernel::ed25519::SecretKey;
 use synod_kernel::frame::{FrameKind, Header};
 use synod_kernel::{Digest, Encode, ReplicaId, Seq};
-use synod_node::snapshot::{self, Backup, SnapshotError};
-use synod_node::status::PeerLink;
-use synod_node::{NodeStatus, Usage};
+use synod_net::status::PeerLink;
+use synod_net::status::{NodeStatus, Usage};
 use synod_state::handover::{StateCertificate, StateName};
 
 const DESCRIPTOR: Decoder =

@@ -6,12 +6,13 @@
 pub mod evidence;
 
 use std::sync::Arc;
+use synod_folders::ReplicaFolder;
+use synod_folders::genesis::replica_clients;
 use synod_kernel::descriptor::Cluster;
 use synod_kernel::{Protocol, Signer};
-use synod_node::genesis::replica_clients;
+use synod_net::transport::Limits;
 use synod_node::{
-    Instance, Limits, OneService, ReplicaFolder, ReplicaOptions, RunError, Services, Shutdown, group_memory,
-    machine_memory, run_member,
+    Instance, OneService, ReplicaOptions, RunError, Services, Shutdown, group_memory, machine_memory, run_member,
 };
 pub use synod_protocols::guard::Stance;
 use synod_protocols::guard::{self, Guarded};

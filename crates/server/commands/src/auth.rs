@@ -9,7 +9,7 @@ use crate::vote::{self, Voter};
 use bytes::Bytes;
 use clap::Subcommand;
 use synod_etcd::{AuthRequest, Operation};
-use synod_node::genesis::new_seed;
+use synod_folders::genesis::new_seed;
 
 /// The role that allows everything, and the user that has to have it.
 const ROOT: &str = "root";

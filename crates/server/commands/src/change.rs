@@ -23,9 +23,9 @@ use crate::session::block_on;
 use plan::Plan;
 use std::path::Path;
 use std::time::Duration;
+use synod_folders::{ClusterFile, NEXT_FOLDER, VOTING_KEY};
 use synod_kernel::change::{Chain, Successor};
 use synod_kernel::descriptor::{Descriptor, OperatorEntry};
-use synod_node::files::{ClusterFile, NEXT_FOLDER, VOTING_KEY};
 
 /// Runs one step of a change.
 pub fn run(command: &ChangeCommand) -> Result<(), Failure> {

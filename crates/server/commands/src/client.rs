@@ -20,9 +20,9 @@ use crate::vote::{self, Administrator, Voter};
 use arguments::{GivenRights, NewClient};
 use listing::Listing;
 use std::path::Path;
+use synod_client::Client;
+use synod_folders::{ClusterFile, DESCRIPTOR_FILE, RightsTable};
 use synod_kernel::descriptor::Descriptor;
-use synod_node::Client;
-use synod_node::files::{ClusterFile, DESCRIPTOR_FILE, RightsTable};
 use synod_state::governance::{Action, Denial, Registration, Rights, SystemOperation};
 use synod_stores::store::Store;
 

@@ -7,8 +7,8 @@ use crate::failure::Failure;
 use crate::output::typed;
 use clap::Args;
 use std::path::{Path, PathBuf};
+use synod_folders::DESCRIPTOR_FILE;
 use synod_kernel::ed25519::SecretKey;
-use synod_node::files::{self, DESCRIPTOR_FILE};
 
 /// Sign the card of a further replica or of a new administrator as your own
 ///
@@ -52,7 +52,7 @@ pub fn run(Endorse { card: path, dir }: &Endorse) -> Result<(), Failure> {
 /// The name and the current key of the operator of a folder.
 fn own_key(folder: &Path) -> Result<(String, SecretKey), Failure> {
     if !folder.join(DESCRIPTOR_FILE).exists() {
-        let key = SecretKey::from_seed(&files::read_key(&folder.join(OPERATOR_KEY))?);
+        let key = SecretKey::from_seed(&synod_folders::read_key(&folder.join(OPERATOR_KEY))?);
         return Ok((Card::read(&folder.join(OWN_CARD))?.name, key));
     }
     let chain = folders::chain(folder)?;

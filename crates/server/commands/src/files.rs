@@ -1,14 +1,14 @@
 //! The snapshots, proofs and evidence that a command line names. They are read and written where people point.
 //!
 //! `-` stands for standard input or output, and a pipe serves as well as a file. The files in the folders of replicas
-//! and clients are left to `synod_node::files`, which takes regular files only.
+//! and clients are left to `synod_folders`, which takes regular files only.
 
 pub(crate) mod input;
 mod sink;
 mod target;
 
 pub(crate) use sink::{Sink, open_existing, unwritable};
-pub(crate) use target::{Place, Target, folder_of};
+pub(crate) use target::{Place, Target};
 
 use crate::output::typed;
 use std::path::Path;

@@ -16,10 +16,10 @@ pub use ceremony::{DraftGenesis, SignGenesis};
 use serde::Serialize;
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
+use synod_folders::ReplicaSettings;
+use synod_folders::genesis::{self, DevCluster, DevOptions, GenesisError, ReplicaClients};
 use synod_kernel::descriptor::{DescriptorError, Parameters, ServiceName};
 use synod_kernel::{Membership, Protocol};
-use synod_node::files::ReplicaSettings;
-use synod_node::genesis::{self, DevCluster, DevOptions, GenesisError, ReplicaClients};
 use synod_stores::name::{StoreName, no_quota_for_own_service};
 use synod_stores::store::Store;
 

@@ -11,8 +11,8 @@ use clap::Args;
 use std::fs::OpenOptions;
 use std::io::Write;
 use std::path::{Path, PathBuf};
-use synod_node::files::{self, CLIENT_KEY, SecretSeed, TRANSPORT_KEY, replica_client_seeds};
-use synod_node::genesis::{Endpoints, new_seed};
+use synod_folders::genesis::{Endpoints, new_seed};
+use synod_folders::{CLIENT_KEY, SecretSeed, TRANSPORT_KEY, replica_client_seeds};
 
 /// Make the keys of an operator and its replica, and a card to hand out
 ///
@@ -52,7 +52,7 @@ pub fn run(Init { name, address, admin, replica_only, dir }: &Init) -> Result<()
     }
     folders::create(dir)?;
     let (seeds, replica) = (folders::new_seeds()?, dir.join(Role::Replica.name()));
-    files::write_newcomer_folder(&replica, &endpoints.address, &seeds[0], &seeds[1])?;
+    synod_folders::write_newcomer_folder(&replica, &endpoints.address, &seeds[0], &seeds[1])?;
     if let Some(listen) = site.settings().listen {
         set_listen(&replica.join("replica.toml"), &listen)?;
     }
@@ -96,8 +96,8 @@ fn set_listen(settings: &Path, listen: &str) -> Result<(), Failure> {
 
 fn make_operator(dir: &Path, name: &str) -> Result<SecretSeed, Failure> {
     let seed = new_seed()?;
-    files::create_folder(dir)?;
-    files::write_key(&dir.join(OPERATOR_KEY), &format!("key of the operator {name}"), &seed)?;
+    synod_folders::create_folder(dir)?;
+    synod_folders::write_key(&dir.join(OPERATOR_KEY), &format!("key of the operator {name}"), &seed)?;
     Ok(seed)
 }
 
@@ -105,7 +105,7 @@ fn make_operator(dir: &Path, name: &str) -> Result<SecretSeed, Failure> {
 pub(crate) fn make_client(dir: &Path) -> Result<[SecretSeed; 2], Failure> {
     let seeds = folders::new_seeds()?;
     folders::create(dir)?;
-    files::write_key(&dir.join(CLIENT_KEY), "key of a client", &seeds[0])?;
-    files::write_key(&dir.join(TRANSPORT_KEY), "transport key of a client", &seeds[1])?;
+    synod_folders::write_key(&dir.join(CLIENT_KEY), "key of a client", &seeds[0])?;
+    synod_folders::write_key(&dir.join(TRANSPORT_KEY), "transport key of a client", &seeds[1])?;
     Ok(seeds)
 }

@@ -11,10 +11,10 @@ use crate::snapshot::first::First;
 use crate::trust::tell_if_development;
 use clap::Args;
 use std::path::{Path, PathBuf};
+use synod_folders::{ClusterFile, DESCRIPTOR_FILE, OperatorSignature, parse_hex};
 use synod_kernel::Digest;
 use synod_kernel::change::Chain;
 use synod_kernel::descriptor::{Descriptor, Draft};
-use synod_node::files::{ClusterFile, DESCRIPTOR_FILE, OperatorSignature, parse_hex};
 use synod_stores::store::Store;
 
 /// Put the descriptor of a cluster into your folders

@@ -6,8 +6,8 @@ use crate::failure::{Cause, Failure};
 use crate::output::{self, program, typed};
 use clap::Args;
 use std::path::PathBuf;
+use synod_folders::ReplicaFolder;
 use synod_kernel::{Digest, Membership, Protocol};
-use synod_node::ReplicaFolder;
 
 /// Let a replica start whose data was lost, or restored from a copy
 ///

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use std::time::Duration;
-use synod_node::client::{CallError, Client, CompletedCall};
+use synod_client::{CallError, Client, CompletedCall};
 use synod_state::client::{Destination, SubmitError};
 use tokio::time::sleep;
 

@@ -7,8 +7,8 @@ use crate::failure::Failure;
 use crate::output::typed;
 use clap::Args;
 use std::path::{Path, PathBuf};
-use synod_node::files::{self, NEXT_FOLDER, SecretSeed, TRANSPORT_KEY, VOTING_KEY, replica_client_seeds};
-use synod_node::genesis::{Endpoints, new_seed};
+use synod_folders::genesis::{Endpoints, new_seed};
+use synod_folders::{NEXT_FOLDER, SecretSeed, TRANSPORT_KEY, VOTING_KEY, replica_client_seeds};
 
 /// Make new keys for a replica or an operator, and a card to propose them
 ///
@@ -41,7 +41,7 @@ pub fn run(Rotate { dir }: &Rotate) -> Result<(), Failure> {
 }
 
 fn replica(dir: &Path) -> Result<(Card, PathBuf), Failure> {
-    let (chain, old_seed) = (folders::chain(dir)?, files::read_key(&dir.join(VOTING_KEY))?);
+    let (chain, old_seed) = (folders::chain(dir)?, synod_folders::read_key(&dir.join(VOTING_KEY))?);
     let old = Key::of(&old_seed).key;
     let descriptor = chain.current().contents();
     let Some((position, entry)) = descriptor.replicas.iter().enumerate().find(|(_, it)| it.voting_key == old) else {
@@ -74,12 +74,12 @@ fn operator(dir: &Path) -> Result<(Card, PathBuf), Failure> {
 fn next_key(folder: &Path, file: &'static str, what: impl AsRef<str>) -> Result<SecretSeed, Failure> {
     let path = folder.join(file);
     if path.exists() {
-        return Ok(files::read_key(&path)?);
+        return Ok(synod_folders::read_key(&path)?);
     }
     if !folder.exists() {
-        files::create_folder(folder)?;
+        synod_folders::create_folder(folder)?;
     }
     let seed = new_seed()?;
-    files::write_key(&path, what.as_ref(), &seed)?;
+    synod_folders::write_key(&path, what.as_ref(), &seed)?;
     Ok(seed)
 }

@@ -14,7 +14,7 @@ use crate::trust::unverified;
 use clap::Subcommand;
 use std::fs::File;
 use std::path::Path;
-use synod_node::snapshot::{Reader, SnapshotError};
+use synod_client::snapshot::{Reader, SnapshotError};
 
 /// Save and verify backups, and make the first state of a new cluster
 #[derive(Debug, Subcommand)]

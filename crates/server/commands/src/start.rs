@@ -11,7 +11,8 @@ use std::io::{self, Read};
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::thread;
-use synod_node::{ReplicaFolder, ReplicaOptions, RunError, Services, Shutdown, ShutdownHandle, shutdown};
+use synod_folders::ReplicaFolder;
+use synod_node::{ReplicaOptions, RunError, Services, Shutdown, ShutdownHandle, shutdown};
 use synod_stores::store::{Store, Stores};
 
 /// Run one replica until it is told to end

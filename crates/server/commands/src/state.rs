@@ -13,9 +13,9 @@ use differences::{Differences, USUAL_LIMIT};
 use serde_json::json;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
+use synod_folders::ReplicaFolder;
 use synod_kernel::Seq;
 use synod_kernel::descriptor::ServiceName;
-use synod_node::ReplicaFolder;
 use synod_state::map::Snapshot;
 use synod_stores::store::Store;
 

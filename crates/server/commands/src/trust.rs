@@ -9,9 +9,9 @@ use crate::stderr::tell;
 use clap::Args;
 use std::fmt::Display;
 use std::path::{Path, PathBuf};
+use synod_folders::{ClusterFile, DESCRIPTOR_FILE};
 use synod_kernel::change::Chain;
 use synod_kernel::descriptor::Cluster;
-use synod_node::files::{ClusterFile, DESCRIPTOR_FILE};
 
 /// The descriptor that the user trusts.
 #[derive(Args, Debug)]

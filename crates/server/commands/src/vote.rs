@@ -13,10 +13,10 @@ use bytes::Bytes;
 use clap::Args;
 use std::path::PathBuf;
 use std::time::Duration;
+use synod_client::Client;
 use synod_etcd::Operation;
 use synod_kernel::Encode;
 use synod_kernel::descriptor::{ClientEntry, Descriptor};
-use synod_node::Client;
 use synod_state::governance::{Action, Denial, Item, Proposal, SystemAnswer, SystemOperation};
 use words::Agenda;
 

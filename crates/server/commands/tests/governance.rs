@@ -162,8 +162,8 @@ fn what_an_administrator_has_registered_ends_with_a_restore_a_removal_and_the_ad
 fn a_new_administrator_finds_the_cluster_after_all_replicas_of_a_handover_have_gone() {
     let mut site = Site::new();
     make_cards(&site);
-    let ports = synod_node::genesis::DevOptions::on_free_ports(synod_kernel::Protocol::Pbft, 4, 1).unwrap().unwrap();
-    synod_node::genesis::dev(&site.path("dev"), &ports).unwrap();
+    let ports = synod_folders::genesis::DevOptions::on_free_ports(synod_kernel::Protocol::Pbft, 4, 1).unwrap().unwrap();
+    synod_folders::genesis::dev(&site.path("dev"), &ports).unwrap();
     let old = ["dev/replica-0", "dev/replica-1", "dev/replica-2", "dev/replica-3"];
     old.into_iter().for_each(|folder| site.start_in(folder, folder));
     site.run("kv --dir dev/client put color blue --timeout 1m");

@@ -4,8 +4,8 @@ use super::PROGRAM;
 use std::fs;
 use std::path::Path;
 use std::process::Command;
+use synod_client::snapshot::{self, FirstState, Header};
 use synod_kernel::Seq;
-use synod_node::snapshot::{self, FirstState, Header};
 use synod_state::Space;
 use synod_state::map::MerkleMap;
 

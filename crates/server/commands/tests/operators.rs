@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::path::PathBuf;
 use std::process::{Child, Command};
+use synod_folders::genesis::DevOptions;
 use synod_kernel::Protocol;
-use synod_node::genesis::DevOptions;
 use tempfile::TempDir;
 
 pub(crate) const NAMES: [&str; 5] = ["alice", "bob", "carol", "dave", "erin"];

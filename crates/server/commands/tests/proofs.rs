@@ -9,8 +9,8 @@ use super::operators::{NAMES, Site};
 use serde_json::{Value, json};
 use std::fmt::Write;
 use std::fs;
+use synod_folders::genesis::DevOptions;
 use synod_kernel::Protocol;
-use synod_node::genesis::DevOptions;
 
 /// A running cluster of four operators, and the place of somebody who has its first descriptor.
 struct Parties {

@@ -4,8 +4,8 @@ use super::PROGRAM;
 use super::operators::Site;
 use std::fs;
 use std::process::Command;
+use synod_folders::genesis::DevOptions;
 use synod_kernel::Protocol;
-use synod_node::genesis::DevOptions;
 
 const ETCD_SNAPSHOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../fuzz/corpus/etcd_snapshot/valid-3.5");
 

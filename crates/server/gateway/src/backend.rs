@@ -4,9 +4,9 @@ use crate::Probes;
 use std::future::{Future, pending};
 use std::pin::Pin;
 use std::time::Duration;
+use synod_client::snapshot::{Download, SaveError};
 use synod_etcd::{Answer, LeaseStatus, Operation, Request};
 use synod_kernel::{ClientId, Seq};
-use synod_node::snapshot::{Download, SaveError};
 
 /// What a [`Backend`] returns: the outcome, once it is known.
 pub type Answered<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;

@@ -14,11 +14,12 @@ use presence::Presence;
 use standing::Standing;
 use std::sync::Arc;
 use std::time::Duration;
+use synod_client::snapshot::{Download, SaveError};
+use synod_client::{Bundler, Client, ClientOptions};
 use synod_etcd::{Answer, Error, LeaseStatus, Operation, Question, Request};
+use synod_folders::ClientFolder;
+use synod_folders::{NewestFile, Proved};
 use synod_kernel::{ClientId, Digest, Encode, Membership, Seq};
-use synod_node::files::{NewestFile, Proved};
-use synod_node::snapshot::{Download, SaveError};
-use synod_node::{Bundler, Client, ClientFolder, ClientOptions};
 use synod_state::client::{Outcome, SubmitError};
 use synod_state::{Refusal, plain};
 use tokio::task::JoinSet;
@@ -420,12 +421,12 @@ fn vouched_time_left(answers: impl Iterator<Item = Bytes>, members: &Membership)
     times.get(members.weak() - 1).copied().map(Duration::from_millis)
 }
 
-fn not_sent(error: synod_node::CallError) -> CallError {
+fn not_sent(error: synod_client::CallError) -> CallError {
     match error {
-        synod_node::CallError::Submit(SubmitError::Request(_)) => CallError::TooLarge,
-        synod_node::CallError::Submit(SubmitError::Busy { .. })
-        | synod_node::CallError::Unknown(_)
-        | synod_node::CallError::Ended => CallError::NoQuorum,
+        synod_client::CallError::Submit(SubmitError::Request(_)) => CallError::TooLarge,
+        synod_client::CallError::Submit(SubmitError::Busy { .. })
+        | synod_client::CallError::Unknown(_)
+        | synod_client::CallError::Ended => CallError::NoQuorum,
     }
 }
 

@@ -21,7 +21,7 @@ use std::fs;
 use std::sync::Arc;
 use std::time::Duration;
 use synod_etcd::Revision;
-use synod_node::status::{cpu_microseconds, resident_bytes};
+use synod_net::status::{cpu_microseconds, resident_bytes};
 
 type Label = (&'static str, &'static str);
 

@@ -8,11 +8,11 @@ use bytes::Bytes;
 use serde::Serialize;
 use std::fmt;
 use std::str::FromStr;
+use synod_client::Client;
 use synod_etcd::{Answer, Error, Request, Revision};
 use synod_kernel::Encode;
 use synod_kernel::descriptor::Cluster;
 use synod_kv::{KeyValueStore, Operation};
-use synod_node::Client;
 use synod_state::{Context, Space, StateMachine, plain};
 
 /// Bytes that the state of a store may take in memory: a whole number of mebibytes.

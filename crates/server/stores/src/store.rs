@@ -7,9 +7,10 @@ use crate::quota::{ADVICE, Quota};
 use bytes::Bytes;
 use std::sync::Arc;
 use synod_etcd::{Answer, Error, EtcdStore, Leases};
+use synod_folders::genesis::replica_clients;
+use synod_folders::{FileError, FileProblem, ReplicaFolder};
 use synod_kernel::descriptor::{Cluster, ServiceName};
-use synod_node::genesis::replica_clients;
-use synod_node::{FileError, FileProblem, ReplicaFolder, ReplicaOptions, RunError, RunningClock, Services};
+use synod_node::{ReplicaOptions, RunError, RunningClock, Services};
 use synod_state::StateMachine;
 use synod_terminal::failure::{Cause, Failure};
 

@@ -4,9 +4,9 @@
 //! reused.
 
 use std::fmt;
+use synod_folders::genesis::GenesisError;
+use synod_folders::{FileError, FileProblem};
 use synod_node::RunError;
-use synod_node::files::{FileError, FileProblem};
-use synod_node::genesis::GenesisError;
 
 /// The causes that need different reactions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

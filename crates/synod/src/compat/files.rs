@@ -2,9 +2,9 @@
 #![allow(missing_docs, reason = "the successor has the documentation")]
 
 use std::path::Path;
+use synod_folders::{self as successor, FileError, FileProblem, OperatorSignature};
 use synod_kernel::descriptor::{Cluster, DescriptorError, ServiceName};
 use synod_kernel::frozen::Descriptor;
-use synod_node::files::{self as successor, FileError, FileProblem, OperatorSignature};
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ClusterFile {

@@ -1,11 +1,11 @@
 //! Development clusters, made from the options of release 0.2.0.
 
 use std::path::Path;
+use synod_folders::ReplicaSettings;
+use synod_folders::genesis::{self as successor, DevCluster, Endpoints, GenesisError};
 use synod_kernel::ClientId;
 use synod_kernel::descriptor::ServiceName;
 use synod_kernel::frozen::{Descriptor, Parameters, Protocol};
-use synod_node::files::ReplicaSettings;
-use synod_node::genesis::{self as successor, DevCluster, Endpoints, GenesisError};
 
 /// The options of a development cluster.
 #[derive(Clone, Debug)]

@@ -1,34 +1,38 @@
 //! What release 0.2.0 exported as `synod::node`. Nothing is added to this list.
 
 pub use crate::compat::parameters::node as memory_max;
+pub use synod_client::{
+    Bundler, CallError, Client, ClientOptions, CompletedCall as Settled, Found, OperationOutcome, StatusError,
+};
+pub use synod_folders::{ClientFolder, FileError, FileProblem, ReplicaFolder};
+pub use synod_net::status::{DiskReport, Fetched, NodeStatus, Usage};
+pub use synod_net::transport::{FrameError, FrameReader, Limits};
 pub use synod_node::{
-    Bundler, CallError, Client, ClientFolder, ClientOptions, CompletedCall as Settled, DiskReport, Fetched, FileError,
-    FileProblem, Found, FrameError, FrameReader, InspectionOptions, Limits, MemoryMax, NodeStatus, OperationOutcome,
-    Questions, ReplicaFolder, ReplicaOptions, RunError, Shutdown, ShutdownHandle, StatusError, Usage, WaitingRequests,
+    InspectionOptions, MemoryMax, Questions, ReplicaOptions, RunError, Shutdown, ShutdownHandle, WaitingRequests,
     group_memory, machine_memory, run_replica, shutdown, waiting_requests,
 };
 
 pub mod channel {
-    pub use synod_node::channel::{
+    pub use synod_channel::{
         Channel, ChannelError, Identity, Knock, Listener, MESSAGE_BYTES_MAX, NoKey, PeerKey, Receiver, Sender, dial,
     };
 }
 
 pub mod client {
-    pub use synod_node::client::{
+    pub use synod_client::{
         Bundler, CallError, Client, ClientOptions, CompletedCall as Settled, Found, OperationOutcome, StatusError,
     };
 }
 
 pub mod files {
     pub use crate::compat::files::{ClusterFile, DescriptorFile, write_client_folder, write_replica_folder};
-    pub use synod_node::files::{
+    pub use synod_folders::{
         ClientFolder, DATA_FOLDER, DESCRIPTOR_FILE, FileError, FileProblem, OperatorSignature, ReplicaFolder,
         ReplicaSettings, SecretSeed, read_key, write_key,
     };
 
     pub mod text {
-        pub use synod_node::files::text::{Encoding, TextError, decode};
+        pub use synod_folders::text::{Encoding, TextError, decode};
     }
 }
 
@@ -36,7 +40,7 @@ pub mod genesis {
     pub use crate::compat::genesis::{
         DevOptions, dev, dev_for_service, dev_with_replica_clients, dev_with_settings, replica_clients,
     };
-    pub use synod_node::genesis::{DevCluster, Endpoints, GenesisError, REPLICA_CLIENT, new_seed};
+    pub use synod_folders::genesis::{DevCluster, Endpoints, GenesisError, REPLICA_CLIENT, new_seed};
 }
 
 pub mod signals {
@@ -44,9 +48,9 @@ pub mod signals {
 }
 
 pub mod status {
-    pub use synod_node::status::{Fetched, Messages, NodeStatus, PeerLink, Queues, Signatures, Syncs, Usage, Work};
+    pub use synod_net::status::{Fetched, Messages, NodeStatus, PeerLink, Queues, Signatures, Syncs, Usage, Work};
 }
 
 pub mod verify {
-    pub use synod_node::verify::BatchVerifier;
+    pub use synod_net::verify::BatchVerifier;
 }

@@ -3,7 +3,8 @@
 use std::sync::Arc;
 use synod_kernel::frozen::Parameters;
 use synod_kernel::{Membership, Scope, Signer};
-use synod_node::{Limits, MemoryMax};
+use synod_net::transport::Limits;
+use synod_node::MemoryMax;
 use synod_protocols::byzantine_paxos::{self, Config};
 
 /// The memory of a replica at worst, if its protocol takes so many bytes.

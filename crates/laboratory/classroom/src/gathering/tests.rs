@@ -3,7 +3,7 @@
 
 use super::*;
 use std::net::Ipv4Addr;
-use synod_node::channel;
+
 use tokio::sync::mpsc::UnboundedReceiver;
 use tokio::task::JoinHandle;
 
@@ -38,7 +38,7 @@ impl Coordinator {
             client: key(),
             client_transport: key(),
         };
-        let (mut node, _) = channel::dial(self.address, &Identity::new().unwrap(), None).await.unwrap();
+        let (mut node, _) = synod_channel::dial(self.address, &Identity::new().unwrap(), None).await.unwrap();
         assert_eq!(
             node.receiver.receive().await.unwrap(),
             Some(Order::Welcome { protocol: "paxos".to_owned(), tolerated: 1 })

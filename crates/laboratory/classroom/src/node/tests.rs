@@ -2,14 +2,14 @@
 #![allow(clippy::unwrap_used)]
 
 use super::*;
-use synod_node::channel::{Channel, Listener};
+use synod_channel::{Channel, Listener};
 
 /// A channel to a coordinator, and its end of it.
 async fn channel() -> (Channel, Channel) {
     let listener = Listener::bind("127.0.0.1:0", &Identity::new().unwrap()).await.unwrap();
     let (address, here) = (listener.address().unwrap(), Identity::new().unwrap());
     let open = async { listener.accept().await.unwrap().open().await.unwrap().0 };
-    let (dialled, theirs) = tokio::join!(channel::dial(address, &here, None), open);
+    let (dialled, theirs) = tokio::join!(synod_channel::dial(address, &here, None), open);
     (dialled.unwrap().0, theirs)
 }
 

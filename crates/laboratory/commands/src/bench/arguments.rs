@@ -4,10 +4,10 @@ use super::attacks::Named;
 use clap::{Args, Command, FromArgMatches};
 use std::path::PathBuf;
 use std::time::Duration;
+use synod_client::Bundler;
 use synod_kernel::Protocol;
 use synod_kv::MAX_VALUE_BYTES;
 use synod_lab::protocol;
-use synod_node::Bundler;
 use synod_server::arguments::{parse_duration, parse_seconds};
 
 /// Clients, at most. Together with the one that queries the status of the replicas, they open as many connections as a

@@ -7,8 +7,8 @@ use crate::bench::recorder::Ended;
 use crate::bench::workload::{Sort, Workload};
 use bytes::Bytes;
 use std::collections::BTreeSet;
+use synod_client::CallError;
 use synod_kv::Operation;
-use synod_node::CallError;
 
 fn operations(workload: &mut Workload, count: usize) -> Vec<(Sort, Bytes)> {
     (0..count).map(|_| workload.next()).collect()
@@ -48,7 +48,7 @@ fn so_many_of_a_hundred_are_gets() {
 #[test]
 fn the_most_clients_and_the_observer_may_all_be_connected() {
     let connections = usize::try_from(arguments::CLIENTS_MAX + 1).unwrap();
-    assert_eq!(connections, synod_node::Limits::default().connections_per_client);
+    assert_eq!(connections, synod_net::transport::Limits::default().connections_per_client);
 }
 
 #[test]

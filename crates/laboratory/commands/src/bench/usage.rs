@@ -3,8 +3,8 @@
 use super::load::Load;
 use rustix::time::{ClockId, clock_gettime};
 use synod_kernel::ReplicaId;
-use synod_node::Usage;
-use synod_node::status::Signatures;
+use synod_net::status::Signatures;
+use synod_net::status::Usage;
 use tokio::task::JoinSet;
 
 /// The counters of all processes at one moment.

@@ -5,8 +5,8 @@ use std::io::ErrorKind;
 use std::net::{self, Ipv4Addr, SocketAddr};
 use std::path::Path;
 use std::sync::Arc;
+use synod_folders::ClientFolder;
 use synod_gateway::{Cluster, Options, serve};
-use synod_node::ClientFolder;
 use tokio::net::TcpListener;
 use tokio::task::JoinSet;
 

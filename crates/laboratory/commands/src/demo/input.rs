@@ -6,8 +6,8 @@ use bytes::Bytes;
 use std::fs::File;
 use std::io::Read;
 use std::path::Path;
+use synod_folders::text;
 use synod_kv::MAX_VALUE_BYTES;
-use synod_node::files::text;
 
 /// A key and the value to write under it.
 pub(crate) struct Entry {

@@ -12,7 +12,7 @@ use crate::output;
 use crate::stderr::tell;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use std::time::Instant;
-use synod_node::genesis::DevCluster;
+use synod_folders::genesis::DevCluster;
 
 /// Fits into 80 columns.
 const BAR: &str = "{msg:>10} [{bar:8}] {pos} of {len}  {prefix}";

@@ -21,10 +21,10 @@ use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::process::{self, Stdio};
 use std::time::Duration;
+use synod_client::Client;
+use synod_folders::genesis::DevCluster;
 use synod_kernel::{Membership, Protocol, ReplicaId};
 use synod_lab::Attack;
-use synod_node::Client;
-use synod_node::genesis::DevCluster;
 use tokio::time::sleep;
 
 /// How often to look whether a command has ended.

@@ -5,8 +5,8 @@ use super::input::{self, Entry};
 use crate::failure::{Cause, Failure};
 use crate::local::{self, Liar};
 use crate::start::check_lie;
+use synod_folders::genesis::DevOptions;
 use synod_kernel::{Membership, Protocol, ReplicaId};
-use synod_node::genesis::DevOptions;
 
 /// The entries are spread over at least so many requests.
 const REQUESTS_MIN: usize = 64;

@@ -3,8 +3,8 @@
 use clap::Args;
 use std::fs;
 use std::path::{Path, PathBuf};
+use synod_folders::read_small_text;
 use synod_lab::trace::BYTES_MAX;
-use synod_node::files::read_small_text;
 use synod_terminal::failure::{Cause, Failure};
 use synod_terminal::output::{self, Layout, typed};
 use synod_web::{Run, export_course, export_run};

@@ -1,8 +1,8 @@
 //! The ports of a local cluster: those that the user asked for, or any free ones.
 
 use crate::failure::{Cause, Failure};
+use synod_folders::genesis::DevOptions;
 use synod_kernel::Protocol;
-use synod_node::genesis::DevOptions;
 use synod_server::genesis;
 
 /// Options for a cluster whose ports are free now. Without a base port, any free ports in a row are used.

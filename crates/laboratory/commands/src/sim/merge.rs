@@ -8,9 +8,9 @@ use std::borrow::Cow;
 use std::fs::File;
 use std::io::Read;
 use std::path::Path;
+use synod_folders::text;
 use synod_lab::Summary;
 use synod_lab::coverage::Coverage;
-use synod_node::files::text;
 
 /// Bytes of one result file, at most; a real one has some kilobytes.
 const FILE_MAX: u64 = 16 << 20;

@@ -6,10 +6,10 @@ use std::fs::{self, File};
 use std::io::Read;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
+use synod_folders::text;
 use synod_lab::summary::Subject;
 use synod_lab::trace::BYTES_MAX;
 use synod_lab::{Attack, NamedService, Outcome, Protocol, Report, Rule, Series, Trace, Trial, Workload};
-use synod_node::files::text;
 
 /// Failures of one simulation whose traces are kept. The others can be run again by their seeds.
 const KEPT_MAX: u64 = 20;

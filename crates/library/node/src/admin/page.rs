@@ -1,12 +1,12 @@
 //! The content of the admin pages.
 
-use crate::metrics::Metrics;
 use crate::status::Reporter;
-use crate::transport::Connectivity;
 use serde::Serialize;
 use std::sync::Arc;
 use synod_kernel::process::ReplicaState;
 use synod_kernel::{Membership, ReplicaId};
+use synod_net::metrics::Metrics;
+use synod_net::transport::Connectivity;
 
 /// The data that the pages show.
 pub(crate) struct Admin {

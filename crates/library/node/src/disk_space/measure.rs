@@ -8,11 +8,11 @@ use std::path::Path;
 use synod_storage::checkpoint::TEMPORARY;
 
 /// Measures the disk of a data folder: the system does, or a test.
-pub(crate) type Gauge = Box<dyn Fn(&Path) -> io::Result<Measured> + Send + Sync>;
+pub type Gauge = Box<dyn Fn(&Path) -> io::Result<Measured> + Send + Sync>;
 
 /// What there is on a disk, in bytes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Measured {
+pub struct Measured {
     /// The size of the disk, or of the quota of this folder if the file system has one.
     pub(crate) total: u64,
     /// What everybody may still write. The part that a file system keeps for root does not count, even if we are root.
@@ -24,7 +24,7 @@ pub(crate) struct Measured {
 }
 
 /// Measures the disk of a data folder.
-pub(crate) fn measure(folder: &Path) -> io::Result<Measured> {
+pub fn measure(folder: &Path) -> io::Result<Measured> {
     let (total, free) = disk(folder)?;
     let unfinished = fs::metadata(folder.join(TEMPORARY)).map_or(0, |metadata| metadata.len());
     Ok(Measured { total, free, data: data(folder)?, unfinished })

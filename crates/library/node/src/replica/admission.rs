@@ -5,12 +5,12 @@
 //! the primary has no space, the others replace it. Batches that others have ordered are always executed.
 
 use crate::disk_space::DiskSpace;
-use crate::metrics::Metrics;
-use crate::transport::PeerDirectory;
 use bytes::Bytes;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use synod_kernel::{Request, RequestId};
+use synod_net::metrics::Metrics;
+use synod_net::transport::PeerDirectory;
 use synod_state::StateMachine;
 use synod_state::governance::SystemOperation;
 

@@ -1,9 +1,9 @@
 //! Logs which replicas are missing: without a strong quorum nothing can be ordered.
 
-use crate::transport::Connectivity;
 use std::sync::Arc;
 use synod_kernel::ReplicaId;
 use synod_kernel::descriptor::Cluster;
+use synod_net::transport::Connectivity;
 
 /// Logs how many of the required replicas are connected, and which are missing: at the start, and whenever that
 /// changes. Never returns.

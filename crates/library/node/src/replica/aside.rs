@@ -3,12 +3,12 @@
 //! They go to a folder beside the good ones, in case somebody wants to look at them or nobody else has what is in them.
 //! Only the files of the last damage are kept, so they take no more space than the data itself.
 
-use crate::files::{FileError, FileProblem, durable};
 use std::fs::{self, DirBuilder};
 use std::io;
 use std::iter;
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
+use synod_folders::{FileError, FileProblem, durable};
 
 /// The folder for damaged files in the data folder.
 const FOLDER: &str = "damaged";

@@ -4,10 +4,10 @@
 
 use super::member::Services;
 use super::replay::{Effects, Replay};
-use crate::files::{FileError, FileProblem, ReplicaFolder, UNDONE_FILE, undone};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use synod_folders::{FileError, FileProblem, ReplicaFolder, UNDONE_FILE, undone};
 use synod_kernel::{Digest, Executed, Seq};
 use synod_state::{Service, StateMachine};
 

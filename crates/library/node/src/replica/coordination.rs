@@ -10,14 +10,14 @@ mod ballots;
 
 use super::machine::Machine;
 use super::member::Services;
-use crate::files::ReplicaFolder;
-use crate::transport::{Connectivity, HandoverListener, PeerDirectory, TlsIdentity};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::UNIX_EPOCH;
 use synod_driver::{EpochCoordinator, Observation, Policy, Situation};
+use synod_folders::ReplicaFolder;
 use synod_kernel::Seq;
 use synod_kernel::ed25519::SecretKey;
+use synod_net::transport::{Connectivity, HandoverListener, PeerDirectory, TlsIdentity};
 use synod_state::map::Snapshot;
 use tokio::net::TcpStream;
 use tokio::runtime::Handle;

@@ -9,16 +9,16 @@ use super::error::RunError;
 use super::executor_thread::ExecutorThread;
 use super::machine::Machine;
 use crate::disk_space::DiskSpace;
-use crate::files::{
-    self, FIRST_STATE_FILE, FileError, FileProblem, RecoveringMarker, ReplicaFolder, has_voted, mark_as_voted,
-};
-use crate::snapshot;
 use bytes::Bytes;
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
 use std::sync::Arc;
+use synod_client::snapshot;
 use synod_driver::{Markers, OwnPast, Start};
+use synod_folders::{
+    FIRST_STATE_FILE, FileError, FileProblem, RecoveringMarker, ReplicaFolder, has_voted, mark_as_voted,
+};
 use synod_kernel::codec::decode_own;
 use synod_kernel::descriptor::Origin;
 use synod_kernel::process::{Memory, Record};
@@ -75,7 +75,7 @@ pub(super) fn open_states(folder: &ReplicaFolder) -> Result<States, RunError> {
         if last_epoch(folder)?.is_some() && RecoveringMarker::of(folder.path()).read()? == Memory::Kept {
             return Err(RunError::VotesLost { path });
         }
-        files::create_folder(&path)?;
+        synod_folders::create_folder(&path)?;
     }
     let disk = RealDisk::open(&path).map_err(|error| RunError::log(path.clone(), error.into()))?;
     let opened = open_executor(folder, &disk, folder.identity(), &Arc::new(Machine::idle()))?;
@@ -136,7 +136,7 @@ fn last_epoch(folder: &ReplicaFolder) -> Result<Option<Epoch>, FileError> {
         true => has_voted(path, cluster, folder.id())?,
         false => exists(&path.join("voted"))?,
     };
-    Ok(files::entered(path, cluster.epoch())?.or(has_voted.then(Epoch::default)))
+    Ok(synod_folders::entered(path, cluster.epoch())?.or(has_voted.then(Epoch::default)))
 }
 
 /// Opens the log of the current epoch, or creates it. A damaged log is put aside if the protocol has rules for a
@@ -192,7 +192,7 @@ pub(super) fn open(
     match is_first {
         _ if entered >= Some(epoch) => {}
         true => mark_as_voted(folder.path(), folder.cluster(), folder.id())?,
-        false => files::mark_as_entered(folder.path(), epoch)?,
+        false => synod_folders::mark_as_entered(folder.path(), epoch)?,
     }
     Ok((Data { log, states, log_syncs }, Past { records, executed, state, memory: marker.read()? }))
 }

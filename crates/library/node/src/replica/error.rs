@@ -1,8 +1,8 @@
 //! Why a replica does not start, or ends unexpectedly.
 
-use crate::files::{FileError, FileProblem};
 use std::io;
 use std::path::PathBuf;
+use synod_folders::{FileError, FileProblem};
 use synod_kernel::Malformed;
 use synod_storage::checkpoint::CheckpointError;
 use synod_storage::log::LogError;

@@ -3,12 +3,12 @@
 //! Each file is written by a thread of its own, so there are at most as many threads as replicas. The writer waits for
 //! them when its epoch ends, which is before the next epoch removes the log. No failure here stops the replica.
 
-use crate::files::{EvidenceFolder, ReplicaFolder};
 use std::convert::Infallible;
 use std::sync::Arc;
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError, Sender};
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
+use synod_folders::{EvidenceFolder, ReplicaFolder};
 use synod_kernel::ReplicaId;
 use synod_state::evidence::{EvidenceFile, EvidenceId};
 

@@ -6,10 +6,7 @@
 
 use super::notifier::Notifier;
 use super::queries::Queries;
-use crate::metrics::Metrics;
 use crate::status::Reporter;
-use crate::transport::{Bucket, CHUNK_BYTES, Limits, Origin, Permits, Refusal, Roster, Sink, Weight};
-use crate::verify::{Content, Job, PoolHandle};
 use bytes::Bytes;
 use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -20,6 +17,9 @@ use synod_kernel::frame::{
     RECOVERY_HINT, REMEDY,
 };
 use synod_kernel::{Address, ClientId, Domain, SessionId};
+use synod_net::metrics::Metrics;
+use synod_net::transport::{Bucket, CHUNK_BYTES, Limits, Origin, Permits, Refusal, Roster, Sink, Weight};
+use synod_net::verify::{Content, Job, PoolHandle};
 use synod_state::local::{LocalAnswer, LocalQuestion, MAX_LOCAL_BYTES};
 use synod_state::{StateMachine, plain};
 use tokio::sync::{Notify, Semaphore};

@@ -1,8 +1,8 @@
 //! The orderly end of a replica: it stays for a short time until the others can go on without it.
 
-use crate::transport::Connectivity;
 use std::time::Duration;
 use synod_kernel::Membership;
+use synod_net::transport::Connectivity;
 use tokio::time::Instant;
 
 /// How long it stays, at most. A view change takes a fraction of this, unless the others are in trouble.

@@ -9,7 +9,6 @@
 use super::durability;
 use super::error::RunError;
 use crate::disk_space::DiskSpace;
-use crate::metrics::{Meter, Metrics, Stage, count};
 use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -17,6 +16,7 @@ use std::sync::mpsc::{self, RecvTimeoutError};
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 use synod_kernel::gate::LogCommand;
+use synod_net::metrics::{Meter, Metrics, Stage, count};
 use synod_storage::log::{Log, LogError};
 use synod_storage::{Disk, Failure};
 use tokio::sync::watch;

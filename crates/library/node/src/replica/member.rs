@@ -13,16 +13,16 @@ use super::parts::{failed, listen};
 use super::run::Instance;
 use super::shutdown::Shutdown;
 use crate::disk_space::{Gauge, measure};
-use crate::files::{FIRST_STATE_FILE, ReplicaFolder};
-use crate::metrics::Metrics;
-use crate::transport::warn_if_heard_here_only;
-use crate::transport::{Acceptor, Connectivity, Origin, Permits, Refusal, Roster, Sink, TlsIdentity};
 use bytes::Bytes;
 use std::net::TcpListener;
 use std::sync::Arc;
 use std::time::Duration;
 use synod_driver::{EpochCoordinator, Situation};
+use synod_folders::{FIRST_STATE_FILE, ReplicaFolder};
 use synod_kernel::descriptor::ServiceName;
+use synod_net::metrics::Metrics;
+use synod_net::transport::warn_if_heard_here_only;
+use synod_net::transport::{Acceptor, Connectivity, Origin, Permits, Refusal, Roster, Sink, TlsIdentity};
 use synod_state::StateMachine;
 use synod_state::handover::Duty;
 use tokio::runtime::Handle;
@@ -200,11 +200,11 @@ impl Member {
         if !self.services.can_run(cluster.service()) {
             let why = "this program cannot run it; start the program of that service";
             let place = format!("epoch {} has another service", cluster.epoch());
-            let (path, problem) = (self.folder.path().to_owned(), crate::FileProblem::Value { place, why });
-            return Err(crate::FileError { path, problem }.into());
+            let (path, problem) = (self.folder.path().to_owned(), synod_folders::FileProblem::Value { place, why });
+            return Err(synod_folders::FileError { path, problem }.into());
         }
         // Programs for earlier releases take every mode of PBFT for PBFT.
-        if !self.folder.chain().links().is_empty() || crate::is_mode_of(cluster, self.options.protocol) {
+        if !self.folder.chain().links().is_empty() || synod_net::is_mode_of(cluster, self.options.protocol) {
             self.options.protocol = cluster.contents().protocol.number();
         }
         self.services.start(&self.folder, &mut self.options)

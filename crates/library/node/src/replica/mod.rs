@@ -49,9 +49,7 @@ pub(crate) use executor_thread::RESULTS_MAX;
 pub use member::{OneService, Services, run_member};
 pub use options::ReplicaOptions;
 pub use reader_thread::InspectionOptions;
-#[cfg(test)]
-pub(crate) use run::run_measured;
-pub use run::{Instance, run_replica};
+pub use run::{Instance, run_measured, run_replica};
 pub use shutdown::{Shutdown, ShutdownHandle, shutdown};
 pub use undo::{closed_state, undo_switch};
 pub use waiting::{Questions, WaitingRequests, waiting_requests};

@@ -5,12 +5,12 @@
 //! that has not left, so a client that does not read has one frame waiting. Then comes a pause that grows with the
 //! number of clients. So the network thread spends little time on them, however many they are.
 
-use crate::transport::Origin;
 use bytes::Bytes;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
 use synod_kernel::Seq;
 use synod_kernel::frame::{CHANGED, Header};
+use synod_net::transport::Origin;
 use tokio::sync::watch;
 use tokio::time::sleep;
 

@@ -2,10 +2,10 @@
 
 use super::reader_thread::InspectionOptions;
 use super::waiting::Questions;
-use crate::transport::Limits;
 use std::net::TcpListener;
 use std::num::NonZeroUsize;
 use std::thread::available_parallelism;
+use synod_net::transport::Limits;
 use synod_storage::log::LogOptions;
 
 /// The options of one replica.

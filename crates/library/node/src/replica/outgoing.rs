@@ -2,12 +2,12 @@
 //!
 //! A frame is encoded once, however many peers receive it, and not at all if no peer does.
 
-use crate::transport::{Closing, Origin, Roster, Weight};
 use bytes::Bytes;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use synod_kernel::frame::{FrameKind, Header};
 use synod_kernel::{ClientId, Domain, Encode, Message, Process, ReplicaId, Reply, Request, Target};
+use synod_net::transport::{Closing, Origin, Roster, Weight};
 
 /// The queues for outgoing frames.
 pub(super) struct Outgoing {

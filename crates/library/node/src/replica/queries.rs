@@ -9,13 +9,13 @@
 //! A read leaves the budget for frames as soon as it is decoded, and is counted in the [`Budget`] for reads instead.
 
 use super::executor_thread::Work;
-use crate::transport::{Origin, Refusal, Weight};
 use bytes::Bytes;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError, mpsc};
 use std::time::{Duration, Instant};
 use synod_kernel::frame::{FrameKind, Header, QUERY};
 use synod_kernel::{Address, ClientId, Domain, ReplicaId, Seq};
+use synod_net::transport::{Origin, Refusal, Weight};
 use synod_state::plain;
 use synod_state::query::waiting::{Budget, Need};
 use synod_state::query::{NEWEST, Query, Seen, Told};

@@ -6,7 +6,6 @@
 //! because the whole state is in memory. The log is written anew by the protocol when its next checkpoint is stable.
 
 use super::saver_thread::{Order, Saves};
-use crate::metrics::Metrics;
 use std::convert::Infallible;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -14,6 +13,7 @@ use std::sync::mpsc::{self, RecvTimeoutError};
 use std::sync::{Arc, Weak};
 use std::thread;
 use std::time::Duration;
+use synod_net::metrics::Metrics;
 use synod_storage::{Disk, Inspected, Inspector};
 
 /// How often and how fast a replica reads its files again, to learn of damage in time.

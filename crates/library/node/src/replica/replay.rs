@@ -7,12 +7,12 @@
 //! The file is a ring of records with checksums, and is never synced. A record that is missing or torn is not compared,
 //! so a power cut or a full disk can only make the replica compare less.
 
-use crate::files::{FileError, FileProblem};
 use std::collections::BTreeMap;
 use std::fs::{File, OpenOptions};
 use std::io::Read;
 use std::os::unix::fs::{FileExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
+use synod_folders::{FileError, FileProblem};
 use synod_kernel::{Digest, Executed, Seq};
 
 /// The file in the data folder.

@@ -16,18 +16,18 @@ use super::parts::{Base, Parts, failed};
 use super::shutdown::Shutdown;
 use super::stages::Stages;
 use crate::disk_space::{Gauge, measure};
-use crate::files::{RecoveringMarker, ReplicaFolder};
-use crate::metrics::Metrics;
-use crate::timers::Timers;
-use crate::verify::{BatchVerifier, CountedSigner, Pool, inputs};
 use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 use synod_driver::{Driver, Recovered};
+use synod_folders::{RecoveringMarker, ReplicaFolder};
 use synod_kernel::descriptor::Cluster;
 use synod_kernel::process::Memory;
 use synod_kernel::{Input, Process, ReplicaId, Signer};
+use synod_net::metrics::Metrics;
+use synod_net::timers::Timers;
+use synod_net::verify::{BatchVerifier, CountedSigner, Pool, inputs};
 use synod_state::StateMachine;
 use tokio::sync::watch;
 
@@ -60,7 +60,10 @@ where
 }
 
 /// The same, where `gauge` says how much space the disk has.
-pub(crate) fn run_measured<P: Process>(
+///
+/// # Errors
+/// As [`run_replica`].
+pub fn run_measured<P: Process>(
     folder: &ReplicaFolder,
     build: impl FnOnce(&Cluster, ReplicaId, Arc<dyn Signer>) -> P,
     machine: Arc<dyn StateMachine>,

@@ -14,7 +14,6 @@
 use super::executor_thread::{Returned, Work};
 use super::reader_thread::lower_priority;
 use crate::disk_space::DiskSpace;
-use crate::metrics::{Metrics, Stage};
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -22,6 +21,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc;
 use std::thread::{self, JoinHandle};
 use std::time::Instant;
+use synod_net::metrics::{Metrics, Stage};
 use synod_storage::checkpoint::CheckpointError;
 use synod_storage::{Damage, Disk, ExecutorError, Save, Saved, Saver};
 

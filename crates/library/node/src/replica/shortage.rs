@@ -4,12 +4,13 @@
 //! brings checkpoints about if these would free space: they come only with batches, and writes are refused.
 
 use crate::disk_space::{DiskSpace, REMIND};
-use crate::transport::{Origin, Weight};
-use crate::{Client, ClientFolder, ClientOptions, ReplicaFolder};
 use bytes::Bytes;
 use std::sync::Arc;
+use synod_client::{Client, ClientOptions};
+use synod_folders::{ClientFolder, ReplicaFolder};
 use synod_kernel::ClientId;
 use synod_kernel::frame::{DISK, Header};
+use synod_net::transport::{Origin, Weight};
 use synod_state::client::Outcome;
 use synod_state::governance::SystemOperation;
 use tokio::time::sleep;

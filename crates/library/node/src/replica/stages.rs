@@ -2,10 +2,10 @@
 //!
 //! Waits across threads are measured for a sample only: at most [`SAMPLES_MAX`] requests and as many batches at a time.
 
-use crate::metrics::{Meter, Metrics, Stage};
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 use synod_kernel::{Batch, RequestKey, Seq};
+use synod_net::metrics::{Meter, Metrics, Stage};
 
 /// Requests in the sample, and batches in it, at most.
 const SAMPLES_MAX: usize = 64;

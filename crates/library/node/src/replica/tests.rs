@@ -10,17 +10,17 @@ mod queries;
 mod stuck_reads;
 
 use super::*;
-use crate::client::{Client, ClientOptions};
-use crate::files::{ClientFolder, ReplicaFolder};
 use crate::fixture::{Running, Site, soon};
-use crate::status::NodeStatus;
 use bytes::Bytes;
 use std::collections::BTreeSet;
 use std::fs;
 use std::os::unix::fs::FileExt;
 use std::path::PathBuf;
 use std::time::Duration;
+use synod_client::{Client, ClientOptions};
+use synod_folders::{ClientFolder, ReplicaFolder};
 use synod_kernel::ReplicaId;
+use synod_net::status::NodeStatus;
 use synod_protocols::pbft;
 use synod_state::Refusal;
 use synod_state::client::Outcome;
@@ -107,7 +107,7 @@ async fn a_cluster_serves_and_remembers() {
         assert!(usage.client_connections >= 1, "this one");
     }
     let unknown = again.status(ReplicaId::new(4)).await.unwrap_err();
-    assert_eq!(unknown, crate::client::StatusError::NotAMember(ReplicaId::new(4)));
+    assert_eq!(unknown, synod_client::StatusError::NotAMember(ReplicaId::new(4)));
     end_all(running);
 }
 
@@ -334,7 +334,7 @@ async fn two_processes_cannot_run_on_one_folder() {
 #[test]
 fn an_address_that_is_taken_says_so() {
     let site = Site::new();
-    let folder = crate::ReplicaFolder::open(site.folder(0)).unwrap();
+    let folder = synod_folders::ReplicaFolder::open(site.folder(0)).unwrap();
     let (_handle, shutdown) = shutdown();
     let build = |cluster: &synod_kernel::descriptor::Cluster, _, signer| {
         let parameters = cluster.contents().parameters;

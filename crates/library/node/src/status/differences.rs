@@ -4,10 +4,10 @@
 //! bit that flipped in memory. If it happens again and again, the service computes something else here; the replica
 //! then counts as one of the f faulty ones, although it votes correctly.
 
-use crate::metrics::Metrics;
 use std::collections::BTreeMap;
 use synod_kernel::process::ReplicaState;
 use synod_kernel::{Digest, Seq, Task};
+use synod_net::metrics::Metrics;
 
 /// How many checkpoints are remembered.
 const REMEMBERED: u8 = 8;

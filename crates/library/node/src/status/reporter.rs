@@ -1,15 +1,15 @@
 //! Assembles the answer to a status query.
 
-use super::Fetched;
-use super::usage::{Messages, NodeStatus, PeerLink, Queues, Syncs, Usage, Work};
-use super::{differences, process};
+use super::differences;
 use crate::disk_space::DiskSpace;
-use crate::metrics::{Metrics, PeerCounters};
-use crate::transport::Connectivity;
 use crate::twins::Twins;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 use synod_kernel::{Address, Membership, ReplicaId, ReplicaState, Status};
+use synod_net::metrics::{Metrics, PeerCounters};
+use synod_net::status::{Fetched, Messages, NodeStatus, PeerLink, Queues, Syncs, Usage, Work};
+use synod_net::status::{cpu_microseconds, resident_bytes};
+use synod_net::transport::Connectivity;
 use synod_storage::SyncCounter;
 use tokio::sync::watch;
 
@@ -124,7 +124,7 @@ impl Reporter {
         let others = links.filter(|(peer, _)| peer != id);
         let log = metrics.log_syncs.get();
         Usage {
-            cpu_microseconds: process::cpu_microseconds(),
+            cpu_microseconds: cpu_microseconds(),
             resident_bytes: self.resident_bytes(),
             uptime_microseconds: u64::try_from(begun.elapsed().as_micros()).unwrap_or(u64::MAX),
             syncs: Syncs { log, log_upkeep: log_syncs.get().saturating_sub(log), checkpoints: checkpoint_syncs.get() },
@@ -156,7 +156,7 @@ impl Reporter {
     fn resident_bytes(&self) -> Option<u64> {
         let mut memory = self.shared.memory.lock().unwrap_or_else(PoisonError::into_inner);
         if memory.read.is_none_or(|read| read.elapsed() > MEMORY_AGE_MAX) {
-            *memory = Memory { read: Some(Instant::now()), bytes: process::resident_bytes() };
+            *memory = Memory { read: Some(Instant::now()), bytes: resident_bytes() };
         }
         memory.bytes
     }

@@ -2,12 +2,12 @@
 
 use crate::verdict::Verdict;
 use std::sync::LazyLock;
+use synod_client::snapshot::{Header, Reader, SnapshotError};
+use synod_folders::{ClusterFile, OperatorSignature, SecretSeed, read_key, write_key};
 use synod_kernel::change::Chain;
 use synod_kernel::descriptor::{ClientEntry, Descriptor, OperatorEntry, Parameters, ReplicaEntry};
 use synod_kernel::ed25519::SecretKey;
 use synod_kernel::{Protocol, Seq, Signature};
-use synod_node::files::{ClusterFile, OperatorSignature, SecretSeed, read_key, write_key};
-use synod_node::snapshot::{Header, Reader, SnapshotError};
 use synod_state::map::{MerkleMap, Snapshot};
 use tempfile::TempDir;
 

@@ -9,7 +9,8 @@ use std::task::{Context, Poll, Waker};
 use synod_kernel::Encode;
 use synod_kernel::codec::decode_own;
 use synod_kernel::frame::{FrameKind, HEADER_BYTES, Header, MAX_CLIENT_FRAME};
-use synod_node::{FrameError, FrameReader, NodeStatus};
+use synod_net::status::NodeStatus;
+use synod_net::transport::{FrameError, FrameReader};
 use tokio::io::{AsyncRead, ReadBuf};
 
 /// The number of the protocol in all frame headers.

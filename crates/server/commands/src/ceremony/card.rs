@@ -9,12 +9,12 @@ use crate::failure::Failure;
 use crate::genesis::addresses::{parse_address, parse_admin};
 use serde::{Deserialize, Serialize};
 use std::path::Path;
+use synod_folders::genesis::Endpoints;
+use synod_folders::{ClusterFile, RightsTable, SecretSeed, replica_client_seeds};
 use synod_kernel::change::{Possession, has_signed};
 use synod_kernel::descriptor::{ClientEntry, ReplicaEntry, Rights};
 use synod_kernel::ed25519::SecretKey;
 use synod_kernel::{Digest, Encode, Signature, Writer};
-use synod_node::files::{ClusterFile, RightsTable, SecretSeed, replica_client_seeds};
-use synod_node::genesis::Endpoints;
 
 /// The content of a card's file.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]

@@ -10,11 +10,11 @@ use super::text::{refused, say, unusable};
 use crate::failure::Failure;
 use std::fs;
 use std::path::{Path, PathBuf};
+use synod_folders::genesis::new_seed;
+use synod_folders::{CLIENT_KEY, ClusterFile, DESCRIPTOR_FILE, NEXT_FOLDER, SecretSeed, VOTING_KEY};
 use synod_kernel::change::Chain;
 use synod_kernel::descriptor::{Descriptor, OperatorEntry};
 use synod_kernel::ed25519::SecretKey;
-use synod_node::files::{self, CLIENT_KEY, ClusterFile, DESCRIPTOR_FILE, NEXT_FOLDER, SecretSeed, VOTING_KEY};
-use synod_node::genesis::new_seed;
 
 pub(crate) const OPERATOR_KEY: &str = "operator.key";
 /// The copy of the card that stays in each of the three folders, to be compared with descriptors.
@@ -75,7 +75,7 @@ impl Role {
 /// Makes a folder for secrets, and the folders around it.
 pub(crate) fn create(dir: &Path) -> Result<(), Failure> {
     crate::genesis::make_parent(dir)?;
-    Ok(files::create_folder(dir)?)
+    Ok(synod_folders::create_folder(dir)?)
 }
 
 /// The seeds of a new signing key and a new transport key.
@@ -85,7 +85,7 @@ pub(crate) fn new_seeds() -> Result<[SecretSeed; 2], Failure> {
 
 /// The public key of a key file.
 pub(crate) fn public_key(path: &Path) -> Result<[u8; 32], Failure> {
-    Ok(SecretKey::from_seed(&files::read_key(path)?).public().to_bytes())
+    Ok(SecretKey::from_seed(&synod_folders::read_key(path)?).public().to_bytes())
 }
 
 /// The verified chain of a folder.
@@ -133,7 +133,7 @@ pub(crate) fn store_chain(dir: &Path, chain: &Chain) -> Result<(), Failure> {
 pub(crate) fn operator<'a>(dir: &Path, descriptor: &'a Descriptor) -> Result<(&'a OperatorEntry, SecretKey), Failure> {
     let paths = [dir.join(OPERATOR_KEY), dir.join(NEXT_FOLDER).join(OPERATOR_KEY)];
     for path in paths.iter().filter(|path| path.exists()) {
-        let key = SecretKey::from_seed(&files::read_key(path)?);
+        let key = SecretKey::from_seed(&synod_folders::read_key(path)?);
         if let Some(entry) = descriptor.operators.iter().find(|entry| entry.key == key.public().to_bytes()) {
             return Ok((entry, key));
         }
@@ -149,7 +149,7 @@ pub(crate) fn finish_rotation(dir: &Path, chain: &Chain) -> Result<(), Failure> 
     if !next.exists() || !is_listed(public_key(&next)?) || is_listed(public_key(&old)?) {
         return Ok(());
     }
-    files::durable::rename(&next, &old).map_err(|error| refused(&old, &error))?;
+    synod_folders::durable::rename(&next, &old).map_err(|error| refused(&old, &error))?;
     // A folder in which the operator has put other files stays.
     let _ = fs::remove_dir(dir.join(NEXT_FOLDER));
     say("The cluster has the operator's new key, so the old one was deleted. Destroy its backups, too.")

@@ -8,7 +8,6 @@ use std::fmt::Display;
 use std::path::Path;
 use std::time::{Duration, SystemTime};
 use synod_kernel::Digest;
-use synod_node::files;
 
 /// Bytes of a card, a signature or an approval, at most.
 const FILE_BYTES_MAX: u64 = 64 << 10;
@@ -127,7 +126,7 @@ pub(crate) fn refused(path: &Path, error: &std::io::Error) -> Failure {
 
 /// Reads a small TOML file in any encoding.
 pub(crate) fn read_toml<T: DeserializeOwned>(path: &Path, what: &'static str) -> Result<T, Failure> {
-    toml::from_str(&files::read_small_text(path, what, FILE_BYTES_MAX)?).map_err(|error| {
+    toml::from_str(&synod_folders::read_small_text(path, what, FILE_BYTES_MAX)?).map_err(|error| {
         let why = error.message();
         unusable(path, format_args!("this is not {what} ({why}); check its name, or have it sent as an attachment"))
     })
@@ -139,7 +138,7 @@ pub(crate) fn write_toml<T: Serialize + DeserializeOwned>(path: &Path, head: &st
         std::fs::remove_file(path).map_err(|error| refused(path, &error))?;
     }
     let body = toml::to_string(value).expect("strings and tables are always TOML");
-    Ok(files::write_text(path, &format!("# {head}\n{body}"))?)
+    Ok(synod_folders::write_text(path, &format!("# {head}\n{body}"))?)
 }
 
 /// Keys and signatures in TOML.
@@ -152,7 +151,7 @@ pub(crate) mod digits {
     }
 
     pub(crate) fn deserialize<'de, D: Deserializer<'de>, const N: usize>(from: D) -> Result<[u8; N], D::Error> {
-        let bytes = synod_node::files::parse_hex(&String::deserialize(from)?);
+        let bytes = synod_folders::parse_hex(&String::deserialize(from)?);
         bytes.ok_or_else(|| Error::custom(format_args!("expected {} lowercase hexadecimal digits", 2 * N)))
     }
 }

@@ -10,11 +10,11 @@ use crate::ceremony::retention::Choice;
 use crate::ceremony::text::{misuse, next, now_ms, say, shown, unusable};
 use crate::failure::{Cause, Failure};
 use crate::output::typed;
+use synod_folders::ClientFolder;
+use synod_folders::{ClusterFile, DESCRIPTOR_FILE};
 use synod_kernel::Seq;
 use synod_kernel::change::Possession;
 use synod_kernel::descriptor::Succession;
-use synod_node::ClientFolder;
-use synod_node::files::{ClusterFile, DESCRIPTOR_FILE};
 use synod_state::handover::{Answer, Question};
 use tokio::task::JoinSet;
 

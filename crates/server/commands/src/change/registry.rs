@@ -8,8 +8,8 @@ use crate::ceremony::{connection, review};
 use crate::failure::Failure;
 use crate::vote;
 use std::time::Duration;
+use synod_folders::ClientFolder;
 use synod_kernel::descriptor::{Descriptor, Grant, Registry, Rights};
-use synod_node::ClientFolder;
 use synod_state::governance::{self, Item, Registration};
 use synod_state::map::MerkleMap;
 

@@ -10,12 +10,12 @@ use crate::ceremony::card::{Card, Key, Pair, Replica, Retired};
 use crate::ceremony::review::warnings;
 use crate::ceremony::terms::Terms;
 use crate::genesis::ceremony::{altered, compose};
+use synod_folders::genesis::{self, DevOptions, Endpoints};
+use synod_folders::{SecretSeed, replica_client_seeds};
 use synod_kernel::change::{Chain, Endorsement, Successor, consent_statement};
 use synod_kernel::descriptor::{Draft, ServiceName, Succession};
 use synod_kernel::ed25519::SecretKey;
 use synod_kernel::{Digest, Protocol, Seq};
-use synod_node::files::{SecretSeed, replica_client_seeds};
-use synod_node::genesis::{self, DevOptions, Endpoints};
 use synod_state::handover::{Answer, Consent, Trial};
 
 const NAMES: [&str; 7] = ["alice", "bob", "carol", "dave", "erin", "frank", "grace"];

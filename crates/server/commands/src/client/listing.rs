@@ -9,7 +9,7 @@ use crate::output::{self, Text};
 use crate::vote;
 use bytes::Bytes;
 use serde_json::json;
-use synod_node::Client;
+use synod_client::Client;
 use synod_state::governance::{Item, Registration};
 
 /// The clients that one client may see.

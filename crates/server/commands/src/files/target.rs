@@ -102,7 +102,7 @@ impl Target {
                 file.as_file_mut().write_all(content)?;
                 file.as_file().sync_all()?;
                 file.persist_noclobber(path)?;
-                synod_node::files::durable::sync_parent(path)
+                synod_folders::durable::sync_parent(path)
             }),
             Place::Standard | Place::Stream | Place::Empty | Place::Taken(_) => {
                 let mut sink = self.open()?;
@@ -148,7 +148,7 @@ impl Place {
 }
 
 /// The folder that has a file.
-pub(crate) fn folder_of(path: &Path) -> &Path {
+fn folder_of(path: &Path) -> &Path {
     path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."))
 }
 

@@ -9,11 +9,11 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
+use synod_folders::genesis::replica_clients;
 use synod_gateway::{Address, ClientCertificates, Compaction, CompactionMode, ListenUrl, Options, Tls, TlsFiles};
 use synod_gateway::{TlsProtocols, TlsVersion, Url, parse_duration};
 use synod_kernel::ClientId;
 use synod_kernel::descriptor::Descriptor;
-use synod_node::genesis::replica_clients;
 
 /// Serve etcd's clients
 ///

@@ -8,8 +8,8 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::str::FromStr;
-use synod_node::files::ReplicaSettings;
-use synod_node::genesis::Endpoints;
+use synod_folders::ReplicaSettings;
+use synod_folders::genesis::Endpoints;
 
 /// An address as given: a name or an IP address, with or without a port.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -14,9 +14,9 @@ use crate::output::typed;
 use crate::snapshot::first::First;
 use clap::Args;
 use std::path::{Path, PathBuf};
+use synod_folders::{ClusterFile, DESCRIPTOR_FILE};
 use synod_kernel::descriptor::{ClientEntry, Descriptor, Draft, Grant, Parameters, Registry, ServiceName};
 use synod_kernel::{ClientId, Protocol};
-use synod_node::files::{ClusterFile, DESCRIPTOR_FILE};
 use synod_stores::name::ETCD;
 
 /// The arguments of `synod genesis draft`.

@@ -3,7 +3,7 @@
 //! The format cannot represent all bytes, so writers first ask [`obstacle`]. A reader does not know who wrote a line,
 //! and spreadsheets write similar lines with another meaning, so readers ask [`doubt`].
 
-use synod_node::files::text::Encoding;
+use synod_folders::text::Encoding;
 
 /// The first bytes of compressed files: ZIP archives, which include workbooks, and gzip.
 const PACKED: [&[u8]; 2] = [b"PK\x03\x04", b"\x1f\x8b"];

@@ -7,8 +7,9 @@
 
 use crate::failure::{Cause, Failure};
 use crate::output;
+use synod_folders::ReplicaFolder;
 use synod_kernel::Digest;
-use synod_node::{ReplicaFolder, closed_state, undo_switch};
+use synod_node::{closed_state, undo_switch};
 
 /// Reads a digest as this command shows it.
 pub(super) fn parse_digest(text: &str) -> Result<Digest, &'static str> {

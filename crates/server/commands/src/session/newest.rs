@@ -2,9 +2,9 @@
 
 use crate::failure::{Cause, Failure};
 use crate::output::typed;
+use synod_folders::ClientFolder;
+use synod_folders::{NewestFile, Proved};
 use synod_kernel::Seq;
-use synod_node::ClientFolder;
-use synod_node::files::{NewestFile, Proved};
 
 /// The newest sequence number, as it was when the command began.
 #[derive(Clone, Debug)]

@@ -15,8 +15,8 @@ use std::fs::{self, File, OpenOptions, Permissions};
 use std::io::{self, Read, Seek, SeekFrom};
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt, PermissionsExt, fchown};
 use std::path::{Path, PathBuf};
-use synod_node::files::durable;
-use synod_node::snapshot::{Earlier, KIND};
+use synod_client::snapshot::{Earlier, KIND};
+use synod_folders::durable;
 use tempfile::NamedTempFile;
 
 /// The extended attribute in which Linux keeps an access control list, and the bytes of an attribute, at most.

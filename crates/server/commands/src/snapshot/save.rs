@@ -15,7 +15,7 @@ use serde_json::json;
 use std::io::{self, IsTerminal};
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
-use synod_node::snapshot::{Download, Progress, SaveError};
+use synod_client::snapshot::{Download, Progress, SaveError};
 
 /// From one line about the progress to the next.
 const PROGRESS_APART: Duration = Duration::from_secs(2);

@@ -10,8 +10,8 @@ use crate::trust::{Trust, tell_if_development, unverified};
 use clap::Args;
 use std::fs::File;
 use std::path::{Path, PathBuf};
+use synod_client::snapshot::{Header, Reader};
 use synod_kernel::change::Chain;
-use synod_node::snapshot::{Header, Reader};
 use synod_state::handover::StateCertificate;
 
 /// The arguments of `synod snapshot verify`.

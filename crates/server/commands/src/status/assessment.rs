@@ -7,7 +7,7 @@
 use super::links::{Circle, Links};
 use std::collections::{BTreeMap, BTreeSet};
 use synod_kernel::{Digest, Membership, ReplicaId, ReplicaState, Seq, Status, View};
-use synod_node::{DiskReport, Fetched};
+use synod_net::status::{DiskReport, Fetched};
 
 /// The status that a replica reported, or why it did not answer.
 pub(crate) type Word = Result<Status, String>;

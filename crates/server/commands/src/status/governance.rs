@@ -5,8 +5,8 @@ use crate::ceremony::review;
 use crate::output;
 use crate::vote::{self, words::Agenda};
 use serde::Serialize;
+use synod_client::Client;
 use synod_kernel::descriptor::Cluster;
-use synod_node::Client;
 use synod_state::governance::{SystemAnswer, SystemOperation};
 
 /// Who decides in a cluster.

@@ -3,9 +3,9 @@
 use crate::ceremony::text::shown;
 use std::collections::BTreeMap;
 use std::time::Duration;
+use synod_client::Client;
 use synod_kernel::ReplicaId;
 use synod_kernel::descriptor::Cluster;
-use synod_node::Client;
 use synod_stores::store::Store;
 
 /// The implementations, if any of them has a name.

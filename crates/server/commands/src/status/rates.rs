@@ -3,7 +3,7 @@
 //! Answers may be lies, so nothing is assumed about them: counters may go back, and numbers may have any size.
 
 use std::time::Duration;
-use synod_node::Usage;
+use synod_net::status::Usage;
 
 /// Rates per second between two answers.
 #[derive(Clone, Copy, Debug, PartialEq)]

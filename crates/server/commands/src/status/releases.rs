@@ -7,7 +7,7 @@ use crate::session::Session;
 use std::collections::BTreeMap;
 use synod_kernel::ReplicaId;
 use synod_kernel::descriptor::Cluster;
-use synod_node::handover::AskError;
+use synod_net::handover::AskError;
 use synod_terminal::failure::{Cause, Failure};
 use synod_terminal::output;
 

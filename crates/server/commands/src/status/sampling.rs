@@ -2,10 +2,10 @@
 
 use std::io;
 use std::time::Duration;
+use synod_client::{Client, StatusError};
 use synod_kernel::ReplicaId;
 use synod_kernel::descriptor::Cluster;
-use synod_node::client::{Client, StatusError};
-use synod_node::{DiskReport, Fetched, NodeStatus};
+use synod_net::status::{DiskReport, Fetched, NodeStatus};
 use tokio::net::TcpStream;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};

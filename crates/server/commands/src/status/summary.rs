@@ -5,7 +5,7 @@
 use super::assessment::{Assessment, Standing, Writes};
 use synod_kernel::ReplicaId;
 use synod_kernel::ReplicaState;
-use synod_node::{DiskReport, Fetched};
+use synod_net::status::{DiskReport, Fetched};
 
 /// The most important facts, on one line.
 pub(super) fn summary(assessment: &Assessment) -> String {

@@ -12,8 +12,8 @@ use crate::session::Newest;
 use serde::Serialize;
 use std::time::Duration;
 use synod_kernel::{ReplicaId, Seq, Status};
-use synod_node::Fetched;
-use synod_node::{DiskReport, Usage};
+use synod_net::status::Fetched;
+use synod_net::status::{DiskReport, Usage};
 use synod_stores::level;
 use synod_stores::quota::QuotaUsage;
 

@@ -10,10 +10,10 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::PathBuf;
 use std::process::{Command, Output};
+use synod_folders::{ClusterFile, OperatorSignature};
 use synod_kernel::change::{Lineage, Link};
 use synod_kernel::descriptor::{Draft, Governance, Grant, Origin, Registry, Rights, Rules, ServiceName};
 use synod_kernel::{Digest, Protocol, RequestId, RequestKey, Seq, Signature};
-use synod_node::files::{ClusterFile, OperatorSignature};
 use synod_state::{Refusal, ReplyBody, Resolution};
 
 /// A proof of possession of the key with the seed 14 that only ZIP-215 accepts: R has the order 4, and its encoding is

@@ -4,7 +4,7 @@ use crate::api::etcdserverpb as pb;
 use crate::gateway::Gateway;
 use std::sync::Arc;
 use std::time::Duration;
-use synod_node::snapshot::SaveError;
+use synod_client::snapshot::SaveError;
 use tokio::sync::mpsc;
 use tokio::time::timeout;
 use tokio_stream::Stream;

@@ -10,8 +10,9 @@ use crate::Probes;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
+use synod_client::Client;
 use synod_kernel::{Membership, ReplicaId, ReplicaState};
-use synod_node::{Client, NodeStatus};
+use synod_net::status::NodeStatus;
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep};
 

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
-use synod_node::Client;
+use synod_client::Client;
 use synod_state::governance::{Item, SystemAnswer, SystemOperation};
 use tokio::sync::watch;
 use tokio::time::Instant;

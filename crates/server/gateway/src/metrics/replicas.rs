@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 use synod_kernel::{Membership, ReplicaId, ReplicaState, View};
-use synod_node::NodeStatus;
+use synod_net::status::NodeStatus;
 
 type Peer = [(&'static str, String); 1];
 

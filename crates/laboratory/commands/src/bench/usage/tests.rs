@@ -2,7 +2,7 @@
 #![allow(clippy::unwrap_used)]
 
 use super::*;
-use synod_node::status::Messages;
+use synod_net::status::Messages;
 
 fn usage(cpu: u64, log: u64, batches: u64, requests: u64) -> Option<Usage> {
     let mut usage = Usage { cpu_microseconds: Some(cpu), uptime_microseconds: cpu, ..Usage::default() };

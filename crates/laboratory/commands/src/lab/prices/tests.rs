@@ -7,7 +7,7 @@ use crate::tests::Cli;
 use clap::Parser;
 
 /// A round in which everything cost this much.
-fn round(cost: f64) -> Report {
+fn round(cost: f64) -> BenchReport {
     let mut report = BenchReport::default();
     report.ops_per_second = 10_000.0 / cost;
     for price in [&mut report.cpu_us_per_op, &mut report.signatures_made_per_op, &mut report.fsyncs_per_op] {

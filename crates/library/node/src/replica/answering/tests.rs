@@ -3,13 +3,13 @@
 
 use super::*;
 use crate::fixture::Counter;
-use crate::metrics::Metrics;
 use crate::replica::executor_thread::Work;
-use crate::transport::{Origin, SendQueue, Weight};
 use std::sync::mpsc;
 use synod_kernel::frame::HEADER_BYTES;
 use synod_kernel::request::Replier;
 use synod_kernel::{Address, ClientId, Digest, Domain, Encode, Epoch, ReplicaId};
+use synod_net::metrics::Metrics;
+use synod_net::transport::{Origin, SendQueue, Weight};
 use synod_state::plain;
 use synod_state::query::waiting::Budget;
 use synod_state::query::{Query, Told};

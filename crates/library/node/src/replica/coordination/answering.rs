@@ -4,18 +4,20 @@
 //! thread or much memory to itself.
 
 use super::{Locked, SharedCoordinator, now_ms, voting_keys};
-use crate::files::{RecoveringMarker, ReplicaFolder, replica_client_seeds};
-use crate::handover::{SILENCE_MAX, receive, send};
-use crate::transport::adopt_socket;
 use std::collections::VecDeque;
 use std::io;
+use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use synod_driver::{Asker, Role, TrialError};
+use synod_folders::{EvidenceFolder, RecoveringMarker, ReplicaFolder, replica_client_seeds};
 use synod_kernel::change::{MAX_SUCCESSOR_BYTES, Possession, Successor};
 use synod_kernel::descriptor::ReplicaEntry;
 use synod_kernel::ed25519::SecretKey;
 use synod_kernel::process::Memory;
+use synod_net::handover::{SILENCE_MAX, receive, send};
+use synod_net::transport::adopt_socket;
+use synod_state::evidence;
 use synod_state::handover::{Answer, Consent, Objection, Question, Trial};
 use synod_storage::CHUNK_BYTES;
 use tokio::net::{TcpListener, TcpStream};
@@ -90,9 +92,7 @@ async fn answer(shared: &Arc<SharedCoordinator>, asker: &mut Asker, question: Qu
             let [key, transport_key] = seeds.map(|seed| Possession::prove(&SecretKey::from_seed(&seed)));
             Answer::ClientKeys { key, transport_key }
         }
-        Question::Evidence(question) => {
-            Answer::Evidence(crate::evidence::answer(shared.folder().path(), question).await)
-        }
+        Question::Evidence(question) => Answer::Evidence(evidence(shared.folder().path(), question).await),
     }
 }
 
@@ -151,4 +151,15 @@ fn try_migration(shared: &Arc<SharedCoordinator>, successor: &Successor) -> Resu
         });
     }
     result
+}
+
+/// Answers a question about evidence. Another thread reads the disk, so that a slow disk delays no handover.
+async fn evidence(replica: &Path, question: evidence::Question) -> evidence::Answer {
+    use evidence::{Answer, Question};
+    let folder = EvidenceFolder::of(replica);
+    let read = tokio::task::spawn_blocking(move || match question {
+        Question::List => folder.list().map(|ids| Answer::List(ids.into_iter().collect())),
+        Question::Piece { id, number } => folder.piece(id, number).map(Answer::Piece),
+    });
+    read.await.ok().and_then(Result::ok).unwrap_or(Answer::Unreadable)
 }

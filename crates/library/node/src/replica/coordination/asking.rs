@@ -1,12 +1,12 @@
 //! Sends the questions that the coordinator has for other replicas, and passes it their answers.
 
 use super::{Locked, SharedCoordinator};
-use crate::handover::HandoverConnection;
-use crate::transport::TlsIdentity;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use synod_driver::Round;
+use synod_net::handover::HandoverConnection;
+use synod_net::transport::TlsIdentity;
 use synod_state::handover::{Answer, Question};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};

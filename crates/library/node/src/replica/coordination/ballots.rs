@@ -3,9 +3,9 @@
 //! The state says when that is due, so a restart forgets nothing. While no ballot is due, nothing is connected or sent.
 
 use super::{SharedCoordinator, now_ms};
-use crate::{Client, ClientOptions};
 use std::sync::Arc;
 use std::time::Duration;
+use synod_client::{Client, ClientOptions};
 use synod_state::governance::SystemOperation;
 use tokio::time::{sleep, timeout};
 

@@ -3,10 +3,10 @@
 
 use super::*;
 use crate::fixture::soon;
-use crate::metrics::Metrics;
-use crate::transport::SendQueue;
 use synod_kernel::frame::{FrameKind, HEADER_BYTES};
 use synod_kernel::{Address, ClientId, Digest, Domain, Epoch};
+use synod_net::metrics::Metrics;
+use synod_net::transport::SendQueue;
 use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 

@@ -1,11 +1,12 @@
 //! What a replica does with the evidence of its protocol, and what a client gets of it.
 
-use crate::evidence::{Witness, WitnessError};
-use crate::files::{ClientFolder, EvidenceFolder, read_evidence};
 use crate::fixture::{Counter, Site, soon};
-use crate::{ReplicaFolder, run_replica, shutdown};
+use crate::{run_replica, shutdown};
 use std::fs::{self, File};
 use std::sync::Arc;
+use synod_client::evidence::{Witness, WitnessError};
+use synod_folders::ReplicaFolder;
+use synod_folders::{ClientFolder, EvidenceFolder, read_evidence};
 use synod_kernel::{Epoch, Input, Outbox, Process, ReplicaId, Status};
 use synod_protocols::pbft::Replica;
 use synod_state::evidence::{EvidenceFile, EvidenceId, MAX_FILE_BYTES, MAX_LISTED, PIECE_BYTES};

@@ -3,13 +3,15 @@
 use super::{connect, count, end_all};
 use crate::disk_space::{Measured, measure};
 use crate::fixture::{Running, Site, soon};
-use crate::{Client, ClientFolder, ClientOptions, DiskReport};
 use bytes::Bytes;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
+use synod_client::{Client, ClientOptions};
+use synod_folders::ClientFolder;
 use synod_kernel::ReplicaId;
+use synod_net::status::DiskReport;
 use synod_protocols::pbft;
 use synod_state::client::Outcome;
 

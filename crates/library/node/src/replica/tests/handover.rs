@@ -1,14 +1,14 @@
 //! Who may ask a replica about epochs, and what each is told.
 
-use crate::files::{SecretSeed, read_key};
 use crate::fixture::{Site, soon};
-use crate::genesis::new_seed;
-use crate::handover::{AskError, HandoverConnection, ask, receive};
-use crate::transport::TlsIdentity;
 use std::io::ErrorKind;
 use std::time::Duration;
+use synod_folders::genesis::new_seed;
+use synod_folders::{SecretSeed, read_key};
 use synod_kernel::process::KeyRange;
 use synod_kernel::{Epoch, Seq};
+use synod_net::handover::{AskError, HandoverConnection, ask, receive};
+use synod_net::transport::TlsIdentity;
 use synod_state::handover::{Answer, Question};
 
 const SURVEY: Question = Question::Survey { epoch: Epoch::new(0), wants_states: true };

@@ -1,13 +1,13 @@
 //! How a replica reacts to messages that no correct peer sends.
 
-use crate::files::read_key;
 use crate::fixture::{Site, soon};
-use crate::transport::TlsIdentity;
 use bytes::Bytes;
 use std::net::{IpAddr, Ipv4Addr};
+use synod_folders::read_key;
 use synod_kernel::ed25519::{Ed25519Signer, SecretKey};
 use synod_kernel::frame::{Empty, FrameKind, HEADER_BYTES, Header};
 use synod_kernel::{Digest, Domain, Encode, Epoch, Request, RequestId, SessionId};
+use synod_net::transport::TlsIdentity;
 use synod_protocols::pbft;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;

@@ -1,10 +1,10 @@
 //! Reads that are not ordered see everything that was acknowledged before.
 
 use super::{connect, count, end_all, start_all};
-use crate::Client;
 use crate::fixture::{Site, soon};
 use bytes::Bytes;
 use std::time::Duration;
+use synod_client::Client;
 use synod_kernel::ReplicaId;
 use synod_state::local::MAX_LOCAL_BYTES;
 use tokio::task::JoinSet;
@@ -80,9 +80,9 @@ async fn queries_beside_many_writes_are_never_behind_them() {
 async fn each_replica_answers_a_local_question_for_itself_and_without_a_quorum() {
     let site = Site::new();
     let running = vec![site.start(1), site.start(3)];
-    let mut options = crate::ClientOptions::new(synod_protocols::pbft::PROTOCOL);
+    let mut options = synod_client::ClientOptions::new(synod_protocols::pbft::PROTOCOL);
     options.connect_timeout = Duration::ZERO;
-    let client = Client::connect(&crate::ClientFolder::open(&site.made.client).unwrap(), options).await;
+    let client = Client::connect(&synod_folders::ClientFolder::open(&site.made.client).unwrap(), options).await;
     let ask = async |question: Vec<u8>| soon(client.ask_each(question.into(), Duration::from_secs(3600))).await;
     soon(async { while ask(b"a".to_vec()).await.len() < 2 {} }).await;
     // The service does not know the first, panics at the second, and answers too much to the third.

@@ -2,9 +2,10 @@
 
 use super::peers::{dial_as_client, header, next_frame, say};
 use crate::fixture::{Counter, Site, soon};
-use crate::{ReplicaFolder, run_replica, shutdown};
+use crate::{run_replica, shutdown};
 use bytes::Bytes;
 use std::sync::Arc;
+use synod_folders::ReplicaFolder;
 use synod_kernel::frame::{FrameKind, HEADER_BYTES, QUERY};
 use synod_kernel::process::Status;
 use synod_kernel::request::Replier;

@@ -10,10 +10,10 @@ use bytes::Bytes;
 use std::fmt;
 use std::io::{self, BufRead, Read};
 use synod_etcd::PutRequest;
+use synod_folders::text::Encoding;
 use synod_kernel::Encode;
 use synod_kernel::request::MAX_REQUEST_BYTES;
 use synod_kv::Operation;
-use synod_node::files::text::Encoding;
 use synod_stores::store::Store;
 
 /// Bytes of a line, at most: JSON may write each byte as `\u0000`, and adds the rest of the object. The key and the

@@ -2,8 +2,8 @@
 #![allow(clippy::unwrap_used)]
 
 use super::*;
+use synod_folders::genesis::{self, DevOptions};
 use synod_kernel::Protocol;
-use synod_node::genesis::{self, DevOptions};
 
 #[test]
 fn an_answer_from_before_what_was_proved_is_refused() {

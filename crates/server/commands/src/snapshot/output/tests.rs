@@ -3,9 +3,9 @@
 
 use super::*;
 use std::os::unix::fs::{chown, symlink};
+use synod_client::snapshot::{FirstState, Header, encode};
 use synod_kernel::Seq;
 use synod_kernel::descriptor::Origin;
-use synod_node::snapshot::{FirstState, Header, encode};
 use synod_state::map::MerkleMap;
 
 /// A snapshot with one value of so many bytes.

@@ -192,7 +192,7 @@ fn who_runs_twice_counts_as_faulty_and_is_named() {
 #[test]
 fn what_is_repaired_is_named_with_its_progress_whatever_numbers_a_faulty_replica_tells() {
     use crate::status::summary::alarms;
-    let fetched = |entries, total| Some(synod_node::Fetched { entries, total });
+    let fetched = |entries, total| Some(synod_net::status::Fetched { entries, total });
     let words = ["normal", "recovering", "transfer", "transfer"].map(|state| doing(state, word(0, 5, &[])));
     let progress = vec![None, fetched(250, 1000), fetched(0, 0), fetched(u64::MAX - 1, u64::MAX)];
     let said = alarms(&assess(1, words).with_fetched(progress));

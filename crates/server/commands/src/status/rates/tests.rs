@@ -2,7 +2,7 @@
 #![allow(clippy::unwrap_used)]
 
 use super::*;
-use synod_node::status::{Syncs, Work};
+use synod_net::status::{Syncs, Work};
 
 fn usage(uptime_microseconds: u64, operations: u64, cpu: Option<u64>, log: u64) -> Usage {
     Usage {

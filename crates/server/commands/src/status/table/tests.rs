@@ -3,7 +3,7 @@
 
 use super::*;
 use synod_kernel::{Digest, Faults, Membership, View};
-use synod_node::status::{PeerLink, Queues};
+use synod_net::status::{PeerLink, Queues};
 
 fn status(state: &str, accused: &[u16]) -> Word {
     Ok(Status {

@@ -3,9 +3,9 @@
 
 use super::*;
 use synod_etcd::{Error, Revision};
+use synod_folders::ClientFolder;
+use synod_folders::genesis::{self, DevOptions};
 use synod_kernel::Protocol;
-use synod_node::ClientFolder;
-use synod_node::genesis::{self, DevOptions};
 use tempfile::TempDir;
 
 fn at(revision: i64) -> Answer {

@@ -3,8 +3,8 @@
 
 use super::*;
 use synod_kernel::{Digest, Faults, Seq, Status, View};
-use synod_node::Usage;
-use synod_node::status::PeerLink;
+use synod_net::status::PeerLink;
+use synod_net::status::Usage;
 
 /// The state that a replica reports, and to how many others it is connected. None if it is silent.
 type Word = Option<(&'static str, u16)>;

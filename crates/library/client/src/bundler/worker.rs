@@ -1,0 +1,95 @@
+//! The task that sends requests and delivers their outcomes.
+
+use super::packer::{Bundle, Packer};
+use super::rhythm::Rhythm;
+use crate::handle::{CallError, Client};
+use bytes::Bytes;
+use std::future::Future;
+use std::time::Duration;
+use synod_state::client::{Outcome, SubmitError};
+use tokio::task::JoinSet;
+use tokio::time::{Instant, sleep_until};
+
+/// How long a request counts as in flight at least, whether anybody waits for it or not. Otherwise callers that leave
+/// at once could have any number of requests sent.
+const IN_FLIGHT_MIN: Duration = Duration::from_millis(500);
+
+/// Sends operations as one request; tests replace it.
+pub(super) trait Caller: Clone + Send + 'static {
+    fn call(&self, operations: Vec<Bytes>) -> impl Future<Output = Result<Outcome, CallError>> + Send;
+}
+
+impl Caller for Client {
+    fn call(&self, operations: Vec<Bytes>) -> impl Future<Output = Result<Outcome, CallError>> + Send {
+        Client::call(self, operations)
+    }
+}
+
+/// Sends the requests, and waits for their outcomes.
+pub(super) struct Worker<C> {
+    caller: C,
+    requests_max: usize,
+    packer: Packer,
+    rhythm: Rhythm,
+    /// Each with its outcome and when it left.
+    in_flight: JoinSet<(Bundle, Result<Outcome, CallError>, Instant)>,
+    /// Requests for which the client had no capacity, in order.
+    held: Vec<Bundle>,
+}
+
+impl<C: Caller> Worker<C> {
+    pub(super) fn new(caller: C, requests_max: usize, packer: Packer) -> Self {
+        let rhythm = Rhythm::new(Instant::now());
+        Self { caller, requests_max: requests_max.max(1), packer, rhythm, in_flight: JoinSet::new(), held: Vec::new() }
+    }
+
+    /// Runs until every handle is dropped and every request has its outcome.
+    pub(super) async fn run(mut self) {
+        let mut is_open = true;
+        while is_open || !self.in_flight.is_empty() {
+            let may_send = is_open && self.held.is_empty() && self.in_flight.len() < self.requests_max;
+            let linger = self.rhythm.linger(!self.in_flight.is_empty());
+            tokio::select! {
+                Some(ended) = self.in_flight.join_next(), if !self.in_flight.is_empty() => {
+                    // Without a result the runtime is shutting down; callers notice that their channels are closed.
+                    let Ok((bundle, result, begun)) = ended else { return };
+                    self.rhythm.ends(bundle.operations.len(), self.packer.waiting(), begun, Instant::now());
+                    self.on_result(bundle, result);
+                }
+                bundle = self.packer.next(linger), if may_send => match bundle {
+                    Some(bundle) => self.send(bundle),
+                    None => is_open = false,
+                },
+            }
+        }
+    }
+
+    fn send(&mut self, mut bundle: Bundle) {
+        let (caller, begun) = (self.caller.clone(), Instant::now());
+        self.rhythm.leaves(begun);
+        self.in_flight.spawn(async move {
+            let call = caller.call(bundle.operations.clone());
+            let abandoned = async {
+                bundle.abandoned().await;
+                sleep_until(begun + IN_FLIGHT_MIN).await;
+            };
+            let result = tokio::select! {
+                result = call => result,
+                () = abandoned => Ok(Outcome::Unknown),
+            };
+            (bundle, result, begun)
+        });
+    }
+
+    fn on_result(&mut self, bundle: Bundle, result: Result<Outcome, CallError>) {
+        if matches!(result, Err(CallError::Submit(SubmitError::Busy { .. }))) && !self.in_flight.is_empty() {
+            // The session's window is full until a request has its outcome, perhaps one of ours.
+            self.held.push(bundle);
+            return;
+        }
+        bundle.complete(result);
+        for held in std::mem::take(&mut self.held) {
+            self.send(held);
+        }
+    }
+}

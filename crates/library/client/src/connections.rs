@@ -1,0 +1,152 @@
+//! The connections of a client to the replicas of one epoch, and the task that notices when that epoch has ended.
+
+use super::announcement::Announcement;
+use super::changes::Changes;
+use super::options::ClientOptions;
+use super::replies::{Evidence, Heard, Replies};
+use std::sync::Arc;
+use std::time::Duration;
+use synod_folders::ClientFolder;
+use synod_kernel::change::Chain;
+use synod_kernel::descriptor::Cluster;
+use synod_kernel::frame::{FrameKind, Header};
+use synod_kernel::{Address, ReplicaId, SessionId};
+use synod_net::metrics::Metrics;
+use synod_net::transport::{
+    Connectivity, Dialer, MAX_CLIENT_REPLY, Origin, SendQueue, TlsIdentity, dial_until_finished,
+};
+use synod_net::verify::{BatchVerifier, CountedVerifier, Remembering};
+use tokio::sync::{Notify, Semaphore, mpsc};
+use tokio::task::JoinSet;
+use tokio::time::{sleep, timeout};
+
+/// Replies that wait for the worker, at most; beyond that the connections are not read.
+const HEARD_MAX: usize = 256;
+/// How many verified signatures are remembered. A client has few batches in flight, each with one signature per
+/// replica.
+const SIGNATURES_REMEMBERED: usize = 512;
+/// How long connecting may take before a client asks whether the cluster has changed.
+const CONNECTING: Duration = Duration::from_millis(200);
+/// The pause before it asks again, the first time and at most.
+const PAUSE: (Duration, Duration) = (Duration::from_millis(25), Duration::from_secs(2));
+/// How long replicas have to answer that.
+const ANSWER_MAX: Duration = Duration::from_secs(3);
+
+/// Whether a client checks the signatures of replies.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Proofs {
+    Checked,
+    Unchecked,
+}
+
+/// What the handles of a client see of its epoch.
+#[derive(Clone, Debug)]
+pub(super) struct Current {
+    pub(super) cluster: Arc<Cluster>,
+    /// The descriptors up to that of `cluster`.
+    pub(super) chain: Arc<Chain>,
+    pub(super) connectivity: Connectivity,
+    pub(super) changes: Changes,
+}
+
+impl Current {
+    /// Whether a strong quorum refuses the client's transport key.
+    pub(super) fn is_shut_out(&self) -> bool {
+        self.connectivity.refusals() >= self.cluster.scope().membership.strong()
+    }
+}
+
+/// The connections to the replicas of one epoch. They are kept up until this is dropped.
+pub(super) struct Connections {
+    pub(super) current: Current,
+    pub(super) header: Header,
+    pub(super) announcement: Announcement,
+    pub(super) origins: Vec<Arc<Origin>>,
+    pub(super) heard: mpsc::Receiver<Heard>,
+    _tasks: JoinSet<()>,
+}
+
+impl Connections {
+    /// Connects to the replicas of the newest epoch in the folder.
+    pub(super) fn open(
+        folder: &ClientFolder,
+        (options, proofs): (&ClientOptions, Proofs),
+        session: SessionId,
+        metrics: &Arc<Metrics>,
+    ) -> Self {
+        let (cluster, limits, protocol) = (folder.cluster().clone(), &options.limits, options.protocol);
+        let (scope, (sender, heard), later_epoch) =
+            (*cluster.scope(), mpsc::channel(HEARD_MAX), Arc::new(Notify::new()));
+        let header = Header { domain: scope.domain, protocol, kind: FrameKind::Request };
+        let (changes, connectivity) = (Changes::new(header, scope.membership), Connectivity::new(&scope.membership));
+        let evidence = match proofs {
+            Proofs::Checked => {
+                let verifier = CountedVerifier::new(BatchVerifier::new(&cluster), metrics);
+                Evidence::Signature(Arc::new(Remembering::new(verifier, SIGNATURES_REMEMBERED)))
+            }
+            Proofs::Unchecked => Evidence::Connection,
+        };
+        let (mut tasks, mut origins) = (JoinSet::new(), Vec::new());
+        tasks.spawn(watch_epoch(folder.clone(), connectivity.clone(), later_epoch.clone(), sender.clone()));
+        let replies = Replies { scope, protocol, evidence, heard: sender, changes: changes.clone(), later_epoch };
+        let (announcement, identity) = (Announcement::new(header, session), TlsIdentity::new(folder.transport()));
+        for (id, entry) in (0..).map(ReplicaId::new).zip(&cluster.contents().replicas) {
+            let origin = Arc::new(Origin::new(
+                Address::Replica(id),
+                Arc::new(SendQueue::dropping(limits.client_queue_bytes, limits.client_queue_frames)),
+                Arc::new(Semaphore::new(0)),
+                metrics.peer(Address::Replica(id)),
+            ));
+            origins.push(origin.clone());
+            let (announcement, changes, queue) = (announcement.clone(), changes.clone(), origin.queue.clone());
+            tasks.spawn(dial_until_finished(Dialer {
+                id,
+                address: entry.address.clone(),
+                source: None,
+                tls: identity.client(entry.transport_key),
+                limits: limits.clone(),
+                origin,
+                backlog_max: usize::MAX,
+                frame_max: MAX_CLIENT_REPLY,
+                sink: replies.clone(),
+                connectivity: connectivity.clone(),
+                on_up: move || {
+                    announcement.say(&queue);
+                    changes.on_up(id, &queue);
+                },
+            }));
+        }
+        let current = Current { cluster, chain: Arc::new(folder.chain().clone()), connectivity, changes };
+        Self { current, header, announcement, origins, heard, _tasks: tasks }
+    }
+}
+
+/// Asks for the proof of a later epoch when a replica has named one, and while too few replicas are connected.
+async fn watch_epoch(
+    folder: ClientFolder,
+    connectivity: Connectivity,
+    later_epoch: Arc<Notify>,
+    heard: mpsc::Sender<Heard>,
+) {
+    let (quorum, mut links) = (folder.cluster().scope().membership.strong(), connectivity.subscribe());
+    let _ = timeout(CONNECTING, connectivity.wait_for_outbound(quorum)).await;
+    let mut pause = PAUSE.0;
+    loop {
+        let cause = async {
+            tokio::select! {
+                () = later_epoch.notified() => {}
+                _ = links.wait_for(|links| links.iter().filter(|link| link.outbound).count() < quorum) => {}
+            }
+        };
+        let begun = tokio::time::Instant::now();
+        cause.await;
+        pause = if begun.elapsed() > PAUSE.1 { PAUSE.0 } else { pause };
+        let followed = folder.clone().catch_up(ANSWER_MAX).await;
+        if followed.chain().epoch() > folder.chain().epoch() {
+            // Sending fails only when the client has ended.
+            return drop(heard.send(Heard::Epoch(Box::new(followed))).await);
+        }
+        sleep(pause).await;
+        pause = (2 * pause).min(PAUSE.1);
+    }
+}

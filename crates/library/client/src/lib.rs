@@ -1,0 +1,35 @@
+//! A client of a cluster: connections to every replica around the client logic of the state crate.
+//!
+//! The client logic decides what to send, to which replica and how often, and when to accept an answer; this crate has
+//! the sockets, the verification of replies, and the clock. A result is returned only when f+1 replicas have given
+//! it. [`Bundler`] combines the operations of many tasks into few requests.
+//!
+//! [`snapshot`] fetches a backup and reads its file, and [`evidence`] asks a replica for the evidence that it keeps.
+
+// These macros panic if nobody reads the output, and a replica must go on then.
+#![warn(clippy::print_stderr, clippy::print_stdout)]
+
+mod announcement;
+mod bundler;
+mod changes;
+mod connections;
+pub mod evidence;
+#[cfg(test)]
+#[allow(dead_code, reason = "the tests of the node use the rest")]
+#[path = "../../node/src/fixture.rs"]
+mod fixture;
+mod handle;
+mod local;
+mod options;
+mod queries;
+mod receipts;
+mod replies;
+pub mod snapshot;
+mod speculation;
+mod stale;
+mod worker;
+
+pub use bundler::{Bundler, OperationOutcome};
+pub use handle::{CallError, Client, CompletedCall, StatusError};
+pub use options::ClientOptions;
+pub use queries::Found;

@@ -1,0 +1,37 @@
+//! The options of one client.
+
+use std::time::Duration;
+use synod_net::transport::Limits;
+use synod_state::client::Timeouts;
+
+/// The options of one client.
+#[derive(Clone, Debug)]
+pub struct ClientOptions {
+    /// The number of the protocol that the replicas run.
+    pub protocol: u8,
+    /// How long the client waits for answers, and when it asks again.
+    pub patience: Timeouts,
+    /// How long connecting waits for a strong quorum of replicas; then the client goes on with those that are
+    /// connected.
+    pub connect_timeout: Duration,
+    /// How long connecting waits for the remaining replicas once a strong quorum is connected.
+    pub connect_grace: Duration,
+    /// How long to wait for the status of one replica.
+    pub status_timeout: Duration,
+    /// The limits of its connections.
+    pub limits: Limits,
+}
+
+impl ClientOptions {
+    /// The defaults for a protocol.
+    pub fn new(protocol: u8) -> Self {
+        Self {
+            protocol,
+            patience: Timeouts::default(),
+            connect_timeout: Duration::from_secs(5),
+            connect_grace: Duration::from_millis(100),
+            status_timeout: Duration::from_secs(2),
+            limits: Limits::default(),
+        }
+    }
+}

@@ -1,0 +1,141 @@
+//! Receives what replicas send to a client, verifies it, and passes it to the client's worker.
+
+use super::changes::Changes;
+use bytes::Bytes;
+use std::sync::Arc;
+use synod_kernel::frame::{CHANGED, DISK, FETCHED, Foreign, FrameKind, HEADER_BYTES, Header, LOCAL, QUERY, REMEDY};
+use synod_kernel::signature::{Author, Check};
+use synod_kernel::{Address, Decode, Invalid, ReplicaId, Reply, Scope, Seq, Unverified, Verifier};
+use synod_net::status::DiskReport;
+use synod_net::status::Fetched;
+use synod_net::status::NodeStatus;
+use synod_net::transport::{Origin, Permits, Refusal, Sink};
+use synod_net::verify::{BatchVerifier, CountedVerifier, Remembering};
+use synod_state::local::LocalAnswer;
+use synod_state::query::Told;
+use tokio::sync::mpsc;
+
+/// A verified message from a replica.
+pub(super) enum Heard {
+    /// The proof of a later epoch: the client's folder with that epoch.
+    Epoch(Box<synod_folders::ClientFolder>),
+    /// An answer to a request.
+    Reply { from: ReplicaId, reply: Reply },
+    /// The status that it reports about itself.
+    Status { from: ReplicaId, status: Box<NodeStatus> },
+    /// An answer to a read that is not ordered.
+    Told { from: ReplicaId, told: Told },
+    /// An answer to a local question.
+    Local { from: ReplicaId, answer: LocalAnswer },
+    /// How much space its disk has, as it reports itself.
+    Disk { from: ReplicaId, disk: DiskReport },
+    /// Whether deleting keys can relieve that disk, as it reports itself.
+    Remedy { from: ReplicaId, can_deletion_help: bool },
+    /// How far it has fetched a state, as it reports itself.
+    Fetched { from: ReplicaId, fetched: Fetched },
+}
+
+/// Why a client believes that a replica has said something.
+#[derive(Clone)]
+pub(super) enum Evidence {
+    /// The replica has signed it, which convinces others as well. The verifier is shared by the connections to all
+    /// replicas.
+    Signature(Arc<Remembering<CountedVerifier<BatchVerifier>>>),
+    /// It came on the connection to that replica, which nobody else can answer.
+    Connection,
+}
+
+/// Believes one replica whatever it says itself, and nobody else.
+struct Peer(ReplicaId);
+
+impl Verifier for Peer {
+    fn verify(&self, checks: &[Check]) -> Result<(), Invalid> {
+        let other = checks.iter().map(|check| check.author).find(|author| *author != Author::Replica(self.0));
+        other.map_or(Ok(()), |author| Err(Invalid::UnknownAuthor(author)))
+    }
+}
+
+/// Receives the frames of all replicas.
+#[derive(Clone)]
+pub(super) struct Replies {
+    pub(super) scope: Scope,
+    pub(super) protocol: u8,
+    pub(super) evidence: Evidence,
+    /// Bounded: if the worker falls behind, the connections are not read.
+    pub(super) heard: mpsc::Sender<Heard>,
+    pub(super) changes: Changes,
+    /// Is told of frames of a later epoch.
+    pub(super) later_epoch: Arc<tokio::sync::Notify>,
+}
+
+impl Replies {
+    fn read<T: Decode>(&self, from: ReplicaId, body: Bytes) -> Result<T, Refusal> {
+        let unverified = Unverified::decode(body, &self.scope).map_err(|_| Refusal("malformed content"))?;
+        let verified = match &self.evidence {
+            Evidence::Signature(verifier) => unverified.verify(&**verifier),
+            Evidence::Connection => unverified.verify(&Peer(from)),
+        };
+        verified.map_err(|_| Refusal("a bad signature"))
+    }
+}
+
+impl Sink for Replies {
+    async fn take(&self, origin: &Arc<Origin>, frame: Bytes, _: Permits) -> Result<(), Refusal> {
+        let Address::Replica(from) = origin.peer else { unreachable!("clients dial replicas only") };
+        let header = match Header::parse(&frame, &self.scope.domain, self.protocol) {
+            Ok(header) => header,
+            Err(Foreign::Kind(CHANGED)) => {
+                let seq = <[u8; 8]>::try_from(&frame[HEADER_BYTES..]).map_err(|_| Refusal("malformed content"))?;
+                self.changes.hear(from, Seq::new(u64::from_le_bytes(seq)));
+                return Ok(());
+            }
+            Err(Foreign::Kind(DISK)) => {
+                let disk = self.read(from, frame.slice(HEADER_BYTES..))?;
+                let _ = self.heard.send(Heard::Disk { from, disk }).await;
+                return Ok(());
+            }
+            Err(Foreign::Kind(REMEDY)) => {
+                let can_deletion_help = self.read(from, frame.slice(HEADER_BYTES..))?;
+                let _ = self.heard.send(Heard::Remedy { from, can_deletion_help }).await;
+                return Ok(());
+            }
+            Err(Foreign::Kind(FETCHED)) => {
+                let fetched = self.read(from, frame.slice(HEADER_BYTES..))?;
+                let _ = self.heard.send(Heard::Fetched { from, fetched }).await;
+                return Ok(());
+            }
+            Err(Foreign::Kind(QUERY)) => {
+                let told = self.read(from, frame.slice(HEADER_BYTES..))?;
+                let _ = self.heard.send(Heard::Told { from, told }).await;
+                return Ok(());
+            }
+            Err(Foreign::Kind(LOCAL)) => {
+                let answer = self.read(from, frame.slice(HEADER_BYTES..))?;
+                let _ = self.heard.send(Heard::Local { from, answer }).await;
+                return Ok(());
+            }
+            Err(Foreign::Epoch(epoch)) if epoch > self.scope.domain.epoch => {
+                self.later_epoch.notify_one();
+                return Ok(());
+            }
+            Err(foreign) => {
+                tracing::debug!("a frame of replica {from} was dropped: {foreign}");
+                return Ok(());
+            }
+        };
+        let body = frame.slice(HEADER_BYTES..);
+        let heard = match header.kind {
+            FrameKind::Reply => Heard::Reply { from, reply: self.read(from, body)? },
+            FrameKind::Status => Heard::Status { from, status: Box::new(self.read(from, body)?) },
+            FrameKind::Message | FrameKind::Request | FrameKind::StatusQuery | FrameKind::Session => {
+                return Err(Refusal("something that clients are never sent"));
+            }
+        };
+        // Sending fails only when the client has ended.
+        let _ = self.heard.send(heard).await;
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,442 @@
+//! The task that runs the client logic and performs its effects.
+
+use super::connections::{Connections, Current, Proofs};
+use super::handle::{CallError, CompletedCall, StatusError};
+use super::local::{self, LocalQuestions};
+use super::options::ClientOptions;
+use super::queries::{self, Queries};
+use super::receipts::{self, Receipts};
+use super::replies::Heard;
+use super::speculation::Speculation;
+use super::stale::{self, StaleReads};
+use bytes::Bytes;
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use synod_folders::ClientFolder;
+use synod_kernel::frame::{DISK, Empty, FETCHED, FrameKind, Header, LOCAL, QUERY, REMEDY};
+use synod_kernel::{Encode, ReplicaId, Request, SessionId};
+use synod_net::metrics::Metrics;
+use synod_net::status::DiskReport;
+use synod_net::status::Fetched;
+use synod_net::status::NodeStatus;
+use synod_net::timers::Timers;
+use synod_net::transport::Weight;
+use synod_net::verify::CountedSigner;
+use synod_state::client::{
+    Client as Logic, ClientEffect, ClientInput, ClientTimer, Destination, Outcome, SubmitError, Ticket, Timeouts,
+};
+use synod_state::query::NEWEST;
+use synod_state::query::Query;
+use tokio::sync::{mpsc, oneshot, watch};
+use tokio::time::{Instant, sleep_until};
+
+/// Status queries of one replica in flight, at most; a further one replaces the oldest.
+const QUERIES_MAX: usize = 64;
+
+type Answer = oneshot::Sender<Result<CompletedCall, CallError>>;
+
+/// What the operations of a request do.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Purpose {
+    /// They change nothing, so it does not matter if nobody can tell whether they were executed.
+    Read,
+    /// They may change something.
+    Write,
+}
+
+/// The commands from the handles.
+#[derive(Debug)]
+pub(super) enum Command {
+    Submit { operations: Vec<Bytes>, to: Destination, purpose: Purpose, answer: Answer },
+    SubmitForReceipt { operations: Vec<Bytes>, to: Destination, answer: Answer, receipt: receipts::Caller },
+    Query { operation: Bytes, answer: queries::Caller },
+    StaleQuery { operation: Bytes, answer: stale::Caller },
+    AskEach { question: Bytes, answers: local::Caller },
+    Retry { ticket: Ticket, answer: Answer },
+    Forget { ticket: Ticket },
+    Status { replica: ReplicaId, answer: oneshot::Sender<Result<NodeStatus, StatusError>> },
+    Disk { replica: ReplicaId, answer: oneshot::Sender<DiskReport> },
+    Remedy { replica: ReplicaId, answer: oneshot::Sender<bool> },
+    Fetched { replica: ReplicaId, answer: oneshot::Sender<Fetched> },
+    Follow,
+}
+
+/// The state of one client.
+pub(super) struct Worker {
+    logic: Logic,
+    options: (ClientOptions, Proofs),
+    metrics: Arc<Metrics>,
+    connections: Connections,
+    /// Shows the handles the current epoch.
+    current: watch::Sender<Current>,
+    commands: mpsc::Receiver<Command>,
+    timers: Timers<ClientTimer>,
+    /// Reads that are not ordered.
+    reads: Queries,
+    stale: StaleReads,
+    local: LocalQuestions,
+    receipts: Receipts,
+    /// None if the replicas give no speculative answers, or this client needs their signatures.
+    speculation: Option<Speculation>,
+    /// The callers that wait, by the ticket of their request. The client logic bounds the number of requests.
+    calls: BTreeMap<Ticket, (Purpose, Answer)>,
+    /// When a request was last known to be executed.
+    executed: Instant,
+    queries: BTreeMap<ReplicaId, VecDeque<oneshot::Sender<Result<NodeStatus, StatusError>>>>,
+    /// What each replica last said of its disk, which it does just before it answers a status query.
+    disks: BTreeMap<ReplicaId, DiskReport>,
+    /// The same for whether deleting keys can relieve the disk.
+    remedies: BTreeMap<ReplicaId, bool>,
+    /// The same for how far it has fetched a state.
+    fetched: BTreeMap<ReplicaId, Fetched>,
+}
+
+/// Session numbers for each microsecond: programs that use one key and start at the same time draw different ones.
+const SESSIONS_PER_MICROSECOND: u64 = 1 << 12;
+/// Session numbers taken from the clock are below this, which is half of all numbers. So a clock that is far ahead
+/// cannot use them up. A correct clock reaches this limit in 2041.
+const SESSIONS_OF_CLOCKS: u64 = 1 << 63;
+/// If the clock gives no valid number, a random one up to this limit is used, which hardly ever exists already.
+const FIRST_SESSIONS: u64 = 1 << 50;
+/// When a client leaves a session, the next one is higher by a random stride, drawn from this many. The largest stride
+/// corresponds to a few milliseconds, so session numbers taken from the clock soon exceed it.
+const STRIDES: u64 = 1 << 24;
+/// If no request was executed for this long, other programs may have opened enough sessions to evict this one.
+const IDLE: Duration = Duration::from_millis(100);
+
+/// A session number above those of all earlier programs with this key, if all clocks are right. If not, the client
+/// logic notices before it sends a request in the session.
+fn session_by_clock(since_epoch: Duration, random: u64) -> SessionId {
+    let microseconds = u64::try_from(since_epoch.as_micros()).unwrap_or(u64::MAX);
+    let first = microseconds.saturating_mul(SESSIONS_PER_MICROSECOND);
+    SessionId::new(match first {
+        1..SESSIONS_OF_CLOCKS => first + random % SESSIONS_PER_MICROSECOND,
+        _ => 1 + random % FIRST_SESSIONS,
+    })
+}
+
+fn new_logic(folder: &ClientFolder, timeouts: Timeouts, metrics: &Metrics) -> Logic {
+    // Without randomness two programs may choose the same session; replicas then refuse a different request with the
+    // same id.
+    let random = getrandom::u64().unwrap_or_else(|_| u64::from(std::process::id()));
+    let session = session_by_clock(SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default(), random);
+    let stride = 1 + random / SESSIONS_PER_MICROSECOND % STRIDES;
+    let signer = Arc::new(CountedSigner::new(folder.signer().clone(), metrics));
+    Logic::new(*folder.cluster().scope(), signer, session, timeouts).with_stride(stride).asking_first()
+}
+
+fn new_speculation(folder: &ClientFolder, proofs: Proofs) -> Option<Speculation> {
+    (folder.cluster().contents().protocol.speculates() && proofs == Proofs::Unchecked).then(Speculation::default)
+}
+
+impl Worker {
+    pub(super) fn new(
+        folder: &ClientFolder,
+        (mut options, proofs): (ClientOptions, Proofs),
+        metrics: Arc<Metrics>,
+        commands: mpsc::Receiver<Command>,
+    ) -> Self {
+        // Programs for earlier releases take every mode of PBFT for PBFT.
+        if synod_net::is_mode_of(folder.cluster(), options.protocol) {
+            options.protocol = folder.cluster().contents().protocol.number();
+        }
+        let (scope, timeouts) = (*folder.cluster().scope(), options.patience);
+        let logic = new_logic(folder, timeouts, &metrics);
+        let session = logic.session();
+        let connections = Connections::open(folder, (&options, proofs), session, &metrics);
+        Self {
+            logic,
+            options: (options, proofs),
+            metrics,
+            current: watch::Sender::new(connections.current.clone()),
+            connections,
+            commands,
+            timers: Timers::new(),
+            reads: Queries::new(scope.membership, session, timeouts.widen),
+            stale: StaleReads::new(scope.membership),
+            local: LocalQuestions::default(),
+            receipts: Receipts::new(folder.chain().clone()),
+            speculation: new_speculation(folder, proofs),
+            calls: BTreeMap::new(),
+            executed: Instant::now(),
+            queries: BTreeMap::new(),
+            disks: BTreeMap::new(),
+            remedies: BTreeMap::new(),
+            fetched: BTreeMap::new(),
+        }
+    }
+
+    /// The epoch of the client, now and later.
+    pub(super) fn current(&self) -> watch::Receiver<Current> {
+        self.current.subscribe()
+    }
+
+    /// Goes on with the replicas of a later epoch. Reads in flight end without a result, so their callers have them
+    /// ordered. Requests in flight are sent again.
+    fn enter(&mut self, folder: &ClientFolder, out: &mut Vec<ClientEffect>) {
+        let (scope, session, (options, proofs)) = (*folder.cluster().scope(), self.logic.session(), &mut self.options);
+        tracing::info!("the cluster is in epoch {} now, with {} replicas", scope.domain.epoch, scope.membership.size());
+        options.protocol = folder.cluster().contents().protocol.number();
+        let connections = Connections::open(folder, (options, *proofs), session, &self.metrics);
+        if self.connections.current.changes.is_wanted() {
+            connections.current.changes.want([]);
+        }
+        self.reads = Queries::new(scope.membership, session, options.patience.widen);
+        (self.stale, self.local) = (StaleReads::new(scope.membership), LocalQuestions::default());
+        for (replica, waiting) in std::mem::take(&mut self.queries) {
+            waiting.into_iter().for_each(|query| drop(query.send(Err(StatusError::NotConnected(replica)))));
+        }
+        (self.disks, self.remedies, self.fetched) = Default::default();
+        self.current.send_replace(connections.current.clone());
+        self.connections = connections;
+        self.receipts.enter(folder.chain().clone());
+        self.speculation = new_speculation(folder, self.options.1);
+        self.logic.enter(scope, out);
+    }
+
+    /// Connections have come up or ended. `connected` are the replicas that were connected before.
+    fn on_links(&mut self, connected: &mut Vec<ReplicaId>, out: &mut Vec<ClientEffect>) {
+        let before = std::mem::replace(connected, self.connections.current.connectivity.outbound_up());
+        for replica in connected.iter().filter(|replica| !before.contains(replica)) {
+            self.logic.reconnected(*replica, out);
+        }
+        if self.connections.current.is_shut_out() {
+            // No answer will come, so nobody has to wait for its deadline.
+            for ticket in self.calls.keys() {
+                self.logic.step(ClientInput::Timeout(ClientTimer::Deadline(*ticket)), out);
+            }
+        }
+    }
+
+    /// Runs until every handle is dropped.
+    pub(super) async fn run(mut self) {
+        let (mut out, mut links, mut connected) =
+            (Vec::new(), self.connections.current.connectivity.subscribe(), Vec::new());
+        loop {
+            let next = [self.timers.next(), self.reads.due()].into_iter().flatten().min();
+            tokio::select! {
+                command = self.commands.recv() => match command {
+                    Some(command) => self.on_command(command, &mut out),
+                    None => return,
+                },
+                Some(heard) = self.connections.heard.recv() => match heard {
+                    Heard::Epoch(folder) => {
+                        self.enter(&folder, &mut out);
+                        (links, connected) = (self.connections.current.connectivity.subscribe(), Vec::new());
+                        links.mark_changed();
+                    }
+                    Heard::Reply { reply, .. } if self.receipts.would_be_spoiled_by(&reply) => {}
+                    Heard::Reply { from, reply } => self.logic.step(ClientInput::Reply { from, reply }, &mut out),
+                    Heard::Told { from, told } if told.at == Some(NEWEST) => self.stale.hear(from, told),
+                    Heard::Told { from, told } => {
+                        let more = self.reads.hear(from, told, Instant::now());
+                        more.into_iter().for_each(|query| self.query(&query));
+                    }
+                    Heard::Local { from, answer } => self.local.hear(from, answer),
+                    Heard::Status { from, status } => self.on_status(from, &status),
+                    Heard::Fetched { from, fetched } => drop(self.fetched.insert(from, fetched)),
+                    Heard::Remedy { from, can_deletion_help } => drop(self.remedies.insert(from, can_deletion_help)),
+                    Heard::Disk { from, disk } => drop(self.disks.insert(from, disk)),
+                },
+                Ok(()) = links.changed() => self.on_links(&mut connected, &mut out),
+                () = sleep_until(next.unwrap_or_else(Instant::now)), if next.is_some() => {
+                    if let Some(timer) = self.timers.fire(Instant::now()) {
+                        self.logic.step(ClientInput::Timeout(timer), &mut out);
+                    }
+                    for query in self.reads.expire(Instant::now()) {
+                        self.query(&query);
+                    }
+                }
+            }
+            if let Some(query) =
+                self.reads.next(|| self.connections.current.connectivity.outbound_up().len(), Instant::now())
+            {
+                self.query(&query);
+            }
+            // This must be sent before any request, or replies to it may go to another program with the same key.
+            if self.connections.announcement.change(self.logic.session()) {
+                self.connections.origins.iter().for_each(|origin| self.connections.announcement.say(&origin.queue));
+            }
+            self.perform(&mut out);
+        }
+    }
+
+    fn on_command(&mut self, command: Command, out: &mut Vec<ClientEffect>) {
+        match command {
+            Command::Submit { operations, to, purpose, answer } => {
+                let patience = self.patience(to);
+                self.on_submit(operations, (to, patience), (purpose, answer), out);
+            }
+            Command::SubmitForReceipt { operations, to, answer, receipt } => {
+                if let Some(ticket) = self.on_submit(operations, (to, None), (Purpose::Write, answer), out) {
+                    self.receipts.want(ticket, receipt);
+                }
+            }
+            Command::Query { operation, answer } => {
+                let is_writing = self.calls.values().any(|(purpose, _)| *purpose == Purpose::Write);
+                let writes = is_writing || self.executed.elapsed() < IDLE;
+                self.reads.add(operation, answer, writes, Instant::now());
+            }
+            Command::StaleQuery { operation, answer } => {
+                let query = self.stale.add(operation, answer);
+                self.query(&query);
+            }
+            Command::AskEach { question, answers } => self.ask_each(question, answers),
+            Command::Retry { ticket, answer } => match self.logic.retry(ticket, out) {
+                Ok(()) => drop(self.calls.insert(ticket, (Purpose::Write, answer))),
+                Err(error) => drop(answer.send(Err(CallError::Unknown(error)))),
+            },
+            Command::Forget { ticket } => {
+                self.calls.remove(&ticket);
+                self.logic.forget(ticket, out);
+            }
+            Command::Status { replica, answer } => self.ask_status(replica, answer),
+            Command::Disk { replica, answer } => drop(self.disks.get(&replica).map(|disk| answer.send(*disk))),
+            Command::Remedy { replica, answer } => drop(self.remedies.get(&replica).map(|said| answer.send(*said))),
+            Command::Fetched { replica, answer } => drop(self.fetched.get(&replica).map(|said| answer.send(*said))),
+            Command::Follow => {
+                self.connections.current.changes.want(self.connections.origins.iter().map(|origin| &*origin.queue))
+            }
+        }
+    }
+
+    /// For how long the next request waits for speculative answers. It asks for none while a replica is missing.
+    fn patience(&mut self, to: Destination) -> Option<Duration> {
+        let speculation = self.speculation.as_mut().filter(|_| to == Destination::Primary)?;
+        let are_all_there = self.connections.current.connectivity.outbound_up().len() == self.connections.origins.len();
+        are_all_there.then(|| speculation.choose()).flatten()
+    }
+
+    /// Submits a request for a caller. Returns its ticket, unless the caller was told why it has none.
+    fn on_submit(
+        &mut self,
+        operations: Vec<Bytes>,
+        to: (Destination, Option<Duration>),
+        (purpose, answer): (Purpose, Answer),
+        out: &mut Vec<ClientEffect>,
+    ) -> Option<Ticket> {
+        let is_first_write =
+            purpose == Purpose::Write && self.calls.values().all(|(purpose, _)| *purpose == Purpose::Read);
+        if is_first_write && self.executed.elapsed() >= IDLE {
+            self.logic.doubt_session();
+        }
+        let submitted = self.submit(operations, to, out);
+        match submitted {
+            Ok(ticket) => drop(self.calls.insert(ticket, (purpose, answer))),
+            Err(error) => drop(answer.send(Err(CallError::Submit(error)))),
+        }
+        submitted.ok()
+    }
+
+    /// Submits a request. If the session is full, the requests for which nobody waits any more are given up: one that
+    /// replicas do not take, as on full disks, would block the session's window until its deadline.
+    fn submit(
+        &mut self,
+        operations: Vec<Bytes>,
+        (to, patience): (Destination, Option<Duration>),
+        out: &mut Vec<ClientEffect>,
+    ) -> Result<Ticket, SubmitError> {
+        let submitted = self.logic.submit_with(operations.clone(), to, patience, out);
+        let Err(SubmitError::Busy { .. }) = submitted else { return submitted };
+        self.calls.retain(|ticket, (_, caller)| {
+            let is_abandoned = caller.is_closed();
+            if is_abandoned {
+                self.logic.forget(*ticket, out);
+            }
+            !is_abandoned
+        });
+        self.logic.submit_with(operations, to, patience, out)
+    }
+
+    /// Performs the effects of the client logic. Results that are known at once are passed back to it.
+    fn perform(&mut self, out: &mut Vec<ClientEffect>) {
+        let mut effects: VecDeque<ClientEffect> = out.drain(..).collect();
+        while let Some(effect) = effects.pop_front() {
+            match effect {
+                ClientEffect::Send { ticket, to, request } => {
+                    self.receipts.on_sent(ticket, &request);
+                    self.speculation.iter_mut().for_each(|speculation| speculation.on_sent(ticket, &request));
+                    if !self.send(to, &request) {
+                        self.logic.step(ClientInput::Unreachable { ticket }, out);
+                        effects.extend(out.drain(..));
+                    }
+                }
+                ClientEffect::Arm { timer, after } => self.timers.arm(timer, Instant::now(), after),
+                ClientEffect::Disarm(timer) => self.timers.disarm(timer),
+                ClientEffect::Done { ticket, outcome } => self.complete(ticket, outcome),
+            }
+        }
+    }
+
+    fn complete(&mut self, ticket: Ticket, outcome: Outcome) {
+        let is_unknown = outcome == Outcome::Unknown;
+        if let Outcome::Committed { .. } = outcome {
+            self.executed = Instant::now();
+        }
+        self.receipts.on_outcome(ticket, &outcome);
+        self.speculation.iter_mut().for_each(|speculation| speculation.on_outcome(ticket, &outcome));
+        let caller = self.calls.remove(&ticket);
+        let told = caller.is_some_and(|(_, caller)| caller.send(Ok(CompletedCall { ticket, outcome })).is_ok());
+        if is_unknown && !told {
+            // The caller is gone and cannot retry the request, so it must not use up capacity.
+            self.logic.forget(ticket, &mut Vec::new());
+        }
+    }
+
+    /// Sends a request if the replica is connected, otherwise nothing at all.
+    fn send(&self, to: ReplicaId, request: &Request) -> bool {
+        self.connections.current.connectivity.is_outbound(to)
+            && self.push(to, FrameKind::Request, request, Weight::Essential)
+    }
+
+    fn push(&self, to: ReplicaId, kind: FrameKind, body: &impl Encode, weight: Weight) -> bool {
+        let Some(origin) = self.connections.origins.get(to.index()) else { return false };
+        origin.queue.push(Bytes::from(Header { kind, ..self.connections.header }.frame(body)), weight);
+        true
+    }
+
+    /// Asks all replicas.
+    fn query(&self, query: &Query) {
+        let frame = Bytes::from(self.connections.header.frame_of(QUERY, query));
+        for replica in self.connections.current.connectivity.outbound_up() {
+            self.connections.origins[replica.index()].queue.push(frame.clone(), Weight::Expendable);
+        }
+    }
+
+    fn ask_each(&mut self, question: Bytes, answers: local::Caller) {
+        let replicas = self.connections.current.connectivity.outbound_up();
+        let frame = Bytes::from(self.connections.header.frame_of(LOCAL, &self.local.add(question, &replicas, answers)));
+        for replica in replicas {
+            self.connections.origins[replica.index()].queue.push(frame.clone(), Weight::Expendable);
+        }
+    }
+
+    fn ask_status(&mut self, replica: ReplicaId, answer: oneshot::Sender<Result<NodeStatus, StatusError>>) {
+        if replica.index() >= self.connections.origins.len() {
+            drop(answer.send(Err(StatusError::NotAMember(replica))));
+        } else if !self.connections.current.connectivity.is_outbound(replica) {
+            drop(answer.send(Err(StatusError::NotConnected(replica))));
+        } else {
+            for kind in [DISK, REMEDY, FETCHED] {
+                let question = Bytes::from(self.connections.header.frame_of(kind, &Empty));
+                self.connections.origins[replica.index()].queue.push(question, Weight::Expendable);
+            }
+            self.push(replica, FrameKind::StatusQuery, &Empty, Weight::Expendable);
+            let waiting = self.queries.entry(replica).or_default();
+            waiting.retain(|query| !query.is_closed());
+            if waiting.len() >= QUERIES_MAX {
+                waiting.pop_front();
+            }
+            waiting.push_back(answer);
+        }
+    }
+
+    /// Passes the status of a replica to everybody who waits for it.
+    fn on_status(&mut self, from: ReplicaId, status: &NodeStatus) {
+        for query in self.queries.remove(&from).into_iter().flatten() {
+            // The caller may have stopped waiting.
+            let _ = query.send(Ok(status.clone()));
+        }
+    }
+}

@@ -1,0 +1,156 @@
+//! Reads small files with bounded memory, and writes files durably.
+//!
+//! After a crash, a file written here is either complete or absent, because its content is durable before it gets its
+//! name. The log and the checkpoints have their own rules, in the storage crate.
+
+use super::error::{FileError, FileProblem};
+use super::text;
+use std::borrow::Cow;
+use std::fs::{self, DirBuilder, File, OpenOptions};
+use std::io::{self, Read};
+use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
+use std::path::{Path, PathBuf};
+use zeroize::Zeroizing;
+
+/// Reads text of at most `maximum` bytes from an open file.
+pub(super) fn read_text(file: &mut File, path: &Path, what: &'static str, maximum: u64) -> Result<String, FileError> {
+    let fail = |source| FileError::system(path, what, "read it", source);
+    let bytes = file.metadata().map_err(fail)?.len();
+    if bytes > maximum {
+        return Err(FileError::new(path, FileProblem::TooLarge { bytes, maximum }));
+    }
+    // Some file systems report a length of 0 for files whose length is not known before they are read.
+    let bytes = if bytes == 0 { maximum } else { bytes };
+    // The content may be a secret. So it is erased when dropped, and never reallocated, which would leave a copy in
+    // memory.
+    let mut content = Zeroizing::new(Vec::with_capacity(usize::try_from(bytes).unwrap_or_default()));
+    file.take(bytes).read_to_end(&mut content).map_err(fail)?;
+    let text = text::decode(&content).map(Cow::into_owned);
+    text.map_err(|error| FileError::new(path, FileProblem::Syntax { message: error.to_string() }))
+}
+
+/// Opens a file for reading. Reports a path that exists but is not a regular file as such, rather than as missing:
+/// reading from a pipe would block, and a link to a file system that is not mounted must not count as a file that was
+/// never written.
+pub fn open(path: &Path, what: &'static str) -> Result<File, FileError> {
+    let fail = |source| FileError::system(path, what, "open it", source);
+    let refuse = |place: String, why| FileError::new(path, FileProblem::Value { place, why });
+    match fs::metadata(path) {
+        Ok(metadata) if metadata.is_file() => File::open(path).map_err(fail),
+        Ok(metadata) => {
+            let kind = if metadata.is_dir() { "a folder" } else { "a device, a pipe or a socket" };
+            Err(refuse(format!("it is {kind}"), "a file has to be there; put the right one back"))
+        }
+        Err(error) => match fs::read_link(path) {
+            Ok(target) if error.kind() == io::ErrorKind::NotFound => {
+                let place = format!("it is a link to {}", target.display());
+                Err(refuse(place, "nothing is there; check that what it leads to is mounted"))
+            }
+            _ => Err(fail(error)),
+        },
+    }
+}
+
+/// Writes a new file with the permission bits `mode`, durably. Fails if the name is taken.
+pub(super) fn write_new(path: &Path, mode: u32, content: &(impl AsRef<[u8]> + ?Sized)) -> Result<(), FileError> {
+    let fail = |source: io::Error| FileError::system(path, "its folder", "write it", source);
+    let unfinished = write_unfinished(path, mode, content.as_ref()).map_err(fail)?;
+    // A link, unlike a rename, fails if the name is taken.
+    let named = fs::hard_link(&unfinished, path);
+    let cleared = fs::remove_file(&unfinished);
+    match named {
+        Err(error) if error.kind() == io::ErrorKind::AlreadyExists => Err(FileError::new(path, FileProblem::Occupied)),
+        named => named.and(cleared).and_then(|()| sync_parent(path)).map_err(fail),
+    }
+}
+
+/// Replaces a damaged file, with the permission bits `mode`, durably.
+pub(super) fn write_anew(path: &Path, mode: u32, content: &(impl AsRef<[u8]> + ?Sized)) -> Result<(), FileError> {
+    replace(path, mode, content.as_ref()).map_err(|source| FileError::system(path, "its folder", "write it", source))
+}
+
+/// Replaces a file that other programs may replace at the same time, durably.
+pub(super) fn replace_shared(path: &Path, mode: u32, content: &str) -> Result<(), FileError> {
+    let own = path.with_extension(format!("{:016x}.new", getrandom::u64().unwrap_or(std::process::id().into())));
+    let written = write_unfinished(&own, mode, content.as_bytes()).and_then(|unfinished| rename(&unfinished, path));
+    written.map_err(|source| FileError::system(path, "its folder", "write it", source))
+}
+
+/// Reads a small text file in any encoding of Unicode. `what` says in an error what kind of file was expected.
+///
+/// # Errors
+/// If the file is missing, longer than `max_bytes`, or no text.
+pub fn read_small_text(path: &Path, what: &'static str, max_bytes: u64) -> Result<String, FileError> {
+    read_text(&mut open(path, what)?, path, what, max_bytes)
+}
+
+/// Writes a new text file that everybody may read, durably.
+///
+/// # Errors
+/// If the file exists, or the system refuses.
+pub fn write_text(path: &Path, content: &str) -> Result<(), FileError> {
+    write_new(path, 0o644, content)
+}
+
+/// Moves a file over another one, or removes it if there is no target, durably.
+pub(super) fn move_or_remove(path: &Path, target: Option<&Path>) -> Result<(), FileError> {
+    let done = target.map_or_else(|| fs::remove_file(path).and_then(|()| sync_parent(path)), |to| rename(path, to));
+    done.map_err(|source| FileError::system(path, "a file", "move or remove it", source))
+}
+
+/// Writes a file with the permission bits `mode`, durably, in place of any file of that name.
+///
+/// # Errors
+/// If the content cannot be read, or the system refuses.
+pub fn replace(path: &Path, mode: u32, content: impl Read) -> io::Result<()> {
+    let unfinished = write_unfinished(path, mode, content)?;
+    rename(&unfinished, path).inspect_err(|_| drop(fs::remove_file(&unfinished)))
+}
+
+/// Gives a file another name, durably, in place of any file of that name. Its content has to be durable already.
+///
+/// # Errors
+/// If the system refuses.
+pub fn rename(from: &Path, to: &Path) -> io::Result<()> {
+    fs::rename(from, to)?;
+    sync_parent(to)?;
+    if from.parent() == to.parent() { Ok(()) } else { sync_parent(from) }
+}
+
+/// Writes a durable file under a temporary name, and returns its path.
+fn write_unfinished(path: &Path, mode: u32, mut content: impl Read) -> io::Result<PathBuf> {
+    let unfinished = path.with_extension("unfinished");
+    match fs::remove_file(&unfinished) {
+        Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
+        Ok(()) | Err(_) => {}
+    }
+    let mut file = OpenOptions::new().write(true).create_new(true).mode(mode).open(&unfinished)?;
+    let written = io::copy(&mut content, &mut file).and_then(|_| file.sync_all());
+    written.inspect_err(|_| drop(fs::remove_file(&unfinished)))?;
+    Ok(unfinished)
+}
+
+/// Creates a folder that only its owner can access, durably. It may exist if it is empty.
+///
+/// # Errors
+/// If it exists and is not empty, or the system refuses.
+pub fn create_folder(path: &Path) -> Result<(), FileError> {
+    let fail = |source: io::Error| FileError::system(path, "the folder around it", "make this folder", source);
+    match DirBuilder::new().mode(0o700).create(path) {
+        Ok(()) => sync_parent(path).map_err(fail),
+        Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {
+            let is_empty = fs::read_dir(path).map_err(fail)?.next().is_none();
+            if is_empty { Ok(()) } else { Err(FileError::new(path, FileProblem::Occupied)) }
+        }
+        Err(error) => Err(fail(error)),
+    }
+}
+
+/// Makes the name of a file durable, or its removal.
+///
+/// # Errors
+/// If the system refuses.
+pub fn sync_parent(path: &Path) -> io::Result<()> {
+    let parent = path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
+    File::open(parent)?.sync_all()
+}

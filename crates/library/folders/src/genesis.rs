@@ -1,0 +1,389 @@
+//! Creates the keys, the descriptor and the folders of a cluster.
+//!
+//! [`dev`] creates the keys of all parties on one machine, for development only. The descriptors record that for as
+//! long as one of these keys is in use. In production each operator creates their own keys on their own machine.
+
+use crate::{ClusterFile, DESCRIPTOR_FILE, FileError, OperatorSignature, ReplicaSettings, SecretSeed, create_folder};
+use std::hash::{BuildHasher, RandomState};
+use std::net::TcpListener;
+use std::path::{Path, PathBuf};
+use synod_kernel::descriptor::{
+    ClientEntry, Cluster, Descriptor, DescriptorError, Governance, OperatorEntry, Origin, Parameters, ReplicaEntry,
+    ServiceName,
+};
+use synod_kernel::ed25519::SecretKey;
+use synod_kernel::{ClientId, Protocol};
+use zeroize::Zeroizing;
+
+/// The addresses of one replica, as `host:port`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Endpoints {
+    /// For replicas and clients.
+    pub address: String,
+    /// For its operator: the admin pages.
+    pub admin: String,
+}
+
+/// The options of a development cluster.
+#[derive(Clone, Debug)]
+pub struct DevOptions {
+    /// The protocol that the replicas run.
+    pub protocol: Protocol,
+    /// How many replicas may be faulty: f.
+    pub faults: u16,
+    /// One entry for each replica.
+    pub endpoints: Vec<Endpoints>,
+    /// The parameters that all replicas share.
+    pub parameters: Parameters,
+    /// How many clients to register; at least one is registered.
+    pub clients: u16,
+}
+
+impl DevOptions {
+    /// Replica i listens on `port + i` of this machine, and its admin pages on `admin_port + i`. There is one client.
+    /// The replicas run PBFT.
+    ///
+    /// # Errors
+    /// If the port ranges exceed 65535 or overlap, or if the number of replicas does not tolerate so many faults.
+    pub fn local(replicas: u16, faults: u16, port: u16, admin_port: u16) -> Result<Self, GenesisError> {
+        Self::local_with(Protocol::Pbft, replicas, faults, port, admin_port)
+    }
+
+    /// The same with another protocol.
+    ///
+    /// # Errors
+    /// As [`DevOptions::local`].
+    pub fn local_with(
+        protocol: Protocol,
+        replicas: u16,
+        faults: u16,
+        port: u16,
+        admin_port: u16,
+    ) -> Result<Self, GenesisError> {
+        for first in [port, admin_port] {
+            if first.checked_add(replicas.saturating_sub(1)).is_none() {
+                return Err(GenesisError::Ports { replicas, port: first });
+            }
+        }
+        if port.abs_diff(admin_port) < replicas {
+            return Err(GenesisError::SamePorts { replicas });
+        }
+        let endpoints = (0..replicas).map(|position| Endpoints {
+            address: format!("127.0.0.1:{}", port + position),
+            admin: format!("127.0.0.1:{}", admin_port + position),
+        });
+        let membership = protocol.membership(replicas, faults).map_err(DescriptorError::Membership)?;
+        let parameters = Parameters::suited_to(protocol, &membership);
+        Ok(Self { protocol, faults, endpoints: endpoints.collect(), parameters, clients: 1 })
+    }
+}
+
+/// The search for free ports starts here, below the range that systems use for outgoing connections.
+const PORTS_FROM: u16 = 20_000;
+/// How many first ports there are to choose from.
+const PORTS: u64 = 12_000;
+/// How many first ports are tried before giving up.
+const ATTEMPTS: usize = 64;
+
+impl DevOptions {
+    /// A cluster on this machine, on ports in a row that are free now; `None` if there are none.
+    ///
+    /// # Errors
+    /// If the number of replicas does not tolerate so many faults.
+    pub fn on_free_ports(protocol: Protocol, replicas: u16, faults: u16) -> Result<Option<Self>, GenesisError> {
+        for attempt in 0..ATTEMPTS {
+            let offset = u16::try_from(RandomState::new().hash_one(attempt) % PORTS).expect("a remainder below 12000");
+            let port = PORTS_FROM + offset;
+            let options = Self::local_with(protocol, replicas, faults, port, port.saturating_add(replicas))?;
+            if options.taken().is_none() {
+                return Ok(Some(options));
+            }
+        }
+        Ok(None)
+    }
+
+    /// The first address on which we cannot listen.
+    pub fn taken(&self) -> Option<&str> {
+        let addresses = self.endpoints.iter().flat_map(|endpoints| [&endpoints.address, &endpoints.admin]);
+        addresses.map(String::as_str).find(|address| TcpListener::bind(*address).is_err())
+    }
+}
+
+/// A development cluster that was created.
+#[derive(Clone, Debug)]
+pub struct DevCluster {
+    /// The verified descriptor.
+    pub cluster: Cluster,
+    /// A folder for each replica.
+    pub replicas: Vec<PathBuf>,
+    /// The folder of the first client.
+    pub client: PathBuf,
+    /// A folder for each client, the first included.
+    pub clients: Vec<PathBuf>,
+    /// The folder with the operator's key.
+    pub operator: PathBuf,
+}
+
+/// Why no cluster was created.
+#[derive(Debug, thiserror::Error)]
+pub enum GenesisError {
+    /// The system provides no randomness.
+    #[error("the operating system gives no randomness ({0}); keys cannot be made on this machine")]
+    NoRandomness(getrandom::Error),
+    /// The options do not make a valid descriptor.
+    #[error("these options make no cluster: {0}")]
+    Options(#[from] DescriptorError),
+    /// The port range exceeds 65535.
+    #[error("{replicas} replicas from port {port} on go beyond port 65535; choose a lower port")]
+    Ports {
+        /// How many replicas.
+        replicas: u16,
+        /// The first port.
+        port: u16,
+    },
+    /// The port ranges overlap.
+    #[error("the ports of the replicas and of their admin pages overlap; choose ports at least {replicas} apart")]
+    SamePorts {
+        /// The number of replicas.
+        replicas: u16,
+    },
+    /// A folder or file could not be written.
+    #[error(transparent)]
+    File(#[from] FileError),
+}
+
+/// A random seed from the operating system.
+///
+/// # Errors
+/// If the system provides no randomness.
+pub fn new_seed() -> Result<SecretSeed, GenesisError> {
+    let mut seed = Zeroizing::new([0; 32]);
+    getrandom::fill(&mut *seed).map_err(GenesisError::NoRandomness)?;
+    Ok(seed)
+}
+
+struct PairOfKeys {
+    signing: SecretSeed,
+    transport: SecretSeed,
+}
+
+impl PairOfKeys {
+    fn new() -> Result<Self, GenesisError> {
+        Ok(Self { signing: new_seed()?, transport: new_seed()? })
+    }
+}
+
+fn public(seed: &SecretSeed) -> [u8; 32] {
+    SecretKey::from_seed(seed).public().to_bytes()
+}
+
+/// Creates all keys and the signed descriptor, and in `folder` the folders `replica-0` … `replica-(n-1)`, `client`,
+/// `client-2` … for each client, and `operator`.
+///
+/// # Errors
+/// If the options are not valid, `folder` exists and is not empty, or the system refuses.
+pub fn dev(folder: &Path, options: &DevOptions) -> Result<DevCluster, GenesisError> {
+    dev_with_settings(folder, options, |position| ReplicaSettings { position, ..ReplicaSettings::default() })
+}
+
+/// The same for replicas that run on different machines: `settings` has the local settings of each replica, in order.
+/// The position in them is ignored.
+///
+/// # Errors
+/// As [`dev`].
+pub fn dev_with_settings(
+    folder: &Path,
+    options: &DevOptions,
+    settings: impl Fn(u16) -> ReplicaSettings,
+) -> Result<DevCluster, GenesisError> {
+    create(folder, options, (None, ReplicaClients::None), Kind::Fixed, settings)
+}
+
+/// The same for a cluster that runs this service: its descriptor names it, and programs for another service refuse its
+/// folders.
+///
+/// # Errors
+/// As [`dev`].
+pub fn dev_for_service(
+    folder: &Path,
+    options: &DevOptions,
+    service: ServiceName,
+    settings: impl Fn(u16) -> ReplicaSettings,
+) -> Result<DevCluster, GenesisError> {
+    create(folder, options, (Some(service), ReplicaClients::None), Kind::Fixed, settings)
+}
+
+/// The same for a service whose replicas also ask for operations themselves: each folder of a replica contains the one
+/// of a client, [`REPLICA_CLIENT`], and [`replica_clients`] knows these clients.
+///
+/// # Errors
+/// As [`dev`].
+pub fn dev_with_replica_clients(
+    folder: &Path,
+    options: &DevOptions,
+    service: ServiceName,
+    settings: impl Fn(u16) -> ReplicaSettings,
+) -> Result<DevCluster, GenesisError> {
+    create(folder, options, (Some(service), ReplicaClients::OneEach), Kind::Fixed, settings)
+}
+
+/// The same for a cluster that starts from a state. Its first client is its administrator. Replicas have clients of
+/// their own if the service needs that. The caller puts the file of the state into at least one replica's folder.
+///
+/// # Errors
+/// As [`dev`].
+pub fn dev_from(
+    folder: &Path,
+    options: &DevOptions,
+    (service, replica_clients): (Option<ServiceName>, ReplicaClients),
+    origin: Origin,
+    settings: impl Fn(u16) -> ReplicaSettings,
+) -> Result<DevCluster, GenesisError> {
+    create(folder, options, (service, replica_clients), Kind::Restored(origin), settings)
+}
+
+/// The same for a service of somebody's own. Its first client is its administrator, and replicas have clients without
+/// rights, for their clocks; guarded Paxos has neither. The first clients and their folders have these `names`.
+///
+/// # Errors
+/// As [`dev`].
+pub fn dev_governed(
+    folder: &Path,
+    options: &DevOptions,
+    service: ServiceName,
+    names: &[&str],
+    settings: impl Fn(u16) -> ReplicaSettings,
+) -> Result<DevCluster, GenesisError> {
+    if options.protocol == Protocol::GuardedPaxos {
+        return dev_for_service(folder, options, service, settings);
+    }
+    create(folder, options, (Some(service), ReplicaClients::OneEach), Kind::Named(names), settings)
+}
+
+/// What a development cluster has besides its service.
+#[derive(Clone, Copy)]
+enum Kind<'a> {
+    /// A descriptor of format 1, without administrators.
+    Fixed,
+    /// An administrator, and this first state.
+    Restored(Origin),
+    /// An administrator, and clients with these names.
+    Named(&'a [&'a str]),
+}
+
+/// The folder of a replica's own client in that of the replica.
+pub const REPLICA_CLIENT: &str = "client";
+
+/// The clients that belong to replicas, in the order of the replicas; empty if they have none.
+pub fn replica_clients(descriptor: &Descriptor) -> Vec<ClientId> {
+    descriptor.replica_clients()
+}
+
+/// Whether replicas have clients of their own.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ReplicaClients {
+    /// They have none.
+    None,
+    /// Each has one.
+    OneEach,
+}
+
+fn create(
+    folder: &Path,
+    options: &DevOptions,
+    (service, replica_clients): (Option<ServiceName>, ReplicaClients),
+    kind: Kind<'_>,
+    settings: impl Fn(u16) -> ReplicaSettings,
+) -> Result<DevCluster, GenesisError> {
+    let (is_governed, origin, names) = match kind {
+        Kind::Fixed => (false, None, &[][..]),
+        Kind::Restored(origin) => (true, Some(origin), &[][..]),
+        Kind::Named(names) => (true, None, names),
+    };
+    let operator = new_seed()?;
+    let clients = (0..usize::from(options.clients.max(1)).max(names.len()))
+        .map(|_| PairOfKeys::new())
+        .collect::<Result<Vec<_>, _>>()?;
+    let replicas = options.endpoints.iter().map(|_| PairOfKeys::new()).collect::<Result<Vec<_>, _>>()?;
+    let own_clients = match replica_clients {
+        ReplicaClients::None => Vec::new(),
+        ReplicaClients::OneEach => replicas.iter().map(|_| PairOfKeys::new()).collect::<Result<Vec<_>, _>>()?,
+    };
+    let mut descriptor = describe(options, &operator, &replicas, &clients);
+    descriptor.clients.iter_mut().zip(names).for_each(|(client, name)| client.name = (*name).to_owned());
+    let own = own_clients
+        .iter()
+        .enumerate()
+        .map(|(position, keys)| client_entry(Descriptor::replica_client_name(position), keys));
+    descriptor.clients.extend(own);
+    let administrators = vec![ClientId::new(descriptor.clients[0].key)];
+    descriptor.governance = is_governed.then(|| Governance { administrators, origin, ..Governance::usual(1, 0) });
+    let signature = SecretKey::from_seed(&operator).sign(&descriptor.digest_with(service.as_ref()));
+    let file = ClusterFile::new(descriptor, service, vec![OperatorSignature { operator: 0, signature }]);
+    let cluster = file.clone().verify()?;
+
+    create_folder(folder)?;
+    let mut replica_folders = Vec::new();
+    for (position, keys) in (0..).zip(&replicas) {
+        let settings = ReplicaSettings { position, ..settings(position) };
+        let path = folder.join(format!("replica-{position}"));
+        crate::write_replica_folder(&path, &file, &settings, &keys.signing, &keys.transport)?;
+        if let Some(keys) = own_clients.get(usize::from(position)) {
+            crate::write_client_folder(&path.join(REPLICA_CLIENT), &file, &keys.signing, &keys.transport)?;
+        }
+        replica_folders.push(path);
+    }
+    let mut client_folders = Vec::new();
+    for (number, keys) in (1..).zip(&clients) {
+        let path =
+            folder.join(names.get(number - 1).map_or_else(|| numbered("client", number), |name| (*name).to_owned()));
+        crate::write_client_folder(&path, &file, &keys.signing, &keys.transport)?;
+        client_folders.push(path);
+    }
+    let operator_folder = folder.join("operator");
+    create_folder(&operator_folder)?;
+    crate::write_key(&operator_folder.join("operator.key"), "key of the operator dev", &operator)?;
+    file.write(&operator_folder.join(DESCRIPTOR_FILE))?;
+    let client = client_folders[0].clone();
+    let (replicas, clients, operator) = (replica_folders, client_folders, operator_folder);
+    Ok(DevCluster { cluster, replicas, client, clients, operator })
+}
+
+/// The first one has the plain name, the others are numbered from 2.
+fn numbered(name: &str, number: usize) -> String {
+    if number == 1 { name.to_owned() } else { format!("{name}-{number}") }
+}
+
+fn client_entry(name: String, keys: &PairOfKeys) -> ClientEntry {
+    ClientEntry { name, key: public(&keys.signing), transport_key: public(&keys.transport) }
+}
+
+fn describe(
+    options: &DevOptions,
+    operator: &SecretSeed,
+    replicas: &[PairOfKeys],
+    clients: &[PairOfKeys],
+) -> Descriptor {
+    let replica = |(endpoints, keys): (&Endpoints, &PairOfKeys)| ReplicaEntry {
+        operator: 0,
+        voting_key: public(&keys.signing),
+        transport_key: public(&keys.transport),
+        address: endpoints.address.clone(),
+        admin: endpoints.admin.clone(),
+    };
+    let client = |(number, keys): (usize, &PairOfKeys)| client_entry(numbered("dev", number), keys);
+    Descriptor {
+        dev: true,
+        governance: None,
+        epoch: 0,
+        protocol: options.protocol,
+        faults: options.faults,
+        parameters: options.parameters,
+        operators: vec![OperatorEntry { name: "dev".to_owned(), key: public(operator) }],
+        replicas: options.endpoints.iter().zip(replicas).map(replica).collect(),
+        clients: (1..).zip(clients).map(client).collect(),
+    }
+}
+
+#[cfg(test)]
+mod tests;

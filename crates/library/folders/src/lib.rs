@@ -1,0 +1,45 @@
+//! Everything on disk except the log and the checkpoints: keys, the descriptor, and the folders that hold them.
+//!
+//! The invariant: a file is either valid or refused, with an error that names the file, the problem and the remedy. A
+//! secret is never read from a file that other users can read, and no valid file is ever overwritten. The log and the
+//! checkpoints belong to the storage crate.
+
+// These macros panic if nobody reads the output, and a replica must go on then.
+#![warn(clippy::print_stderr, clippy::print_stdout)]
+
+mod client_folder;
+mod cluster;
+pub mod durable;
+mod entered;
+mod error;
+mod evidence;
+mod folder;
+pub mod genesis;
+mod key;
+mod marker;
+mod newest;
+mod recovering;
+mod replica_keys;
+mod signer;
+pub mod text;
+mod undone;
+
+pub use client_folder::{CLIENT_KEY, ClientFolder, replica_client_seeds, write_client_folder};
+pub use cluster::{ClusterFile, OperatorSignature, RightsTable};
+pub use durable::open;
+pub use durable::{create_folder, read_small_text, write_text};
+pub use entered::{entered, mark_as_entered};
+pub use error::{FileError, FileProblem};
+pub use evidence::{EvidenceFolder, read_evidence};
+pub use folder::{
+    DATA_FOLDER, DESCRIPTOR_FILE, FIRST_STATE_FILE, ReplicaFolder, ReplicaSettings, write_newcomer_folder,
+    write_replica_folder,
+};
+pub use key::parse_hex;
+pub use key::{SecretSeed, read_key, write_key};
+pub use marker::fence_off_earlier_programs;
+pub use marker::{has_voted, mark_as_voted};
+pub use newest::{NewestFile, Proved};
+pub use recovering::RecoveringMarker;
+pub use replica_keys::{NEXT_FOLDER, TRANSPORT_KEY, VOTING_KEY};
+pub use undone::{UNDONE_FILE, note_undone, undone};

@@ -1,0 +1,94 @@
+//! Verifies many signatures at once.
+//!
+//! The verdict is always that of [`Ed25519Verifier`]: with ZIP-215, batch and single verification agree, and when a
+//! batch fails, its signatures are verified one by one to find the first bad one.
+
+use super::table::{TABLE_BYTES, TabledKey};
+use getrandom::SysRng;
+use getrandom::rand_core::UnwrapErr;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use synod_kernel::ClientId;
+use synod_kernel::descriptor::Cluster;
+use synod_kernel::ed25519::Ed25519Verifier;
+use synod_kernel::signature::Author;
+use synod_kernel::signature::Check;
+use synod_kernel::{Invalid, Verifier};
+
+/// A batch with fewer signatures saves nothing.
+const MIN_BATCH: usize = 3;
+/// With more signatures a batch is faster than tables.
+const TABLED_MAX: usize = 4;
+/// So many keys get a table: those of the replicas, and then those of the first clients in the descriptor.
+const TABLES_MAX: usize = 48;
+/// Bytes of all tables, with that of the base point.
+pub const TABLES_BYTES: usize = (TABLES_MAX + 1) * TABLE_BYTES;
+
+/// Verifies signatures of one cluster in batches.
+#[derive(Clone, Debug)]
+pub struct BatchVerifier {
+    singles: Arc<Ed25519Verifier>,
+    tables: Arc<BTreeMap<Author, TabledKey>>,
+}
+
+impl BatchVerifier {
+    /// A verifier with the keys of `cluster`.
+    pub fn new(cluster: &Cluster) -> Self {
+        Self { singles: Arc::new(cluster.verifier().clone()), tables: Arc::default() }
+    }
+
+    /// The same for a process that checks thousands of signatures: each key that signs costs a millisecond once, and
+    /// 645 KiB. A single check then takes about half the time.
+    pub fn with_tables(cluster: &Cluster) -> Self {
+        let replicas = cluster.scope().membership.replicas().map(Author::Replica);
+        let clients = cluster.contents().clients.iter().map(|client| Author::Client(ClientId::new(client.key)));
+        let tabled = |author| Some((author, TabledKey::new(*cluster.verifier().key(author)?)));
+        let tables = replicas.chain(clients).take(TABLES_MAX).filter_map(tabled).collect();
+        Self { tables: Arc::new(tables), ..Self::new(cluster) }
+    }
+
+    /// Whether all checks succeed as one batch. An unknown author makes it fail.
+    fn is_batch_good(&self, checks: &[Check]) -> bool {
+        let mut batch = ed25519_zebra::batch::Verifier::new();
+        for Check { author, digest, signature } in checks {
+            let Some(key) = self.singles.find(*author) else { return false };
+            let signature = ed25519_zebra::Signature::from(signature.0);
+            batch.queue((key.inner().into(), signature, digest.as_bytes()));
+        }
+        // The coefficients must be unpredictable, or an attacker could craft signatures whose errors cancel each other
+        // out.
+        batch.verify(UnwrapErr(SysRng)).is_ok()
+    }
+}
+
+/// Tells whether all of many signatures are good, without searching for a bad one.
+pub(crate) trait Verdict: Verifier {
+    /// Whether all signatures are good.
+    fn are_all_good(&self, checks: &[Check]) -> bool;
+}
+
+impl Verdict for BatchVerifier {
+    fn are_all_good(&self, checks: &[Check]) -> bool {
+        if checks.len() > TABLED_MAX {
+            return self.is_batch_good(checks);
+        }
+        let mut rest = Vec::new();
+        for check in checks {
+            match self.tables.get(&check.author) {
+                Some(key) if key.verifies(&check.digest, &check.signature) => {}
+                Some(_) => return false,
+                None => rest.push(*check),
+            }
+        }
+        if rest.len() >= MIN_BATCH { self.is_batch_good(&rest) } else { self.singles.verify(&rest).is_ok() }
+    }
+}
+
+impl Verifier for BatchVerifier {
+    fn verify(&self, checks: &[Check]) -> Result<(), Invalid> {
+        if self.are_all_good(checks) { Ok(()) } else { self.singles.verify(checks) }
+    }
+}
+
+#[cfg(test)]
+mod tests;
