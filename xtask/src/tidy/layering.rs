@@ -10,13 +10,14 @@ use super::{Complaint, Files};
 /// Any crate of ours.
 const ANY: &[&str] = &["*"];
 /// What tests of protocols and attacks may use besides.
-const WORLD: &[&str] = &["synod-sim", "synod-state", "synod-kv", "synod-storage"];
+const WORLD: &[&str] = &["synod-testkit", "synod-sim", "synod-state", "synod-kv", "synod-storage"];
 
 /// From the bottom up: a crate, the crates of ours that it may use, and those that its tests may use besides.
-const LAYERS: [(&str, &[&str], &[&str]); 31] = [
+const LAYERS: [(&str, &[&str], &[&str]); 32] = [
     ("synod-kernel", &[], ANY),
+    ("synod-testkit", &["synod-kernel"], &[]),
     ("synod-protocols", &["synod-kernel"], WORLD),
-    ("synod-attacks", &["synod-kernel", "synod-protocols"], WORLD),
+    ("synod-attacks", &["synod-kernel", "synod-testkit", "synod-protocols"], WORLD),
     ("synod-state", &["synod-kernel"], ANY),
     ("synod-kv", &["synod-kernel", "synod-state"], ANY),
     ("synod-etcd", &["synod-kernel", "synod-state", "synod-kv"], ANY),
@@ -24,7 +25,7 @@ const LAYERS: [(&str, &[&str], &[&str]); 31] = [
     ("synod-driver", &["synod-kernel", "synod-state", "synod-storage"], &[]),
     (
         "synod-sim",
-        &["synod-kernel", "synod-state", "synod-storage", "synod-driver"],
+        &["synod-kernel", "synod-testkit", "synod-state", "synod-storage", "synod-driver"],
         &["synod-protocols", "synod-attacks", "synod-kv"],
     ),
     ("synod-net", &["synod-kernel", "synod-state", "synod-driver"], ANY),
@@ -41,23 +42,41 @@ const LAYERS: [(&str, &[&str], &[&str]); 31] = [
         &["synod-kernel", "synod-state", "synod-etcd", "synod-net", "synod-folders", "synod-client"],
         ANY,
     ),
-    ("synod-import", &["synod-kernel", "synod-etcd"], &["synod-state", "synod-gateway"]),
+    ("synod-import", &["synod-kernel", "synod-etcd"], &["synod-state", "synod-gateway", "synod-testkit"]),
     // Brings protocols, attacks and services together with the simulator, which knows none of them.
     (
         "synod-clusters",
-        &["synod-kernel", "synod-protocols", "synod-attacks", "synod-state", "synod-kv", "synod-storage", "synod-sim"],
+        &[
+            "synod-kernel",
+            "synod-testkit",
+            "synod-protocols",
+            "synod-attacks",
+            "synod-state",
+            "synod-kv",
+            "synod-storage",
+            "synod-sim",
+        ],
         &[],
     ),
     // The simulator for epochs has a world of its own, because that of `synod-sim` has fixed members.
     (
         "synod-epochs",
-        &["synod-kernel", "synod-protocols", "synod-attacks", "synod-state", "synod-storage", "synod-driver"],
+        &[
+            "synod-kernel",
+            "synod-testkit",
+            "synod-protocols",
+            "synod-attacks",
+            "synod-state",
+            "synod-storage",
+            "synod-driver",
+        ],
         &[],
     ),
     (
         "synod-lab",
         &[
             "synod-kernel",
+            "synod-testkit",
             "synod-protocols",
             "synod-attacks",
             "synod-state",
@@ -91,7 +110,7 @@ const LAYERS: [(&str, &[&str], &[&str]); 31] = [
     (
         "synod-replica",
         &["synod-kernel", "synod-protocols", "synod-state", "synod-net", "synod-folders", "synod-node"],
-        &[],
+        &["synod-testkit"],
     ),
     (
         "synod-stores",
@@ -126,12 +145,13 @@ const LAYERS: [(&str, &[&str], &[&str]); 31] = [
             "synod-import",
             "synod-terminal",
         ],
-        &[],
+        &["synod-testkit"],
     ),
     (
         "synod-liars",
         &[
             "synod-kernel",
+            "synod-testkit",
             "synod-protocols",
             "synod-attacks",
             "synod-state",

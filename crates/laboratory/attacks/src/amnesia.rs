@@ -9,9 +9,9 @@ use crate::service::{Asked, Copy, Service};
 use crate::strings::once_in;
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::vec::Vec;
-use synod_kernel::adversary::{Adversary, ByzantineReplicas};
-use synod_kernel::chooser::Chooser;
 use synod_kernel::{Effect, Input, Outbox, Process, Record, ReplicaId};
+use synod_testkit::adversary::{Adversary, ByzantineReplicas};
+use synod_testkit::chooser::Chooser;
 
 pub(crate) const DESCRIPTION: Description = Description {
     name: "amnesia",

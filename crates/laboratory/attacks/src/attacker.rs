@@ -5,9 +5,9 @@ use alloc::vec::Vec;
 use core::fmt;
 use core::hash::{Hash, Hasher};
 use core::time::Duration;
-use synod_kernel::adversary::{Adversary, ByzantineReplicas, ClientAdversary, Letter, Parting, Sent, Turn};
-use synod_kernel::chooser::Chooser;
 use synod_kernel::{Address, Input, Message, Outbox, Process, ReplicaId};
+use synod_testkit::adversary::{Adversary, ByzantineReplicas, ClientAdversary, Letter, Parting, Sent, Turn};
+use synod_testkit::chooser::Chooser;
 
 /// Any adversary, as a single type, for drivers that offer many of them.
 pub struct Attacker<P>(Box<dyn Mind<P>>);

@@ -23,7 +23,7 @@ use alloc::vec;
 use alloc::vec::Vec;
 use core::fmt;
 use synod_kernel::Process;
-use synod_kernel::adversary::Adversary;
+use synod_testkit::adversary::Adversary;
 
 /// An attack that can be run against the protocol `P`.
 pub struct Attack<P: Process> {

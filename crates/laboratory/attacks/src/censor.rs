@@ -6,9 +6,9 @@
 
 use crate::description::{Description, Protocols};
 use crate::strings::wishes;
-use synod_kernel::adversary::{Adversary, ByzantineReplicas};
-use synod_kernel::chooser::Chooser;
 use synod_kernel::{ClientId, Effect, Input, Outbox, Process, ReplicaId};
+use synod_testkit::adversary::{Adversary, ByzantineReplicas};
+use synod_testkit::chooser::Chooser;
 
 pub(crate) const DESCRIPTION: Description = Description {
     name: "censor",

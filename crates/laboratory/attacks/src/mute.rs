@@ -5,9 +5,9 @@
 
 use crate::description::{Description, Protocols};
 use alloc::collections::BTreeMap;
-use synod_kernel::adversary::{Adversary, ByzantineReplicas};
-use synod_kernel::chooser::Chooser;
 use synod_kernel::{Input, Outbox, Process, ReplicaId};
+use synod_testkit::adversary::{Adversary, ByzantineReplicas};
+use synod_testkit::chooser::Chooser;
 
 pub(crate) const DESCRIPTION: Description = Description {
     name: "mute-after",

@@ -10,12 +10,12 @@ use alloc::collections::BTreeMap;
 use alloc::vec;
 use alloc::vec::Vec;
 use bytes::Bytes;
-use synod_kernel::adversary::{Adversary, ByzantineReplicas};
-use synod_kernel::chooser::Chooser;
 use synod_kernel::signature::Author;
 use synod_kernel::{
     Address, ClientId, Digest, Input, Outbox, Process, ReplicaId, Request, RequestId, SessionId, Signature, Signer,
 };
+use synod_testkit::adversary::{Adversary, ByzantineReplicas};
+use synod_testkit::chooser::Chooser;
 
 pub(crate) const DESCRIPTION: Description = Description {
     name: "own-keys",

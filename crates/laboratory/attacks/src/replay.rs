@@ -7,9 +7,9 @@
 use crate::description::{Description, Protocols};
 use crate::strings::{any, keep, once_in, say, victim};
 use alloc::vec::Vec;
-use synod_kernel::adversary::{Adversary, ByzantineReplicas};
-use synod_kernel::chooser::Chooser;
 use synod_kernel::{Effect, Input, Message, Outbox, Process, ReplicaId, Request};
+use synod_testkit::adversary::{Adversary, ByzantineReplicas};
+use synod_testkit::chooser::Chooser;
 
 pub(crate) const DESCRIPTION: Description = Description {
     name: "replay",

@@ -6,10 +6,10 @@
 use crate::description::{Description, Protocols};
 use crate::strings::wishes;
 use bytes::Bytes;
-use synod_kernel::adversary::{Adversary, ByzantineReplicas};
-use synod_kernel::chooser::Chooser;
 use synod_kernel::reply::Answer;
 use synod_kernel::{Effect, Input, Outbox, Process, ReplicaId, Reply};
+use synod_testkit::adversary::{Adversary, ByzantineReplicas};
+use synod_testkit::chooser::Chooser;
 
 pub(crate) const DESCRIPTION: Description = Description {
     name: "lying-replies",

@@ -12,9 +12,9 @@ use crate::description::{Description, Protocols};
 use crate::strings::victim;
 use alloc::vec::Vec;
 use core::time::Duration;
-use synod_kernel::adversary::{Adversary, ByzantineReplicas, ClientAdversary, Honest, Letter, Parting, Sent, Turn};
-use synod_kernel::chooser::Chooser;
 use synod_kernel::{Address, Input, Message, Outbox, Process, ReplicaId};
+use synod_testkit::adversary::{Adversary, ByzantineReplicas, ClientAdversary, Honest, Letter, Parting, Sent, Turn};
+use synod_testkit::chooser::Chooser;
 
 /// The attack that has no effect where the adversary does not control the network.
 pub const SCHEDULE: &str = "schedule";

@@ -4,9 +4,9 @@
 //! This is also what a stopped process looks like.
 
 use crate::description::{Description, Protocols};
-use synod_kernel::adversary::{Adversary, ByzantineReplicas};
-use synod_kernel::chooser::Chooser;
 use synod_kernel::{Input, Outbox, Process, ReplicaId};
+use synod_testkit::adversary::{Adversary, ByzantineReplicas};
+use synod_testkit::chooser::Chooser;
 
 pub(crate) const DESCRIPTION: Description = Description {
     name: "silent",

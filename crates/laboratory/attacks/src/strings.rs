@@ -1,9 +1,9 @@
 //! Helpers that attacks share: what a core would do, and which replicas that would reach.
 
 use alloc::vec::Vec;
-use synod_kernel::adversary::ByzantineReplicas;
-use synod_kernel::chooser::Chooser;
 use synod_kernel::{Effect, Input, Message, Outbox, Process, ReplicaId, Target};
+use synod_testkit::adversary::ByzantineReplicas;
+use synod_testkit::chooser::Chooser;
 
 /// The effects that the core of a corrupted replica has for an input, for an attack to change.
 pub(crate) fn wishes<P: Process>(

@@ -15,9 +15,9 @@ use crate::service::{Asked, Copy, Service};
 use crate::strings::{once_in, receivers, say};
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::vec::Vec;
-use synod_kernel::adversary::{Adversary, ByzantineReplicas, Parting};
-use synod_kernel::chooser::Chooser;
 use synod_kernel::{Address, Effect, Input, Message, Outbox, Process, ReplicaId};
+use synod_testkit::adversary::{Adversary, ByzantineReplicas, Parting};
+use synod_testkit::chooser::Chooser;
 
 pub(crate) const DESCRIPTION: Description = Description {
     name: "twins",

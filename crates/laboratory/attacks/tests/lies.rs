@@ -6,16 +6,16 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use synod_attacks::Silent;
 use synod_attacks::pbft::{Equivocate, HoardSuspicions};
-use synod_kernel::adversary::{Adversary, ByzantineReplicas};
-use synod_kernel::chooser::Seeded;
 use synod_kernel::descriptor::Parameters;
 use synod_kernel::signature::Author;
-use synod_kernel::symbolic::Referee;
 use synod_kernel::{
     Address, ClientId, Digest, Domain, Effect, Encode, Epoch, Faults, Input, Membership, Message, Outbox, ReplicaId,
     Request, RequestId, Scope, Seq, SessionId, Signed, Target, Unverified, View,
 };
 use synod_protocols::pbft::{Config, Hint, Replica, Suspect, Timer, Vow};
+use synod_testkit::adversary::{Adversary, ByzantineReplicas};
+use synod_testkit::chooser::Seeded;
+use synod_testkit::symbolic::Referee;
 
 const CLIENT: ClientId = ClientId::new([7; 32]);
 

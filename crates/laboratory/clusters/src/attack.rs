@@ -5,10 +5,10 @@ use crate::protocol::{Protocol, Subject, Visitor, visit};
 use std::fmt;
 use synod_attacks::pbft::CONSPIRE;
 use synod_attacks::{Description, clients};
-use synod_kernel::adversary::ClientAdversary;
-use synod_kernel::chooser::{Chooser, Seeded};
 use synod_kernel::descriptor::Parameters;
 use synod_sim::options::{Faults, Load, MILLISECOND, Network, Options, SECOND, Speed};
+use synod_testkit::adversary::ClientAdversary;
+use synod_testkit::chooser::{Chooser, Seeded};
 
 /// Keeps the draw of attacks independent of the other draws of a seed.
 const DRAW: u64 = 0xA77A_C4ED_0F5E_ED00;

@@ -6,13 +6,13 @@ use bytes::Bytes;
 use std::collections::BTreeSet;
 use std::mem;
 use std::time::Duration;
-use synod_kernel::chooser::Chooser;
 use synod_kernel::{ReplicaId, RequestKey};
 use synod_sim::agent::{Step, agent_id};
 use synod_sim::draw::between_late;
 use synod_sim::options::SECOND;
 use synod_sim::{Agent, Options};
 use synod_state::clock::{self, Encoding, Voters};
+use synod_testkit::chooser::Chooser;
 
 /// How many times too fast a fast clock is.
 const FAST: u64 = 1000;

@@ -16,8 +16,6 @@ use crate::setup::Sizes;
 use bytes::Bytes;
 use std::sync::Arc;
 use synod_attacks::Attacker;
-use synod_kernel::adversary::ClientAdversary;
-use synod_kernel::chooser::Chooser;
 use synod_kernel::descriptor::Parameters;
 use synod_kernel::process::{Message, Process, Proof, Question, Record, Shown, Status};
 use synod_kernel::{Digest, Membership, ReplicaId, Seq, Signer};
@@ -26,6 +24,8 @@ use synod_sim::options::{Faults, MILLISECOND, Options, Speed};
 use synod_sim::{Agent, Backend, Booted, EngineError, Model, Scenario, Setting, Timing};
 use synod_state::StateMachine;
 use synod_storage::MemoryDisk;
+use synod_testkit::adversary::ClientAdversary;
+use synod_testkit::chooser::Chooser;
 
 /// The longest delay of a message after everything healed, in microseconds.
 const DELAY_MAX: u64 = 1_000;

@@ -8,9 +8,9 @@ use crate::store::Store;
 use bytes::Bytes;
 use std::fmt;
 use std::sync::Arc;
-use synod_kernel::chooser::Chooser;
 use synod_sim::{Agent, Model, Options};
 use synod_state::StateMachine;
+use synod_testkit::chooser::Chooser;
 
 /// A service under test: how a replica makes it, what its clients ask, and which results are right.
 pub trait ServiceUnderTest: Send + Sync + 'static {

@@ -7,14 +7,14 @@ use crate::service::{NamedService, ServiceUnderTest};
 use std::sync::{Arc, LazyLock};
 use synod_attacks::Attacker;
 use synod_kernel::Membership;
-use synod_kernel::adversary::Honest;
-use synod_kernel::chooser::{Chooser, Seeded};
 use synod_kernel::descriptor::{DescriptorError, Parameters};
 use synod_protocols::pbft::HISTORY_BYTES;
 use synod_sim::draw::pick;
 use synod_sim::options::{Lower, Number, NumberError, SECOND};
 use synod_sim::run::{run_and_tell, run_with};
 use synod_sim::{Options, Report, Rule, Scenario, TranscriptText};
+use synod_testkit::adversary::Honest;
+use synod_testkit::chooser::{Chooser, Seeded};
 
 /// How long a run goes on after everything healed if there are too many faulty replicas, in microseconds.
 const BUDGET_BEYOND: u64 = 10 * SECOND;

@@ -4,12 +4,12 @@ use crate::service::ServiceUnderTest;
 use bytes::Bytes;
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use synod_kernel::chooser::Chooser;
 use synod_kernel::{Encode, Request, Seq};
 use synod_kv::{Answer, Expected, KeyValue, KeyValueStore, Operation, Revision};
 use synod_sim::Model;
 use synod_sim::draw::{between, pick};
 use synod_state::StateMachine;
+use synod_testkit::chooser::Chooser;
 
 /// The key-value store of the crate `kv`, used by clients that write few keys and all kinds of operations.
 #[derive(Clone, Copy, Debug)]

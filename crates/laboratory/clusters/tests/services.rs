@@ -8,9 +8,9 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::SystemTime;
 use synod_clusters::draw::between;
 use synod_clusters::{Alone, Attack, Model, Protocol, Report, Rule, ServiceUnderTest, Setup};
-use synod_kernel::chooser::{Chooser, Seeded};
 use synod_sim::panics;
 use synod_state::{Context, Space, StateMachine};
+use synod_testkit::chooser::{Chooser, Seeded};
 
 /// Accounts of the bank, and what each has at first.
 const ACCOUNTS: u8 = 4;

@@ -1,6 +1,6 @@
 //! Draws every decision of a run from its seed.
 
-use synod_kernel::chooser::{Chooser, Seeded};
+use synod_testkit::chooser::{Chooser, Seeded};
 
 /// The source of all decisions.
 pub(crate) struct Dice(Seeded);

@@ -8,18 +8,18 @@ use std::sync::Arc;
 use std::time::Duration;
 use synod_attacks::Attack;
 use synod_driver::{Driver, Recovered, Start};
-use synod_kernel::adversary::{ByzantineReplicas, Corrupted};
 use synod_kernel::codec::decode_own;
 use synod_kernel::descriptor::Cluster;
 use synod_kernel::gate::LogCommand;
 use synod_kernel::process::{Binding, Memory, Question};
 use synod_kernel::signature::Author;
-use synod_kernel::symbolic::Referee;
 use synod_kernel::{
     Address, ClientId, Completion, Decode, Digest, Effect, Encode, Input, Message, Outbox, Process, Protocol,
     ReplicaId, Reply, Request, Scope, Seq, Signer, Status, Target, Task, Unverified,
 };
 use synod_protocols::{byzantine_paxos, paxos, pbft};
+use synod_testkit::adversary::{ByzantineReplicas, Corrupted};
+use synod_testkit::symbolic::Referee;
 
 /// What can happen to an instance. Sequence numbers are those of the cluster.
 pub(crate) enum Stimulus {

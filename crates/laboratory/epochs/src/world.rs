@@ -28,9 +28,9 @@ use operators::Operators;
 use std::collections::{BTreeMap, VecDeque};
 use std::panic::{self, AssertUnwindSafe};
 use synod_kernel::change::{Chain, Successor};
-use synod_kernel::symbolic::Referee;
 use synod_kernel::{ClientId, Faults, Membership};
 use synod_state::client::ClientTimer;
+use synod_testkit::symbolic::Referee;
 
 /// Virtual time is counted in microseconds.
 const MILLISECOND: u64 = 1_000;

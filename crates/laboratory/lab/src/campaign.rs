@@ -14,8 +14,8 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};
 use std::thread;
 use synod_kernel::Membership;
-use synod_kernel::chooser::{Chooser, Seeded};
 use synod_sim::panics;
+use synod_testkit::chooser::{Chooser, Seeded};
 
 /// One in this many seeds runs the larger cluster, if there is one.
 const LARGER: usize = 4;

@@ -13,11 +13,11 @@ use crate::trace::Trace;
 use crate::verdict::Verdict;
 use std::collections::BTreeSet;
 use std::ops::Range;
-use synod_kernel::chooser::{Fit, Seeded};
 use synod_kernel::{Membership, ReplicaId};
 use synod_sim::options::{MILLISECOND, SECOND};
 use synod_sim::transcript::BROKEN;
 use synod_sim::{Report, Rule, panics};
+use synod_testkit::chooser::{Fit, Seeded};
 
 /// Candidates that are tried to shorten a run, at most.
 const ATTEMPTS_MAX: u64 = 1_500;

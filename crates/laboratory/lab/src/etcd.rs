@@ -15,11 +15,11 @@ use checker::Checker;
 use std::sync::Arc;
 use synod_clusters::{Agent, Clocks, Model, Options, ServiceUnderTest};
 use synod_etcd::{Answer, Error, EtcdStore, KeyRange, Leases, Level, Levels, Operation, Request};
-use synod_kernel::chooser::Chooser;
 use synod_kernel::{ClientId, Digest, Encode, Membership};
 use synod_sim::agent::agent_id;
 use synod_sim::options::{MILLISECOND, SECOND};
 use synod_state::{Context, Space, StateMachine};
+use synod_testkit::chooser::Chooser;
 use watch::Watch;
 
 /// Bytes that the state may take: no run has so many.

@@ -4,7 +4,7 @@
 use crate::attack::Attack;
 use crate::protocol::Protocol;
 use crate::setup::Setup;
-use synod_kernel::chooser::{Chooser, Given};
+use synod_testkit::chooser::{Chooser, Given};
 
 /// The number of setups to choose from. They are drawn, so that sizes and faults suit each other.
 const SETUPS: usize = 1 << 16;

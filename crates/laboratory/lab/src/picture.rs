@@ -4,12 +4,12 @@ use crate::setup::{Setup, Stage};
 use crate::trace::{Trace, rules};
 use std::ops::ControlFlow;
 use std::time::{Duration, Instant};
-use synod_kernel::chooser::{Fit, Replaying};
 use synod_sim::run::drive;
 use synod_sim::transcript::Recorder;
 pub use synod_sim::transcript::{Arrow, Broken, Recording, Standing, Step};
 use synod_sim::world::World;
 use synod_sim::{Scenario, Violation, panics};
+use synod_testkit::chooser::{Fit, Replaying};
 
 /// Replicas in a picture, at most, and clients.
 pub const LANES_MAX: usize = 13;

@@ -12,9 +12,9 @@ use crate::campaign::Next;
 use crate::setup::Setup;
 use crate::trace::{Outcome, Trace, rules};
 use std::fmt;
-use synod_kernel::chooser::{Choice, Chooser, Fit, Recording, Replaying};
 use synod_sim::options::{Lower, Number};
 use synod_sim::{Report, Rule, panics};
+use synod_testkit::chooser::{Choice, Chooser, Fit, Recording, Replaying};
 
 /// Candidates that are tried, at most.
 pub const ATTEMPTS_MAX: u64 = 20_000;

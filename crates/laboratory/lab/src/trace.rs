@@ -10,9 +10,9 @@ mod write;
 pub use error::{Problem, TraceError};
 
 use crate::setup::Setup;
-use synod_kernel::chooser::{Choice, Chooser, Divergence, Fit, Recording, Replaying};
 use synod_sim::transcript::EVENTS;
 use synod_sim::{Report, Rule, TranscriptText, panics};
+use synod_testkit::chooser::{Choice, Chooser, Divergence, Fit, Recording, Replaying};
 
 /// The version of the format.
 pub const VERSION: u32 = 1;

@@ -5,9 +5,9 @@ use crate::attack::Attack;
 use crate::protocol::STABLE_CHECKPOINT;
 use crate::setup::Setup;
 use std::fmt;
-use synod_kernel::chooser::{Chooser, Seeded};
 use synod_sim::options::OPERATIONS_MIN;
 use synod_sim::{Count, Report, Rule};
+use synod_testkit::chooser::{Chooser, Seeded};
 
 /// One in this many seeds is run twice.
 const TWICE: usize = 100;

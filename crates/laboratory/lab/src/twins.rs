@@ -48,12 +48,12 @@ use crate::trial::{Trial, run_twice};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeSet, VecDeque};
 use std::num::NonZero;
-use synod_kernel::adversary::Parting;
-use synod_kernel::chooser::{Chooser, Seeded};
 use synod_kernel::descriptor::Parameters;
 use synod_protocols::pbft::HISTORY_BYTES;
 use synod_sim::options::{Faults, Load, MILLISECOND, Network, Rounds, SECOND, Speed};
 use synod_sim::{Count, Options};
+use synod_testkit::adversary::Parting;
+use synod_testkit::chooser::{Chooser, Seeded};
 
 /// The attack of every scenario.
 const ATTACK: &str = "twins";

@@ -2,7 +2,7 @@
 
 use std::fs;
 use std::path::Path;
-use synod_kernel::chooser::{Chooser, Seeded};
+use synod_testkit::chooser::{Chooser, Seeded};
 
 /// How often each input is damaged.
 const ROUNDS: usize = 2;

@@ -6,13 +6,13 @@ use synod_attacks::paxos as on_paxos;
 use synod_attacks::pbft::catalogue_of as pbft_attacks;
 use synod_attacks::{Attack, Attacker};
 use synod_folders::ReplicaFolder;
-use synod_kernel::adversary::{ByzantineReplicas, Corrupted};
 use synod_kernel::descriptor::Cluster;
 use synod_kernel::{Process, Protocol, ReplicaId, Signer, frozen};
 use synod_node::{Instance, OneService, ReplicaOptions, RunError, Services, Shutdown, run_member};
 use synod_protocols::guard::Stance;
 use synod_replica as run;
 use synod_state::StateMachine;
+use synod_testkit::adversary::{ByzantineReplicas, Corrupted};
 
 /// How a replica behaves.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -3,8 +3,8 @@
 
 use bytes::Bytes;
 use std::collections::BTreeSet;
-use synod_kernel::chooser::Chooser;
 use synod_kernel::{ClientId, Digest, ReplicaId, RequestKey};
+use synod_testkit::chooser::Chooser;
 
 /// A client that decides by the time and by the answers that it got what it asks next.
 pub trait Agent {

@@ -3,7 +3,7 @@
 //! Answer 0 always stands for the choice that causes the fewest faults. So ranges and lists begin with what harms
 //! least.
 
-use synod_kernel::chooser::Chooser;
+use synod_testkit::chooser::Chooser;
 
 /// A number from `low` to `high`, both included. `low` if the range is empty.
 pub fn between(choose: &mut dyn Chooser, question: &'static str, low: u64, high: u64) -> u64 {

@@ -11,8 +11,8 @@ pub use numbers::{ADDED_LATER, Lower, Number, NumberError, TIME_MAX};
 
 use crate::checkers::liars;
 use crate::draw::{between, chance, pick};
-use synod_kernel::chooser::{Chooser, Seeded};
 use synod_kernel::{Membership, ReplicaId};
+use synod_testkit::chooser::{Chooser, Seeded};
 
 /// One second of virtual time.
 pub const SECOND: u64 = 1_000_000;

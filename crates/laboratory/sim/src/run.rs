@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::ops::ControlFlow;
 use synod_kernel::ReplicaId;
-use synod_kernel::chooser::{Chooser, Seeded};
+use synod_testkit::chooser::{Chooser, Seeded};
 
 /// Events of one run, at most: about a thousand times what most runs need. A run with more counts as one
 /// that does not finish: time stands still, or somebody repeats itself forever.

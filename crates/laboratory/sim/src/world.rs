@@ -56,13 +56,13 @@ use node::{Body, Honest, Node};
 use redelivery::Heard;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
-use synod_kernel::adversary::ByzantineReplicas;
-use synod_kernel::chooser::Chooser;
 use synod_kernel::process::{Message, Outbox, Process};
 use synod_kernel::signature::{Author, KnownGood};
-use synod_kernel::symbolic::Referee;
 use synod_kernel::{ClientId, Digest, Domain, Epoch, ReplicaId, Scope, Signer};
 use synod_storage::MemoryDisk;
+use synod_testkit::adversary::ByzantineReplicas;
+use synod_testkit::chooser::Chooser;
+use synod_testkit::symbolic::Referee;
 
 /// Signatures that are remembered as valid: few enough that some are forgotten.
 const SIGNATURES_REMEMBERED: usize = 1000;

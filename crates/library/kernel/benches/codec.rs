@@ -8,11 +8,11 @@ use bytes::Bytes;
 use criterion::{Criterion, Throughput, criterion_group, criterion_main};
 use std::hint::black_box;
 use synod_kernel::signature::Author;
-use synod_kernel::symbolic::Referee;
 use synod_kernel::{
     Batch, ClientId, Digest, Domain, Encode, Epoch, Faults, Membership, Request, RequestId, Scope, SessionId,
     Unverified,
 };
+use synod_testkit::symbolic::Referee;
 
 const CLIENT: ClientId = ClientId::new([7; 32]);
 

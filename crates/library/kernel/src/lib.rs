@@ -12,10 +12,8 @@
 
 extern crate alloc;
 
-pub mod adversary;
 pub mod certificate;
 pub mod change;
-pub mod chooser;
 pub mod codec;
 pub mod descriptor;
 pub mod digest;
@@ -31,10 +29,15 @@ pub mod reply;
 pub mod request;
 pub mod signature;
 pub mod statement;
-pub mod symbolic;
 
 #[cfg(test)]
 mod fixture;
+#[cfg(test)]
+mod testkit;
+#[cfg(test)]
+use testkit::{adversary, chooser, symbolic};
+#[cfg(test)]
+extern crate self as synod_kernel;
 
 pub use certificate::{Certificate, Equivocation, Strong, Tally, Threshold, Weak};
 pub use codec::{Decode, Encode, Malformed, Reader, Scope, Unverified, Writer};

@@ -116,7 +116,7 @@ pub trait Process: Clone + Debug + Hash + Send + 'static {
     }
 
     /// Whether its vows bind it, so that the [`Gate`](crate::gate::Gate) lets none leave unrecorded. Only a
-    /// [`Corrupted`](crate::adversary::Corrupted) replica says no: it could not start again from a log of its lies.
+    /// corrupted replica says no: it could not start again from a log of its lies.
     fn keeps_vows() -> bool {
         true
     }

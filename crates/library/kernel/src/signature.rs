@@ -5,7 +5,7 @@
 //! the message: a [`Check`] names an [`Author`], and the verifier alone knows that author's key.
 //!
 //! Two schemes exist: real Ed25519 in [`ed25519`](crate::ed25519), and a symbolic one for simulation in
-//! [`symbolic`](crate::symbolic). Neither lets anyone sign for another.
+//! the crate `synod-testkit`. Neither lets anyone sign for another.
 
 mod known;
 

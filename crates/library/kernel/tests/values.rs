@@ -5,18 +5,18 @@ use std::cmp::Ordering;
 use std::collections::HashSet;
 use std::hash::{BuildHasher, RandomState};
 use std::sync::Arc;
-use synod_kernel::chooser::{CHOICES_MAX, Choice, Chooser, Label, Recording, Seeded};
 use synod_kernel::descriptor::Parameters;
 use synod_kernel::ed25519::BadKey;
 use synod_kernel::frame::Foreign;
 use synod_kernel::reply::AnswerRoot;
 use synod_kernel::request::RequestError;
 use synod_kernel::signature::{Author, Invalid};
-use synod_kernel::symbolic::Referee;
 use synod_kernel::{
     Address, Batch, ClientId, Decode, Digest, Domain, Encode, Epoch, Faults, Kind, Malformed, Membership, Protocol,
     Reader, ReplicaId, Request, RequestId, Scope, SessionId, Statement, Writer,
 };
+use synod_testkit::chooser::{CHOICES_MAX, Choice, Chooser, Label, Recording, Seeded};
+use synod_testkit::symbolic::Referee;
 
 const CLIENT: ClientId = ClientId::new([0xAB; 32]);
 

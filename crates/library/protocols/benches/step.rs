@@ -11,12 +11,12 @@ use std::sync::Arc;
 use synod_kernel::descriptor::Parameters;
 use synod_kernel::ed25519::{Ed25519Signer, SecretKey};
 use synod_kernel::signature::Author;
-use synod_kernel::symbolic::Referee;
 use synod_kernel::{
     Address, Batch, ClientId, Digest, Domain, Effect, Epoch, Faults, Input, Membership, Message, Outbox, Process,
     ReplicaId, Request, RequestId, Scope, Seq, SessionId, Signed, Signer, Task, View,
 };
 use synod_protocols::pbft::{Commit, Config, PrePrepare, Prepare, Replica, Vow};
+use synod_testkit::symbolic::Referee;
 use zeroize::Zeroizing;
 
 const CLIENT: ClientId = ClientId::new([7; 32]);

@@ -7,10 +7,10 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use synod_kernel::process::Executed;
 use synod_kernel::signature::Author;
-use synod_kernel::symbolic::{Referee, SymbolicSigner};
 use synod_kernel::{
     Batch, ClientId, Digest, Domain, Epoch, Faults, Membership, ReplicaId, Request, RequestId, Scope, Seq, SessionId,
 };
+use synod_testkit::symbolic::{Referee, SymbolicSigner};
 
 pub(crate) const ALICE: ClientId = ClientId::new([0xa1; 32]);
 pub(crate) const BOB: ClientId = ClientId::new([0xb0; 32]);

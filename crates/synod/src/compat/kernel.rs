@@ -10,7 +10,7 @@ pub use synod_kernel::{
 };
 
 pub mod adversary {
-    pub use synod_kernel::adversary::{
+    pub use synod_testkit::adversary::{
         Adversary, ByzantineReplicas as Puppets, ClientAdversary, Corrupted, Honest, Letter, Parting, Sent, Turn,
     };
 }
@@ -20,7 +20,7 @@ pub mod certificate {
 }
 
 pub mod chooser {
-    pub use synod_kernel::chooser::{
+    pub use synod_testkit::chooser::{
         CHOICES_MAX, Choice, Chooser, Divergence, Fit, Given, Label, Recording, Replaying, Seeded,
     };
 }
@@ -98,5 +98,5 @@ pub mod statement {
 }
 
 pub mod symbolic {
-    pub use synod_kernel::symbolic::{Referee, SymbolicSigner};
+    pub use synod_testkit::symbolic::{Referee, SymbolicSigner};
 }

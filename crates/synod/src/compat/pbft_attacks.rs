@@ -6,10 +6,10 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use synod_attacks::{Attack, Attacker, pbft};
-use synod_kernel::adversary::{Adversary, ByzantineReplicas, ClientAdversary, Letter, Parting, Sent, Turn};
-use synod_kernel::chooser::Chooser;
 use synod_kernel::{Address, Batch, Domain, Input, Membership, Message, Outbox, ReplicaId, Seq, Signer, View};
 use synod_protocols::pbft::Replica as Successor;
+use synod_testkit::adversary::{Adversary, ByzantineReplicas, ClientAdversary, Letter, Parting, Sent, Turn};
+use synod_testkit::chooser::Chooser;
 
 fn grown(byzantine: &ByzantineReplicas<Replica>) -> ByzantineReplicas<Successor> {
     byzantine.map(|replica| replica.0.clone())

@@ -12,9 +12,9 @@ use std::time::{Duration, Instant};
 use std::{env, thread};
 use synod_clusters::{Attack, Options, Report, Rule, ServiceUnderTest, Setup, TranscriptText};
 use synod_kernel::Membership;
-use synod_kernel::chooser::Seeded;
 use synod_kernel::frozen::Protocol;
 use synod_state::Space;
+use synod_testkit::chooser::Seeded;
 
 /// Clusters that are simulated unless a test asks for another number.
 const SEEDS: u64 = 20;

@@ -10,8 +10,8 @@ use bytes::Bytes;
 use std::fmt::Debug;
 use std::sync::Arc;
 use synod_clusters::{Agent, Alone, Clocks, Model, Options, ServiceUnderTest, client_id};
-use synod_kernel::chooser::Chooser;
 use synod_state::{Context, Space, StateMachine};
+use synod_testkit::chooser::Chooser;
 
 /// Draws the operations of a simulation. The seed decides what comes.
 pub struct Random<'a> {

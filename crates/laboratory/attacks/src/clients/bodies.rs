@@ -7,8 +7,8 @@ use super::numbers::Numbers;
 use crate::description::{Description, Protocols};
 use alloc::vec;
 use alloc::vec::Vec;
-use synod_kernel::adversary::{ClientAdversary, Sent, Turn};
-use synod_kernel::chooser::Chooser;
+use synod_testkit::adversary::{ClientAdversary, Sent, Turn};
+use synod_testkit::chooser::Chooser;
 
 pub(crate) const DESCRIPTION: Description = Description {
     name: "two-bodies",

@@ -10,7 +10,7 @@ use super::old::{self, OldRequests};
 use crate::description::Description;
 use alloc::boxed::Box;
 use core::fmt;
-use synod_kernel::adversary::ClientAdversary;
+use synod_testkit::adversary::ClientAdversary;
 
 /// An attack of lying clients. It works on every protocol.
 #[derive(Clone, Copy)]

@@ -9,8 +9,8 @@ use crate::description::{Description, Protocols};
 use crate::strings::once_in;
 use alloc::vec::Vec;
 use synod_kernel::Request;
-use synod_kernel::adversary::{ClientAdversary, Sent, Turn};
-use synod_kernel::chooser::Chooser;
+use synod_testkit::adversary::{ClientAdversary, Sent, Turn};
+use synod_testkit::chooser::Chooser;
 
 pub(crate) const DESCRIPTION: Description = Description {
     name: "flood",

@@ -3,9 +3,9 @@
 
 use crate::description::{Description, Protocols};
 use alloc::vec::Vec;
-use synod_kernel::adversary::{ClientAdversary, Sent, Turn};
-use synod_kernel::chooser::Chooser;
 use synod_kernel::{RequestId, SessionId};
+use synod_testkit::adversary::{ClientAdversary, Sent, Turn};
+use synod_testkit::chooser::Chooser;
 
 pub(crate) const DESCRIPTION: Description = Description {
     name: "wild-ids",

@@ -1,8 +1,8 @@
 //! Valid session and request numbers, for attacks that lie about something else.
 
 use alloc::collections::BTreeMap;
-use synod_kernel::adversary::Turn;
 use synod_kernel::{ClientId, Request, RequestId, SessionId};
+use synod_testkit::adversary::Turn;
 
 /// Requests in a session: this many are accepted even if earlier ones were not executed.
 const OF_SESSION: u64 = 64;

@@ -5,9 +5,9 @@ use crate::description::{Description, Protocols};
 use crate::strings::{any, keep, once_in};
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
-use synod_kernel::adversary::{ClientAdversary, Sent, Turn};
-use synod_kernel::chooser::Chooser;
 use synod_kernel::{ClientId, Request};
+use synod_testkit::adversary::{ClientAdversary, Sent, Turn};
+use synod_testkit::chooser::Chooser;
 
 pub(crate) const DESCRIPTION: Description = Description {
     name: "old-requests",

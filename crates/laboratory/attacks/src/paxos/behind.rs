@@ -3,11 +3,11 @@
 //! Guarded replicas accept only signed messages in their own format. The guard of the corrupted replica produces them:
 //! it believes everything, and does not reveal what it can prove.
 
-use synod_kernel::adversary::{Adversary, ByzantineReplicas};
-use synod_kernel::chooser::Chooser;
 use synod_kernel::{Effect, Input, Message, Outbox, ReplicaId};
 use synod_protocols::guard::{Guarded, Hint};
 use synod_protocols::paxos::Replica;
+use synod_testkit::adversary::{Adversary, ByzantineReplicas};
+use synod_testkit::chooser::Chooser;
 
 /// An attack on Paxos, translated for guarded replicas.
 #[derive(Clone, Debug, Hash)]

@@ -12,9 +12,9 @@ use crate::description::{Description, Protocols};
 use crate::replies::{self, LyingReplies};
 use alloc::vec;
 use alloc::vec::Vec;
-use synod_kernel::adversary::Adversary;
 use synod_protocols::guard::Guarded;
 use synod_protocols::paxos::Replica;
+use synod_testkit::adversary::Adversary;
 
 /// The name of the protocol in descriptions.
 pub const NAME: &str = "paxos";

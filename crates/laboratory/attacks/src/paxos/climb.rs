@@ -6,10 +6,10 @@
 
 use super::catalogue::HERE;
 use crate::description::Description;
-use synod_kernel::adversary::{Adversary, ByzantineReplicas};
-use synod_kernel::chooser::Chooser;
 use synod_kernel::{Input, Message, Outbox, ReplicaId, Target};
 use synod_protocols::paxos::{Ballot, Hint, Replica, Vow};
+use synod_testkit::adversary::{Adversary, ByzantineReplicas};
+use synod_testkit::chooser::Chooser;
 
 pub(super) const DESCRIPTION: Description = Description {
     name: "climb",

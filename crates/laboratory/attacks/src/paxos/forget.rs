@@ -9,10 +9,10 @@ use super::catalogue::HERE;
 use crate::description::Description;
 use crate::strings::wishes;
 use alloc::vec::Vec;
-use synod_kernel::adversary::{Adversary, ByzantineReplicas};
-use synod_kernel::chooser::Chooser;
 use synod_kernel::{Effect, Input, Message, Outbox, Record, ReplicaId, Target};
 use synod_protocols::paxos::{Accepted, Hint, Promise, Replica, Vow};
+use synod_testkit::adversary::{Adversary, ByzantineReplicas};
+use synod_testkit::chooser::Chooser;
 
 pub(super) const DESCRIPTION_HIDE: Description = Description {
     name: "hide-votes",

@@ -8,10 +8,10 @@
 use super::catalogue::HERE;
 use super::forget::promise_otherwise;
 use crate::description::Description;
-use synod_kernel::adversary::{Adversary, ByzantineReplicas};
-use synod_kernel::chooser::Chooser;
 use synod_kernel::{Batch, Input, Outbox, ReplicaId, Seq};
 use synod_protocols::paxos::{Accepted, Ballot, Promise, Replica};
+use synod_testkit::adversary::{Adversary, ByzantineReplicas};
+use synod_testkit::chooser::Chooser;
 
 pub(super) const DESCRIPTION: Description = Description {
     name: "invent-votes",

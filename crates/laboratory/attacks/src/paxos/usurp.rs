@@ -10,10 +10,10 @@ use crate::description::Description;
 use crate::material::Material;
 use crate::strings::wishes;
 use alloc::vec::Vec;
-use synod_kernel::adversary::{Adversary, ByzantineReplicas};
-use synod_kernel::chooser::Chooser;
 use synod_kernel::{Effect, Input, Message, Outbox, ReplicaId, Target};
 use synod_protocols::paxos::{Accepted, Chosen, Hint, Replica, Rule};
+use synod_testkit::adversary::{Adversary, ByzantineReplicas};
+use synod_testkit::chooser::Chooser;
 
 pub(super) const DESCRIPTION_OWN: Description = Description {
     name: "own-value",

@@ -9,10 +9,10 @@ use super::forge::{overhear, proposal};
 use crate::description::Description;
 use crate::strings::{any, wishes};
 use alloc::vec::Vec;
-use synod_kernel::adversary::{Adversary, ByzantineReplicas};
-use synod_kernel::chooser::Chooser;
 use synod_kernel::{Batch, Effect, Input, Message, Outbox, ReplicaId, Request};
 use synod_protocols::pbft::{Prepare, Replica, Vow};
+use synod_testkit::adversary::{Adversary, ByzantineReplicas};
+use synod_testkit::chooser::Chooser;
 
 pub(super) const DESCRIPTION: Description = Description {
     name: "odd-batches",

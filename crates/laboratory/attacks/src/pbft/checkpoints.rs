@@ -8,10 +8,10 @@ use super::catalogue::HERE;
 use super::forge::{sign, tell};
 use crate::description::Description;
 use crate::strings::{once_in, receivers, wishes};
-use synod_kernel::adversary::{Adversary, ByzantineReplicas};
-use synod_kernel::chooser::Chooser;
 use synod_kernel::{Digest, Effect, Input, Message, Outbox, ReplicaId, Seq};
 use synod_protocols::pbft::{Checkpoint, Replica, Vow};
+use synod_testkit::adversary::{Adversary, ByzantineReplicas};
+use synod_testkit::chooser::Chooser;
 
 pub(super) const DESCRIPTION: Description = Description {
     name: "false-checkpoints",

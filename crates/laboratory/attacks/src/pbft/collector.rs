@@ -5,10 +5,10 @@
 use crate::description::{Description, Protocols};
 use crate::strings::{receivers, say, wishes};
 use alloc::collections::BTreeSet;
-use synod_kernel::adversary::{Adversary, ByzantineReplicas};
-use synod_kernel::chooser::Chooser;
 use synod_kernel::{Effect, Input, Message, Outbox, Protocol, ReplicaId};
 use synod_protocols::pbft::{Hint, Replica};
+use synod_testkit::adversary::{Adversary, ByzantineReplicas};
+use synod_testkit::chooser::Chooser;
 
 pub(super) const DESCRIPTION: Description = Description {
     name: "withhold-certificates",

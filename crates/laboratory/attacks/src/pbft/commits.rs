@@ -7,10 +7,10 @@ use super::catalogue::HERE;
 use super::forge::sign;
 use crate::description::Description;
 use crate::strings::wishes;
-use synod_kernel::adversary::{Adversary, ByzantineReplicas};
-use synod_kernel::chooser::Chooser;
 use synod_kernel::{Digest, Effect, Input, Message, Outbox, ReplicaId};
 use synod_protocols::pbft::{Commit, Replica, Vow};
+use synod_testkit::adversary::{Adversary, ByzantineReplicas};
+use synod_testkit::chooser::Chooser;
 
 pub(super) const DESCRIPTION: Description = Description {
     name: "double-commit",

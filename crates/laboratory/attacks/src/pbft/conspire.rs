@@ -16,10 +16,10 @@ use crate::strings::{once_in, victim};
 use alloc::collections::BTreeMap;
 use alloc::vec;
 use alloc::vec::Vec;
-use synod_kernel::adversary::{Adversary, ByzantineReplicas, ClientAdversary, Sent, Turn};
-use synod_kernel::chooser::Chooser;
 use synod_kernel::{Batch, ClientId, Input, Outbox, ReplicaId};
 use synod_protocols::pbft::Replica;
+use synod_testkit::adversary::{Adversary, ByzantineReplicas, ClientAdversary, Sent, Turn};
+use synod_testkit::chooser::Chooser;
 
 /// The attack that needs lying clients, too. They take part in every run of it that can have any.
 pub const CONSPIRE: &str = "conspire";

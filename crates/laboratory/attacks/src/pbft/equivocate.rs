@@ -11,10 +11,10 @@ use crate::description::Description;
 use crate::material::Material;
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
-use synod_kernel::adversary::{Adversary, ByzantineReplicas};
-use synod_kernel::chooser::Chooser;
 use synod_kernel::{Batch, Effect, Input, Message, Outbox, Record, ReplicaId, Seq, Signed, Target, View};
 use synod_protocols::pbft::{Commit, PrePrepare, Prepare, Replica, Vow};
+use synod_testkit::adversary::{Adversary, ByzantineReplicas};
+use synod_testkit::chooser::Chooser;
 
 pub(super) const DESCRIPTION: Description = Description {
     name: "equivocate",

@@ -8,10 +8,10 @@ use super::forge::sign;
 use crate::description::Description;
 use crate::strings::wishes;
 use alloc::vec::Vec;
-use synod_kernel::adversary::{Adversary, ByzantineReplicas};
-use synod_kernel::chooser::Chooser;
 use synod_kernel::{Effect, Input, Message, Outbox, ReplicaId, Target};
 use synod_protocols::pbft::{Hint, Inquiry, Replica, Suspect, Timer, Vow};
+use synod_testkit::adversary::{Adversary, ByzantineReplicas};
+use synod_testkit::chooser::Chooser;
 
 pub(super) const DESCRIPTION: Description = Description {
     name: "ask-for-views",

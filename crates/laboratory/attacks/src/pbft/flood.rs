@@ -7,10 +7,10 @@ use super::catalogue::HERE;
 use super::forge::{sign, tell};
 use crate::description::Description;
 use crate::strings::victim;
-use synod_kernel::adversary::{Adversary, ByzantineReplicas};
-use synod_kernel::chooser::Chooser;
 use synod_kernel::{Digest, Input, Outbox, ReplicaId, Seq};
 use synod_protocols::pbft::{Commit, Replica, Vow};
+use synod_testkit::adversary::{Adversary, ByzantineReplicas};
+use synod_testkit::chooser::Chooser;
 
 pub(super) const DESCRIPTION: Description = Description {
     name: "flood-later-views",

@@ -3,14 +3,14 @@
 use crate::strings::{any, keep, once_in, say};
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
-use synod_kernel::adversary::ByzantineReplicas;
-use synod_kernel::chooser::Chooser;
 use synod_kernel::{
     Batch, Digest, Effect, Input, Message, Outbox, ReplicaId, Request, Seq, Signed, Statement, Target, View,
 };
 use synod_protocols::pbft::{
     Commit, Hint, JustifiedViewChange, NewView, PrePrepare, Prepare, Replica, Suspect, ViewChange, Vow,
 };
+use synod_testkit::adversary::ByzantineReplicas;
+use synod_testkit::chooser::Chooser;
 
 /// Requests remembered to make batches of, at most.
 const REQUESTS_MAX: usize = 64;

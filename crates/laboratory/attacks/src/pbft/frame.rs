@@ -11,10 +11,10 @@ use super::forge::{hint, proposal, tell};
 use crate::description::Description;
 use crate::strings::{any, keep, once_in, victim};
 use alloc::vec::Vec;
-use synod_kernel::adversary::{Adversary, ByzantineReplicas};
-use synod_kernel::chooser::Chooser;
 use synod_kernel::{Input, Message, Outbox, ReplicaId};
 use synod_protocols::pbft::{Hint, Prepare, Replica, Vow};
+use synod_testkit::adversary::{Adversary, ByzantineReplicas};
+use synod_testkit::chooser::Chooser;
 
 pub(super) const DESCRIPTION: Description = Description {
     name: "frame",

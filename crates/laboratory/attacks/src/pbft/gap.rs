@@ -9,10 +9,10 @@ use super::forge::proposal;
 use crate::description::Description;
 use crate::strings::wishes;
 use alloc::collections::BTreeMap;
-use synod_kernel::adversary::{Adversary, ByzantineReplicas};
-use synod_kernel::chooser::Chooser;
 use synod_kernel::{Effect, Input, Message, Outbox, ReplicaId, Target, View};
 use synod_protocols::pbft::{PrePrepare, Replica, Timer, Vow};
+use synod_testkit::adversary::{Adversary, ByzantineReplicas};
+use synod_testkit::chooser::Chooser;
 
 pub(super) const DESCRIPTION: Description = Description {
     name: "leave-gap",

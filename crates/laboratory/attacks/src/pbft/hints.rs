@@ -9,10 +9,10 @@ use crate::description::Description;
 use crate::strings::{any, once_in, receivers, wishes};
 use alloc::vec;
 use alloc::vec::Vec;
-use synod_kernel::adversary::{Adversary, ByzantineReplicas};
-use synod_kernel::chooser::Chooser;
 use synod_kernel::{Batch, Effect, Input, Message, Outbox, ReplicaId, Request, Seq, View};
 use synod_protocols::pbft::{Hint, Inquiry, Members, Progress, Replica};
+use synod_testkit::adversary::{Adversary, ByzantineReplicas};
+use synod_testkit::chooser::Chooser;
 
 pub(super) const DESCRIPTION: Description = Description {
     name: "false-hints",

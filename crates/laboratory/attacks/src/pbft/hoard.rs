@@ -11,11 +11,11 @@ use crate::description::Description;
 use crate::strings::{once_in, victim};
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
-use synod_kernel::adversary::{Adversary, ByzantineReplicas};
 use synod_kernel::certificate::Weak;
-use synod_kernel::chooser::Chooser;
 use synod_kernel::{Input, Message, Outbox, ReplicaId, Signed, Tally, View};
 use synod_protocols::pbft::{Hint, JustifiedViewChange, Replica, Suspect, ViewChange, Vow};
+use synod_testkit::adversary::{Adversary, ByzantineReplicas};
+use synod_testkit::chooser::Chooser;
 
 pub(super) const DESCRIPTION: Description = Description {
     name: "hoard-suspicions",

@@ -10,13 +10,13 @@ use super::forge::sign;
 use crate::description::Description;
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
-use synod_kernel::adversary::{Adversary, ByzantineReplicas};
-use synod_kernel::chooser::Chooser;
 use synod_kernel::codec::decode_own;
 use synod_kernel::descriptor::MAX_WINDOW;
 use synod_kernel::signature::Signature;
 use synod_kernel::{Batch, Digest, Encode, Input, Message, Outbox, ReplicaId, Scope, Signed, Target, Writer};
 use synod_protocols::pbft::{Commit, Hint, Prepare, Replica, Vow};
+use synod_testkit::adversary::{Adversary, ByzantineReplicas};
+use synod_testkit::chooser::Chooser;
 
 pub(super) const DESCRIPTION: Description = Description {
     name: "other-kinds",

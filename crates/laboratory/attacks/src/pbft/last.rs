@@ -9,15 +9,15 @@ use super::forge::{hint, sign, tell};
 use crate::description::Description;
 use crate::strings::once_in;
 use alloc::vec::Vec;
-use synod_kernel::adversary::{Adversary, ByzantineReplicas};
 use synod_kernel::certificate::Weak;
-use synod_kernel::chooser::Chooser;
 use synod_kernel::codec::decode_own;
 use synod_kernel::descriptor::MAX_WINDOW;
 use synod_kernel::{Certificate, Digest, Encode, Input, Message, Outbox, ReplicaId, Scope, Seq, View, Writer};
 use synod_protocols::pbft::{
     Checkpoint, Commit, Hint, JustifiedViewChange, Prepare, Progress, Replica, Suspect, ViewChange, Vow,
 };
+use synod_testkit::adversary::{Adversary, ByzantineReplicas};
+use synod_testkit::chooser::Chooser;
 
 pub(super) const DESCRIPTION: Description = Description {
     name: "last-numbers",

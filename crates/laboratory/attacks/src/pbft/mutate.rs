@@ -12,12 +12,12 @@ use super::forge::{ViewChanges, sign, subject};
 use crate::description::Description;
 use crate::strings::{any, keep, once_in, receivers, say, victim, wishes};
 use alloc::vec::Vec;
-use synod_kernel::adversary::{Adversary, ByzantineReplicas};
-use synod_kernel::chooser::Chooser;
 use synod_kernel::{Certificate, Digest, Effect, Input, Message, Outbox, ReplicaId, Seq, Signed, View};
 use synod_protocols::pbft::{
     Checkpoint, Commit, Hint, JustifiedViewChange, PrePrepare, Prepare, Replica, Suspect, ViewChange, Vow,
 };
+use synod_testkit::adversary::{Adversary, ByzantineReplicas};
+use synod_testkit::chooser::Chooser;
 
 pub(super) const DESCRIPTION_NUDGE: Description = Description {
     name: "nudge",

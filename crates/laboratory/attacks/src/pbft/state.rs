@@ -10,11 +10,11 @@ use crate::description::Description;
 use crate::strings::{any, keep, once_in, receivers, wishes};
 use alloc::vec::Vec;
 use bytes::Bytes;
-use synod_kernel::adversary::{Adversary, ByzantineReplicas};
-use synod_kernel::chooser::Chooser;
 use synod_kernel::process::KeyRange;
 use synod_kernel::{Effect, Input, Message, Outbox, ReplicaId, Seq};
 use synod_protocols::pbft::{Hint, Replica};
+use synod_testkit::adversary::{Adversary, ByzantineReplicas};
+use synod_testkit::chooser::Chooser;
 
 pub(super) const DESCRIPTION: Description = Description {
     name: "poison-state",

@@ -9,11 +9,11 @@ use super::forge::{hint, sign, tell};
 use crate::description::Description;
 use crate::strings::once_in;
 use alloc::vec::Vec;
-use synod_kernel::adversary::{Adversary, ByzantineReplicas};
 use synod_kernel::certificate::Weak;
-use synod_kernel::chooser::Chooser;
 use synod_kernel::{Input, Outbox, ReplicaId, Tally, View};
 use synod_protocols::pbft::{Hint, JustifiedViewChange, Replica, Suspect, ViewChange, Vow};
+use synod_testkit::adversary::{Adversary, ByzantineReplicas};
+use synod_testkit::chooser::Chooser;
 
 pub(super) const DESCRIPTION: Description = Description {
     name: "suspect-always",

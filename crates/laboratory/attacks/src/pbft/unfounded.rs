@@ -10,8 +10,6 @@ use super::forge::{overhear, provoke, sign};
 use crate::description::Description;
 use crate::strings::{any, once_in};
 use alloc::vec::Vec;
-use synod_kernel::adversary::{Adversary, ByzantineReplicas};
-use synod_kernel::chooser::Chooser;
 use synod_kernel::codec::decode_own;
 use synod_kernel::descriptor::MAX_WINDOW;
 use synod_kernel::statement::Kind;
@@ -22,6 +20,8 @@ use synod_kernel::{
 use synod_protocols::pbft::{
     Checkpoint, Commit, Hint, JustifiedViewChange, NewView, PrePrepare, Prepare, Replica, Suspect, ViewChange, Vow,
 };
+use synod_testkit::adversary::{Adversary, ByzantineReplicas};
+use synod_testkit::chooser::Chooser;
 
 pub(super) const DESCRIPTION: Description = Description {
     name: "unfounded",

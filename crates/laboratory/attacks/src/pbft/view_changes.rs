@@ -11,10 +11,10 @@ use crate::description::Description;
 use crate::strings::{any, receivers, wishes};
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
-use synod_kernel::adversary::{Adversary, ByzantineReplicas};
-use synod_kernel::chooser::Chooser;
 use synod_kernel::{Certificate, Effect, Input, Message, Outbox, ReplicaId, Request, Seq};
 use synod_protocols::pbft::{Checkpoint, JustifiedViewChange, Prepare, Replica, ViewChange, Vow};
+use synod_testkit::adversary::{Adversary, ByzantineReplicas};
+use synod_testkit::chooser::Chooser;
 
 pub(super) const DESCRIPTION: Description = Description {
     name: "shade-reports",

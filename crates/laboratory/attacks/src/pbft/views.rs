@@ -10,10 +10,10 @@ use super::forge::{Chorus, ViewChanges, overhear, overwrite, provoke, sign, tell
 use crate::description::Description;
 use crate::strings::{receivers, wishes};
 use alloc::vec::Vec;
-use synod_kernel::adversary::{Adversary, ByzantineReplicas};
-use synod_kernel::chooser::Chooser;
 use synod_kernel::{Effect, Input, Message, Outbox, ReplicaId, Request, Signed, Target};
 use synod_protocols::pbft::{Hint, JustifiedViewChange, NewView, Replica, ViewChange, Vow};
+use synod_testkit::adversary::{Adversary, ByzantineReplicas};
+use synod_testkit::chooser::Chooser;
 
 pub(super) const DESCRIPTION: Description = Description {
     name: "two-new-views",

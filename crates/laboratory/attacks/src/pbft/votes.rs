@@ -8,10 +8,10 @@ use super::catalogue::HERE;
 use super::forge::{Chorus, subject};
 use crate::description::Description;
 use alloc::vec::Vec;
-use synod_kernel::adversary::{Adversary, ByzantineReplicas};
-use synod_kernel::chooser::Chooser;
 use synod_kernel::{Input, Message, Outbox, ReplicaId};
 use synod_protocols::pbft::Replica;
+use synod_testkit::adversary::{Adversary, ByzantineReplicas};
+use synod_testkit::chooser::Chooser;
 
 pub(super) const DESCRIPTION: Description = Description {
     name: "votes-for-all",

@@ -7,10 +7,10 @@ use super::catalogue::HERE;
 use crate::description::Description;
 use crate::strings::{receivers, say, wishes};
 use alloc::vec::Vec;
-use synod_kernel::adversary::{Adversary, ByzantineReplicas};
-use synod_kernel::chooser::Chooser;
 use synod_kernel::{Effect, Input, Message, Outbox, ReplicaId};
 use synod_protocols::pbft::{Hint, Replica, Vow};
+use synod_testkit::adversary::{Adversary, ByzantineReplicas};
+use synod_testkit::chooser::Chooser;
 
 pub(super) const DESCRIPTION: Description = Description {
     name: "withhold-proposals",

@@ -19,13 +19,13 @@ use synod_attacks::pbft::Free;
 use synod_kernel::descriptor::Parameters;
 use synod_kernel::process::{Message, Question, Status};
 use synod_kernel::signature::Author;
-use synod_kernel::symbolic::Referee;
 use synod_kernel::{
     Batch, ClientId, Digest, Domain, Epoch, Membership, ReplicaId, Request, RequestId, Scope, Seq, SessionId, Signer,
     View,
 };
 use synod_protocols::pbft::{Config, Hint, Replica, Timer};
 use synod_sim::explore::Plan;
+use synod_testkit::symbolic::Referee;
 
 /// So few that every batch has one request.
 const BATCH_BYTES: u32 = 1;

@@ -2,10 +2,10 @@
 
 use synod_clusters::draw::pick;
 use synod_clusters::{Attack, NamedService, Options, Protocol, Report, Rule, Setup, Sizes};
-use synod_kernel::chooser::Seeded;
 use synod_kernel::descriptor::Parameters;
 use synod_kernel::{Faults, Membership, ReplicaId};
 use synod_sim::options::{self, Network, SECOND};
+use synod_testkit::chooser::Seeded;
 
 /// Requests of all clients together in a short run: enough for a few checkpoints.
 const REQUESTS_SHORT: u64 = 40;

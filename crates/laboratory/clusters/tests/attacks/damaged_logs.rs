@@ -6,12 +6,12 @@ use synod_clusters::setup::Stage;
 use synod_clusters::store::{self, Store};
 use synod_clusters::{Attack, Protocol, Setup};
 use synod_kernel::ReplicaId;
-use synod_kernel::chooser::Seeded;
 use synod_sim::options::SECOND;
 use synod_sim::world::{Action, Outage, World};
 use synod_sim::{Rule, Scenario};
 use synod_storage::log::BLOCK_BYTES;
 use synod_storage::{Disk, MemoryDisk};
+use synod_testkit::chooser::Seeded;
 
 const VALUES: [&str; 4] = ["first-value", "second-value", "third-value", "fourth-value"];
 const LIES: [&str; 4] = ["equivocate", "lying-replies", "silent", "twins"];

@@ -3,9 +3,9 @@
 
 use crate::cluster::run_mode;
 use synod_clusters::{Attack, Protocol, Report, Rule, Setup};
-use synod_kernel::chooser::Seeded;
 use synod_sim::options::{MILLISECOND, SECOND};
 use synod_sim::{Count, Counters};
+use synod_testkit::chooser::Seeded;
 
 /// Runs of each attack, and runs within which an attack with one corrupted replica too many succeeds.
 const SEEDS: u64 = 8;

@@ -2,10 +2,10 @@
 
 use crate::cluster::attack;
 use synod_clusters::{Attack, Protocol, Rule, Setup};
-use synod_kernel::chooser::Seeded;
 use synod_kernel::descriptor::Parameters;
 use synod_kernel::{Faults, Membership, ReplicaId};
 use synod_sim::options::{MILLISECOND, SECOND};
+use synod_testkit::chooser::Seeded;
 
 /// The microseconds in which one client has so many requests executed, one after the other. Under attack the first
 /// primary is corrupted. In peace a backup is, and behaves, because a corrupted replica waits for no disk.

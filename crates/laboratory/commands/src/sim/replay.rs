@@ -7,9 +7,9 @@ use crate::failure::{Cause, Failure};
 use crate::output::{self, Layout, columns, fitted};
 use std::num::NonZero;
 use std::path::Path;
-use synod_kernel::chooser::Fit;
 use synod_lab::trace::{self, Difference, Outcome, Trace};
 use synod_lab::{Detail, EVENTS, Options};
+use synod_testkit::chooser::Fit;
 
 /// Replays a trace, prints its events, and compares the outcome with the one recorded in the trace.
 pub(super) fn run(arguments: &Replay) -> Result<(), Failure> {

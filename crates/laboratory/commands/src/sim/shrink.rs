@@ -9,9 +9,9 @@ use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
-use synod_kernel::chooser::Fit;
 use synod_lab::shrink::{Progress, shrink};
 use synod_lab::{Detail, Next};
+use synod_testkit::chooser::Fit;
 
 /// How often a line is printed where there is no bar.
 const LINE: Duration = Duration::from_secs(10);

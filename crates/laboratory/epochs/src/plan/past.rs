@@ -15,11 +15,11 @@ use std::sync::Arc;
 use synod_kernel::change::{Endorsement, Successor, consent_statement};
 use synod_kernel::descriptor::{ClientEntry, Cluster, Descriptor, Draft, Grant, Origin, Registry, Rules, Succession};
 use synod_kernel::signature::Author;
-use synod_kernel::symbolic::Referee;
 use synod_kernel::{Batch, ClientId, Request, RequestId, Seq};
 use synod_state::governance::{self, Action, Rights, SystemAnswer, SystemOperation};
 use synod_state::map::Snapshot;
 use synod_state::{ReplyBody, Resolution, Service, Space, plain};
+use synod_testkit::symbolic::Referee;
 
 /// What a restored cluster starts from.
 #[derive(Debug)]

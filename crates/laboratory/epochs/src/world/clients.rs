@@ -14,11 +14,11 @@ use std::sync::Arc;
 use std::time::Duration;
 use synod_kernel::change::{Chain, Link};
 use synod_kernel::signature::Author;
-use synod_kernel::symbolic::Referee;
 use synod_kernel::{Encode, ReplicaId};
 use synod_state::client::{Client, ClientEffect, ClientInput, ClientTimer, Destination, Outcome, Ticket, Timeouts};
 use synod_state::handover::{Answer, Question};
 use synod_state::{Refusal, plain};
+use synod_testkit::symbolic::Referee;
 
 /// The pause between two surveys of a client, at least.
 const SURVEY_PAUSE: u64 = 30 * MILLISECOND;

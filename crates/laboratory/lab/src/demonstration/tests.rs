@@ -6,7 +6,7 @@ use crate::attack::Attack;
 use crate::protocol::Protocol;
 use crate::verdict::Verdict;
 use std::ops::Range;
-use synod_kernel::chooser::Fit;
+use synod_testkit::chooser::Fit;
 
 fn shown(protocol: Protocol, attack: &str, seeds: Range<u64>) -> Shown {
     let replicas = protocol.usual_replicas();

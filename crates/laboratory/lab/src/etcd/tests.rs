@@ -4,9 +4,9 @@
 use super::*;
 use synod_clusters::{Attack, NamedService, Setup};
 use synod_etcd::{Answer, LeaseId, Seconds};
-use synod_kernel::chooser::Seeded;
 use synod_kernel::{Faults, Protocol, ReplicaId};
 use synod_sim::agent::Step;
+use synod_testkit::chooser::Seeded;
 
 const LEASE: LeaseId = LeaseId::new(7);
 const SECOND_OF_LEASES: u64 = 50 * MILLISECOND;

@@ -6,8 +6,8 @@ use synod_clusters::Agent;
 use synod_clusters::draw::between_late;
 use synod_etcd::{Answer, EventsRequest, EventsResponse, KeyRange, Operation, Position, Revision};
 use synod_kernel::Encode;
-use synod_kernel::chooser::Chooser;
 use synod_sim::agent::Step;
+use synod_testkit::chooser::Chooser;
 
 /// Follows the changes of some keys, as the gateway does: it asks for the events from where it has come to.
 pub(super) struct Watch {

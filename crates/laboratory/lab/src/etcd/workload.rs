@@ -9,7 +9,7 @@ use synod_etcd::{
     Request, RequestOp, Revision, Seconds, TxnRequest,
 };
 use synod_kernel::Encode;
-use synod_kernel::chooser::Chooser;
+use synod_testkit::chooser::Chooser;
 
 /// Keys, which are few, so that operations have something to do with each other.
 const KEYS: u64 = 8;

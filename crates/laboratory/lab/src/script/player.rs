@@ -7,12 +7,12 @@ use crate::picture::Budget;
 use crate::setup::{Setup, Stage};
 use std::collections::{BTreeMap, BTreeSet};
 use synod_clusters::store::Store;
-use synod_kernel::chooser::Chooser;
 use synod_kernel::process::Status;
 use synod_kernel::{ReplicaId, Seq};
 use synod_sim::transcript::{Detail, Location, Narrator, Recorder, Recording, first_name, in_words};
 use synod_sim::world::{Action, Condition, Outage, World};
 use synod_sim::{Rule, Scenario, Violation, panics};
+use synod_testkit::chooser::Chooser;
 
 /// Events of one command, at most.
 const EVENTS_MAX: usize = 100_000;

@@ -5,8 +5,8 @@ use crate::attack::Attack;
 use crate::campaign::Next;
 use crate::setup::Setup;
 use synod_kernel::ReplicaId;
-use synod_kernel::chooser::{Choice, Seeded};
 use synod_sim::options::{Lower, MILLISECOND};
+use synod_testkit::chooser::{Choice, Seeded};
 
 /// Seeds that are tried in each small world whose only faults are corrupted replicas.
 const CALM_SEEDS: u64 = 20;

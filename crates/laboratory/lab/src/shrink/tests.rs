@@ -7,9 +7,9 @@ use crate::campaign::Next;
 use crate::protocol::Protocol;
 use crate::setup::Setup;
 use crate::trace::{Outcome, Trace};
-use synod_kernel::chooser::{Fit, Seeded};
 use synod_kernel::{Faults, Membership};
 use synod_sim::Rule;
+use synod_testkit::chooser::{Fit, Seeded};
 
 /// A run in which two of four replicas are corrupted.
 fn forked() -> Trace {

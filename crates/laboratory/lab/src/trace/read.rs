@@ -9,9 +9,9 @@ use crate::setup::Setup;
 use std::str::FromStr;
 use std::sync::Arc;
 use synod_kernel::ReplicaId;
-use synod_kernel::chooser::{CHOICES_MAX, Choice, Label};
 use synod_sim::Rule;
 use synod_sim::options::ADDED_LATER;
+use synod_testkit::chooser::{CHOICES_MAX, Choice, Label};
 
 /// Letters of a question, at most.
 const QUESTION_MAX: usize = 100;

@@ -6,10 +6,10 @@ use crate::attack::Attack;
 use crate::protocol::Protocol;
 use crate::service::ETCD;
 use crate::setup::Setup;
-use synod_kernel::chooser::{Chooser, Fit, Label, Seeded};
 use synod_kernel::{Faults, Membership};
 use synod_sim::Rule;
 use synod_sim::options::NumberError;
+use synod_testkit::chooser::{Chooser, Fit, Label, Seeded};
 
 /// A run with one client that submits a few requests, and with an attack.
 fn setup(attack: &str, corrupt: u16, seed: u64) -> Setup {

@@ -5,7 +5,7 @@ use crate::attack::Attack;
 use crate::service::NamedService;
 use std::fmt;
 use synod_kernel::ReplicaId;
-use synod_kernel::chooser::Choice;
+use synod_testkit::chooser::Choice;
 
 /// Answers in one line, at most.
 const ANSWERS: usize = 16;

@@ -8,8 +8,8 @@ use crate::summary::{Summary, Verdict};
 use crate::trace::{Outcome, Trace};
 use std::collections::BTreeSet;
 use std::num::NonZero;
-use synod_kernel::chooser::Fit;
 use synod_kernel::{Faults, Membership};
+use synod_testkit::chooser::Fit;
 
 fn membership(replicas: u16) -> Membership {
     Membership::new(replicas, Faults::Byzantine((replicas - 1) / 3)).unwrap()

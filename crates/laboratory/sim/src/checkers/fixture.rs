@@ -4,11 +4,11 @@ use bytes::Bytes;
 use std::cell::Cell;
 use synod_kernel::process::{Binding, Input, Outbox, Process, Question, Status, Target};
 use synod_kernel::signature::Author;
-use synod_kernel::symbolic::Referee;
 use synod_kernel::{
     Batch, ClientId, Decode, Digest, Domain, Encode, Epoch, Faults, Malformed, Membership, Reader, ReplicaId, Request,
     RequestId, Seq, SessionId, View, Writer,
 };
+use synod_testkit::symbolic::Referee;
 
 pub(super) fn replica(id: u16) -> ReplicaId {
     ReplicaId::new(id)

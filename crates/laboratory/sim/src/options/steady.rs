@@ -7,7 +7,7 @@
 use super::{Faults, Load, MILLISECOND, Network, Options, SECOND};
 use crate::draw::{between, pick};
 use synod_kernel::Membership;
-use synod_kernel::chooser::{Chooser, Seeded};
+use synod_testkit::chooser::{Chooser, Seeded};
 
 /// One minute of virtual time.
 const MINUTE: u64 = 60 * SECOND;

@@ -13,11 +13,11 @@ use crate::draw::chance;
 use crate::scenario::Scenario;
 use crate::transcript::{Event, Location};
 use std::sync::Arc;
-use synod_kernel::chooser::Chooser;
 use synod_kernel::process::{Memory, Process};
 use synod_kernel::signature::Author;
 use synod_kernel::{Batch, ReplicaId};
 use synod_storage::{Disk, MemoryDisk};
+use synod_testkit::chooser::Chooser;
 
 /// The files of a log, with those that are kept for later use.
 fn log_files(disk: &MemoryDisk) -> Vec<String> {

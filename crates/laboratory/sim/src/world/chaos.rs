@@ -7,7 +7,7 @@ use crate::draw::{between, between_late};
 use crate::scenario::Scenario;
 use crate::transcript::{Event, Location};
 use synod_kernel::ReplicaId;
-use synod_kernel::chooser::Chooser;
+use synod_testkit::chooser::Chooser;
 
 impl<S: Scenario> World<S> {
     pub(super) fn plan_faults(&mut self, choose: &mut dyn Chooser) {

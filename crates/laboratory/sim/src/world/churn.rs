@@ -11,9 +11,9 @@ use crate::counters::Count;
 use crate::draw::{between, between_late};
 use crate::scenario::Scenario;
 use crate::transcript::{Event, Location};
-use synod_kernel::chooser::Chooser;
 use synod_kernel::process::{Binding, Message, Process};
 use synod_kernel::{ReplicaId, View};
+use synod_testkit::chooser::Chooser;
 
 /// Views in which no vote arrives, at most.
 const VIEWS_MAX: u64 = 3;

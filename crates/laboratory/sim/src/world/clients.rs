@@ -13,12 +13,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::mem;
 use std::sync::Arc;
 use std::time::Duration;
-use synod_kernel::chooser::Chooser;
 use synod_kernel::signature::Author;
-use synod_kernel::symbolic::Referee;
 use synod_kernel::{Address, ClientId, ReplicaId, Reply, Request, Seq, SessionId};
 use synod_state::Refusal;
 use synod_state::client::{Client, ClientEffect, ClientInput, ClientTimer, Destination, Outcome, Ticket, Timeouts};
+use synod_testkit::chooser::Chooser;
+use synod_testkit::symbolic::Referee;
 
 /// The pause between the requests of a client that only goes on because another client still waits.
 const RESTLESS_EVERY: u64 = 5_000;

@@ -16,13 +16,13 @@ use crate::transcript::{Event, Location};
 use std::collections::BTreeSet;
 use std::time::Duration;
 use synod_driver::Output;
-use synod_kernel::adversary::Adversary;
-use synod_kernel::chooser::Chooser;
 use synod_kernel::gate::LogCommand;
 use synod_kernel::process::{Effect, Input, Outbox, Process};
 use synod_kernel::process::{Memory, Message, Record};
 use synod_kernel::{Address, ReplicaId};
 use synod_storage::Disk;
+use synod_testkit::adversary::Adversary;
+use synod_testkit::chooser::Chooser;
 
 /// Every n-th look at a replica measures its memory: what has grown too much is still there at the next one.
 const WEIGH_EVERY: u64 = 4;

@@ -16,11 +16,11 @@ use crate::scenario::Scenario;
 use crate::transcript::{Event, Location};
 use std::collections::BTreeMap;
 use std::slice;
-use synod_kernel::adversary::{Adversary, ClientAdversary, Sent, Turn};
-use synod_kernel::chooser::Chooser;
 use synod_kernel::process::{Completion, Recalled};
 use synod_kernel::signature::Author;
 use synod_kernel::{Address, ReplicaId, Request, View};
+use synod_testkit::adversary::{Adversary, ClientAdversary, Sent, Turn};
+use synod_testkit::chooser::Chooser;
 
 /// Turns that each of them has until everything heals, on average.
 const TURNS: u64 = 32;

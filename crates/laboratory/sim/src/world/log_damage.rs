@@ -14,8 +14,8 @@ use crate::counters::Count;
 use crate::draw::{between, chance, pick};
 use crate::scenario::Scenario;
 use synod_kernel::ReplicaId;
-use synod_kernel::chooser::Chooser;
 use synod_storage::Disk;
+use synod_testkit::chooser::Chooser;
 
 /// Whether a file of this name is part of a log.
 fn is_segment(name: &str) -> bool {

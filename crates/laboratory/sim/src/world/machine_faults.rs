@@ -10,7 +10,7 @@ use crate::draw::{between, between_late, pick};
 use crate::scenario::Scenario;
 use crate::transcript::{Event, Location};
 use synod_kernel::ReplicaId;
-use synod_kernel::chooser::Chooser;
+use synod_testkit::chooser::Chooser;
 
 /// Syncs that succeed before one fails, at most.
 const SYNCS_MAX: u64 = 12;

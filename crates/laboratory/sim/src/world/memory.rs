@@ -13,10 +13,10 @@ use crate::panics;
 use crate::scenario::{Scenario, Setting};
 use crate::transcript::{Event, Location};
 use synod_driver::News;
-use synod_kernel::chooser::Chooser;
 use synod_kernel::codec::decode_own;
 use synod_kernel::process::{Completion, Input, Task};
 use synod_kernel::{Batch, Digest, Encode, ReplicaId, Request, Seq, Signature};
+use synod_testkit::chooser::Chooser;
 
 /// Where the next bit flips.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -6,7 +6,7 @@
 use crate::counters::{Count, Counters};
 use crate::draw::{between, chance, pick};
 use crate::options;
-use synod_kernel::chooser::Chooser;
+use synod_testkit::chooser::Chooser;
 
 /// Messages in flight at once, at most. More are lost, as in the queues of any network.
 pub const MAX_IN_FLIGHT: usize = 200_000;

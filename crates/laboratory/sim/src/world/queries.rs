@@ -15,11 +15,11 @@ use crate::transcript::{Event, Location};
 use bytes::Bytes;
 use std::collections::BTreeMap;
 use std::time::Duration;
-use synod_kernel::chooser::Chooser;
 use synod_kernel::process::{Completion, ReplicaState};
 use synod_kernel::{Process, ReplicaId, Seq};
 use synod_state::query::waiting::{Budget, Need, Waiting};
 use synod_state::query::{Course, Findings, Reading, Seen, Shown};
+use synod_testkit::chooser::Chooser;
 
 /// How long a replica may hold a read. The number is repeated here, so that the check does not rely on the replica's.
 const HELD_MAX: u64 = SECOND;

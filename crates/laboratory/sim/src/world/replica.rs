@@ -11,10 +11,10 @@ use crate::scenario::{Booted, Scenario};
 use crate::transcript::{Event, Location};
 use std::sync::Arc;
 use synod_driver::{Driver, Recovered};
-use synod_kernel::chooser::Chooser;
 use synod_kernel::process::{Input, Process, Record, Shown};
 use synod_kernel::signature::Author;
 use synod_kernel::{Digest, ReplicaId, Seq};
+use synod_testkit::chooser::Chooser;
 
 /// A disk that is set to stop does so after this many operations, at most. A recovery takes about as many.
 const DISK_OPERATIONS_MAX: u64 = 24;

@@ -10,8 +10,8 @@ use crate::counters::Count;
 use crate::scenario::Scenario;
 use crate::transcript::{Event, Location};
 use synod_kernel::ReplicaId;
-use synod_kernel::adversary::{Adversary, Parting};
-use synod_kernel::chooser::Chooser;
+use synod_testkit::adversary::{Adversary, Parting};
+use synod_testkit::chooser::Chooser;
 
 impl<S: Scenario> World<S> {
     /// Begins the first round, if there are any, before any replica starts.

@@ -7,9 +7,9 @@ use crate::counters::{Count, Counters};
 use crate::draw::between;
 use crate::scenario::{Engine, Scenario};
 use crate::transcript::{Event, Location};
-use synod_kernel::chooser::Chooser;
 use synod_kernel::process::{Completion, Input, Recalled, Task};
 use synod_kernel::{Batch, ReplicaId, Seq};
+use synod_testkit::chooser::Chooser;
 
 impl<S: Scenario> World<S> {
     pub(super) fn ask(&mut self, at: ReplicaId, task: Task, choose: &mut dyn Chooser) {

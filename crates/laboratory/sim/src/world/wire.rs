@@ -11,10 +11,10 @@ use crate::counters::Count;
 use crate::scenario::Scenario;
 use crate::transcript::{Event, Location, Route};
 use std::sync::Arc;
-use synod_kernel::adversary::{Adversary, Letter};
-use synod_kernel::chooser::Chooser;
 use synod_kernel::process::{Input, Message, Process, Record, Shown, Target};
 use synod_kernel::{Address, ClientId, Decode, Encode, ReplicaId, Reply, Request, Seq, Unverified, Writer};
+use synod_testkit::adversary::{Adversary, Letter};
+use synod_testkit::chooser::Chooser;
 
 use super::node::{Node, durable_records};
 

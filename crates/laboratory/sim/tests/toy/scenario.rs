@@ -4,14 +4,14 @@ use super::engine::{Counter, Total, Wrong};
 use super::{Defect, Toy};
 use bytes::Bytes;
 use std::sync::Arc;
-use synod_kernel::adversary::Honest;
-use synod_kernel::chooser::Chooser;
 use synod_kernel::process::{Proof, Shown};
 use synod_kernel::{Faults as Tolerated, Membership, ReplicaId, Signer};
 use synod_sim::options::{Faults, MILLISECOND};
 use synod_sim::run::run;
 use synod_sim::{Booted, EngineError, Options, Report, Rule, Scenario, Setting};
 use synod_storage::MemoryDisk;
+use synod_testkit::adversary::Honest;
+use synod_testkit::chooser::Chooser;
 
 pub(crate) struct Toys {
     pub(crate) defect: Defect,

@@ -7,9 +7,9 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use synod_kernel::process::{Message, Status};
 use synod_kernel::signature::Author;
-use synod_kernel::symbolic::Referee;
 use synod_kernel::{ClientId, Digest, Domain, Epoch, Membership, ReplicaId, Request, RequestId, Scope, Seq, SessionId};
 use synod_sim::explore::{Found, Limits, Outcome, Plan, explore};
+use synod_testkit::symbolic::Referee;
 
 struct Toys {
     scope: Scope,

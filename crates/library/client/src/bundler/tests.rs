@@ -12,12 +12,12 @@ use synod_folders::ClientFolder;
 use synod_kernel::reply::AnswerCertificate;
 use synod_kernel::request::MAX_OPERATIONS;
 use synod_kernel::signature::Author;
-use synod_kernel::symbolic::Referee;
 use synod_kernel::{
     ClientId, Digest, Domain, Epoch, Faults, Membership, ReplicaId, Reply, RequestId, RequestKey, Seq, SessionId, View,
 };
 use synod_protocols::pbft;
 use synod_state::Refusal;
+use synod_testkit::symbolic::Referee;
 use tokio::task::{JoinHandle, yield_now};
 
 type Answered = Result<OperationOutcome, CallError>;

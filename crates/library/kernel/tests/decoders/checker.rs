@@ -7,11 +7,11 @@ use crate::verdict::Verdict;
 use bytes::Bytes;
 use std::collections::BTreeSet;
 use synod_kernel::signature::{Author, Check};
-use synod_kernel::symbolic::Referee;
 use synod_kernel::{
     ClientId, Decode, Digest, Domain, Encode, Epoch, Faults, Invalid, Membership, ReplicaId, Scope, Signature, Signer,
     Unverified, Verifier,
 };
+use synod_testkit::symbolic::Referee;
 
 /// The one client.
 const CLIENT: ClientId = ClientId::new([7; 32]);

@@ -7,7 +7,7 @@
 use crate::mutation;
 use crate::verdict::Verdict;
 use std::path::PathBuf;
-use synod_kernel::chooser::{Chooser, Seeded};
+use synod_testkit::chooser::{Chooser, Seeded};
 
 /// Bytes of one file of a corpus in whose place the largest number is tried, at most.
 const EXTREMES_MAX: usize = 4096;

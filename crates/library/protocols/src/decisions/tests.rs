@@ -5,8 +5,8 @@ use super::*;
 use alloc::vec;
 use bytes::Bytes;
 use synod_kernel::signature::Author;
-use synod_kernel::symbolic::Referee;
 use synod_kernel::{ClientId, Digest, Domain, Epoch, Faults, Membership, RequestId, SessionId};
+use synod_testkit::symbolic::Referee;
 
 const CLIENT: ClientId = ClientId::new([7; 32]);
 

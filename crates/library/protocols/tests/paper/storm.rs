@@ -2,9 +2,9 @@
 //! watch all of it; when the storm is over, everybody has to execute everything.
 
 use crate::support::{Cluster, hint, vow};
-use synod_kernel::chooser::{Chooser, Seeded};
 use synod_kernel::{Message, View};
 use synod_protocols::pbft::{Checkpoint, Commit, Hint, Prepare, Timer, ViewChange, Vow};
+use synod_testkit::chooser::{Chooser, Seeded};
 
 struct Storm {
     cluster: Cluster,

@@ -10,12 +10,12 @@ use std::sync::Arc;
 use synod_kernel::descriptor::Parameters;
 use synod_kernel::process::{Binding, Completion, Memory, Question};
 use synod_kernel::signature::Author;
-use synod_kernel::symbolic::Referee;
 use synod_kernel::{
     Address, Batch, ClientId, Digest, Domain, Effect, Encode, Epoch, Faults, Input, Membership, Message, Outbox,
     Process, Record, ReplicaId, Reply, Request, RequestId, Scope, Seq, SessionId, Status, Target, Task, Unverified,
 };
 use synod_protocols::paxos::{Accepted, Ballot, Config, Hint, Replica, Rule, Timer, Vow};
+use synod_testkit::symbolic::Referee;
 
 pub const CLIENT: ClientId = ClientId::new([7; 32]);
 

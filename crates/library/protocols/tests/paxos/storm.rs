@@ -2,7 +2,7 @@
 //! watch all of it; when the storm is over, everybody has to execute everything.
 
 use crate::cluster::Cluster;
-use synod_kernel::chooser::{Chooser, Seeded};
+use synod_testkit::chooser::{Chooser, Seeded};
 
 fn act(cluster: &mut Cluster, submitted: &mut u64, choose: &mut Seeded) {
     let at = u16::try_from(choose.choose("replica", usize::from(cluster.positions().end))).unwrap();

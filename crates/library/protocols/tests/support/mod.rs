@@ -17,7 +17,6 @@ use synod_kernel::descriptor::Parameters;
 use synod_kernel::process::{Binding, Completion, Note, Question};
 use synod_kernel::request::Replier;
 use synod_kernel::signature::Author;
-use synod_kernel::symbolic::{Referee, SymbolicSigner};
 use synod_kernel::{
     Address, Batch, Certificate, ClientId, Digest, Domain, Effect, Encode, Epoch, Faults, Input, Membership, Message,
     Outbox, Process, Record, ReplicaId, Reply, Request, RequestId, Scope, Seq, SessionId, Signed, Signer, Statement,
@@ -27,6 +26,7 @@ use synod_protocols::byzantine_paxos;
 use synod_protocols::pbft::{
     Config, Hint, JustifiedViewChange, PrePrepare, Prepare, Replica, Rule, Suspect, Timer, ViewChange, Vow,
 };
+use synod_testkit::symbolic::{Referee, SymbolicSigner};
 
 /// What was promised, by one replica, to the world.
 #[derive(Clone, Debug, Default)]

@@ -2,8 +2,8 @@
 #![allow(clippy::unwrap_used)]
 
 use super::*;
-use synod_kernel::symbolic::Referee;
 use synod_kernel::{ClientId, Encode, Request, RequestId, Seq, SessionId, signature::Author};
+use synod_testkit::symbolic::Referee;
 
 #[test]
 fn a_value_without_signatures_is_read_back() {

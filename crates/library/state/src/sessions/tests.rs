@@ -6,9 +6,9 @@ use crate::fixture::{ALICE, BOB, Counter, ask, ask_as, body, count, refusal, run
 use crate::{Service, Space};
 use alloc::sync::Arc;
 use alloc::vec;
-use synod_kernel::chooser::{Chooser, Seeded};
 use synod_kernel::process::{Executed, ExecutionOutcome, Recalled};
 use synod_kernel::{Batch, SessionId};
+use synod_testkit::chooser::{Chooser, Seeded};
 
 const OPERATION: &[&[u8]] = &[b"x"];
 /// The newest session, if the maximum number of sessions are live and numbered from 1.

@@ -8,9 +8,9 @@ use crate::verdict::Verdict;
 use bytes::Bytes;
 use synod_kernel::Signature;
 use synod_kernel::change::Possession;
-use synod_kernel::chooser::{Chooser, Seeded};
 use synod_state::ReplyBody;
 use synod_state::receipt::{MAX_PROOF_BYTES, MAX_RECEIPTS, Proof, ProofError};
+use synod_testkit::chooser::{Chooser, Seeded};
 
 fn answered(notary: &Notary) -> Unsigned {
     notary.executed(5, &[(ANSWERED.0.to_vec(), ANSWERED.1.to_vec())])

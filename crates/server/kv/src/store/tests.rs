@@ -3,9 +3,9 @@
 
 use super::*;
 use alloc::vec;
-use synod_kernel::chooser::Seeded;
 use synod_kernel::{ClientId, Digest, Seq};
 use synod_state::map::MerkleMap;
+use synod_testkit::chooser::Seeded;
 
 mod model;
 

@@ -4,12 +4,12 @@
 use super::*;
 use alloc::sync::Arc;
 use synod_kernel::certificate::Threshold;
-use synod_kernel::chooser::Seeded;
 use synod_kernel::descriptor::Parameters;
 use synod_kernel::signature::Author;
-use synod_kernel::symbolic::Referee;
 use synod_kernel::{Domain, Epoch, Faults, Membership, Scope, Statement, Tally};
 use synod_protocols::pbft::Config;
+use synod_testkit::chooser::Seeded;
+use synod_testkit::symbolic::Referee;
 
 /// Four replicas, of which the second is corrupted and leads the next view.
 struct Bench {

@@ -3,12 +3,12 @@
 
 use super::*;
 use alloc::sync::Arc;
-use synod_kernel::chooser::Seeded;
 use synod_kernel::descriptor::Parameters;
 use synod_kernel::signature::Author;
-use synod_kernel::symbolic::Referee;
 use synod_kernel::{Digest, Domain, Epoch, Faults, Membership, Scope};
 use synod_protocols::pbft::{Config, Timer};
+use synod_testkit::chooser::Seeded;
+use synod_testkit::symbolic::Referee;
 
 #[test]
 fn whoever_makes_it_speak_hears_no_more_than_others() {

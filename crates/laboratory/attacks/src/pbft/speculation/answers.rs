@@ -8,10 +8,10 @@ use crate::description::Description;
 use crate::strings::wishes;
 use alloc::vec::Vec;
 use core::time::Duration;
-use synod_kernel::adversary::{Adversary, ByzantineReplicas};
-use synod_kernel::chooser::Chooser;
 use synod_kernel::{Effect, Input, Outbox, ReplicaId, Reply, Seq};
 use synod_protocols::pbft::{Replica, Timer};
+use synod_testkit::adversary::{Adversary, ByzantineReplicas};
+use synod_testkit::chooser::Chooser;
 
 pub(super) const DESCRIPTION: Description = Description {
     name: "late-answers",

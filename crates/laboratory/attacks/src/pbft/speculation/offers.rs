@@ -11,11 +11,11 @@ use crate::strings::{receivers, wishes};
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::time::Duration;
-use synod_kernel::adversary::{Adversary, ByzantineReplicas, Letter};
-use synod_kernel::chooser::Chooser;
 use synod_kernel::reply::Answer;
 use synod_kernel::{Address, Batch, Effect, Input, Message, Outbox, ReplicaId, Reply, Seq, View};
 use synod_protocols::pbft::{Hint, Prepare, Replica, Round};
+use synod_testkit::adversary::{Adversary, ByzantineReplicas, Letter};
+use synod_testkit::chooser::Chooser;
 
 pub(super) const DESCRIPTION: Description = Description {
     name: "split-offers",

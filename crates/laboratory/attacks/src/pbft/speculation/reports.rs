@@ -13,10 +13,10 @@ use crate::strings::{any, keep, receivers, say};
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::time::Duration;
-use synod_kernel::adversary::{Adversary, ByzantineReplicas, Letter};
-use synod_kernel::chooser::Chooser;
 use synod_kernel::{Address, Digest, Effect, Input, Message, Outbox, ReplicaId, Seq, Target};
 use synod_protocols::pbft::{Acceptance, Hint, JustifiedViewChange, Replica, Reports, Suspect, ViewChange, Vow};
+use synod_testkit::adversary::{Adversary, ByzantineReplicas, Letter};
+use synod_testkit::chooser::Chooser;
 
 pub(super) const DESCRIPTION: Description = Description {
     name: "false-acceptances",

@@ -9,10 +9,10 @@ use crate::description::Description;
 use crate::pbft::forge::{Chorus, hint, overhear, provoke, sign};
 use crate::strings::{any, keep, once_in, victim, wishes};
 use alloc::vec::Vec;
-use synod_kernel::adversary::{Adversary, ByzantineReplicas};
-use synod_kernel::chooser::Chooser;
 use synod_kernel::{Batch, Digest, Effect, Input, Message, Outbox, Process, ReplicaId, Request, Seq, Target, View};
 use synod_protocols::pbft::{Hint, Prepare, Replica, Round, Vow};
+use synod_testkit::adversary::{Adversary, ByzantineReplicas};
+use synod_testkit::chooser::Chooser;
 
 pub(super) const DESCRIPTION: Description = Description {
     name: "odd-rounds",

@@ -10,10 +10,10 @@ use crate::pbft::forge::sign;
 use crate::strings::wishes;
 use alloc::vec::Vec;
 use core::time::Duration;
-use synod_kernel::adversary::{Adversary, ByzantineReplicas};
-use synod_kernel::chooser::Chooser;
 use synod_kernel::{Address, Digest, Effect, Input, Message, Outbox, ReplicaId, Seq, Target, View};
 use synod_protocols::pbft::{Hint, Prepare, Replica, Round, Timer, Vow};
+use synod_testkit::adversary::{Adversary, ByzantineReplicas};
+use synod_testkit::chooser::Chooser;
 
 pub(super) const RARE_ROUNDS: Description = Description {
     name: "rare-rounds",

@@ -3,8 +3,8 @@
 
 use super::*;
 use synod_kernel::signature::Author;
-use synod_kernel::symbolic::Referee;
 use synod_kernel::{ClientId, Digest, Domain, Epoch, Faults, Membership, ReplicaId, Reply, RequestId, SessionId, View};
+use synod_testkit::symbolic::Referee;
 
 fn request(operation: &'static [u8]) -> Request {
     let signer = referee(0).signer(Author::Client(ClientId::new([7; 32])));

@@ -2,8 +2,8 @@
 #![allow(clippy::unwrap_used)]
 
 use super::{BLOCK_BYTES, Damage, change, spoil};
-use synod_kernel::chooser::Seeded;
 use synod_storage::{Disk, DiskFile, MemoryDisk};
+use synod_testkit::chooser::Seeded;
 
 fn disk() -> MemoryDisk {
     let disk = MemoryDisk::new();

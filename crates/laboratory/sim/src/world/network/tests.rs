@@ -3,7 +3,7 @@
 use super::Network;
 use crate::counters::{Count, Counters};
 use crate::options;
-use synod_kernel::chooser::{Chooser, Seeded};
+use synod_testkit::chooser::{Chooser, Seeded};
 
 /// Gives these answers, and then 0.
 struct Told(Vec<usize>);

@@ -2,7 +2,7 @@
 #![allow(clippy::unwrap_used, clippy::cast_possible_truncation)]
 
 use super::*;
-use synod_kernel::chooser::{Chooser, Seeded};
+use synod_testkit::chooser::{Chooser, Seeded};
 use tokio::io::AsyncWriteExt;
 
 fn frame(fill: u8, length: usize) -> Vec<u8> {

@@ -4,10 +4,10 @@
 use super::*;
 use std::iter;
 use synod_folders::genesis::{self, DevOptions};
-use synod_kernel::chooser::{Chooser, Seeded};
 use synod_kernel::ed25519::SecretKey;
 use synod_kernel::signature::Author;
 use synod_kernel::{ClientId, Digest, ReplicaId, Signature};
+use synod_testkit::chooser::{Chooser, Seeded};
 use tempfile::TempDir;
 
 struct World {

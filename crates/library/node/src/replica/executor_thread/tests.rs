@@ -10,11 +10,11 @@ use std::time::Duration;
 use synod_kernel::frame::{FrameKind, Header};
 use synod_kernel::process::{KeyRange, Transfer};
 use synod_kernel::signature::Author;
-use synod_kernel::symbolic::Referee;
 use synod_kernel::{Batch, ClientId, Digest, Domain, Epoch, Faults, Membership, Seq};
 use synod_kernel::{ReplicaId, Request, RequestId, SessionId};
 use synod_state::{Context, Space};
 use synod_storage::{DiskError, Identity, MemoryDisk, MemoryFile, MemoryLock, Opened, SerialExecutor};
+use synod_testkit::symbolic::Referee;
 
 const IDENTITY: Identity = Identity { cluster: [1; 32], replica: 0, incarnation: 0 };
 

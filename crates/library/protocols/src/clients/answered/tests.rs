@@ -5,8 +5,8 @@ use super::*;
 use alloc::vec;
 use bytes::Bytes;
 use synod_kernel::signature::Author;
-use synod_kernel::symbolic::Referee;
 use synod_kernel::{Domain, Epoch, Faults, Membership, ReplicaId, RequestId, Seq, SessionId, View};
+use synod_testkit::symbolic::Referee;
 
 struct World {
     domain: Domain,

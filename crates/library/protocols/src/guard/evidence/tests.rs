@@ -6,8 +6,8 @@ use crate::paxos::{Accepted, Ballot, Promise};
 use alloc::vec;
 use alloc::vec::Vec;
 use synod_kernel::signature::Author;
-use synod_kernel::symbolic::Referee;
 use synod_kernel::{Digest, Domain, Encode, Epoch, Faults, Membership, Scope, Seq, Statement, Unverified};
+use synod_testkit::symbolic::Referee;
 
 struct Notary {
     scope: Scope,

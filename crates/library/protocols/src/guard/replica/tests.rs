@@ -7,10 +7,10 @@ use alloc::sync::Arc;
 use alloc::vec;
 use synod_kernel::descriptor::Parameters;
 use synod_kernel::signature::Author;
-use synod_kernel::symbolic::Referee;
 use synod_kernel::{
     ClientId, Completion, Domain, Effect, Epoch, Faults, Membership, Request, RequestId, Scope, SessionId, Task,
 };
+use synod_testkit::symbolic::Referee;
 
 const OWN: ReplicaId = ReplicaId::new(1);
 const HONEST: ReplicaId = ReplicaId::new(0);

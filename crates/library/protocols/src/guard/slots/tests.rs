@@ -3,8 +3,8 @@
 
 use super::*;
 use synod_kernel::signature::Author;
-use synod_kernel::symbolic::Referee;
 use synod_kernel::{Digest, Domain, Epoch, Faults, Statement};
+use synod_testkit::symbolic::Referee;
 
 const WINDOW: u64 = 8;
 

@@ -7,7 +7,7 @@ use crate::Service;
 use crate::fixture::{self, Counter};
 use alloc::collections::BTreeMap;
 use synod_kernel::Batch;
-use synod_kernel::chooser::{Chooser, Seeded};
+use synod_testkit::chooser::{Chooser, Seeded};
 
 /// Replica 0 is faulty.
 const LIAR: u16 = 0;

@@ -6,8 +6,8 @@ use crate::fixture;
 use crate::{Context, Service, Space, StateMachine};
 use alloc::collections::BTreeMap;
 use synod_kernel::Batch;
-use synod_kernel::chooser::{Chooser, Seeded};
 use synod_kernel::process::Recalled;
+use synod_testkit::chooser::{Chooser, Seeded};
 
 /// Replica 0 is faulty.
 const LIAR: u16 = 0;

@@ -2,7 +2,7 @@
 #![allow(clippy::unwrap_used)]
 
 use super::*;
-use synod_kernel::chooser::{Chooser, Seeded};
+use synod_testkit::chooser::{Chooser, Seeded};
 
 /// Random bytes: some are text, some are almost text, and some have a meaning in JSON, lines or terminals.
 fn draw(chooser: &mut Seeded) -> Vec<u8> {

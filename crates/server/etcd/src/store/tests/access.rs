@@ -7,7 +7,7 @@ use crate::model::{Model, is_in};
 use crate::{MAX_ROLE_PERMISSIONS, MAX_USER_ROLES, MAX_USERS};
 use alloc::collections::BTreeMap;
 use alloc::string::{String, ToString};
-use synod_kernel::chooser::Seeded;
+use synod_testkit::chooser::Seeded;
 
 impl World {
     pub(super) fn ask(&mut self, request: &Request) -> Answer {

@@ -5,7 +5,7 @@ use super::random::Workload;
 use super::*;
 use crate::MAX_GATEWAYS;
 use crate::model::Model;
-use synod_kernel::chooser::Seeded;
+use synod_testkit::chooser::Seeded;
 
 const BOB: ClientId = ClientId::new([0xb0; 32]);
 

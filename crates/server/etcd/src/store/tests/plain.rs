@@ -1,8 +1,8 @@
 //! The operations of the key-value store get its answers, byte by byte.
 
 use super::*;
-use synod_kernel::chooser::{Chooser, Seeded};
 use synod_kv::{Expected, Invalid, KeyValueStore, Operation as Plain};
+use synod_testkit::chooser::{Chooser, Seeded};
 
 fn some_operation(chooser: &mut Seeded) -> Plain {
     let keys = ["a", "ab", "b", "b\0", "c", ""];

@@ -5,7 +5,7 @@ use super::*;
 use crate::SortTarget as Target;
 use crate::model::Model;
 use alloc::collections::BTreeMap;
-use synod_kernel::chooser::{Chooser, Seeded};
+use synod_testkit::chooser::{Chooser, Seeded};
 
 /// Makes operations that often have something to do with each other.
 pub(super) struct Workload {

@@ -3,7 +3,7 @@
 
 use super::*;
 use crate::http::filter::Filtered;
-use synod_kernel::chooser::{Chooser, Seeded};
+use synod_testkit::chooser::{Chooser, Seeded};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 fn frame(kind: u8, flags: u8, payload: &[u8]) -> Vec<u8> {

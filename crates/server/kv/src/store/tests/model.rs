@@ -2,7 +2,7 @@
 
 use super::*;
 use alloc::collections::BTreeMap;
-use synod_kernel::chooser::Chooser;
+use synod_testkit::chooser::Chooser;
 
 const KEYS: [&str; 6] = ["a", "ab", "b", "ba", "c", "~"];
 

@@ -8,11 +8,11 @@ use alloc::vec;
 use bytes::Bytes;
 use synod_kernel::descriptor::Parameters;
 use synod_kernel::signature::Author;
-use synod_kernel::symbolic::Referee;
 use synod_kernel::{
     Address, ClientId, Digest, Domain, Effect, Epoch, Faults, Input, Membership, Message, Process, Request, RequestId,
     Scope, SessionId, Signed, View,
 };
+use synod_testkit::symbolic::Referee;
 
 const CLIENT: ClientId = ClientId::new([7; 32]);
 const PEER: ReplicaId = ReplicaId::new(1);

@@ -9,10 +9,10 @@ use bytes::Bytes;
 use synod_kernel::descriptor::Parameters;
 use synod_kernel::request::MAX_BATCH_REQUESTS;
 use synod_kernel::signature::Author;
-use synod_kernel::symbolic::Referee;
 use synod_kernel::{
     ClientId, Digest, Domain, Epoch, ExecutionOutcome, Faults, Membership, ReplicaId, RequestId, Scope, Seq, SessionId,
 };
+use synod_testkit::symbolic::Referee;
 
 #[test]
 fn many_small_requests_are_as_much_work_as_a_few_large_ones_unless_replicas_have_sent_them() {

@@ -3,8 +3,8 @@
 #![allow(clippy::unwrap_used)]
 
 use super::*;
-use synod_kernel::chooser::{Chooser, Seeded};
 use synod_kv::{MAX_KEY_BYTES, MAX_VALUE_BYTES};
+use synod_testkit::chooser::{Chooser, Seeded};
 
 /// All lines before the first error, and that error if there is one.
 fn read(input: &[u8], form: Form) -> (Vec<Line>, Option<String>) {

@@ -1,10 +1,12 @@
 //! An adversary that does nothing is invisible; one that does something has only its own Byzantine replicas and keys.
 
-use super::*;
-use crate::chooser::Chooser;
+use crate::adversary::*;
+use crate::chooser::{Chooser, Seeded};
 use crate::fixture::{Tiny, domain, members, replica_signer, request, status, vote};
 use crate::process::{Completion, Effect, Message, Target, Task, Transfer};
-use crate::{Address, Seq};
+use crate::{Address, Digest, Encode, Input, Outbox, Process, Record, ReplicaId, Seq};
+use core::time::Duration;
+use std::sync::Arc;
 
 const US: ReplicaId = ReplicaId::new(2);
 

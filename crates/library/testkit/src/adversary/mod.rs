@@ -15,13 +15,6 @@ pub use clients::{ClientAdversary, Sent, Turn};
 
 use crate::chooser::Chooser;
 use crate::chooser::Seeded;
-use crate::codec::Encode;
-use crate::id::{Address, ReplicaId, Seq};
-use crate::process::{Input, Message, Outbox, Process, Record, Status};
-use crate::reply::Reply;
-use crate::request::Request;
-use crate::signature::Signer;
-use crate::{Digest, Domain, Membership};
 use alloc::collections::BTreeMap;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -29,6 +22,13 @@ use bytes::Bytes;
 use core::fmt;
 use core::hash::{Hash, Hasher};
 use core::time::Duration;
+use synod_kernel::codec::Encode;
+use synod_kernel::id::{Address, ReplicaId, Seq};
+use synod_kernel::process::{Input, Message, Outbox, Process, Record, Status};
+use synod_kernel::reply::Reply;
+use synod_kernel::request::Request;
+use synod_kernel::signature::Signer;
+use synod_kernel::{Digest, Domain, Membership};
 
 /// Controls all faulty replicas and clients.
 pub trait Adversary<P: Process>: Clone + fmt::Debug + Hash + Send + 'static {
@@ -294,7 +294,7 @@ impl<P: Hash> Hash for ByzantineReplicas<P> {
 #[derive(Clone, Debug, Hash)]
 pub struct Corrupted<P: Process, A> {
     id: ReplicaId,
-    byzantine: ByzantineReplicas<P>,
+    pub(crate) byzantine: ByzantineReplicas<P>,
     adversary: A,
     chooser: Seeded,
 }
@@ -353,6 +353,3 @@ impl<P: Process, A: Adversary<P>> Process for Corrupted<P, A> {
         self.byzantine.cores[&self.id].evidence_against(culprit)
     }
 }
-
-#[cfg(test)]
-mod tests;

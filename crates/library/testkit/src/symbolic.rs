@@ -5,11 +5,11 @@
 //! and the referee that verifies never signs. They are worth nothing outside a simulation, where the referee's
 //! secret would have to be shared, so no configuration of a real node can select them.
 
-use crate::digest::Digest;
-use crate::id::ClientId;
-use crate::membership::Membership;
-use crate::signature::{Author, Check, Invalid, Signature, Signer, Verifier};
 use alloc::collections::BTreeMap;
+use synod_kernel::digest::Digest;
+use synod_kernel::id::ClientId;
+use synod_kernel::membership::Membership;
+use synod_kernel::signature::{Author, Check, Invalid, Signature, Signer, Verifier};
 
 /// Makes signers, and verifies what they signed.
 #[derive(Clone, Debug)]

@@ -6,15 +6,15 @@
 //! from them, as from every client.
 
 use crate::chooser::Chooser;
-use crate::codec::Encode;
-use crate::id::{ReplicaId, RequestId, SessionId};
-use crate::request::Request;
-use crate::signature::{Author, Signer};
-use crate::{ClientId, Domain, Membership};
 use alloc::vec;
 use alloc::vec::Vec;
 use bytes::Bytes;
 use core::fmt;
+use synod_kernel::codec::Encode;
+use synod_kernel::id::{ReplicaId, RequestId, SessionId};
+use synod_kernel::request::Request;
+use synod_kernel::signature::{Author, Signer};
+use synod_kernel::{ClientId, Domain, Membership};
 
 /// An attack by clients.
 pub trait ClientAdversary: fmt::Debug + Send {
