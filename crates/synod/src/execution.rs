@@ -127,7 +127,7 @@ impl<S: Service> Machine<S> {
             }
             Some(Envelope::Expired { id, renewal }) => {
                 let (Setting { voters, step, .. }, before) = (&self.setting, timers::totals(space));
-                let fired = timers::count(space, (id, Renewal(renewal)), context.client, (voters, *step));
+                let fired = timers::count(space, id, Renewal(renewal), context.client, voters, *step);
                 self.check_writes(space, before)?;
                 let fired = fired.map(|key| self.fire(space, &Timer::new(key, context.seq.get())));
                 Ok(answer(&fired.is_some()))

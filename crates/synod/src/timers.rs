@@ -212,13 +212,15 @@ pub(crate) fn page(space: &Space<'_>, renewal: u64, room: usize, step: Duration)
 /// its key.
 pub(crate) fn count(
     space: &mut Space<'_>,
-    (id, voted): (u64, Renewal),
+    id: u64,
+    voted: Renewal,
     voter: ClientId,
-    (voters, step): (&Voters, Duration),
+    voters: &Voters,
+    step: Duration,
 ) -> Option<Vec<u8>> {
     let running = RUNNING.get(space, &id)?;
     let mut votes = running.votes.iter().copied().map(ClientId::new).collect();
-    match voters.count((Renewal(running.renewal), &mut votes), voter, voted) {
+    match voters.count(Renewal(running.renewal), &mut votes, voter, voted) {
         Vote::Void | Vote::Repeated => None,
         Vote::Counted => {
             RUNNING.insert(space, &id, &Running { votes: votes.iter().map(|it| *it.as_bytes()).collect(), ..running });

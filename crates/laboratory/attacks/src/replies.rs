@@ -37,7 +37,7 @@ fn lie<P: Process>(byzantine: &ByzantineReplicas<P>, at: ReplicaId, truth: &Repl
         Some(_) | None => seq = seq.plus(1),
     }
     if let Some(history) = truth.history() {
-        return Some(Reply::speculative(at, (truth.view(), history), request, seq, Bytes::from(result)));
+        return Some(Reply::speculative(at, truth.view(), history, request, seq, Bytes::from(result)));
     }
     Some(Reply::sign(truth.view(), request, seq, Bytes::from(result), byzantine.domain(), byzantine.signer(at)))
 }

@@ -93,7 +93,7 @@ impl<P: Process> Adversary<P> for Twins<P> {
         let fork = || Pair { twin: byzantine.fork(at), service: Service::default() };
         let mut pair = self.pairs.remove(&at).unwrap_or_else(fork);
         for copy in self.hearing(byzantine, at, &mut pair, &input, choose) {
-            self.live((at, copy), &mut pair, byzantine, input.clone(), out);
+            self.live(at, copy, &mut pair, byzantine, input.clone(), out);
         }
         self.pairs.insert(at, pair);
     }
@@ -127,13 +127,13 @@ impl Sides {
     }
 
     /// The block of a copy.
-    fn of(&self, (id, copy): (ReplicaId, Copy)) -> Option<usize> {
+    fn of(&self, id: ReplicaId, copy: Copy) -> Option<usize> {
         self.copies.get(&id).map(|blocks| if copy == 0 { blocks[0] } else { blocks[1] })
     }
 
     /// The copies of a replica that are in a block.
     fn copies_in(&self, id: ReplicaId, block: Option<usize>) -> Vec<Copy> {
-        COPIES.into_iter().filter(|copy| block.is_some() && self.of((id, *copy)) == block).collect()
+        COPIES.into_iter().filter(|copy| block.is_some() && self.of(id, *copy) == block).collect()
     }
 }
 
@@ -174,13 +174,14 @@ impl<P: Process> Twins<P> {
         else {
             return Vec::new();
         };
-        self.sides.copies_in(at, self.sides.of((from, copy)))
+        self.sides.copies_in(at, self.sides.of(from, copy))
     }
 
     /// A copy processes an input, and sends the results to its block.
     fn live(
         &mut self,
-        (at, copy): (ReplicaId, Copy),
+        at: ReplicaId,
+        copy: Copy,
         pair: &mut Pair<P>,
         byzantine: &mut ByzantineReplicas<P>,
         input: Input<P>,
@@ -200,7 +201,7 @@ impl<P: Process> Twins<P> {
                     },
                     Effect::Send { to, message } => {
                         for to in receivers(byzantine, at, to) {
-                            self.tell((at, copy), to, &message, byzantine, out);
+                            self.tell(at, copy, to, &message, byzantine, out);
                         }
                     }
                     Effect::Forward { to, request } => {
@@ -217,14 +218,15 @@ impl<P: Process> Twins<P> {
     }
 
     /// Whether an honest replica is in the block of a copy.
-    fn is_together(&self, copy: (ReplicaId, Copy), honest: ReplicaId) -> bool {
-        self.sides.honest.get(&honest).copied() == self.sides.of(copy)
+    fn is_together(&self, (id, copy): (ReplicaId, Copy), honest: ReplicaId) -> bool {
+        self.sides.honest.get(&honest).copied() == self.sides.of(id, copy)
     }
 
     /// A copy sends a message to one replica, which receives it if both are in one block.
     fn tell(
         &mut self,
-        (at, copy): (ReplicaId, Copy),
+        at: ReplicaId,
+        copy: Copy,
         to: ReplicaId,
         message: &Message<P>,
         byzantine: &ByzantineReplicas<P>,

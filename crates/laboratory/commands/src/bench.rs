@@ -61,7 +61,7 @@ pub(crate) async fn measure(arguments: &Bench) -> Result<BenchReport, Failure> {
     let replicas = load.membership().size();
     load.end(arguments.timeout).await;
     let used = usage::between(&before, &after);
-    Ok(BenchReport::new(arguments, replicas, &tally, took, used, (&folder, probes)))
+    Ok(BenchReport::new(arguments, replicas, &tally, took, used, &folder, probes))
 }
 
 /// Whether a measurement with these counts is a success, and otherwise why not.

@@ -39,7 +39,7 @@ pub fn run(Start { server, lie }: &Start) -> Result<(), Failure> {
     check_lie(descriptor.protocol, lie.name())?;
     let harmful = if store == Store::Etcd { synod_lab::harmful_operations() } else { Vec::new() };
     server.run_by(&folder, |folder, services, options, shutdown| {
-        run_services_as(folder, (&Role::of(lie.name()), &harmful), services, options, shutdown)
+        run_services_as(folder, &Role::of(lie.name()), &harmful, services, options, shutdown)
     })
 }
 

@@ -116,7 +116,8 @@ impl Checker {
     pub(crate) fn executed(
         &mut self,
         plan: &Plan,
-        (epoch, seq): (usize, Seq),
+        epoch: usize,
+        seq: Seq,
         batch: &Batch,
         outcomes: Vec<Executed>,
     ) -> Verdict {
@@ -185,7 +186,7 @@ impl Checker {
     }
 
     /// A correct replica that knows this epoch ends for good.
-    pub(crate) fn leaves(&self, plan: &Plan, host: usize, (epoch, start): (usize, Seq)) -> Verdict {
+    pub(crate) fn leaves(&self, plan: &Plan, host: usize, epoch: usize, start: Seq) -> Verdict {
         let members = plan.shapes[epoch].members.iter();
         let holders = members.filter(|member| self.held.get(&member.host) >= Some(&start)).count();
         ensure!(
@@ -197,7 +198,7 @@ impl Checker {
     }
 
     /// A correct replica starts an epoch with a state that serves these clients, each of which may read or not.
-    pub(crate) fn serves(&self, plan: &Plan, (epoch, seq): (usize, Seq), served: &BTreeMap<ClientId, bool>) -> Verdict {
+    pub(crate) fn serves(&self, plan: &Plan, epoch: usize, seq: Seq, served: &BTreeMap<ClientId, bool>) -> Verdict {
         let shape = &plan.shapes[epoch];
         let has_clocks = shape.members.iter().all(|member| served.get(&member.clock()) == Some(&false));
         ensure!(has_clocks, Start, "in epoch {epoch} the client of a member is not served, or has rights");
@@ -215,7 +216,7 @@ impl Checker {
     }
 
     /// A correct replica sends a vow.
-    pub(crate) fn vows(&mut self, (host, epoch): (usize, usize), question: Question, answer: Digest) -> Verdict {
+    pub(crate) fn vows(&mut self, host: usize, epoch: usize, question: Question, answer: Digest) -> Verdict {
         let first = *self.vows.entry((host, epoch, question)).or_insert(answer);
         ensure!(first == answer, Vows, "host {host} has two answers to {question:?} in epoch {epoch}");
         Ok(())
@@ -247,7 +248,7 @@ impl Checker {
     }
 
     /// A client believes the result of a read, which it began when `floor` was reached.
-    pub(crate) fn read(&mut self, (client, counter): (usize, u8), floor: Seq, result: &Bytes) -> Verdict {
+    pub(crate) fn read(&mut self, client: usize, counter: u8, floor: Seq, result: &Bytes) -> Verdict {
         let states = || (floor.get()..).zip(self.model.history.iter().skip(self.index(floor)));
         ensure!(states().any(|(_, state)| state.may_read(client)), Rights, "client {client} reads without the right");
         let seen = states().find(|(_, state)| state.may_read(client) && state.shown(counter) == result);
@@ -259,12 +260,7 @@ impl Checker {
     }
 
     /// A correct replica signs the name of a state, in which its service reads these counters.
-    pub(crate) fn vouches(
-        &self,
-        (host, epoch): (usize, usize),
-        name: StateName,
-        counters: Option<Vec<u64>>,
-    ) -> Verdict {
+    pub(crate) fn vouches(&self, host: usize, epoch: usize, name: StateName, counters: Option<Vec<u64>>) -> Verdict {
         self.check_name(epoch, name)?;
         let expected = self.model.history[self.index(name.seq)].counters;
         ensure!(

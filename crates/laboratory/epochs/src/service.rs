@@ -67,7 +67,7 @@ impl Counters {
         let stored = space.get(&[VOTE, timer]).and_then(|stored| stored.split_first_chunk());
         let (renewal, votes) = stored.map_or((0, &[][..]), |(renewal, votes)| (u64::from_be_bytes(*renewal), votes));
         let mut votes = votes.as_chunks().0.iter().copied().map(ClientId::new).collect();
-        let (renewal, votes) = match self.1.count((Renewal(renewal), &mut votes), voter, Renewal(voted)) {
+        let (renewal, votes) = match self.1.count(Renewal(renewal), &mut votes, voter, Renewal(voted)) {
             Vote::Void | Vote::Repeated => return shown(renewal),
             Vote::Counted => (renewal, votes),
             Vote::Fired => (renewal + 1, Vec::new()),

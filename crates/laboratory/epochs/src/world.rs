@@ -365,11 +365,11 @@ impl World {
     /// Sends a frame to the member of an epoch at a position.
     fn send_to_member(&mut self, from: End, (epoch, position): (usize, usize), frame: Frame) {
         if let Some(member) = self.plan.shapes[epoch].members.get(position) {
-            self.send((from, End::Host(member.host)), epoch, frame);
+            self.send(from, End::Host(member.host), epoch, frame);
         }
     }
 
-    fn send(&mut self, (from, to): (End, End), epoch: usize, frame: Frame) {
+    fn send(&mut self, from: End, to: End, epoch: usize, frame: Frame) {
         if let Some(delay) = self.weather.delay(self.now, (from, to), &mut self.dice) {
             self.after(delay, Event::Arrive { from, to, epoch, frame });
         }

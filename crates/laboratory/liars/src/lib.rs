@@ -79,7 +79,7 @@ pub fn run_role_knowing(
     options: ReplicaOptions,
     shutdown: Shutdown,
 ) -> Result<(), RunError> {
-    run_services_as(folder, (role, &harmful), OneService::of(folder, Arc::new(machine)), options, shutdown)
+    run_services_as(folder, role, &harmful, OneService::of(folder, Arc::new(machine)), options, shutdown)
 }
 
 /// The same for a program that can run several services.
@@ -88,7 +88,8 @@ pub fn run_role_knowing(
 /// As [`run_member`].
 pub fn run_services_as(
     folder: &ReplicaFolder,
-    (role, harmful): (&Role, &[Bytes]),
+    role: &Role,
+    harmful: &[Bytes],
     services: Arc<dyn Services>,
     options: ReplicaOptions,
     shutdown: Shutdown,

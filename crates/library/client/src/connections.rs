@@ -70,7 +70,8 @@ impl Connections {
     /// Connects to the replicas of the newest epoch in the folder.
     pub(super) fn open(
         folder: &ClientFolder,
-        (options, proofs): (&ClientOptions, Proofs),
+        options: &ClientOptions,
+        proofs: Proofs,
         session: SessionId,
         metrics: &Arc<Metrics>,
     ) -> Self {

@@ -119,7 +119,7 @@ impl Client {
         let ClientOptions { connect_timeout, connect_grace, status_timeout, .. } = options;
         let folder =
             &if folder.awaits_change() { folder.clone().catch_up(connect_timeout).await } else { folder.clone() };
-        let worker = Worker::new(folder, (options, proofs), metrics.clone(), waiting);
+        let worker = Worker::new(folder, options, proofs, metrics.clone(), waiting);
         let client = Self {
             stale_reads: Arc::new(Semaphore::new(STALE_READS_MAX)),
             local_questions: Arc::new(Semaphore::new(LOCAL_QUESTIONS_MAX)),

@@ -133,7 +133,8 @@ fn new_speculation(folder: &ClientFolder, proofs: Proofs) -> Option<Speculation>
 impl Worker {
     pub(super) fn new(
         folder: &ClientFolder,
-        (mut options, proofs): (ClientOptions, Proofs),
+        mut options: ClientOptions,
+        proofs: Proofs,
         metrics: Arc<Metrics>,
         commands: mpsc::Receiver<Command>,
     ) -> Self {
@@ -144,7 +145,7 @@ impl Worker {
         let (scope, timeouts) = (*folder.cluster().scope(), options.patience);
         let logic = new_logic(folder, timeouts, &metrics);
         let session = logic.session();
-        let connections = Connections::open(folder, (&options, proofs), session, &metrics);
+        let connections = Connections::open(folder, &options, proofs, session, &metrics);
         Self {
             logic,
             options: (options, proofs),
@@ -178,7 +179,7 @@ impl Worker {
         let (scope, session, (options, proofs)) = (*folder.cluster().scope(), self.logic.session(), &mut self.options);
         tracing::info!("the cluster is in epoch {} now, with {} replicas", scope.domain.epoch, scope.membership.size());
         options.protocol = folder.cluster().contents().protocol.number();
-        let connections = Connections::open(folder, (options, *proofs), session, &self.metrics);
+        let connections = Connections::open(folder, options, *proofs, session, &self.metrics);
         if self.connections.current.changes.is_wanted() {
             connections.current.changes.want([]);
         }
@@ -266,10 +267,10 @@ impl Worker {
         match command {
             Command::Submit { operations, to, purpose, answer } => {
                 let patience = self.patience(to);
-                self.on_submit(operations, (to, patience), (purpose, answer), out);
+                self.on_submit(operations, (to, patience), purpose, answer, out);
             }
             Command::SubmitForReceipt { operations, to, answer, receipt } => {
-                if let Some(ticket) = self.on_submit(operations, (to, None), (Purpose::Write, answer), out) {
+                if let Some(ticket) = self.on_submit(operations, (to, None), Purpose::Write, answer, out) {
                     self.receipts.want(ticket, receipt);
                 }
             }
@@ -313,7 +314,8 @@ impl Worker {
         &mut self,
         operations: Vec<Bytes>,
         to: (Destination, Option<Duration>),
-        (purpose, answer): (Purpose, Answer),
+        purpose: Purpose,
+        answer: Answer,
         out: &mut Vec<ClientEffect>,
     ) -> Option<Ticket> {
         let is_first_write =

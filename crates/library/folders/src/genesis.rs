@@ -196,7 +196,7 @@ pub fn dev_with_settings(
     options: &DevOptions,
     settings: impl Fn(u16) -> ReplicaSettings,
 ) -> Result<DevCluster, GenesisError> {
-    create(folder, options, (None, ReplicaClients::None), Kind::Fixed, settings)
+    create(folder, options, None, ReplicaClients::None, Kind::Fixed, settings)
 }
 
 /// The same for a cluster that runs this service: its descriptor names it, and programs for another service refuse its
@@ -210,7 +210,7 @@ pub fn dev_for_service(
     service: ServiceName,
     settings: impl Fn(u16) -> ReplicaSettings,
 ) -> Result<DevCluster, GenesisError> {
-    create(folder, options, (Some(service), ReplicaClients::None), Kind::Fixed, settings)
+    create(folder, options, Some(service), ReplicaClients::None, Kind::Fixed, settings)
 }
 
 /// The same for a service whose replicas also ask for operations themselves: each folder of a replica contains the one
@@ -224,7 +224,7 @@ pub fn dev_with_replica_clients(
     service: ServiceName,
     settings: impl Fn(u16) -> ReplicaSettings,
 ) -> Result<DevCluster, GenesisError> {
-    create(folder, options, (Some(service), ReplicaClients::OneEach), Kind::Fixed, settings)
+    create(folder, options, Some(service), ReplicaClients::OneEach, Kind::Fixed, settings)
 }
 
 /// The same for a cluster that starts from a state. Its first client is its administrator. Replicas have clients of
@@ -235,11 +235,12 @@ pub fn dev_with_replica_clients(
 pub fn dev_from(
     folder: &Path,
     options: &DevOptions,
-    (service, replica_clients): (Option<ServiceName>, ReplicaClients),
+    service: Option<ServiceName>,
+    replica_clients: ReplicaClients,
     origin: Origin,
     settings: impl Fn(u16) -> ReplicaSettings,
 ) -> Result<DevCluster, GenesisError> {
-    create(folder, options, (service, replica_clients), Kind::Restored(origin), settings)
+    create(folder, options, service, replica_clients, Kind::Restored(origin), settings)
 }
 
 /// The same for a service of somebody's own. Its first client is its administrator, and replicas have clients without
@@ -257,7 +258,7 @@ pub fn dev_governed(
     if options.protocol == Protocol::GuardedPaxos {
         return dev_for_service(folder, options, service, settings);
     }
-    create(folder, options, (Some(service), ReplicaClients::OneEach), Kind::Named(names), settings)
+    create(folder, options, Some(service), ReplicaClients::OneEach, Kind::Named(names), settings)
 }
 
 /// What a development cluster has besides its service.
@@ -291,7 +292,8 @@ pub enum ReplicaClients {
 fn create(
     folder: &Path,
     options: &DevOptions,
-    (service, replica_clients): (Option<ServiceName>, ReplicaClients),
+    service: Option<ServiceName>,
+    replica_clients: ReplicaClients,
     kind: Kind<'_>,
     settings: impl Fn(u16) -> ReplicaSettings,
 ) -> Result<DevCluster, GenesisError> {

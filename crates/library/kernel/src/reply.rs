@@ -194,7 +194,8 @@ impl Reply {
     #[doc(hidden)]
     pub fn speculative(
         by: ReplicaId,
-        (view, history): (View, Digest),
+        view: View,
+        history: Digest,
         request: RequestKey,
         seq: Seq,
         result: Bytes,

@@ -143,7 +143,8 @@ impl Authority {
     pub(crate) fn execute(
         &self,
         map: &mut MerkleMap,
-        (request, seq): (&Request, Seq),
+        request: &Request,
+        seq: Seq,
         migrate: &mut Migrate<'_>,
     ) -> Option<(SystemAnswer, Consequences)> {
         let mut operations = request.operations();
@@ -159,7 +160,7 @@ impl Authority {
             Some(_) if is_replica => Err(Denial::NotAllowed),
             Some(SystemOperation::Announce(successor)) => self.announce(map, seq, &successor),
             Some(SystemOperation::Switch { successor, consents }) => {
-                self.switch(map, (seq, &successor, &consents), migrate, &mut after.revoked)
+                self.switch(map, seq, &successor, &consents, migrate, &mut after.revoked)
             }
             Some(SystemOperation::Clients { after }) => Ok(self.list(map, sender, after)),
             Some(SystemOperation::Register { name, keys, rights }) => {
@@ -237,7 +238,7 @@ impl Authority {
         after: &mut Consequences,
     ) -> Result<SystemAnswer, Denial> {
         match action {
-            Action::Register { name, keys, rights } => self.register(map, by, (name, keys, rights))?,
+            Action::Register { name, keys, rights } => self.register(map, by, name, keys, rights)?,
             Action::Grant { client, rights } => self.grant(map, by, client, rights)?,
             Action::Revoke { client } => self.revoke(map, client).map(|()| after.revoked.push(client))?,
             Action::Resume { client } => suspension::resume(map, client)?,

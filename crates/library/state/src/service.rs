@@ -277,7 +277,7 @@ impl<M: StateMachine> Service<M> {
     ) -> Option<Execution> {
         let (authority, machine, seq) = (self.authority.as_ref()?, &*self.machine, course.seq);
         let (mut answer, after) =
-            authority.execute(&mut self.map, (request, seq), &mut |space, to| migrate(machine, space, to))?;
+            authority.execute(&mut self.map, request, seq, &mut |space, to| migrate(machine, space, to))?;
         if !after.voted.is_empty() {
             answer = SystemAnswer::Executed { results: self.apply_voted(course, request.key().client, &after.voted) };
         }

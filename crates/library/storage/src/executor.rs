@@ -254,7 +254,7 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
                 Some(Completion::Executed { seq, outcomes })
             }
             Task::Speculate { seq, batch, .. } => {
-                let outcomes = self.speculation.extend((&self.service, self.executed), seq, &batch);
+                let outcomes = self.speculation.extend(&self.service, self.executed, seq, &batch);
                 Some(Completion::Executed { seq, outcomes })
             }
             Task::Seal { seq } => {
@@ -402,7 +402,7 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
             let before = self.incoming.take().map(Incoming::into_partial);
             let newest = self.durable.last_key_value().map(|(_, state)| state.clone());
             let donors = before.into_iter().chain(newest);
-            self.incoming = Some(Incoming::begin(&self.disk, self.identity, (seq, root), donors, self.chunk_bytes)?);
+            self.incoming = Some(Incoming::begin(&self.disk, self.identity, seq, root, donors, self.chunk_bytes)?);
         }
         Ok(self.incoming.as_mut().expect("just begun").transfer())
     }

@@ -97,7 +97,7 @@ fn check_environment(clients: &[ListenUrl], options: &Options) -> Result<(), Fai
                 let is_given = env::args_os().any(|word| word.to_string_lossy().split('=').next() == Some(&flag));
                 is_given.then(|| format!("{variable} is ignored: {flag} takes its place"))
             }
-            None => check_variable((&variable, &value), clients, options)
+            None => check_variable(&variable, &value, clients, options)
                 .map_err(|error| Failure::new(Cause::Configuration, error))?,
         };
         warning.inspect(|warning| tracing::warn!("{warning}"));

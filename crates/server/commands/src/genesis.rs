@@ -96,7 +96,7 @@ fn make_from(
     let service = first.service(*quota)?;
     let clients = if service.as_ref().is_some_and(has_clocks) { ReplicaClients::OneEach } else { ReplicaClients::None };
     let is_new = !dir.exists();
-    let made = genesis::dev_from(dir, options, (service, clients), first.origin(), settings)?;
+    let made = genesis::dev_from(dir, options, service, clients, first.origin(), settings)?;
     let installed = made.replicas.iter().try_for_each(|replica| first.install(replica));
     // Without its state the cluster would look whole, and never start.
     let folders = made.replicas.iter().chain(&made.clients).chain([&made.operator]).chain(is_new.then_some(dir));

@@ -153,7 +153,8 @@ impl Levels {
     pub(crate) fn answer(
         &self,
         space: &mut Space<'_>,
-        (client, replicas): (ClientId, &BTreeSet<ClientId>),
+        client: ClientId,
+        replicas: &BTreeSet<ClientId>,
         request: &LevelRequest,
     ) -> Answer {
         if let LevelRequest::Raise { level, consents } = request

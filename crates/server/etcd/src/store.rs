@@ -81,7 +81,8 @@ impl EtcdStore {
     fn answer(
         &self,
         store: &mut Store<'_, '_>,
-        (context, restricted): (&Context, Option<&Restricted<'_>>),
+        context: &Context,
+        restricted: Option<&Restricted<'_>>,
         operation: Operation,
     ) -> Result<Answer, Error> {
         use Operation::{Compact, DeleteRange, LeaseGrant, LeaseRevoke, Put, Txn};
@@ -120,7 +121,7 @@ impl EtcdStore {
                 if !self.voters.clients.contains(&context.client) {
                     return Err(Error::PermissionDenied);
                 }
-                store.expired((id, renewal), context.client, &self.voters)
+                store.expired(id, renewal, context.client, &self.voters)
             }
             Operation::Events(request) => store.events(&request)?,
             Operation::ReadableEvents(request) => {
@@ -143,7 +144,7 @@ impl StateMachine for EtcdStore {
     fn apply(&self, space: &mut Space<'_>, context: &Context, operation: &Bytes) -> Bytes {
         let rights = space.rights();
         if let Some(request) = LevelRequest::parse(operation) {
-            return self.levels.answer(space, (context.client, &self.voters.clients), &request).to_bytes().into();
+            return self.levels.answer(space, context.client, &self.voters.clients, &request).to_bytes().into();
         }
         let (level, mut capacity) = (self.levels.of(space), context.room);
         // The client of a replica has no rights where clients have rights. Its job does not depend on them.
@@ -156,7 +157,7 @@ impl StateMachine for EtcdStore {
         }
         let restricted = rights.as_ref().filter(|_| !is_replica).map(|rights| Restricted::new(context.client, rights));
         if operation.first().is_none_or(|tag| *tag < FIRST_TAG) {
-            return plain::apply(space, (context.room, self.quota), restricted.as_ref(), operation);
+            return plain::apply(space, context.room, self.quota, restricted.as_ref(), operation);
         }
         let Request { caller, operation } = match Request::parse(operation) {
             Ok(request) if request.operation.level() > level => return refused(Error::Malformed),
@@ -176,7 +177,7 @@ impl StateMachine for EtcdStore {
             return refused(why);
         }
         let allowed = caller.map_or(Ok(()), |caller| store.authorize(&caller, &operation));
-        let answer = allowed.and_then(|()| self.answer(&mut store, (context, restricted.as_ref()), operation));
+        let answer = allowed.and_then(|()| self.answer(&mut store, context, restricted.as_ref(), operation));
         let has_failed_late = answer.is_err() && store.changed > 0;
         let bytes = answer.unwrap_or_else(Answer::Refused).to_bytes();
         if !is_read_only {

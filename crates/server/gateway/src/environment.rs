@@ -33,7 +33,8 @@ enum Verdict {
 /// If the variable restricts access in a way that this gateway would not. A value that is not understood counts as
 /// such.
 pub fn check_variable(
-    (variable, value): (&str, &str),
+    variable: &str,
+    value: &str,
     clients: &[ListenUrl],
     options: &Options,
 ) -> Result<Option<String>, Unsupported> {

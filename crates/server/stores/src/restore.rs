@@ -43,7 +43,8 @@ pub struct Restored {
 /// not that of the store.
 pub fn restore(
     cluster: &Cluster,
-    (seq, state): (Seq, &Snapshot),
+    seq: Seq,
+    state: &Snapshot,
     kept: &BTreeSet<ClientId>,
     store: Option<Store>,
     now: u64,

@@ -174,7 +174,7 @@ impl<S: Service> Cluster<S> {
         let program = Arc::new(self.programs[usize::from(replica)]());
         let options = ReplicaOptions::new(folder.cluster().contents().protocol.number());
         let (handle, shutdown) = shutdown();
-        let run = move || run_services_as(&folder, (&role, &[]), program, options, shutdown);
+        let run = move || run_services_as(&folder, &role, &[], program, options, shutdown);
         let thread = thread::Builder::new().name(format!("replica {replica}")).spawn(run);
         Running { handle, thread: thread.unwrap_or_else(|error| panic!("{}", Error::Thread(error))) }
     }

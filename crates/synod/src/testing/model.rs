@@ -95,7 +95,8 @@ impl Compared {
         &self,
         machine: &dyn StateMachine,
         space: &mut Space<'_>,
-        (context, operation): (&Context, &Bytes),
+        context: &Context,
+        operation: &Bytes,
     ) -> Effect {
         let (before, result) = (space.to_map(), machine.apply(space, context, operation));
         let answer = self
@@ -110,12 +111,12 @@ impl Compared {
 impl StateMachine for Compared {
     fn apply(&self, space: &mut Space<'_>, context: &Context, operation: &Bytes) -> Bytes {
         let (before, instances) = (space.to_map(), self.service.instances());
-        let own = self.effect(&*self.own, space, (context, operation));
+        let own = self.effect(&*self.own, space, context, operation);
         for (position, (name, instance)) in instances.iter().enumerate() {
             let mut map = before.clone();
             let copy = Space::new(&mut map);
             let mut copy = if space.is_further_operation() { copy.for_further_operation() } else { copy };
-            let again = self.effect(&**instance, &mut copy, (context, operation));
+            let again = self.effect(&**instance, &mut copy, context, operation);
             let finding = match position {
                 0 => own.difference(&again, ["once", "again"]).map(|lines| format!("{NOT_DETERMINISTIC}{lines}")),
                 _ => own

@@ -67,7 +67,7 @@ impl Adversary<Replica> for TwoValues {
         for effect in inputs.into_iter().flat_map(|input| wishes(byzantine, at, input)).collect::<Vec<_>>() {
             match effect {
                 Effect::Send { message: Message::Hint(Hint::Accept { ballot, seq, value }), .. } => {
-                    self.propose_twice(byzantine, (ballot, seq), &value, out);
+                    self.propose_twice(byzantine, ballot, seq, &value, out);
                 }
                 // Each side is told about its own value instead.
                 Effect::Send { message: Message::Hint(Hint::Chosen(chosen)), .. }
@@ -82,7 +82,8 @@ impl TwoValues {
     fn propose_twice(
         &mut self,
         byzantine: &ByzantineReplicas<Replica>,
-        (ballot, seq): (Ballot, Seq),
+        ballot: Ballot,
+        seq: Seq,
         value: &Batch,
         out: &mut Outbox<Replica>,
     ) {

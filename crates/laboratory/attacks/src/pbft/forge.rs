@@ -183,7 +183,8 @@ impl Chorus {
     pub(super) fn back(
         &mut self,
         byzantine: &ByzantineReplicas<Replica>,
-        (at, to): (ReplicaId, ReplicaId),
+        at: ReplicaId,
+        to: ReplicaId,
         about: Prepare,
         out: &mut Outbox<Replica>,
     ) {
@@ -216,10 +217,10 @@ impl Chorus {
             return;
         }
         if let Some(about) = subject(vow) {
-            byzantine.honest().for_each(|to| self.back(byzantine, (at, to), about, out));
+            byzantine.honest().for_each(|to| self.back(byzantine, at, to, about, out));
         }
         if let Vow::NewView(message) = vow {
-            byzantine.honest().for_each(|to| self.back_all(byzantine, (at, to), message.statement(), out));
+            byzantine.honest().for_each(|to| self.back_all(byzantine, at, to, message.statement(), out));
         }
     }
 
@@ -227,12 +228,13 @@ impl Chorus {
     pub(super) fn back_all(
         &mut self,
         byzantine: &ByzantineReplicas<Replica>,
-        (at, to): (ReplicaId, ReplicaId),
+        at: ReplicaId,
+        to: ReplicaId,
         message: &NewView,
         out: &mut Outbox<Replica>,
     ) {
         for proposal in message.proposals() {
-            self.back(byzantine, (at, to), *proposal.statement(), out);
+            self.back(byzantine, at, to, *proposal.statement(), out);
         }
     }
 }

@@ -101,7 +101,7 @@ impl Adversary<Replica> for RewriteSettled {
                     if byzantine.membership().primary(view) == at {
                         tell(to, proposal(byzantine, at, view, seq, batch.clone()), out);
                     }
-                    self.chorus.back(byzantine, (at, to), Prepare { view, seq, digest: batch.digest() }, out);
+                    self.chorus.back(byzantine, at, to, Prepare { view, seq, digest: batch.digest() }, out);
                 }
             }
         }

@@ -135,9 +135,7 @@ impl Adversary<Replica> for ShadeReports {
                         .view_changes
                         .new_view(byzantine, at, view, |view_change| view_change.statement().prepared().len());
                     let message = emptiest.unwrap_or(message);
-                    byzantine
-                        .honest()
-                        .for_each(|to| self.chorus.back_all(byzantine, (at, to), message.statement(), out));
+                    byzantine.honest().for_each(|to| self.chorus.back_all(byzantine, at, to, message.statement(), out));
                     out.append([Effect::Send { to, message: Message::Vow(Vow::NewView(message.clone())) }]);
                     overwrite(byzantine, at, message.statement(), &self.seen, choose, out);
                 }

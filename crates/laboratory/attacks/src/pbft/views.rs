@@ -66,7 +66,7 @@ impl TwoNewViews {
             };
             let told = told.unwrap_or(message);
             tell(to, Vow::NewView(told.clone()), out);
-            self.chorus.back_all(byzantine, (at, to), told.statement(), out);
+            self.chorus.back_all(byzantine, at, to, told.statement(), out);
         }
     }
 }

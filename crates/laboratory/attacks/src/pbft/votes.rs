@@ -43,7 +43,7 @@ impl Adversary<Replica> for VotesForAll {
             && let Some(about) = subject(vow)
         {
             for to in byzantine.honest().collect::<Vec<_>>() {
-                self.chorus.back(byzantine, (at, to), about, out);
+                self.chorus.back(byzantine, at, to, about, out);
             }
         }
         byzantine.behave(at, input, out);

@@ -66,20 +66,21 @@ pub(crate) fn run_seed(seed: u64, replicas: u16, corrupt: u16, attack: Attack) -
 
 /// Like [`run_short`] with four replicas, in a mode of PBFT.
 pub(crate) fn run_mode(protocol: Protocol, seed: u64, corrupt: u16, attack: Attack) -> Report {
-    run_with(protocol, seed, (4, corrupt), attack, |options| {
+    run_with(protocol, seed, 4, corrupt, attack, |options| {
         shorten(options, 4, corrupt);
         options.heal_at = options.heal_at.min(SECOND / 2);
     })
 }
 
 fn run_drawn(seed: u64, replicas: u16, corrupt: u16, attack: Attack, adapt: impl Fn(&mut Options)) -> Report {
-    run_with(Protocol::Pbft, seed, (replicas, corrupt), attack, adapt)
+    run_with(Protocol::Pbft, seed, replicas, corrupt, attack, adapt)
 }
 
 fn run_with(
     protocol: Protocol,
     seed: u64,
-    (replicas, corrupt): (u16, u16),
+    replicas: u16,
+    corrupt: u16,
     attack: Attack,
     adapt: impl Fn(&mut Options),
 ) -> Report {

@@ -64,7 +64,7 @@ impl Load {
             for slot in 0..u64::from(arguments.outstanding) {
                 let task = position * u64::from(arguments.outstanding) + slot;
                 let workload = Workload::new(task, arguments.keys, arguments.read_percent, arguments.value_size);
-                tasks.spawn(ask((client.clone(), bundler.clone()), workload, recorder.clone(), is_over.clone()));
+                tasks.spawn(ask(client.clone(), bundler.clone(), workload, recorder.clone(), is_over.clone()));
             }
         }
         Ok(Self { observer, clients, membership, is_over, tasks })
@@ -98,7 +98,8 @@ impl Load {
 
 /// Runs one operation after the other until `is_over`.
 async fn ask(
-    (client, bundler): (Client, Bundler),
+    client: Client,
+    bundler: Bundler,
     mut workload: Workload,
     recorder: Arc<Recorder>,
     is_over: Arc<AtomicBool>,

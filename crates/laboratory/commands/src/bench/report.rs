@@ -76,7 +76,8 @@ impl BenchReport {
         tally: &Tally,
         took: Duration,
         used: Used,
-        (folder, probes): (&Path, Probes),
+        folder: &Path,
+        probes: Probes,
     ) -> Self {
         let counts = tally.counts;
         let operations = counts.acknowledged;

@@ -136,7 +136,7 @@ impl Agenda {
             return Ok(None);
         }
         self.events.extend(is_repeated.then_some("votes repeated"));
-        check_pending(shape, (number, &voters), answer).map(|()| None)
+        check_pending(shape, number, &voters, answer).map(|()| None)
     }
 
     fn find(&self, epoch: usize, digest: &Digest) -> Option<u64> {
@@ -157,7 +157,7 @@ impl Agenda {
 }
 
 /// Checks that an answer shows an open proposal with just these voters.
-fn check_pending(shape: &Shape, (number, voters): (u64, &[usize]), answer: &SystemAnswer) -> Verdict {
+fn check_pending(shape: &Shape, number: u64, voters: &[usize], answer: &SystemAnswer) -> Verdict {
     let is_right = matches!(answer, SystemAnswer::Pending(it) if it.number == number
         && it.ballots.len() == voters.len()
         && voters.iter().all(|voter| shape.government.position(*voter).is_some_and(|at| it.has_ballot_of(at))));

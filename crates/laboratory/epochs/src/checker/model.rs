@@ -157,7 +157,7 @@ impl Model {
         ensure!(is_expected, ExactlyOnce, "client {client} was driven out of its session, and sends {key:?}");
         let [kind @ (ADD | GET), _] = operation[..] else {
             let done = SystemOperation::parse(&operation).zip(result.as_ref().and_then(SystemAnswer::parse));
-            return done.map_or(Ok(()), |(done, answer)| self.govern(plan, (client, outcome.seq), done, &answer));
+            return done.map_or(Ok(()), |(done, answer)| self.govern(plan, client, outcome.seq, done, &answer));
         };
         let standing = self.roster.standing(client);
         if standing != Standing::Writer && !(kind == GET && standing.may_read()) {
@@ -201,7 +201,8 @@ impl Model {
     fn govern(
         &mut self,
         plan: &Plan,
-        (sender, seq): (usize, Seq),
+        sender: usize,
+        seq: Seq,
         operation: SystemOperation,
         answer: &SystemAnswer,
     ) -> Verdict {

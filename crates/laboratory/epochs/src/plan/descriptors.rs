@@ -77,7 +77,7 @@ impl Plan {
     }
 
     /// Whether a descriptor for an epoch gives a host all the keys that it starts with, if it is a member.
-    pub(crate) fn can_start(&self, (epoch, host): (usize, usize), descriptor: &Descriptor) -> bool {
+    pub(crate) fn can_start(&self, epoch: usize, host: usize, descriptor: &Descriptor) -> bool {
         self.seat(epoch, host).is_none_or(|(position, member)| {
             let entry = &descriptor.replicas[usize::from(position)];
             let own = [Owner::Voting, Owner::Transport].map(|owner| owner(host, member.rotations).public());

@@ -146,7 +146,7 @@ impl World {
         let (epoch, service) = (epoch_of(&machine.chain), Counters::of(machine.chain.current()));
         for Voucher { name, .. } in vouchers {
             let counters = states.get(&name.seq).filter(|it| it.root() == name.root).map(|it| service.all(it));
-            self.checker.vouches((host, epoch), *name, counters)?;
+            self.checker.vouches(host, epoch, *name, counters)?;
         }
         if machine.process.as_ref().is_some_and(|it| it.coordinator.situation().is_urgent && it.running.is_some()) {
             self.count("vouchers asked of a closed state");

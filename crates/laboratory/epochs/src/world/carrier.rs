@@ -76,8 +76,8 @@ impl World {
         let mut draft = self.plan.draft(epoch + 1, Some(succession));
         self.before_approval(flaw, epoch, &mut draft);
         let mut successor = approve(predecessor.contents(), draft);
-        self.after_approval(flaw, (epoch, predecessor.contents()), &mut successor);
-        let can_start = |host| self.plan.can_start((epoch + 1, host), &successor.draft.descriptor);
+        self.after_approval(flaw, epoch, predecessor.contents(), &mut successor);
+        let can_start = |host| self.plan.can_start(epoch + 1, host, &successor.draft.descriptor);
         let proposal = Proposal {
             epoch,
             proposed_ms: succession.proposed_ms,
@@ -134,7 +134,7 @@ impl World {
         }
     }
 
-    fn after_approval(&mut self, flaw: Flaw, (epoch, before): (usize, &Descriptor), successor: &mut Successor) {
+    fn after_approval(&mut self, flaw: Flaw, epoch: usize, before: &Descriptor, successor: &mut Successor) {
         if flaw == Flaw::ApprovalMissing {
             successor.approvals.pop();
         } else if flaw == Flaw::ApprovalRepeated {

@@ -43,7 +43,7 @@ impl World {
         };
         let operation = operation.unwrap_or_else(|| vote(timer, self.checker.model.timers.renewal(timer)));
         let frame = self.sign(member.clock(), operation);
-        self.post((host, epoch), &frame);
+        self.post(host, epoch, &frame);
     }
 
     /// Some of the correct replicas look whether their state has a ballot whose time has come, and say so.
@@ -56,7 +56,7 @@ impl World {
             let due_ms = process.executor.service().records().next_expiry(member.clock());
             if due_ms.is_some_and(|due_ms| due_ms <= now_ms) && self.dice.percent(20) {
                 let frame = self.sign(member.clock(), SystemOperation::Expire { now_ms }.encoded());
-                self.post((host, epoch), &frame);
+                self.post(host, epoch, &frame);
             }
         }
     }
@@ -71,7 +71,7 @@ impl World {
     }
 
     /// Sends such a request from a host to all members of an epoch.
-    pub(super) fn post(&mut self, (host, epoch): (usize, usize), frame: &Frame) {
+    pub(super) fn post(&mut self, host: usize, epoch: usize, frame: &Frame) {
         for position in 0..self.plan.shapes[epoch].members.len() {
             self.send_to_member(End::Host(host), (epoch, position), frame.clone());
         }

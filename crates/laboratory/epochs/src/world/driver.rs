@@ -56,7 +56,7 @@ impl World {
             let counts = running.instance.is_convinced_by(bytes, &self.referee);
             ensure!(!counts, Departure, "a vote of another epoch is valid at host {host}");
         } else if let End::Client(_) = from {
-            self.send((End::Host(host), from), epoch_of(&self.hosts[host].chain), Frame::Later);
+            self.send(End::Host(host), from, epoch_of(&self.hosts[host].chain), Frame::Later);
         }
         Ok(())
     }
@@ -116,7 +116,7 @@ impl World {
             }
             Output::Send { to, bytes, vow } => {
                 if let Some((question, answer)) = vow.filter(|_| self.is_correct(host)) {
-                    self.checker.vows((host, epoch), question, answer)?;
+                    self.checker.vows(host, epoch, question, answer)?;
                 }
                 for position in 0..self.plan.shapes[epoch].members.len() {
                     let is_meant = match to {
@@ -133,7 +133,7 @@ impl World {
             }
             Output::Reply { to, reply } => {
                 if let Some(client) = (0..CLIENTS).find(|client| client_id(*client) == to) {
-                    self.send((from, End::Client(client)), epoch, Frame::Reply(reply.to_bytes().into()));
+                    self.send(from, End::Client(client), epoch, Frame::Reply(reply.to_bytes().into()));
                 }
             }
             Output::Arm { ticket, after } => {
@@ -186,7 +186,7 @@ impl World {
         let Some(running) = self.hosts[host].running_mut() else { return Ok(()) };
         let count = running.tentative.iter().take_while(|(position, ..)| *position <= running.durable).count();
         for (_, seq, batch, outcomes) in running.tentative.drain(..count).filter(|_| is_correct) {
-            self.checker.executed(&self.plan, (running.epoch, seq), &batch, outcomes)?;
+            self.checker.executed(&self.plan, running.epoch, seq, &batch, outcomes)?;
         }
         Ok(())
     }

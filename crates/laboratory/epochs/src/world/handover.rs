@@ -49,7 +49,7 @@ impl World {
     pub(super) fn put_question(&mut self, from: End, key: [u8; 32], ticket: u64, address: &str, question: &Question) {
         if let Some(host) = self.listener(address) {
             let frame = Frame::Question(ticket, address.into(), key, question.to_bytes().into());
-            self.send((from, End::Host(host)), 0, frame);
+            self.send(from, End::Host(host), 0, frame);
         }
     }
 
@@ -81,10 +81,10 @@ impl World {
         let question: Question = plain::decode(bytes).expect("questions are well formed");
         let truth = self.answer(host, from, key, &question)?;
         let answer =
-            if self.is_correct(host) { truth } else { truth.and_then(|it| self.lie((host, from), &question, it)) };
+            if self.is_correct(host) { truth } else { truth.and_then(|it| self.lie(host, from, &question, it)) };
         if let Some(answer) = answer.filter(|_| self.survives_effect(host)) {
             let frame = Frame::Answer(ticket, address, self.transport_key(host), answer.to_bytes().into());
-            self.send((End::Host(host), from), 0, frame);
+            self.send(End::Host(host), from, 0, frame);
         }
         Ok(())
     }
@@ -199,7 +199,7 @@ impl World {
         let has_new_key = self.plan.newcomers(epoch + 1).any(|(_, member)| member.host == host);
         let remembers = has_new_key || machine.memory == Memory::Kept;
         let executed = machine.process.as_ref().map(|process| process.executor.executed());
-        let can_start = self.plan.can_start((epoch + 1, host), &successor.draft.descriptor);
+        let can_start = self.plan.can_start(epoch + 1, host, &successor.draft.descriptor);
         ensure!(can_start || !self.is_correct(host), Start, "host {host} consents to keys with which it cannot start");
         let faults = [
             (Some(self.now / MILLISECOND) > expires_ms, "after the change has expired"),

@@ -230,7 +230,7 @@ impl World {
             Duty::Run(id) if process.running.is_none() && process.fetched.is_none() => self.start(host, id)?,
             Duty::Leave if self.is_correct(host) => {
                 let chain = &self.hosts[host].chain;
-                self.checker.leaves(&self.plan, host, (epoch_of(chain), chain.current().start()))?;
+                self.checker.leaves(&self.plan, host, epoch_of(chain), chain.current().start())?;
                 (self.hosts[host].process, self.hosts[host].has_left) = (None, true);
                 self.note(End::Host(host), "departures", "");
             }
@@ -399,6 +399,6 @@ impl World {
         }
         let clients = governance::clients(chain.current(), service.seal().map()).into_iter().map(|it| it.client);
         let served = clients.map(|client| (client, synod_storage::read(service, client, seq, &read).is_some()));
-        self.checker.serves(&self.plan, (epoch_of(chain), seq), &served.collect())
+        self.checker.serves(&self.plan, epoch_of(chain), seq, &served.collect())
     }
 }

@@ -11,12 +11,12 @@ use synod_state::handover::{Answer, Consent, Question, Report, StateCertificate,
 
 impl World {
     /// What a liar says in place of the truth. None if it is silent.
-    pub(super) fn lie(&mut self, (host, asker): (usize, End), question: &Question, truth: Answer) -> Option<Answer> {
+    pub(super) fn lie(&mut self, host: usize, asker: End, question: &Question, truth: Answer) -> Option<Answer> {
         match (question, truth) {
             (Question::Consent(successor), _) => self.false_consent(host, successor),
             _ if self.dice.percent(25) => None,
             (Question::Survey { epoch, .. }, Answer::Report(mut report)) => {
-                self.falsify((host, asker), usize::try_from(epoch.get()).ok()?, &mut report);
+                self.falsify(host, asker, usize::try_from(epoch.get()).ok()?, &mut report);
                 Some(Answer::Report(report))
             }
             (Question::Vouch { at_least }, _) if self.dice.percent(80) => {
@@ -46,7 +46,7 @@ impl World {
         Some(Answer::Consent(Consent { endorsement: Endorsement { position, signature }, trial: None }))
     }
 
-    fn falsify(&mut self, (host, asker): (usize, End), epoch: usize, report: &mut Report) {
+    fn falsify(&mut self, host: usize, asker: End, epoch: usize, report: &mut Report) {
         match self.dice.below(12) {
             0 => {
                 report.link = self.false_link(host, epoch);

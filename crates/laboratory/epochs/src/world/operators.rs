@@ -139,7 +139,7 @@ impl World {
     fn publish(&mut self, frame: Frame) {
         self.operators.overheard.push(frame.clone());
         let host = self.dice.below(self.hosts.len());
-        self.post((host, epoch_of(&self.longest)), &frame);
+        self.post(host, epoch_of(&self.longest), &frame);
     }
 
     /// An operation of joint governance that serves the traitor.

@@ -71,14 +71,14 @@ impl World {
             let past = &self.checker.model.history;
             let stale = past.get(past.len().saturating_sub(self.dice.below(10) + 1));
             let result = stale.map_or(shown(0), |state| state.shown(query.operations[0][1]));
-            self.tell((host, client), &query, Some(Seen { seq, results: vec![Shown::Whole(result)] }));
+            self.tell(host, client, &query, Some(Seen { seq, results: vec![Shown::Whole(result)] }));
             return Ok(());
         }
         let Some(Process { executor, running: Some(running), .. }) = &mut self.hosts[host].process else {
             return Ok(());
         };
         let Some(need) = Need::new(query.at, running.instance.frontier(), Duration::from_micros(self.now)) else {
-            self.tell((host, client), &query, None);
+            self.tell(host, client, &query, None);
             return Ok(());
         };
         running.reads.waiting.add((client, query), need, executor.service());
@@ -104,15 +104,15 @@ impl World {
                 }
                 seen = Some(Seen { seq, results: vec![result.map_or(Shown::Nothing, Shown::Whole)] });
             }
-            self.tell((host, client), &query, seen);
+            self.tell(host, client, &query, seen);
         }
         Ok(())
     }
 
-    fn tell(&mut self, (host, client): (usize, usize), query: &Query, seen: Option<Seen>) {
+    fn tell(&mut self, host: usize, client: usize, query: &Query, seen: Option<Seen>) {
         let told = Told { number: query.number, at: query.at, seen };
         let epoch = epoch_of(&self.hosts[host].chain);
-        self.send((End::Host(host), End::Client(client)), epoch, Frame::Told(told.to_bytes().into()));
+        self.send(End::Host(host), End::Client(client), epoch, Frame::Told(told.to_bytes().into()));
     }
 
     pub(super) fn on_told(&mut self, client: usize, from: ReplicaId, bytes: Bytes) -> Verdict {
@@ -128,7 +128,7 @@ impl World {
                 self.users[client].read = None;
                 if let Some(Some(result)) = findings.results.first() {
                     self.count("reads believed");
-                    return self.checker.read((client, counter), floor, result);
+                    return self.checker.read(client, counter, floor, result);
                 }
             }
         }

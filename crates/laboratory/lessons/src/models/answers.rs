@@ -52,9 +52,11 @@ impl fmt::Display for Word {
 /// What a client and replicas do that differ only in their messages: `ask` is the request, `answer` the answer of a
 /// correct replica, and `enough` finds the answers for which a result is accepted.
 pub(super) fn request_and_answers<'a, D: Design<Local = Local>>(
-    (me, now): (Who, &Local),
+    me: Who,
+    now: &Local,
     heard: Heard<'a, D::Word>,
-    (ask, answer): (D::Word, D::Word),
+    ask: D::Word,
+    answer: D::Word,
     enough: impl Fn(Answer) -> Option<Vec<&'a Said<D::Word>>>,
 ) -> Vec<Step<'a, D>> {
     match (me, now) {
@@ -94,7 +96,7 @@ impl Design for Answers {
 
     fn next<'a>(&self, me: Who, now: &Local, heard: Heard<'a, Word>) -> Vec<Step<'a, Self>> {
         let enough = |result| heard.quorum(&Word::Answer(result), self.0.quorum);
-        request_and_answers((me, now), heard, (Word::Ask, Word::Answer(Answer::True)), enough)
+        request_and_answers(me, now, heard, Word::Ask, Word::Answer(Answer::True), enough)
     }
 
     fn vocabulary(&self, _: Who, _: Heard<'_, Word>) -> Vec<Word> {

@@ -69,7 +69,7 @@ impl Design for Names {
 
     fn next<'a>(&self, me: Who, now: &Local, heard: Heard<'a, Word>) -> Vec<Step<'a, Self>> {
         let answer = Word::Answer(me, Answer::True);
-        request_and_answers((me, now), heard, (Word::Ask, answer), |result| self.enough(result, heard))
+        request_and_answers(me, now, heard, Word::Ask, answer, |result| self.enough(result, heard))
     }
 
     fn vocabulary(&self, _: Who, _: Heard<'_, Word>) -> Vec<Word> {

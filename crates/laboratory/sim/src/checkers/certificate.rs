@@ -14,7 +14,9 @@ use synod_state::{ReplyBody, Resolution};
 /// If it does not.
 pub fn convinces(
     certificate: &AnswerCertificate,
-    (request, seq, results): (&Request, Seq, &[Bytes]),
+    request: &Request,
+    seq: Seq,
+    results: &[Bytes],
     scope: &Scope,
     verifier: &dyn Verifier,
 ) -> Result<(), Violation> {

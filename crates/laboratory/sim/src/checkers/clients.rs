@@ -53,7 +53,8 @@ impl Clients {
     pub fn acknowledge<M: Model>(
         &mut self,
         submission: Submission,
-        (key, seq): (RequestKey, Seq),
+        key: RequestKey,
+        seq: Seq,
         results: &[Bytes],
         reference: &Reference<M>,
     ) -> Result<(), Violation> {

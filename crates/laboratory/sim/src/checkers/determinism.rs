@@ -12,8 +12,10 @@ use synod_kernel::process::{Input, Outbox, Process};
 /// If the copy ends in another state or has other effects.
 pub fn repeats<P: Process>(
     at: ReplicaId,
-    (mut before, input): (P, Input<P>),
-    (after, said): (&P, &Outbox<P>),
+    mut before: P,
+    input: Input<P>,
+    after: &P,
+    said: &Outbox<P>,
 ) -> Result<(), Violation> {
     let what = format!("{input:?}");
     let mut again = Outbox::default();

@@ -46,8 +46,11 @@ impl Testimony {
     /// If it received a different answer from the same author before, and does not accuse the author.
     pub fn told(
         &mut self,
-        (at, life): (ReplicaId, u64),
-        (by, question, answer): (ReplicaId, Question, Digest),
+        at: ReplicaId,
+        life: u64,
+        by: ReplicaId,
+        question: Question,
+        answer: Digest,
         accused: &[ReplicaId],
     ) -> Result<(), Violation> {
         let told = &mut self.replicas[at.index()];

@@ -66,12 +66,7 @@ impl History {
     ///
     /// # Errors
     /// If that state is older than what was told before, or does not exist.
-    pub fn read(
-        &mut self,
-        (client, number): Submission,
-        reached: Seq,
-        (seq, newest): (Seq, Seq),
-    ) -> Result<(), Violation> {
+    pub fn read(&mut self, (client, number): Submission, reached: Seq, seq: Seq, newest: Seq) -> Result<(), Violation> {
         let violation = |rule, what| Err(Violation::of(rule, format!("query {number} of client {client} {what}")));
         if seq > newest {
             return violation(

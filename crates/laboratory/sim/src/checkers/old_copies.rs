@@ -62,7 +62,7 @@ impl OldCopies {
     }
 
     /// An honest replica, in this life, receives a vow that it has to keep.
-    pub fn received(&mut self, author: ReplicaId, (by, life): (ReplicaId, u64), question: &Question) {
+    pub fn received(&mut self, author: ReplicaId, by: ReplicaId, life: u64, question: &Question) {
         let held = self.replicas[author.index()].held.entry(by).or_default();
         *held = (life, slot(question).unwrap_or_default()).max(*held);
     }
@@ -99,7 +99,7 @@ impl OldCopies {
     }
 
     /// A replica receives an answer to the question of this start, from a peer that is now in this life.
-    pub fn answered(&mut self, at: ReplicaId, (by, life): (ReplicaId, u64)) {
+    pub fn answered(&mut self, at: ReplicaId, by: ReplicaId, life: u64) {
         if let Some(unaware) = &mut self.replicas[at.index()].unaware {
             unaware.answered.insert(by);
             unaware.shown_by = unaware.shown_by.or(unaware.holders.contains(&(by, life)).then_some(by));

@@ -132,7 +132,7 @@ impl Recorder {
         self.honest.extend(owed.iter().map(|arrow| (arrow.from, arrow.to, arrow.text.clone())));
         let (first_arrow, mut last_sent) = (self.recording.arrows.len(), None);
         for entry in world.transcript().since(self.told) {
-            self.hear(entry, (first, arrived), &mut last_sent, world);
+            self.hear(entry, first, arrived, &mut last_sent, world);
         }
         self.told = world.transcript().total();
         self.follow_arrows(first, world);
@@ -183,7 +183,8 @@ impl Recorder {
     fn hear<S: Scenario>(
         &mut self,
         entry: &Entry<S::Process>,
-        (first, arrived): (usize, Option<usize>),
+        first: usize,
+        arrived: Option<usize>,
         last_sent: &mut Option<(String, String)>,
         world: &World<S>,
     ) {

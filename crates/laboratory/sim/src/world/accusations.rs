@@ -18,7 +18,8 @@ impl<S: Scenario> World<S> {
     /// then.
     pub(super) fn check_accusations(
         &mut self,
-        (from, to): (ReplicaId, ReplicaId),
+        from: ReplicaId,
+        to: ReplicaId,
         message: &Message<S::Process>,
         executed: Seq,
     ) -> Result<(), Violation> {
@@ -34,7 +35,7 @@ impl<S: Scenario> World<S> {
         if is_late || !self.scenario.is_held(&self.setting, &status, from, vow) {
             return Ok(());
         }
-        let finding = self.checkers.testimony.told((to, life), (from, question, vow.answer()), &status.accused);
+        let finding = self.checkers.testimony.told(to, life, from, question, vow.answer(), &status.accused);
         self.violations.record(finding)
     }
 

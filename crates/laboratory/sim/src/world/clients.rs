@@ -303,7 +303,7 @@ impl<S: Scenario> World<S> {
     }
 
     fn acknowledge(&mut self, Belief { submission, key, seq, results }: &Belief) -> Result<(), Violation> {
-        let finding = self.checkers.clients.acknowledge(*submission, (*key, *seq), results, &self.checkers.reference);
+        let finding = self.checkers.clients.acknowledge(*submission, *key, *seq, results, &self.checkers.reference);
         self.violations.record(finding)
     }
 
@@ -407,9 +407,15 @@ impl<S: Scenario> World<S> {
                 }
                 let finding = self.checkers.history.told(first, seq);
                 self.violations.record(finding)?;
-                let shown = (&sent, seq, &results[..]);
                 if !is_speculative {
-                    self.violations.record(convinces(&certificate, shown, &self.setting.scope, &self.referee))?;
+                    self.violations.record(convinces(
+                        &certificate,
+                        &sent,
+                        seq,
+                        &results,
+                        &self.setting.scope,
+                        &self.referee,
+                    ))?;
                 }
                 let count = self.callers[client].open.remove(&ticket).unwrap_or(0);
                 self.counters.add_many(Count::Operations, count);

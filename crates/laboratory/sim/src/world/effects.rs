@@ -72,9 +72,9 @@ impl<S: Scenario> World<S> {
                     let seen = if has_forgotten { Views::seen_forgetful } else { Views::seen };
                     self.violations.record(seen(&mut self.checkers.views, at, running.driver.status().view))?;
                 }
-                if let Some(before) = before {
+                if let Some((process, input)) = before {
                     self.counters.add(Count::Repeats);
-                    self.violations.record(repeats(at, before, (running.driver.process(), &self.outbox)))?;
+                    self.violations.record(repeats(at, process, input, running.driver.process(), &self.outbox))?;
                 }
                 self.follow(at, choose)?;
                 if let Some(running) = self.nodes[at.index()].running()

@@ -119,7 +119,7 @@ impl Network {
             Shape::Pairs => self.cut_pairs(until, counters, choose),
             Shape::Link | Shape::Gray | Shape::Flap => {
                 let other = choose.choose("place", self.endpoints);
-                self.spoil(shape, (one, other), until, counters, choose);
+                self.spoil(shape, one, other, until, counters, choose);
             }
         }
         shape.name()
@@ -140,7 +140,8 @@ impl Network {
     fn spoil(
         &mut self,
         shape: Shape,
-        (from, to): (usize, usize),
+        from: usize,
+        to: usize,
         until: u64,
         counters: &mut Counters,
         choose: &mut dyn Chooser,

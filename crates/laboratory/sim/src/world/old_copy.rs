@@ -92,18 +92,18 @@ impl<S: Scenario> World<S> {
     }
 
     /// A replica is about to process a message: a vote that it will hold, or an answer to the question of its start.
-    pub(super) fn note_held(&mut self, (from, to): (ReplicaId, ReplicaId), message: &Message<S::Process>) {
+    pub(super) fn note_held(&mut self, from: ReplicaId, to: ReplicaId, message: &Message<S::Process>) {
         if !self.has_old_copies() || !self.is_honest(to) {
             return;
         }
         let (life, their_life) = (self.nodes[to.index()].life(), self.nodes[from.index()].life());
         if self.scenario.answered_start(message) == Some(life) {
-            self.checkers.old_copies.answered(to, (from, their_life));
+            self.checkers.old_copies.answered(to, from, their_life);
         }
         if let (Message::Vow(vow), Some(running)) = (message, self.nodes[to.index()].running())
             && self.scenario.is_held(&self.setting, &running.driver.status(), from, vow)
         {
-            self.checkers.old_copies.received(from, (to, life), &vow.question());
+            self.checkers.old_copies.received(from, to, life, &vow.question());
         }
     }
 
@@ -126,7 +126,7 @@ impl<S: Scenario> World<S> {
         copies.told(at);
         honest.memory = Memory::Lost;
         self.outbox = Outbox::default();
-        self.go_down(at, Survival::Everything, (1, "its operator says that its log is an older copy"), choose);
+        self.go_down(at, Survival::Everything, 1, "its operator says that its log is an older copy", choose);
         Ok(())
     }
 }

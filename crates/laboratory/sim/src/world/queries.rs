@@ -244,7 +244,7 @@ impl<S: Scenario> World<S> {
         self.counters.add(Count::QueriesAnswered);
         self.note(Location::Client(query.client), Event::Learned(query.number, format!("the state after {seq}")));
         let newest = Seq::new(self.checkers.agreement.order().len() as u64);
-        let finding = self.checkers.history.read((query.client, query.number), reached, (seq, newest));
+        let finding = self.checkers.history.read((query.client, query.number), reached, seq, newest);
         self.violations.record(finding)
     }
 }

@@ -38,7 +38,8 @@ impl<S: Scenario> World<S> {
     /// An honest replica has processed a message. At every n-th vow, a copy receives all of them again.
     pub(super) fn redeliver(
         &mut self,
-        (from, to): (ReplicaId, ReplicaId),
+        from: ReplicaId,
+        to: ReplicaId,
         message: Arc<Message<S::Process>>,
     ) -> Result<(), Violation> {
         let every = self.setting.options.redeliver_every;

@@ -129,7 +129,7 @@ impl<S: Scenario> World<S> {
         // A disk keeps part of the unsynced writes if the machine stops while it writes.
         let everything = if honest.disk_armed { Survival::Some } else { Survival::Everything };
         let survival = pick(choose, "survival", &[everything, Survival::Nothing, Survival::Some]);
-        self.go_down(at, survival, (outage, how), choose);
+        self.go_down(at, survival, outage, how, choose);
     }
 
     /// A replica goes down for `outage`.
@@ -137,7 +137,8 @@ impl<S: Scenario> World<S> {
         &mut self,
         at: ReplicaId,
         survival: Survival,
-        (outage, how): (u64, &'static str),
+        outage: u64,
+        how: &'static str,
         choose: &mut dyn Chooser,
     ) {
         let Node::Honest(honest) = &mut self.nodes[at.index()] else { return };

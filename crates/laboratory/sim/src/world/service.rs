@@ -58,7 +58,7 @@ impl<S: Scenario> World<S> {
             return self.step(at, Input::Done(completion.clone()), choose);
         }
         let batch = if let Task::Execute { batch, .. } = &task { Some(batch) } else { None };
-        completion.map_or(Ok(()), |completion| self.on_completion(at, (asked, batch), completion, choose))
+        completion.map_or(Ok(()), |completion| self.on_completion(at, asked, batch, completion, choose))
     }
 
     /// The state that has waited longest is durable.
@@ -73,7 +73,7 @@ impl<S: Scenario> World<S> {
             Err(error) => return self.broken(at, error, choose),
         };
         self.go_on(at, choose);
-        completion.map_or(Ok(()), |completion| self.on_completion(at, (0, None), completion, choose))
+        completion.map_or(Ok(()), |completion| self.on_completion(at, 0, None, completion, choose))
     }
 
     /// Whether the service of a replica must behave correctly. In a cluster without Byzantine faults that includes
@@ -104,7 +104,8 @@ impl<S: Scenario> World<S> {
     fn on_completion(
         &mut self,
         at: ReplicaId,
-        (asked, batch): (u64, Option<&Batch>),
+        asked: u64,
+        batch: Option<&Batch>,
         completion: Completion,
         choose: &mut dyn Chooser,
     ) -> Result<(), Violation> {

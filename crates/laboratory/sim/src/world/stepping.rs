@@ -77,7 +77,7 @@ impl<S: Scenario> World<S> {
             Outage::Power => (Survival::Nothing, "its power failed"),
         };
         if matches!(self.condition(at), Condition::Up(_)) {
-            self.go_down(at, survival, (1, how), choose);
+            self.go_down(at, survival, 1, how, choose);
         }
     }
 

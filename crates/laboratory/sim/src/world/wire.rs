@@ -255,14 +255,14 @@ impl<S: Scenario> World<S> {
             return Ok(());
         }
         self.note(Location::Replica(to), Event::Received(from, message.clone()));
-        self.note_held((from, to), &message);
+        self.note_held(from, to, &message);
         let is_asked = self.setting.options.redeliver_every > 0 || !self.is_honest(from);
         let told = is_asked.then(|| message.clone());
         let executed = Seq::new(self.checkers.agreement.order().len() as u64);
         self.step(to, Input::Deliver { from, message: Arc::unwrap_or_clone(message) }, choose)?;
         let Some(told) = told else { return Ok(()) };
-        self.check_accusations((from, to), &told, executed)?;
-        self.redeliver((from, to), told)
+        self.check_accusations(from, to, &told, executed)?;
+        self.redeliver(from, to, told)
     }
 
     /// Whether an honest replica drops a message that it does not need. A real replica checks that against its state

@@ -165,7 +165,8 @@ impl Pool {
         count: usize,
         scope: Scope,
         verifier: &BatchVerifier,
-        (roster, metrics): (&Arc<Roster>, &Arc<Metrics>),
+        roster: &Arc<Roster>,
+        metrics: &Arc<Metrics>,
         out: &Outputs<P>,
     ) -> io::Result<(Self, InlineVerifier<P>)> {
         let verifier = CountedVerifier::new(verifier.clone(), metrics);

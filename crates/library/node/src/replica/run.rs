@@ -145,7 +145,7 @@ fn run_core<P: Process>(
     let driver = Driver::new(core, folder.cluster().start(), &Recovered { records: &records, executed, memory });
 
     let ((verified, inputs), verifier) = (inputs(), BatchVerifier::with_tables(folder.cluster()));
-    let pool = Pool::start::<P>(member.options.verify_threads.get(), scope, &verifier, (roster, metrics), &verified);
+    let pool = Pool::start::<P>(member.options.verify_threads.get(), scope, &verifier, roster, metrics, &verified);
     let (pool, inline) = pool.map_err(failed("start the verification threads"))?;
     drop(verified);
     let status = watch::Sender::new(driver.status());

@@ -52,7 +52,8 @@ impl Answers {
     pub(crate) fn answer_ordered_again<P: Process>(
         &mut self,
         request: &Request,
-        (execution, asked): (ExecutionOutcome, Asked),
+        execution: ExecutionOutcome,
+        asked: Asked,
         reply: Reply,
         view: View,
         out: &mut Outbox<P>,

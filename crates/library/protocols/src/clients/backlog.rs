@@ -121,7 +121,8 @@ impl<W: Copy> Backlog<W> {
     pub(crate) fn admit<P: Process>(
         &mut self,
         request: &Request,
-        (path, asked): (Path, Asked),
+        path: Path,
+        asked: Asked,
         out: &mut Outbox<P>,
     ) -> Arrival
     where

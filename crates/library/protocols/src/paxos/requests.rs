@@ -30,7 +30,7 @@ impl Replica {
             Address::Replica(other) if self.is_leader() => Path::Forwarded(other),
             Address::Replica(_) => return out.applied(Rule::IgnoreNotLeader),
         };
-        if self.requests.admit(&request, (path, asked), out) != Arrival::New {
+        if self.requests.admit(&request, path, asked, out) != Arrival::New {
             return;
         }
         if self.is_leader() {
@@ -112,7 +112,7 @@ impl Replica {
                 self.answers.keep(request, reply.clone());
                 out.reply(reply);
             } else {
-                self.answers.answer_ordered_again(request, (execution, asked), reply, view, out);
+                self.answers.answer_ordered_again(request, execution, asked, reply, view, out);
             }
         }
     }

@@ -102,24 +102,24 @@ fn of_view_change(view_change: &ViewChange, found: &mut Vec<Proof>) {
 /// `view`, or decided in all views, at one sequence number.
 fn of_round<S: Vote>(certified: &Certified<S>, view: Option<View>, found: &mut Vec<Proof>) {
     let (certificate, (voted_in, last, round)) = (certified.certificate(), certified.certificate().statement().parts());
-    let mut batch = Proof { promised: None, ..proof(certificate, (view, certified.seq()), None, certified.batch()) };
+    let mut batch = Proof { promised: None, ..proof(certificate, view, certified.seq(), None, certified.batch()) };
     batch.question.statement += if view.is_some() { IN_ROUND } else { 0 };
-    found.extend([proof(certificate, (Some(voted_in), last), Some(voted_in), round), batch]);
+    found.extend([proof(certificate, Some(voted_in), last, Some(voted_in), round), batch]);
 }
 
 fn prepared(certificate: &Certificate<Prepare>) -> Proof {
     let Prepare { view, seq, digest } = *certificate.statement();
-    proof(certificate, (Some(view), seq), Some(view), digest)
+    proof(certificate, Some(view), seq, Some(view), digest)
 }
 
 fn decided(certificate: &Certificate<Commit>) -> Proof {
     let Commit { view, seq, digest } = *certificate.statement();
-    proof(certificate, (None, seq), Some(view), digest)
+    proof(certificate, None, seq, Some(view), digest)
 }
 
 fn stable(certificate: &Certificate<Checkpoint>) -> Proof {
     let Checkpoint { seq, state } = *certificate.statement();
-    proof(certificate, (None, seq), None, state)
+    proof(certificate, None, seq, None, state)
 }
 
 /// A suspicion is no promise, and all suspicions of one primary say the same.
@@ -132,7 +132,8 @@ fn suspected(certificate: &Certificate<Suspect, Weak>) -> Proof {
 /// What a certificate proves about a sequence number, in one view or in all, and the view of the votes in it.
 fn proof<S: Statement>(
     certificate: &Certificate<S>,
-    (view, seq): (Option<View>, Seq),
+    view: Option<View>,
+    seq: Seq,
     promised_in: Option<View>,
     answer: Digest,
 ) -> Proof {

@@ -191,7 +191,7 @@ impl Replica {
                 self.on_decided(certificate.into(), batch, more.then_some(from), out)
             }
             Hint::DecidedInRound { proof, batch, more } => self.on_decided(proof, batch, more.then_some(from), out),
-            Hint::Offer { view, seq, batch } => self.on_offer(from, (view, seq), batch, out),
+            Hint::Offer { view, seq, batch } => self.on_offer(from, view, seq, batch, out),
             Hint::Round { vote, round } => self.on_round(from, &vote, round, out),
             Hint::Prepares(certificate) => self.on_collected(&certificate, Vow::Prepare, out),
             Hint::Commits(certificate) => self.on_collected(&certificate, Vow::Commit, out),

@@ -91,7 +91,7 @@ impl Led {
     }
 
     /// The same for a primary that has offered these batches, and has some of them committed in every third interval.
-    fn tenure_after(&mut self, (batches, bytes): (usize, usize), in_a_round: usize) -> Option<usize> {
+    fn tenure_after(&mut self, batches: usize, bytes: usize, in_a_round: usize) -> Option<usize> {
         self.offer(batches, bytes);
         self.tenure(3 * batches / in_a_round, |led, interval| {
             if interval % 3 == 0 {
@@ -103,16 +103,16 @@ impl Led {
 
 #[test]
 fn a_batch_has_three_view_timeouts_to_commit_whatever_commits_meanwhile() {
-    assert_eq!(Led::new().tenure_after((4, 1), 1), None);
-    assert_eq!(Led::new().tenure_after((5, 1), 1), Some(14));
+    assert_eq!(Led::new().tenure_after(4, 1, 1), None);
+    assert_eq!(Led::new().tenure_after(5, 1, 1), Some(14));
 }
 
 #[test]
 fn full_rounds_and_large_batches_put_a_deadline_off_but_not_for_ever() {
-    assert_eq!(Led::new().tenure_after((96, 1), 16), None);
-    assert_eq!(Led::new().tenure_after((128, 1), 16), Some(20));
-    assert_eq!(Led::new().tenure_after((30, 3000), 2), None);
-    assert_eq!(Led::new().tenure_after((32, 3000), 2), Some(47));
+    assert_eq!(Led::new().tenure_after(96, 1, 16), None);
+    assert_eq!(Led::new().tenure_after(128, 1, 16), Some(20));
+    assert_eq!(Led::new().tenure_after(30, 3000, 2), None);
+    assert_eq!(Led::new().tenure_after(32, 3000, 2), Some(47));
 }
 
 #[test]
@@ -121,7 +121,7 @@ fn batches_that_were_in_the_log_at_the_start_have_no_deadline() {
     led.offer(20, 1);
     (1..4).for_each(|at| led.cluster.reboot(at));
     assert_eq!(led.tenure(20, |led, _| led.commit(1)), None);
-    assert_eq!(led.tenure_after((5, 1), 1), Some(14));
+    assert_eq!(led.tenure_after(5, 1, 1), Some(14));
 }
 
 #[test]

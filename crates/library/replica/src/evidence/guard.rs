@@ -12,10 +12,10 @@ const VOTE: &str = "vote (2b)";
 pub(super) fn describe(evidence: &Evidence) -> (ReplicaId, Contradiction) {
     let contradiction = match evidence {
         Evidence::Proposals(pair) => {
-            batches(("two-proposals", PROPOSAL), "proposed", [pair.first.statement().0, pair.second.statement().0])
+            batches("two-proposals", PROPOSAL, "proposed", [pair.first.statement().0, pair.second.statement().0])
         }
         Evidence::Votes(pair) => {
-            batches(("two-votes", VOTE), "voted for", [pair.first.statement().0, pair.second.statement().0])
+            batches("two-votes", VOTE, "voted for", [pair.first.statement().0, pair.second.statement().0])
         }
         Evidence::Hidden { vote, promise } => hidden(vote.statement().0, &promise.statement().0),
         Evidence::Unfounded { proposal, mandate } => unfounded(proposal.statement().0, mandate.statement()),
@@ -23,7 +23,7 @@ pub(super) fn describe(evidence: &Evidence) -> (ReplicaId, Contradiction) {
     (evidence.culprit(), contradiction)
 }
 
-fn batches((kind, message): (&'static str, &'static str), verb: &str, pair: [Accepted; 2]) -> Contradiction {
+fn batches(kind: &'static str, message: &'static str, verb: &str, pair: [Accepted; 2]) -> Contradiction {
     let (ballot, seq) = (pair[0].ballot.get(), pair[0].seq);
     let rows = vec![
         Row::context("message", [message; 2]),

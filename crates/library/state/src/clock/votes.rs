@@ -31,7 +31,7 @@ impl Voters {
     /// Counts the vote of one of the replicas on the renewal `voted`. The timer has the renewal `latest`, and these
     /// votes since then. The votes of replicas that have left count no more: f of them may have lied, besides f of the
     /// present replicas.
-    pub fn count(&self, (latest, votes): (Renewal, &mut Vec<ClientId>), voter: ClientId, voted: Renewal) -> Vote {
+    pub fn count(&self, latest: Renewal, votes: &mut Vec<ClientId>, voter: ClientId, voted: Renewal) -> Vote {
         if voted != latest {
             return Vote::Void;
         }

@@ -64,7 +64,9 @@ impl Authority {
     pub(super) fn switch(
         &self,
         map: &mut MerkleMap,
-        (seq, digest, consents): (Seq, &Digest, &[Endorsement]),
+        seq: Seq,
+        digest: &Digest,
+        consents: &[Endorsement],
         migrate: &mut Migrate<'_>,
         revoked: &mut Vec<ClientId>,
     ) -> Result<SystemAnswer, Denial> {

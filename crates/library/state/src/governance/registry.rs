@@ -103,7 +103,9 @@ impl Authority {
         &self,
         map: &mut MerkleMap,
         by: ClientId,
-        (name, keys, rights): (String, Box<[Possession; 2]>, Rights),
+        name: String,
+        keys: Box<[Possession; 2]>,
+        rights: Rights,
     ) -> Result<(), Denial> {
         self.check_rights(&rights)?;
         let ([signing, transport], records) = (*keys, Records::of(map));

@@ -44,7 +44,8 @@ impl<D: Disk> Incoming<D> {
     pub(super) fn begin(
         disk: &D,
         identity: Identity,
-        (seq, root): (Seq, Digest),
+        seq: Seq,
+        root: Digest,
         donors: impl IntoIterator<Item = Snapshot>,
         chunk_bytes: usize,
     ) -> Result<Self, CheckpointError> {

@@ -33,7 +33,7 @@ impl<M> Default for Speculation<M> {
 
 impl<M: StateMachine> Speculation<M> {
     /// Executes a batch after the speculative ones before it. `service` has the decided batches, up to `executed`.
-    pub(super) fn extend(&mut self, (service, executed): (&Service<M>, Seq), seq: Seq, batch: &Batch) -> Vec<Executed> {
+    pub(super) fn extend(&mut self, service: &Service<M>, executed: Seq, seq: Seq, batch: &Batch) -> Vec<Executed> {
         let before = seq.get().checked_sub(executed.next().get()).and_then(|count| usize::try_from(count).ok());
         // After a batch without a copy, nobody is answered before the decision.
         let Some(before) = before.filter(|count| *count <= self.0.len()) else { return Vec::new() };

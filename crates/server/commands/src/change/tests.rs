@@ -200,7 +200,7 @@ fn a_change_is_approved_neither_after_it_expires_nor_long_before_its_date() {
 }
 
 /// The replica at `position` consents with the voting key of `owner`, after a trial with this result.
-fn consent(consents: &mut Consents<'_>, draft: &Draft, (position, owner): (u16, u8), result: &str) {
+fn consent(consents: &mut Consents<'_>, draft: &Draft, position: u16, owner: u8, result: &str) {
     let signature = SecretKey::from_seed(&seed(owner, 1)).sign(&consent_statement(&draft.digest()));
     let trial = Some(Trial { seq: Seq::new(1), root: Digest::of(result, &[]) });
     let answer = Answer::Consent(Consent { endorsement: Endorsement { position, signature }, trial });
@@ -212,9 +212,9 @@ fn a_switch_needs_every_newcomer_with_a_valid_signature_and_the_usual_trial() {
     let chain = chain(4);
     let draft = propose(&chain, &Edits { replace: vec![(3, card(4))], ..Edits::default() }).unwrap().0.draft;
     let mut consents = Consents::new(chain.current().contents(), &draft);
-    (0..3).for_each(|owner| consent(&mut consents, &draft, (owner.into(), owner), "usual"));
+    (0..3).for_each(|owner| consent(&mut consents, &draft, owner.into(), owner, "usual"));
     for (owner, result, is_enough) in [(3, "usual", false), (4, "other", false), (4, "usual", true)] {
-        consent(&mut consents, &draft, (3, owner), result);
+        consent(&mut consents, &draft, 3, owner, result);
         assert_eq!(consents.are_enough(), is_enough, "{owner} {result}");
     }
 }

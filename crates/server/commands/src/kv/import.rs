@@ -127,7 +127,7 @@ async fn write_all(
             let (client, all) = (session.client.clone(), arguments.all);
             let (attempt, timeout) = (session.request_timeout, arguments.timeout);
             let destination = if all { Destination::All } else { Destination::Primary };
-            in_flight.spawn(async move { write(&client, bundle, destination, (attempt, timeout)).await });
+            in_flight.spawn(async move { write(&client, bundle, destination, attempt, timeout).await });
         }
         tokio::select! {
             count = lines.recv_many(&mut batch, REQUEST_LINES), if is_open && waiting.is_empty() => {
@@ -214,7 +214,8 @@ async fn write(
     client: &Client,
     bundle: Vec<Line>,
     destination: Destination,
-    (attempt, timeout): (Duration, Duration),
+    attempt: Duration,
+    timeout: Duration,
 ) -> Result<Written, Failure> {
     let last = Instant::now() + timeout.saturating_sub(attempt / 2);
     let (keys, operations): (Vec<_>, Vec<_>) = bundle.into_iter().map(|line| (line.key, line.operation)).unzip();

@@ -63,7 +63,7 @@ pub(super) fn run(
     let (kept, left_out) =
         choice.divide(governance::clients(cluster, old.map()), |it| is_trusted(cluster, &old, it))?;
     let kept = kept.iter().map(|client| client.client).collect();
-    let restored = restore(cluster, (seq, &old), &kept, store, chosen.unwrap_or(number_at(now)));
+    let restored = restore(cluster, seq, &old, &kept, store, chosen.unwrap_or(number_at(now)));
     let why = "the descriptor names no service, but the state is not that of the key-value store; add --own-service";
     let Restored { seq: first, service, state } = restored.ok_or_else(|| misuse(why))?;
     drop(old);

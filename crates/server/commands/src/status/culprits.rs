@@ -70,7 +70,7 @@ impl Proofs {
         let (proved_faulty, dir): (Vec<_>, _) = (culprits.collect(), typed(dir));
         let positions: Vec<u16> = proved_faulty.iter().map(|culprit| culprit.replica).collect();
         let (descriptor, size) = (cluster.contents(), cluster.scope().membership.size());
-        let options = removal(descriptor.protocol, (size, descriptor.faults), &positions);
+        let options = removal(descriptor.protocol, size, descriptor.faults, &positions);
         let proposal = options.map(|options| format!("change propose {options} --dir {dir} --out change.toml"));
         Culprits { proved_faulty, proposal, dir }
     }
@@ -105,7 +105,7 @@ impl Culprits {
 
 /// The options of `change propose` that take the culprits out of a cluster with this n and f, and keep f: as many as
 /// the cluster can spare are removed, and the others replaced.
-fn removal(protocol: Protocol, (size, faults): (u16, u16), culprits: &[u16]) -> Option<String> {
+fn removal(protocol: Protocol, size: u16, faults: u16, culprits: &[u16]) -> Option<String> {
     let spare = u32::from(size).saturating_sub(protocol.fewest_replicas(faults));
     let option = |(taken, position)| match taken < spare {
         true => format!("--remove {position}"),

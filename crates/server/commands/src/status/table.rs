@@ -234,7 +234,7 @@ pub(super) fn to_json(shown: &Shown<'_>) -> Json {
         primary: assessment.primary() == Some(id),
         accused_by: numbers(&assessment.accusers(id)),
         word: match word {
-            Ok(status) => reached(assessment, (id, status), shown.vitals[id.index()].as_ref()),
+            Ok(status) => reached(assessment, id, status, shown.vitals[id.index()].as_ref()),
             Err(why) => WordJson::Unreachable { state: "unreachable", unreachable: why.clone() },
         },
     };
@@ -265,7 +265,7 @@ pub(super) fn to_json(shown: &Shown<'_>) -> Json {
     }
 }
 
-fn reached(assessment: &Assessment, (id, status): (ReplicaId, &Status), vitals: Option<&Vitals>) -> WordJson {
+fn reached(assessment: &Assessment, id: ReplicaId, status: &Status, vitals: Option<&Vitals>) -> WordJson {
     WordJson::Reached {
         state: status.state.clone(),
         view: status.view.get(),

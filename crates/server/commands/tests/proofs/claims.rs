@@ -77,7 +77,7 @@ impl Cases<'_> {
 
     fn claims(&mut self, name: &str, steps: &[Step], claim: &Value) {
         let report = json!({ "claim": claim, "seq": 4 + steps.len() });
-        self.vectors.good((name, self.descriptor), self.notary.prove(&self.receipts(steps)), &report);
+        self.vectors.good(name, self.descriptor, self.notary.prove(&self.receipts(steps)), &report);
     }
 
     fn says_nothing(&mut self, name: &str, steps: &[Step]) {
@@ -91,9 +91,9 @@ pub(super) fn add(vectors: &mut Vectors, kv: &Notary) {
     add_pages(&mut cases);
     cases.says_nothing("etcd-read-of-another-store", &[Read::of("color", "").answered(&[])]);
     let bundle = [kv.executed(5, &[absent().0, value().0])];
-    vectors.good(("two-operations", "kv"), kv.prove(&bundle), &json!({ "claim": executed(&bundle) }));
+    vectors.good("two-operations", "kv", kv.prove(&bundle), &json!({ "claim": executed(&bundle) }));
     let all = [Unsigned { signers: vec![0, 1, 2, 3], ..kv.executed(5, &[value().0]) }];
-    vectors.good(("all-signers", "kv"), kv.prove(&all), &json!({ "claim": value().1, "replicas": [0, 1, 2, 3] }));
+    vectors.good("all-signers", "kv", kv.prove(&all), &json!({ "claim": value().1, "replicas": [0, 1, 2, 3] }));
 
     for (descriptor, service) in [("etcd", "etcd/quota-8GiB/level-2"), ("kv-quota", "kv/quota-1GiB"), ("own", "etcd/1")]
     {
@@ -169,7 +169,7 @@ fn add_pages(cases: &mut Cases<'_>) {
 pub(super) fn add_across_epochs(vectors: &mut Vectors, notary: &Notary) {
     let pages = [notary.executed(20, &[page(("a", "z"), "b", 9)]), notary.executed(21, &[page(("b\0", "z"), "d", 9)])];
     let report = json!({ "claim": executed(&pages), "epoch": 2, "seq": 21 });
-    vectors.good(("pages-of-two-epochs", "kv"), notary.prove(&pages), &report);
+    vectors.good("pages-of-two-epochs", "kv", notary.prove(&pages), &report);
 }
 
 /// A read of etcd's data model, and the response to it apart from the keys.

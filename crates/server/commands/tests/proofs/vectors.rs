@@ -59,20 +59,20 @@ impl Vectors {
     }
 
     /// Adds a proof that verifies. `report` has its claim, and what else differs from the usual report.
-    pub(super) fn good(&mut self, (name, descriptor): (&str, &str), proof: Vec<u8>, report: &Value) {
+    pub(super) fn good(&mut self, name: &str, descriptor: &str, proof: Vec<u8>, report: &Value) {
         let mut whole = json!({
             "verified": true, "epoch": 0, "seq": 5, "replicas": [1, 2],
             "tolerates_lies": true, "development": false, "epoch_has_ended": false,
         });
         whole.as_object_mut().unwrap().extend(report.as_object().unwrap().clone());
-        self.add((name, descriptor), proof, &whole);
+        self.add(name, descriptor, proof, &whole);
     }
 
-    fn bad(&mut self, (name, descriptor): (&str, &str), proof: Vec<u8>, cause: &str) {
-        self.add((&format!("bad-{name}"), descriptor), proof, &json!({ "verified": false, "cause": cause }));
+    fn bad(&mut self, name: &str, descriptor: &str, proof: Vec<u8>, cause: &str) {
+        self.add(&format!("bad-{name}"), descriptor, proof, &json!({ "verified": false, "cause": cause }));
     }
 
-    fn add(&mut self, (name, descriptor): (&str, &str), proof: Vec<u8>, report: &Value) {
+    fn add(&mut self, name: &str, descriptor: &str, proof: Vec<u8>, report: &Value) {
         let (name, descriptor) = (format!("{name}.proof"), format!("{descriptor}.toml"));
         self.expected.push(json!({ "proof": name, "descriptor": descriptor, "report": report }));
         assert!(self.files.insert(name, proof).is_none(), "each vector has its own name");
@@ -83,8 +83,8 @@ impl Vectors {
         let paxos = self.descriptor("paxos", Notary::new(paxos));
         let proof = paxos.prove(&[Unsigned { signers: vec![3], ..paxos.executed(5, &[value().0]) }]);
         let report = json!({ "claim": value().1, "replicas": [3], "tolerates_lies": false, "development": true });
-        self.good(("paxos", "paxos"), proof.clone(), &report);
-        self.bad(("other-cluster", "kv"), proof, "cluster");
+        self.good("paxos", "paxos", proof.clone(), &report);
+        self.bad("other-cluster", "kv", proof, "cluster");
 
         let restored = Notary::new(|draft| {
             governed(draft);
@@ -95,7 +95,7 @@ impl Vectors {
         let changed = restored.changed(110, |_| {});
         for (name, notary, epoch, seq) in [("restored", &restored, 0, 105), ("restored-epoch-1", &changed, 1, 115)] {
             let report = json!({ "claim": value().1, "epoch": epoch, "seq": seq });
-            self.good((name, "restored"), notary.prove(&[notary.executed(seq, &[value().0])]), &report);
+            self.good(name, "restored", notary.prove(&[notary.executed(seq, &[value().0])]), &report);
         }
     }
 
@@ -117,7 +117,7 @@ impl Vectors {
             ("changed-path", patched(good.len() - 70, &[0; 4]), "signature"),
             ("changed-signature", patched(good.len() - 20, &[0; 4]), "signature"),
         ] {
-            self.bad((name, "kv"), proof, cause);
+            self.bad(name, "kv", proof, cause);
         }
     }
 
@@ -133,16 +133,16 @@ impl Vectors {
             ("no-result", resolved(ReplyBody::Executed(Vec::new())), "mismatch"),
             ("refused", resolved(ReplyBody::Refused(Refusal::DifferentBody)), "refused"),
         ] {
-            self.bad((name, "kv"), kv.prove(&[unsigned]), cause);
+            self.bad(name, "kv", kv.prove(&[unsigned]), cause);
         }
         // The voucher of replica 0 has no path.
         let once = kv.sign(&Unsigned { signers: vec![0], ..good.clone() });
         let (head, voucher) = (&once[..once.len() - 74], &once[once.len() - 70..]);
         let with_second =
             |id: u8| file(&kv.lineage(), &[[head, &[2, 0, 0, 0], voucher, &[id], &voucher[1..]].concat()]);
-        self.bad(("signer-twice", "kv"), with_second(0), "malformed");
-        self.bad(("no-member", "kv"), with_second(4), "malformed");
-        self.bad(("borrowed-signature", "kv"), with_second(1), "signature");
+        self.bad("signer-twice", "kv", with_second(0), "malformed");
+        self.bad("no-member", "kv", with_second(4), "malformed");
+        self.bad("borrowed-signature", "kv", with_second(1), "signature");
     }
 
     /// Epoch 0 ends with batch 10. Epoch 1 has a new replica and ends with batch 20. Epoch 2 has etcd's data model.
@@ -151,17 +151,17 @@ impl Vectors {
         let third = self.descriptor("kv-epoch-2", second.changed(20, |draft| draft.service = named("etcd")));
         let read = |notary: &Notary, seq| notary.prove(&[notary.executed(seq, &[value().0])]);
         let report = |epoch, seq| json!({ "claim": value().1, "epoch": epoch, "seq": seq });
-        self.good(("epoch-1", "kv"), read(&second, 15), &report(1, 15));
-        self.good(("epoch-2", "kv"), read(&third, 25), &report(2, 25));
-        self.good(("epoch-2-known", "kv-epoch-2"), read(&third, 25), &report(2, 25));
-        self.good(("signed-in-a-later-epoch", "kv"), read(&third, 5), &report(2, 5));
+        self.good("epoch-1", "kv", read(&second, 15), &report(1, 15));
+        self.good("epoch-2", "kv", read(&third, 25), &report(2, 25));
+        self.good("epoch-2-known", "kv-epoch-2", read(&third, 25), &report(2, 25));
+        self.good("signed-in-a-later-epoch", "kv", read(&third, 5), &report(2, 5));
         let ended = json!({ "claim": value().1, "epoch": 1, "seq": 20, "epoch_has_ended": true });
-        self.good(("epoch-ended", "kv-epoch-2"), read(&second, 20), &ended);
-        self.good(("end-unknown", "kv"), read(&second, 21), &report(1, 21));
-        self.bad(("after-the-end", "kv-epoch-2"), read(&second, 21), "ended");
-        self.bad(("fork", "kv-epoch-2"), read(&kv.changed(10, |_| {}), 15), "fork");
+        self.good("epoch-ended", "kv-epoch-2", read(&second, 20), &ended);
+        self.good("end-unknown", "kv", read(&second, 21), &report(1, 21));
+        self.bad("after-the-end", "kv-epoch-2", read(&second, 21), "ended");
+        self.bad("fork", "kv-epoch-2", read(&kv.changed(10, |_| {}), 15), "fork");
         let of_first = [kv.sign(&kv.executed(5, &[value().0]))];
-        self.bad(("signed-in-another-epoch", "kv"), file(&kv.changed(10, |_| {}).lineage(), &of_first), "signature");
+        self.bad("signed-in-another-epoch", "kv", file(&kv.changed(10, |_| {}).lineage(), &of_first), "signature");
         claims::add_across_epochs(self, &third);
 
         let with_rules = |draft: &mut Draft| {
@@ -171,13 +171,13 @@ impl Vectors {
             draft.descriptor.governance.get_or_insert(Governance::usual(4, 1)).rules = rules;
         };
         let ruled = self.descriptor("format-4", Notary::new(with_rules));
-        self.good(("format-4", "format-4"), read(&ruled.changed(10, with_rules), 15), &report(1, 15));
+        self.good("format-4", "format-4", read(&ruled.changed(10, with_rules), 15), &report(1, 15));
 
         let own = self.descriptor("own-first", Notary::new(|draft| draft.service = named("locks/1")));
         let (after, step) = (own.changed(10, |draft| draft.service = None), [value().0]);
         let executed = json!({ "claim": claims::executed(&[after.executed(10, &step)]), "epoch": 1, "seq": 10 });
-        self.good(("executed-by-the-earlier-service", "own-first"), read(&after, 10), &executed);
-        self.good(("executed-by-the-later-service", "own-first"), read(&after, 11), &report(1, 11));
+        self.good("executed-by-the-earlier-service", "own-first", read(&after, 10), &executed);
+        self.good("executed-by-the-later-service", "own-first", read(&after, 11), &report(1, 11));
     }
 
     fn add_false_links(&mut self, kv: &Notary) {
@@ -193,7 +193,7 @@ impl Vectors {
             proof.signature = Signature(hex::decode(digits).unwrap().try_into().unwrap());
         };
         let report = json!({ "claim": value().1, "epoch": 1, "seq": 15 });
-        self.good(("zip-215", "kv"), with(&|link| possessed(link, ODD_SIGNATURE)), &report);
+        self.good("zip-215", "kv", with(&|link| possessed(link, ODD_SIGNATURE)), &report);
         let elsewhere = |draft: &mut Draft| {
             draft.descriptor.governance.as_mut().unwrap().succession.as_mut().unwrap().predecessor = Digest([1; 32]);
         };
@@ -212,7 +212,7 @@ impl Vectors {
                 link.successor.possessions.push(needless);
             }),
         ];
-        edits.into_iter().for_each(|(name, edit)| self.bad((name, "kv"), with(edit), "link"));
+        edits.into_iter().for_each(|(name, edit)| self.bad(name, "kv", with(edit), "link"));
     }
 }
 

@@ -167,13 +167,13 @@ impl Store<'_, '_> {
     }
 
     /// Counts a vote that a lease has expired since a renewal.
-    pub(super) fn expired(&mut self, (id, renewal): (LeaseId, Renewal), voter: ClientId, voters: &Voters) -> Answer {
+    pub(super) fn expired(&mut self, id: LeaseId, renewal: Renewal, voter: ClientId, voters: &Voters) -> Answer {
         let vote = self.lease(id).map_or(Vote::Void, |mut lease| {
             if lease.renewal == renewal && self.pardon(id) {
                 self.begin(id, lease);
                 return Vote::Void;
             }
-            match voters.count((lease.renewal.into(), &mut lease.votes), voter, renewal.into()) {
+            match voters.count(lease.renewal.into(), &mut lease.votes, voter, renewal.into()) {
                 clock::Vote::Void => Vote::Void,
                 clock::Vote::Repeated => Vote::Counted,
                 clock::Vote::Counted => {

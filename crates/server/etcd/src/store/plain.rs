@@ -23,7 +23,8 @@ const RANGE_BYTES: usize = 1 + 4 + 1 + 8;
 
 pub(super) fn apply(
     space: &mut Space<'_>,
-    (capacity, quota): (usize, u64),
+    capacity: usize,
+    quota: u64,
     restricted: Option<&Restricted<'_>>,
     operation: &Bytes,
 ) -> Bytes {

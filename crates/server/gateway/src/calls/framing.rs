@@ -53,7 +53,8 @@ impl Encoded {
     /// A message whose repeated field with this number has very many items. They are encoded while other calls go on.
     pub(crate) async fn long<M: Message>(
         message: impl Message,
-        (field, items): (u32, impl Iterator<Item = M>),
+        field: u32,
+        items: impl Iterator<Item = M>,
         share: Share,
     ) -> Result<Self, Status> {
         let (mut chunks, mut chunk) = (VecDeque::<Bytes>::new(), Vec::new());

@@ -18,7 +18,7 @@ pub(super) async fn range(gateway: Arc<Gateway>, request: pb::RangeRequest) -> R
     let header = gateway.header(response.revision);
     let Some(share) = share else { return Ok(responses::range(response, header).into()) };
     let kvs = std::mem::take(&mut response.kvs).into_iter().map(responses::key_value);
-    Encoded::long(responses::range(response, header), (KVS, kvs), share).await
+    Encoded::long(responses::range(response, header), KVS, kvs, share).await
 }
 
 pub(super) async fn put(gateway: Arc<Gateway>, request: pb::PutRequest) -> Result<pb::PutResponse, Status> {

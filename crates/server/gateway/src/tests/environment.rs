@@ -10,7 +10,7 @@ fn starts(setting: &str) -> [bool; 2] {
     let tls = Arc::new(open(files("gateway.pem", "gateway.pem")).unwrap());
     [None, Some(tls)].map(|tls| {
         let url = ListenUrl { address: "127.0.0.1:2379".parse().unwrap(), has_tls: tls.is_some() };
-        let checked = check_variable((&format!("ETCD_{name}"), value), &[url], &Options { tls, ..Options::default() });
+        let checked = check_variable(&format!("ETCD_{name}"), value, &[url], &Options { tls, ..Options::default() });
         checked.inspect_err(|refusal| assert!(refusal.to_string().contains(setting), "{refusal}")).is_ok()
     })
 }
@@ -48,12 +48,12 @@ fn a_list_of_hosts_is_refused_if_any_address_lacks_tls() {
     let urls = ["https://127.0.0.1:2379", "http://127.0.0.1:2378"].map(|url| url.parse().unwrap());
     let options =
         Options { tls: Some(Arc::new(open(files("gateway.pem", "gateway.pem")).unwrap())), ..Options::default() };
-    assert!(check_variable(("ETCD_HOST_WHITELIST", "localhost"), &urls, &options).is_err());
+    assert!(check_variable("ETCD_HOST_WHITELIST", "localhost", &urls, &options).is_err());
 }
 
 #[test]
 fn every_other_variable_of_etcd_gets_a_warning_without_its_value() {
-    let warning = |name, value| check_variable((name, value), &[], &Options::default()).unwrap();
+    let warning = |name, value| check_variable(name, value, &[], &Options::default()).unwrap();
     for name in ["ETCD_CORS", "ETCD_PEER_CERT_FILE", "ETCD_LOG_LEVEL", "ETCD_ROOT_PASSWORD", "ETCD_BCRYPT_COST"] {
         let told = warning(name, "4").unwrap();
         assert!(told.starts_with(&format!("{name} is ignored: ")) && !told.contains('4'), "{told}");

@@ -20,7 +20,7 @@ impl Memory {
     }
 
     /// Writes so many keys that begin with `k`, with keys and values of these sizes.
-    fn fill(&self, count: usize, (key_bytes, value_bytes): (usize, usize), lease: i64) {
+    fn fill(&self, count: usize, key_bytes: usize, value_bytes: usize, lease: i64) {
         let value = Bytes::from(vec![7; value_bytes]);
         for number in 0..count {
             let (key, lease) = (format!("k{number:0key_bytes$}").into(), LeaseId::new(lease));
@@ -77,7 +77,7 @@ impl Backend for Churning {
 #[tokio::test]
 async fn a_long_list_outlasts_compactions_unless_it_names_a_revision() {
     let store = Memory::default();
-    store.fill(12, (2, MIB), 0);
+    store.fill(12, 2, MIB, 0);
     let gateway = Served::with(Arc::new(Churning(store))).await;
     let listed = list(&gateway, 0).await.unwrap();
     let (revision, last) = (listed.header.unwrap().revision, listed.kvs.last().unwrap());
@@ -91,11 +91,11 @@ async fn a_long_list_outlasts_compactions_unless_it_names_a_revision() {
 async fn a_range_beyond_the_memory_for_long_answers_is_refused_early_and_gives_it_back() {
     let options = Options { long_answers_bytes: 8 * MIB, ..Options::default() };
     let gateway = Served::with_options(Arc::new(Memory::default()), options).await;
-    gateway.store.fill(6, (2, MIB), 0);
+    gateway.store.fill(6, 2, MIB, 0);
     for _ in 0..3 {
         assert_eq!(list(&gateway, 0).await.unwrap().kvs.len(), 6);
     }
-    gateway.store.fill(60, (2, MIB), 0);
+    gateway.store.fill(60, 2, MIB, 0);
     let before = gateway.store.executed();
     let refused = list(&gateway, 0).await.unwrap_err();
     assert!(refused.code() == Code::ResourceExhausted && refused.message().contains("8 MiB"), "{refused}");
@@ -107,13 +107,13 @@ async fn a_range_beyond_the_memory_for_long_answers_is_refused_early_and_gives_i
 async fn a_client_that_leaves_a_long_answer_unread_harms_no_short_one_and_is_cut_off_when_others_need_the_memory() {
     let options = Options { long_answers_bytes: 40 * MIB, ..Options::default() };
     let gateway = Served::with_options(Arc::new(Memory::default()), options).await;
-    gateway.store.fill(39, (2, MIB), 0);
+    gateway.store.fill(39, 2, MIB, 0);
     let mut client = Grpc::new(super::connect(gateway.address).await).max_decoding_message_size(usize::MAX);
     client.ready().await.unwrap();
     let all = tonic::Request::new(pb::RangeRequest { key: "k".into(), range_end: "l".into(), ..Default::default() });
     let codec = tonic_prost::ProstCodec::<_, pb::RangeResponse>::default();
     let _unread = client.server_streaming(all, "/etcdserverpb.KV/Range".parse().unwrap(), codec).await.unwrap();
-    gateway.store.fill(3000, (8, 500), 0);
+    gateway.store.fill(3000, 8, 500, 0);
     let short = pb::RangeRequest { key: "k000".into(), range_end: "k001".into(), ..Default::default() };
     assert_eq!(gateway.call::<pb::RangeResponse>("KV/Range", short).await.unwrap().kvs.len(), 3000);
     assert_eq!(list(&gateway, 10).await.unwrap_err().code(), Code::ResourceExhausted);
@@ -126,7 +126,7 @@ async fn a_client_that_leaves_a_long_answer_unread_harms_no_short_one_and_is_cut
 #[tokio::test]
 async fn a_watch_gets_a_large_revision_in_one_message_or_in_fragments() {
     let gateway = Served::start().await;
-    gateway.store.fill(12, (2, MIB), 0);
+    gateway.store.fill(12, 2, MIB, 0);
     let (mut whole, mut fragmented) = (Watching::start(&gateway).await, Watching::start(&gateway).await);
     whole.create(pb::WatchCreateRequest { prev_kv: true, ..prefix("k", "l") }).await;
     fragmented.create(pb::WatchCreateRequest { prev_kv: true, fragment: true, ..prefix("k", "l") }).await;
@@ -144,7 +144,7 @@ async fn a_lease_with_more_keys_than_one_answer_holds_is_listed_and_revoked() {
     let gateway = Served::start().await;
     let grant = pb::LeaseGrantRequest { id: 5, ttl: 600 };
     gateway.call::<pb::LeaseGrantResponse>("Lease/LeaseGrant", grant).await.unwrap();
-    gateway.store.fill(USUAL_CHANGES + 1, (8, 0), 5);
+    gateway.store.fill(USUAL_CHANGES + 1, 8, 0, 5);
     let ask = pb::LeaseTimeToLiveRequest { id: 5, keys: true };
     let told: pb::LeaseTimeToLiveResponse = gateway.call("Lease/LeaseTimeToLive", ask).await.unwrap();
     assert!(told.keys.len() == USUAL_CHANGES + 1 && told.keys.is_sorted_by(|a, b| a < b));
@@ -158,7 +158,7 @@ async fn a_refusal_names_its_limit() {
     let put = pb::PutRequest { key: vec![b'k'; 1001].into(), ..pb::PutRequest::default() };
     let refused = gateway.call::<pb::PutResponse>("KV/Put", put).await.unwrap_err();
     assert_eq!(refused.message(), "etcdserver: request is too large: a key has at most 1000 bytes");
-    gateway.store.fill(5, (2, MIB), 0);
+    gateway.store.fill(5, 2, MIB, 0);
     let refused = delete_all(&gateway, true).await.unwrap_err();
     assert!(refused.message().ends_with("a transaction or deletion returns at most 4 MiB"), "{refused}");
     assert_eq!(list(&gateway, 0).await.unwrap().count, 5);
@@ -169,7 +169,7 @@ async fn a_compaction_frees_its_space_although_nobody_writes() {
     for physical in [true, false] {
         let gateway = Served::start().await;
         let (_, empty) = gateway.store.status();
-        gateway.store.fill(3000, (8, 100), 0);
+        gateway.store.fill(3000, 8, 100, 0);
         let revision = delete_all(&gateway, false).await.unwrap().header.unwrap().revision;
         let compact = pb::CompactionRequest { revision, physical };
         gateway.call::<pb::CompactionResponse>("KV/Compact", compact).await.unwrap();
@@ -187,7 +187,7 @@ async fn a_compaction_frees_its_space_although_nobody_writes() {
 #[tokio::test]
 async fn a_store_whose_upgrade_is_not_finished_is_served_within_its_own_limits() {
     let gateway = Served::with(Arc::new(Memory::default().at(Level::REPLICAS_RESTRICTED))).await;
-    gateway.store.fill(6, (2, MIB), 0);
+    gateway.store.fill(6, 2, MIB, 0);
     assert_eq!(list(&gateway, 0).await.unwrap().kvs.len(), 6);
     let compact = pb::CompactionRequest { revision: gateway.put("k00", "").await, physical: true };
     gateway.call::<pb::CompactionResponse>("KV/Compact", compact).await.unwrap();

@@ -34,7 +34,7 @@ impl<'b> Delivery<'b> {
             return Ok(pb::WatchResponse { events: self.into_events().collect(), ..answer }.into());
         }
         let share = pool.wait_for(bytes).await?;
-        Encoded::long(answer, (EVENTS, self.into_events()), share).await
+        Encoded::long(answer, EVENTS, self.into_events(), share).await
     }
 
     /// Copies of `answer` with no more than `bytes_max` of events each, unless a single event is larger.

@@ -72,8 +72,10 @@ impl SplitOffers {
     fn start_round(
         &mut self,
         byzantine: &ByzantineReplicas<Replica>,
-        (at, to): (ReplicaId, ReplicaId),
-        (view, truth): (View, &Round),
+        at: ReplicaId,
+        to: ReplicaId,
+        view: View,
+        truth: &Round,
         out: &mut Outbox<Replica>,
     ) {
         let batches = truth.batches().map(|(seq, batch)| self.other((view, seq), to).map_or(batch, Batch::digest));
@@ -82,7 +84,7 @@ impl SplitOffers {
         if byzantine.membership().primary(view) == at {
             hint(to, Hint::Round { vote: sign(byzantine, at, about), round }, out);
         }
-        self.chorus.back(byzantine, (at, to), about, out);
+        self.chorus.back(byzantine, at, to, about, out);
     }
 }
 
@@ -100,9 +102,7 @@ impl Adversary<Replica> for SplitOffers {
         if let Input::Deliver { from, message: Message::Hint(Hint::Round { vote, round }) } = &input
             && byzantine.contains(*from)
         {
-            byzantine
-                .honest()
-                .for_each(|to| self.start_round(byzantine, (at, to), (vote.statement().view, round), out));
+            byzantine.honest().for_each(|to| self.start_round(byzantine, at, to, vote.statement().view, round, out));
         }
         for effect in wishes(byzantine, at, input) {
             match effect {
@@ -115,7 +115,7 @@ impl Adversary<Replica> for SplitOffers {
                 }
                 Effect::Send { to, message: Message::Hint(Hint::Round { vote, round }) } => {
                     for to in receivers(byzantine, at, to) {
-                        self.start_round(byzantine, (at, to), (vote.statement().view, &round), out);
+                        self.start_round(byzantine, at, to, vote.statement().view, &round, out);
                     }
                 }
                 effect => out.append([effect]),
@@ -135,8 +135,9 @@ impl Adversary<Replica> for SplitOffers {
             && !byzantine.contains(reply.signer())
             && self.echoes.len() < REMEMBERED_MAX
         {
-            let (Answer { request, seq, .. }, basis) = (*reply.answer(), (reply.view(), history));
-            self.echoes.extend(byzantine.ids().map(|by| Reply::speculative(by, basis, request, seq, result.clone())));
+            let (Answer { request, seq, .. }, view) = (*reply.answer(), reply.view());
+            self.echoes
+                .extend(byzantine.ids().map(|by| Reply::speculative(by, view, history, request, seq, result.clone())));
         }
         Duration::ZERO
     }

@@ -94,7 +94,8 @@ impl FalseAcceptances {
     fn depart(
         &mut self,
         byzantine: &ByzantineReplicas<Replica>,
-        (at, to): (ReplicaId, ReplicaId),
+        at: ReplicaId,
+        to: ReplicaId,
         truth: &JustifiedViewChange,
         choose: &mut dyn Chooser,
         out: &mut Outbox<Replica>,
@@ -136,7 +137,7 @@ impl Adversary<Replica> for FalseAcceptances {
             self.learn(&message, choose);
             for to in receivers(byzantine, at, to) {
                 match &message {
-                    Message::Vow(Vow::ViewChange(truth)) => self.depart(byzantine, (at, to), truth, choose, out),
+                    Message::Vow(Vow::ViewChange(truth)) => self.depart(byzantine, at, to, truth, choose, out),
                     Message::Vow(Vow::NewView(truth)) => {
                         // Its own false report counts first.
                         let is_honest =

@@ -42,7 +42,8 @@ impl OddRounds {
     fn invent(
         &mut self,
         byzantine: &mut ByzantineReplicas<Replica>,
-        (at, near): (ReplicaId, Seq),
+        at: ReplicaId,
+        near: Seq,
         choose: &mut dyn Chooser,
         out: &mut Outbox<Replica>,
     ) -> Option<()> {
@@ -67,13 +68,13 @@ impl OddRounds {
         let spared = victim(byzantine, choose).filter(|_| once_in(2, "spares", choose));
         for to in byzantine.honest().filter(|to| Some(*to) != spared) {
             hints.iter().for_each(|told| hint(to, told.clone(), out));
-            self.chorus.back(byzantine, (at, to), about, out);
+            self.chorus.back(byzantine, at, to, about, out);
         }
         Some(())
     }
 
     /// Offers some batch at these numbers, before the right one can get there.
-    fn forestall(&self, (view, numbers): (View, &[Seq]), choose: &mut dyn Chooser, out: &mut Outbox<Replica>) {
+    fn forestall(&self, view: View, numbers: &[Seq], choose: &mut dyn Chooser, out: &mut Outbox<Replica>) {
         for &seq in numbers {
             let batch = Batch::new(any(&self.seen, "request", choose).into_iter().cloned().collect());
             out.hint(Target::Others, Hint::Offer { view, seq, batch });
@@ -95,7 +96,7 @@ impl Adversary<Replica> for OddRounds {
         if let Input::Deliver { from, message: Message::Hint(Hint::Offer { view, seq, .. }) } = &input
             && !byzantine.contains(*from)
         {
-            self.forestall((*view, &[seq.next(), seq.plus(2)]), choose, out);
+            self.forestall(*view, &[seq.next(), seq.plus(2)], choose, out);
         }
         for effect in wishes(byzantine, at, input) {
             if let Effect::Send { message: Message::Hint(Hint::Offer { seq, batch, .. }), .. } = &effect {
@@ -108,12 +109,12 @@ impl Adversary<Replica> for OddRounds {
             out.append([effect]);
             if let Some(begun) = begun {
                 let numbers: Vec<Seq> = begun.proposals().iter().map(|proposal| proposal.statement().seq).collect();
-                self.forestall((begun.view(), &numbers), choose, out);
+                self.forestall(begun.view(), &numbers, choose, out);
             }
         }
         if once_in(16, "odd round", choose) {
             let near = byzantine.core(at).status().executed;
-            self.invent(byzantine, (at, near), choose, out);
+            self.invent(byzantine, at, near, choose, out);
         }
     }
 }

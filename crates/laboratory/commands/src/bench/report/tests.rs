@@ -21,8 +21,15 @@ fn report(more: &[&str], failed: &[Ended], used: Used) -> BenchReport {
     }
     failed.iter().for_each(|ended| recorder.record(Duration::from_secs(1), *ended));
     let probes = Probes { before: Probe { p50_us: 100 }, beside: Probe { p50_us: 1000 } };
-    let probed = (Path::new("somewhere"), probes);
-    BenchReport::new(&arguments(more), 4, &recorder.finish(), Duration::from_millis(500), used, probed)
+    BenchReport::new(
+        &arguments(more),
+        4,
+        &recorder.finish(),
+        Duration::from_millis(500),
+        used,
+        Path::new("somewhere"),
+        probes,
+    )
 }
 
 fn used() -> Used {

@@ -27,7 +27,7 @@ fn acknowledge(seq: u64, results: &[&'static str], executed: bool) -> Result<(),
     let results: Vec<Bytes> = results.iter().map(|result| Bytes::from_static(result.as_bytes())).collect();
     let mut clients = Clients::default();
     clients.submit((0, 1), 0);
-    let finding = clients.acknowledge((0, 1), (one.key(), Seq::new(seq)), &results, &reference);
+    let finding = clients.acknowledge((0, 1), one.key(), Seq::new(seq), &results, &reference);
     finding.map_err(|violation| violation.rule)
 }
 

@@ -10,7 +10,7 @@ fn finding(fair: bool) -> Result<(), crate::Violation> {
     let mut process = Coin { fair, heads: 0 };
     let (before, mut said) = (process.clone(), Outbox::default());
     process.step(Input::Timeout(()), &mut said);
-    repeats(replica(1), (before, Input::Timeout(())), (&process, &said))
+    repeats(replica(1), before, Input::Timeout(()), &process, &said)
 }
 
 #[test]

@@ -25,9 +25,8 @@ fn a_replica_that_is_told_two_things_and_says_nothing_is_flagged() {
     let question = |seq| Question { statement: 1, view: None, seq: Some(Seq::new(seq)) };
     let (one, other) = (Digest::ZERO, Digest::of("test", b"other"));
     let mut testimony = Testimony::new(2);
-    let mut told = |life, seq, answer, accused: &[_]| {
-        testimony.told((replica(1), life), (replica(3), question(seq), answer), accused)
-    };
+    let mut told =
+        |life, seq, answer, accused: &[_]| testimony.told(replica(1), life, replica(3), question(seq), answer, accused);
     told(1, 1, one, &[]).unwrap();
     told(1, 1, one, &[]).unwrap();
     told(1, 2, other, &[]).unwrap();

@@ -15,8 +15,8 @@ fn with_old_copy() -> OldCopies {
     checker.signed(replica(0), &vote(1));
     checker.copied(replica(0));
     checker.signed(replica(0), &vote(2));
-    checker.received(replica(0), (replica(1), 0), &vote(1));
-    checker.received(replica(0), (replica(2), 0), &vote(2));
+    checker.received(replica(0), replica(1), 0, &vote(1));
+    checker.received(replica(0), replica(2), 0, &vote(2));
     checker.put_back(replica(0));
     checker
 }
@@ -24,10 +24,10 @@ fn with_old_copy() -> OldCopies {
 #[test]
 fn only_the_answer_of_a_peer_with_a_later_vote_has_to_be_noticed() {
     let mut checker = with_old_copy();
-    checker.answered(replica(0), (replica(1), 0));
-    checker.answered(replica(0), (replica(2), 1));
+    checker.answered(replica(0), replica(1), 0);
+    checker.answered(replica(0), replica(2), 1);
     assert_eq!(checker.unnoticed(replica(0)), Ok(()), "replica 2 has restarted since");
-    checker.answered(replica(0), (replica(2), 0));
+    checker.answered(replica(0), replica(2), 0);
     assert_eq!(checker.unnoticed(replica(0)).unwrap_err().rule, Rule::NoticedOldCopy);
     checker.told(replica(0));
     assert_eq!(checker.unnoticed(replica(0)), Ok(()));
@@ -36,9 +36,9 @@ fn only_the_answer_of_a_peer_with_a_later_vote_has_to_be_noticed() {
 #[test]
 fn a_replica_begins_only_after_enough_answers_to_this_start_or_a_long_wait() {
     let mut checker = with_old_copy();
-    checker.answered(replica(0), (replica(1), 0));
+    checker.answered(replica(0), replica(1), 0);
     assert!(checker.begun(replica(0)).is_err());
-    checker.answered(replica(0), (replica(3), 0));
+    checker.answered(replica(0), replica(3), 0);
     assert!(checker.begun(replica(0)).is_ok());
     checker.started(replica(0));
     assert!(checker.begun(replica(0)).is_err());

@@ -36,9 +36,7 @@ impl World {
         let cluster = &self.site.made.cluster;
         let verifier = BatchVerifier::new(cluster);
         (
-            Pool::start::<Replica>(threads, *cluster.scope(), &verifier, (&self.roster, &self.metrics), &out)
-                .unwrap()
-                .0,
+            Pool::start::<Replica>(threads, *cluster.scope(), &verifier, &self.roster, &self.metrics, &out).unwrap().0,
             verified,
         )
     }
@@ -320,8 +318,9 @@ async fn a_needless_vote_costs_no_signature_check_and_one_that_contradicts_does(
 async fn a_few_small_frames_are_verified_inline_and_a_flood_waits_for_its_turns() {
     let world = World::new();
     let (cluster, (out, mut verified)) = (&world.site.made.cluster, inputs());
-    let (verifier, shared) = (BatchVerifier::new(cluster), (&world.roster, &world.metrics));
-    let (pool, mut inline) = Pool::start::<Replica>(0, *cluster.scope(), &verifier, shared, &out).unwrap();
+    let verifier = BatchVerifier::new(cluster);
+    let (pool, mut inline) =
+        Pool::start::<Replica>(0, *cluster.scope(), &verifier, &world.roster, &world.metrics, &out).unwrap();
     let (honest, liar) = (world.origin(world.client()), world.origin(Address::Replica(ReplicaId::new(1))));
     let mut spoiled = world.request(1);
     *spoiled.last_mut().unwrap() ^= 1;

@@ -49,7 +49,7 @@ async fn frames_that_wait<P: Process>(bytes: usize, budget: usize) -> usize {
     let limits = Limits { replica_budget_bytes: budget, ..Limits::default() };
     let roster = Arc::new(Roster::new(limits.clone(), Connectivity::new(&scope.membership), metrics.clone()));
     let (pool, _) =
-        Pool::start::<P>(0, scope, &BatchVerifier::new(cluster), (&roster, &metrics), &out).expect("no threads");
+        Pool::start::<P>(0, scope, &BatchVerifier::new(cluster), &roster, &metrics, &out).expect("no threads");
     let status = watch::Sender::new(status());
     let reporter = Reporter::new(Sources {
         id: ReplicaId::new(0),

@@ -178,7 +178,7 @@ impl Replica {
     /// Another replica asks what this one holds of it, or answers that.
     pub(crate) fn on_inquiry(&mut self, from: ReplicaId, inquiry: Inquiry, out: &mut Out) {
         match inquiry {
-            Inquiry::Ask { nonce, view, wanted } => self.answer_inquiry(from, nonce, (view, wanted), out),
+            Inquiry::Ask { nonce, view, wanted } => self.answer_inquiry(from, nonce, view, wanted, out),
             Inquiry::Tell { nonce, .. } if Some(nonce) != self.wanted_answers() => out.applied(Rule::IgnoreUnwanted),
             Inquiry::Tell { view, is_sure, held, .. } => {
                 self.past.answers.insert(from, is_sure.then_some(view));
@@ -188,7 +188,7 @@ impl Replica {
         }
     }
 
-    fn answer_inquiry(&mut self, from: ReplicaId, nonce: u64, (theirs, wanted): (View, View), out: &mut Out) {
+    fn answer_inquiry(&mut self, from: ReplicaId, nonce: u64, theirs: View, wanted: View, out: &mut Out) {
         if !self.help.has_share(from) {
             return out.applied(Rule::DeferHelp);
         }

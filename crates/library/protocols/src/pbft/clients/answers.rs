@@ -36,7 +36,7 @@ impl Replica {
                 let is_in_full = request.replier().includes(self.config.id());
                 out.reply(if is_in_full { reply } else { reply.abridged() });
             } else {
-                self.answers.answer_ordered_again(request, (execution, asked), reply, view, out);
+                self.answers.answer_ordered_again(request, execution, asked, reply, view, out);
             }
         }
     }

@@ -98,7 +98,7 @@ impl Replica {
         let is_speculative = self.config.speculates() && request.is_speculative() && self.is_active_primary();
         let stage = self.requests.backlog.stage(&key);
         let noted = if is_speculative && stage.is_none() { Asked::Elsewhere } else { asked };
-        if self.requests.backlog.admit(&request, (path, noted), out) == Arrival::Refused {
+        if self.requests.backlog.admit(&request, path, noted, out) == Arrival::Refused {
             return;
         }
         if is_speculative && stage == Some(Stage::Proposed) {

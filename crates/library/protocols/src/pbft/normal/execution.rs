@@ -76,7 +76,7 @@ impl Replica {
         let was_answered = match self.purpose_of(seq) {
             Some(Purpose::Accepted(view, history, batch)) => {
                 self.pace.note_work_if(work > 0);
-                return self.answer_speculatively((seq, &batch), (view, history), outcomes, out);
+                return self.answer_speculatively(seq, &batch, view, history, outcomes, out);
             }
             Some(Purpose::Committed { was_answered }) if seq > self.execution.executed => was_answered,
             // Reported before state was installed over it.

@@ -27,7 +27,7 @@ impl Replica {
     }
 
     /// A backup is offered a batch.
-    pub(crate) fn on_offer(&mut self, from: ReplicaId, (view, seq): (View, Seq), batch: Batch, out: &mut Out) {
+    pub(crate) fn on_offer(&mut self, from: ReplicaId, view: View, seq: Seq, batch: Batch, out: &mut Out) {
         if let Err(rule) = self.check_offer(from, view, seq) {
             return out.applied(rule);
         }

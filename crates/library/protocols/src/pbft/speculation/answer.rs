@@ -117,15 +117,17 @@ impl Replica {
     /// the batch is committed, within their clients' shares.
     pub(crate) fn answer_speculatively(
         &mut self,
-        (seq, batch): (Seq, &Batch),
-        (view, history): (View, Digest),
+        seq: Seq,
+        batch: &Batch,
+        view: View,
+        history: Digest,
         outcomes: Vec<Executed>,
         out: &mut Out,
     ) {
         let own = self.config.id();
         for (request, outcome) in batch.requests().iter().zip(outcomes) {
             if request.is_speculative() && outcome.fate == ExecutionOutcome::Executed {
-                let reply = Reply::speculative(own, (view, history), outcome.request, outcome.seq, outcome.result);
+                let reply = Reply::speculative(own, view, history, outcome.request, outcome.seq, outcome.result);
                 out.reply(if request.replier().includes(own) { reply } else { reply.abridged() });
             }
         }

@@ -36,7 +36,7 @@ impl Bench {
     }
 
     fn extend(&mut self, seq: u64, operation: &'static [u8]) -> Vec<Executed> {
-        self.speculation.extend((&self.service, self.executed), Seq::new(seq), &batch(seq, operation))
+        self.speculation.extend(&self.service, self.executed, Seq::new(seq), &batch(seq, operation))
     }
 
     fn decide(&mut self, operation: &'static [u8]) -> Vec<Executed> {
