@@ -106,7 +106,9 @@ impl Output {
 
     /// Keeps the new snapshot after its copy has damaged the earlier one, and says where it is.
     fn keep_after(&self, error: &io::Error) -> Failure {
-        let partial = self.ending.path().map(|path| beside(path, "partial")).filter(|path| path.exists());
+        // If the sink has no name, a file of that name is what an earlier attempt has left.
+        let has_name = self.sink.file().metadata().is_ok_and(|sink| sink.nlink() > 0);
+        let partial = self.ending.path().filter(|_| has_name).map(|path| beside(path, "partial"));
         let kept = partial.or_else(|| named_copy(self.sink.file()).ok());
         let place = kept.map(|path| format!(", and the whole new one is {}", typed(path))).unwrap_or_default();
         unwritable(&self.given, error).and(format_args!("the earlier snapshot there IS DAMAGED{place}"))
