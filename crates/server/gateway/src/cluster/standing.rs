@@ -8,6 +8,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use synod_client::Client;
+use synod_state::client::Outcome;
 use synod_state::governance::{Item, SystemAnswer, SystemOperation};
 use tokio::sync::watch;
 use tokio::time::Instant;
@@ -72,8 +73,8 @@ impl Standing {
     /// holds.
     pub(super) async fn is_suspended(&self, client: &Client) -> bool {
         let items = if client.cluster().contents().is_joint() {
-            let found = client.query(SystemOperation::Agenda { after: Bytes::new() }.encoded()).await;
-            let Some(SystemAnswer::Agenda { items, .. }) = found.and_then(|it| SystemAnswer::parse(&it.result)) else {
+            let answer = ask(client, SystemOperation::Agenda { after: Bytes::new() }.encoded()).await;
+            let Some(SystemAnswer::Agenda { items, .. }) = answer.as_ref().and_then(SystemAnswer::parse) else {
                 return self.is_suspended.load(Ordering::Relaxed);
             };
             items
@@ -97,6 +98,15 @@ impl Standing {
     fn grace_ends(&self) -> MutexGuard<'_, Option<Instant>> {
         self.grace_ends.lock().unwrap_or_else(PoisonError::into_inner)
     }
+}
+
+/// The result of an operation that changes nothing. Only PBFT answers without ordering it.
+async fn ask(client: &Client, operation: Bytes) -> Option<Bytes> {
+    if client.cluster().contents().protocol.is_pbft() {
+        return client.query(operation).await.map(|found| found.result);
+    }
+    let Ok(Outcome::Committed { results, .. }) = client.read(vec![operation]).await else { return None };
+    results.into_iter().next()
 }
 
 #[cfg(test)]
