@@ -236,6 +236,12 @@ impl<M: StateMachine> Service<M> {
     /// The reason, as a sentence.
     #[doc(hidden)]
     pub fn check_state(&self) -> Result<(), alloc::string::String> {
+        let switched = self.is_closed.then(|| self.records().switched()).flatten();
+        let service = self.authority.as_ref().map(|authority| authority.cluster().service());
+        if switched.is_some_and(|switched| Some(switched.successor.draft.service.as_ref()) != service) {
+            // The state is that of the next service, and this replica only signs and serves it.
+            return Ok(());
+        }
         self.machine.check_state(&Space::new(&mut self.map.clone()))
     }
 

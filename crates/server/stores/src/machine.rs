@@ -96,7 +96,8 @@ impl StateMachine for EtcdMachine {
     }
 
     fn migrate(&self, space: &mut Space<'_>, successor: Option<&ServiceName>) -> bool {
-        migration::migrate(space, self.name, successor)
+        // A batch may raise the level and switch. Then the epoch stays open here, and the replica stops.
+        self.check_state(space).is_ok() && migration::migrate(space, self.name, successor)
     }
 
     fn check_state(&self, space: &Space<'_>) -> Result<(), String> {

@@ -69,10 +69,10 @@ impl Checks {
     }
 }
 
-/// Stops a replica whose program cannot run on its state. `data` is the data folder. A closed state is only signed and
-/// served, so it passes.
+/// Stops a replica whose program cannot run on its state. `data` is the data folder.
 pub(super) fn check_state<M: StateMachine>(service: &Service<M>, data: &Path) -> Result<(), FileError> {
-    let checked = if service.is_closed() { Ok(()) } else { service.check_state() };
     let why = "nothing is lost; start a later release on this folder";
-    checked.map_err(|place| FileError { path: data.to_owned(), problem: FileProblem::Value { place, why } })
+    service
+        .check_state()
+        .map_err(|place| FileError { path: data.to_owned(), problem: FileProblem::Value { place, why } })
 }

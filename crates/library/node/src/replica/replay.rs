@@ -22,8 +22,9 @@ const RECORDS: u64 = 8192;
 /// A record has a sequence number, three digests and a checksum, of eight bytes each.
 const RECORD_BYTES: usize = 40;
 
-const CHANGED: &str = "the service has changed without a new name, or is not deterministic. Start the program that ran \
-                       here before; nothing is lost yet. If only this replica ran a faulty program, remove this file";
+const CHANGED: &str = "the service has changed without a new name, is not deterministic, or has met faulty memory. If \
+                       the program has changed, start the one that ran here before; nothing is lost yet. If only this \
+                       replica is affected, remove this file";
 const DENIED: &str = "this switch was denied, and to carry it out now would drop all later writes. Start the program \
                       that ran here before, run `synod snapshot save`, and only then start this program";
 

@@ -165,4 +165,5 @@ fn a_program_migrates_to_a_level_that_it_does_not_know_and_refuses_to_run_that_s
     assert_eq!(store.check_state(&space), Ok(()));
     assert!(store.migrate(&mut space, name("etcd/level-99").as_ref()));
     assert!(store.check_state(&space).unwrap_err().contains("at level 99"));
+    assert!(!store.migrate(&mut space, name("etcd/quota-1GiB/level-99").as_ref()));
 }
