@@ -29,21 +29,24 @@ use trial::Trials;
 /// After each call, whoever does the I/O looks at the [`Situation`], and acts on what has changed.
 ///
 /// # A change, step by step
-/// 1. `synod change apply` has the *announcement* ordered. The replica executes it, and [`observe`](Self::observe) adds
-///    the newcomers to the [`Directory`].
+/// 1. `synod change apply` (`change::apply` in the server's commands) has the *announcement* ordered, and drives the
+///    cluster to a checkpoint. [`governance`](synod_state::governance) executes the announcement, and
+///    [`observe`](Self::observe) adds the newcomers to the [`Directory`].
 /// 2. A newcomer has the duty to fetch. [`poll`](Self::poll) gives it questions for the members, which they answer with
 ///    [`survey`](Self::survey) and [`Asker::chunk`]. It passes the answers to [`hear`](Self::hear), and saves what
 ///    [`take_fetched`](Self::take_fetched) returns.
-/// 3. The command asks each replica of the successor for its [`consent`](Self::consent). If the service changes, the
-///    replica first runs a [`trial`](Self::trial) of the migration.
-/// 4. The command has the *switch* ordered, with the consents. Executing it closes the state, which
-///    [`Driver::save_if_closed`](crate::Driver::save_if_closed) has saved.
+/// 3. The command asks each replica of the successor for its [`consent`](Self::consent), again and again. If the
+///    service changes, a member begins a [`trial`](Self::trial) of the migration, and objects until that has ended.
+/// 4. The command has the *switch* ordered, with the consents. Executing it closes the state, and
+///    [`Driver::save_if_closed`](crate::Driver::save_if_closed) has that state saved.
 /// 5. [`observe`](Self::observe) learns that the closed state is durable, and the replica signs the closing statement.
 ///    It polls the others for their signatures. A strong quorum of them makes the link, which extends the chain.
 /// 6. The situation now has a later epoch. The replica ends the old protocol, makes the [`chain`](Self::chain) durable,
-///    and tells [`rest`](Self::rest).
+///    and reports that with [`rest`](Self::rest).
 /// 7. Its duty is to run, unless it has left or has to fetch the closed state first. [`OwnPast`](crate::OwnPast) says
-///    how the new protocol starts, and the replica tells [`run`](Self::run). The protocol then casts its first vote.
+///    how the new protocol starts. If this process has [seen the old epoch running](Self::has_witnessed_switch),
+///    through its own protocol or the reports of a strong quorum, it cannot have voted in the new one, and may vote at
+///    once. Otherwise it first asks the others. `replica::member` in the crate `synod-node` lists the node's part.
 #[derive(Debug)]
 pub struct EpochCoordinator {
     handover: Handover,

@@ -1,4 +1,5 @@
-//! Connects the [`EpochCoordinator`] of a replica to its threads and sockets. The coordinator takes all decisions.
+//! Connects the [`EpochCoordinator`] of a replica to its threads and sockets.
+//! The only decisions here are the objections that concern this machine: its addresses and its program.
 //!
 //! One lock guards the coordinator, and its [`Situation`] is published whenever the lock is released. A thread that
 //! outlasts the epochs asks other replicas (`asking`), serves handover connections (`answering`), and reports the time

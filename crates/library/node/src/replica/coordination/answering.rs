@@ -65,11 +65,14 @@ async fn serve(shared: Arc<SharedCoordinator>, mut stream: TlsStream<TcpStream>,
     loop {
         let question = timeout(SILENCE_MAX, receive(&mut stream, MAX_SUCCESSOR_BYTES + 1)).await??;
         let (role, begun) = (shared.directory.role(&key).ok_or(io::ErrorKind::PermissionDenied)?, Instant::now());
+        // States that the asker gives up are freed with this copy, outside the lock. That can take long.
+        let kept = asker.states().clone();
         shared.with(|coordinator| coordinator.admit(&mut asker, role));
         if asker.is_backing_up() && matches!(&question, Question::Chunk { range, .. } if range.from().is_empty()) {
             tracing::info!("sending a backup to the transport key {}", hex::encode(&key[..8]));
         }
         let answer = answer(&shared, &mut asker, question).await;
+        drop(kept);
         // A backup gets at most half of this thread's time.
         let pause = if matches!(answer, Answer::Chunk(Some(_))) { begun.elapsed() } else { PAUSE };
         timeout(SILENCE_MAX, send(&mut stream, &answer)).await??;
