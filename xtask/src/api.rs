@@ -16,17 +16,14 @@ use std::{env, fs};
 /// The sets of features. Each includes those before it.
 const FEATURES: [&str; 3] = ["minimal", "testing", "command"];
 /// The version of rustdoc's JSON that this module reads. Other toolchains may describe the same crate in other words.
-const FORMAT: u64 = 57;
+pub(crate) const FORMAT: u64 = 57;
 /// Packages that export nothing through `synod`.
 const OTHERS: [&str; 5] = ["xtask", "lockd", "registry", "parking", "synod-hostile"];
 
 /// Compares the exports with their record, or writes the record anew. Returns whether all is well.
 pub(crate) fn run(root: &Path, options: &Options, output: &mut dyn Write) -> io::Result<bool> {
     let crates = describe(root)?;
-    if let Some(other) = crates.values().map(|it| &it["format_version"]).find(|version| **version != FORMAT) {
-        writeln!(output, "api: skipped, because this rustdoc writes format {other}; Rust 1.95 writes {FORMAT}")?;
-        return Ok(!options.write);
-    }
+    check_format(&crates)?;
     let mut differences = 0;
     for (features, lines) in FEATURES.iter().zip(exports::lines(&crates).map_err(io::Error::other)?) {
         let path = root.join(format!("crates/synod/api/{features}.txt"));
@@ -48,6 +45,13 @@ pub(crate) struct Options {
     /// Write the record anew.
     #[arg(long)]
     write: bool,
+}
+
+fn check_format(crates: &BTreeMap<String, Value>) -> io::Result<()> {
+    match crates.values().map(|it| &it["format_version"]).find(|version| **version != FORMAT) {
+        Some(other) => Err(io::Error::other(format!("rustdoc writes format {other}, not {FORMAT}; use Rust 1.95"))),
+        None => Ok(()),
+    }
 }
 
 fn compare(record: &str, lines: &BTreeSet<String>) -> Vec<String> {

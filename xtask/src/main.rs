@@ -37,7 +37,7 @@ enum Task {
         /// What runs the tests.
         #[arg(long, value_enum, default_value_t = Runner::Auto)]
         runner: Runner,
-        /// Fail if a step cannot be done on this machine, rather than skip it.
+        /// Fail if a step or a part of one cannot be done on this machine, rather than skip it.
         #[arg(long)]
         strict: bool,
     },
@@ -66,7 +66,7 @@ enum Task {
     Api(api::Options),
     /// Check the licences, bans and sources of dependencies with cargo-deny.
     Deny,
-    /// Fuzz the decoders with cargo-fuzz.
+    /// Fuzz the decoders with cargo-fuzz. Not part of ci.
     Fuzz {
         /// How long to fuzz each target.
         #[arg(long, value_name = "N", default_value_t = 60, value_parser = clap::value_parser!(u64).range(1..=86_400))]
@@ -103,18 +103,18 @@ fn run(task: Task) -> io::Result<bool> {
     let root = repository_root()?;
     let mut output = io::stdout();
     let mut one = |name: &str, runner: Runner| {
-        let steps = steps::all(&root, runner)?;
+        let steps = steps::all(runner);
         let step = steps.iter().find(|step| step.name == name).expect("the name of a step");
         steps::run_one(&root, step, &mut output)
     };
     match task {
         Task::Ci { list: true, runner, .. } => {
-            steps::list(&steps::all(&root, runner)?, &mut io::stdout())?;
+            steps::list(&steps::all(runner), &mut io::stdout())?;
             Ok(true)
         }
         Task::Ci { list: false, runner, strict } => {
             let missing = if strict { Missing::Fails } else { Missing::IsSkipped };
-            steps::run(&root, &steps::all(&root, runner)?, missing, &mut io::stdout())
+            steps::run(&root, &steps::all(runner), missing, &mut io::stdout())
         }
         Task::Fmt => one("fmt", Runner::Cargo),
         Task::Clippy => one("clippy", Runner::Cargo),

@@ -1,6 +1,7 @@
 //! What CI does, as data: each step is made of shell lines that anybody can type. What runs them stands below the list.
 //!
 //! No tool is needed but cargo: a step whose tool is missing is skipped and says so, or fails where that is wanted.
+//! Tests and checks that would leave out a part of their work learn that choice from the variable `SYNOD_STRICT`.
 
 use std::io::{self, Write};
 use std::path::Path;
@@ -44,6 +45,15 @@ struct Tool {
 const RUFF: Tool = Tool { probe: "ruff --version", missing: "ruff is not installed; `pip install ruff` installs it" };
 const MYPY: Tool = Tool { probe: "mypy --version", missing: "mypy is not installed; `pip install mypy` installs it" };
 const PYTHON: Tool = Tool { probe: "python3 --version", missing: "there is no python3" };
+const ETCD_CLIENT: Tool = Tool {
+    probe: "python3 --version && { etcdctl --help || npm --version; }",
+    missing: "it needs python3, and etcdctl or npm; on Debian, etcdctl is in the package etcd-client",
+};
+const CURL: Tool = Tool { probe: "python3 --version && curl --version", missing: "python3 or curl is not installed" };
+const RUSTDOC: Tool = Tool {
+    probe: "echo | xtask/rustdoc-json - -o - | grep -q '\"format_version\":57[,}]'",
+    missing: "this rustdoc writes another format of JSON than that of Rust 1.95",
+};
 const BROWSER: Tool = Tool {
     probe: "npm --version && test -x \"${CHROMIUM:-/usr/bin/chromium}\"",
     missing: "npm or Chromium is not installed; on Debian, `apt-get install npm chromium` installs both",
@@ -56,10 +66,6 @@ const CARGO_FUZZ: Tool = Tool {
     probe: "cargo fuzz --version",
     missing: "cargo-fuzz is not installed; `cargo install --locked cargo-fuzz` installs it",
 };
-
-/// The tests of `checks/`, whose checks themselves take too long for CI.
-const PYTHON_TESTS: &str = "if command -v python3 >/dev/null; then python3 -B -m unittest discover checks; \
-                            else echo 'there is no python3: the tests of checks/ are skipped'; fi";
 
 /// The programs for earlier releases stay as they were written, so they are tested but not linted.
 const WITHOUT_RELEASED: &str = "--workspace --exclude lockd --exclude registry --exclude parking";
@@ -76,7 +82,7 @@ const BUILD_SYNOD: &str = "cargo test -q --locked --workspace --no-run --test al
 const SYNOD: &str = "\"${CARGO_TARGET_DIR:-target}/debug/synod\"";
 
 /// The steps in the order in which CI takes them: the cheapest and the most often wrong first.
-pub(crate) fn all(root: &Path, runner: Runner) -> io::Result<Vec<Step>> {
+pub(crate) fn all(runner: Runner) -> Vec<Step> {
     let fmt = |which: &str| format!("cargo fmt {which} --check");
     let clippy = |which: &str| format!("cargo clippy {which} --all-targets --all-features --locked -- -D warnings");
     // Each protocol that is served, in so many seeds, under every attack.
@@ -84,7 +90,7 @@ pub(crate) fn all(root: &Path, runner: Runner) -> io::Result<Vec<Step>> {
         let campaign = format!("--protocol {protocol} --attack any --seeds {seeds} --failures target/campaign");
         format!("{SYNOD} sim {campaign}")
     };
-    Ok(vec![
+    vec![
         step("fmt", None, ["--all", BENCH, FUZZ].map(fmt)),
         // The linter links nothing, so the fuzzer's library need not be built.
         step(
@@ -95,6 +101,7 @@ pub(crate) fn all(root: &Path, runner: Runner) -> io::Result<Vec<Step>> {
         step("ruff", Some(RUFF), ["ruff check", "ruff format --check"].map(|line| format!("{line} checks checks/run"))),
         step("mypy", Some(MYPY), ["mypy checks/*.py"]),
         step("tidy", None, ["cargo xtask tidy"]),
+        step("python", Some(PYTHON), ["python3 -B -m unittest discover checks"]),
         step("test", None, tests(runner)),
         step(
             "campaign",
@@ -125,22 +132,20 @@ pub(crate) fn all(root: &Path, runner: Runner) -> io::Result<Vec<Step>> {
         ),
         step(
             "etcd",
-            Some(PYTHON),
+            Some(ETCD_CLIENT),
             [BUILD_SYNOD.to_owned(), format!("checks/run etcd-clients --quick --bin \"$(dirname {SYNOD})\"")],
         ),
         step(
             "manual",
-            Some(PYTHON),
+            Some(CURL),
             iter::once(BUILD_SYNOD.to_owned())
                 .chain(["reference", "manual"].map(|check| format!("checks/run {check} --bin \"$(dirname {SYNOD})\""))),
         ),
         step("doc", None, ["RUSTDOCFLAGS='-D warnings' cargo doc --workspace --no-deps --locked"]),
-        step("api", None, ["cargo xtask api"]),
+        step("api", Some(RUSTDOC), ["cargo xtask api"]),
         // Advisories change from day to day without a change here, and need the network: they are not CI's.
         step("deny", Some(CARGO_DENY), ["cargo deny --locked check licenses bans sources"]),
-        // Long enough to see that each target works, not to find anything new.
-        fuzz(root, 1, None)?,
-    ])
+    ]
 }
 
 fn step<T: Into<String>>(name: &'static str, needs: Option<Tool>, lines: impl IntoIterator<Item = T>) -> Step {
@@ -154,11 +159,10 @@ fn tests(runner: Runner) -> Vec<&'static str> {
         Runner::Nextest => true,
     };
     // nextest runs no documentation tests.
-    let tests: &[&str] = match use_nextest {
-        true => &["cargo nextest run --workspace --locked --no-fail-fast", "cargo test --workspace --locked --doc"],
-        false => &["cargo test --workspace --locked --no-fail-fast"],
-    };
-    [tests, &[PYTHON_TESTS]].concat()
+    match use_nextest {
+        true => vec!["cargo nextest run --workspace --locked --no-fail-fast", "cargo test --workspace --locked --doc"],
+        false => vec!["cargo test --workspace --locked --no-fail-fast"],
+    }
 }
 
 /// The tests of the protocols and of what they rest on: no simulated clusters, no sockets and no disks.
@@ -167,7 +171,8 @@ pub(crate) fn quick() -> Step {
     step("test", None, [format!("cargo test --locked {packages}")])
 }
 
-/// Fuzzes every decoder, or only the target called `only`, for some seconds each.
+/// Fuzzes every decoder, or only the target called `only`, for some seconds each. This is no step of CI, which lints
+/// the targets and runs their checks on the corpora as tests.
 ///
 /// What a run finds goes to the build folder: whoever runs the fuzzer decides what is worth committing.
 pub(crate) fn fuzz(root: &Path, seconds: u64, only: Option<&str>) -> io::Result<Step> {
@@ -181,18 +186,18 @@ pub(crate) fn fuzz(root: &Path, seconds: u64, only: Option<&str>) -> io::Result<
     }
     // This one plays whole clusters, which takes longer than a decoder to be worth it: it runs only if it is named.
     targets.retain(|target| only.map_or(target != "lab_world", |only| only == target));
-    // A short run is over before optimising it pays, and only nightly compilers build sanitizers in.
-    let profile = if seconds < 10 { " --dev" } else { "" };
+    // Only nightly compilers build sanitizers in.
     let sanitizers = if succeeds("cargo --version | grep -q nightly") { "" } else { " -s none" };
     let line = |target: &String| {
         let feature = if target == "lab_world" { " --features lab" } else { "" };
         // The fuzzer writes to the first corpus and only reads the second.
         let corpora = format!("target/fuzz-corpus/{target} fuzz/corpus/{target}");
-        let run = format!("cargo fuzz run{profile}{sanitizers}{feature} {target} {corpora}");
+        let run = format!("cargo fuzz run{sanitizers}{feature} {target} {corpora}");
         format!("mkdir -p {corpora} && {run} -- -max_total_time={seconds}")
     };
     Ok(step("fuzz", Some(CARGO_FUZZ), targets.iter().map(line)))
 }
+
 /// What becomes of a step whose tool is missing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Missing {
@@ -232,7 +237,7 @@ pub(crate) fn run(root: &Path, steps: &[Step], missing: Missing, output: &mut dy
         }
         writeln!(output, "==> {name}")?;
         let began = Instant::now();
-        let failed = step.run(root, output)?;
+        let failed = step.run(root, missing, output)?;
         let word = if failed.is_some() { "FAILED" } else { "ok" };
         let took = began.elapsed().as_secs_f64();
         writeln!(output, "<== {name}: {word} after {took:.1} s\n")?;
@@ -250,7 +255,7 @@ pub(crate) fn run_one(root: &Path, step: &Step, output: &mut dyn Write) -> io::R
         writeln!(output, "{}: cannot run: {reason}", step.name)?;
         return Ok(false);
     }
-    Ok(step.run(root, output)?.is_none())
+    Ok(step.run(root, Missing::IsSkipped, output)?.is_none())
 }
 
 impl Step {
@@ -260,11 +265,12 @@ impl Step {
     }
 
     /// Runs its lines with our terminal, and returns the first that fails.
-    fn run(&self, root: &Path, output: &mut dyn Write) -> io::Result<Option<&str>> {
+    fn run(&self, root: &Path, missing: Missing, output: &mut dyn Write) -> io::Result<Option<&str>> {
+        let strict = (missing == Missing::Fails).then_some(("SYNOD_STRICT", "1"));
         for line in &self.lines {
             writeln!(output, "$ {line}")?;
             output.flush()?;
-            if !shell(line).current_dir(root).status()?.success() {
+            if !shell(line).current_dir(root).envs(strict).status()?.success() {
                 return Ok(Some(line));
             }
         }

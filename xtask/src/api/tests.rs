@@ -1,7 +1,7 @@
 //! What the record says of a small pair of crates, and how it is compared.
 #![allow(clippy::unwrap_used)]
 
-use super::{compare, exports};
+use super::{FORMAT, check_format, compare, exports};
 use serde_json::json;
 use std::collections::BTreeSet;
 
@@ -28,6 +28,13 @@ fn a_re_export_is_followed_into_its_crate_and_filed_under_its_feature() {
     let lines = exports::lines(&[("synod".to_owned(), synod), ("inner".to_owned(), inner)].into()).unwrap();
     let expected = BTreeSet::from(["synod::start function(u16) -> internal Socket".to_owned()]);
     assert_eq!(lines, [BTreeSet::new(), expected, BTreeSet::new()]);
+}
+
+#[test]
+fn another_format_of_rustdoc_is_an_error() {
+    let check = |format: u64| check_format(&[("synod".to_owned(), json!({ "format_version": format }))].into());
+    assert!(check(FORMAT).is_ok());
+    assert!(check(FORMAT + 1).unwrap_err().to_string().contains(&format!("format {}", FORMAT + 1)));
 }
 
 #[test]

@@ -39,7 +39,7 @@ fn a_missing_tool_is_mentioned_and_fails_only_where_that_is_wanted() {
 
 #[test]
 fn warnings_are_errors_in_all_workspaces() {
-    let steps = all(root(), Runner::Cargo).unwrap();
+    let steps = all(Runner::Cargo);
     let lines: Vec<&String> = steps.iter().flat_map(|step| &step.lines).collect();
     let lints: Vec<_> = lines.iter().filter(|line| line.contains("cargo clippy ")).collect();
     assert_eq!(lints.len(), 3);
