@@ -36,6 +36,13 @@ def say(line):
     print(line, file=sys.stderr, flush=True)
 
 
+def leave_out(what: str, why: object) -> None:
+    """Says that this machine cannot do a part of a check. With SYNOD_STRICT, which CI sets, the check ends instead."""
+    if os.environ.get("SYNOD_STRICT"):
+        raise CannotTry(f"SYNOD_STRICT forbids leaving out {what}: {why}")
+    say(f"leaving out {what}: {why}")
+
+
 def wait_for(condition, seconds, complaint, every=0.01):
     """Waits until the condition holds, and returns what it returned."""
     until = time.monotonic() + seconds

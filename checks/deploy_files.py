@@ -12,7 +12,7 @@ import subprocess
 from collections.abc import Iterator
 from typing import Any
 
-from cluster import Bad, CannotTry, Folder, say, wait_for
+from cluster import Bad, CannotTry, Folder, leave_out, say, wait_for
 from etcd_suites import need
 from kubernetes import PROGRAMS
 from machines import lean_program
@@ -232,6 +232,7 @@ def deploy(run: Run, only: str | None = None) -> None:
         except CannotTry as error:
             if only:
                 raise
+            leave_out(f"the part {name}", error)
             outcome = f"SKIPPED: {error}"
         except (Bad, subprocess.TimeoutExpired) as error:
             run.failures.append(f"{name}: {error}")

@@ -2,7 +2,7 @@
 
 import re
 
-from cluster import Bad, CannotTry, Cluster, say
+from cluster import Bad, CannotTry, Cluster, leave_out, say
 from etcd_suites import SUITES
 
 LIE = "equivocate"  # What replica 0, the first primary, does.
@@ -24,7 +24,7 @@ def etcd_clients(run, only=None, quick=False, write=False):
         except CannotTry as error:
             if only:
                 raise
-            say(f"{suite.name}: skipped: {error}")
+            leave_out(f"the suite {suite.name}", error)
             run.report["skipped"].append(f"{suite.name}: {error}")
             continue
         results = try_suite(run, suite)
@@ -36,6 +36,8 @@ def etcd_clients(run, only=None, quick=False, write=False):
         run.report["suites"].append({**row, "left out": left_out})
         if write and not failed:
             write_row(run.root / "docs/etcd/clients.md", suite, passed)
+    if not run.report["suites"]:
+        raise CannotTry("no client of etcd could be installed")
 
 
 def try_suite(run, suite):

@@ -4,8 +4,8 @@ import json
 import shutil
 import subprocess
 
-from cluster import Bad, CannotTry, Cluster, free_ports, page, say, wait_for
-from etcd_suites import build_etcd
+from cluster import Bad, CannotTry, Cluster, free_ports, leave_out, page, say, wait_for
+from etcd_suites import build_etcd, need
 
 SHOWN = 5  # Differences that are told in full.
 
@@ -45,11 +45,13 @@ def etcd_differential(run, requests=100_000):
 def find_servers(run):
     """The etcd that is installed, and the one that is built, as far as possible."""
     servers = [shutil.which("etcd")]
-    if shutil.which("go"):
-        try:
-            servers.append(build_etcd(run))
-        except CannotTry as error:
-            say(f"etcd cannot be built: {error}")
+    if not servers[0]:
+        leave_out("the installed etcd", "there is none (Debian: etcd-server)")
+    try:
+        need("go", "https://go.dev has it")
+        servers.append(build_etcd(run))
+    except CannotTry as error:
+        leave_out("the etcd that is built from source", error)
     servers = [server for server in servers if server]
     if not servers:
         raise CannotTry("there is neither etcd nor Go to build it")

@@ -16,7 +16,7 @@ import textwrap
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any, NamedTuple
 
-from cluster import START_MAX, Bad, CannotTry, Folder, free_ports, output, page, say, wait_for
+from cluster import START_MAX, Bad, CannotTry, Folder, free_ports, leave_out, output, page, wait_for
 from manual import COMMAND_MAX, FOREIGN, REPLICAS, Run
 
 PAGES = ("failures.md", "backup.md", "upgrades.md")
@@ -79,7 +79,7 @@ def lean_program(run: Run) -> pathlib.Path:
     try:
         return run.program("synod-server", packages=("synod", "synod-server"))
     except CannotTry as error:
-        say(f"synod stands in for synod-server: {error}")
+        leave_out("synod-server, for which synod stands in", error)
         return run.program("synod")
 
 

@@ -13,7 +13,7 @@ import subprocess
 import time
 from collections.abc import Callable, Iterable
 
-from cluster import START_MAX, Bad, CannotTry, Cluster, output, say, wait_for
+from cluster import START_MAX, Bad, CannotTry, Cluster, leave_out, output, say, wait_for
 from machines import CHECKPOINT_INTERVAL, CLIENT, EVERY_REPLICA, QUOTA_MIB, TWIN, Deployment
 from manual import Run
 from tutorial import follow_tutorial
@@ -336,7 +336,7 @@ def follow_procedures(run: Run, failures: list[Callable[[Deployment], None]], ro
                     site.verify()
             except LeftOut as reason:
                 why, heading = reason.args
-                say(f"`{heading}` is left out: {why}")
+                leave_out(f"`{heading}`", why)
                 outcome = "left out"
                 site.not_run = {block for block in site.not_run if block.heading != heading}
             except Bad as error:

@@ -7,7 +7,7 @@ import shutil
 import subprocess
 import time
 
-from cluster import Bad, Cluster, free_ports, output, say, wait_for
+from cluster import Bad, Cluster, free_ports, leave_out, output, say, wait_for
 from load import Load, settle
 
 BACK_MAX = 120  # Seconds until a replica must take part again.
@@ -56,7 +56,7 @@ def small_disk(cluster):
     os.mkdir(disk)
     mount = ["mount", "-t", "tmpfs", "-o", f"size={256 * cluster.size}m", "tmpfs", disk]
     if subprocess.run(mount, capture_output=True, check=False).returncode != 0:
-        say("full disks are left out: nothing can be mounted; `unshare -rm checks/run repair` allows it")
+        leave_out("full disks", "nothing can be mounted; `unshare -rm checks/run repair` allows it")
         yield None
         return
     try:

@@ -5,6 +5,8 @@ import json
 import pathlib
 import unittest
 
+from cluster import leave_out
+
 VECTORS = pathlib.Path(__file__).parent / "proofs"
 HAS_BLAKE3 = importlib.util.find_spec("blake3") is not None
 
@@ -16,7 +18,7 @@ class Vectors(unittest.TestCase):
     def setUp(self) -> None:
         if not HAS_BLAKE3:
             # The summary of unittest counts skipped tests, but does not say why.
-            print(why := "the second verifier of proofs is not tested: `pip install blake3` installs what it needs")
+            leave_out("the second verifier of proofs", why := "`pip install blake3` installs what it needs")
             self.skipTest(why)
 
     def test_each_vector_has_its_verdict_and_its_claim(self) -> None:

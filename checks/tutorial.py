@@ -4,7 +4,7 @@ import pathlib
 import re
 import shutil
 
-from cluster import START_MAX, Bad, say, wait_for
+from cluster import START_MAX, Bad, leave_out, wait_for
 from manual import COMMAND_MAX, Manual, Run
 
 # A block of commands, and the output that the page shows directly below it.
@@ -82,7 +82,7 @@ def follow_tutorial(run: Run) -> None:
     """Follows the tutorial from the first section to the end, where nothing may be left."""
     has_etcdctl = shutil.which("etcdctl") is not None
     if not has_etcdctl:
-        say("the tutorial's commands with etcdctl are left out: etcdctl is not installed (Debian: etcd-client)")
+        leave_out("the tutorial's commands with etcdctl", "etcdctl is not installed (Debian: etcd-client)")
     with Tutorial(run) as tutorial:
         for block, expected in examples(tutorial.text):
             if has_etcdctl or "etcdctl " not in block:
