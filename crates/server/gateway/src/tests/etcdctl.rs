@@ -1,6 +1,7 @@
 //! etcd's own command, as people use it.
 
 use super::Served;
+use std::io::Write;
 use std::process::Stdio;
 use tokio::io::{AsyncBufReadExt, BufReader};
 use tokio::process::Command;
@@ -15,11 +16,14 @@ impl Served {
     }
 }
 
-/// A gateway, if there is an etcdctl.
+/// A gateway, if there is an etcdctl. With `SYNOD_STRICT`, which CI sets, there has to be one.
 async fn start() -> Option<Served> {
     let gateway = Served::start().await;
     if gateway.etcdctl(&["version"]).output().await.is_err() {
-        eprintln!("skipped: there is no etcdctl; install it, or name it in ETCDCTL");
+        let why = "there is no etcdctl; install it, or name it in ETCDCTL";
+        assert!(std::env::var_os("SYNOD_STRICT").is_none_or(|strict| strict.is_empty()), "{why}");
+        // The test harness would hide what `eprintln!` writes.
+        writeln!(std::io::stderr(), "skipped: {why}").unwrap();
         return None;
     }
     Some(gateway)
