@@ -29,7 +29,7 @@ struct Arguments {
 
 #[derive(Debug, Subcommand)]
 enum Task {
-    /// Run every check in order and stop at the first that fails.
+    /// Run every check until one fails, and print how long each has taken.
     Ci {
         /// Only print the steps and their commands.
         #[arg(long)]
@@ -47,7 +47,7 @@ enum Task {
     Clippy,
     /// Check the house rules of docs/contributing/style.md that a machine can check.
     Tidy,
-    /// Run all tests.
+    /// Run all tests of the crates.
     Test {
         /// Only those of the protocols and of what they rest on, without clusters.
         #[arg(long, conflicts_with = "runner")]

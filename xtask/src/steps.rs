@@ -1,15 +1,17 @@
-//! What CI does, as data: each step is made of shell lines that anybody can type. What runs them stands below the list.
+//! What CI does, as data: each step is made of shell lines that anybody can type. The module `run` runs them.
 //!
 //! No tool is needed but cargo: a step whose tool is missing is skipped and says so, or fails where that is wanted.
 //! Tests and checks that would leave out a part of their work learn that choice from the variable `SYNOD_STRICT`.
 
-use std::io::{self, Write};
+mod run;
+
+pub(crate) use run::{Missing, list, run, run_one};
+
 use std::path::Path;
-use std::process::{Command, Stdio};
-use std::time::Instant;
-use std::{fs, iter};
+use std::{fs, io, iter};
 
 use clap::ValueEnum;
+use run::succeeds;
 
 /// What runs the tests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -23,7 +25,7 @@ pub(crate) enum Runner {
 }
 
 /// One step.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Step {
     /// Its name; `cargo xtask` does most steps alone under this name.
     pub(crate) name: &'static str,
@@ -31,6 +33,8 @@ pub(crate) struct Step {
     needs: Option<Tool>,
     /// What it runs in the root of the repository, one after the other.
     lines: Vec<String>,
+    /// Whether it runs with a low priority beside the later steps that are not in the background.
+    is_in_background: bool,
 }
 
 /// Something that need not be installed.
@@ -51,7 +55,7 @@ const ETCD_CLIENT: Tool = Tool {
 };
 const CURL: Tool = Tool { probe: "python3 --version && curl --version", missing: "python3 or curl is not installed" };
 const RUSTDOC: Tool = Tool {
-    probe: "echo | xtask/rustdoc-json - -o - | grep -q '\"format_version\":57[,}]'",
+    probe: "echo | \"$CARGO_MANIFEST_DIR/rustdoc-json\" - -o - | grep -q '\"format_version\":57[,}]'",
     missing: "this rustdoc writes another format of JSON than that of Rust 1.95",
 };
 const BROWSER: Tool = Tool {
@@ -85,11 +89,7 @@ const SYNOD: &str = "\"${CARGO_TARGET_DIR:-target}/debug/synod\"";
 pub(crate) fn all(runner: Runner) -> Vec<Step> {
     let fmt = |which: &str| format!("cargo fmt {which} --check");
     let clippy = |which: &str| format!("cargo clippy {which} --all-targets --all-features --locked -- -D warnings");
-    // Each protocol that is served, in so many seeds, under every attack.
-    let campaign = |(protocol, seeds): (&str, u32)| {
-        let campaign = format!("--protocol {protocol} --attack any --seeds {seeds} --failures target/campaign");
-        format!("{SYNOD} sim {campaign}")
-    };
+    let check = |which: &str| format!("checks/run {which} --bin \"$(dirname {SYNOD})\"");
     vec![
         step("fmt", None, ["--all", BENCH, FUZZ].map(fmt)),
         // The linter links nothing, so the fuzzer's library need not be built.
@@ -101,25 +101,11 @@ pub(crate) fn all(runner: Runner) -> Vec<Step> {
         step("ruff", Some(RUFF), ["ruff check", "ruff format --check"].map(|line| format!("{line} checks checks/run"))),
         step("mypy", Some(MYPY), ["mypy checks/*.py"]),
         step("tidy", None, ["cargo xtask tidy"]),
+        // Advisories change from day to day without a change here, and need the network: they are not CI's.
+        step("deny", Some(CARGO_DENY), ["cargo deny --locked check licenses bans sources"]),
         step("python", Some(PYTHON), ["python3 -B -m unittest discover checks"]),
+        step("build", None, ["cargo test --workspace --locked --no-run"]),
         step("test", None, tests(runner)),
-        step(
-            "campaign",
-            None,
-            iter::once(BUILD_SYNOD.to_owned()).chain(
-                [
-                    ("pbft", 40),
-                    ("pbft --service etcd", 10),
-                    ("speculative-pbft", 40),
-                    ("linear-pbft", 15),
-                    ("byzantine-paxos", 20),
-                    ("paxos", 20),
-                    ("guarded-paxos", 20),
-                ]
-                .map(campaign),
-            ),
-        ),
-        step("lessons", None, [BUILD_SYNOD.to_owned(), format!("{SYNOD} lab lessons --check")]),
         step(
             "page",
             Some(BROWSER),
@@ -130,26 +116,40 @@ pub(crate) fn all(runner: Runner) -> Vec<Step> {
                 format!("SYNOD=\"$(realpath {SYNOD})\" {NPM} test"),
             ],
         ),
-        step(
-            "etcd",
-            Some(ETCD_CLIENT),
-            [BUILD_SYNOD.to_owned(), format!("checks/run etcd-clients --quick --bin \"$(dirname {SYNOD})\"")],
-        ),
-        step(
-            "manual",
-            Some(CURL),
-            iter::once(BUILD_SYNOD.to_owned())
-                .chain(["reference", "manual"].map(|check| format!("checks/run {check} --bin \"$(dirname {SYNOD})\""))),
-        ),
-        step("doc", None, ["RUSTDOCFLAGS='-D warnings' cargo doc --workspace --no-deps --locked"]),
-        step("api", Some(RUSTDOC), ["cargo xtask api"]),
-        // Advisories change from day to day without a change here, and need the network: they are not CI's.
-        step("deny", Some(CARGO_DENY), ["cargo deny --locked check licenses bans sources"]),
+        in_background(campaign()),
+        in_background(step("lessons", None, [format!("{SYNOD} lab lessons --check")])),
+        in_background(step("doc", None, ["RUSTDOCFLAGS='-D warnings' cargo doc --workspace --no-deps --locked"])),
+        in_background(step("api", Some(RUSTDOC), ["cargo xtask api"])),
+        // These two mostly wait. They do not call cargo, which the background has locked.
+        step("etcd", Some(ETCD_CLIENT), [check("etcd-clients --quick")]),
+        step("manual", Some(CURL), ["reference", "manual"].map(check)),
     ]
 }
 
 fn step<T: Into<String>>(name: &'static str, needs: Option<Tool>, lines: impl IntoIterator<Item = T>) -> Step {
-    Step { name, needs, lines: lines.into_iter().map(Into::into).collect() }
+    Step { name, needs, lines: lines.into_iter().map(Into::into).collect(), is_in_background: false }
+}
+
+/// For a step that only computes, and has no deadline that a lack of processor time could make it miss.
+fn in_background(step: Step) -> Step {
+    Step { is_in_background: true, ..step }
+}
+
+/// Each protocol that is served, in so many seeds, under every attack.
+fn campaign() -> Step {
+    let seeds = [
+        ("pbft", 40),
+        ("pbft --service etcd", 10),
+        ("speculative-pbft", 40),
+        ("linear-pbft", 15),
+        ("byzantine-paxos", 20),
+        ("paxos", 20),
+        ("guarded-paxos", 20),
+    ];
+    let lines = seeds.map(|(protocol, seeds)| {
+        format!("{SYNOD} sim --protocol {protocol} --attack any --seeds {seeds} --failures target/campaign")
+    });
+    step("campaign", None, iter::once(BUILD_SYNOD.to_owned()).chain(lines))
 }
 
 fn tests(runner: Runner) -> Vec<&'static str> {
@@ -196,97 +196,6 @@ pub(crate) fn fuzz(root: &Path, seconds: u64, only: Option<&str>) -> io::Result<
         format!("mkdir -p {corpora} && {run} -- -max_total_time={seconds}")
     };
     Ok(step("fuzz", Some(CARGO_FUZZ), targets.iter().map(line)))
-}
-
-/// What becomes of a step whose tool is missing.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Missing {
-    /// It is left out, and said so.
-    IsSkipped,
-    /// It fails.
-    Fails,
-}
-
-/// Prints what each step runs.
-pub(crate) fn list(steps: &[Step], output: &mut dyn Write) -> io::Result<()> {
-    for step in steps {
-        for (name, line) in iter::once(step.name).chain(iter::repeat("")).zip(&step.lines) {
-            writeln!(output, "{name:<11} {line}")?;
-        }
-        if let Some(reason) = step.missing() {
-            writeln!(output, "{:<11} (skipped: {reason})", "")?;
-        }
-    }
-    Ok(())
-}
-
-/// Runs the steps until one fails, then sums up. Returns whether none failed.
-pub(crate) fn run(root: &Path, steps: &[Step], missing: Missing, output: &mut dyn Write) -> io::Result<bool> {
-    let start = Instant::now();
-    let (mut summary, mut failure) = (String::new(), None);
-    for step in steps {
-        let name = step.name;
-        if failure.is_some() {
-            summary += &format!("not run {name}\n");
-            continue;
-        }
-        if let Some(reason) = step.missing() {
-            summary += &format!("skipped {name:<11} {reason}\n");
-            failure = (missing == Missing::Fails).then(|| format!("{name} cannot be done here: {reason}"));
-            continue;
-        }
-        writeln!(output, "==> {name}")?;
-        let began = Instant::now();
-        let failed = step.run(root, missing, output)?;
-        let word = if failed.is_some() { "FAILED" } else { "ok" };
-        let took = began.elapsed().as_secs_f64();
-        writeln!(output, "<== {name}: {word} after {took:.1} s\n")?;
-        summary += &format!("{word:<7} {name:<11} {took:7.1} s\n");
-        failure = failed.map(|line| format!("{name} failed; to run it again: {line}"));
-    }
-    let verdict = failure.clone().unwrap_or_else(|| format!("passed in {:.1} s", start.elapsed().as_secs_f64()));
-    writeln!(output, "{summary}ci: {verdict}")?;
-    Ok(failure.is_none())
-}
-
-/// Runs one step that was asked for by name. Returns whether it was done and passed.
-pub(crate) fn run_one(root: &Path, step: &Step, output: &mut dyn Write) -> io::Result<bool> {
-    if let Some(reason) = step.missing() {
-        writeln!(output, "{}: cannot run: {reason}", step.name)?;
-        return Ok(false);
-    }
-    Ok(step.run(root, Missing::IsSkipped, output)?.is_none())
-}
-
-impl Step {
-    /// Why it cannot be done on this machine, if it cannot.
-    fn missing(&self) -> Option<&'static str> {
-        self.needs.filter(|tool| !succeeds(tool.probe)).map(|tool| tool.missing)
-    }
-
-    /// Runs its lines with our terminal, and returns the first that fails.
-    fn run(&self, root: &Path, missing: Missing, output: &mut dyn Write) -> io::Result<Option<&str>> {
-        let strict = (missing == Missing::Fails).then_some(("SYNOD_STRICT", "1"));
-        for line in &self.lines {
-            writeln!(output, "$ {line}")?;
-            output.flush()?;
-            if !shell(line).current_dir(root).envs(strict).status()?.success() {
-                return Ok(Some(line));
-            }
-        }
-        Ok(None)
-    }
-}
-
-fn shell(line: &str) -> Command {
-    let mut command = Command::new("sh");
-    command.args(["-c", line]);
-    command
-}
-
-fn succeeds(line: &str) -> bool {
-    let status = shell(line).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).status();
-    status.is_ok_and(|status| status.success())
 }
 
 #[cfg(test)]

@@ -3,7 +3,7 @@
 
 use std::path::Path;
 
-use super::{Missing, Runner, Step, Tool, all, fuzz, run, run_one, step};
+use super::{Missing, RUSTDOC, Runner, Step, Tool, all, fuzz, in_background, run, run_one, step};
 
 const ABSENT: Tool = Tool { probe: "false", missing: "no such tool" };
 
@@ -32,9 +32,44 @@ fn a_missing_tool_is_mentioned_and_fails_only_where_that_is_wanted() {
     let steps = [step("deny", Some(ABSENT), ["false"]), step("doc", None, ["true"])];
     let (passed, text) = run_all(&steps, Missing::IsSkipped);
     assert!(passed && text.contains("skipped deny        no such tool\nok      doc"), "{text}");
+    assert!(text.ends_with(" s, but skipped deny\n"), "{text}");
     let (passed, text) = run_all(&steps, Missing::Fails);
     assert!(!passed && text.ends_with("ci: deny cannot be done here: no such tool\n"), "{text}");
     assert!(!run_one(root(), &steps[0], &mut Vec::new()).unwrap());
+}
+
+#[test]
+fn the_lines_of_a_strict_run_learn_that_it_is_strict() {
+    let is_strict = || step("test", None, ["test \"$SYNOD_STRICT\" = 1"]);
+    assert!(run_all(&[is_strict(), in_background(is_strict())], Missing::Fails).0);
+}
+
+#[test]
+fn the_probe_of_rustdoc_asks_for_the_format_that_is_read() {
+    assert!(RUSTDOC.probe.contains(&format!(":{}[", crate::api::FORMAT)));
+}
+
+#[test]
+fn the_background_runs_beside_the_later_steps() {
+    let pipe = std::env::temp_dir().join(format!("synod-xtask-{}", std::process::id()));
+    let pipe = pipe.display();
+    // Either end of a named pipe waits for the other.
+    let steps = [
+        step("build", None, [format!("mkfifo '{pipe}'")]),
+        in_background(step("doc", None, [format!("timeout 60 cat '{pipe}' >&2")])),
+        step("manual", None, [format!("echo met | tr a-z A-Z | timeout 60 tee '{pipe}' >/dev/null && rm '{pipe}'")]),
+    ];
+    let (passed, text) = run_all(&steps, Missing::Fails);
+    assert!(passed && text.contains("\nMET\n") && text.contains(" s, in the background\n"), "{text}");
+}
+
+#[test]
+fn a_failure_in_the_background_fails_the_run_and_one_before_it_starts_nothing() {
+    let (good, bad) = (step("etcd", None, ["true"]), step("doc", None, ["exit 3"]));
+    let (passed, text) = run_all(&[in_background(bad.clone()), good.clone()], Missing::Fails);
+    assert!(!passed && text.ends_with("ci: doc failed; to run it again: exit 3\n"), "{text}");
+    let (passed, text) = run_all(&[bad, in_background(good)], Missing::Fails);
+    assert!(!passed && text.contains("\nnot run etcd\n"), "{text}");
 }
 
 #[test]

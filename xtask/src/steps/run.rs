@@ -1,0 +1,149 @@
+//! Runs steps, and says how long each has taken.
+//!
+//! Steps run in their order until one fails. From the first step in the background on there are two such sequences
+//! side by side. What the background prints is held back until both have ended.
+
+use std::io::{self, Write};
+use std::path::Path;
+use std::process::{Command, Stdio};
+use std::time::Instant;
+use std::{iter, thread};
+
+use super::Step;
+
+/// What becomes of a step whose tool is missing.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Missing {
+    /// It is left out, and said so.
+    IsSkipped,
+    /// It fails.
+    Fails,
+}
+
+/// Prints what each step runs.
+pub(crate) fn list(steps: &[Step], output: &mut dyn Write) -> io::Result<()> {
+    for step in steps {
+        for (name, line) in iter::once(step.name).chain(iter::repeat("")).zip(&step.lines) {
+            writeln!(output, "{name:<11} {line}")?;
+        }
+        if let Some(reason) = step.missing() {
+            writeln!(output, "{:<11} (skipped: {reason})", "")?;
+        }
+    }
+    Ok(())
+}
+
+/// Runs the steps until one fails, then sums up. Returns whether none failed.
+pub(crate) fn run(root: &Path, steps: &[Step], missing: Missing, output: &mut dyn Write) -> io::Result<bool> {
+    let start = Instant::now();
+    let (alone, rest) = steps.split_at(steps.iter().position(|step| step.is_in_background).unwrap_or(steps.len()));
+    let mut foreground = Sequence::new(root, missing);
+    alone.iter().try_for_each(|step| foreground.take(step, output))?;
+    let mut background = Sequence { failure: foreground.failure.clone(), ..Sequence::new(root, missing) };
+    let (behind, before): (Vec<&Step>, Vec<&Step>) = rest.iter().partition(|step| step.is_in_background);
+    let mut held_back = Vec::new();
+    thread::scope(|scope| {
+        let other = scope.spawn(|| behind.iter().try_for_each(|step| background.take(step, &mut held_back)));
+        before.iter().try_for_each(|step| foreground.take(step, output))?;
+        other.join().expect("running steps does not panic")
+    })?;
+    output.write_all(&held_back)?;
+    let (seconds, failure) = (start.elapsed().as_secs_f64(), foreground.failure.or(background.failure));
+    let verdict = match [foreground.skipped, background.skipped].concat().join(", ") {
+        skipped if skipped.is_empty() => format!("passed in {seconds:.1} s"),
+        skipped => format!("passed in {seconds:.1} s, but skipped {skipped}"),
+    };
+    writeln!(output, "{}{}ci: {}", foreground.summary, background.summary, failure.as_ref().unwrap_or(&verdict))?;
+    Ok(failure.is_none())
+}
+
+/// Runs one step that was asked for by name, in the foreground. Returns whether it was done and passed.
+pub(crate) fn run_one(root: &Path, step: &Step, output: &mut dyn Write) -> io::Result<bool> {
+    if let Some(reason) = step.missing() {
+        writeln!(output, "{}: cannot run: {reason}", step.name)?;
+        return Ok(false);
+    }
+    let mut sequence = Sequence::new(root, Missing::IsSkipped);
+    sequence.run(&Step { is_in_background: false, ..step.clone() }, output)?;
+    Ok(sequence.failure.is_none())
+}
+
+/// Steps that run one after the other, and what has become of them so far.
+struct Sequence<'a> {
+    root: &'a Path,
+    missing: Missing,
+    /// A line for each step.
+    summary: String,
+    skipped: Vec<&'static str>,
+    /// Why no further step runs.
+    failure: Option<String>,
+}
+
+impl<'a> Sequence<'a> {
+    fn new(root: &'a Path, missing: Missing) -> Self {
+        Self { root, missing, summary: String::new(), skipped: Vec::new(), failure: None }
+    }
+
+    /// Runs the next step, unless one has failed or its tool is missing.
+    fn take(&mut self, step: &Step, output: &mut dyn Write) -> io::Result<()> {
+        let name = step.name;
+        if self.failure.is_some() {
+            self.summary += &format!("not run {name}\n");
+            return Ok(());
+        }
+        let Some(reason) = step.missing() else { return self.run(step, output) };
+        self.summary += &format!("skipped {name:<11} {reason}\n");
+        self.skipped.push(name);
+        self.failure = (self.missing == Missing::Fails).then(|| format!("{name} cannot be done here: {reason}"));
+        Ok(())
+    }
+
+    fn run(&mut self, step: &Step, output: &mut dyn Write) -> io::Result<()> {
+        let (name, began) = (step.name, Instant::now());
+        writeln!(output, "==> {name}")?;
+        for line in &step.lines {
+            writeln!(output, "$ {line}")?;
+            output.flush()?;
+            if !self.run_line(step, line, output)? {
+                self.failure = Some(format!("{name} failed; to run it again: {line}"));
+                break;
+            }
+        }
+        let word = if self.failure.is_some() { "FAILED" } else { "ok" };
+        let place = if step.is_in_background { ", in the background" } else { "" };
+        let took = began.elapsed().as_secs_f64();
+        self.summary += &format!("{word:<7} {name:<11} {took:7.1} s{place}\n");
+        writeln!(output, "<== {name}: {word} after {took:.1} s\n")
+    }
+
+    /// Returns whether the line has succeeded. In the foreground it has our terminal.
+    fn run_line(&self, step: &Step, line: &str, output: &mut dyn Write) -> io::Result<bool> {
+        let strict = (self.missing == Missing::Fails).then_some(("SYNOD_STRICT", "1"));
+        if !step.is_in_background {
+            return Ok(shell(line).current_dir(self.root).envs(strict).status()?.success());
+        }
+        let mut quiet = shell("exec nice -n 19 sh -c \"$0\" 2>&1");
+        let ended = quiet.arg(line).current_dir(self.root).envs(strict).output()?;
+        output.write_all(&ended.stdout)?;
+        Ok(ended.status.success())
+    }
+}
+
+impl Step {
+    /// Why it cannot be done on this machine, if it cannot.
+    fn missing(&self) -> Option<&'static str> {
+        self.needs.filter(|tool| !succeeds(tool.probe)).map(|tool| tool.missing)
+    }
+}
+
+fn shell(line: &str) -> Command {
+    let mut command = Command::new("sh");
+    command.args(["-c", line]);
+    command
+}
+
+/// Whether a probe succeeds, whatever it prints.
+pub(super) fn succeeds(line: &str) -> bool {
+    let status = shell(line).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).status();
+    status.is_ok_and(|status| status.success())
+}
