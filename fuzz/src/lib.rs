@@ -12,6 +12,8 @@ mod edits;
 mod etcd;
 #[path = "../../crates/library/node/tests/decoders/frames.rs"]
 mod frames;
+#[path = "../../crates/library/state/tests/decoders/handover.rs"]
+mod handover;
 #[path = "../../crates/server/import/tests/decoders/check.rs"]
 mod import;
 #[path = "../../crates/library/kernel/tests/decoders/check.rs"]
@@ -19,6 +21,8 @@ mod import;
 mod kernel;
 #[path = "../../crates/server/kv/tests/decoders/check.rs"]
 mod kv;
+#[path = "../../crates/server/etcd/tests/decoders/levels.rs"]
+mod levels;
 #[path = "../../crates/library/node/tests/decoders/check.rs"]
 mod node;
 #[path = "../../crates/library/state/tests/decoders/notary.rs"]
@@ -47,10 +51,13 @@ macro_rules! checks {
 
 checks! {
     etcd_answer = etcd::answer,
+    etcd_level = levels::level,
     etcd_operation = etcd::operation,
     etcd_snapshot = import::snapshot,
     guard_message = protocols::guard::message,
     guard_record = protocols::guard::record,
+    handover_answer = handover::answer,
+    handover_question = handover::question,
     kernel_batch = kernel::batch,
     kernel_certificate = kernel::certificate,
     kernel_header = kernel::header,
@@ -72,6 +79,7 @@ checks! {
     state_chunk = state::chunk,
     state_proof = state::proof,
     state_reply_body = state::reply_body,
+    state_system = handover::system,
     storage_checkpoint = storage::checkpoint,
     storage_log = storage::log,
 }

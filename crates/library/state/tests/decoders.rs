@@ -2,6 +2,10 @@
 
 #[path = "decoders/check.rs"]
 mod check;
+#[path = "decoders/handover.rs"]
+mod handover;
+#[path = "decoders/handover_corpora.rs"]
+mod handover_corpora;
 #[path = "../../kernel/tests/decoders/harness.rs"]
 mod harness;
 #[path = "../../kernel/tests/decoders/mutation.rs"]
@@ -23,6 +27,16 @@ const CHUNK: Decoder = Decoder { target: "state_chunk", check: check::chunk, wri
 const PROOF: Decoder = Decoder { target: "state_proof", check: check::proof, written: proofs::corpus, rounds: 200 };
 const REPLY_BODY: Decoder =
     Decoder { target: "state_reply_body", check: check::reply_body, written: reply_bodies, rounds: 1_000 };
+const QUESTION: Decoder = Decoder {
+    target: "handover_question",
+    check: handover::question,
+    written: handover_corpora::questions,
+    rounds: 100,
+};
+const ANSWER: Decoder =
+    Decoder { target: "handover_answer", check: handover::answer, written: handover_corpora::answers, rounds: 100 };
+const SYSTEM: Decoder =
+    Decoder { target: "state_system", check: handover::system, written: handover_corpora::system, rounds: 200 };
 
 /// A chunk, preceded by the key with which it starts.
 fn from(key: &[u8], chunk: &Chunk) -> Vec<u8> {
@@ -103,7 +117,22 @@ fn reply_bodies_are_refused_or_canonical() {
 }
 
 #[test]
+fn questions_about_epochs_are_refused_or_answered() {
+    QUESTION.test();
+}
+
+#[test]
+fn answers_about_epochs_are_refused_or_harmless() {
+    ANSWER.test();
+}
+
+#[test]
+fn system_operations_and_their_results_are_refused_or_canonical() {
+    SYSTEM.test();
+}
+
+#[test]
 #[ignore = "writes the corpora: run it after a change of a format, and look at what has changed"]
 fn write_the_corpora() {
-    [CHUNK, PROOF, REPLY_BODY].iter().for_each(Decoder::write);
+    [CHUNK, PROOF, REPLY_BODY, QUESTION, ANSWER, SYSTEM].iter().for_each(Decoder::write);
 }

@@ -4,6 +4,8 @@
 mod check;
 #[path = "../../../library/kernel/tests/decoders/harness.rs"]
 mod harness;
+#[path = "decoders/levels.rs"]
+mod levels;
 #[path = "../../../library/kernel/tests/decoders/mutation.rs"]
 mod mutation;
 #[path = "../../../library/kernel/tests/decoders/verdict.rs"]
@@ -15,14 +17,16 @@ use synod_etcd::{
     Alarm, AlarmKind, AlarmRequest, AnnouncedGateway, Announcement, Answer, AuthRequest, AuthResponse, AuthRevision,
     Caller, Compare, CompareResult, CompareTarget, DeleteRangeRequest, DeleteRangeResponse, Error, Event, EventKind,
     EventsRequest, EventsResponse, GatewayRequest, HashRequest, HashResponse, KeyRange, KeyValue, LeaseId, LeaseStatus,
-    Operation, Permission, PermissionKind, Position, PutRequest, PutResponse, RangeRequest, RangeResponse, Renewal,
-    Request, RequestOp, ResponseOp, Revision, Seconds, SortOrder, SortTarget, TxnRequest, TxnResponse, Version, Vote,
+    Level, LevelRequest, Operation, Permission, PermissionKind, Position, PutRequest, PutResponse, Question,
+    RangeRequest, RangeResponse, Renewal, Request, RequestOp, ResponseOp, Revision, Seconds, SortOrder, SortTarget,
+    TxnRequest, TxnResponse, Version, Vote,
 };
 use synod_kernel::{ClientId, Encode};
 
 const OPERATION: Decoder =
     Decoder { target: "etcd_operation", check: check::operation, written: operations, rounds: 200 };
 const ANSWER: Decoder = Decoder { target: "etcd_answer", check: check::answer, written: answers, rounds: 500 };
+const LEVEL: Decoder = Decoder { target: "etcd_level", check: levels::level, written: raises, rounds: 200 };
 
 fn honest<T: Encode>(samples: Vec<(&'static str, T)>) -> Files {
     samples.into_iter().flat_map(|(name, value)| with_damage(name, &value.to_bytes())).collect()
@@ -154,7 +158,7 @@ fn answers() -> Files {
         ("events-compacted", Answer::EventsCompacted { revision, compact_revision }),
         ("status", Answer::Status { revision, compact_revision, bytes: 1000, quota: 2000, unswept: 0 }),
         ("hash", Answer::Hash(hash)),
-        ("level", Answer::Level(synod_etcd::Level::REPLICAS_RESTRICTED)),
+        ("level", Answer::Level(Level::REPLICAS_RESTRICTED)),
         ("lease-keys", Answer::LeaseKeys { revision, keys: vec![text("k")], more: true }),
         ("sweep", Answer::Sweep { revision, end: compact_revision, next: Position::first(revision) }),
         ("gateways", Answer::Gateways { revision, gateways: vec![gateway] }),
@@ -171,6 +175,29 @@ fn answers() -> Files {
     files
 }
 
+fn raises() -> Files {
+    let (level, [first, second, third, _]) = (levels::AGREED, *levels::CONSENTS);
+    let raise = |level, consents: &[_]| LevelRequest::Raise { level, consents: consents.to_vec() };
+    let mut files = honest(vec![("read", LevelRequest::Read), ("raise", raise(level, &[first, second, third]))]);
+    files.extend(honest(vec![
+        ("consent", Question::Consent { level }),
+        ("time-left", Question::TimeLeft { id: LeaseId::new(7), renewal: Renewal::new(2) }),
+    ]));
+    let forged = [
+        ("forged-too-few", raise(level, &[first, second])),
+        ("forged-twice", raise(level, &[first, second, second])),
+        ("forged-stranger", raise(level, &[first, second, levels::consent(5, level)])),
+        ("forged-other-level", raise(Level::REPLICAS_RESTRICTED, &[first, second, third])),
+    ];
+    files.extend(forged.map(|(name, request)| (name.to_owned(), request.to_bytes())));
+    files
+}
+
+#[test]
+fn a_level_is_raised_only_with_enough_consents() {
+    LEVEL.test();
+}
+
 #[test]
 fn operations_are_refused_or_canonical_and_always_answered() {
     OPERATION.test();
@@ -184,5 +211,5 @@ fn answers_are_refused_or_canonical() {
 #[test]
 #[ignore = "writes the corpora: run it after a change of a format, and look at what has changed"]
 fn write_the_corpora() {
-    [OPERATION, ANSWER].iter().for_each(Decoder::write);
+    [OPERATION, ANSWER, LEVEL].iter().for_each(Decoder::write);
 }
