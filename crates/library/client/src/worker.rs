@@ -153,7 +153,7 @@ impl Worker {
             current: watch::Sender::new(connections.current.clone()),
             connections,
             commands,
-            timers: Timers::new(),
+            timers: Timers::default(),
             reads: Queries::new(scope.membership, session, timeouts.widen),
             stale: StaleReads::new(scope.membership),
             local: LocalQuestions::default(),

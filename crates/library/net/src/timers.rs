@@ -14,12 +14,13 @@ pub struct Timers<T> {
     order: BTreeSet<(Instant, T)>,
 }
 
-impl<T: Copy + Ord> Timers<T> {
-    /// No timers.
-    pub fn new() -> Self {
+impl<T> Default for Timers<T> {
+    fn default() -> Self {
         Self { due: BTreeMap::new(), order: BTreeSet::new() }
     }
+}
 
+impl<T: Copy + Ord> Timers<T> {
     /// Arms a timer, and replaces one with the same name.
     pub fn arm(&mut self, timer: T, now: Instant, after: Duration) {
         self.disarm(timer);

@@ -238,7 +238,7 @@ impl Authority {
         after: &mut Consequences,
     ) -> Result<SystemAnswer, Denial> {
         match action {
-            Action::Register { name, keys, rights } => self.register(map, by, name, keys, rights)?,
+            Action::Register { name, keys, rights } => self.register(map, by, name, *keys, rights)?,
             Action::Grant { client, rights } => self.grant(map, by, client, rights)?,
             Action::Revoke { client } => self.revoke(map, client).map(|()| after.revoked.push(client))?,
             Action::Resume { client } => suspension::resume(map, client)?,

@@ -408,14 +408,8 @@ impl<S: Scenario> World<S> {
                 let finding = self.checkers.history.told(first, seq);
                 self.violations.record(finding)?;
                 if !is_speculative {
-                    self.violations.record(convinces(
-                        &certificate,
-                        &sent,
-                        seq,
-                        &results,
-                        &self.setting.scope,
-                        &self.referee,
-                    ))?;
+                    let finding = convinces(&certificate, &sent, seq, &results, &self.setting.scope, &self.referee);
+                    self.violations.record(finding)?;
                 }
                 let count = self.callers[client].open.remove(&ticket).unwrap_or(0);
                 self.counters.add_many(Count::Operations, count);

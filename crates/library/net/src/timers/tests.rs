@@ -9,7 +9,7 @@ const fn ms(count: u64) -> Duration {
 #[test]
 fn timers_fire_once_in_order() {
     let start = Instant::now();
-    let mut timers = Timers::new();
+    let mut timers = Timers::default();
     timers.arm("late", start, ms(20));
     timers.arm("early", start, ms(10));
     assert_eq!(timers.next(), Some(start + ms(10)));
@@ -23,7 +23,7 @@ fn timers_fire_once_in_order() {
 #[test]
 fn arming_replaces_and_disarming_stops() {
     let start = Instant::now();
-    let mut timers = Timers::new();
+    let mut timers = Timers::default();
     timers.arm("view", start, ms(10));
     timers.arm("view", start, ms(50));
     assert_eq!(timers.fire(start + ms(49)), None);

@@ -32,7 +32,7 @@ pub struct Inputs<P: Process> {
 
 impl<P: Process> Inputs<P> {
     /// How many inputs wait.
-    pub fn len(&self) -> usize {
+    pub fn waiting(&self) -> usize {
         self.messages.len() + self.requests.len()
     }
 

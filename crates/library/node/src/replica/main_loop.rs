@@ -332,7 +332,7 @@ impl<P: Process> MainLoop<P> {
         metrics.held_effects.set(count(gate.held()));
         metrics.log_queue.set(i64::try_from(gate.commanded() - gate.position()).unwrap_or(i64::MAX));
         metrics.task_queue.set(count(self.executor.pending()));
-        metrics.input_queue.set(count(self.inputs.len()));
+        metrics.input_queue.set(count(self.inputs.waiting()));
         let has_told = std::mem::take(&mut self.has_told);
         let new = self.driver.status();
         let old = self.status.borrow().clone();

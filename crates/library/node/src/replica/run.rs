@@ -165,7 +165,7 @@ fn run_core<P: Process>(
         status,
         stages: Stages::new(metrics),
         metrics: metrics.clone(),
-        timers: Timers::new(),
+        timers: Timers::default(),
         rules: BTreeMap::new(),
         narration: Narration::default(),
         has_told: false,

@@ -10,7 +10,6 @@
 use super::table::{self, CLIENTS, NAMES, REGISTERED};
 use super::{Authority, Denial, Records, Rights, SystemAnswer, suspension};
 use crate::map::MerkleMap;
-use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -104,11 +103,11 @@ impl Authority {
         map: &mut MerkleMap,
         by: ClientId,
         name: String,
-        keys: Box<[Possession; 2]>,
+        keys: [Possession; 2],
         rights: Rights,
     ) -> Result<(), Denial> {
         self.check_rights(&rights)?;
-        let ([signing, transport], records) = (*keys, Records::of(map));
+        let ([signing, transport], records) = (keys, Records::of(map));
         if signing.key == transport.key || !signing.is_valid() || !transport.is_valid() {
             return Err(Denial::BadKey);
         }
