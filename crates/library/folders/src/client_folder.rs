@@ -92,6 +92,7 @@ impl ClientFolder {
     }
 
     /// Whether the client has joined by a change whose switch it has not seen.
+    #[doc(hidden)]
     pub fn awaits_change(&self) -> bool {
         self.awaited.is_some()
     }

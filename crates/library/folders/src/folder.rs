@@ -122,6 +122,7 @@ impl ReplicaFolder {
 
     /// Saves a chain that is at least as long as the folder's, and puts the keys in place that it names. `witnessed` is
     /// the epoch whose beginning this process has seen.
+    #[doc(hidden)]
     pub fn follow(&self, chain: Chain, witnessed: Option<Epoch>) -> Result<Self, FileError> {
         if chain.epoch() > self.chain.epoch() {
             ClusterFile::save_chain(&self.path.join(DESCRIPTOR_FILE), &chain)?;
@@ -148,18 +149,21 @@ impl ReplicaFolder {
     }
 
     /// Notes that this replica has left the cluster, and destroys its keys.
+    #[doc(hidden)]
     pub fn leave(&self) -> Result<(), FileError> {
         durable::write_anew(&self.path.join(LEFT_FILE), 0o644, "# This replica has left the cluster.\n")?;
         destroy_keys(&self.path)
     }
 
     /// The voting key, and the one that is to replace it.
+    #[doc(hidden)]
     pub fn voting_seeds(&self) -> Vec<SecretSeed> {
         let next = next_key(&self.path, VOTING_KEY).inspect_err(|error| tracing::warn!("{error}"));
         [self.voting.clone()].into_iter().chain(next.ok().flatten()).collect()
     }
 
     /// Each set of keys with which this folder could be opened and run.
+    #[doc(hidden)]
     pub fn startable_keys(&self) -> Vec<ReplicaKeys> {
         let next = next_key(&self.path, TRANSPORT_KEY).inspect_err(|error| tracing::warn!("{error}"));
         let transports: Vec<_> = [&self.transport].into_iter().chain(next.iter().flatten()).map(public).collect();
@@ -175,17 +179,20 @@ impl ReplicaFolder {
     }
 
     /// Whether `replica.toml` says where the admin pages are, whatever the descriptor says.
+    #[doc(hidden)]
     pub fn has_own_admin_address(&self) -> bool {
         self.settings.admin.is_some()
     }
 
     /// What marks the checkpoints of this replica. It stays the same in all epochs.
+    #[doc(hidden)]
     pub fn identity(&self) -> Identity {
         let (replica, id) = (self.settings.position.unwrap_or(u16::MAX), self.settings.id.unwrap_or_default());
         Identity { cluster: self.cluster().scope().domain.cluster.0, replica, incarnation: u64::from(id) << 32 }
     }
 
     /// What marks its log, which belongs to one epoch.
+    #[doc(hidden)]
     pub fn log_identity(&self) -> Identity {
         Identity { incarnation: self.identity().incarnation + self.chain.epoch().get(), ..self.identity() }
     }
@@ -229,6 +236,7 @@ impl ReplicaFolder {
     }
 
     /// Whether `replica.toml` says where to listen, whatever the descriptor says.
+    #[doc(hidden)]
     pub fn has_own_listen_address(&self) -> bool {
         self.settings.listen.is_some()
     }
