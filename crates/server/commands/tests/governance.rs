@@ -4,7 +4,7 @@ use super::operators::{NAMES, Site, make_cards};
 use serde_json::Value;
 use std::io::{BufRead, BufReader, Write};
 use std::net::TcpStream;
-use std::process::{Child, Stdio};
+use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
 fn found(options: &str) -> Site {
@@ -182,4 +182,23 @@ fn a_new_administrator_finds_the_cluster_after_all_replicas_of_a_handover_have_g
     site.run("client grant bob --read color --dir alice --timeout 1m");
     site.run("vote 1 --dir carol");
     assert_eq!(site.run("kv --dir bob/client get color"), "blue\n");
+}
+
+#[test]
+fn a_replica_that_has_missed_the_rotation_of_its_keys_fetches_the_state_with_the_new_ones() {
+    let mut site = found("");
+    site.run("rotate --dir bob/replica");
+    site.stop("bob");
+    let mut copy = Command::new("cp");
+    assert!(copy.arg("-a").args([site.path("bob/replica"), site.path("before")]).status().unwrap().success());
+    site.start("bob");
+    site.run("change propose --rotate bob/replica/replica-1-next.card --dir alice --out change");
+    site.run(&site.approve("change"));
+    site.stop("bob");
+    site.start_in("before", "before");
+    let deadline = Instant::now() + Duration::from_secs(60);
+    while !std::fs::read_to_string(site.path("before.log")).unwrap().contains("fetched the state") {
+        assert!(Instant::now() < deadline, "the replica gets no state");
+        site.run("kv --dir alice put color blue --timeout 1m");
+    }
 }

@@ -59,7 +59,7 @@ impl Site {
         assert!(self.replicas.remove(name).unwrap().wait().unwrap().success());
     }
 
-    fn stop(&mut self, name: &str) {
+    pub(crate) fn stop(&mut self, name: &str) {
         let mut replica = self.replicas.remove(name).unwrap();
         replica.kill().unwrap();
         replica.wait().unwrap();

@@ -16,17 +16,23 @@ const QUESTION_MAX: Duration = Duration::from_secs(20);
 /// Frames of a later epoch wake this task at most so often, however many arrive.
 const LATER_EPOCH_PAUSE: Duration = Duration::from_millis(100);
 
+/// A connection, and the transport key that this replica has shown on it.
+struct Connection {
+    open: HandoverConnection,
+    shown_key: [u8; 32],
+}
+
 /// The end of a question.
 struct Asked {
     address: String,
     /// None after a failure, like the answer.
-    connection: Option<HandoverConnection>,
+    connection: Option<Connection>,
     answer: Option<([u8; 32], Answer)>,
 }
 
 /// Never returns.
 pub(super) async fn run(shared: Arc<SharedCoordinator>) {
-    let (mut idle, mut asked) = (BTreeMap::<String, HandoverConnection>::new(), JoinSet::<Asked>::new());
+    let (mut idle, mut asked) = (BTreeMap::<String, Connection>::new(), JoinSet::<Asked>::new());
     let (mut situations, begun, mut woken) = (shared.situations(), Instant::now(), None::<Instant>);
     loop {
         let Round { questions, pause } = shared.locked(|Locked { coordinator, running, .. }| {
@@ -55,20 +61,22 @@ pub(super) async fn run(shared: Arc<SharedCoordinator>) {
 
 async fn ask(
     shared: Arc<SharedCoordinator>,
-    connection: Option<HandoverConnection>,
+    connection: Option<Connection>,
     question: Question,
     address: String,
 ) -> Asked {
     let answered = async {
-        let mut connection = match connection {
-            Some(connection) => connection,
+        let folder = shared.folder();
+        let shown_key = folder.entry().transport_key;
+        // After a rotation the others still answer the old key, but they name no states to it.
+        let mut open = match connection.filter(|connection| connection.shown_key == shown_key) {
+            Some(connection) => connection.open,
             None => {
-                let folder = shared.folder();
                 let tls = TlsIdentity::new(folder.transport()).handover_client();
                 HandoverConnection::open(tls, &address, folder.outgoing_address()).await?
             }
         };
-        connection.ask(&question).await.map(|answer| (connection, answer))
+        open.ask(&question).await.map(|answer| (Connection { open, shown_key }, answer))
     };
     let answered = timeout(QUESTION_MAX, answered).await.unwrap_or_else(|elapsed| Err(elapsed.into()));
     let answered = answered.inspect_err(|error| tracing::debug!("{address} does not answer about epochs: {error}"));
