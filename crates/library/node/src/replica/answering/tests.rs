@@ -55,6 +55,10 @@ impl Site {
     /// The state that the client is told of, if it is answered by now; none in it if the replica cannot tell.
     async fn answer(&mut self) -> Option<Option<u64>> {
         self.answering.go_on();
+        // On a busy machine a slice of time can pass before any work is done in it.
+        while !self.answering.ready.is_empty() {
+            self.answering.go_on();
+        }
         if self.origin.queue.is_empty() {
             return None;
         }
