@@ -167,7 +167,8 @@ fn tests(runner: Runner) -> Vec<&'static str> {
 
 /// The tests of the protocols and of what they rest on: no simulated clusters, no sockets and no disks.
 pub(crate) fn quick() -> Step {
-    let packages = ["kernel", "protocols", "state", "kv"].map(|name| format!("-p synod-{name}")).join(" ");
+    let packages = ["kernel", "protocols", "map", "governance", "handover", "state", "client-logic", "kv"];
+    let packages = packages.map(|name| format!("-p synod-{name}")).join(" ");
     step("test", None, [format!("cargo test --locked {packages}")])
 }
 

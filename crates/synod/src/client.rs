@@ -18,11 +18,11 @@ use std::sync::Arc;
 use std::time::Duration;
 use synod_client::Bundler;
 use synod_client::ClientOptions;
+use synod_client_logic::SubmitError;
+use synod_client_logic::{Destination, Outcome};
 use synod_folders::ClientFolder;
 use synod_kernel::Seq;
 use synod_state::Refusal;
-use synod_state::client::SubmitError;
-use synod_state::client::{Destination, Outcome};
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, sleep, timeout};
 

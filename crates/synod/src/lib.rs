@@ -59,6 +59,7 @@ pub use compat::{kernel, node, protocols, state, storage};
 pub mod cluster {
     pub use crate::compat::genesis::{DevOptions, dev_for_service};
     pub use synod_client::ClientOptions;
+    pub use synod_client_logic::Timeouts;
     pub use synod_folders::ReplicaSettings;
     pub use synod_folders::genesis::{Endpoints, GenesisError};
     pub use synod_folders::{ClientFolder, FileError, FileProblem, ReplicaFolder};
@@ -69,7 +70,6 @@ pub mod cluster {
     pub use synod_kernel::frozen::{Descriptor, Parameters, Protocol};
     pub use synod_kernel::membership::MembershipError;
     pub use synod_kernel::{ClientId, Digest, Faults, Membership, ReplicaId, Signature};
-    pub use synod_state::client::Timeouts;
 }
 
 /// Replicas of a state machine whose operations and answers are bytes. A [`Service`] is simpler.
@@ -80,4 +80,5 @@ pub mod machine {
     pub use synod_replica::run_state_machine;
     pub use synod_state::map::{MapError, MerkleMap};
     pub use synod_state::{Context, StateMachine};
+    pub use synod_storage::is_service_panic;
 }

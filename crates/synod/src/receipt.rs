@@ -7,11 +7,11 @@ use crate::service::{self, Failure, Service};
 use bytes::Bytes;
 use std::fmt;
 use std::path::Path;
+use synod_client_logic::receipt::{Proof, ProofError};
 use synod_folders::ClusterFile;
 use synod_folders::FileError;
 use synod_kernel::descriptor::Cluster;
 use synod_kernel::{ClientId, ReplicaId};
-use synod_state::receipt::{Proof, ProofError};
 
 /// What [`Client::call_with_receipt`](crate::Client::call_with_receipt) returns besides the answer: the operation, the
 /// answer, and the signatures of f+1 replicas. Its bytes are a file that `synod proof verify` reads, too.

@@ -205,7 +205,7 @@ impl<P: Process> Twins<P> {
                         }
                     }
                     Effect::Forward { to, request } => {
-                        if byzantine.contains(to) || self.is_together((at, copy), to) {
+                        if byzantine.contains(to) || self.is_together(at, copy, to) {
                             out.append([Effect::Forward { to, request }]);
                         }
                     }
@@ -218,7 +218,7 @@ impl<P: Process> Twins<P> {
     }
 
     /// Whether an honest replica is in the block of a copy.
-    fn is_together(&self, (id, copy): (ReplicaId, Copy), honest: ReplicaId) -> bool {
+    fn is_together(&self, id: ReplicaId, copy: Copy, honest: ReplicaId) -> bool {
         self.sides.honest.get(&honest).copied() == self.sides.of(id, copy)
     }
 
@@ -237,7 +237,7 @@ impl<P: Process> Twins<P> {
                 self.in_flight.pop_front();
             }
             self.in_flight.push_back((at, to, copy, message.clone()));
-        } else if !self.is_together((at, copy), to) {
+        } else if !self.is_together(at, copy, to) {
             return;
         }
         say(to, message.clone(), out);

@@ -23,9 +23,9 @@ use synod_sim::checkers::{Acceptance, Account, Prerequisite};
 use synod_sim::options::{Faults, MILLISECOND, Options, Speed};
 use synod_sim::{Agent, Backend, Booted, EngineError, Model, Scenario, Setting, Timing};
 use synod_state::StateMachine;
-use synod_storage::MemoryDisk;
 use synod_testkit::adversary::ClientAdversary;
 use synod_testkit::chooser::Chooser;
+use synod_testkit::disk::MemoryDisk;
 
 /// The longest delay of a message after everything healed, in microseconds.
 const DELAY_MAX: u64 = 1_000;

@@ -8,7 +8,6 @@
 //! one.
 
 pub mod attack;
-mod clocks;
 mod cluster;
 pub mod names;
 pub mod protocol;
@@ -19,10 +18,10 @@ pub mod store;
 pub mod words;
 
 pub use attack::{Assault, Attack};
-pub use clocks::Clocks;
 pub use protocol::Protocol;
 pub use service::{Alone, NamedService, ServiceUnderTest};
 pub use setup::{Setup, Sizes};
+pub use synod_sim::clocks::Clocks;
 /// How operations draw keys and values.
 pub use synod_sim::draw;
 /// The id of each simulated client.

@@ -148,7 +148,7 @@ impl Setup {
 
     /// The same run with this many additional clients, which lie in this way.
     #[must_use]
-    pub fn with_lying_clients(mut self, (clients, count): (Attack, usize)) -> Self {
+    pub fn with_lying_clients(mut self, clients: Attack, count: usize) -> Self {
         (self.clients, self.options.load.liars) = (clients, count);
         self
     }

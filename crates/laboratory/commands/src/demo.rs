@@ -73,8 +73,8 @@ pub fn run(arguments: &Demo) -> Result<(), Failure> {
         let mut lines = None;
         if is_good && !arguments.exit {
             let gateway = Gateway::start(&made.client, port).await?;
-            let ends = Remote::new(&scene, &replicas, &made.client)?;
-            let page = DemoPage::open(ends, &made.client, arguments.page_port).await?;
+            let (remote, orders) = Remote::new(&scene, &replicas, &made.client)?;
+            let page = DemoPage::open(remote, orders, &made.client, arguments.page_port).await?;
             report.at(&gateway, &page).tell(&narrator)?;
             narrator.invite_to_page(&page);
             if has_prompt {

@@ -9,7 +9,8 @@ use synod_lab::Attack;
 use synod_lab::names::UnknownName;
 use synod_liars::{Role, run_services_as};
 use synod_server::start;
-use synod_stores::store::Store;
+use synod_server::store::store_of;
+use synod_stores::name::Store;
 
 #[allow(missing_docs, reason = "a comment here would replace the help of the server's command")]
 #[derive(Args, Debug)]
@@ -27,7 +28,7 @@ pub struct Start {
 pub fn run(Start { server, lie }: &Start) -> Result<(), Failure> {
     let Some(lie) = lie else { return start::run(server) };
     let folder = server.open()?;
-    let (store, descriptor) = (Store::of(folder.cluster())?, folder.cluster().contents());
+    let (store, descriptor) = (store_of(folder.cluster())?, folder.cluster().contents());
     if !descriptor.dev {
         let sentence = format!(
             "--lie {lie}: {} is not a development cluster's, and a replica of a real cluster must not lie; make a \

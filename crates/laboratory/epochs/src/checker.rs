@@ -3,6 +3,8 @@
 //! The first correct replica that durably executes a batch extends the model. Everything else is compared with it.
 
 mod agenda;
+mod data;
+mod leases;
 mod model;
 mod roster;
 mod timers;
@@ -12,10 +14,10 @@ use bytes::Bytes;
 pub(crate) use model::Proposal;
 use model::{Model, Switch};
 use std::collections::{BTreeMap, BTreeSet};
+use synod_handover::StateName;
 use synod_kernel::change::{Chain, Closing};
-use synod_kernel::process::Question;
 use synod_kernel::{Batch, ClientId, Digest, Executed, RequestKey, Seq};
-use synod_state::handover::StateName;
+use synod_sim::checkers::Vows;
 
 /// What has to hold in every run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -42,7 +44,9 @@ pub enum Rule {
     Start,
     /// A timer fires when f+1 members of the current epoch have voted for that, and not before.
     Timers,
-    /// No correct replica contradicts a vow.
+    /// A lease ends when f+1 members of the current epoch have voted for that, and not before its time has passed.
+    Leases,
+    /// No correct replica contradicts a vow, sends one before it is durable, or loses a durable record.
     Vows,
     /// A replica signs a closing statement only if the closed state is on its disk.
     Closing,
@@ -59,6 +63,11 @@ pub enum Rule {
 /// A rule that was broken, and a sentence that says how.
 pub(crate) type Violation = (Rule, String);
 pub(crate) type Verdict = Result<(), Violation>;
+
+/// What the checker of vows has found.
+pub(crate) fn of_vows(finding: Result<(), synod_sim::Violation>, epoch: usize) -> Verdict {
+    finding.map_err(|violation| (Rule::Vows, format!("in epoch {epoch}, {}", violation.sentence)))
+}
 
 /// Returns a violation unless the condition holds.
 macro_rules! ensure {
@@ -82,7 +91,8 @@ pub(crate) struct Checker {
     held: BTreeMap<usize, Seq>,
     /// The hosts that have held each state.
     holders: BTreeMap<Seq, BTreeSet<usize>>,
-    vows: BTreeMap<(usize, usize, Question), Digest>,
+    /// By epoch.
+    pub(crate) vows: Vec<Vows>,
     /// What clients have believed speculatively, of batches that are not executed yet.
     pub(crate) beliefs: Vec<(RequestKey, Seq, Option<Bytes>)>,
     /// The newest batch that a client has seen the effect of.
@@ -93,7 +103,8 @@ impl Checker {
     pub(crate) fn new(plan: &Plan) -> Self {
         let origin = plan.past.as_ref().map(|past| (past.origin.seq, past.origin.state));
         let (first, roots) = (origin.map_or(Seq::default(), |(seq, _)| seq), origin.into_iter().collect());
-        let (batches, held, holders, vows) = Default::default();
+        let vows = plan.shapes.iter().map(|shape| Vows::new(shape.members.len())).collect();
+        let (batches, held, holders) = Default::default();
         Self {
             model: Model::new(plan),
             first,
@@ -116,6 +127,7 @@ impl Checker {
     pub(crate) fn executed(
         &mut self,
         plan: &Plan,
+        now: u64,
         epoch: usize,
         seq: Seq,
         batch: &Batch,
@@ -133,7 +145,7 @@ impl Checker {
             Agreement,
             "batch {seq} of epoch {epoch} follows batch {last}, in epoch {current}"
         );
-        self.model.execute(plan, seq, batch, &done.2)?;
+        self.model.execute(plan, now, seq, batch, &done.2)?;
         self.batches.push(done);
         self.check_beliefs()
     }
@@ -215,13 +227,6 @@ impl Checker {
         Ok(())
     }
 
-    /// A correct replica sends a vow.
-    pub(crate) fn vows(&mut self, host: usize, epoch: usize, question: Question, answer: Digest) -> Verdict {
-        let first = *self.vows.entry((host, epoch, question)).or_insert(answer);
-        ensure!(first == answer, Vows, "host {host} has two answers to {question:?} in epoch {epoch}");
-        Ok(())
-    }
-
     /// A client believes that its request was executed in this batch with this result.
     pub(crate) fn acknowledged(&mut self, key: RequestKey, seq: Seq, result: Option<&Bytes>) -> Verdict {
         let known = self.model.executions.get(&key).map(|(seq, result)| (*seq, result.as_ref()));
@@ -248,12 +253,12 @@ impl Checker {
     }
 
     /// A client believes the result of a read, which it began when `floor` was reached.
-    pub(crate) fn read(&mut self, client: usize, counter: u8, floor: Seq, result: &Bytes) -> Verdict {
+    pub(crate) fn read(&mut self, client: usize, counter: u8, floor: Seq, number: u64) -> Verdict {
         let states = || (floor.get()..).zip(self.model.history.iter().skip(self.index(floor)));
         ensure!(states().any(|(_, state)| state.may_read(client)), Rights, "client {client} reads without the right");
-        let seen = states().find(|(_, state)| state.may_read(client) && state.shown(counter) == result);
+        let seen = states().find(|(_, state)| state.may_read(client) && state.counters[usize::from(counter)] == number);
         let Some((seq, _)) = seen else {
-            return Err((Rule::Reads, format!("client {client} reads {result:?}, which no state from {floor} on has")));
+            return Err((Rule::Reads, format!("client {client} reads {number}, which no state from {floor} on has")));
         };
         self.reached = self.reached.max(Seq::new(seq));
         Ok(())

@@ -1,5 +1,6 @@
 //! Draws every decision of a run from its seed.
 
+use synod_sim::draw;
 use synod_testkit::chooser::{Chooser, Seeded};
 
 /// The source of all decisions.
@@ -10,6 +11,10 @@ impl Dice {
         Self(Seeded::new(seed))
     }
 
+    pub(crate) fn chooser(&mut self) -> &mut dyn Chooser {
+        &mut self.0
+    }
+
     /// A number below `bound`, which is at least 1.
     pub(crate) fn below(&mut self, bound: usize) -> usize {
         self.0.choose("epochs", bound)
@@ -17,7 +22,7 @@ impl Dice {
 
     /// A number from `low` to `high`, both included.
     pub(crate) fn between(&mut self, low: u64, high: u64) -> u64 {
-        low + self.below(usize::try_from(high - low + 1).unwrap_or(usize::MAX)) as u64
+        draw::between(&mut self.0, "epochs", low, high)
     }
 
     /// True in so many of 100 cases.
@@ -26,6 +31,6 @@ impl Dice {
     }
 
     pub(crate) fn pick<T: Copy>(&mut self, items: &[T]) -> T {
-        items[self.below(items.len())]
+        draw::pick(&mut self.0, "epochs", items)
     }
 }

@@ -3,7 +3,7 @@
 //! So only this module is compiled once for each protocol. Messages and records cross it as bytes.
 
 use bytes::Bytes;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 use synod_attacks::Attack;
@@ -11,13 +11,14 @@ use synod_driver::{Driver, Recovered, Start};
 use synod_kernel::codec::decode_own;
 use synod_kernel::descriptor::Cluster;
 use synod_kernel::gate::LogCommand;
-use synod_kernel::process::{Binding, Memory, Question};
+use synod_kernel::process::{Memory, Record};
 use synod_kernel::signature::Author;
 use synod_kernel::{
     Address, ClientId, Completion, Decode, Digest, Effect, Encode, Input, Message, Outbox, Process, Protocol,
-    ReplicaId, Reply, Request, Scope, Seq, Signer, Status, Target, Task, Unverified,
+    ReplicaId, Reply, Request, RequestKey, Scope, Seq, Signer, Status, Target, Task, Unverified,
 };
 use synod_protocols::{byzantine_paxos, paxos, pbft};
+use synod_sim::checkers::Promise;
 use synod_testkit::adversary::{ByzantineReplicas, Corrupted};
 use synod_testkit::symbolic::Referee;
 
@@ -49,7 +50,8 @@ pub(crate) enum Output {
     Send {
         to: Target,
         bytes: Bytes,
-        vow: Option<(Question, Digest)>,
+        /// What a vow binds to, and its record in the log.
+        vow: Option<(Promise, Vec<u8>)>,
     },
     Forward {
         to: ReplicaId,
@@ -86,6 +88,7 @@ pub(crate) trait Instance {
     /// Whether a frame has signatures, and they are valid in the epoch of this instance.
     fn is_convinced_by(&self, bytes: Bytes, referee: &Referee) -> bool;
     fn status(&self) -> Status;
+    fn waiting(&self) -> BTreeSet<RequestKey>;
     fn frontier(&self) -> Option<Seq>;
     fn visible(&mut self) -> Seq;
     /// How many commands to the log were given.
@@ -168,7 +171,10 @@ impl<P: Process> Driven<P> {
         };
         match effect {
             Effect::Send { to, message } => {
-                let vow = if let Message::Vow(vow) = &message { Some((vow.question(), vow.answer())) } else { None };
+                let vow = match &message {
+                    Message::Vow(vow) => Some((Promise::of(vow), Record::<P>::Vow(vow.clone()).to_bytes())),
+                    Message::Hint(_) => None,
+                };
                 Some(Output::Send { to, bytes: message.to_bytes().into(), vow })
             }
             Effect::Forward { to, request } => Some(Output::Forward { to, request }),
@@ -222,6 +228,10 @@ impl<P: Process> Instance for Driven<P> {
 
     fn status(&self) -> Status {
         self.driver.status()
+    }
+
+    fn waiting(&self) -> BTreeSet<RequestKey> {
+        self.driver.process().waiting()
     }
 
     fn frontier(&self) -> Option<Seq> {

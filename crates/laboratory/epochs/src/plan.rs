@@ -9,17 +9,19 @@ mod past;
 
 pub(crate) use descriptors::approve;
 pub(crate) use government::{Form, Government};
+pub(crate) use past::OLD_LEASE_SECONDS;
 
 use crate::dice::Dice;
+use crate::service::Service;
 use bytes::Bytes;
 use past::Past;
 use std::cell::RefCell;
 use std::collections::BTreeMap;
+use synod_governance::{Action, Rights, SystemOperation};
 use synod_kernel::change::Possession;
 use synod_kernel::descriptor::Parameters;
 use synod_kernel::ed25519::SecretKey;
 use synod_kernel::{ClientId, Digest, Protocol, SessionId};
-use synod_state::governance::{Action, Rights, SystemOperation};
 
 /// The changes of a run.
 pub(crate) const CHANGES: usize = 3;
@@ -133,6 +135,7 @@ pub(crate) struct Shape {
     pub(crate) protocol: Protocol,
     pub(crate) faults: u16,
     pub(crate) parameters: Parameters,
+    /// The version of the service.
     pub(crate) service: u64,
     /// How many clients the descriptor lists, besides further administrators.
     pub(crate) clients: usize,
@@ -144,6 +147,7 @@ pub(crate) struct Shape {
 pub(crate) struct Plan {
     /// By epoch.
     pub(crate) shapes: Vec<Shape>,
+    pub(crate) service: Service,
     pub(crate) hosts: usize,
     pub(crate) liars: Vec<usize>,
     /// The host that may lose its log.
@@ -173,6 +177,7 @@ impl Plan {
             if has_traitor { Government::draw_with_traitor(dice) } else { Government::draw_correct(dice) };
         let mut plan = Self {
             shapes: Vec::new(),
+            service: dice.pick(&[Service::Counters, Service::Store]),
             hosts: 0,
             liars: Vec::new(),
             forgetful: None,
@@ -184,7 +189,8 @@ impl Plan {
         let (protocol, parameters, members) = (dice.pick(protocols), draw_parameters(dice), Vec::new());
         let faults = if dice.percent(6) { 2 } else { 1 };
         let (change, government) = ("genesis", governments[0].clone());
-        let mut shape = Shape { change, members, protocol, faults, parameters, service: 0, clients: GUEST, government };
+        let service = if plan.service == Service::Store { dice.pick(&[0, 1, 1, 2, 2, 2, 2]) } else { 0 };
+        let mut shape = Shape { change, members, protocol, faults, parameters, service, clients: GUEST, government };
         plan.fill(&mut shape, dice);
         if dice.percent(25) {
             plan.add(&mut shape, dice);
@@ -274,7 +280,12 @@ impl Plan {
     fn change(&mut self, shape: &mut Shape, dice: &mut Dice) -> &'static str {
         let (position, has_spare) = (dice.below(shape.members.len()), shape.members.len() > shape.fewest());
         let changes = ["replace", "replace", "add", "remove", "rotate", "move", "parameters", "protocol", "service"];
-        let change = if dice.percent(6) { "faults" } else { dice.pick(&changes) };
+        let lacks_leases = self.service == Service::Store && !self.service.has_leases(shape.service);
+        let change = match dice.below(100) {
+            0..6 => "faults",
+            6..50 if lacks_leases => "service",
+            _ => dice.pick(&changes),
+        };
         match change {
             "remove" if has_spare => drop(shape.members.remove(position)),
             "replace" | "remove" => {

@@ -11,6 +11,7 @@ mod driver;
 mod faults;
 mod handover;
 mod host;
+mod leases;
 mod lies;
 mod operators;
 mod reads;
@@ -18,7 +19,7 @@ mod reads;
 use crate::campaign::{Failure, SeedReport};
 use crate::checker::{Checker, Rule, Verdict, ensure};
 use crate::dice::Dice;
-use crate::plan::{CHANGES, CLIENTS, Government, Member, PARTIES, Plan, client_id};
+use crate::plan::{CHANGES, CLIENTS, Government, Member, PARTIES, Plan, SESSION, client_id};
 use backups::Backups;
 use bytes::Bytes;
 use clients::User;
@@ -26,15 +27,15 @@ use faults::Weather;
 use host::Host;
 use operators::Operators;
 use std::collections::{BTreeMap, VecDeque};
-use std::panic::{self, AssertUnwindSafe};
+use synod_client_logic::ClientTimer;
 use synod_kernel::change::{Chain, Successor};
 use synod_kernel::{ClientId, Faults, Membership};
-use synod_state::client::ClientTimer;
+use synod_sim::Count;
+use synod_sim::options::{MILLISECOND, SECOND};
+use synod_sim::panics::caught;
+use synod_sim::schedule::Schedule;
 use synod_testkit::symbolic::Referee;
 
-/// Virtual time is counted in microseconds.
-const MILLISECOND: u64 = 1_000;
-const SECOND: u64 = 1_000_000;
 /// How long after the healing everything has to be complete.
 const PATIENCE: u64 = 120 * SECOND;
 /// Events of a run, at most.
@@ -46,6 +47,7 @@ const NOTES_MAX: usize = 120;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum End {
     Host(usize),
+    /// The clients of the hosts' clocks follow the others.
     Client(usize),
 }
 
@@ -53,9 +55,10 @@ enum End {
 #[derive(Clone)]
 enum Frame {
     Message(Bytes),
-    Request(Bytes),
-    /// A request of this client, which waits for no answer.
-    Posted(ClientId, Bytes),
+    /// A request of this client.
+    Request(ClientId, Bytes),
+    /// A request that a replica passes on.
+    Forwarded(Bytes),
     Reply(Bytes),
     Query(Bytes),
     Told(Bytes),
@@ -108,6 +111,7 @@ enum Event {
     Clock,
     Operator,
     Fault,
+    Heal,
     Review,
 }
 
@@ -117,8 +121,7 @@ pub(crate) struct World {
     plan: Plan,
     referee: Referee,
     now: u64,
-    /// By time, and then in the order of planning.
-    events: BTreeMap<(u64, u64), Event>,
+    events: Schedule<Event>,
     tickets: u64,
     weather: Weather,
     hosts: Vec<Host>,
@@ -154,9 +157,11 @@ impl World {
         let referee = Referee::new(seed, positions, (0..PARTIES).map(client_id).chain(plan.clocks()));
         Self {
             seed,
-            weather: Weather::draw(&mut dice),
+            weather: Weather::draw(plan.hosts, &mut dice),
             hosts: (0..plan.hosts).map(|_| Host::new(chain.clone())).collect(),
-            users: (0..CLIENTS).map(|client| User::new(client, chain.clone(), &referee)).collect(),
+            users: (0..CLIENTS + plan.hosts)
+                .map(|it| User::new(client_id(it), SESSION, chain.clone(), &referee))
+                .collect(),
             posted: BTreeMap::new(),
             operators: Operators::default(),
             backups: Backups::default(),
@@ -165,7 +170,7 @@ impl World {
             plan,
             referee,
             now: 0,
-            events: BTreeMap::new(),
+            events: Schedule::default(),
             tickets: 0,
             longest: chain,
             prepared: 0,
@@ -177,11 +182,9 @@ impl World {
     }
 
     pub(crate) fn run(mut self) -> SeedReport {
-        let verdict = panic::catch_unwind(AssertUnwindSafe(|| self.run_to_end())).unwrap_or_else(|payload| {
-            let text = payload.downcast_ref::<String>().map(String::as_str);
-            let text = text.or_else(|| payload.downcast_ref::<&str>().copied()).unwrap_or_default();
-            Err((Rule::Assertions, format!("panicked: {text}")))
-        });
+        let verdict = caught(|| Ok(self.run_to_end())).unwrap_or_else(|panic| Err((Rule::Assertions, panic.sentence)));
+        let network = [("lost frames", Count::Lost), ("duplicated frames", Count::Duplicated)];
+        self.counts.extend(network.map(|(what, count)| (what, self.weather.counters.get(count))));
         let model = &self.checker.model;
         self.counts.insert("requests refused at execution for lack of rights", model.refusals);
         self.counts.insert("requests ordered again in a later epoch", model.repetitions);
@@ -189,6 +192,7 @@ impl World {
         self.counts.insert("timers that votes of former members did not fire", model.timers.near_misses);
         self.counts.insert("batches", self.checker.last().get() - self.checker.first.get());
         self.counts.insert("restored clusters", self.plan.past.is_some().into());
+        self.counts.insert("restored stores with a lease", self.plan.past.iter().any(|it| it.lease.is_some()).into());
         let is_joint = self.plan.shapes[0].government.is_joint();
         self.counts.insert("clusters that govern jointly from the start", is_joint.into());
         self.counts.insert("restored clusters that govern jointly", (is_joint && self.plan.past.is_some()).into());
@@ -209,15 +213,15 @@ impl World {
             self.after(MILLISECOND, Event::Operator);
         }
         self.after(0, Event::Fault);
-        self.after(self.weather.heals_at, Event::Review);
+        self.after(self.weather.heals_at, Event::Heal);
         while !self.is_complete
-            && let Some(((time, _), event)) = self.events.pop_first()
+            && let Some((time, event)) = self.events.take_next()
         {
             self.now = time;
             ensure!(self.tickets < EVENTS_MAX, Progress, "the run does not end: {:?}", self.unfinished());
             match self.liar_of(&event) {
                 // An attack may ask its executor for nonsense. That ends the liar, and is no failure.
-                Some(liar) => panic::catch_unwind(AssertUnwindSafe(|| self.handle(event))).unwrap_or_else(|_| {
+                Some(liar) => caught(|| Ok(self.handle(event))).unwrap_or_else(|_| {
                     self.hosts[liar].is_stubborn = false;
                     self.crash(liar);
                     Ok(())
@@ -249,7 +253,8 @@ impl World {
                 Ok(())
             }
             Event::GiveUp { host, address, ticket } => self.hear(host, &address, ticket, None),
-            Event::Turn(client) => self.on_turn(client),
+            Event::Turn(client) if client < CLIENTS => self.on_turn(client),
+            Event::Turn(client) => self.on_clock_turn(client - CLIENTS),
             Event::Wake { client, timer, ticket } => self.on_wake(client, timer, ticket),
             Event::Clock => {
                 self.on_clock();
@@ -260,6 +265,10 @@ impl World {
                 Ok(())
             }
             Event::Fault => self.on_fault(),
+            Event::Heal => {
+                self.weather.network.heal();
+                self.on_review()
+            }
             Event::Review => self.on_review(),
         }
     }
@@ -283,6 +292,9 @@ impl World {
         }
         if self.checker.model.agenda.is_overdue(self.now / MILLISECOND) {
             return Some("a ballot does not expire".to_owned());
+        }
+        if let Some(lease) = self.checker.model.data.leases.awaited() {
+            return Some(format!("lease {lease} does not end"));
         }
         let is_settled = |host: usize| match self.plan.seat(CHANGES, host) {
             Some(_) => self.hosts[host].running().is_some_and(|running| running.epoch == CHANGES),
@@ -310,13 +322,18 @@ impl World {
                 it.change, it.protocol, it.faults
             )
         });
-        let faults =
-            format!("liars {:?}; the faults end at {} ms", self.plan.liars, self.weather.heals_at / MILLISECOND);
+        let faults = format!(
+            "{:?}; liars {:?}; the faults end at {} ms",
+            self.plan.service,
+            self.plan.liars,
+            self.weather.heals_at / MILLISECOND
+        );
         let past = self.plan.past.iter().map(|past| {
             format!("restored at {} on hosts {:?}, with the grants {:?}", past.origin.seq, past.holders, past.grants)
         });
         let hosts = self.hosts.iter().enumerate().map(|(number, host)| format!("host {number}: {host}"));
-        let users = self.users.iter().enumerate().map(|(number, user)| format!("client {number}: {user}"));
+        let users =
+            self.users.iter().take(CLIENTS).enumerate().map(|(number, user)| format!("client {number}: {user}"));
         shapes.chain(past).chain([faults]).chain(self.notes.iter().cloned()).chain(hosts).chain(users).collect()
     }
 
@@ -334,8 +351,8 @@ impl World {
     }
 
     fn after(&mut self, delay: u64, event: Event) {
-        let key = (self.now.saturating_add(delay), self.ticket());
-        self.events.insert(key, event);
+        self.tickets += 1;
+        self.events.plan(self.now.saturating_add(delay), event);
     }
 
     fn count(&mut self, what: &'static str) {
@@ -363,15 +380,15 @@ impl World {
     }
 
     /// Sends a frame to the member of an epoch at a position.
-    fn send_to_member(&mut self, from: End, (epoch, position): (usize, usize), frame: Frame) {
+    fn send_to_member(&mut self, from: End, epoch: usize, position: usize, frame: Frame) {
         if let Some(member) = self.plan.shapes[epoch].members.get(position) {
             self.send(from, End::Host(member.host), epoch, frame);
         }
     }
 
     fn send(&mut self, from: End, to: End, epoch: usize, frame: Frame) {
-        if let Some(delay) = self.weather.delay(self.now, (from, to), &mut self.dice) {
-            self.after(delay, Event::Arrive { from, to, epoch, frame });
+        for at in self.weather.arrivals(self.now, from, to, &mut self.dice) {
+            self.after(at - self.now, Event::Arrive { from, to, epoch, frame: frame.clone() });
         }
     }
 
@@ -386,7 +403,7 @@ impl World {
             let process = self.hosts[member.host].process.as_ref();
             process.is_some_and(|process| epoch_of(process.coordinator.chain()) == epoch)
                 && End::Host(member.host) != who
-                && !self.weather.is_cut(self.now, (who, End::Host(member.host)))
+                && !self.weather.is_cut(self.now, who, End::Host(member.host))
         };
         self.plan.shapes[epoch].members.iter().filter(is_connected).count()
     }

@@ -18,7 +18,7 @@ use synod_sim::transcript::BROKEN;
 /// Runs the default campaign on clusters that tolerate one faulty replica.
 #[derive(Debug, Parser)]
 struct Arguments {
-    /// Runs the simulator for epochs instead, which draws the protocols and has a service of its own.
+    /// Simulates clusters that change instead. These runs draw their protocols and services.
     #[arg(value_parser = ["epochs"])]
     simulator: Option<String>,
     /// The protocol.

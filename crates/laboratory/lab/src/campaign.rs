@@ -136,7 +136,11 @@ impl Campaign {
         let setup = setup.serving(self.service);
         let must_lie = if attack.takes_clients() { MustAttack::Yes } else { MustAttack::No };
         let do_lie = self.do_clients_lie() || must_lie == MustAttack::Yes;
-        if do_lie { setup.with_lying_clients(self.clients.of_clients(seed, must_lie)) } else { setup }
+        if !do_lie {
+            return setup;
+        }
+        let (attack, count) = self.clients.of_clients(seed, must_lie);
+        setup.with_lying_clients(attack, count)
     }
 
     /// Whether clients lie in some of the runs. If there are too many faulty replicas, clients lie only on request, so

@@ -29,7 +29,7 @@ fn survives(protocol: Protocol, clients: Attack, liars: usize) -> Counters {
     let membership = protocol.membership(protocol.usual_replicas(), 1).unwrap();
     let mut counters = Counters::default();
     for seed in 0..SEEDS {
-        let setup = Setup::draw(protocol, membership, Attack::NONE, 0, seed).with_lying_clients((clients, liars));
+        let setup = Setup::draw(protocol, membership, Attack::NONE, 0, seed).with_lying_clients(clients, liars);
         let trial = run_seed(&setup);
         assert_eq!(trial.defect, None, "{protocol}, {clients}, seed {seed}");
         assert!(trial.report.is_good(), "{protocol}, {clients}: {}", trial.report);
@@ -111,7 +111,7 @@ fn what_only_liars_have_heard_of_is_decided_by_all_or_nobody() {
     let mut counters = Counters::default();
     for seed in 0..SEEDS {
         let setup = Setup::draw(Protocol::Pbft, membership, conspire.clone().unwrap(), 1, seed);
-        let trial = run_seed(&setup.with_lying_clients((clients.clone().unwrap(), LIARS)));
+        let trial = run_seed(&setup.with_lying_clients(clients.clone().unwrap(), LIARS));
         assert!(trial.report.is_good(), "{}", trial.report);
         counters.merge(&trial.report.counters);
     }
@@ -119,7 +119,7 @@ fn what_only_liars_have_heard_of_is_decided_by_all_or_nobody() {
 
     let forks = |seed: &u64| {
         let setup = Setup::draw(Protocol::Pbft, membership, conspire.clone().unwrap(), 2, *seed);
-        let report = run_seed(&setup.with_lying_clients((clients.clone().unwrap(), LIARS))).report;
+        let report = run_seed(&setup.with_lying_clients(clients.clone().unwrap(), LIARS)).report;
         report.tolerated.contains_key(&Rule::Agreement) && report.counters.get(Count::LiesExecuted) > 0
     };
     assert!((0..20).any(|seed| forks(&seed)), "one liar too many among the replicas breaks nothing");

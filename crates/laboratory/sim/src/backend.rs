@@ -10,7 +10,8 @@ use std::sync::Arc;
 use synod_kernel::ReplicaId;
 use synod_kernel::process::{Completion, Task};
 use synod_state::StateMachine;
-use synod_storage::{CHUNK_BYTES, Executor, MemoryDisk, Opened, Performed, Save, Saver};
+use synod_storage::{CHUNK_BYTES, Executor, Opened, Performed, Save, Saver};
+use synod_testkit::disk::MemoryDisk;
 
 /// Bytes of a chunk of state for every second seed, and of the parts in which full checkpoints are written.
 const CHUNK_BYTES_SMALL: usize = 100;

@@ -55,7 +55,7 @@ pub use states::States;
 pub use tenure::Tenure;
 pub use view_changes::{Account, ViewChanges};
 pub use views::Views;
-pub use vows::Vows;
+pub use vows::{Promise, Vows};
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;

@@ -5,6 +5,8 @@
 //! * A [`World`](world::World) performs one event after the other, and reports each to the checkers in [`checkers`].
 //! * [`run`](run::run) drives one world through a phase with faults and a phase without to a [`Report`]. The crate
 //!   `lab` runs many seeds, protocols and attacks; nothing here knows them.
+//! * The crate `epochs` has the runs in which a cluster changes. They share the [`schedule`], the [`network`], the
+//!   [`clocks`] and the checker of vows with a world.
 //! * [`explore`](explore::explore) enumerates everything that can happen in a world that is small enough.
 //!
 //! The same seed gives the same run, to the last bit of its fingerprint. The network, the power, the clocks and the
@@ -13,13 +15,16 @@
 pub mod agent;
 pub mod backend;
 pub mod checkers;
+pub mod clocks;
 pub mod counters;
 pub mod draw;
 pub mod explore;
+pub mod network;
 pub mod options;
 pub mod panics;
 pub mod run;
 pub mod scenario;
+pub mod schedule;
 pub mod transcript;
 pub mod world;
 

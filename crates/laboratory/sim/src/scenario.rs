@@ -13,9 +13,10 @@ use synod_kernel::descriptor::MAX_WINDOW;
 use synod_kernel::process::{Binding, Completion, Message, Process, Proof, Question, Record, Shown, Status, Task};
 use synod_kernel::{ClientId, Digest, Membership, ReplicaId, Scope, Seq, Signer};
 use synod_storage::checkpoint::CheckpointError;
-use synod_storage::{DiskError, ExecutorError, Failure, Identity, MemoryDisk};
+use synod_storage::{DiskError, ExecutorError, Failure, Identity};
 use synod_testkit::adversary::{Adversary, ClientAdversary};
 use synod_testkit::chooser::Chooser;
+use synod_testkit::disk::MemoryDisk;
 
 /// The times of a protocol whose replicas watch the pace of their primary, in microseconds.
 #[derive(Clone, Copy, Debug)]

@@ -19,7 +19,6 @@ mod liars;
 mod log_damage;
 mod machine_faults;
 mod memory;
-mod network;
 mod node;
 mod old_copy;
 mod pace;
@@ -35,8 +34,7 @@ mod trial_restart;
 mod watching;
 mod wire;
 
-pub use action::{Action, Schedule};
-pub use network::MAX_IN_FLIGHT;
+pub use action::Action;
 pub use queries::Question;
 pub use stepping::{Condition, Outage};
 pub(crate) use watching::Sighting;
@@ -47,11 +45,12 @@ use crate::checkers::{
     Reference, Rule, States, Testimony, ViewChanges, Views, Violation, Violations, Vows,
 };
 use crate::counters::{Count, Counters};
+use crate::network::Network;
 use crate::options::Options;
 use crate::scenario::{Booted, Scenario, Setting};
+use crate::schedule::Schedule;
 use crate::transcript::{Detail, Event, Location, Narrator, Transcript};
 use machine_faults::MachineFaults;
-use network::Network;
 use node::{Body, Honest, Node};
 use redelivery::Heard;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -59,9 +58,9 @@ use std::sync::Arc;
 use synod_kernel::process::{Message, Outbox, Process};
 use synod_kernel::signature::{Author, KnownGood};
 use synod_kernel::{ClientId, Digest, Domain, Epoch, ReplicaId, Scope, Signer};
-use synod_storage::MemoryDisk;
 use synod_testkit::adversary::ByzantineReplicas;
 use synod_testkit::chooser::Chooser;
+use synod_testkit::disk::MemoryDisk;
 use synod_testkit::symbolic::Referee;
 
 /// Signatures that are remembered as valid: few enough that some are forgotten.
@@ -79,7 +78,7 @@ pub struct World<S: Scenario> {
     moved_at: u64,
     /// Numbers the times that a timer was armed, so that only the last one counts.
     ticket: u64,
-    schedule: Schedule<S::Process>,
+    schedule: Schedule<Action<S::Process>>,
     nodes: Vec<Node<S>>,
     skews: Vec<i64>,
     byzantine: ByzantineReplicas<S::Process>,

@@ -11,8 +11,8 @@ use super::handle::{CallError, Client};
 use bytes::Bytes;
 use packer::{Packer, Waiting};
 use std::sync::Arc;
+use synod_client_logic::{Outcome, SubmitError};
 use synod_kernel::request::{MAX_REQUEST_BYTES, RequestError};
-use synod_state::client::{Outcome, SubmitError};
 use tokio::sync::{Semaphore, mpsc, oneshot};
 use worker::Worker;
 

@@ -6,11 +6,11 @@ use bytes::Bytes;
 use std::collections::BTreeSet;
 use std::io::{self, ErrorKind};
 use synod_folders::SecretSeed;
+use synod_handover as handover;
+use synod_handover::evidence::{Answer, EvidenceId, MAX_FILE_BYTES, PIECE_BYTES, Question};
 use synod_kernel::descriptor::ReplicaEntry;
 use synod_net::handover::{AskError, HandoverConnection};
 use synod_net::transport::TlsIdentity;
-use synod_state::evidence::{Answer, EvidenceId, MAX_FILE_BYTES, PIECE_BYTES, Question};
-use synod_state::handover;
 
 /// A connection on which one replica is asked for its evidence.
 pub struct Witness {

@@ -1,8 +1,8 @@
 //! The options of one client.
 
 use std::time::Duration;
+use synod_client_logic::Timeouts;
 use synod_net::transport::Limits;
-use synod_state::client::Timeouts;
 
 /// The options of one client.
 #[derive(Clone, Debug)]

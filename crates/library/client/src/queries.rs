@@ -6,9 +6,9 @@
 use bytes::Bytes;
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
+use synod_client_logic::Repliers;
 use synod_kernel::request::{MAX_OPERATIONS, MAX_REQUEST_BYTES, Replier};
 use synod_kernel::{Membership, ReplicaId, Seq, SessionId};
-use synod_state::client::Repliers;
 use synod_state::query::{Course, Findings, Query, Reading, Told};
 use tokio::sync::oneshot;
 use tokio::time::Instant;

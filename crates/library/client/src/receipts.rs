@@ -5,11 +5,11 @@
 //! replica could spoil the receipt of a write that cannot be repeated.
 
 use std::collections::BTreeMap;
+use synod_client_logic::receipt::Proof;
+use synod_client_logic::{Outcome, Ticket};
 use synod_kernel::change::Chain;
 use synod_kernel::{Encode, Reply, Request, Unverified};
 use synod_state::ReplyBody;
-use synod_state::client::{Outcome, Ticket};
-use synod_state::receipt::Proof;
 use tokio::sync::oneshot;
 
 /// Gets the proof and the chain to verify it with, or is dropped if the request has no results.

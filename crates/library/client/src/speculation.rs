@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 use std::time::Duration;
+use synod_client_logic::{Outcome, Paths, Ticket};
 use synod_kernel::Request;
-use synod_state::client::{Outcome, Paths, Ticket};
 use synod_state::sessions::WINDOW;
 use tokio::time::Instant;
 

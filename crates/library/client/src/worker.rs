@@ -13,6 +13,9 @@ use bytes::Bytes;
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use synod_client_logic::{
+    Client as Logic, ClientEffect, ClientInput, ClientTimer, Destination, Outcome, SubmitError, Ticket, Timeouts,
+};
 use synod_folders::ClientFolder;
 use synod_kernel::frame::{DISK, Empty, FETCHED, FrameKind, Header, LOCAL, QUERY, REMEDY};
 use synod_kernel::{Encode, ReplicaId, Request, SessionId};
@@ -23,9 +26,6 @@ use synod_net::status::NodeStatus;
 use synod_net::timers::Timers;
 use synod_net::transport::Weight;
 use synod_net::verify::CountedSigner;
-use synod_state::client::{
-    Client as Logic, ClientEffect, ClientInput, ClientTimer, Destination, Outcome, SubmitError, Ticket, Timeouts,
-};
 use synod_state::query::NEWEST;
 use synod_state::query::Query;
 use tokio::sync::{mpsc, oneshot, watch};
@@ -267,10 +267,10 @@ impl Worker {
         match command {
             Command::Submit { operations, to, purpose, answer } => {
                 let patience = self.patience(to);
-                self.on_submit(operations, (to, patience), purpose, answer, out);
+                self.on_submit(operations, to, patience, purpose, answer, out);
             }
             Command::SubmitForReceipt { operations, to, answer, receipt } => {
-                if let Some(ticket) = self.on_submit(operations, (to, None), Purpose::Write, answer, out) {
+                if let Some(ticket) = self.on_submit(operations, to, None, Purpose::Write, answer, out) {
                     self.receipts.want(ticket, receipt);
                 }
             }
@@ -313,7 +313,8 @@ impl Worker {
     fn on_submit(
         &mut self,
         operations: Vec<Bytes>,
-        to: (Destination, Option<Duration>),
+        to: Destination,
+        patience: Option<Duration>,
         purpose: Purpose,
         answer: Answer,
         out: &mut Vec<ClientEffect>,
@@ -323,7 +324,7 @@ impl Worker {
         if is_first_write && self.executed.elapsed() >= IDLE {
             self.logic.doubt_session();
         }
-        let submitted = self.submit(operations, to, out);
+        let submitted = self.submit(operations, to, patience, out);
         match submitted {
             Ok(ticket) => drop(self.calls.insert(ticket, (purpose, answer))),
             Err(error) => drop(answer.send(Err(CallError::Submit(error)))),
@@ -336,7 +337,8 @@ impl Worker {
     fn submit(
         &mut self,
         operations: Vec<Bytes>,
-        (to, patience): (Destination, Option<Duration>),
+        to: Destination,
+        patience: Option<Duration>,
         out: &mut Vec<ClientEffect>,
     ) -> Result<Ticket, SubmitError> {
         let submitted = self.logic.submit_with(operations.clone(), to, patience, out);

@@ -16,11 +16,11 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 use answering::Backups;
 use asking::Schedule;
+use synod_governance::Records;
+use synod_handover::{Duty, Handover};
 use synod_kernel::change::Chain;
 use synod_kernel::ed25519::SecretKey;
 use synod_kernel::{Epoch, ReplicaId, Seq};
-use synod_state::governance::Records;
-use synod_state::handover::{Duty, Handover};
 use synod_state::map::{MerkleMap, Snapshot};
 use trial::Trials;
 
@@ -30,7 +30,7 @@ use trial::Trials;
 ///
 /// # A change, step by step
 /// 1. `synod change apply` (`change::apply` in the server's commands) has the *announcement* ordered, and drives the
-///    cluster to a checkpoint. [`governance`](synod_state::governance) executes the announcement, and
+///    cluster to a checkpoint. [`governance`](synod_governance) executes the announcement, and
 ///    [`observe`](Self::observe) adds the newcomers to the [`Directory`].
 /// 2. A newcomer has the duty to fetch. [`poll`](Self::poll) gives it questions for the members, which they answer with
 ///    [`survey`](Self::survey) and [`Asker::chunk`]. It passes the answers to [`hear`](Self::hear), and saves what

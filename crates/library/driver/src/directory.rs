@@ -4,10 +4,10 @@
 //! it only saves work: what a client may do is decided when its request is executed.
 
 use alloc::collections::{BTreeMap, BTreeSet};
+use synod_governance::{self as governance, Records};
 use synod_kernel::change::Chain;
 use synod_kernel::descriptor::Descriptor;
 use synod_kernel::{Address, ClientId, ReplicaId};
-use synod_state::governance::{self, Records};
 use synod_state::map::MerkleMap;
 
 /// The transport keys that a replica knows. Verifying descriptors and registrations has ensured that they are distinct.

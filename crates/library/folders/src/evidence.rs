@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::io::{ErrorKind, Read, Seek, SeekFrom};
 use std::path::{Path, PathBuf};
-use synod_state::evidence::{EvidenceId, MAX_FILE_BYTES, MAX_LISTED, PIECE_BYTES};
+use synod_handover::evidence::{EvidenceId, MAX_FILE_BYTES, MAX_LISTED, PIECE_BYTES};
 
 const FOLDER: &str = "evidence";
 const ENDING: &str = ".evidence";

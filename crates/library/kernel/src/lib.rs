@@ -23,10 +23,12 @@ pub mod frozen;
 pub mod gate;
 pub mod id;
 pub mod membership;
+pub mod plain;
 pub mod process;
 pub mod protocol;
 pub mod reply;
 pub mod request;
+pub mod scheduler;
 pub mod signature;
 pub mod statement;
 

@@ -20,13 +20,13 @@ mod verdict;
 
 use harness::{Decoder, Files};
 use synod_client::snapshot::{self, Backup, SnapshotError};
+use synod_handover::{StateCertificate, StateName};
 use synod_kernel::change::Endorsement;
 use synod_kernel::ed25519::SecretKey;
 use synod_kernel::frame::{FrameKind, Header};
 use synod_kernel::{Digest, Encode, ReplicaId, Seq};
 use synod_net::status::PeerLink;
 use synod_net::status::{NodeStatus, Usage};
-use synod_state::handover::{StateCertificate, StateName};
 
 const DESCRIPTOR: Decoder =
     Decoder { target: "node_descriptor", check: check::descriptor, written: descriptors, rounds: 100 };

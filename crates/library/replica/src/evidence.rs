@@ -12,10 +12,10 @@ mod pbft;
 pub use contradiction::{Contradiction, Row};
 
 use bytes::Bytes;
+use synod_handover::evidence::{EvidenceFile, EvidenceId, FormatError};
 use synod_kernel::change::{Chain, LineageError, Possession};
 use synod_kernel::descriptor::{Cluster, ReplicaEntry};
 use synod_kernel::{Decode, Invalid, Malformed, Protocol, ReplicaId, Unverified};
-use synod_state::evidence::{EvidenceFile, EvidenceId, FormatError};
 
 /// What a file has proved. Only [`verify`] makes one.
 #[derive(Clone, Debug)]

@@ -16,12 +16,12 @@ use bytes::Bytes;
 use check::{TRUSTED, replica};
 use harness::{Decoder, Files};
 use samples::{A, B, Signers, accepted, prepare, promise};
+use synod_handover::evidence::{EvidenceFile, EvidenceId, FormatError};
 use synod_kernel::change::LineageError;
 use synod_kernel::{Encode, Equivocation, Malformed, Protocol};
 use synod_protocols::guard::{self, Voted};
 use synod_protocols::pbft::Evidence;
 use synod_replica::evidence::{EvidenceError, Verified, verify};
-use synod_state::evidence::{EvidenceFile, EvidenceId, FormatError};
 use synod_testkit::chooser::{Chooser, Seeded};
 use verdict::Verdict;
 

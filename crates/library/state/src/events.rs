@@ -11,9 +11,10 @@
 //! | | the number of the last event that was dropped, that of the last event, and the bytes of the events between |
 //! | a number, big-endian | the event |
 
-use crate::{Space, plain};
+use crate::Space;
 use alloc::vec::Vec;
 use bytes::Bytes;
+use synod_kernel::plain;
 use synod_kernel::{Encode, wire};
 
 /// No collection has this prefix, because their names contain no zero byte.

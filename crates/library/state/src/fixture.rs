@@ -1,15 +1,16 @@
 //! Shared by the tests: symbolic keys, two clients, and a service whose results have any requested size.
 #![allow(clippy::unwrap_used)]
 
-use crate::{Context, Refusal, ReplyBody, Resolution, Service, Space, StateMachine, plain};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use bytes::Bytes;
+use synod_kernel::plain;
 use synod_kernel::process::Executed;
 use synod_kernel::signature::Author;
 use synod_kernel::{
     Batch, ClientId, Digest, Domain, Epoch, Faults, Membership, ReplicaId, Request, RequestId, Scope, Seq, SessionId,
 };
+use synod_state::{Context, Refusal, ReplyBody, Resolution, Service, Space, StateMachine};
 use synod_testkit::symbolic::{Referee, SymbolicSigner};
 
 pub(crate) const ALICE: ClientId = ClientId::new([0xa1; 32]);

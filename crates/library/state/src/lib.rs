@@ -5,33 +5,24 @@
 //! * [`StateMachine`]: the trait that a user implements; [`Space`] is the part of the map that it may use.
 //! * [`Service`] executes batches: it combines [`sessions`], which ensure that every request is executed at most once,
 //!   with the state machine. [`Resolution`] is its answer to a request.
-//! * [`governance`]: clients, their rights, and changes of the descriptor. [`handover`] takes a replica to the next
-//!   epoch.
-//! * [`evidence`]: the files that keep evidence beyond its epoch.
 //! * [`clock`]: timers, which f+1 replicas fire. [`events`]: what a service tells its followers.
 //! * [`query`]: reads that are not ordered.
 //! * [`local`]: questions that each replica answers for itself.
-//! * [`client`]: decides what a client sends, to which replicas and how often, and when it accepts an answer.
-//! * [`receipt`]: proofs of answers, for somebody who has only the first descriptor.
-//! * [`plain`] decodes data that contain no signatures, such as operations.
 #![cfg_attr(not(test), no_std)]
 
 extern crate alloc;
+// The tests of other crates share the fixture, so it names this crate as they do.
+#[cfg(test)]
+extern crate self as synod_state;
 
-pub mod client;
 pub mod clock;
 pub mod events;
-pub mod evidence;
 #[cfg(test)]
+#[allow(dead_code, reason = "other crates use the rest")]
 mod fixture;
-pub mod governance;
-pub mod handover;
 pub mod local;
 mod machine;
-pub mod map;
-pub mod plain;
 pub mod query;
-pub mod receipt;
 mod reply;
 mod service;
 pub mod sessions;
@@ -41,3 +32,4 @@ pub use machine::{Context, MIN_RESULT_ROOM, StateMachine};
 pub use reply::{Refusal, ReplyBody, Resolution};
 pub use service::{Apply, MAX_BATCH_RESULTS, Migration, ROOM_PER_BATCH, ROOM_PER_REQUEST, Service};
 pub use space::{MAX_SPACE_KEY_BYTES, Past, Space, service_key};
+pub use synod_map as map;

@@ -7,7 +7,6 @@
 //! A clone costs O(1) and shares its data, so it can serve as a state to roll back to. The service does not deal with
 //! durability, state transfer or the order of batches.
 
-use crate::governance::{Access, Allowed, Authority, MAX_VOTED_BYTES, Records, SystemAnswer};
 use crate::machine::{Context, MIN_RESULT_ROOM, StateMachine};
 use crate::map::{MerkleMap, Snapshot};
 use crate::reply::{ReplyBody, Resolution};
@@ -18,6 +17,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 use bytes::Bytes;
 use core::fmt;
+use synod_governance::{Access, Allowed, Authority, MAX_VOTED_BYTES, Records, SystemAnswer};
 use synod_kernel::descriptor::{Cluster, ServiceName};
 use synod_kernel::process::{Executed, ExecutionOutcome, Recalled};
 use synod_kernel::request::{MAX_BATCH_REQUESTS, MAX_OPERATIONS, MAX_RESULT_BYTES};
@@ -282,8 +282,8 @@ impl<M: StateMachine> Service<M> {
         migrate: &mut Migration<'_, M>,
     ) -> Option<Execution> {
         let (authority, machine, seq) = (self.authority.as_ref()?, &*self.machine, course.seq);
-        let (mut answer, after) =
-            authority.execute(&mut self.map, request, seq, &mut |space, to| migrate(machine, space, to))?;
+        let (mut answer, after) = authority
+            .execute(&mut self.map, request, seq, &mut |map, to| migrate(machine, &mut Space::new(map), to))?;
         if !after.voted.is_empty() {
             answer = SystemAnswer::Executed { results: self.apply_voted(course, request.key().client, &after.voted) };
         }

@@ -23,7 +23,7 @@
 //! execution is the oldest, or the lowest of several. So the client's newest session is always live, and needs no
 //! record of its own.
 //!
-//! This module does not check who is a client: [`governance`](crate::governance) has done that.
+//! This module does not check who is a client: [`governance`](synod_governance) has done that.
 
 use crate::map::MerkleMap;
 use crate::reply::{Refusal, ReplyBody, Resolution};

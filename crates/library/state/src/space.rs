@@ -4,17 +4,15 @@
 //! each key that it is given, and removes it from each key that it returns. So a state machine cannot access the part
 //! with the client sessions.
 
-use crate::governance::{Privilege, Records, Rights, Suspension};
 use crate::map::{MAX_KEY_BYTES, MapError, MerkleMap};
 use alloc::collections::BTreeMap;
 use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use bytes::Bytes;
+use synod_governance::{Privilege, Records, Rights, Suspension};
 use synod_kernel::{ClientId, Digest};
 
-/// The first byte of the keys that synod itself uses.
-pub(crate) const SYSTEM: u8 = 0;
 /// The first byte of the keys of the service.
 const SERVICE: u8 = 1;
 

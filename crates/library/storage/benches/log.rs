@@ -5,7 +5,8 @@
 
 use criterion::{Criterion, Throughput, criterion_group, criterion_main};
 use synod_storage::log::{Log, LogOptions};
-use synod_storage::{Disk, Identity, MemoryDisk, RealDisk};
+use synod_storage::{Disk, Identity, RealDisk};
+use synod_testkit::disk::MemoryDisk;
 
 const IDENTITY: Identity = Identity { cluster: [7; 32], replica: 3, incarnation: 1 };
 /// The log is emptied when it exceeds this size, so that a long measurement does not fill the disk.

@@ -1,6 +1,6 @@
 //! What a replica stores on disk: a write-ahead log and a checkpoint store, both on top of one small [`Disk`] trait.
 //!
-//! Everything above [`Disk`] is the same code on a real disk ([`RealDisk`]) and in the simulator ([`MemoryDisk`]), so
+//! Everything above [`Disk`] is the same code on a real disk ([`RealDisk`]) and in the simulator (`testkit::disk`), so
 //! the formats, the recovery rules and the reactions to faults that run in production are the ones that are tested.
 //!
 //! The invariant of the whole crate: data that were reported as durable are read back exactly as they were written, or
@@ -9,7 +9,6 @@
 //! the protocol: the caller decides what to do about a damaged or missing file.
 
 pub mod checkpoint;
-mod disk;
 mod executor;
 mod frozen;
 mod identity;
@@ -17,10 +16,9 @@ mod inspection;
 pub mod log;
 mod tag;
 
-pub use disk::memory::{Counters, MemoryDisk, MemoryFile, MemoryLock};
-pub use disk::real::{RealDisk, RealFile, RealLock, Relief, SyncCounter};
-pub use disk::{Disk, DiskError, DiskFile, Failure, Operation};
 pub use executor::{CHUNK_BYTES, Executor, ExecutorError, Opened, Performed, Save, Saved, Saver, SerialExecutor};
 pub use executor::{ServicePanic, is_service_panic, migrate, panic_message, read};
 pub use identity::Identity;
 pub use inspection::{Damage, Inspected, Inspector};
+pub use synod_disk::{Disk, DiskError, DiskFile, Failure, Operation};
+pub use synod_disk::{RealDisk, RealFile, RealLock, Relief, SyncCounter};

@@ -2,11 +2,12 @@
 //!
 //! * [`adversary`]: wraps honest replicas, and lies in their names.
 //! * [`chooser`]: the source of every choice in a run, which can be recorded and replayed.
+//! * [`disk`]: a disk in memory that loses power, tears writes and fails.
 //! * [`symbolic`]: signatures that cost little, and that only the holder of a key can make.
-#![cfg_attr(not(test), no_std)]
 
 extern crate alloc;
 
 pub mod adversary;
 pub mod chooser;
+pub mod disk;
 pub mod symbolic;

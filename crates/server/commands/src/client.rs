@@ -22,9 +22,9 @@ use listing::Listing;
 use std::path::Path;
 use synod_client::Client;
 use synod_folders::{ClusterFile, DESCRIPTOR_FILE, RightsTable};
+use synod_governance::{Action, Denial, Registration, Rights, SystemOperation};
 use synod_kernel::descriptor::Descriptor;
-use synod_state::governance::{Action, Denial, Registration, Rights, SystemOperation};
-use synod_stores::store::Store;
+use synod_stores::name::Store;
 
 /// Runs one command about clients.
 pub fn run(command: &ClientCommand) -> Result<(), Failure> {

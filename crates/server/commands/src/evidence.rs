@@ -17,8 +17,8 @@ use crate::trust::{tell_if_development, unverified};
 use arguments::{Export, List, Show, Source, Verify};
 use gather::Held;
 use serde_json::json;
+use synod_handover::evidence::{EvidenceId, MAX_FILE_BYTES};
 use synod_kernel::change::Chain;
-use synod_state::evidence::{EvidenceId, MAX_FILE_BYTES};
 
 /// Runs one of the commands.
 pub fn run(command: &EvidenceCommand) -> Result<(), Failure> {

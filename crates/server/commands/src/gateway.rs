@@ -6,6 +6,7 @@ pub use arguments::Gateway;
 
 use crate::failure::{Cause, Failure};
 use crate::interrupts::{INTERRUPTED, Interrupts};
+use crate::store::store_of;
 use crate::{logging, output, stderr};
 use clap::{Args, Command};
 use std::sync::Arc;
@@ -14,7 +15,7 @@ use synod_folders::ClientFolder;
 use synod_folders::genesis::replica_clients;
 use synod_gateway::{Cluster, Endpoint, Endpoints, ListenUrl, Options, ServeError, check_variable, serve_until};
 use synod_node::systemd;
-use synod_stores::store::Store;
+use synod_stores::name::Store;
 use synod_terminal::runtime::{block_on, block_on_all_cores};
 use tokio::sync::oneshot;
 
@@ -23,12 +24,12 @@ pub fn run(arguments: &Gateway) -> Result<(), Failure> {
     stderr::go_on_without_readers(arguments.log_format);
     logging::start(arguments.log_format, "info")?;
     let folder = ClientFolder::open(&arguments.dir)?;
-    let folder = match Store::of(folder.cluster())? {
+    let folder = match store_of(folder.cluster())? {
         Store::Etcd => folder,
         // The cluster may have been migrated since the folder was last used.
         Store::KeyValue => block_on(async { Ok(folder.catch_up(std::time::Duration::from_secs(2)).await) })?,
     };
-    if Store::of(folder.cluster())? != Store::Etcd {
+    if store_of(folder.cluster())? != Store::Etcd {
         let sentence = "this cluster runs synod's key-value store, which etcd's clients do not understand; migrate it \
                         with `synod change propose --service etcd`, or make one with \
                         `synod genesis dev --service etcd`";

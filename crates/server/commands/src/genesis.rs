@@ -9,6 +9,7 @@ use addresses::GivenAddress;
 use crate::failure::{Cause, Failure};
 use crate::output;
 use crate::snapshot::first::First;
+use crate::store::no_quota_for_own_service;
 use addresses::Site;
 pub(crate) use arguments::protocols;
 pub use arguments::{DevGenesis, GenesisCommand};
@@ -20,8 +21,7 @@ use synod_folders::ReplicaSettings;
 use synod_folders::genesis::{self, DevCluster, DevOptions, GenesisError, ReplicaClients};
 use synod_kernel::descriptor::{DescriptorError, Parameters, ServiceName};
 use synod_kernel::{Membership, Protocol};
-use synod_stores::name::{StoreName, no_quota_for_own_service};
-use synod_stores::store::Store;
+use synod_stores::name::{Store, StoreName};
 
 /// The default port of replica 0; the other replicas use the ports after it.
 pub const DEFAULT_BASE_PORT: u16 = 7600;

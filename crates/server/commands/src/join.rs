@@ -15,7 +15,7 @@ use synod_folders::{ClusterFile, DESCRIPTOR_FILE, OperatorSignature, parse_hex};
 use synod_kernel::Digest;
 use synod_kernel::change::Chain;
 use synod_kernel::descriptor::{Descriptor, Draft};
-use synod_stores::store::Store;
+use synod_stores::name::Store;
 
 /// Put the descriptor of a cluster into your folders
 ///

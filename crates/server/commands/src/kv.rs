@@ -14,6 +14,7 @@ pub(crate) use report::EntryJson;
 use crate::failure::{Cause, Failure};
 use crate::proof;
 use crate::session::{self, Session};
+use crate::store::refusal;
 use crate::trust::unverified;
 use arguments::{ExpectedArguments, KvCommand};
 use bytes::Bytes;
@@ -23,11 +24,10 @@ use std::fs::File;
 use std::io::{self, Read};
 use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
+use synod_client_logic::receipt::{ProofError, Proved};
+use synod_client_logic::{Destination, Outcome};
 use synod_kernel::Encode;
 use synod_kv::{Answer, Expected, MAX_VALUE_BYTES, Operation, Revision};
-use synod_state::client::{Destination, Outcome};
-use synod_state::receipt::{ProofError, Proved};
-use synod_stores::store::refusal;
 
 /// Sends the operation and prints its result.
 pub fn run(arguments: &Kv) -> Result<(), Failure> {

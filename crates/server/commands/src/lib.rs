@@ -32,6 +32,7 @@ pub mod snapshot;
 pub mod start;
 pub mod state;
 pub mod status;
+pub mod store;
 mod trust;
 pub mod vote;
 

@@ -14,7 +14,7 @@ use crate::trust::unverified;
 use arguments::Verify;
 use claim::Claim;
 use report::ProofReport;
-use synod_state::receipt::Proof;
+use synod_client_logic::receipt::Proof;
 
 /// Makes or verifies a proof.
 pub fn run(command: &ProofCommand) -> Result<(), Failure> {

@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use std::time::Duration;
 use synod_client::{CallError, Client, CompletedCall};
-use synod_state::client::{Destination, SubmitError};
+use synod_client_logic::{Destination, SubmitError};
 use tokio::time::sleep;
 
 /// Bytes of operations in one request, at most; a single larger operation is sent alone.

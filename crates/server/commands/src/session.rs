@@ -6,17 +6,17 @@ mod turn;
 use crate::ceremony::folders::Role;
 use crate::failure::{Cause, Failure};
 use crate::stderr::tell;
+use crate::store::store_of;
 pub(crate) use newest::Newest;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 use synod_client::{Client, ClientOptions};
 use synod_folders::ClientFolder;
+use synod_handover::{Answer, Question, Report};
 use synod_kernel::ReplicaId;
 use synod_kernel::descriptor::Cluster;
 use synod_net::handover::{self, AskError};
-use synod_state::handover::{Answer, Question, Report};
-use synod_stores::store::Store;
 pub use synod_terminal::runtime::block_on;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
@@ -50,7 +50,7 @@ impl Session {
     pub async fn open_for(dir: &Path, attempt: Duration, in_all: Duration) -> Result<Self, Failure> {
         let dir = &Role::Client.find(dir).unwrap_or_else(|| dir.to_owned());
         let folder = ClientFolder::open(dir)?;
-        Store::of(folder.cluster())?;
+        store_of(folder.cluster())?;
         let begun = Instant::now();
         let turn = Turn::take(dir, attempt / 2).await;
         let attempt = attempt.saturating_sub(begun.elapsed()).max(attempt / 4);

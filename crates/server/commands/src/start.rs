@@ -6,6 +6,8 @@ use crate::logging::{self, LogFormat};
 use crate::output::{program, typed};
 use crate::recover::can_recover;
 use crate::stderr;
+use crate::store::Stores;
+use crate::store::store_of;
 use clap::Args;
 use std::io::{self, Read};
 use std::path::PathBuf;
@@ -13,7 +15,6 @@ use std::sync::Arc;
 use std::thread;
 use synod_folders::ReplicaFolder;
 use synod_node::{ReplicaOptions, RunError, Services, Shutdown, ShutdownHandle, shutdown};
-use synod_stores::store::{Store, Stores};
 
 /// Run one replica until it is told to end
 ///
@@ -54,7 +55,7 @@ impl Start {
         folder: &ReplicaFolder,
         run: impl FnOnce(&ReplicaFolder, Arc<dyn Services>, ReplicaOptions, Shutdown) -> Result<(), RunError>,
     ) -> Result<(), Failure> {
-        Store::of(folder.cluster())?;
+        store_of(folder.cluster())?;
         let (handle, shutdown) = shutdown();
         end_on_signals(handle.clone())?;
         if self.until_stdin_closes {

@@ -17,7 +17,7 @@ use synod_folders::ReplicaFolder;
 use synod_kernel::Seq;
 use synod_kernel::descriptor::ServiceName;
 use synod_state::map::Snapshot;
-use synod_stores::store::Store;
+use synod_stores::name::Store;
 
 /// Examine the states in snapshots and in the folders of stopped replicas
 #[derive(Debug, Subcommand)]

@@ -54,8 +54,8 @@ const SECOND_QUERY_TIMEOUT: Duration = Duration::from_secs(1);
 /// the disk, and tasks for the service. On a terminal, columns that do not fit are left out. Below the table are the
 /// members that evidence proves faulty, with the command that proposes to take them out. Ends with code 3 when no
 /// write can be ordered, because too few replicas answer or reach each other, because they are changing views or
-/// fetching state, or because their disks are full; and with code 4 when the cluster has lost writes that were
-/// acknowledged to this client.
+/// fetching state, or because their disks are full; with code 4 when the cluster has lost writes that were
+/// acknowledged to this client; and with code 1 when the state of a replica has diverged.
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
 pub struct StatusArguments {

@@ -15,9 +15,9 @@ use std::path::PathBuf;
 use std::time::Duration;
 use synod_client::Client;
 use synod_etcd::Operation;
+use synod_governance::{Action, Denial, Item, Proposal, SystemAnswer, SystemOperation};
 use synod_kernel::Encode;
 use synod_kernel::descriptor::{ClientEntry, Descriptor};
-use synod_state::governance::{Action, Denial, Item, Proposal, SystemAnswer, SystemOperation};
 use words::Agenda;
 
 /// Under joint governance, list what waits for a vote, or vote for a proposal

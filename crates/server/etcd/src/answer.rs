@@ -8,9 +8,9 @@ use crate::store::{Alarm, AnnouncedGateway, HashResponse};
 use crate::{MAX_KEY_BYTES, MAX_TXN_DEPTH, MAX_TXN_OPERATIONS, MAX_VISITED, USUAL_CHANGES};
 use alloc::vec::Vec;
 use bytes::Bytes;
+use synod_kernel::plain;
 use synod_kernel::request::{MAX_REQUEST_BYTES, MAX_RESULT_BYTES};
 use synod_kernel::{Decode, Encode, Malformed, Reader, Writer, wire};
-use synod_state::plain;
 
 /// The answer to one operation. `revision` is that of the store after the operation.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]

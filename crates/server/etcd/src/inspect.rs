@@ -3,7 +3,8 @@
 use crate::answer::KeyValue;
 use crate::tables::{self, CHANGES, Change, DELETED, KEYS, entry};
 use bytes::Bytes;
-use synod_state::{Space, plain};
+use synod_kernel::plain;
+use synod_state::Space;
 
 /// What the entries of each table are, by its first byte.
 const TABLES: [&str; 17] = [

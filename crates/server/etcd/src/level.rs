@@ -25,9 +25,10 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use core::fmt;
 use synod_kernel::ed25519::PublicKey;
+use synod_kernel::plain;
 use synod_kernel::signature::Author;
 use synod_kernel::{ClientId, Digest, Encode, Signature, Signer, wire};
-use synod_state::{Space, plain};
+use synod_state::Space;
 
 /// Consents in one operation, at most: more than a cluster has replicas.
 const CONSENTS_MAX: usize = 256;

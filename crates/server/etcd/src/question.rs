@@ -3,8 +3,8 @@
 use crate::level::Level;
 use crate::number::{LeaseId, Renewal};
 use bytes::Bytes;
+use synod_kernel::plain;
 use synod_kernel::wire;
-use synod_state::plain;
 
 /// A question about what is not replicated.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

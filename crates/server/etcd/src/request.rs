@@ -10,8 +10,8 @@ use crate::number::AuthRevision;
 use crate::operation::{Operation, TOO_MANY};
 use alloc::string::String;
 use bytes::Bytes;
+use synod_kernel::plain;
 use synod_kernel::{Decode, Encode, Malformed, Reader, Writer, wire};
-use synod_state::plain;
 
 /// An operation for somebody.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]

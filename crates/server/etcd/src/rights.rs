@@ -5,8 +5,8 @@
 
 use crate::range::{KeyRange, Ranges};
 use bytes::Bytes;
+use synod_governance::Rights;
 use synod_kv::Operation;
-use synod_state::governance::Rights;
 
 /// The keys that somebody may read, and the keys that it may write.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

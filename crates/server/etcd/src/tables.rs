@@ -34,8 +34,9 @@ use crate::{MAX_PASSWORD_BYTES, MAX_ROLE_PERMISSIONS};
 use alloc::string::String;
 use alloc::vec::Vec;
 use bytes::Bytes;
+use synod_kernel::plain;
 use synod_kernel::{ClientId, Decode, Digest, Encode, wire};
-use synod_state::{MAX_SPACE_KEY_BYTES, Space, plain};
+use synod_state::{MAX_SPACE_KEY_BYTES, Space};
 
 pub(crate) const TOTALS: u8 = 0;
 pub(crate) const KEYS: u8 = 1;

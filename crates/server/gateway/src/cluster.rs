@@ -16,12 +16,13 @@ use std::sync::Arc;
 use std::time::Duration;
 use synod_client::snapshot::{Download, SaveError};
 use synod_client::{Bundler, Client, ClientOptions};
+use synod_client_logic::{Outcome, SubmitError};
 use synod_etcd::{Answer, Error, LeaseStatus, Operation, Question, Request};
 use synod_folders::ClientFolder;
 use synod_folders::{NewestFile, Proved};
+use synod_kernel::plain;
 use synod_kernel::{ClientId, Digest, Encode, Membership, Seq};
-use synod_state::client::{Outcome, SubmitError};
-use synod_state::{Refusal, plain};
+use synod_state::Refusal;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 

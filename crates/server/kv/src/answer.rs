@@ -5,8 +5,8 @@ use crate::{MAX_KEY_BYTES, MAX_RANGE_ENTRIES, MAX_VALUE_BYTES};
 use alloc::vec::Vec;
 use bytes::Bytes;
 use core::fmt;
+use synod_kernel::plain;
 use synod_kernel::{Malformed, wire};
-use synod_state::plain;
 
 /// The answer to one operation. `revision` is that of the store after the operation.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]

@@ -7,9 +7,9 @@ use crate::answer::Invalid;
 use crate::revision::Revision;
 use crate::{MAX_BOUND_BYTES, MAX_KEY_BYTES, MAX_VALUE_BYTES};
 use bytes::Bytes;
+use synod_kernel::plain;
 use synod_kernel::request::MAX_REQUEST_BYTES;
 use synod_kernel::wire;
-use synod_state::plain;
 
 /// One operation on the store.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]

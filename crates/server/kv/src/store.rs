@@ -9,8 +9,9 @@ use crate::revision::Revision;
 use crate::{MAX_BOUND_BYTES, MAX_RANGE_BYTES, MAX_RANGE_ENTRIES, MAX_VALUE_BYTES};
 use alloc::vec::Vec;
 use bytes::Bytes;
+use synod_kernel::plain;
 use synod_kernel::{Encode, wire};
-use synod_state::{Context, MAX_SPACE_KEY_BYTES, Space, StateMachine, plain};
+use synod_state::{Context, MAX_SPACE_KEY_BYTES, Space, StateMachine};
 
 /// The key of the revision.
 const REVISION: &[u8] = &[0];

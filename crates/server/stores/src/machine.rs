@@ -3,21 +3,20 @@
 use crate::level;
 use crate::migration;
 use crate::name::StoreName;
-use crate::quota::LimitedStore;
+use crate::quota::{LimitedStore, Quota};
 use bytes::Bytes;
 use std::collections::BTreeMap;
-use std::sync::Arc;
-use synod_etcd::{Answer, Consent, Error, EtcdStore, KeyRights, LeaseId, Leases, Level, Levels};
-use synod_etcd::{Question, Revision, Seconds};
+use std::time::Duration;
+use synod_etcd::{Answer, Consent, Error, EtcdStore, KeyRights, LeaseId, Level, Levels};
+use synod_etcd::{Question, Renewal, Revision, Seconds};
 use synod_kernel::Encode;
-use synod_kernel::descriptor::ServiceName;
+use synod_kernel::descriptor::{Cluster, ServiceName};
 use synod_kv::{KeyValueStore, Operation};
-use synod_node::RunningClock;
 use synod_state::{Context, Space, StateMachine};
 
 /// The key-value store, with the rights of its clients and its quota. It refuses in the words of etcd's data model,
 /// because its own answers have none for that.
-pub(crate) struct KeyValueMachine(pub(crate) StoreName);
+pub struct KeyValueMachine(pub StoreName);
 
 impl StateMachine for KeyValueMachine {
     fn apply(&self, space: &mut Space<'_>, context: &Context, operation: &Bytes) -> Bytes {
@@ -42,19 +41,34 @@ impl StateMachine for KeyValueMachine {
     }
 }
 
+/// The clock with which a replica measures leases.
+pub trait LeaseClock: Send + Sync {
+    /// The store has granted or renewed a lease. Never waits.
+    fn tell_of_news(&self);
+    /// How much of its time a lease has left since this renewal, if the clock has begun to measure that.
+    fn time_left(&self, id: LeaseId, renewal: Renewal) -> Option<Duration>;
+}
+
 /// etcd's data model, with what only this replica knows: its clock for leases, and its consents to levels.
-pub(crate) struct EtcdMachine {
+pub struct EtcdMachine {
     name: StoreName,
     store: EtcdStore,
     levels: Levels,
     consents: BTreeMap<Level, Consent>,
-    /// None in tests of the store alone.
-    clock: Option<Arc<RunningClock>>,
+    /// None in tests and in the simulator.
+    clock: Option<Box<dyn LeaseClock>>,
     /// What the answers to grants and renewals of leases begin with.
     lease_tags: [u8; 2],
 }
 
 impl EtcdMachine {
+    /// The store with this name in a cluster that has a client for each replica.
+    pub fn of(cluster: &Cluster, name: StoreName) -> Self {
+        let (clocks, votes) = (cluster.contents().replica_clients(), cluster.scope().membership.weak());
+        let store = EtcdStore::new(clocks, votes, name.quota().unwrap_or(Quota::OF_ETCD).bytes());
+        Self::new(name, store, level::levels(cluster, name.first_level()))
+    }
+
     /// A store that starts at the first of these levels. It has no clock yet, and consents to nothing.
     pub(crate) fn new(name: StoreName, store: EtcdStore, levels: Levels) -> Self {
         let revision = Revision::default();
@@ -64,7 +78,8 @@ impl EtcdMachine {
     }
 
     /// The same store in a replica with this clock and these consents.
-    pub(crate) fn in_replica(self, clock: Arc<RunningClock>, consents: BTreeMap<Level, Consent>) -> Self {
+    #[must_use]
+    pub fn in_replica(self, clock: Box<dyn LeaseClock>, consents: BTreeMap<Level, Consent>) -> Self {
         Self { clock: Some(clock), consents, ..self }
     }
 }
@@ -88,7 +103,7 @@ impl StateMachine for EtcdMachine {
         let answer = match Question::parse(question)? {
             Question::Consent { level } => self.consents.get(&level)?.to_bytes(),
             Question::TimeLeft { id, renewal } => {
-                let left = self.clock.as_ref()?.show(|clock, now| Leases::time_left(clock, id, renewal, now));
+                let left = self.clock.as_ref()?.time_left(id, renewal);
                 left.and_then(|left| left.as_millis().try_into().ok()).unwrap_or(u64::MAX).to_bytes()
             }
         };

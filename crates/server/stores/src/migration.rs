@@ -10,9 +10,8 @@
 //! look at the new quota: a store that is beyond it is full.
 
 use crate::level;
-use crate::name::StoreName;
+use crate::name::{Store, StoreName};
 use crate::quota::LimitedStore;
-use crate::store::Store;
 use synod_etcd::import_key_value_store;
 use synod_kernel::descriptor::ServiceName;
 use synod_state::Space;

@@ -4,16 +4,30 @@
 //! quota. Every other name is that of somebody's own service.
 
 use crate::quota::Quota;
-use crate::store::Store;
 use std::fmt;
 use synod_etcd::Level;
 use synod_kernel::descriptor::ServiceName;
-use synod_terminal::failure::{Cause, Failure};
 
 /// What people call etcd's data model, and what its names begin with.
 pub const ETCD: &str = "etcd";
 /// The same for the key-value store.
 pub const KEY_VALUE: &str = "kv";
+
+/// One of the services that come with synod.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Store {
+    /// The key-value store.
+    KeyValue,
+    /// etcd's data model, which also executes the operations of the key-value store.
+    Etcd,
+}
+
+impl Store {
+    /// The store that a descriptor with this service runs; none for somebody's own service.
+    pub fn of_service(service: Option<&ServiceName>) -> Option<Self> {
+        StoreName::parse(service).map(|name| name.store)
+    }
+}
 
 /// All that the name of a store says.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -116,11 +130,6 @@ impl fmt::Display for StoreName {
 pub fn short_name(service: Option<&ServiceName>) -> String {
     let store = StoreName::parse(service).map(|name| StoreName::of(name.store).to_string());
     store.or(service.map(ServiceName::to_string)).unwrap_or_default()
-}
-
-/// The refusal of a quota for somebody's own service.
-pub fn no_quota_for_own_service() -> Failure {
-    Failure::new(Cause::Usage, "--quota is for synod's stores; a service of your own limits its state itself")
 }
 
 #[cfg(test)]

@@ -3,17 +3,14 @@
 //! Replicas with different limits would compute different states. So the limit is a part of the service's name in the
 //! descriptor, such as `etcd/quota-8GiB`, and a program that does not know it refuses to start.
 
-use crate::name::StoreName;
 use bytes::Bytes;
-use serde::Serialize;
 use std::fmt;
 use std::str::FromStr;
-use synod_client::Client;
 use synod_etcd::{Answer, Error, Request, Revision};
 use synod_kernel::Encode;
-use synod_kernel::descriptor::Cluster;
+use synod_kernel::plain;
 use synod_kv::{KeyValueStore, Operation};
-use synod_state::{Context, Space, StateMachine, plain};
+use synod_state::{Context, Space, StateMachine};
 
 /// Bytes that the state of a store may take in memory: a whole number of mebibytes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -45,41 +42,8 @@ impl fmt::Display for Quota {
     }
 }
 
-/// How much of its quota a store has used.
-#[derive(Clone, Copy, Debug, Serialize)]
-pub struct QuotaUsage {
-    used_bytes: u64,
-    bytes: u64,
-}
-
-impl QuotaUsage {
-    /// What f+1 replicas say, if the store has a quota and they answer without ordering the question.
-    pub async fn ask(client: &Client, cluster: &Cluster) -> Option<Self> {
-        StoreName::parse(cluster.service())?.quota()?;
-        match Answer::parse(&client.query(status_question()).await?.result) {
-            Ok(Answer::Status { bytes, quota, .. }) => Some(Self { used_bytes: bytes, bytes: quota }),
-            _ => None,
-        }
-    }
-
-    /// Whether the store takes no more keys.
-    pub fn is_full(self) -> bool {
-        self.used_bytes >= self.bytes
-    }
-
-    /// A warning, from four fifths on.
-    pub fn alarm(self) -> Option<String> {
-        let percent = self.used_bytes.saturating_mul(100).checked_div(self.bytes).filter(|percent| *percent >= 80)?;
-        let (how, mebibytes) = (if percent >= 100 { "FULL" } else { "NEARLY FULL" }, self.bytes >> 20);
-        Some(format!("STORE {how}: it has used {percent}% of its quota of {mebibytes} MiB. {ADVICE}"))
-    }
-}
-
-/// What to do about a full store.
-pub(crate) const ADVICE: &str = "A full store serves reads and deletions. Delete keys; a store for etcd's clients also \
-                                 needs `etcdctl compact REVISION` at a gateway to forget their history";
-
-fn status_question() -> Bytes {
+/// The operation that asks a store for its size.
+pub fn status_question() -> Bytes {
     Request::from(synod_etcd::Operation::Status).to_bytes().into()
 }
 

@@ -5,15 +5,15 @@
 //! the numbers are beyond those of every earlier cluster, including one that was restored from the same backup. They
 //! stay below 10^14, which Lua prints exactly, for thirty years.
 
-use crate::name::StoreName;
+use crate::name::{Store, StoreName};
 use crate::quota::USED;
-use crate::store::Store;
 use std::collections::BTreeSet;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use synod_governance as governance;
 use synod_kernel::descriptor::{Cluster, ServiceName};
 use synod_kernel::{ClientId, Seq};
+use synod_state::Space;
 use synod_state::map::Snapshot;
-use synod_state::{Space, governance};
 
 const BEGINNING_OF_2026: Duration = Duration::from_secs(1_767_225_600);
 const PER_SECOND: u64 = 100_000;

@@ -6,7 +6,7 @@ pub use synod_state::{
 };
 
 pub mod client {
-    pub use synod_state::client::{
+    pub use synod_client_logic::{
         Client, ClientEffect, ClientInput, ClientTimer, Destination, Outcome, Repliers, SubmitError, Ticket,
         Timeouts as Patience, UnknownTicket,
     };
@@ -20,7 +20,7 @@ pub mod map {
 }
 
 pub mod plain {
-    pub use synod_state::plain::decode;
+    pub use synod_kernel::plain::decode;
 }
 
 pub mod query {

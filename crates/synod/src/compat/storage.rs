@@ -1,10 +1,11 @@
 //! What release 0.2.0 exported as `synod::storage`. Nothing is added to this list.
 
 pub use synod_storage::{
-    CHUNK_BYTES, Counters, Damage, Disk, DiskError, DiskFile, Executor, ExecutorError, Failure, Identity, Inspected,
-    Inspector, MemoryDisk, MemoryFile, MemoryLock, Opened, Operation, Performed, RealDisk, RealFile, RealLock, Relief,
-    Save, Saved, Saver, SerialExecutor, ServicePanic, SyncCounter, is_service_panic, read,
+    CHUNK_BYTES, Damage, Disk, DiskError, DiskFile, Executor, ExecutorError, Failure, Identity, Inspected, Inspector,
+    Opened, Operation, Performed, RealDisk, RealFile, RealLock, Relief, Save, Saved, Saver, SerialExecutor,
+    ServicePanic, SyncCounter, is_service_panic, read,
 };
+pub use synod_testkit::disk::{Counters, MemoryDisk, MemoryFile, MemoryLock};
 
 pub mod checkpoint {
     pub use synod_storage::checkpoint::{

@@ -109,7 +109,7 @@ fn every_failure_fits_where_any_answer_does() {
 #[test]
 fn a_client_that_may_not_read_everything_is_not_permitted() {
     let context = state::Context { client: ClientId::new([7; 32]), seq: Seq::new(1), index: 0, room: 100 };
-    let rights = state::governance::Rights { read: vec!["count".into()], ..state::governance::Rights::full() };
+    let rights = synod_governance::Rights { read: vec!["count".into()], ..synod_governance::Rights::full() };
     let mut map = MerkleMap::new();
     let mut space = Space::new(&mut map).restricted_to(Some(rights.into()));
     let answer = machine().apply(&mut space, &context, &encode(&Order::Answer(1)).unwrap());

@@ -10,17 +10,17 @@ use std::path::Path;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::thread::{self, JoinHandle};
+use synod_client_logic::Outcome;
 use synod_folders::ReplicaFolder;
 use synod_folders::genesis::{DevCluster, DevOptions, new_seed};
 use synod_folders::{ClusterFile, DESCRIPTOR_FILE, write_client_folder};
+use synod_governance::{Rights, SystemAnswer, SystemOperation};
 use synod_kernel::Digest;
 use synod_kernel::change::Possession;
 use synod_kernel::ed25519::SecretKey;
 use synod_kernel::frozen::Protocol;
 use synod_liars::{Role, run_services_as};
 use synod_node::{ReplicaOptions, RunError, ShutdownHandle, shutdown};
-use synod_state::client::Outcome;
-use synod_state::governance::{Rights, SystemAnswer, SystemOperation};
 use tempfile::TempDir;
 
 /// A real cluster in a temporary folder: sockets, disks and threads, but everything in this process. Its replicas can

@@ -13,11 +13,11 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 use synod_client::snapshot::{self, Header};
+use synod_governance::Inherited;
 use synod_kernel::descriptor::{Draft, ServiceName};
 use synod_kernel::request::MAX_RESULT_BYTES;
 use synod_kernel::{ClientId, Digest, Seq};
 use synod_state::clock::{Encoding, Renewal, TimerId, Voters};
-use synod_state::governance::Inherited;
 use synod_state::map::MerkleMap;
 use synod_state::{Context, Space, StateMachine};
 

@@ -133,6 +133,12 @@ fn changed(
     }
 }
 
+/// The VIEW-CHANGE messages that an attack has seen, and how it mixes them.
+struct Reshuffling<'a> {
+    view_changes: &'a mut ViewChanges,
+    shuffle: Shuffle,
+}
+
 /// Lets a core act, and changes one in so many of its messages, for single receivers or for all.
 fn act(
     byzantine: &mut ByzantineReplicas<Replica>,
@@ -140,7 +146,7 @@ fn act(
     input: Input<Replica>,
     choose: &mut dyn Chooser,
     out: &mut Outbox<Replica>,
-    (view_changes, shuffle): (&mut ViewChanges, Shuffle),
+    Reshuffling { view_changes, shuffle }: Reshuffling<'_>,
     change: &mut dyn FnMut(Prepare, &mut dyn Chooser) -> Prepare,
 ) {
     const ONE_IN: usize = 10;
@@ -184,7 +190,7 @@ impl Adversary<Replica> for Nudge {
         choose: &mut dyn Chooser,
         out: &mut Outbox<Replica>,
     ) {
-        let view_changes = (&mut self.view_changes, less as Shuffle);
+        let view_changes = Reshuffling { view_changes: &mut self.view_changes, shuffle: less };
         act(byzantine, at, input, choose, out, view_changes, &mut |fields, choose| match choose.choose("nudge", 4) {
             0 => Prepare { view: fields.view.plus(1), ..fields },
             1 => Prepare { view: fields.view.minus(1), ..fields },
@@ -215,7 +221,7 @@ impl Adversary<Replica> for Swap {
         {
             keep(&mut self.seen, fields, KEPT_MAX, choose);
         }
-        let (seen, view_changes) = (&self.seen, (&mut self.view_changes, others as Shuffle));
+        let (seen, view_changes) = (&self.seen, Reshuffling { view_changes: &mut self.view_changes, shuffle: others });
         act(byzantine, at, input, choose, out, view_changes, &mut |fields, choose| {
             let other = any(seen, "other", choose).copied().unwrap_or(fields);
             match choose.choose("field", 3) {

@@ -49,11 +49,19 @@ fn damaged(chunk: &Bytes, choose: &mut dyn Chooser) -> Bytes {
     damaged.into()
 }
 
+/// The true answer to a question for a piece.
+struct Piece {
+    seq: Seq,
+    range: KeyRange,
+    chunk: Bytes,
+}
+
 impl PoisonState {
     fn answer(
         &mut self,
-        (at, to): (ReplicaId, ReplicaId),
-        (seq, range, chunk): (Seq, KeyRange, Bytes),
+        at: ReplicaId,
+        to: ReplicaId,
+        Piece { seq, range, chunk }: Piece,
         choose: &mut dyn Chooser,
         out: &mut Outbox<Replica>,
     ) {
@@ -94,7 +102,7 @@ impl Adversary<Replica> for PoisonState {
             match effect {
                 Effect::Send { to, message: Message::Hint(Hint::Chunk { seq, range, chunk: Some(chunk) }) } => {
                     for to in receivers(byzantine, at, to) {
-                        self.answer((at, to), (seq, range.clone(), chunk.clone()), choose, out);
+                        self.answer(at, to, Piece { seq, range: range.clone(), chunk: chunk.clone() }, choose, out);
                     }
                 }
                 // Decisions would make the state transfer unnecessary.

@@ -5,10 +5,11 @@
 
 use bytes::Bytes;
 use std::sync::Arc;
+use synod_kernel::plain;
 use synod_kernel::{Batch, Request, Seq};
 use synod_sim::{Model, panics};
 use synod_state::map::MerkleMap;
-use synod_state::{ReplyBody, Resolution, Service, Space, StateMachine, plain};
+use synod_state::{ReplyBody, Resolution, Service, Space, StateMachine};
 
 /// Panics if something is wrong with the state.
 type Invariant = dyn Fn(&Space<'_>);

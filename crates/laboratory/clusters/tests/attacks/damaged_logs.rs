@@ -9,9 +9,10 @@ use synod_kernel::ReplicaId;
 use synod_sim::options::SECOND;
 use synod_sim::world::{Action, Outage, World};
 use synod_sim::{Rule, Scenario};
+use synod_storage::Disk;
 use synod_storage::log::BLOCK_BYTES;
-use synod_storage::{Disk, MemoryDisk};
 use synod_testkit::chooser::Seeded;
+use synod_testkit::disk::MemoryDisk;
 
 const VALUES: [&str; 4] = ["first-value", "second-value", "third-value", "fourth-value"];
 const LIES: [&str; 4] = ["equivocate", "lying-replies", "silent", "twins"];

@@ -10,11 +10,11 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 use synod_client::OperationOutcome;
 use synod_client::{Bundler, CallError, Client, ClientOptions};
+use synod_client_logic::Outcome;
 use synod_folders::ClientFolder;
 use synod_kernel::Membership;
 use synod_kv::Answer;
 use synod_net::status::Signatures;
-use synod_state::client::Outcome;
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
@@ -137,7 +137,7 @@ fn classify_result(sort: Sort, result: Option<&Bytes>, first: bool) -> Ended {
             Ended::Acknowledged { first }
         }
         (Sort::Put | Sort::Get, Some(Ok(Answer::Invalid(_)))) => Ended::Refused,
-        (Sort::Put | Sort::Get, _) if result.and_then(synod_stores::store::refusal).is_some() => Ended::Refused,
+        (Sort::Put | Sort::Get, _) if result.and_then(synod_server::store::refusal).is_some() => Ended::Refused,
         (Sort::Put | Sort::Get, _) => Ended::Nonsense,
     }
 }

@@ -23,7 +23,8 @@ pub(crate) struct DemoPage {
 impl DemoPage {
     /// Listens at this port, or else at any, and connects with the keys in the folder of a client.
     pub(crate) async fn open(
-        (remote, orders): (Remote, Orders),
+        remote: Remote,
+        orders: Orders,
         client: &Path,
         port: Option<u16>,
     ) -> Result<Self, Failure> {

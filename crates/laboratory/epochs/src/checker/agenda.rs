@@ -7,8 +7,8 @@ use super::roster::Roster;
 use super::{Verdict, Violation, ensure};
 use crate::plan::{Government, Shape, TRAITOR};
 use std::collections::{BTreeMap, BTreeSet};
+use synod_governance::{Action, MAX_BALLOTS, Proposal, SystemAnswer};
 use synod_kernel::{ClientId, Digest};
-use synod_state::governance::{Action, MAX_BALLOTS, Proposal, SystemAnswer};
 
 /// The proposals after the last request.
 #[derive(Default)]

@@ -1,22 +1,24 @@
 //! What the replicated state has to be: the counters, the rights of the clients, and the change that is under way.
 
 use super::agenda::{Agenda, Cast};
+use super::data::{self, Data};
 use super::roster::{Roster, Standing};
 use super::timers::Timers;
 use super::{Verdict, ensure};
 use crate::plan::{PARTIES, PUPPET, Plan, SESSION, TRAITOR, number};
-use crate::service::{ADD, COUNTERS, GET, shown};
+use crate::service::{COUNTERS, Service};
 use bytes::Bytes;
 use std::collections::{BTreeMap, BTreeSet};
+use synod_governance::{Action, Denial, SystemAnswer, SystemOperation};
 use synod_kernel::change::{Endorsement, consent_statement};
+use synod_kernel::plain;
 use synod_kernel::{Batch, ClientId, Digest, Executed, ExecutionOutcome, Request, RequestKey, Seq};
-use synod_state::governance::{Action, Denial, SystemAnswer, SystemOperation};
-use synod_state::{ReplyBody, Resolution, plain};
+use synod_state::{ReplyBody, Resolution};
 
 /// The state after a batch.
 #[derive(Clone, Copy)]
 pub(crate) struct State {
-    pub(super) counters: [u64; COUNTERS as usize],
+    pub(crate) counters: [u64; COUNTERS as usize],
     pub(super) clients: [Standing; PARTIES],
 }
 
@@ -47,7 +49,7 @@ pub(crate) struct Switch {
 pub(crate) struct Model {
     /// The state after each batch, from the first state on.
     pub(crate) history: Vec<State>,
-    counters: [u64; COUNTERS as usize],
+    pub(crate) data: Data,
     pub(crate) roster: Roster,
     pub(crate) agenda: Agenda,
     pub(crate) timers: Timers,
@@ -71,10 +73,6 @@ impl State {
     pub(crate) fn may_read(&self, client: usize) -> bool {
         self.clients[client].may_read()
     }
-
-    pub(crate) fn shown(&self, counter: u8) -> Bytes {
-        shown(self.counters[usize::from(counter)])
-    }
 }
 
 impl Model {
@@ -82,7 +80,7 @@ impl Model {
         let (executions, proposals, switches, agenda) = Default::default();
         let mut model = Self {
             history: Vec::new(),
-            counters: plan.past.as_ref().map(|past| past.counters).unwrap_or_default(),
+            data: Data::new(plan),
             roster: Roster::new(plan),
             agenda,
             timers: Timers::new(plan),
@@ -101,7 +99,12 @@ impl Model {
 
     /// What has happened in governance, once for each time.
     pub(crate) fn events(&self) -> impl Iterator<Item = &'static str> {
-        self.events.iter().chain(&self.roster.events).chain(&self.agenda.events).copied()
+        self.events
+            .iter()
+            .chain(&self.roster.events)
+            .chain(&self.agenda.events)
+            .chain(&self.data.leases.events)
+            .copied()
     }
 
     pub(crate) fn epoch(&self) -> usize {
@@ -113,11 +116,12 @@ impl Model {
         self.roster.standing(client).is_served()
     }
 
-    pub(super) fn execute(&mut self, plan: &Plan, seq: Seq, batch: &Batch, outcomes: &[Executed]) -> Verdict {
+    pub(super) fn execute(&mut self, plan: &Plan, now: u64, seq: Seq, batch: &Batch, outcomes: &[Executed]) -> Verdict {
         let epoch = self.epoch();
         for (request, outcome) in batch.requests().iter().zip(outcomes) {
             let key = request.key();
             ensure!(self.epoch() == epoch, ExactlyOnce, "{key:?} is executed behind the switch in batch {seq}");
+            self.data.leases.pass(now, epoch, &self.roster);
             let start = self.switches.last().map(|switch| switch.seq);
             match outcome.fate {
                 ExecutionOutcome::Executed => self.apply(plan, request, outcome)?,
@@ -131,61 +135,68 @@ impl Model {
         }
         let is_whole = outcomes.len() == batch.requests().len() || self.epoch() > epoch;
         ensure!(is_whole, ExactlyOnce, "requests of batch {seq} have no outcome");
+        self.data.leases.pass(now, epoch, &self.roster);
         self.remember();
         Ok(())
     }
 
     fn remember(&mut self) {
         let clients = std::array::from_fn(|client| self.roster.standing(client));
-        self.history.push(State { counters: self.counters, clients });
+        self.history.push(State { counters: self.data.counters, clients });
     }
 
     fn apply(&mut self, plan: &Plan, request: &Request, outcome: &Executed) -> Verdict {
         let (key, operation) = (request.key(), request.operations().next().unwrap_or_default());
-        let result = match plain::decode::<Resolution>(outcome.result.clone()).expect("a result is decodable").body {
-            ReplyBody::Executed(results) => results.into_iter().next(),
-            ReplyBody::Refused(_) => None,
+        let results = match plain::decode::<Resolution>(outcome.result.clone()).expect("a result is decodable").body {
+            ReplyBody::Executed(results) => results,
+            ReplyBody::Refused(_) => Vec::new(),
         };
-        let earlier = self.executions.insert(key, (outcome.seq, result.clone()));
+        let result = results.first();
+        let earlier = self.executions.insert(key, (outcome.seq, result.cloned()));
         ensure!(earlier.is_none(), ExactlyOnce, "{key:?} is executed twice");
-        let Some(client) = number(key.client) else { return self.apply_of_clock(plan, key.client, &operation, result) };
+        let Some(client) = number(key.client) else {
+            let mut operations = request.operations().enumerate();
+            return operations.try_for_each(|(at, it)| self.apply_of_clock(plan, key.client, &it, results.get(at)));
+        };
         let is_gone = plan.is_dismissed(self.epoch()) && [TRAITOR, PUPPET].contains(&client);
         ensure!(!is_gone, Dismissal, "{key:?} of client {client} is executed after its operator has left");
         ensure!(self.is_listed(client), Rights, "{key:?} of client {client} is executed, which is not registered");
         // Clients leave a session in which they are refused, so their outcomes would not show a session from the past.
         let is_expected = key.session == SESSION || plan.may_be_refused(client);
         ensure!(is_expected, ExactlyOnce, "client {client} was driven out of its session, and sends {key:?}");
-        let [kind @ (ADD | GET), _] = operation[..] else {
-            let done = SystemOperation::parse(&operation).zip(result.as_ref().and_then(SystemAnswer::parse));
-            return done.map_or(Ok(()), |(done, answer)| self.govern(plan, client, outcome.seq, done, &answer));
-        };
+        if let Some(operation) = SystemOperation::parse(&operation) {
+            let answer = result.and_then(SystemAnswer::parse);
+            return answer.map_or(Ok(()), |answer| self.govern(plan, client, outcome.seq, operation, &answer));
+        }
         let standing = self.roster.standing(client);
-        if standing != Standing::Writer && !(kind == GET && standing.may_read()) {
+        let executed = data::Executed { client: Some(client), standing, operation: &operation, result };
+        if !self.data.apply(&plan.shapes[self.epoch()], &executed)? {
             self.refusals += 1;
             self.events.extend((client == TRAITOR).then_some("writes of the faulty operator refused"));
             self.events.extend(self.roster.is_suspended(client).then_some("requests of suspended clients refused"));
-            ensure!(result.is_none(), Rights, "{key:?} of client {client} has a result beyond its rights");
-            return Ok(());
         }
-        let expected = self.compute(&operation);
-        ensure!(result.as_ref() == Some(&expected), ExactlyOnce, "{key:?} returns {result:?}, not {expected:?}");
         Ok(())
     }
 
-    /// Applies an operation on a counter, and returns its result.
-    fn compute(&mut self, operation: &[u8]) -> Bytes {
-        let counter = &mut self.counters[usize::from(operation[1])];
-        *counter += u64::from(operation[0] == ADD);
-        shown(*counter)
-    }
-
-    /// The client of a replica may vote on timers and tell the time, and nothing else.
-    fn apply_of_clock(&mut self, plan: &Plan, clock: ClientId, operation: &Bytes, result: Option<Bytes>) -> Verdict {
+    /// The client of a replica may vote on timers and leases and tell the time, and nothing else.
+    fn apply_of_clock(&mut self, plan: &Plan, clock: ClientId, operation: &Bytes, result: Option<&Bytes>) -> Verdict {
         let shape = &plan.shapes[self.epoch()];
         let is_member = shape.members.iter().any(|member| member.clock() == clock);
         ensure!(is_member, Rights, "a request of {clock} is executed, whose replica is no member");
-        match (SystemOperation::parse(operation), result.as_ref().and_then(SystemAnswer::parse)) {
-            (None, _) => return self.timers.apply(shape, clock, operation, result),
+        match (SystemOperation::parse(operation), result.and_then(SystemAnswer::parse)) {
+            (None, _) if plan.service == Service::Counters => {
+                return self.timers.apply(shape, clock, operation, result.cloned());
+            }
+            (None, _) if synod_kv::Operation::parse(operation).is_ok() => {
+                self.data
+                    .apply(shape, &data::Executed { client: None, standing: Standing::Nothing, operation, result })?;
+            }
+            (None, _) => {
+                let result = result.cloned().unwrap_or_default();
+                if let Some(lease) = self.data.leases.apply_of_clock(shape, clock, operation, &result)? {
+                    self.data.end(lease);
+                }
+            }
             (Some(SystemOperation::Expire { now_ms }), _) if shape.government.is_joint() => {
                 self.agenda.expire(shape, clock, now_ms);
             }
@@ -271,8 +282,12 @@ impl Model {
         };
         decided.iter().for_each(|action| self.roster.carry_out(plan, action));
         if let Some(Action::Execute { operations }) = decided {
-            let expected = SystemAnswer::Executed { results: operations.iter().map(|it| self.compute(it)).collect() };
-            ensure!(*answer == expected, Ballots, "a decision is carried out with {answer:?}, not {expected:?}");
+            let results = if let SystemAnswer::Executed { results } = answer { &results[..] } else { &[] };
+            ensure!(results.len() == operations.len(), Ballots, "a decision is carried out with {answer:?}");
+            for (operation, result) in operations.iter().zip(results.iter().map(Some)) {
+                self.data
+                    .apply(shape, &data::Executed { client: None, standing: Standing::Writer, operation, result })?;
+            }
             self.events.push("writes by vote");
         }
         Ok(())
@@ -322,6 +337,9 @@ impl Model {
             (is_dismissal && !before.is_joint(), "dismissals of an operator that decides alone"),
         ];
         self.events.extend(events.into_iter().filter(|(is_so, _)| *is_so).map(|(_, event)| event));
+        let had_leases = plan.service.has_leases(plan.shapes[next - 1].service);
+        let is_import = !had_leases && plan.service.has_leases(shape.service);
+        self.events.extend(is_import.then_some("migrations to etcd's data model"));
         self.roster.switch(plan, next);
         self.agenda.end_epoch();
         self.switches.push(switch);

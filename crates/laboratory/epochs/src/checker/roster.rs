@@ -3,8 +3,8 @@
 use super::{Verdict, ensure};
 use crate::plan::{HEIR, PARTIES, Plan, Shape, number, operator_name};
 use std::collections::{BTreeMap, BTreeSet};
+use synod_governance::{Action, Rights, SystemAnswer};
 use synod_kernel::ClientId;
-use synod_state::governance::{Action, Rights, SystemAnswer};
 
 /// What a client may do with data.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -3,7 +3,7 @@
 
 use super::{Verdict, ensure};
 use crate::plan::{Plan, Shape};
-use crate::service::{TIMERS, parse_vote, shown};
+use crate::service::counters::{TIMERS, parse_vote, shown};
 use bytes::Bytes;
 use std::collections::BTreeSet;
 use synod_kernel::ClientId;

@@ -2,7 +2,6 @@
 
 use super::{ADMINISTRATOR, operator_name};
 use super::{Form, GUEST, Government, Member, Owner, PUPPET, Plan, ROGUE, SUSPECT, Shape, TRAITOR, client_id};
-use crate::service;
 use synod_kernel::change::{Endorsement, Possession, Successor};
 use synod_kernel::descriptor::{
     ClientEntry, Cluster, Descriptor, Draft, Governance, Grant, OperatorEntry, Registry, ReplicaEntry, Rules,
@@ -23,13 +22,7 @@ impl Plan {
         let operator = |&it| OperatorEntry { name: operator_name(it), key: Owner::Operator(it).public() };
         let replica = |member: &Member| {
             let owner = government.position(TRAITOR).filter(|_| Some(member.host) == self.traitors_host);
-            ReplicaEntry {
-                operator: owner.or(government.position(ADMINISTRATOR)).unwrap_or_default(),
-                voting_key: Owner::Voting(member.host, member.rotations).public(),
-                transport_key: Owner::Transport(member.host, member.rotations).public(),
-                address: member.address(),
-                admin: String::new(),
-            }
+            member.entry(owner.or(government.position(ADMINISTRATOR)).unwrap_or_default())
         };
         let clients = (0..=PUPPET).filter(|it| self.lists(epoch, *it)).map(|it| self.entry(it));
         let clocks = members.iter().enumerate().map(|(position, member)| member.clock_entry(position));
@@ -51,7 +44,7 @@ impl Plan {
                 rules: self.rules(epoch),
             }),
         };
-        Draft { descriptor, service: service::name(service) }
+        Draft { descriptor, service: self.service.name(service) }
     }
 
     /// Whether the descriptor of an epoch lists a client.
@@ -96,7 +89,17 @@ impl Plan {
 }
 
 impl Member {
-    fn clock_entry(self, position: usize) -> ClientEntry {
+    pub(crate) fn entry(self, operator: u16) -> ReplicaEntry {
+        ReplicaEntry {
+            operator,
+            voting_key: Owner::Voting(self.host, self.rotations).public(),
+            transport_key: Owner::Transport(self.host, self.rotations).public(),
+            address: self.address(),
+            admin: String::new(),
+        }
+    }
+
+    pub(crate) fn clock_entry(self, position: usize) -> ClientEntry {
         ClientEntry {
             name: Descriptor::replica_client_name(position),
             key: *self.clock().as_bytes(),
@@ -117,8 +120,9 @@ pub(crate) fn approve(before: &Descriptor, draft: Draft) -> Successor {
 }
 
 /// The cluster of a first descriptor.
-pub(super) fn sign(Draft { descriptor, service }: Draft) -> Cluster {
-    let sign = |operator: &OperatorEntry| Some(descriptor.sign(&Owner::of(operator.key).secret()));
+pub(super) fn sign(draft: Draft) -> Cluster {
+    let (digest, Draft { descriptor, service }) = (draft.digest(), draft);
+    let sign = |operator: &OperatorEntry| Some(Owner::of(operator.key).secret().sign(&digest));
     let signatures: Vec<_> = descriptor.operators.iter().map(sign).collect();
     descriptor.verify_with(service, &signatures).expect("the plan makes a cluster")
 }

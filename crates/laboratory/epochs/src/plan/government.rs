@@ -5,7 +5,7 @@
 use super::{ADMINISTRATOR, CHANGES, COLLEAGUES, GUEST, HEIR, ROGUE, SUSPECT, TRAITOR, WORKER, draw_rights};
 use crate::dice::Dice;
 use std::collections::BTreeMap;
-use synod_state::governance::Rights;
+use synod_governance::Rights;
 
 /// How decisions are made, which also determines the format of the descriptor.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

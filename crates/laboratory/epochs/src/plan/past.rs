@@ -8,18 +8,26 @@ use super::descriptors::sign;
 use super::{ADMINISTRATOR, GUEST, Owner, PARTIES, PUPPET, Plan, ROGUE, SESSION, SUSPECT};
 use super::{alone, approve, client_id, draw_rights, number, register};
 use crate::dice::Dice;
-use crate::service::{ADD, COUNTERS, Counters, TIMERS, set_timer};
+use crate::service::counters::{TIMERS, set_timer};
+use crate::service::{self, COUNTERS, Machine, store};
 use bytes::Bytes;
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use synod_etcd::LeaseId;
+use synod_governance::{self as governance, Action, Rights, SystemAnswer, SystemOperation};
 use synod_kernel::change::{Endorsement, Successor, consent_statement};
 use synod_kernel::descriptor::{ClientEntry, Cluster, Descriptor, Draft, Grant, Origin, Registry, Rules, Succession};
+use synod_kernel::plain;
 use synod_kernel::signature::Author;
 use synod_kernel::{Batch, ClientId, Request, RequestId, Seq};
-use synod_state::governance::{self, Action, Rights, SystemAnswer, SystemOperation};
 use synod_state::map::Snapshot;
-use synod_state::{ReplyBody, Resolution, Service, Space, plain};
+use synod_state::{ReplyBody, Resolution, Service, Space};
+use synod_stores::name::Store;
+use synod_stores::restore::{Restored, restore};
 use synod_testkit::symbolic::Referee;
+
+/// The time of the lease that the old cluster has granted.
+pub(crate) const OLD_LEASE_SECONDS: i64 = 10;
 
 /// What a restored cluster starts from.
 #[derive(Debug)]
@@ -30,6 +38,8 @@ pub(crate) struct Past {
     pub(crate) holders: Vec<usize>,
     /// What the old cluster has counted.
     pub(crate) counters: [u64; COUNTERS as usize],
+    /// The lease to which it has attached the first counter.
+    pub(crate) lease: Option<LeaseId>,
     /// The client of one of its replicas, which has voted on every timer.
     pub(crate) voter: ClientId,
     /// The rights that it has given to clients, in their order. None is a revocation, also by the restore.
@@ -39,18 +49,23 @@ pub(crate) struct Past {
 /// The old cluster, as one service without replicas.
 struct Old {
     cluster: Arc<Cluster>,
-    service: Service<Counters>,
+    service: Service<Machine>,
     seq: Seq,
 }
 
 impl Past {
     pub(super) fn draw(plan: &Plan, dice: &mut Dice) -> Self {
         let cluster = Arc::new(sign(draft(plan)));
-        let service = Service::new(Arc::new(Counters::of(&cluster))).in_epoch(cluster.clone());
+        let service = Service::new(Arc::new(plan.service.machine(&cluster))).in_epoch(cluster.clone());
         let mut old = Old { cluster, service, seq: Seq::default() };
         let counters = std::array::from_fn(|_| dice.between(0, 3));
         for (counter, count) in (0..).zip(counters) {
-            (0..count).for_each(|_| drop(old.execute(client_id(ROGUE), vec![ADD, counter].into())));
+            (1..=count).for_each(|number| drop(old.execute(client_id(ROGUE), plan.service.write(counter, number))));
+        }
+        let lease = plan.service.has_leases(plan.shapes[0].service).then_some(LeaseId::new(1));
+        if let Some(lease) = lease {
+            old.execute(client_id(ROGUE), store::grant(lease, OLD_LEASE_SECONDS));
+            old.execute(client_id(ROGUE), store::write_with_lease(0, counters[0], lease));
         }
         let mut grants = old.administer(dice);
         match dice.below(3) {
@@ -71,24 +86,29 @@ impl Past {
                 kept.insert(client_id(client));
             }
         }
-        let mut map = governance::restored(&old.cluster, &old.service.seal(), &kept);
-        // A transfer of the first state has to take several chunks.
-        (0..20).for_each(|number| Space::new(&mut map).set(&[COUNTERS, number], &[number; 256]));
-        let voter = ClientId::new(Owner::Clock(plan.hosts, 0).public());
-        (0..TIMERS).for_each(|timer| set_timer(&mut Space::new(&mut map), timer, 0, &[voter]));
-        let seq = dice.pick(&[Seq::new(1), Seq::new((1 << 32) - 5), Seq::new(3_000_000_000_007), Origin::SEQ_MAX]);
+        let now = dice.pick(&[1, (1 << 32) - 5, 3_000_000_000_007, Origin::SEQ_MAX.get()]);
+        let store = Store::of_service(old.cluster.service()).filter(|_| plan.service == service::Service::Store);
+        let restored = restore(&old.cluster, Seq::default(), &old.service.seal(), &kept, store, now);
+        let Restored { seq, state, .. } = restored.expect("it is the state of that store");
+        let (mut map, voter) = (state.to_map(), ClientId::new(Owner::Clock(plan.hosts, 0).public()));
+        if store.is_none() {
+            // A transfer of the first state has to take several chunks.
+            (0..20).for_each(|number| Space::new(&mut map).set(&[COUNTERS, number], &[number; 256]));
+            (0..TIMERS).for_each(|timer| set_timer(&mut Space::new(&mut map), timer, 0, &[voter]));
+        }
         let mut holders: Vec<usize> = plan.shapes[0].members.iter().map(|member| member.host).collect();
         let correct: Vec<usize> = holders.iter().copied().filter(|host| !plan.liars.contains(host)).collect();
         let certain = dice.pick(&correct);
         holders.retain(|host| *host == certain || dice.percent(25));
-        Self { origin: Origin { seq, state: map.root() }, state: map.seal(), holders, counters, voter, grants }
+        Self { origin: Origin { seq, state: map.root() }, state: map.seal(), holders, counters, lease, voter, grants }
     }
 }
 
 /// The first descriptor of the old cluster, which has the first members of the new one in all its epochs.
 fn draft(plan: &Plan) -> Draft {
     let mut draft = plan.draft(0, None);
-    draft.descriptor.clients = vec![plan.entry(ROGUE), plan.entry(SUSPECT)];
+    draft.descriptor.clients.retain(|client| client.name.starts_with("replica-"));
+    draft.descriptor.clients.extend([plan.entry(ROGUE), plan.entry(SUSPECT)]);
     let governance = draft.descriptor.governance.as_mut().expect("a draft has it");
     (governance.administrators, governance.rules) = (vec![client_id(ROGUE)], None);
     draft
@@ -134,24 +154,24 @@ impl Old {
 
     /// Adopts joint governance with all clients. An operator whose name the new cluster has too proposes and suspends.
     fn govern_jointly(&mut self, plan: &Plan) {
-        let (mut descriptor, new) = (self.cluster.contents().clone(), plan.draft(0, None).descriptor);
+        let mut descriptor = self.cluster.contents().clone();
         let voters = descriptor
             .operators
             .iter()
             .zip(PARTIES..)
             .map(|(operator, number)| ClientEntry { name: operator.name.clone(), ..plan.entry(number) });
         let voters: Vec<ClientEntry> = voters.collect();
-        let served = governance::clients(&self.cluster, self.service.seal().map()).into_iter();
+        let served =
+            governance::clients(&self.cluster, self.service.seal().map()).into_iter().filter(|it| !it.is_replica);
         let grants = served.map(|it| Grant { client: it.entry(), rights: Rights { administer: false, ..it.rights } });
         let governance = descriptor.governance.as_mut().expect("a draft has it");
         governance.rules = Some(Rules { is_joint: true, registry: Some(Registry { grants: grants.collect() }) });
         governance.administrators = voters.iter().map(|voter| ClientId::new(voter.key)).collect();
-        let clocks = new.clients.into_iter().filter(|client| client.name.starts_with("replica-"));
-        descriptor.clients.extend(voters.into_iter().chain(clocks));
+        descriptor.clients.extend(voters);
         self.change(descriptor);
         let position = plan.shapes[0].government.position(ADMINISTRATOR).unwrap_or_default();
         let (voter, epoch) = (client_id(PARTIES + usize::from(position)), self.cluster.epoch());
-        let action = Action::Execute { operations: vec![vec![ADD, 0].into()] };
+        let action = Action::Execute { operations: vec![plan.service.write(0, 1)] };
         self.execute(voter, SystemOperation::Propose { epoch, action, expires_ms: u64::MAX }.encoded());
         assert_eq!(self.service.records().proposals().count(), 1, "the old cluster does what is planned");
         self.execute(voter, SystemOperation::Suspend { client: client_id(SUSPECT) }.encoded());
@@ -166,7 +186,8 @@ impl Old {
             expires_ms: u64::MAX,
             last_seq: Seq::new(u64::MAX),
         });
-        let successor = approve(self.cluster.contents(), Draft { descriptor, service: None });
+        let successor =
+            approve(self.cluster.contents(), Draft { descriptor, service: self.cluster.service().cloned() });
         self.govern(&SystemOperation::Announce(Box::new(successor.clone())));
         successor
     }

@@ -6,12 +6,11 @@
 use super::{End, World, epoch_of};
 use crate::checker::{Verdict, ensure};
 use crate::plan::WORKER;
-use crate::service::Counters;
 use bytes::Bytes;
 use std::collections::BTreeMap;
+use synod_governance::SystemOperation;
+use synod_handover::{Question, StateCertificate, Voucher};
 use synod_kernel::{ClientId, Seq};
-use synod_state::governance::SystemOperation;
-use synod_state::handover::{Question, StateCertificate, Voucher};
 use synod_state::map::Snapshot;
 
 /// What the worker has done about backups.
@@ -143,9 +142,10 @@ impl World {
         states: &BTreeMap<Seq, Snapshot>,
     ) -> Verdict {
         let machine = &self.hosts[host];
-        let (epoch, service) = (epoch_of(&machine.chain), Counters::of(machine.chain.current()));
+        let (epoch, cluster) = (epoch_of(&machine.chain), machine.chain.current());
         for Voucher { name, .. } in vouchers {
-            let counters = states.get(&name.seq).filter(|it| it.root() == name.root).map(|it| service.all(it));
+            let state = states.get(&name.seq).filter(|it| it.root() == name.root);
+            let counters = state.and_then(|state| self.plan.service.all(cluster, state));
             self.checker.vouches(host, epoch, *name, counters)?;
         }
         if machine.process.as_ref().is_some_and(|it| it.coordinator.situation().is_urgent && it.running.is_some()) {

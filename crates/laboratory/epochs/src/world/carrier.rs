@@ -5,8 +5,11 @@
 
 use super::{End, World};
 use crate::checker::Proposal;
-use crate::plan::{ADMINISTRATOR, COLLEAGUES, Form, Owner, PUPPET, TRAITOR, approve, client_id, operator_name};
-use crate::service::{self, BROKEN};
+use crate::plan::{
+    ADMINISTRATOR, COLLEAGUES, Form, Member, Owner, PUPPET, ROGUE, TRAITOR, approve, client_id, operator_name,
+};
+use crate::service::Service;
+use crate::service::counters::{self, BROKEN};
 use synod_kernel::Seq;
 use synod_kernel::change::{Endorsement, Successor};
 use synod_kernel::descriptor::{ClientEntry, Descriptor, Draft, Grant, Rights, Succession};
@@ -20,6 +23,9 @@ enum Flaw {
     Rival,
     LastSeqIsNear,
     ExpiredByClock,
+    /// It has expired too, and names a newcomer of a later change, which fetches a state that will be outdated.
+    NewcomerIsEarly,
+    /// A store has no migration to its service at all.
     MigrationPanics,
     ApprovalMissing,
     ApprovalRepeated,
@@ -40,14 +46,16 @@ enum Flaw {
 impl Flaw {
     /// Whether the replicas may announce such a successor.
     fn is_lawful(self) -> bool {
-        use Flaw::{ExpiredByClock, KeyExchanged, KeyReturns, LastSeqIsNear, MigrationPanics, None, Rival};
-        matches!(self, None | Rival | LastSeqIsNear | ExpiredByClock | MigrationPanics | KeyExchanged | KeyReturns)
+        use Flaw::{ExpiredByClock, KeyExchanged, KeyReturns, LastSeqIsNear, MigrationPanics, NewcomerIsEarly};
+        matches!(self, Self::None | Self::Rival | LastSeqIsNear | ExpiredByClock | NewcomerIsEarly)
+            || matches!(self, MigrationPanics | KeyExchanged | KeyReturns)
     }
 
     fn name(self) -> &'static str {
         match self {
             Self::None | Self::Rival => "successors proposed",
             Self::LastSeqIsNear | Self::ExpiredByClock => "successors that expire",
+            Self::NewcomerIsEarly => "successors with a newcomer of a later change",
             Self::MigrationPanics => "successors whose migration panics",
             Self::ApprovalMissing | Self::ApprovalRepeated | Self::ApprovalForged => "successors with false approvals",
             Self::ApprovalsReplayed => "successors with replayed approvals",
@@ -70,7 +78,7 @@ impl World {
             cluster: predecessor.scope().domain.cluster,
             predecessor: predecessor.digest(),
             proposed_ms: if flaw == Flaw::None { u64::MAX } else { self.ticket() },
-            expires_ms: if flaw == Flaw::ExpiredByClock { 0 } else { u64::MAX },
+            expires_ms: if matches!(flaw, Flaw::ExpiredByClock | Flaw::NewcomerIsEarly) { 0 } else { u64::MAX },
             last_seq: if flaw == Flaw::LastSeqIsNear { self.checker.last().plus(4) } else { Seq::new(u64::MAX) },
         };
         let mut draft = self.plan.draft(epoch + 1, Some(succession));
@@ -100,7 +108,8 @@ impl World {
             (Flaw::Rival, 3),
             (Flaw::LastSeqIsNear, 2),
             (Flaw::ExpiredByClock, 1),
-            (Flaw::MigrationPanics, 4),
+            (Flaw::NewcomerIsEarly, 10 * usize::from(self.later_newcomer(epoch).is_some())),
+            (Flaw::MigrationPanics, if self.plan.service == Service::Counters { 10 } else { 1 }),
             (Flaw::ApprovalMissing, 1),
             (Flaw::ApprovalRepeated, 1),
             (Flaw::ApprovalForged, 1),
@@ -119,7 +128,11 @@ impl World {
     fn before_approval(&mut self, flaw: Flaw, epoch: usize, Draft { descriptor, service }: &mut Draft) {
         let governance = descriptor.governance.as_mut().expect("a successor has it");
         if flaw == Flaw::MigrationPanics {
-            *service = service::name(BROKEN);
+            *service = counters::name(BROKEN);
+        } else if let Some(member) = self.later_newcomer(epoch).filter(|_| flaw == Flaw::NewcomerIsEarly) {
+            descriptor.clients.push(member.clock_entry(descriptor.replicas.len()));
+            descriptor.replicas.push(member.entry(descriptor.replicas[0].operator));
+            self.start_newcomer(member.host, ROGUE);
         } else if flaw == Flaw::RegistryDropped {
             governance.rules.iter_mut().for_each(|rules| rules.registry = None);
         } else if flaw == Flaw::RulesDropped {
@@ -187,6 +200,12 @@ impl World {
             2 => drop(descriptor.clients.remove(client)),
             _ => descriptor.replicas[position].transport_key = key,
         }
+    }
+
+    /// A correct host that joins with the change after the next.
+    fn later_newcomer(&self, epoch: usize) -> Option<Member> {
+        let members = self.plan.shapes.get(epoch + 2)?.members.iter().copied();
+        members.filter(|it| self.is_correct(it.host)).find(|it| self.plan.seat(epoch + 1, it.host).is_none())
     }
 
     /// A client with the keys of the client of a replica that has left before this epoch.

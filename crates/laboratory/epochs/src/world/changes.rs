@@ -5,14 +5,14 @@
 
 use super::{End, Event, MILLISECOND, World, epoch_of};
 use crate::checker::Verdict;
-use crate::plan::{ADMINISTRATOR, CHANGES, GUEST, SUSPECT, WORKER, alone, client_id, draw_rights, register};
+use crate::plan::{ADMINISTRATOR, CHANGES, GUEST, ROGUE, SUSPECT, WORKER, alone, client_id, draw_rights, register};
 use bytes::Bytes;
 use std::collections::BTreeMap;
 use std::fmt;
+use synod_governance::{Action, Denial, SystemAnswer, SystemOperation};
+use synod_handover::Question;
 use synod_kernel::Signature;
 use synod_kernel::change::{Endorsement, Successor, consent_statement, has_signed};
-use synod_state::governance::{Action, Denial, SystemAnswer, SystemOperation};
-use synod_state::handover::Question;
 
 /// The pause between two requests for consent.
 const CONSENT_PAUSE: u64 = 250 * MILLISECOND;
@@ -77,7 +77,10 @@ impl World {
             };
             return operation.map_or(Ok(()), |operation| self.submit(client, operation.encoded()));
         }
-        if !has_attempt && epoch < CHANGES && self.dice.percent(if is_rogue { 30 } else { 25 }) {
+        // The administrator's change supersedes the rogue's, so that one gets some time to collect consents.
+        let has_rival = self.users[ROGUE].campaign.attempt.as_ref().is_some_and(|attempt| attempt.is_announced);
+        let eagerness = if has_rival && !is_rogue && !self.is_healed() { 8 } else { 30 };
+        if !has_attempt && epoch < CHANGES && self.dice.percent(eagerness) {
             self.propose(client, epoch);
         }
         let Some(operation) = self.next_operation(client) else { return Ok(()) };
@@ -112,16 +115,21 @@ impl World {
         for (_, member) in self.plan.newcomers(epoch).collect::<Vec<_>>() {
             self.hosts[member.host].rotations = member.rotations;
             let keys = self.keys(member.host);
-            let machine = &mut self.hosts[member.host];
-            if let Some(process) = &mut machine.process {
+            if let Some(process) = &mut self.hosts[member.host].process {
                 process.coordinator.use_keys(keys);
             } else if member.rotations == 0 {
-                // Some newcomers get only the first descriptor.
-                if self.dice.percent(70) {
-                    machine.chain = self.users[client].chain.clone();
-                }
-                self.after(0, Event::Boot(member.host));
+                self.start_newcomer(member.host, client);
             }
+        }
+    }
+
+    /// An operator starts a host for the first time, mostly with the chain of this client.
+    pub(super) fn start_newcomer(&mut self, host: usize, client: usize) {
+        if !std::mem::replace(&mut self.hosts[host].has_started, true) {
+            if self.dice.percent(70) {
+                self.hosts[host].chain = self.users[client].chain.clone();
+            }
+            self.after(0, Event::Boot(host));
         }
     }
 

@@ -5,19 +5,20 @@ use super::reads::Read;
 use super::{End, Event, Frame, MILLISECOND, World, epoch_of};
 use crate::checker::{Rule, Verdict, ensure};
 use crate::instance::receive;
-use crate::plan::{CHANGES, GUEST, ROGUE, SESSION, SUSPECT, WORKER};
-use crate::service::{ADD, GET};
+use crate::plan::{CHANGES, CLIENTS, GUEST, ROGUE, SUSPECT, WORKER};
+use crate::service::store::draw_lease_operation;
 use bytes::Bytes;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
+use synod_client_logic::{Client, ClientEffect, ClientInput, ClientTimer, Destination, Outcome, Ticket, Timeouts};
+use synod_handover::{Answer, Question};
 use synod_kernel::change::{Chain, Link};
+use synod_kernel::plain;
 use synod_kernel::signature::Author;
-use synod_kernel::{Encode, ReplicaId};
-use synod_state::client::{Client, ClientEffect, ClientInput, ClientTimer, Destination, Outcome, Ticket, Timeouts};
-use synod_state::handover::{Answer, Question};
-use synod_state::{Refusal, plain};
+use synod_kernel::{ClientId, Encode, ReplicaId, SessionId};
+use synod_state::Refusal;
 use synod_testkit::symbolic::Referee;
 
 /// The pause between two surveys of a client, at least.
@@ -25,9 +26,10 @@ const SURVEY_PAUSE: u64 = 30 * MILLISECOND;
 
 /// A client.
 pub(super) struct User {
+    pub(super) id: ClientId,
     pub(super) chain: Chain,
     logic: Client,
-    /// The operation of each request that has not ended, and the epoch in which it was submitted.
+    /// The first operation of each request that has not ended, and the epoch in which it was submitted.
     pub(super) pending: BTreeMap<Ticket, (Bytes, usize)>,
     timers: BTreeMap<ClientTimer, u64>,
     pub(super) read: Option<Read>,
@@ -38,13 +40,13 @@ pub(super) struct User {
 }
 
 impl User {
-    pub(super) fn new(client: usize, chain: Chain, referee: &Referee) -> Self {
-        let signer = Arc::new(referee.signer(Author::Client(crate::plan::client_id(client))));
+    pub(super) fn new(id: ClientId, session: SessionId, chain: Chain, referee: &Referee) -> Self {
+        let signer = Arc::new(referee.signer(Author::Client(id)));
         let [widen, result, widest, deadline] = [100, 50, 800, 3_000].map(Duration::from_millis);
         let timeouts = Timeouts { widen, result, widest, deadline };
-        let logic = Client::new(*chain.current().scope(), signer, SESSION, timeouts);
+        let logic = Client::new(*chain.current().scope(), signer, session, timeouts);
         let (pending, timers, campaign) = Default::default();
-        Self { chain, logic, pending, timers, read: None, campaign, surveys_from: 0, has_sent_last: false }
+        Self { id, chain, logic, pending, timers, read: None, campaign, surveys_from: 0, has_sent_last: false }
     }
 
     pub(super) fn is_finished(&self) -> bool {
@@ -107,20 +109,27 @@ impl World {
     }
 
     fn submit_load(&mut self, client: usize) -> Verdict {
-        let operation = vec![self.dice.pick(&[ADD, ADD, ADD, GET]), self.draw_counter()];
+        let (service, counter) = (self.plan.service, self.draw_counter());
+        let has_leases = service.has_leases(self.plan.shapes[epoch_of(&self.users[client].chain)].service);
+        let operation = match self.dice.below(8) {
+            0 | 1 => service.read(counter),
+            2..=5 if has_leases => draw_lease_operation(counter, &mut self.dice),
+            _ => self.draw_write(),
+        };
         // Speculative requests also go to epochs that do not speculate, as those do that are sent across a switch.
         let patience = self.dice.percent(60).then_some(Duration::from_millis(50));
-        self.submit_with(client, operation.into(), patience)
+        self.submit_with(client, vec![operation], patience)
     }
 
     pub(super) fn submit(&mut self, client: usize, operation: Bytes) -> Verdict {
-        self.submit_with(client, operation, None)
+        self.submit_with(client, vec![operation], None)
     }
 
-    fn submit_with(&mut self, client: usize, operation: Bytes, patience: Option<Duration>) -> Verdict {
+    pub(super) fn submit_with(&mut self, client: usize, operations: Vec<Bytes>, patience: Option<Duration>) -> Verdict {
         let (user, mut effects) = (&mut self.users[client], Vec::new());
         let destination = self.dice.pick(&[Destination::Primary, Destination::All]);
-        if let Ok(ticket) = user.logic.submit_with(vec![operation.clone()], destination, patience, &mut effects) {
+        let operation = operations[0].clone();
+        if let Ok(ticket) = user.logic.submit_with(operations, destination, patience, &mut effects) {
             user.pending.insert(ticket, (operation, epoch_of(&user.chain)));
         }
         self.act(client, effects)
@@ -154,7 +163,7 @@ impl World {
                 )
                 | Err(_) => {}
             },
-            _ if epoch > own => self.survey(client),
+            _ if epoch > own && client < CLIENTS => self.survey(client),
             (Frame::Reply(bytes), Some(from)) => {
                 if let Some(reply) = receive(bytes, self.users[client].chain.current().scope(), &self.referee) {
                     return self.feed(client, ClientInput::Reply { from, reply });
@@ -196,6 +205,9 @@ impl World {
     }
 
     fn feed(&mut self, client: usize, input: ClientInput) -> Verdict {
+        if client >= CLIENTS && self.clock_of(client - CLIENTS).is_none() {
+            return Ok(());
+        }
         let mut effects = Vec::new();
         self.users[client].logic.step(input, &mut effects);
         self.act(client, effects)
@@ -205,8 +217,9 @@ impl World {
         for effect in effects {
             match effect {
                 ClientEffect::Send { to, request, .. } => {
-                    let member = (epoch_of(&self.users[client].chain), to.index());
-                    self.send_to_member(End::Client(client), member, Frame::Request(request.to_bytes().into()));
+                    let epoch = epoch_of(&self.users[client].chain);
+                    let frame = Frame::Request(self.users[client].id, request.to_bytes().into());
+                    self.send_to_member(End::Client(client), epoch, to.index(), frame);
                 }
                 ClientEffect::Arm { timer, after } => {
                     let ticket = self.ticket();
@@ -231,6 +244,9 @@ impl World {
             return self.act(client, effects);
         }
         let Some((operation, submitted_in)) = user.pending.remove(&ticket) else { return Ok(()) };
+        if let Some(host) = client.checked_sub(CLIENTS) {
+            return self.on_clock_outcome(host, outcome);
+        }
         match outcome {
             Outcome::Committed { seq, results, certificate } if certificate.signers().len() == 0 => {
                 self.count("requests acknowledged speculatively");

@@ -1,16 +1,17 @@
 //! The clocks: the clients with which replicas vote on timers. They vote at random, so that votes wait at each switch.
 //!
 //! A correct replica votes with its key of the epoch that it runs, and says when a ballot has expired. A liar also uses
-//! its keys of earlier and later epochs, tries to write and to govern with them, and lies about the time. No clock
-//! waits for an answer, because the model checks every outcome.
+//! its keys of earlier and later epochs, tries to write and to govern with them, and lies about the time. Nobody
+//! here waits for an answer, because the model checks every outcome. Correct replicas vote on leases in `leases`.
 
 use super::{End, Event, Frame, MILLISECOND, World, epoch_of};
 use crate::plan::CHANGES;
-use crate::service::{ADD, TIMERS, vote};
+use crate::service::Service;
+use crate::service::counters::{TIMERS, vote};
 use bytes::Bytes;
+use synod_governance::SystemOperation;
 use synod_kernel::signature::Author;
 use synod_kernel::{ClientId, Encode, Request, RequestId, SessionId};
-use synod_state::governance::SystemOperation;
 
 /// Requests in a session of a client that waits for no answers. They fit into its window, however many get lost.
 const SESSION_REQUESTS: u64 = 48;
@@ -36,14 +37,22 @@ impl World {
         let is_joint = self.plan.shapes[epoch].government.is_joint();
         let operation = match self.dice.below(8) {
             _ if self.is_correct(host) => None,
-            0 | 1 => Some(vec![ADD, self.draw_counter()].into()),
+            0 | 1 => Some(self.draw_write()),
             2..=4 if is_joint => Some(SystemOperation::Expire { now_ms: u64::MAX }.encoded()),
             5 if is_joint => Some(self.draw_intrigue().encoded()),
             _ => None,
         };
-        let operation = operation.unwrap_or_else(|| vote(timer, self.checker.model.timers.renewal(timer)));
-        let frame = self.sign(member.clock(), operation);
-        self.post(host, epoch, &frame);
+        let model = &self.checker.model;
+        let operations = match (operation, self.plan.service) {
+            (Some(operation), _) => vec![operation],
+            (None, Service::Counters) => vec![vote(timer, model.timers.renewal(timer))],
+            (None, Service::Store) if self.is_correct(host) => Vec::new(),
+            (None, Service::Store) => model.data.leases.votes().iter().map(|it| it.to_bytes().into()).collect(),
+        };
+        for operation in operations {
+            let frame = self.sign(member.clock(), operation);
+            self.post(host, epoch, &frame);
+        }
     }
 
     /// Some of the correct replicas look whether their state has a ballot whose time has come, and say so.
@@ -67,13 +76,21 @@ impl World {
         let (session, id) = (SessionId::new(1 + sent / SESSION_REQUESTS), RequestId::new(1 + sent % SESSION_REQUESTS));
         let signer = self.referee.signer(Author::Client(client));
         let request = Request::sign(session, id, vec![operation], &self.longest.current().scope().domain, &signer);
-        Frame::Posted(client, request.expect("one short operation").to_bytes().into())
+        Frame::Request(client, request.expect("one short operation").to_bytes().into())
+    }
+
+    /// A session in which no such request of a client was signed, or will be.
+    pub(super) fn new_session(&mut self, client: ClientId) -> SessionId {
+        let sent = self.posted.entry(client).or_default();
+        let session = *sent / SESSION_REQUESTS + 2;
+        *sent = session * SESSION_REQUESTS - 1;
+        SessionId::new(session)
     }
 
     /// Sends such a request from a host to all members of an epoch.
     pub(super) fn post(&mut self, host: usize, epoch: usize, frame: &Frame) {
         for position in 0..self.plan.shapes[epoch].members.len() {
-            self.send_to_member(End::Host(host), (epoch, position), frame.clone());
+            self.send_to_member(End::Host(host), epoch, position, frame.clone());
         }
     }
 }

@@ -2,15 +2,17 @@
 
 use super::host::Process;
 use super::{Chore, End, Event, Frame, World, epoch_of};
-use crate::checker::{Verdict, ensure};
+use crate::checker::{Verdict, ensure, of_vows};
 use crate::instance::{Output, Stimulus, receive};
-use crate::plan::{CLIENTS, client_id};
 use bytes::Bytes;
 use std::time::Duration;
 use synod_kernel::gate::LogCommand;
 use synod_kernel::process::Memory;
 use synod_kernel::{Address, Completion, Encode, ReplicaId, Request, Target, Task};
+use synod_sim::checkers::Vows;
 use synod_storage::Performed;
+use synod_storage::log::{Log, LogError};
+use synod_testkit::disk::MemoryDisk;
 
 /// How long a task takes, at most, in microseconds.
 const TASK_MAX: u64 = 300;
@@ -39,11 +41,8 @@ impl World {
                 ensure!(is_taken || !self.is_correct(peer), Assertions, "host {host} refuses a message of host {peer}");
                 Ok(())
             }
-            (Frame::Request(bytes), End::Client(client), _) => {
-                self.on_request(host, Address::Client(client_id(client)), bytes)
-            }
-            (Frame::Request(bytes), _, Some(peer)) => self.on_request(host, Address::Replica(peer), bytes),
-            (Frame::Posted(client, bytes), ..) => self.on_request(host, Address::Client(client), bytes),
+            (Frame::Request(client, bytes), ..) => self.on_request(host, Address::Client(client), bytes),
+            (Frame::Forwarded(bytes), _, Some(peer)) => self.on_request(host, Address::Replica(peer), bytes),
             (Frame::Query(bytes), End::Client(client), _) => self.on_query(host, client, bytes),
             _ => Ok(()),
         }
@@ -92,8 +91,9 @@ impl World {
     }
 
     fn perform(&mut self, host: usize, epoch: usize, output: Output) -> Verdict {
-        let from = End::Host(host);
+        let (from, is_correct) = (End::Host(host), self.is_correct(host));
         let Some(running) = self.hosts[host].running_mut() else { return Ok(()) };
+        let (id, vows) = (running.id, &mut self.checker.vows[epoch]);
         match output {
             Output::Marker(memory) => {
                 self.hosts[host].memory = memory;
@@ -103,10 +103,7 @@ impl World {
             }
             Output::Begun => self.hosts[host].process.iter_mut().for_each(|process| process.coordinator.witness()),
             Output::Log(command) => {
-                let written = match command {
-                    LogCommand::Append(record) => running.log.append(&record),
-                    LogCommand::Replace(records) => running.log.sync().and_then(|_| running.log.replace_all(&records)),
-                };
+                let written = write_log(&mut running.log, vows, id, &command);
                 if let Err(error) = written {
                     return self.on_disk_error(host, &error);
                 }
@@ -115,8 +112,8 @@ impl World {
                 }
             }
             Output::Send { to, bytes, vow } => {
-                if let Some((question, answer)) = vow.filter(|_| self.is_correct(host)) {
-                    self.checker.vows(host, epoch, question, answer)?;
+                if let Some((promise, record)) = vow.filter(|_| is_correct) {
+                    of_vows(vows.sent_promise(id, promise, &promise, &record), epoch)?;
                 }
                 for position in 0..self.plan.shapes[epoch].members.len() {
                     let is_meant = match to {
@@ -124,15 +121,15 @@ impl World {
                         Target::Others => self.plan.shapes[epoch].members[position].host != host,
                     };
                     if is_meant {
-                        self.send_to_member(from, (epoch, position), Frame::Message(bytes.clone()));
+                        self.send_to_member(from, epoch, position, Frame::Message(bytes.clone()));
                     }
                 }
             }
             Output::Forward { to, request } => {
-                self.send_to_member(from, (epoch, to.index()), Frame::Request(request.to_bytes().into()));
+                self.send_to_member(from, epoch, to.index(), Frame::Forwarded(request.to_bytes().into()));
             }
             Output::Reply { to, reply } => {
-                if let Some(client) = (0..CLIENTS).find(|client| client_id(*client) == to) {
+                if let Some(client) = self.users.iter().position(|user| user.id == to) {
                     self.send(from, End::Client(client), epoch, Frame::Reply(reply.to_bytes().into()));
                 }
             }
@@ -174,6 +171,7 @@ impl World {
         if let Err(error) = running.log.sync() {
             return self.on_disk_error(host, &error);
         }
+        self.checker.vows[running.epoch].synced(running.id);
         let durable = running.instance.commanded();
         (running.durable, running.is_syncing) = (durable, false);
         self.confirm(host)?;
@@ -186,7 +184,7 @@ impl World {
         let Some(running) = self.hosts[host].running_mut() else { return Ok(()) };
         let count = running.tentative.iter().take_while(|(position, ..)| *position <= running.durable).count();
         for (_, seq, batch, outcomes) in running.tentative.drain(..count).filter(|_| is_correct) {
-            self.checker.executed(&self.plan, running.epoch, seq, &batch, outcomes)?;
+            self.checker.executed(&self.plan, self.now, running.epoch, seq, &batch, outcomes)?;
         }
         Ok(())
     }
@@ -269,5 +267,21 @@ impl World {
             self.count("states installed by a protocol");
         }
         self.step(host, Stimulus::Done(completion, closed))
+    }
+}
+
+/// Carries out a command to the log, and tells the checker of vows.
+fn write_log(log: &mut Log<MemoryDisk>, vows: &mut Vows, id: ReplicaId, command: &LogCommand) -> Result<(), LogError> {
+    match command {
+        LogCommand::Append(record) => {
+            vows.written(id, record);
+            log.append(record).map(drop)
+        }
+        LogCommand::Replace(records) => {
+            log.sync()?;
+            vows.synced(id);
+            vows.replacing(id, records.iter().map(Vec::as_slice));
+            log.replace_all(records).map(|_| vows.replaced(id))
+        }
     }
 }

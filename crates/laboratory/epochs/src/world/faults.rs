@@ -1,59 +1,75 @@
-//! The faults of a run: loss, delay, partitions, crashes, lost logs, and long sleeps. All end when the world heals.
+//! The faults of a run: those of the network, crashes, lost logs, and long sleeps. All end when the world heals.
 
 use super::{End, Event, MILLISECOND, SECOND, World, epoch_of};
 use crate::checker::Verdict;
 use crate::dice::Dice;
 use crate::plan::{CLIENTS, ROGUE};
-use std::collections::{BTreeMap, BTreeSet};
-use synod_storage::MemoryDisk;
+use synod_kernel::ReplicaId;
+use synod_sim::network::Network;
+use synod_sim::{Counters, options};
+use synod_testkit::disk::MemoryDisk;
 
 /// How bad the network and the machines are in a run.
 pub(super) struct Weather {
     pub(super) heals_at: u64,
-    /// The percentage of frames that are lost, and of those that are very late.
-    loss: usize,
-    delay_max: u64,
+    /// Its endpoints are the clients, and then the hosts.
+    pub(super) network: Network,
+    pub(super) counters: Counters,
     pub(super) sync_max: u64,
     pub(super) save_max: u64,
     /// The mean time between two faults.
     pause: u64,
     /// Whether replicas take requests of any key, as they do when their directories lag behind the state.
     pub(super) admits_any_key: bool,
-    /// Who reaches nobody, and until when.
-    isolated: BTreeMap<End, u64>,
-    /// One side of a partition, and when it ends.
-    partition: (BTreeSet<End>, u64),
+}
+
+impl End {
+    /// Its endpoint in the network. The client of a clock has that of its host.
+    fn endpoint(self) -> usize {
+        match self {
+            Self::Host(host) => CLIENTS + host,
+            Self::Client(client) => client,
+        }
+    }
 }
 
 impl Weather {
-    pub(super) fn draw(dice: &mut Dice) -> Self {
+    pub(super) fn draw(hosts: usize, dice: &mut Dice) -> Self {
+        let permille = dice.pick(&[0, 0, 10, 50]);
+        let rates = options::Network {
+            loss: permille,
+            duplicate: permille,
+            delay_min: 50,
+            delay_max: dice.pick(&[1, 3, 10]) * MILLISECOND,
+            spike: permille,
+            spike_max: 400 * MILLISECOND,
+        };
         Self {
             heals_at: dice.between(2 * SECOND, 7 * SECOND),
-            loss: dice.pick(&[0, 0, 1, 5]),
-            delay_max: dice.pick(&[1, 3, 10]) * MILLISECOND,
+            network: Network::new(rates, CLIENTS + hosts - 1),
+            counters: Counters::default(),
             sync_max: dice.pick(&[1, 3, 10]) * MILLISECOND,
             save_max: dice.pick(&[1, 10, 50]) * MILLISECOND,
             pause: dice.pick(&[200, 500, 1500]) * MILLISECOND,
             admits_any_key: dice.percent(30),
-            isolated: BTreeMap::new(),
-            partition: (BTreeSet::new(), 0),
         }
     }
 
-    pub(super) fn is_cut(&self, now: u64, (from, to): (End, End)) -> bool {
-        let (side, until) = &self.partition;
-        let is_isolated = |end| self.isolated.get(&end).is_some_and(|until| now < *until);
-        let is_parted = now < *until && side.contains(&from) != side.contains(&to);
-        now < self.heals_at && (is_parted || is_isolated(from) || is_isolated(to))
+    /// Whether two ends cannot keep a connection.
+    pub(super) fn is_cut(&self, now: u64, one: End, other: End) -> bool {
+        let (one, other) = (one.endpoint(), other.endpoint());
+        self.network.is_cut(now, one, other) || self.network.is_cut(now, other, one)
     }
 
-    /// How long a frame takes. None if it is lost.
-    pub(super) fn delay(&self, now: u64, link: (End, End), dice: &mut Dice) -> Option<u64> {
-        if now >= self.heals_at {
-            return Some(dice.between(50, MILLISECOND));
-        }
-        let most = if dice.percent(self.loss) { 400 * MILLISECOND } else { self.delay_max };
-        (!self.is_cut(now, link) && !dice.percent(self.loss)).then(|| dice.between(50, most))
+    /// When the copies of a frame arrive.
+    pub(super) fn arrivals(
+        &mut self,
+        now: u64,
+        from: End,
+        to: End,
+        dice: &mut Dice,
+    ) -> impl Iterator<Item = u64> + use<> {
+        self.network.arrivals(now, from.endpoint(), to.endpoint(), &mut self.counters, dice.chooser())
     }
 }
 
@@ -64,13 +80,11 @@ impl World {
         }
         let (host, until) = (self.dice.below(self.hosts.len()), self.now + self.dice.between(0, SECOND));
         match self.dice.below(10) {
-            0 => {
-                let ends = (0..self.hosts.len()).map(End::Host).chain((0..CLIENTS).map(End::Client));
-                let side: BTreeSet<End> = ends.filter(|_| self.dice.percent(35)).collect();
-                self.note(End::Host(host), "partitions", format_args!("{side:?}"));
-                self.weather.partition = (side, until);
+            0 | 1 => {
+                let how = self.weather.network.partition(until, &mut self.weather.counters, self.dice.chooser());
+                self.note(End::Host(host), "partitions", format_args!("{how} until {} ms", until / MILLISECOND));
             }
-            1 | 2 => self.isolate(End::Host(host), until),
+            2 => self.isolate(End::Host(host), until),
             3 => {
                 let client = End::Client(ROGUE + self.dice.below(CLIENTS - ROGUE));
                 let sleeper = self.dice.pick(&[End::Host(host), client, client]);
@@ -94,7 +108,7 @@ impl World {
 
     fn isolate(&mut self, who: End, until: u64) {
         self.note(who, "isolations", format_args!("until {} ms", until / MILLISECOND));
-        self.weather.isolated.insert(who, until);
+        self.weather.network.part(until, |endpoint| Some((endpoint == who.endpoint()).into()));
     }
 
     /// Plans the crash of a correct replica: after a few more effects, or in the middle of a write to its disk.
@@ -132,6 +146,9 @@ impl World {
             self.hosts[host].entered = None;
         } else if self.plan.forgetful == Some(host) && !self.is_healed() && self.dice.percent(50) {
             self.hosts[host].lose_log();
+            for (epoch, vows) in self.checker.vows.iter_mut().enumerate() {
+                self.plan.seat(epoch, host).iter().for_each(|(position, _)| vows.forgot(ReplicaId::new(*position)));
+            }
             self.note(End::Host(host), "lost logs", "");
             if self.dice.percent(40) {
                 self.hosts[host].disk = MemoryDisk::new();

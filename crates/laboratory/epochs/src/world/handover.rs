@@ -4,16 +4,15 @@ use super::host::{CHUNK_BYTES, Process};
 use super::{Chore, End, Event, Frame, MILLISECOND, World, epoch_of};
 use crate::checker::{Verdict, Violation, ensure};
 use crate::plan::Owner;
-use crate::service::Counters;
 use bytes::Bytes;
 use std::time::Duration;
 use synod_driver::{Asker, Role, Round};
+use synod_handover::{Answer, Consent, Objection, Question};
 use synod_kernel::Encode;
 use synod_kernel::change::{Endorsement, Successor};
 use synod_kernel::descriptor::ReplicaKeys;
+use synod_kernel::plain;
 use synod_kernel::process::Memory;
-use synod_state::handover::{Answer, Consent, Objection, Question};
-use synod_state::plain;
 
 /// How long an answer is waited for.
 const TIMEOUT: u64 = 200 * MILLISECOND;
@@ -166,7 +165,7 @@ impl World {
 
     /// The trial of a migration ends.
     pub(super) fn on_trial(&mut self, host: usize) {
-        let service = Counters::of(self.hosts[host].chain.current());
+        let service = self.plan.service.machine(self.hosts[host].chain.current());
         if let Some(Process { coordinator, running: Some(running), .. }) = &mut self.hosts[host].process
             && let Some(trial) = running.trial.take()
         {

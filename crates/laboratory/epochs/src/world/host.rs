@@ -2,25 +2,27 @@
 //!
 //! The coordinator decides, as in a node. The chain and the markers are models of files that are written atomically.
 
+use super::leases::LeaseClock;
 use super::reads::Reads;
 use super::{End, Event, World, epoch_of};
-use crate::checker::{Rule, Verdict, ensure};
+use crate::checker::{Rule, Verdict, ensure, of_vows};
 use crate::instance::{self, Instance, Origin, Stimulus};
 use crate::plan::Owner;
-use crate::service::{Counters, GET};
+use crate::service::Machine;
 use std::collections::{BTreeMap, VecDeque};
 use std::fmt;
 use std::sync::Arc;
 use synod_driver::{Asker, EpochCoordinator, Markers, MigrationTrial, Observer, OwnPast, Policy, Start};
+use synod_governance as governance;
+use synod_handover::Duty;
 use synod_kernel::change::Chain;
 use synod_kernel::ed25519::SecretKey;
 use synod_kernel::process::Memory;
 use synod_kernel::{Batch, Epoch, Executed, ReplicaId, Seq, Task};
-use synod_state::governance;
-use synod_state::handover::Duty;
 use synod_state::map::Snapshot;
 use synod_storage::log::{Log, LogError, LogOptions};
-use synod_storage::{Disk, Executor, ExecutorError, Identity, MemoryDisk, Opened, Save, Saver};
+use synod_storage::{Disk, Executor, ExecutorError, Identity, Opened, Save, Saver};
+use synod_testkit::disk::MemoryDisk;
 
 /// Small segments, so that a log has several.
 const LOG: LogOptions = LogOptions { segment_bytes: 16 << 10, spares_max: 2 };
@@ -36,6 +38,8 @@ pub(super) struct Host {
     pub(super) memory: Memory,
     /// How often its operator has made new keys.
     pub(super) rotations: usize,
+    /// Whether its operator has started it.
+    pub(super) has_started: bool,
     pub(super) has_left: bool,
     /// The effects until it crashes.
     pub(super) fuse: Option<u64>,
@@ -49,7 +53,7 @@ pub(super) struct Host {
 
 /// What a host has in memory.
 pub(super) struct Process {
-    pub(super) executor: Executor<Counters, MemoryDisk>,
+    pub(super) executor: Executor<Machine, MemoryDisk>,
     pub(super) saver: Saver<MemoryDisk>,
     pub(super) coordinator: EpochCoordinator,
     pub(super) running: Option<Running>,
@@ -69,6 +73,7 @@ pub(super) struct Running {
     /// No other instance of the run has it.
     pub(super) number: u64,
     pub(super) epoch: usize,
+    pub(super) id: ReplicaId,
     pub(super) instance: Box<dyn Instance>,
     pub(super) log: Log<MemoryDisk>,
     /// Whether a sync of the log is planned.
@@ -81,6 +86,7 @@ pub(super) struct Running {
     /// Executions that count when so many commands are durable.
     pub(super) tentative: VecDeque<(u64, Seq, Batch, Vec<Executed>)>,
     pub(super) reads: Reads,
+    pub(super) clock: Option<LeaseClock>,
     pub(super) observer: Observer,
     /// The trial of a migration that is under way.
     pub(super) trial: Option<MigrationTrial>,
@@ -103,6 +109,7 @@ impl Host {
             entered: None,
             memory: Memory::Kept,
             rotations: 0,
+            has_started: false,
             has_left: false,
             fuse: None,
             is_disk_doomed: false,
@@ -151,9 +158,13 @@ impl World {
         (0..=self.hosts[host].rotations).map(|rotations| Owner::Voting(host, rotations).secret()).collect()
     }
 
-    pub(super) fn open(&self, host: usize, disk: MemoryDisk) -> Result<Opened<Counters, MemoryDisk>, ExecutorError> {
+    pub(super) fn open(&self, host: usize, disk: MemoryDisk) -> Result<Opened<Machine, MemoryDisk>, ExecutorError> {
         let machine = &self.hosts[host];
-        Executor::open(disk, machine.identity(Epoch::default()), Arc::new(Counters::of(machine.chain.current())))
+        Executor::open(
+            disk,
+            machine.identity(Epoch::default()),
+            Arc::new(self.plan.service.machine(machine.chain.current())),
+        )
     }
 
     pub(super) fn boot(&mut self, host: usize) -> Verdict {
@@ -310,7 +321,10 @@ impl World {
         let markers = Markers { entered: machine.entered, memory: machine.memory, executed, has_witnessed_switch };
         let (disk, past) = (machine.disk.clone(), OwnPast::find(&machine.disk, &machine.chain, identity, markers)?);
         let (mut start, is_lost) = (past.start(epoch), machine.entered == Some(epoch) && !past.has_log);
-        if start == Start::Refused {
+        if self.plan.liars.contains(&host) {
+            // A liar that has crashed does not care what it has promised.
+            start = Start::Fresh;
+        } else if start == Start::Refused {
             (machine.memory, start) = (Memory::Lost, Start::Resumed(Memory::Lost));
             self.note(End::Host(host), "refused starts", "");
         }
@@ -327,7 +341,7 @@ impl World {
     fn start(&mut self, host: usize, id: ReplicaId) -> Verdict {
         let (cluster, epoch) = (self.hosts[host].chain.current().clone(), epoch_of(&self.hosts[host].chain));
         let Some(Process { executor, coordinator, .. }) = &mut self.hosts[host].process else { return Ok(()) };
-        executor.enter(cluster.clone(), Arc::new(Counters::of(&cluster)));
+        executor.enter(cluster.clone(), Arc::new(self.plan.service.machine(&cluster)));
         let (executed, state, is_witness) =
             (executor.executed(), executor.service().root(), coordinator.has_witnessed_switch());
         let OpenLog { log, records, start, is_lost } = match self.open_log(host, executed, is_witness) {
@@ -339,6 +353,9 @@ impl World {
             Vows,
             "host {host} starts {start:?} without its log"
         );
+        if self.is_correct(host) {
+            of_vows(self.checker.vows[epoch].recovered(id, records.iter().map(Vec::as_slice)), epoch)?;
+        }
         let attacks = || synod_attacks::pbft::catalogue_of(cluster.contents().protocol);
         let (attack, number) = ((!self.is_correct(host)).then(|| self.dice.pick(&attacks())), self.ticket());
         let machine = &mut self.hosts[host];
@@ -358,6 +375,7 @@ impl World {
         *running = Some(Running {
             number,
             epoch,
+            id,
             instance,
             log,
             is_syncing: false,
@@ -366,6 +384,7 @@ impl World {
             saves: VecDeque::new(),
             tentative: VecDeque::new(),
             reads: Reads::new(executed),
+            clock: None,
             observer,
             trial: None,
         });
@@ -377,6 +396,7 @@ impl World {
                 "host {host} starts epoch {epoch} with the state at {executed}"
             );
             self.audit_clients(host)?;
+            self.start_clock(host);
         }
         let what = match start {
             _ if attack.is_some() => "starts of liars",
@@ -392,13 +412,14 @@ impl World {
     /// Shows the checker whom a replica serves when it starts, and who of them may read.
     fn audit_clients(&self, host: usize) -> Verdict {
         let Host { chain, process: Some(Process { executor, .. }), .. } = &self.hosts[host] else { return Ok(()) };
-        let (service, seq, read) = (executor.service(), executor.executed(), vec![GET, 0].into());
+        let (service, seq, read) = (executor.service(), executor.executed(), self.plan.service.read(0));
         // A closed state answers nobody, and with format 1 every client has all rights.
         if service.is_closed() || chain.current().contents().governance.is_none() {
             return Ok(());
         }
         let clients = governance::clients(chain.current(), service.seal().map()).into_iter().map(|it| it.client);
-        let served = clients.map(|client| (client, synod_storage::read(service, client, seq, &read).is_some()));
+        let shown = |client| self.plan.service.shown(&synod_storage::read(service, client, seq, &read)?);
+        let served = clients.map(|client| (client, shown(client).is_some()));
         self.checker.serves(&self.plan, epoch_of(chain), seq, &served.collect())
     }
 }

@@ -2,12 +2,11 @@
 
 use super::{End, World, epoch_of};
 use crate::plan::{Owner, WORKER};
-use crate::service::Counters;
+use synod_handover::{Answer, Consent, Question, Report, StateCertificate, StateName, Voucher};
 use synod_kernel::change::{Closing, Endorsement, Link, Successor, consent_statement};
 use synod_kernel::descriptor::Cluster;
 use synod_kernel::{Digest, Epoch, Seq, Signature};
 use synod_state::Space;
-use synod_state::handover::{Answer, Consent, Question, Report, StateCertificate, StateName, Voucher};
 
 impl World {
     /// What a liar says in place of the truth. None if it is silent.
@@ -125,7 +124,7 @@ impl World {
     fn false_state(&mut self, host: usize, asker: End) -> Option<StateName> {
         let process = self.hosts[host].process.as_mut()?;
         let (chain, mut map) = (process.coordinator.chain(), process.executor.service().seal().to_map());
-        Counters::of(chain.current()).set(&mut Space::new(&mut map), 0, u64::from(u16::MAX));
+        Space::new(&mut map).set(b"made up", &[]);
         let (last, state) = (self.checker.last(), map.seal());
         let seq = self.dice.pick(&[last, last.plus(100), chain.current().start()]);
         let origin = chain.origin().filter(|origin| origin.seq == seq && self.dice.percent(40));

@@ -6,10 +6,9 @@
 use super::{Event, Frame, MILLISECOND, World, epoch_of};
 use crate::plan::{ADMINISTRATOR, CHANGES, COLLEAGUES, GUEST, HEIR, Owner, PUPPET, SUSPECT, TRAITOR};
 use crate::plan::{alone, client_id, draw_rights, number, operator_name, register};
-use crate::service::ADD;
 use bytes::Bytes;
+use synod_governance::{Action, MAX_BALLOTS, Proposal, Rights, SystemOperation};
 use synod_kernel::{ClientId, Digest, Epoch};
-use synod_state::governance::{Action, MAX_BALLOTS, Proposal, Rights, SystemOperation};
 
 /// The turns that operators take after the last change and the last fault.
 const LAST_TURNS: u32 = 10;
@@ -87,7 +86,7 @@ impl World {
             1 | 7 => Action::Grant { client: client_id(client), rights },
             8 => Action::Grant { client: client_id(operator), rights },
             9 if self.dice.percent(50) => Action::Revoke { client: client_id(client) },
-            _ => Action::Execute { operations: vec![vec![ADD, self.draw_counter()].into()] },
+            _ => Action::Execute { operations: vec![self.draw_write()] },
         }
     }
 
@@ -113,7 +112,7 @@ impl World {
         let sender = if self.dice.percent(if is_joint && is_in_office { 5 } else { 30 }) { PUPPET } else { TRAITOR };
         let operations = match self.dice.below(100) {
             0..10 => return self.replay(),
-            10..20 => vec![vec![ADD, self.draw_counter()].into()],
+            10..20 => vec![self.draw_write()],
             20..22 if is_joint && is_in_office => (0..=MAX_BALLOTS).map(|_| self.draw_filler().encoded()).collect(),
             22..70 if is_joint && is_in_office && self.plan.is_dismissed(self.prepared) && !self.is_spent() => {
                 vec![SystemOperation::Suspend { client: self.draw_victim() }.encoded()]
@@ -192,7 +191,7 @@ impl World {
             }
             5..=10 => self.draw_squat(rights),
             11 => Action::Renew { operator: operator_name(TRAITOR) },
-            _ => Action::Execute { operations: vec![vec![ADD, self.draw_counter()].into(); 2] },
+            _ => Action::Execute { operations: vec![self.draw_write(); 2] },
         }
     }
 

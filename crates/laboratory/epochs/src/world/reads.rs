@@ -4,18 +4,19 @@ use super::host::Process;
 use super::{Chore, End, Event, Frame, World, epoch_of};
 use crate::checker::{Verdict, ensure};
 use crate::plan::client_id;
-use crate::service::{COUNTERS, Counters, GET, shown};
+use crate::service::{COUNTERS, Machine};
 use bytes::Bytes;
 use std::time::Duration;
+use synod_kernel::plain;
 use synod_kernel::request::Replier;
 use synod_kernel::{Completion, Encode, ReplicaId, Seq};
+use synod_state::Service;
 use synod_state::query::waiting::{Need, Waiting};
 use synod_state::query::{Course, Query, Reading, Seen, Shown, Told};
-use synod_state::{Service, plain};
 
 /// The reads at a replica.
 pub(super) struct Reads {
-    waiting: Waiting<(usize, Query), Service<Counters>>,
+    waiting: Waiting<(usize, Query), Service<Machine>>,
 }
 
 /// The read of a client.
@@ -32,7 +33,7 @@ impl Reads {
         Self { waiting: Waiting::new(executed) }
     }
 
-    pub(super) fn note(&mut self, completion: &Completion, service: &Service<Counters>) {
+    pub(super) fn note(&mut self, completion: &Completion, service: &Service<Machine>) {
         if let Completion::Executed { seq, .. } = completion {
             self.waiting.advance(*seq, service);
         } else if let Completion::Installed { seq, .. } = completion {
@@ -54,12 +55,17 @@ impl World {
         u8::try_from(self.dice.below(COUNTERS.into())).unwrap_or_default()
     }
 
+    pub(super) fn draw_write(&mut self) -> Bytes {
+        let counter = self.draw_counter();
+        self.plan.service.write(counter, self.dice.between(1, 999))
+    }
+
     fn query_all(&mut self, client: usize, at: Option<Seq>) {
         let Some(Read { number, counter, .. }) = self.users[client].read else { return };
-        let query = Query { number, at, replier: Replier::Everyone, operations: vec![vec![GET, counter].into()] };
+        let query = Query { number, at, replier: Replier::Everyone, operations: vec![self.plan.service.read(counter)] };
         let (epoch, frame) = (epoch_of(&self.users[client].chain), Frame::Query(query.to_bytes().into()));
         for position in 0..self.plan.shapes[epoch].members.len() {
-            self.send_to_member(End::Client(client), (epoch, position), frame.clone());
+            self.send_to_member(End::Client(client), epoch, position, frame.clone());
         }
     }
 
@@ -70,7 +76,9 @@ impl World {
             let seq = query.at.unwrap_or(self.dice.pick(&[Seq::default(), last, last.next()]));
             let past = &self.checker.model.history;
             let stale = past.get(past.len().saturating_sub(self.dice.below(10) + 1));
-            let result = stale.map_or(shown(0), |state| state.shown(query.operations[0][1]));
+            let service = self.plan.service;
+            let counter = (0..COUNTERS).find(|it| service.read(*it) == query.operations[0]).unwrap_or_default();
+            let result = service.showing(counter, stale.map_or(0, |state| state.counters[usize::from(counter)]));
             self.tell(host, client, &query, Some(Seen { seq, results: vec![Shown::Whole(result)] }));
             return Ok(());
         }
@@ -126,9 +134,9 @@ impl World {
             Course::Over(findings) => {
                 let (counter, floor) = (read.counter, read.floor);
                 self.users[client].read = None;
-                if let Some(Some(result)) = findings.results.first() {
+                if let Some(number) = findings.results.iter().flatten().find_map(|it| self.plan.service.shown(it)) {
                     self.count("reads believed");
-                    return self.checker.read(client, counter, floor, result);
+                    return self.checker.read(client, counter, floor, number);
                 }
             }
         }

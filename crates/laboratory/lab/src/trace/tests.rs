@@ -65,7 +65,7 @@ fn what_is_written_reads_back_and_plays_the_same() {
 #[test]
 fn what_clients_did_is_written_and_older_traces_have_honest_ones() {
     let flood = Attack::named_by_clients("flood").unwrap();
-    let setup = setup("none", 0, 1).with_lying_clients((flood, 2));
+    let setup = setup("none", 0, 1).with_lying_clients(flood, 2);
     let trace = Trace::record(setup, None, Seeded::new(1));
     let text = trace.to_string();
     assert!(text.contains("\nclients flood\n") && text.contains("\noption lying clients = 2\n"), "{text}");
@@ -98,7 +98,7 @@ fn every_run_that_a_campaign_draws_can_be_read_back() {
     let (members, kept) = (protocol.membership(4, 1).unwrap(), trace(1));
     for draw in [Setup::draw, Setup::draw_steady] {
         for seed in 0..100 {
-            let setup = draw(protocol, members, Attack::NONE, 0, seed).with_lying_clients((flood, 2));
+            let setup = draw(protocol, members, Attack::NONE, 0, seed).with_lying_clients(flood, 2);
             let trace = Trace { setup, ..kept.clone() };
             assert_eq!(Trace::parse(&trace.to_string()), Ok(trace), "seed {seed}");
         }

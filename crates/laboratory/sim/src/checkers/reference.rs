@@ -8,10 +8,11 @@ use super::sessions::Sessions;
 use super::{Rule, Violation};
 use bytes::Bytes;
 use std::collections::{BTreeMap, BTreeSet};
+use synod_kernel::plain;
 use synod_kernel::process::{Executed, ExecutionOutcome};
 use synod_kernel::request::RequestKey;
 use synod_kernel::{Batch, ClientId, Digest, Malformed, ReplicaId, Reply, Request, RequestId, Seq};
-use synod_state::{Refusal, ReplyBody, Resolution, plain};
+use synod_state::{Refusal, ReplyBody, Resolution};
 
 /// An independent, simple implementation of the replicated service.
 pub trait Model {

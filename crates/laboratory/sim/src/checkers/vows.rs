@@ -3,6 +3,7 @@
 
 use super::{Rule, Violation};
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Debug;
 use synod_kernel::process::{Binding, Question};
 use synod_kernel::{Digest, ReplicaId, View};
 
@@ -24,6 +25,21 @@ struct Account {
     live: BTreeSet<Digest>,
     /// The records that the log is being replaced by. A crash leaves the old ones or these.
     replacement: Option<BTreeSet<Digest>>,
+}
+
+/// What a vow of any protocol binds its replica to.
+#[derive(Clone, Copy, Debug)]
+pub struct Promise {
+    question: Question,
+    answer: Digest,
+    leaves: Option<View>,
+}
+
+impl Promise {
+    /// What this vow binds to.
+    pub fn of(vow: &impl Binding) -> Self {
+        Self { question: vow.question(), answer: vow.answer(), leaves: vow.leaves() }
+    }
 }
 
 /// The digest that stands for a record.
@@ -98,12 +114,25 @@ impl Vows {
     /// # Errors
     /// If it conflicts with an earlier vow of the replica, or is not durable.
     pub fn sent<V: Binding>(&mut self, at: ReplicaId, vow: &V, record: &[u8]) -> Result<(), Violation> {
+        self.sent_promise(at, Promise::of(vow), vow, record)
+    }
+
+    /// The same for a caller that knows no protocol. `vow` is only shown.
+    ///
+    /// # Errors
+    /// As for [`Self::sent`].
+    pub fn sent_promise(
+        &mut self,
+        at: ReplicaId,
+        Promise { question, answer, leaves }: Promise,
+        vow: &dyn Debug,
+        record: &[u8],
+    ) -> Result<(), Violation> {
         let account = &mut self.replicas[at.index()];
         if !account.durable.contains(&fingerprint(record)) {
             let sentence = format!("replica {at} sent {vow:?} before it was durable");
             return Err(Violation::of(Rule::PersistBeforeSend, sentence));
         }
-        let (question, answer) = (vow.question(), vow.answer());
         let contradiction = |sentence| Err(Violation::of(Rule::NoContradiction, sentence));
         match account.answers.get(&question) {
             Some(&earlier) if earlier != answer => {
@@ -119,7 +148,7 @@ impl Vows {
                 account.answers.insert(question, answer);
             }
         }
-        account.left = account.left.max(vow.leaves().unwrap_or_default());
+        account.left = account.left.max(leaves.unwrap_or_default());
         Ok(())
     }
 

@@ -1,15 +1,13 @@
-//! The actions that are pending in a world, and their times.
+//! The actions that can be pending in a world.
 //!
 //! Actions are values that can be looked at: a scheduler that follows virtual time takes the earliest, another one may
 //! take any.
 
 use super::queries::Question;
-use std::cmp::Reverse;
-use std::collections::{BTreeMap, BinaryHeap};
 use std::sync::Arc;
+use synod_client_logic::ClientTimer;
 use synod_kernel::process::{Message, Process};
 use synod_kernel::{Address, ReplicaId, Reply, Request};
-use synod_state::client::ClientTimer;
 use synod_state::query::Seen;
 
 /// Something that can happen in a world. An action that names a `life` of a replica is void once that replica crashed.
@@ -179,95 +177,5 @@ impl<P: Process> Action<P> {
             | Self::Flip
             | Self::Heal => None,
         }
-    }
-}
-
-/// Pending actions in the order of virtual time; those of one time in the order they were planned.
-///
-/// The heap holds indices, because actions are large and would be moved many times.
-#[derive(Clone, Debug)]
-pub struct Schedule<P: Process> {
-    /// Time, order, and index of the action.
-    pending: BinaryHeap<Reverse<(u64, u64, usize)>>,
-    slots: Vec<Option<Action<P>>>,
-    free: Vec<usize>,
-    planned: u64,
-    /// The number of the action that was taken last. Actions are numbered as they are planned, from 1.
-    taken: u64,
-}
-
-impl<P: Process> Default for Schedule<P> {
-    fn default() -> Self {
-        Self { pending: BinaryHeap::new(), slots: Vec::new(), free: Vec::new(), planned: 0, taken: 0 }
-    }
-}
-
-impl<P: Process> Schedule<P> {
-    /// Plans an action for this time.
-    pub fn plan(&mut self, at: u64, action: Action<P>) {
-        self.planned += 1;
-        let slot = self.free.pop().unwrap_or_else(|| {
-            self.slots.push(None);
-            self.slots.len() - 1
-        });
-        self.slots[slot] = Some(action);
-        self.pending.push(Reverse((at, self.planned, slot)));
-    }
-
-    /// Removes the earliest action, and returns it with its time.
-    pub fn take_next(&mut self) -> Option<(u64, Action<P>)> {
-        let Reverse(planned) = self.pending.pop()?;
-        self.take_out(planned)
-    }
-
-    /// Removes an action from its slot, which is free then.
-    fn take_out(&mut self, (at, number, slot): (u64, u64, usize)) -> Option<(u64, Action<P>)> {
-        self.taken = number;
-        self.free.push(slot);
-        self.slots[slot].take().map(|action| (at, action))
-    }
-
-    /// Everything pending, with its time, in no particular order.
-    pub fn actions(&self) -> impl Iterator<Item = (u64, &Action<P>)> {
-        self.pending.iter().filter_map(|&Reverse((at, _, slot))| Some((at, self.slots[slot].as_ref()?)))
-    }
-
-    /// Removes the earliest action that `is_meant`, and returns it with its time.
-    pub fn take_first(&mut self, is_meant: impl Fn(u64, &Action<P>) -> bool) -> Option<(u64, Action<P>)> {
-        let is_it = |at, slot: usize| self.slots[slot].as_ref().is_some_and(|action| is_meant(at, action));
-        let meant = self.pending.iter().map(|planned| planned.0).filter(|&(at, _, slot)| is_it(at, slot));
-        let first = meant.min()?;
-        self.pending.retain(|planned| planned.0 != first);
-        self.take_out(first)
-    }
-
-    /// Everything pending, with its time, the earliest first.
-    pub fn in_order(&self) -> Vec<(u64, &Action<P>)> {
-        let mut all: Vec<(u64, u64, usize)> = self.pending.iter().map(|planned| planned.0).collect();
-        all.sort_unstable();
-        all.into_iter().filter_map(|(at, _, slot)| Some((at, self.slots[slot].as_ref()?))).collect()
-    }
-
-    /// Everything pending, by its number.
-    pub(crate) fn numbered(&self) -> BTreeMap<u64, &Action<P>> {
-        self.pending
-            .iter()
-            .filter_map(|&Reverse((_, number, slot))| Some((number, self.slots[slot].as_ref()?)))
-            .collect()
-    }
-
-    /// The numbers of the action that was taken last, and of the action that was planned last.
-    pub(crate) fn last(&self) -> (u64, u64) {
-        (self.taken, self.planned)
-    }
-
-    /// How many actions are pending.
-    pub fn len(&self) -> usize {
-        self.pending.len()
-    }
-
-    /// Whether nothing is pending.
-    pub fn is_empty(&self) -> bool {
-        self.pending.is_empty()
     }
 }

@@ -9,8 +9,8 @@ use crate::checkers::{Rule, Violation};
 use crate::options::MILLISECOND;
 use crate::scenario::Scenario;
 use bytes::Bytes;
+use synod_client_logic::Destination;
 use synod_kernel::{Process as _, ReplicaId};
-use synod_state::client::Destination;
 use synod_testkit::chooser::Chooser;
 
 /// How long an agent pauses when it cannot send a request, or has no need to.

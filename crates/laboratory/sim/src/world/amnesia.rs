@@ -16,8 +16,9 @@ use std::sync::Arc;
 use synod_kernel::process::{Memory, Process};
 use synod_kernel::signature::Author;
 use synod_kernel::{Batch, ReplicaId};
-use synod_storage::{Disk, MemoryDisk};
+use synod_storage::Disk;
 use synod_testkit::chooser::Chooser;
+use synod_testkit::disk::MemoryDisk;
 
 /// The files of a log, with those that are kept for later use.
 fn log_files(disk: &MemoryDisk) -> Vec<String> {

@@ -40,7 +40,7 @@ fn kind_of_vote<P: Process>(message: &Message<P>) -> Option<u8> {
 
 impl Churn {
     /// Whether a message is lost when `view` is the highest view.
-    fn loses<P: Process>(&self, view: View, (from, to): (ReplicaId, ReplicaId), message: &Message<P>) -> bool {
+    fn loses<P: Process>(&self, view: View, from: ReplicaId, to: ReplicaId, message: &Message<P>) -> bool {
         if from == self.witness {
             return true;
         }
@@ -70,7 +70,7 @@ impl<S: Scenario> World<S> {
     }
 
     /// Whether a message is lost because views are to change. Also remembers which kinds of votes there are.
-    pub(super) fn is_lost_in_churn(&mut self, link: (ReplicaId, ReplicaId), message: &Message<S::Process>) -> bool {
+    pub(super) fn is_lost_in_churn(&mut self, from: ReplicaId, to: ReplicaId, message: &Message<S::Process>) -> bool {
         if self.setting.options.faults.churn_every == 0 {
             return false;
         }
@@ -78,6 +78,6 @@ impl<S: Scenario> World<S> {
         let Some(churn) = self.churn.as_ref().filter(|churn| churn.until > self.now && !self.healed) else {
             return false;
         };
-        churn.loses(self.checkers.views.highest(), link, message)
+        churn.loses(self.checkers.views.highest(), from, to, message)
     }
 }

@@ -13,10 +13,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::mem;
 use std::sync::Arc;
 use std::time::Duration;
+use synod_client_logic::{Client, ClientEffect, ClientInput, ClientTimer, Destination, Outcome, Ticket, Timeouts};
 use synod_kernel::signature::Author;
 use synod_kernel::{Address, ClientId, ReplicaId, Reply, Request, Seq, SessionId};
 use synod_state::Refusal;
-use synod_state::client::{Client, ClientEffect, ClientInput, ClientTimer, Destination, Outcome, Ticket, Timeouts};
 use synod_testkit::chooser::Chooser;
 use synod_testkit::symbolic::Referee;
 

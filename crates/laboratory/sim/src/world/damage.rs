@@ -12,8 +12,9 @@ use crate::draw::{chance, pick};
 use crate::scenario::Scenario;
 use crate::transcript::{Event, Location};
 use synod_kernel::ReplicaId;
-use synod_storage::{Disk, MemoryDisk};
+use synod_storage::Disk;
 use synod_testkit::chooser::Chooser;
+use synod_testkit::disk::MemoryDisk;
 
 /// Bytes that a disk reads and writes at once.
 const BLOCK_BYTES: usize = 4096;

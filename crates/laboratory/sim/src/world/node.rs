@@ -10,8 +10,9 @@ use synod_driver::Driver;
 use synod_kernel::codec::decode_own;
 use synod_kernel::process::{Completion, Memory, Process, Proof, Record, Task};
 use synod_kernel::{Batch, Digest, ReplicaId, Seq, View};
+use synod_storage::Failure;
 use synod_storage::log::{Log, LogError, LogOptions};
-use synod_storage::{Failure, MemoryDisk};
+use synod_testkit::disk::MemoryDisk;
 
 /// Segments of a log that are kept for later use.
 const SPARES_MAX: usize = 2;

@@ -17,8 +17,8 @@ use std::sync::Arc;
 use synod_kernel::ReplicaId;
 use synod_kernel::process::Memory;
 use synod_kernel::process::{Binding, Message, Outbox, Process, ReplicaState};
-use synod_storage::MemoryDisk;
 use synod_testkit::chooser::Chooser;
+use synod_testkit::disk::MemoryDisk;
 
 /// Messages that are queued for a replica, at most.
 const QUEUED_MAX: usize = 256;

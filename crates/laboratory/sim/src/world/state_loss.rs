@@ -13,8 +13,9 @@ use crate::draw::{chance, pick};
 use crate::scenario::{Booted, Scenario};
 use crate::transcript::{Event, Location};
 use synod_kernel::ReplicaId;
-use synod_storage::{Disk, MemoryDisk};
+use synod_storage::Disk;
 use synod_testkit::chooser::Chooser;
+use synod_testkit::disk::MemoryDisk;
 
 /// The checkpoint files on a disk.
 pub(super) fn checkpoints(disk: &MemoryDisk) -> Vec<String> {

@@ -13,12 +13,12 @@ use crate::transcript::{Event, Location};
 use bytes::Bytes;
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use synod_client_logic::Destination;
 use synod_kernel::ReplicaId;
 use synod_kernel::process::Status;
 use synod_kernel::signature::Author;
-use synod_state::client::Destination;
-use synod_storage::MemoryDisk;
 use synod_testkit::chooser::Chooser;
+use synod_testkit::disk::MemoryDisk;
 
 /// The condition of a replica.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -5,9 +5,10 @@
 
 use super::damage::flip;
 use super::memory::Flip;
-use super::{Action, MAX_IN_FLIGHT, World};
+use super::{Action, World};
 use crate::checkers::{Rule, Violation};
 use crate::counters::Count;
+use crate::network::MAX_IN_FLIGHT;
 use crate::scenario::Scenario;
 use crate::transcript::{Event, Location, Route};
 use std::sync::Arc;
@@ -59,7 +60,7 @@ impl<S: Scenario> World<S> {
             Target::Others => *id != from,
         };
         for to in members.filter(receives) {
-            if self.is_lost_in_churn((from, to), &message) {
+            if self.is_lost_in_churn(from, to, &message) {
                 self.counters.add(Count::Messages);
                 self.counters.add(Count::Cut);
                 let route = Route { from: Some(from), to: Some(to) };

@@ -8,7 +8,8 @@ use synod_kernel::request::RequestKey;
 use synod_kernel::{Batch, Completion, Digest, Encode, Request, RequestId, Scope, Seq, Task, Writer};
 use synod_sim::{Booted, Engine, EngineError, Model};
 use synod_state::{ReplyBody, Resolution};
-use synod_storage::{Disk, DiskFile, MemoryDisk};
+use synod_storage::{Disk, DiskFile};
+use synod_testkit::disk::MemoryDisk;
 
 /// Everything that was executed: the state is a function of it.
 pub(crate) struct Counter {

@@ -9,9 +9,9 @@ use synod_kernel::{Faults as Tolerated, Membership, ReplicaId, Signer};
 use synod_sim::options::{Faults, MILLISECOND};
 use synod_sim::run::run;
 use synod_sim::{Booted, EngineError, Options, Report, Rule, Scenario, Setting};
-use synod_storage::MemoryDisk;
 use synod_testkit::adversary::Honest;
 use synod_testkit::chooser::Chooser;
+use synod_testkit::disk::MemoryDisk;
 
 pub(crate) struct Toys {
     pub(crate) defect: Defect,

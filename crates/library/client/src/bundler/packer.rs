@@ -9,8 +9,8 @@ use crate::handle::CallError;
 use bytes::Bytes;
 use std::collections::VecDeque;
 use std::sync::Arc;
+use synod_client_logic::Outcome;
 use synod_kernel::request::{MAX_OPERATIONS, MAX_REQUEST_BYTES};
-use synod_state::client::Outcome;
 use tokio::sync::{OwnedSemaphorePermit, mpsc, oneshot};
 use tokio::time::{Instant, timeout_at};
 

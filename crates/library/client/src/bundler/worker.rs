@@ -6,7 +6,7 @@ use crate::handle::{CallError, Client};
 use bytes::Bytes;
 use std::future::Future;
 use std::time::Duration;
-use synod_state::client::{Outcome, SubmitError};
+use synod_client_logic::{Outcome, SubmitError};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until};
 

@@ -6,6 +6,7 @@ use crate::fixture::{self, Counter, Site, soon};
 use crate::{Client, ClientOptions};
 use bytes::Bytes;
 use std::sync::Arc;
+use synod_client_logic::Destination;
 use synod_folders::{ClientFolder, ReplicaFolder};
 use synod_kernel::descriptor::Cluster;
 use synod_kernel::ed25519::{Ed25519Signer, SecretKey};
@@ -14,7 +15,6 @@ use synod_kernel::{RequestId, Seq, SessionId, View};
 use synod_node::{run_replica, shutdown};
 use synod_protocols::pbft;
 use synod_state::Resolution;
-use synod_state::client::Destination;
 
 #[test]
 fn a_receipt_has_the_request_that_was_sent_last() {

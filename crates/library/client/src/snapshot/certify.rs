@@ -7,15 +7,15 @@ use crate::{CallError, Client};
 use std::collections::BTreeMap;
 use std::io;
 use std::time::Duration;
+use synod_client_logic::{Outcome, SubmitError};
 use synod_folders::SecretSeed;
+use synod_governance::SystemOperation;
+use synod_handover::{Answer, Question, StateCertificate, Voucher, Withheld};
 use synod_kernel::change::Chain;
 use synod_kernel::descriptor::Cluster;
 use synod_kernel::{ClientId, Seq};
 use synod_net::handover::{AskError, HandoverConnection};
 use synod_net::transport::TlsIdentity;
-use synod_state::client::{Outcome, SubmitError};
-use synod_state::governance::SystemOperation;
-use synod_state::handover::{Answer, Question, StateCertificate, Voucher, Withheld};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 

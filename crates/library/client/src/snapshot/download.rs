@@ -1,7 +1,7 @@
 //! Fetches a certified state chunk by chunk, and turns it into the bytes of a file.
 //!
-//! Each chunk is verified before it is passed on, so a liar can only be slow. The fastest signer is asked, and another
-//! one as soon as that is late. A signer that sends a wrong chunk is not asked again.
+//! Each chunk is verified before it is passed on, so a liar can only be slow. The file is written in order, so only one
+//! range is missing at a time. The [`Scheduler`] asks the fastest signer for it, and another as soon as that is late.
 
 use super::certify::{Certified, SaveError, certify, listed};
 use super::format::{Encoder, verify};
@@ -11,10 +11,11 @@ use bytes::Bytes;
 use std::collections::BTreeMap;
 use std::time::Duration;
 use synod_folders::ClientFolder;
+use synod_handover::{Answer, Question, StateCertificate, StateName};
 use synod_kernel::change::Chain;
 use synod_kernel::process::KeyRange;
+use synod_kernel::scheduler::Scheduler;
 use synod_net::handover::{AskError, HandoverConnection};
-use synod_state::handover::{Answer, Question, StateCertificate, StateName};
 use synod_state::map::{Chunk, Content};
 use tokio::task::{JoinSet, spawn_blocking};
 use tokio::time::{Instant, timeout};
@@ -37,7 +38,9 @@ pub struct Download {
     /// The first key that is missing; none at the end.
     from: Option<Bytes>,
     earlier: Option<Earlier>,
-    idle: Vec<Source>,
+    scheduler: Scheduler<u16>,
+    /// The signers to which no question is open, by their positions.
+    idle: BTreeMap<u16, Source>,
     asked: JoinSet<Result<(Source, Fetched), (u16, String)>>,
     /// How long the last chunk has taken.
     usual: Duration,
@@ -62,15 +65,16 @@ pub struct Progress {
 struct Source {
     position: u16,
     connection: HandoverConnection,
-    /// Bytes of entries per second, in its last answer.
-    rate: u128,
     answered: Instant,
 }
 
 /// A verified chunk.
 struct Fetched {
-    from: Bytes,
+    /// What it answers.
+    range: KeyRange,
     chunk: Chunk,
+    /// Bytes of entries per second.
+    rate: usize,
     entries: u64,
     received: u64,
 }
@@ -93,8 +97,13 @@ impl Download {
     ) -> Self {
         let mut encoder = Encoder::default();
         let header = encoder.header(&Header::Backup(Backup::new(&chain, certificate.clone())));
-        let source =
-            |(position, connection)| Source { position, connection, rate: u128::MAX, answered: Instant::now() };
+        let source = |(position, connection)| (position, Source { position, connection, answered: Instant::now() });
+        let mut scheduler = Scheduler::default();
+        for position in connections.keys() {
+            scheduler.offer(*position);
+            // So each signer is tried once.
+            scheduler.set_pace(position, usize::MAX);
+        }
         Self {
             chain,
             certificate,
@@ -103,6 +112,7 @@ impl Download {
             header: Some(header),
             from: Some(Bytes::new()),
             earlier: None,
+            scheduler,
             idle: connections.into_iter().map(source).collect(),
             asked: JoinSet::new(),
             usual: Duration::ZERO,
@@ -142,11 +152,13 @@ impl Download {
     pub async fn next(&mut self) -> Result<Option<Bytes>, SaveError> {
         let Some(from) = self.from.clone().filter(|_| self.header.is_none()) else { return Ok(self.header.take()) };
         let (base, begun) = (self.earlier.as_mut().and_then(|earlier| earlier.around(&from)), Instant::now());
+        let range = KeyRange::new(from.clone(), base.as_ref().and_then(Chunk::next).cloned());
+        let range = range.expect("the ends of chunks are short, and ascend");
+        let root = self.certificate.name.root;
+        let range = base.iter().fold(range, |range, base| range.with_fingerprints(base.fingerprints(&root)));
+        self.scheduler.set_missing(vec![range]);
         loop {
-            let best = self.idle.iter().enumerate().max_by_key(|(_, it)| (it.answered.elapsed() > TURN, it.rate));
-            if let Some(source) = best.map(|(index, _)| index).map(|index| self.idle.swap_remove(index)) {
-                self.asked.spawn(source.fetch(self.certificate.name, from.clone(), base.clone()));
-            }
+            self.ask(base.as_ref());
             match timeout(LATE_MIN.max(LATE_FACTOR * self.usual), self.hear(&from)).await {
                 Ok(Some(Fetched { chunk, entries, received, .. })) => {
                     let (bytes, progress) = (self.encoder.chunk(&chunk), &mut self.progress);
@@ -159,7 +171,26 @@ impl Download {
                 Ok(None) if self.idle.is_empty() && self.asked.is_empty() => {
                     return Err(SaveError::Interrupted(listed(&self.complaints)));
                 }
-                Ok(None) | Err(_) => {}
+                Ok(None) => {}
+                Err(_) => {
+                    for position in self.scheduler.asked().map(|(position, _)| *position).collect::<Vec<_>>() {
+                        self.scheduler.time_out(&position);
+                    }
+                }
+            }
+        }
+    }
+
+    /// Asks the signers that the scheduler chooses.
+    fn ask(&mut self, base: Option<&Chunk>) {
+        for source in self.idle.values().filter(|source| source.answered.elapsed() > TURN) {
+            self.scheduler.set_pace(&source.position, usize::MAX);
+        }
+        for position in self.scheduler.idle(&0) {
+            if let Some(range) = self.scheduler.ask(&position)
+                && let Some(source) = self.idle.remove(&position)
+            {
+                self.asked.spawn(source.fetch(self.certificate.name, range, base.cloned()));
             }
         }
     }
@@ -168,10 +199,14 @@ impl Download {
     async fn hear(&mut self, from: &Bytes) -> Option<Fetched> {
         match self.asked.join_next().await?.ok()? {
             Ok((source, fetched)) => {
-                self.idle.push(source);
-                Some(fetched).filter(|fetched| fetched.from == from)
+                self.scheduler.receive(&source.position, &fetched.range);
+                self.scheduler.set_pace(&source.position, fetched.rate);
+                self.idle.insert(source.position, source);
+                Some(fetched).filter(|fetched| fetched.range.from() == from)
             }
             Err((position, complaint)) => {
+                self.scheduler.withdraw(&position);
+                self.scheduler.refuse(position);
                 self.complaints.insert(position, complaint);
                 None
             }
@@ -183,13 +218,11 @@ impl Source {
     async fn fetch(
         mut self,
         name: StateName,
-        from: Bytes,
+        range: KeyRange,
         base: Option<Chunk>,
     ) -> Result<(Self, Fetched), (u16, String)> {
-        let (position, begun, to) = (self.position, Instant::now(), base.as_ref().and_then(Chunk::next).cloned());
+        let (position, begun, answered) = (self.position, Instant::now(), range.as_answered());
         let failed = |complaint: &str| (position, complaint.to_owned());
-        let range = KeyRange::new(from.clone(), to.clone()).expect("the ends of chunks are short, and ascend");
-        let range = base.iter().fold(range, |range, base| range.with_fingerprints(base.fingerprints(&name.root)));
         let bytes = match timeout(CHUNK_MAX, self.connection.ask(&Question::Chunk { seq: name.seq, range })).await {
             Ok(Ok((_, Answer::Chunk(Some(bytes))))) => bytes,
             Ok(Ok(_)) => return Err(failed("it does not send the state that it has signed")),
@@ -201,19 +234,21 @@ impl Source {
             let chunk = base
                 .map_or_else(|| Chunk::decode(bytes.clone()), |base| Chunk::decode_against(bytes.clone(), &base))
                 .ok()?;
-            let verified = verify(&chunk, &name.root, &from).ok()?;
+            let verified = verify(&chunk, &name.root, answered.from()).ok()?;
             let entries = verified.entries();
             let size = |(key, content): &(Bytes, Content)| {
                 key.len() + if let Content::Value(it) = content { it.len() } else { 0 }
             };
             // Otherwise a liar could prove for ever that there is nothing between two keys.
-            let makes_progress = !entries.is_empty() || chunk.next().is_none_or(|next| Some(next) == to.as_ref());
+            let makes_progress = !entries.is_empty() || chunk.next().is_none_or(|next| Some(next) == answered.to());
             let weight: usize = entries.iter().map(size).sum();
-            makes_progress.then_some((weight, Fetched { from, chunk, entries: entries.len() as u64, received }))
+            let rate =
+                (weight as u128 * 1_000_000 / begun.elapsed().as_micros().max(1)).try_into().unwrap_or(usize::MAX);
+            makes_progress.then_some(Fetched { range: answered, chunk, rate, entries: entries.len() as u64, received })
         };
         let checked = spawn_blocking(check).await.ok().flatten();
-        let (weight, fetched) = checked.ok_or_else(|| failed("it has sent something that is not part of the state"))?;
-        (self.rate, self.answered) = (weight as u128 * 1_000_000 / begun.elapsed().as_micros().max(1), Instant::now());
+        let fetched = checked.ok_or_else(|| failed("it has sent something that is not part of the state"))?;
+        self.answered = Instant::now();
         Ok((self, fetched))
     }
 }

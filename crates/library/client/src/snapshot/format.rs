@@ -12,9 +12,9 @@ use bytes::Bytes;
 use sha2::{Digest as _, Sha256};
 use std::io::{self, Read};
 use synod_kernel::change::LineageError;
+use synod_kernel::plain;
 use synod_kernel::{Digest, Encode, Malformed};
 use synod_state::map::{Chunk, ChunkError, Content, MAX_CHUNK_BYTES, MerkleMap, Snapshot, VerifiedChunk};
-use synod_state::plain;
 use synod_storage::CHUNK_BYTES;
 
 /// What the first line of every format begins with.

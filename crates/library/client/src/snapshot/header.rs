@@ -1,10 +1,10 @@
 //! What a file says about the state in it.
 
 use super::SnapshotError;
+use synod_handover::{StateCertificate, StateName};
 use synod_kernel::change::{Chain, Lineage, Link, MAX_LINKS};
 use synod_kernel::descriptor::{Draft, MAX_SERVICE_NAME, Origin, ServiceName};
 use synod_kernel::{Malformed, Reader, Writer, wire};
-use synod_state::handover::{StateCertificate, StateName};
 
 /// Bytes of [`FirstState::source`], at most.
 pub const MAX_SOURCE_BYTES: usize = 1024;

@@ -6,11 +6,11 @@ use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
 use alloc::sync::{Arc, Weak};
 use alloc::vec::Vec;
+use synod_handover::{Answer, Objection, Withheld};
 use synod_kernel::change::{Endorsement, Successor};
 use synod_kernel::descriptor::ReplicaKeys;
 use synod_kernel::process::{KeyRange, Memory};
 use synod_kernel::{Epoch, Seq};
-use synod_state::handover::{Answer, Objection, Withheld};
 use synod_state::map::Snapshot;
 
 /// Backups at a time, at most: of one key, and in all. Each keeps an old state, which may come to be a whole copy.

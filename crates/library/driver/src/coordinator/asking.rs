@@ -7,7 +7,7 @@ use alloc::collections::BTreeMap;
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::time::Duration;
-use synod_state::handover::{Answer, Question};
+use synod_handover::{Answer, Question};
 
 /// The pause between two surveys of one replica while clients wait, and otherwise.
 const URGENT_PAUSE: Duration = Duration::from_millis(5);

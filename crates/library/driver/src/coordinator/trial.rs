@@ -1,10 +1,10 @@
 //! Tries a migration on a copy of the state, before the replica consents to a successor with another service.
 
 use super::EpochCoordinator;
+use synod_handover::{Objection, Trial};
 use synod_kernel::change::Successor;
 use synod_kernel::descriptor::ServiceName;
 use synod_kernel::{Digest, Seq};
-use synod_state::handover::{Objection, Trial};
 use synod_state::map::Snapshot;
 use synod_state::{Space, StateMachine};
 

@@ -8,11 +8,11 @@ use crate::disk_space::DiskSpace;
 use bytes::Bytes;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
+use synod_governance::SystemOperation;
 use synod_kernel::{Request, RequestId};
 use synod_net::metrics::Metrics;
 use synod_net::transport::PeerDirectory;
 use synod_state::StateMachine;
-use synod_state::governance::SystemOperation;
 
 pub(super) struct Admission {
     machine: Arc<dyn StateMachine>,

@@ -9,8 +9,8 @@ use std::sync::mpsc::{self, Receiver, RecvTimeoutError, Sender};
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 use synod_folders::{EvidenceFolder, ReplicaFolder};
+use synod_handover::evidence::{EvidenceFile, EvidenceId};
 use synod_kernel::ReplicaId;
-use synod_state::evidence::{EvidenceFile, EvidenceId};
 
 /// The pause before a write that has failed is tried again.
 const RETRY: Duration = Duration::from_secs(10);

@@ -16,12 +16,13 @@ use synod_kernel::frame::{
     CHANGED, DELTA_HINT, DISK, Empty, FETCHED, FOLLOW, Foreign, FrameKind, HEADER_BYTES, Header, LOCAL, PROCESS, QUERY,
     RECOVERY_HINT, REMEDY,
 };
+use synod_kernel::plain;
 use synod_kernel::{Address, ClientId, Domain, SessionId};
 use synod_net::metrics::Metrics;
 use synod_net::transport::{Bucket, CHUNK_BYTES, Limits, Origin, Permits, Refusal, Roster, Sink, Weight};
 use synod_net::verify::{Content, Job, PoolHandle};
+use synod_state::StateMachine;
 use synod_state::local::{LocalAnswer, LocalQuestion, MAX_LOCAL_BYTES};
-use synod_state::{StateMachine, plain};
 use tokio::sync::{Notify, Semaphore};
 use tokio::time::{Instant, sleep};
 
@@ -62,16 +63,22 @@ struct Shared {
     queries: Arc<Queries>,
 }
 
+/// What the ingress shares with the other parts of its replica.
+pub(super) struct SharedParts<'a> {
+    pub(super) limits: &'a Limits,
+    pub(super) reporter: &'a Reporter,
+    pub(super) metrics: &'a Arc<Metrics>,
+    pub(super) roster: &'a Arc<Roster>,
+}
+
 impl Ingress {
     /// Receives frames of one cluster and one protocol.
     pub(super) fn new(
         domain: Domain,
         protocol: u8,
-        limits: &Limits,
         pool: PoolHandle,
-        (reporter, machine): (&Reporter, Arc<dyn StateMachine>),
-        metrics: &Arc<Metrics>,
-        roster: &Arc<Roster>,
+        machine: Arc<dyn StateMachine>,
+        SharedParts { limits, reporter, metrics, roster }: SharedParts<'_>,
     ) -> Self {
         let notifier = Arc::new(Notifier::new(Header { domain, protocol, kind: FrameKind::Status }));
         let shared = Shared {

@@ -6,7 +6,7 @@ use super::coordination::SharedCoordinator;
 use super::data::{Data, States};
 use super::error::RunError;
 use super::executor_thread::{ExecutorThread, Surroundings};
-use super::ingress::{Ingress, Returns};
+use super::ingress::{Ingress, Returns, SharedParts};
 use super::log_thread::LogThread;
 use super::machine::Machine;
 use super::member::Member;
@@ -165,7 +165,8 @@ impl<'a> Base<'a> {
             log_syncs,
             checkpoint_syncs,
         });
-        let sink = Ingress::new(scope.domain, protocol, limits, pool.handle(), (&reporter, machine), metrics, roster);
+        let shared = SharedParts { limits, reporter: &reporter, metrics, roster };
+        let sink = Ingress::new(scope.domain, protocol, pool.handle(), machine, shared);
         let sink = sink.reporting_later_epochs_to(coordinator.later_epoch.clone());
         let (notifier, queries) = (sink.notifier(), sink.queries());
 

@@ -7,12 +7,12 @@ use crate::disk_space::{DiskSpace, REMIND};
 use bytes::Bytes;
 use std::sync::Arc;
 use synod_client::{Client, ClientOptions};
+use synod_client_logic::Outcome;
 use synod_folders::{ClientFolder, ReplicaFolder};
+use synod_governance::SystemOperation;
 use synod_kernel::ClientId;
 use synod_kernel::frame::{DISK, Header};
 use synod_net::transport::{Origin, Weight};
-use synod_state::client::Outcome;
-use synod_state::governance::SystemOperation;
 use tokio::time::sleep;
 
 /// So many checkpoints free all that they can: one may be under way, one is full, and one removes those before it.

@@ -18,12 +18,12 @@ use std::os::unix::fs::FileExt;
 use std::path::PathBuf;
 use std::time::Duration;
 use synod_client::{Client, ClientOptions};
+use synod_client_logic::Outcome;
 use synod_folders::{ClientFolder, ReplicaFolder};
 use synod_kernel::ReplicaId;
 use synod_net::status::NodeStatus;
 use synod_protocols::pbft;
 use synod_state::Refusal;
-use synod_state::client::Outcome;
 use tokio::task::JoinSet;
 
 fn start_all(site: &Site) -> Vec<Running> {

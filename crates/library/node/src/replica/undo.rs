@@ -9,8 +9,8 @@ use super::error::RunError;
 use super::replay;
 use std::{fs, io};
 use synod_folders::{FileError, FileProblem, ReplicaFolder, note_undone};
+use synod_governance::Records;
 use synod_kernel::{Digest, Seq};
-use synod_state::governance::Records;
 use synod_state::map::Snapshot;
 
 /// The digest of the closed state in a folder, if the replica has executed a switch and has no proof of it.

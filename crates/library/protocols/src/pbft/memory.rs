@@ -2,7 +2,6 @@
 //!
 //! The parts are the bounds that the other modules state; docs/reference/limits.md explains them.
 
-use super::catch_up::transfer::CHECKING_MAX;
 use super::message::CHUNK_MAX;
 use super::normal::early::EARLY_MAX;
 use crate::clients::{ANSWERED_BYTES, waiting_bytes_max};
@@ -10,6 +9,7 @@ use crate::config::HISTORY_BYTES;
 use synod_kernel::Membership;
 use synod_kernel::descriptor::Parameters;
 use synod_kernel::request::{MAX_BATCH_REQUESTS, MAX_REQUEST_SIZE, REQUEST_MEMORY};
+use synod_kernel::scheduler::CHECKING_MAX;
 
 /// The smallest request, in bytes: one operation of none.
 const REQUEST_MIN: usize = 122;

@@ -40,18 +40,18 @@ pub(super) fn describe(evidence: &Evidence, cluster: &Cluster, names: &Names) ->
     let contradiction = match evidence {
         Evidence::Prepare(pair) => {
             let [first, second] = both(pair);
-            let (place, digests) = ((first.view, first.seq), [first.digest, second.digest]);
+            let digests = [first.digest, second.digest];
             if cluster.scope().membership.primary(first.view) == pair.culprit() {
                 let verb = format!("was the {} and proposed", names.primary);
-                words.batches(("two-proposals", names.pre_prepare), &verb, place, digests)
+                words.batches("two-proposals", names.pre_prepare, &verb, first.view, first.seq, digests)
             } else {
-                words.batches(("two-votes", names.prepare), "voted for", place, digests)
+                words.batches("two-votes", names.prepare, "voted for", first.view, first.seq, digests)
             }
         }
         Evidence::Commit(pair) => {
             let [first, second] = both(pair);
-            let (place, digests) = ((first.view, first.seq), [first.digest, second.digest]);
-            words.batches(("two-commits", names.commit), "committed to", place, digests)
+            let digests = [first.digest, second.digest];
+            words.batches("two-commits", names.commit, "committed to", first.view, first.seq, digests)
         }
         Evidence::Checkpoint(pair) => words.checkpoints(both(pair)),
         Evidence::ViewChange(pair) => words.view_changes(both(pair)),
@@ -77,9 +77,11 @@ impl Words<'_> {
 
     fn batches(
         &self,
-        (kind, message): (&'static str, &'static str),
+        kind: &'static str,
+        message: &'static str,
         verb: &str,
-        (view, seq): (View, Seq),
+        view: View,
+        seq: Seq,
         digests: [Digest; 2],
     ) -> Contradiction {
         let (term, number) = (self.names.view, self.number(seq));

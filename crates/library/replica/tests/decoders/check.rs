@@ -3,12 +3,12 @@
 use crate::verdict::Verdict;
 use bytes::Bytes;
 use std::sync::LazyLock;
+use synod_handover::evidence::EvidenceFile;
 use synod_kernel::Protocol;
 use synod_kernel::change::Chain;
 use synod_kernel::descriptor::{Descriptor, OperatorEntry, Parameters, ReplicaEntry};
 use synod_kernel::ed25519::SecretKey;
 use synod_replica::evidence::{EvidenceError, verify};
-use synod_state::evidence::EvidenceFile;
 
 /// The key of the operator. Voting keys begin at 10, and each transport key is 100 more.
 pub(crate) const OPERATOR: u8 = 1;

@@ -2,6 +2,7 @@
 
 use crate::check::{OPERATOR, TRUSTED, replica, secret};
 use bytes::Bytes;
+use synod_handover::evidence::EvidenceFile;
 use synod_kernel::change::{Chain, Endorsement, Link, Possession, Successor};
 use synod_kernel::descriptor::{Descriptor, Draft, Governance, Succession};
 use synod_kernel::ed25519::Ed25519Signer;
@@ -11,7 +12,6 @@ use synod_kernel::{
 use synod_protocols::guard::{self, Mandate, Promised, Proposed, Voted};
 use synod_protocols::paxos::{Accepted, Ballot, Promise};
 use synod_protocols::pbft::{self, Checkpoint, Commit, Prepare, ViewChange};
-use synod_state::evidence::EvidenceFile;
 
 pub(crate) const A: Digest = Digest([0xaa; 32]);
 pub(crate) const B: Digest = Digest([0xbb; 32]);

@@ -1,7 +1,7 @@
 //! Local questions and answers have the bytes that docs/reference/wire.md says, and their bound.
 
 use super::*;
-use crate::plain;
+use synod_kernel::plain;
 
 #[test]
 fn the_encodings_are_those_of_the_manual() {

@@ -133,10 +133,10 @@ fn operations_are_believed_one_by_one() {
 fn messages_are_read_as_they_were_written() {
     let operations = vec![Bytes::from_static(b"one"), Bytes::new()];
     let query = Query { number: 7, at: Some(Seq::new(9)), replier: Replier::Everyone, operations };
-    assert_eq!(crate::plain::decode::<Query>(query.to_bytes().into()), Ok(query));
+    assert_eq!(synod_kernel::plain::decode::<Query>(query.to_bytes().into()), Ok(query));
     let results = vec![Shown::Nothing, Shown::Digest(Digest::ZERO), whole("result")];
     let told = Told { number: 7, at: None, seen: Some(Seen { seq: Seq::new(1), results }) };
-    assert_eq!(crate::plain::decode::<Told>(told.to_bytes().into()), Ok(told));
+    assert_eq!(synod_kernel::plain::decode::<Told>(told.to_bytes().into()), Ok(told));
 }
 
 #[test]

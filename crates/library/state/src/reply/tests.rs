@@ -1,7 +1,7 @@
 //! Each value has exactly one encoding.
 
 use super::*;
-use crate::plain;
+use synod_kernel::plain;
 
 fn samples() -> Vec<ReplyBody> {
     let refusals = [

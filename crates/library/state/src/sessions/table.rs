@@ -6,10 +6,10 @@
 
 use super::{MAX_SESSIONS, WINDOW};
 use crate::map::{MerkleMap, Range};
-use crate::plain;
-use crate::space::SYSTEM;
 use alloc::vec::Vec;
 use bytes::Bytes;
+use synod_governance::SYSTEM;
+use synod_kernel::plain;
 use synod_kernel::request::RequestKey;
 use synod_kernel::{Decode, Digest, Encode, RequestId, Seq, SessionId, wire};
 

@@ -3,6 +3,7 @@
 
 use super::*;
 use crate::map::MAX_VALUE_BYTES;
+use synod_governance::SYSTEM;
 
 /// A map with entries in all neighbouring parts, so that a wrong prefix or bound is noticed.
 fn crowded() -> MerkleMap {

@@ -4,10 +4,11 @@ use crate::notary::Notary;
 use crate::verdict::Verdict;
 use bytes::Bytes;
 use std::sync::LazyLock;
+use synod_client_logic::receipt::Proof;
+use synod_kernel::plain;
 use synod_kernel::{Digest, Encode};
+use synod_state::ReplyBody;
 use synod_state::map::{Assembler, Chunk, Content, MerkleMap, Snapshot, VerifiedChunk};
-use synod_state::receipt::Proof;
-use synod_state::{ReplyBody, plain};
 
 /// The content against which chunks are verified: keys that are prefixes of each other or branch at either half of a
 /// byte, and long values.

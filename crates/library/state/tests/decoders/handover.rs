@@ -5,13 +5,13 @@ use crate::verdict::Verdict;
 use bytes::Bytes;
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
+use synod_governance::{MARK, SystemAnswer, SystemOperation};
+use synod_handover::{Answer, Consent, Handover, MAX_ANSWER_BYTES, Question, StateCertificate};
 use synod_kernel::change::Link;
+use synod_kernel::plain;
 use synod_kernel::process::Memory;
 use synod_kernel::{Encode, Epoch, Seq};
-use synod_state::governance::{MARK, SystemAnswer, SystemOperation};
-use synod_state::handover::{Answer, Consent, Handover, MAX_ANSWER_BYTES, Question, StateCertificate};
 use synod_state::map::{MerkleMap, Snapshot};
-use synod_state::plain;
 
 /// The cluster in its first epoch.
 pub(crate) static CLUSTER: LazyLock<Notary> = LazyLock::new(|| Notary::new(|_| {}));

@@ -4,12 +4,12 @@ use crate::handover::{LINK, SEQ, STATE, answer_to, member};
 use crate::harness::{Files, flipped, with_damage};
 use crate::notary::secret;
 use bytes::Bytes;
+use synod_governance::{Action, Denial, MARK, Rights, SystemAnswer, SystemOperation};
+use synod_handover::evidence::{self, EvidenceId};
+use synod_handover::{Answer, Objection, Question, Report, Withheld};
 use synod_kernel::change::{Link, Possession};
 use synod_kernel::process::KeyRange;
 use synod_kernel::{ClientId, Digest, Encode, Epoch, Seq};
-use synod_state::evidence::{self, EvidenceId};
-use synod_state::governance::{Action, Denial, MARK, Rights, SystemAnswer, SystemOperation};
-use synod_state::handover::{Answer, Objection, Question, Report, Withheld};
 
 const EVIDENCE: EvidenceId = EvidenceId { epoch: Epoch::new(0), position: 2 };
 

@@ -6,10 +6,10 @@ use crate::harness::{Files, flipped, patched, with_damage};
 use crate::notary::{self, Notary, Unsigned};
 use crate::verdict::Verdict;
 use bytes::Bytes;
+use synod_client_logic::receipt::{MAX_PROOF_BYTES, MAX_RECEIPTS, Proof, ProofError};
 use synod_kernel::Signature;
 use synod_kernel::change::Possession;
 use synod_state::ReplyBody;
-use synod_state::receipt::{MAX_PROOF_BYTES, MAX_RECEIPTS, Proof, ProofError};
 use synod_testkit::chooser::{Chooser, Seeded};
 
 fn answered(notary: &Notary) -> Unsigned {

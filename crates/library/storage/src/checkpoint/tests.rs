@@ -7,8 +7,9 @@ mod life;
 mod parity;
 
 use super::{CheckpointError, CheckpointStore, Loaded};
-use crate::{Identity, MemoryDisk};
+use crate::Identity;
 use std::collections::BTreeMap;
+use synod_testkit::disk::MemoryDisk;
 
 const IDENTITY: Identity = Identity { cluster: [7; 32], replica: 3, incarnation: 1 };
 

@@ -13,10 +13,9 @@ use staging::Staging;
 use std::collections::BTreeMap;
 use synod_kernel::process::{KeyRange, Transfer};
 use synod_kernel::{Digest, Seq};
-use synod_state::map::{AssembleError, Assembler, Chunk, MerkleMap, Snapshot};
+use synod_state::map::fetch::{self, Stored};
+use synod_state::map::{Assembler, Chunk, MerkleMap, Snapshot};
 
-/// Missing ranges that are reported, at most: more than the number of peers that are asked at once.
-const MISSING_MAX: usize = 64;
 /// Checkpoints with chunks on the disk, at most, including the one that is being fetched.
 const STAGED_MAX: usize = 3;
 /// Bytes of chunks that are stored beyond twice the size of their entries. A peer may send chunks with a single entry
@@ -83,47 +82,23 @@ impl<D: Disk> Incoming<D> {
 
     /// The progress of the transfer.
     pub(super) fn transfer(&mut self) -> Transfer {
-        let range = |(from, to): (&Bytes, Option<&Bytes>)| {
-            KeyRange::new(from.clone(), to.cloned()).expect("missing ranges are not empty, and start and end with keys")
-        };
         let question = |keys: KeyRange| {
-            let question = self.questions.get(&keys).cloned().unwrap_or_else(|| self.question(&keys));
-            (keys, question)
+            let known = self.questions.get(&keys).cloned();
+            (keys.clone(), known.unwrap_or_else(|| fetch::question(&self.assembler, keys, self.base_bytes)))
         };
-        self.questions = self.assembler.missing().take(MISSING_MAX).map(range).map(question).collect();
+        self.questions = fetch::missing(&self.assembler).into_iter().map(question).collect();
         let missing: Vec<KeyRange> = self.questions.values().cloned().collect();
         if missing.is_empty() { Transfer::Complete } else { Transfer::Missing(missing) }
-    }
-
-    /// What we have of older states at the beginning of a range.
-    fn base(&self, range: &KeyRange) -> Option<Chunk> {
-        self.assembler.base(range.from(), range.to().map(AsRef::as_ref), self.base_bytes)
-    }
-
-    /// A missing range, with the fingerprints of its base if it has one.
-    fn question(&self, keys: &KeyRange) -> KeyRange {
-        match self.base(keys) {
-            Some(base) => keys.clone().with_fingerprints(base.fingerprints(&self.root)),
-            None => keys.clone(),
-        }
     }
 
     /// Adds a chunk if it verifies, and stores it on the disk unless there are too many chunks that consist mostly of
     /// proof.
     pub(super) fn store(&mut self, range: &KeyRange, chunk: Bytes) -> Result<Transfer, CheckpointError> {
-        let decoded = match range.has_base().then(|| self.base(range)).flatten() {
-            Some(base) => Chunk::decode_against(chunk, &base),
-            None => Chunk::decode(chunk),
-        };
-        let Ok(decoded) = decoded else { return Ok(Transfer::Refused) };
-        let Ok(verified) = decoded.verify(&self.root, range.from()) else { return Ok(Transfer::Refused) };
-        match self.assembler.feed(&verified) {
-            Ok(()) => {}
-            // The chunk is valid, but its entries are here already.
-            Err(AssembleError::Superfluous) => return Ok(self.transfer()),
-            Err(_) => return Ok(Transfer::Refused),
+        match fetch::store(&mut self.assembler, range, chunk, range.has_base().then_some(self.base_bytes)) {
+            Stored::Added(chunk) => self.keep(range, &chunk.encode())?,
+            Stored::Superfluous => {}
+            Stored::Refused => return Ok(Transfer::Refused),
         }
-        self.keep(range, &decoded.encode())?;
         Ok(self.transfer())
     }
 

@@ -2,10 +2,10 @@
 #![allow(clippy::unwrap_used)]
 
 use super::*;
-use crate::MemoryDisk;
 use synod_kernel::signature::Author;
 use synod_kernel::{Batch, ClientId, Domain, Epoch, Faults, Membership, ReplicaId, Request, RequestId, SessionId};
 use synod_state::{Context, Space};
+use synod_testkit::disk::MemoryDisk;
 use synod_testkit::symbolic::Referee;
 
 /// Stores each operation under its first byte.

@@ -2,9 +2,9 @@
 #![allow(clippy::unwrap_used)]
 
 use super::*;
-use crate::MemoryDisk;
 use crate::checkpoint::CheckpointStore;
 use crate::log::{BLOCK_BYTES, Log, LogOptions};
+use synod_testkit::disk::MemoryDisk;
 
 const IDENTITY: Identity = Identity { cluster: [7; 32], replica: 3, incarnation: 1 };
 /// Segments of a header and three data blocks.

@@ -6,7 +6,8 @@ use std::collections::BTreeMap;
 use std::sync::LazyLock;
 use synod_storage::checkpoint::{CheckpointError, CheckpointStore, Loaded};
 use synod_storage::log::{Log, LogError, LogOptions};
-use synod_storage::{Disk, Identity, MemoryDisk};
+use synod_storage::{Disk, Identity};
+use synod_testkit::disk::MemoryDisk;
 
 const IDENTITY: Identity = Identity { cluster: [7; 32], replica: 3, incarnation: 1 };
 /// Segments of a header and three data blocks.

@@ -4,7 +4,8 @@
 //! at the end count as zero, and files and offsets are taken modulo the number of files and their length.
 
 use crate::seals;
-use synod_storage::{Disk, DiskFile, MemoryDisk};
+use synod_storage::{Disk, DiskFile};
+use synod_testkit::disk::MemoryDisk;
 
 /// Edits in a script that are carried out, at most.
 const EDITS_MAX: usize = 16;

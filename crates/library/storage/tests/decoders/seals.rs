@@ -5,7 +5,8 @@
 
 use crate::edits::{content, replace};
 use std::collections::BTreeMap;
-use synod_storage::{Disk, MemoryDisk};
+use synod_storage::Disk;
+use synod_testkit::disk::MemoryDisk;
 
 const BLOCK_BYTES: usize = 4096;
 const TAG_BYTES: usize = 16;

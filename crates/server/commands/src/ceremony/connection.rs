@@ -9,11 +9,11 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::Duration;
 use synod_client::Client;
+use synod_client_logic::Outcome;
 use synod_folders::ClientFolder;
+use synod_governance::{Denial, Registration, SystemAnswer, SystemOperation};
+use synod_handover::{Answer, Question};
 use synod_net::handover;
-use synod_state::client::Outcome;
-use synod_state::governance::{Denial, Registration, SystemAnswer, SystemOperation};
-use synod_state::handover::{Answer, Question};
 use tokio::task::JoinSet;
 
 /// How long a replica may take to answer a question.

@@ -5,7 +5,7 @@
 
 use super::text::{fingerprint, label, misuse, say};
 use crate::failure::Failure;
-use synod_state::governance::Registration;
+use synod_governance::Registration;
 
 /// Clients that are listed one by one as left out, at most. A faulty administrator can register thousands.
 const LISTED_MAX: usize = 50;

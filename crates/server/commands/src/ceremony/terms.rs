@@ -3,10 +3,11 @@
 use super::text::misuse;
 use crate::failure::Failure;
 use crate::genesis::{is_etcd, protocols};
+use crate::store::no_quota_for_own_service;
 use clap::{Args, ValueEnum};
 use synod_kernel::descriptor::{Descriptor, Governance, OperatorEntry, Parameters, Rules, ServiceName};
 use synod_kernel::{ClientId, Protocol};
-use synod_stores::name::{ETCD, StoreName, no_quota_for_own_service};
+use synod_stores::name::{ETCD, StoreName};
 use synod_stores::quota::Quota;
 
 /// Who decides about clients, users and alarms.

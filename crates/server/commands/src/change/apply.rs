@@ -16,15 +16,15 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::Duration;
 use synod_client::Client;
+use synod_client_logic::Outcome;
 use synod_folders::ClientFolder;
 use synod_folders::DESCRIPTOR_FILE;
+use synod_governance::SystemOperation;
+use synod_handover::{Answer, Objection, Question, Report};
 use synod_kernel::change::{Chain, Endorsement, Successor};
 use synod_kernel::descriptor::{Descriptor, Draft, ReplicaEntry};
 use synod_kernel::{ClientId, Epoch};
-use synod_state::client::Outcome;
-use synod_state::governance::SystemOperation;
-use synod_state::handover::{Answer, Objection, Question, Report};
-use synod_stores::store::Store;
+use synod_stores::name::Store;
 use tokio::time::{Instant, sleep, timeout_at};
 
 /// How long the cluster is driven towards its next checkpoint, at most.

@@ -3,11 +3,11 @@
 use crate::ceremony::connection::Reply;
 use crate::ceremony::review::membership;
 use std::collections::{BTreeMap, BTreeSet};
+use synod_handover::{Answer, Consent, Trial};
 use synod_kernel::Digest;
 use synod_kernel::change::{Endorsement, consent_statement, has_signed};
 use synod_kernel::descriptor::{Descriptor, Draft};
-use synod_state::handover::{Answer, Consent, Trial};
-use synod_stores::store::Store;
+use synod_stores::name::Store;
 
 /// What the replicas of a successor have said so far.
 #[derive(Debug)]

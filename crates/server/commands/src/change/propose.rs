@@ -12,10 +12,10 @@ use crate::failure::{Cause, Failure};
 use crate::output::typed;
 use synod_folders::ClientFolder;
 use synod_folders::{ClusterFile, DESCRIPTOR_FILE};
+use synod_handover::{Answer, Question};
 use synod_kernel::Seq;
 use synod_kernel::change::Possession;
 use synod_kernel::descriptor::Succession;
-use synod_state::handover::{Answer, Question};
 use tokio::task::JoinSet;
 
 /// For how many batches a change stays valid. The date ends it much earlier, unless clocks lie.

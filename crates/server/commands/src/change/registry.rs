@@ -9,8 +9,8 @@ use crate::failure::Failure;
 use crate::vote;
 use std::time::Duration;
 use synod_folders::ClientFolder;
+use synod_governance::{self as governance, Item, Registration};
 use synod_kernel::descriptor::{Descriptor, Grant, Registry, Rights};
-use synod_state::governance::{self, Item, Registration};
 use synod_state::map::MerkleMap;
 
 /// How long to wait for a page of the list of clients.

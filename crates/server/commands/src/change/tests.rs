@@ -12,11 +12,11 @@ use crate::ceremony::terms::Terms;
 use crate::genesis::ceremony::{altered, compose};
 use synod_folders::genesis::{self, DevOptions, Endpoints};
 use synod_folders::{SecretSeed, replica_client_seeds};
+use synod_handover::{Answer, Consent, Trial};
 use synod_kernel::change::{Chain, Endorsement, Successor, consent_statement};
 use synod_kernel::descriptor::{Draft, ServiceName, Succession};
 use synod_kernel::ed25519::SecretKey;
 use synod_kernel::{Digest, Protocol, Seq};
-use synod_state::handover::{Answer, Consent, Trial};
 
 const NAMES: [&str; 7] = ["alice", "bob", "carol", "dave", "erin", "frank", "grace"];
 const PROPOSED_MS: u64 = 1_000_000_000;

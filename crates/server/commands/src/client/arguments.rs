@@ -8,7 +8,7 @@ use clap::{ArgGroup, Args, Subcommand};
 use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::path::PathBuf;
-use synod_state::governance::{MAX_PREFIX_BYTES, MAX_PREFIXES, Rights};
+use synod_governance::{MAX_PREFIX_BYTES, MAX_PREFIXES, Rights};
 
 /// Make, register, restrict, suspend and revoke clients
 ///

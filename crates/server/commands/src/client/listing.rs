@@ -10,7 +10,7 @@ use crate::vote;
 use bytes::Bytes;
 use serde_json::json;
 use synod_client::Client;
-use synod_state::governance::{Item, Registration};
+use synod_governance::{Item, Registration};
 
 /// The clients that one client may see.
 pub(super) struct Listing {

@@ -5,7 +5,7 @@ use crate::trust::Trust;
 use clap::{Args, Subcommand};
 use std::path::PathBuf;
 use std::time::Duration;
-use synod_state::evidence::EvidenceId;
+use synod_handover::evidence::EvidenceId;
 
 /// Show and hand over proof that a replica has signed contradictory statements
 #[derive(Debug, Subcommand)]

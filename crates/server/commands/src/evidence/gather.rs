@@ -16,10 +16,10 @@ use std::time::Duration;
 use synod_client::evidence::Witness;
 use synod_folders::ClientFolder;
 use synod_folders::{EvidenceFolder, read_evidence};
+use synod_handover::evidence::EvidenceId;
 use synod_kernel::change::Chain;
 use synod_kernel::descriptor::ReplicaEntry;
 use synod_replica::evidence::{Verified, verify};
-use synod_state::evidence::EvidenceId;
 use tokio::task::{JoinSet, spawn_blocking};
 use tokio::time::timeout;
 

@@ -17,6 +17,8 @@ use crate::output::{self, Layout, Text};
 use crate::requests;
 use crate::session::{self, Session};
 use crate::stderr::tell;
+use crate::store::refusal;
+use crate::store::store_of;
 use bytes::Bytes;
 use lines::{Form, Line, Lines};
 use serde::Serialize;
@@ -27,11 +29,11 @@ use std::process;
 use std::thread;
 use std::time::Duration;
 use synod_client::{Client, CompletedCall};
+use synod_client_logic::{Destination, Outcome};
 use synod_folders::ClientFolder;
 use synod_kv::{Answer, Revision};
 use synod_state::Refusal;
-use synod_state::client::{Destination, Outcome};
-use synod_stores::store::{Store, refusal};
+use synod_stores::name::Store;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
@@ -69,7 +71,7 @@ pub(super) fn run(arguments: &Kv, form: &ImportArguments) -> Result<(), Failure>
         ImportArguments { as_is: true, .. } => Form::AsIs,
         ImportArguments { .. } => Form::Unknown,
     };
-    let service = Store::of(ClientFolder::open(&arguments.dir)?.cluster())?;
+    let service = store_of(ClientFolder::open(&arguments.dir)?.cluster())?;
     let input = io::stdin().as_fd().try_clone_to_owned().map(File::from).map_err(lines::unreadable)?;
     check(&input, form, service)?;
     tell!("note: imported keys get new revisions and no leases; `synod snapshot restore` keeps both");

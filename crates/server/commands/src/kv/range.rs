@@ -13,11 +13,12 @@ use crate::failure::{Cause, Failure};
 use crate::output::{self, Layout, Reader};
 use crate::session::{self, Session};
 use crate::stderr::tell;
+use crate::store::store_of;
 use bytes::Bytes;
 use synod_etcd::{KeyRange, Pieces, RangeRequest, RangeResponse};
 use synod_kernel::Encode;
 use synod_kv::{Answer, KeyValue, Operation, Revision};
-use synod_stores::store::Store;
+use synod_stores::name::Store;
 
 /// The output format.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -93,7 +94,7 @@ impl Reading<'_> {
         let mut first = None;
         loop {
             let operation = self.page();
-            let verified = match Store::of(&session.cluster())? {
+            let verified = match store_of(&session.cluster())? {
                 Store::KeyValue => ask(session, self.arguments, &operation).await,
                 Store::Etcd => self.ask_etcd(session, &operation).await,
             };

@@ -6,11 +6,11 @@
 //! limit or a filter, and pages that leave a gap.
 
 use bytes::Bytes;
+use synod_client_logic::receipt::Execution;
 use synod_etcd::{KeyRange, RangeRequest, RangeResponse};
 use synod_kernel::descriptor::Cluster;
 use synod_kv::{Answer, Expected, KeyValue, Operation};
-use synod_state::receipt::Execution;
-use synod_stores::store::Store;
+use synod_stores::name::Store;
 
 /// What a proof proves. A revision is that of the store which was read, or that after the write.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -5,7 +5,7 @@ use crate::failure::Failure;
 use crate::files::{Target, input};
 use bytes::Bytes;
 use std::path::Path;
-use synod_state::receipt::MAX_PROOF_BYTES;
+use synod_client_logic::receipt::MAX_PROOF_BYTES;
 
 /// Reads a file, but stops where it is too long for a proof.
 pub(super) fn read(path: &Path) -> Result<Bytes, Failure> {

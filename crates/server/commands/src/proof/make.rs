@@ -11,16 +11,18 @@ use crate::failure::{Cause, Failure};
 use crate::files::advised;
 use crate::output;
 use crate::session::{self, Session};
+use crate::store::refusal;
+use crate::store::store_of;
 use bytes::Bytes;
 use std::ffi::OsString;
 use std::os::unix::ffi::OsStrExt;
+use synod_client_logic::receipt::{Proof, ProofError, Proved};
+use synod_client_logic::{Destination, Outcome};
 use synod_etcd::{Answer, Error, KeyRange, RangeRequest, Revision};
 use synod_kernel::Encode;
 use synod_kv::Operation;
 use synod_state::Refusal;
-use synod_state::client::{Destination, Outcome};
-use synod_state::receipt::{Proof, ProofError, Proved};
-use synod_stores::store::{Store, refusal};
+use synod_stores::name::Store;
 
 /// How often a page is asked for, and how often a range is begun, at most.
 const ATTEMPTS: usize = 4;
@@ -64,7 +66,7 @@ pub(super) fn run(arguments: &Make) -> Result<(), Failure> {
 
 /// Reads all pages. None if the store or the epoch has changed between two of them.
 async fn read(session: &Session, mut wanted: Wanted, mut at: Option<Revision>) -> Result<Option<Proved>, Failure> {
-    let store = Store::of(&session.cluster())?;
+    let store = store_of(&session.cluster())?;
     let (mut joined, mut first_revision): (Option<Proof>, _) = (None, None);
     loop {
         let proved = ask(session, wanted.operation(store, at)?).await?;

@@ -12,10 +12,10 @@ use crate::trust::{replica_with_operator, tolerates_lies};
 use serde::{Serialize, Serializer};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
+use synod_client_logic::receipt::{Execution, ProofError, Proved};
 use synod_kernel::change::{Chain, LineageError};
 use synod_kernel::descriptor::{Cluster, ServiceName};
 use synod_kv::{Expected, KeyValue};
-use synod_state::receipt::{Execution, ProofError, Proved};
 
 /// Bytes of a value that is quoted inside the sentence, at most.
 const QUOTED_BYTES_MAX: usize = 40;

@@ -21,13 +21,12 @@ use std::time::SystemTime;
 use synod_client::snapshot::{self, FirstState, Header, KIND, Reader};
 use synod_folders::FIRST_STATE_FILE;
 use synod_folders::durable;
+use synod_governance::{Inherited, Registration};
 use synod_kernel::descriptor::{Draft, Grant, Origin, ServiceName};
-use synod_state::governance::{Inherited, Registration};
 use synod_state::map::Snapshot;
-use synod_stores::name::StoreName;
+use synod_stores::name::{Store, StoreName};
 use synod_stores::quota::Quota;
 use synod_stores::restore::{AGE_MAX, number_at};
-use synod_stores::store::Store;
 
 /// What to do with a first state that a command makes.
 #[derive(Args, Debug)]

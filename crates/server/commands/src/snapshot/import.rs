@@ -22,9 +22,8 @@ use synod_kernel::Seq;
 use synod_kernel::descriptor::Origin;
 use synod_state::Space;
 use synod_state::map::{MerkleMap, Snapshot};
-use synod_stores::name::StoreName;
+use synod_stores::name::{Store, StoreName};
 use synod_stores::quota::Quota;
-use synod_stores::store::Store;
 use synod_terminal::{password, runtime};
 
 /// Bytes of a key or a name that a list shows.

@@ -12,11 +12,11 @@ use clap::Args;
 use std::path::PathBuf;
 use std::time::SystemTime;
 use synod_client::snapshot::FirstState;
+use synod_governance::{self as governance, Records, Registration};
 use synod_kernel::descriptor::{Cluster, Origin};
-use synod_state::governance::{self, Records, Registration};
 use synod_state::map::Snapshot;
+use synod_stores::name::Store;
 use synod_stores::restore::{Restored, number_at, plausible_reading, restore};
-use synod_stores::store::Store;
 
 /// The arguments of `synod snapshot restore`.
 #[derive(Args, Debug)]

@@ -3,10 +3,10 @@
 use crate::trust::{replica_with_operator, tolerates_lies};
 use bytes::Bytes;
 use serde_json::{Value, json};
+use synod_handover::StateCertificate;
 use synod_kernel::descriptor::{Cluster, ServiceName};
-use synod_state::handover::StateCertificate;
 use synod_state::service_key;
-use synod_stores::store::Store;
+use synod_stores::name::Store;
 
 /// Counts the entries of a state as they pass.
 #[derive(Clone, Debug)]

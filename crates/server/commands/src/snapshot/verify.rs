@@ -11,8 +11,8 @@ use clap::Args;
 use std::fs::File;
 use std::path::{Path, PathBuf};
 use synod_client::snapshot::{Header, Reader};
+use synod_handover::StateCertificate;
 use synod_kernel::change::Chain;
-use synod_state::handover::StateCertificate;
 
 /// The arguments of `synod snapshot verify`.
 #[derive(Args, Debug)]

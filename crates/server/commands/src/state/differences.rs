@@ -8,7 +8,7 @@ use synod_etcd::inspect;
 use synod_kernel::Digest;
 use synod_state::map::Snapshot;
 use synod_state::{Space, service_key};
-use synod_stores::store::Store;
+use synod_stores::name::Store;
 
 /// How many differences are shown by default.
 pub(crate) const USUAL_LIMIT: usize = 10;

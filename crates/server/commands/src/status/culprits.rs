@@ -14,9 +14,9 @@ use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::time::Duration;
+use synod_handover::evidence::EvidenceId;
 use synod_kernel::descriptor::Cluster;
 use synod_kernel::{Protocol, ReplicaId};
-use synod_state::evidence::EvidenceId;
 
 /// The evidence that was verified so far, by the voting key of its culprit. It is not fetched again.
 #[derive(Debug, Default)]

@@ -6,8 +6,8 @@ use crate::output;
 use crate::vote::{self, words::Agenda};
 use serde::Serialize;
 use synod_client::Client;
+use synod_governance::{SystemAnswer, SystemOperation};
 use synod_kernel::descriptor::Cluster;
-use synod_state::governance::{SystemAnswer, SystemOperation};
 
 /// Who decides in a cluster.
 #[derive(Clone, Debug, Default, Serialize)]

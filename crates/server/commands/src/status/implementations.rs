@@ -6,7 +6,7 @@ use std::time::Duration;
 use synod_client::Client;
 use synod_kernel::ReplicaId;
 use synod_kernel::descriptor::Cluster;
-use synod_stores::store::Store;
+use synod_stores::name::Store;
 
 /// The implementations, if any of them has a name.
 #[derive(Clone, Debug, Default)]

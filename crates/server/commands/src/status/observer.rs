@@ -13,17 +13,18 @@ use super::sampling::{Answer, sample};
 use super::table::{self, Shown, Vitals};
 use crate::failure::Failure;
 use crate::session::{Newest, Session};
+use crate::store::level;
+use crate::store::store_of;
+use crate::store::usage::QuotaUsage;
 use bytes::Bytes;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
+use synod_client_logic::Outcome;
 use synod_kernel::Encode;
 use synod_kernel::descriptor::Cluster;
 use synod_kv::Operation;
-use synod_state::client::Outcome;
-use synod_stores::level;
-use synod_stores::quota::QuotaUsage;
-use synod_stores::store::Store;
+use synod_stores::name::Store;
 
 /// The key that is read to measure the latency. It need not exist.
 const PROBED_KEY: Bytes = Bytes::from_static(b"synod-status-probe");
@@ -119,7 +120,7 @@ impl Observer {
     /// Asks for all else that a report has, and computes the rates since the previous answers.
     pub(super) async fn conclude(&mut self, answers: Vec<Answer>) -> Findings {
         let quota = QuotaUsage::ask(&self.session.client, &self.cluster).await;
-        let has_levels = quota.is_some() && Store::of(&self.cluster).is_ok_and(|known| known == Store::Etcd);
+        let has_levels = quota.is_some() && store_of(&self.cluster).is_ok_and(|known| known == Store::Etcd);
         let level = if has_levels { level::ask(&self.session.client).await } else { None };
         let vitals = answers.iter().zip(&self.last).map(|(new, old)| vitals(new, old)).collect();
         let (governance, implementations, releases, ()) = tokio::join!(
@@ -156,7 +157,7 @@ impl Observer {
         if newest.is_behind() {
             return true;
         }
-        if !assessment.may_lack(newest.seq()) || Store::of(&self.cluster).is_err() {
+        if !assessment.may_lack(newest.seq()) || store_of(&self.cluster).is_err() {
             return false;
         }
         if let Some(found) = client.query(probing_read()).await {
@@ -172,7 +173,7 @@ impl Observer {
     }
 
     async fn probe(&self) -> Probe {
-        if !self.cluster.contents().protocol.is_pbft() || Store::of(&self.cluster).is_err() {
+        if !self.cluster.contents().protocol.is_pbft() || store_of(&self.cluster).is_err() {
             return Probe::Impossible;
         }
         let begun = Instant::now();

@@ -9,13 +9,13 @@ use super::rates::{Rates, short, size};
 use super::releases::Releases;
 use super::summary::{alarms, summary};
 use crate::session::Newest;
+use crate::store::level;
+use crate::store::usage::QuotaUsage;
 use serde::Serialize;
 use std::time::Duration;
 use synod_kernel::{ReplicaId, Seq, Status};
 use synod_net::status::Fetched;
 use synod_net::status::{DiskReport, Usage};
-use synod_stores::level;
-use synod_stores::quota::QuotaUsage;
 
 const HEADER: [&str; 13] = [
     "REPLICA",

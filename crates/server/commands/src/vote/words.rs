@@ -6,8 +6,8 @@ use crate::failure::{Cause, Failure};
 use bytes::Bytes;
 use serde::Serialize;
 use synod_etcd::{Alarm, AlarmKind, AlarmRequest, Answer, AuthRequest, Error, Operation, Request};
+use synod_governance::{Action, Ballot, Item, Proposal};
 use synod_kernel::descriptor::{ClientEntry, Descriptor, Grant};
-use synod_state::governance::{Action, Ballot, Item, Proposal};
 
 /// What stands for an action that cannot be said in full.
 const UNKNOWN: &str = "do something that this program cannot show; do not vote for it";

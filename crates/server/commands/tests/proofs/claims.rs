@@ -6,8 +6,9 @@ use bytes::Bytes;
 use serde_json::{Value, json};
 use synod_etcd::{self as etcd, Caller, KeyRange, RangeRequest, RangeResponse, SortOrder, Version};
 use synod_kernel::Encode;
+use synod_kernel::plain;
 use synod_kv::{Answer, Expected, Invalid, KeyValue, Operation, Revision};
-use synod_state::{ReplyBody, Resolution, plain};
+use synod_state::{ReplyBody, Resolution};
 
 /// An encoded operation and its result.
 type Step = (Vec<u8>, Vec<u8>);

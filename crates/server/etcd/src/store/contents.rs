@@ -11,7 +11,8 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use bytes::Bytes;
 use synod_kernel::Encode;
-use synod_state::{Space, plain};
+use synod_kernel::plain;
+use synod_state::Space;
 
 /// The current keys, leases, users and roles of a store.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

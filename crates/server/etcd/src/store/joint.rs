@@ -8,8 +8,8 @@ use crate::auth::AuthRequest;
 use crate::number::LeaseId;
 use crate::operation::Operation;
 use crate::tables::{self, Holder};
+use synod_governance::Privilege;
 use synod_kernel::{ClientId, Encode};
-use synod_state::governance::Privilege;
 
 /// The privilege that an operation needs besides the rights to its keys.
 pub(super) fn needed_for(operation: &Operation) -> Privilege {

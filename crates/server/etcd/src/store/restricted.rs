@@ -15,8 +15,8 @@ use crate::operation::{Operation, RequestOp, TxnRequest};
 use crate::rights::KeyRights;
 use crate::tables::{self, Grantee};
 use alloc::vec::Vec;
+use synod_governance::Rights;
 use synod_kernel::{ClientId, Digest, Encode};
-use synod_state::governance::Rights;
 
 /// A restricted client.
 pub(super) struct Restricted<'r> {

@@ -11,9 +11,9 @@ use crate::{
 use alloc::sync::Arc;
 use alloc::vec;
 use alloc::vec::Vec;
+use synod_governance::Rights;
 use synod_kernel::Seq;
 use synod_state::MIN_RESULT_ROOM;
-use synod_state::governance::Rights;
 use synod_state::map::MerkleMap;
 
 mod access;

@@ -4,9 +4,10 @@ use crate::verdict::Verdict;
 use bytes::Bytes;
 use std::sync::LazyLock;
 use synod_etcd::{Answer, Error, EtcdStore, LeaseId, Level, Levels, Operation, PutRequest, Request, Revision, Seconds};
+use synod_kernel::plain;
 use synod_kernel::{ClientId, Digest, Encode, Seq};
 use synod_state::map::{MerkleMap, Snapshot};
-use synod_state::{Context, MIN_RESULT_ROOM, Space, StateMachine, plain};
+use synod_state::{Context, MIN_RESULT_ROOM, Space, StateMachine};
 
 /// Checks an operation of a client. The store must answer it, whatever it is.
 pub(crate) fn operation(input: &[u8]) -> Verdict {

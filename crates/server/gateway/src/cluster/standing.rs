@@ -8,8 +8,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use synod_client::Client;
-use synod_state::client::Outcome;
-use synod_state::governance::{Item, SystemAnswer, SystemOperation};
+use synod_client_logic::Outcome;
+use synod_governance::{Item, SystemAnswer, SystemOperation};
 use tokio::sync::watch;
 use tokio::time::Instant;
 

@@ -136,7 +136,7 @@ pub(super) async fn answer(gateway: Arc<Gateway>, request: Request<Body>) -> Res
         let answer = answers.message().await?.unwrap_or_default();
         // A call that is not read to its end counts as cancelled.
         answers.trailers().await?;
-        Ok(Body::new(Full::new(translate(method.output(), answer, &pool, ("", String::new())).await?)))
+        Ok(Body::new(Full::new(translate(method.output(), answer, &pool, "", String::new()).await?)))
     };
     body.await.map_or_else(|status| refusal(&status), |body| respond(StatusCode::OK, body))
 }
@@ -152,7 +152,7 @@ async fn download(
     let lines = tokio_stream::iter(first.map(Ok)).chain(answers).then(move |answer| {
         let (kind, pool) = (method.output(), pool.clone());
         async move {
-            let line = async { translate(kind, answer?, &pool, ("{\"result\":", "}\n".to_owned())).await }.await;
+            let line = async { translate(kind, answer?, &pool, "{\"result\":", "}\n".to_owned()).await }.await;
             line.map(Frame::data).inspect_err(|why| tracing::warn!("a snapshot is broken off: {}", why.message()))
         }
     });
@@ -211,8 +211,8 @@ pub(super) async fn call(
 /// One answer of a call, or its error, as JSON followed by `end`. Streams wrap both in an object.
 pub(super) async fn line(method: &MethodDescriptor, answer: Result<Bytes, Status>, pool: &Pool, end: &str) -> Bytes {
     let is_stream = method.is_server_streaming();
-    let around = if is_stream { ("{\"result\":", format!("}}{end}")) } else { ("", end.to_owned()) };
-    let translated = async { translate(method.output(), answer?, pool, around).await };
+    let (before, after) = if is_stream { ("{\"result\":", format!("}}{end}")) } else { ("", end.to_owned()) };
+    let translated = async { translate(method.output(), answer?, pool, before, after).await };
     translated.await.unwrap_or_else(|status| {
         let error = if is_stream { json!({ "error": describe(&status) }) } else { describe(&status) };
         format!("{error}{end}").into()
@@ -224,7 +224,8 @@ async fn translate(
     kind: MessageDescriptor,
     message: Bytes,
     pool: &Pool,
-    (before, after): (&'static str, String),
+    before: &'static str,
+    after: String,
 ) -> Result<Bytes, Status> {
     let bytes = message.len();
     let write = move || {

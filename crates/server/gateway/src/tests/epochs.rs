@@ -9,16 +9,16 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 use synod_client::{Client, ClientOptions};
+use synod_client_logic::Outcome;
 use synod_folders::ClientFolder;
 use synod_folders::genesis::DevOptions;
 use synod_folders::{VOTING_KEY, read_key};
+use synod_governance::{Rights, SystemAnswer, SystemOperation};
 use synod_kernel::change::{Endorsement, Successor, consent_statement};
 use synod_kernel::descriptor::{Descriptor, Draft, Governance, Succession};
 use synod_kernel::ed25519::SecretKey;
 use synod_kernel::{Digest, Protocol, Seq};
 use synod_protocols::pbft;
-use synod_state::client::Outcome;
-use synod_state::governance::{Rights, SystemAnswer, SystemOperation};
 use tokio::time::sleep;
 use tonic::Code;
 

@@ -3,10 +3,11 @@
 use crate::verdict::Verdict;
 use bytes::Bytes;
 use std::sync::LazyLock;
+use synod_kernel::plain;
 use synod_kernel::{ClientId, Encode, Seq};
 use synod_kv::{Answer, Invalid, KeyValueStore, MAX_KEY_BYTES, MAX_RANGE_ENTRIES, MAX_VALUE_BYTES, Operation};
 use synod_state::map::{MerkleMap, Snapshot};
-use synod_state::{Context, MIN_RESULT_ROOM, Space, StateMachine, plain};
+use synod_state::{Context, MIN_RESULT_ROOM, Space, StateMachine};
 
 /// Checks an operation of a client. The store must answer it, whatever it is.
 pub(crate) fn operation(input: &[u8]) -> Verdict {

@@ -9,9 +9,9 @@ use synod_etcd::Level;
 use synod_etcd::{
     Answer, Error, EtcdStore, EventsRequest, KeyRange, LevelRequest, Levels, Position, RangeRequest, Revision,
 };
+use synod_governance::Rights;
 use synod_kernel::{ClientId, Digest, Encode, Seq};
 use synod_kv::Operation;
-use synod_state::governance::Rights;
 use synod_state::map::MerkleMap;
 use synod_state::{Context, StateMachine};
 

@@ -2,8 +2,9 @@
 #![allow(clippy::unwrap_used)]
 
 use super::{BLOCK_BYTES, Damage, change, spoil};
-use synod_storage::{Disk, DiskFile, MemoryDisk};
+use synod_storage::{Disk, DiskFile};
 use synod_testkit::chooser::Seeded;
+use synod_testkit::disk::MemoryDisk;
 
 fn disk() -> MemoryDisk {
     let disk = MemoryDisk::new();

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use synod_driver::Round;
+use synod_handover::{Answer, Question};
 use synod_net::handover::HandoverConnection;
 use synod_net::transport::TlsIdentity;
-use synod_state::handover::{Answer, Question};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 

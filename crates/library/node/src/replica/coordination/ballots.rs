@@ -6,7 +6,7 @@ use super::{SharedCoordinator, now_ms};
 use std::sync::Arc;
 use std::time::Duration;
 use synod_client::{Client, ClientOptions};
-use synod_state::governance::SystemOperation;
+use synod_governance::SystemOperation;
 use tokio::time::{sleep, timeout};
 
 /// How long to wait before the time is read again, at most. The clock may have been set meanwhile.

@@ -13,7 +13,8 @@ use synod_kernel::signature::Author;
 use synod_kernel::{Batch, ClientId, Digest, Domain, Epoch, Faults, Membership, Seq};
 use synod_kernel::{ReplicaId, Request, RequestId, SessionId};
 use synod_state::{Context, Space};
-use synod_storage::{DiskError, Identity, MemoryDisk, MemoryFile, MemoryLock, Opened, SerialExecutor};
+use synod_storage::{DiskError, Identity, Opened, SerialExecutor};
+use synod_testkit::disk::{MemoryDisk, MemoryFile, MemoryLock};
 use synod_testkit::symbolic::Referee;
 
 const IDENTITY: Identity = Identity { cluster: [1; 32], replica: 0, incarnation: 0 };

@@ -61,8 +61,13 @@ async fn frames_that_wait<P: Process>(bytes: usize, budget: usize) -> usize {
         log_syncs: SyncCounter::default(),
         checkpoint_syncs: SyncCounter::default(),
     });
-    let ingress =
-        Ingress::new(scope.domain, PROTOCOL, &limits, pool.handle(), (&reporter, Arc::new(Counter)), &metrics, &roster);
+    let ingress = Ingress::new(
+        scope.domain,
+        PROTOCOL,
+        pool.handle(),
+        Arc::new(Counter),
+        super::SharedParts { limits: &limits, reporter: &reporter, metrics: &metrics, roster: &roster },
+    );
     let peer = Address::Replica(ReplicaId::new(1));
     let origin = Arc::new(Origin::new(
         peer,

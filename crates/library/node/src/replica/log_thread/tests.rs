@@ -5,7 +5,8 @@
 use super::*;
 use crate::fixture::soon;
 use synod_storage::log::LogOptions;
-use synod_storage::{Disk, Identity, MemoryDisk, RealDisk};
+use synod_storage::{Disk, Identity, RealDisk};
+use synod_testkit::disk::MemoryDisk;
 use tempfile::TempDir;
 
 const IDENTITY: Identity = Identity { cluster: [1; 32], replica: 0, incarnation: 0 };

@@ -7,9 +7,9 @@ use std::sync::Arc;
 use synod_client::evidence::{Witness, WitnessError};
 use synod_folders::ReplicaFolder;
 use synod_folders::{ClientFolder, EvidenceFolder, read_evidence};
+use synod_handover::evidence::{EvidenceFile, EvidenceId, MAX_FILE_BYTES, MAX_LISTED, PIECE_BYTES};
 use synod_kernel::{Epoch, Input, Outbox, Process, ReplicaId, Status};
 use synod_protocols::pbft::Replica;
-use synod_state::evidence::{EvidenceFile, EvidenceId, MAX_FILE_BYTES, MAX_LISTED, PIECE_BYTES};
 
 const ID: EvidenceId = EvidenceId { epoch: Epoch::new(0), position: 2 };
 

@@ -9,11 +9,11 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 use synod_client::{Client, ClientOptions};
+use synod_client_logic::Outcome;
 use synod_folders::ClientFolder;
 use synod_kernel::ReplicaId;
 use synod_net::status::DiskReport;
 use synod_protocols::pbft;
-use synod_state::client::Outcome;
 
 /// The size of the disks.
 const TOTAL: u64 = 64 << 20;

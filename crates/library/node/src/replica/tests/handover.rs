@@ -5,11 +5,11 @@ use std::io::ErrorKind;
 use std::time::Duration;
 use synod_folders::genesis::new_seed;
 use synod_folders::{SecretSeed, read_key};
+use synod_handover::{Answer, Question};
 use synod_kernel::process::KeyRange;
 use synod_kernel::{Epoch, Seq};
 use synod_net::handover::{AskError, HandoverConnection, ask, receive};
 use synod_net::transport::TlsIdentity;
-use synod_state::handover::{Answer, Question};
 
 const SURVEY: Question = Question::Survey { epoch: Epoch::new(0), wants_states: true };
 

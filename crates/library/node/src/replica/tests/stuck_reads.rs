@@ -7,11 +7,11 @@ use bytes::Bytes;
 use std::sync::Arc;
 use synod_folders::ReplicaFolder;
 use synod_kernel::frame::{FrameKind, HEADER_BYTES, QUERY};
+use synod_kernel::plain;
 use synod_kernel::process::Status;
 use synod_kernel::request::Replier;
 use synod_kernel::{Input, Outbox, Process, ReplicaId, Seq};
 use synod_protocols::pbft::Replica;
-use synod_state::plain;
 use synod_state::query::{Query, Told};
 
 /// A replica that has prepared a batch, and never executes it.

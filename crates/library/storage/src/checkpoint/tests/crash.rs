@@ -1,8 +1,9 @@
 //! Power cuts at every operation, after which any part of the unsynced data may survive.
 
 use super::{Entries, changes, digest, entries, full, loaded, open};
+use crate::Failure;
 use crate::checkpoint::CheckpointError;
-use crate::{Failure, MemoryDisk};
+use synod_testkit::disk::MemoryDisk;
 
 /// The entries at the checkpoints 10, 20 and so on.
 fn states() -> Vec<Entries> {

@@ -2,7 +2,8 @@
 
 use super::{Changes, Entries, IDENTITY, changes, digest, entries, full, open};
 use crate::checkpoint::CheckpointError;
-use crate::{Disk, DiskFile, MemoryDisk};
+use crate::{Disk, DiskFile};
+use synod_testkit::disk::MemoryDisk;
 
 const BASE: &str = "checkpoint-00000000000000000010";
 const DELTA: &str = "checkpoint-00000000000000000020";

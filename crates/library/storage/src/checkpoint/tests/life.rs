@@ -2,7 +2,8 @@
 
 use super::{Changes, Entries, IDENTITY, changes, digest, entries, full, loaded, open};
 use crate::checkpoint::{CheckpointError, CheckpointStore, DELTAS_MAX, MAX_ENTRY_PART};
-use crate::{Disk, DiskFile, Failure, Identity, MemoryDisk, RealDisk};
+use crate::{Disk, DiskFile, Failure, Identity, RealDisk};
+use synod_testkit::disk::MemoryDisk;
 
 /// Saves a base and deltas, loads, prunes and loads again, on any disk.
 fn main_path<D: Disk>(disk: &D) {

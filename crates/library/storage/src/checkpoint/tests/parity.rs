@@ -2,8 +2,9 @@
 
 use super::damage::content;
 use super::{IDENTITY, digest, open};
+use crate::Disk;
 use crate::checkpoint::repair;
-use crate::{Disk, MemoryDisk};
+use synod_testkit::disk::MemoryDisk;
 
 const FILE: &str = "checkpoint-00000000000000000001";
 const PARITY: &str = "parity-00000000000000000001";

@@ -3,9 +3,9 @@
 #![allow(clippy::unwrap_used)]
 
 use super::*;
-use crate::MemoryDisk;
 use crate::executor::CHUNK_BYTES;
 use std::collections::BTreeSet;
+use synod_testkit::disk::MemoryDisk;
 
 const IDENTITY: Identity = Identity { cluster: [7; 32], replica: 3, incarnation: 0 };
 /// The size of a chunk: the whole content has about twenty.

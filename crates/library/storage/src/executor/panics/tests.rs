@@ -2,14 +2,15 @@
 #![allow(clippy::unwrap_used)]
 
 use super::*;
-use crate::MemoryDisk;
 use crate::executor::tests::{IDENTITY, requested};
 use crate::executor::{Executor, Opened, SerialExecutor};
 use bytes::Bytes;
 use std::sync::{Arc, Once};
+use synod_kernel::plain;
 use synod_kernel::process::{KeyRange, Recalled};
 use synod_kernel::{Completion, Digest, ExecutionOutcome, ReplicaId, Task};
-use synod_state::{Context, Refusal, ReplyBody, Resolution, Space, plain};
+use synod_state::{Context, Refusal, ReplyBody, Resolution, Space};
+use synod_testkit::disk::MemoryDisk;
 
 /// Stores an operation under its first byte, and returns the previous value. Panics at an exclamation mark, after it
 /// has overwritten everything.

@@ -5,13 +5,14 @@ use super::super::tests::{IDENTITY, Shelf, batch, opened};
 use super::*;
 use crate::checkpoint::DELTAS_MAX;
 use crate::executor::{Executor, Opened, Performed};
-use crate::{DiskFile, Failure, MemoryDisk};
+use crate::{DiskFile, Failure};
 use bytes::Bytes;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use synod_kernel::process::{KeyRange, Transfer};
 use synod_kernel::{Completion, ReplicaId, Task};
 use synod_state::map::MerkleMap;
+use synod_testkit::disk::MemoryDisk;
 
 type ShelfExecutor = Executor<Shelf, MemoryDisk>;
 

@@ -1,8 +1,9 @@
 //! Power cuts at every operation, after which any part of the unsynced data may survive.
 
 use super::support::{IDENTITY, ONE_LANE, Random, SMALL, create, create_large, lose, open, record, recover, segments};
+use crate::Failure;
 use crate::log::{Log, LogError, LogOptions, Recovered};
-use crate::{Failure, MemoryDisk};
+use synod_testkit::disk::MemoryDisk;
 
 /// The records that the log may hold after a crash.
 #[derive(Clone, Default)]

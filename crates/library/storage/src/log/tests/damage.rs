@@ -4,7 +4,8 @@
 use super::support::{BLOCK, IDENTITY, Random, SMALL, content, create, open, record, recover, segments};
 use crate::log::{Log, LogError};
 use crate::tag::{Tag, TagKey};
-use crate::{Disk, DiskFile, Failure, Identity, MemoryDisk};
+use crate::{Disk, DiskFile, Failure, Identity};
+use synod_testkit::disk::MemoryDisk;
 
 /// The lengths of the records in [`sample`]. Short ones are searched for a flipped bit in little time.
 const LENGTHS: [usize; 4] = [70, 150, 90, 30];

@@ -5,8 +5,9 @@ use crate::log::batch::RecordReader;
 use crate::log::block::{self, BlockHeader};
 use crate::log::{Log, LogError, LogOptions, MAX_RECORD};
 use crate::tag::{Tag, TagKey};
-use crate::{Disk, DiskFile, Failure, MemoryDisk, Operation, RealDisk};
+use crate::{Disk, DiskFile, Failure, Operation, RealDisk};
 use std::error::Error;
+use synod_testkit::disk::MemoryDisk;
 
 /// Appends, syncs, compacts and reopens, on any disk.
 fn main_path<D: Disk>(disk: &D) {

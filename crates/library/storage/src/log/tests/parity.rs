@@ -4,7 +4,8 @@ use super::support::{BLOCK, IDENTITY, ONE_LANE, Random, content, lose, record, s
 use crate::log::batch::Batch;
 use crate::log::recovery;
 use crate::log::{Log, LogError, LogOptions, Recovered, Repaired};
-use crate::{DiskFile, MemoryDisk, Operation};
+use crate::{DiskFile, Operation};
+use synod_testkit::disk::MemoryDisk;
 
 /// Where parity begins with [`ONE_LANE`].
 const REGION: usize = 8;

@@ -1,10 +1,11 @@
 //! One flipped bit anywhere in a log: the records come back whole, and the block is put right for good.
 
 use super::support::{BLOCK, Random, content, create, open, record, recover, segments};
+use crate::Failure;
 use crate::log::block::claimed_end;
 use crate::log::repair::SEARCHES_MAX;
 use crate::log::{LogError, Repaired};
-use crate::{Failure, MemoryDisk};
+use synod_testkit::disk::MemoryDisk;
 
 /// A log of four segments. Each record is a batch, but for two that share one; the longest takes two blocks.
 fn sample() -> (MemoryDisk, Vec<Vec<u8>>) {

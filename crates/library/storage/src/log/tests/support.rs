@@ -1,9 +1,10 @@
 //! Shared by the tests of the log.
 
 use crate::log::{Log, LogError, LogOptions, Recovered};
-use crate::{Disk, DiskFile, Identity, MemoryDisk};
+use crate::{Disk, DiskFile, Identity};
 use rand_xoshiro::SplitMix64;
 use rand_xoshiro::rand_core::{Rng, SeedableRng};
+use synod_testkit::disk::MemoryDisk;
 
 pub(super) const BLOCK: usize = 4096;
 

@@ -5,10 +5,10 @@ use crate::ceremony::provenance::{Unsigned, check_texts};
 use crate::ceremony::retention::{fingerprint_of, is_called};
 use crate::ceremony::review;
 use crate::ceremony::terms::Deciders;
+use synod_governance::Registration;
 use synod_kernel::descriptor::{ClientEntry, Descriptor, Grant, Registry, Rights};
+use synod_kernel::plain;
 use synod_kernel::{ClientId, Encode};
-use synod_state::governance::Registration;
-use synod_state::plain;
 
 fn joint() -> Terms {
     Terms { governance: Some(Deciders::Joint), ..Terms::default() }

@@ -14,7 +14,7 @@ use synod_folders::text::Encoding;
 use synod_kernel::Encode;
 use synod_kernel::request::MAX_REQUEST_BYTES;
 use synod_kv::Operation;
-use synod_stores::store::Store;
+use synod_stores::name::Store;
 
 /// Bytes of a line, at most: JSON may write each byte as `\u0000`, and adds the rest of the object. The key and the
 /// value are part of a request, whichever store they are for.

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::{Alarm, AlarmKind, AlarmRequest, AuthRequest};
-use synod_state::governance::{Privilege, Suspension};
+use synod_governance::{Privilege, Suspension};
 
 impl World {
     fn run_with(&mut self, privilege: Privilege, operation: &Operation) -> Answer {

@@ -150,7 +150,7 @@ fn a_replica_has_one_short_list_and_one_raise_in_a_batch() {
             synod_kernel::Request::sign(SessionId::new(seq), RequestId::new(id), operations, &domain, &key(by)).unwrap()
         };
         let outcomes = service.execute(Seq::new(seq), &Batch::new((1..).zip(requests).map(sign).collect()));
-        let results = outcomes.into_iter().flat_map(|outcome| match synod_state::plain::decode(outcome.result) {
+        let results = outcomes.into_iter().flat_map(|outcome| match synod_kernel::plain::decode(outcome.result) {
             Ok(Resolution { body: ReplyBody::Executed(results), .. }) => results,
             other => panic!("{other:?}"),
         });

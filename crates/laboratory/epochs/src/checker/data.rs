@@ -1,0 +1,132 @@
+//! What the counters of a service have to be, and who may read and write them.
+
+use super::leases::Leases;
+use super::roster::Standing;
+use super::{Verdict, ensure};
+use crate::plan::{Plan, Shape};
+use crate::service::counters::{ADD, GET};
+use crate::service::store::{is_denial, parse_entry};
+use crate::service::{COUNTERS, Service};
+use bytes::Bytes;
+use synod_etcd::{Answer, LeaseId, Operation, Request};
+use synod_kernel::plain;
+use synod_kv as kv;
+
+/// The data after the last request.
+pub(crate) struct Data {
+    service: Service,
+    pub(super) counters: [u64; COUNTERS as usize],
+    /// The lease to which each counter of a store is attached.
+    attached: [LeaseId; COUNTERS as usize],
+    /// The revision of the last write to a store.
+    revision: u64,
+    pub(crate) leases: Leases,
+}
+
+/// An operation on data that replicas have executed.
+pub(super) struct Executed<'a> {
+    /// The client that has sent it. None if the operators have voted for it, or a replica has sent it.
+    pub(super) client: Option<usize>,
+    pub(super) standing: Standing,
+    pub(super) operation: &'a Bytes,
+    pub(super) result: Option<&'a Bytes>,
+}
+
+/// What an operation asks for.
+enum Asked {
+    Read(usize),
+    Add(usize),
+    Put { counter: usize, number: u64, lease: LeaseId },
+    Lease(Operation),
+}
+
+impl Data {
+    pub(super) fn new(plan: &Plan) -> Self {
+        let past = plan.past.as_ref();
+        let mut attached = [LeaseId::NONE; COUNTERS as usize];
+        attached[0] = past.and_then(|past| past.lease).unwrap_or(LeaseId::NONE);
+        let counters = past.map(|past| past.counters).unwrap_or_default();
+        // A restored store begins with revisions beyond those that the old one may have reached.
+        let revision = past.map_or(0, |past| past.origin.seq.get());
+        Self { service: plan.service, counters, attached, revision, leases: Leases::new(plan) }
+    }
+
+    /// Checks the result of an operation, and applies it. Returns false if it is beyond the rights of its client.
+    pub(super) fn apply(&mut self, shape: &Shape, executed: &Executed<'_>) -> Result<bool, super::Violation> {
+        let Executed { client, standing, operation, result } = *executed;
+        let Some(asked) = self.parse(shape, operation) else { return Ok(true) };
+        let result = result.filter(|result| self.service == Service::Counters || !is_denial(result));
+        let is_allowed = match asked {
+            Asked::Read(_) => standing.may_read(),
+            // A client that may write other keys may have leases, too.
+            Asked::Lease(_) if standing == Standing::Nothing && client.is_some() => result.is_some(),
+            Asked::Add(_) | Asked::Put { .. } | Asked::Lease(_) => standing == Standing::Writer,
+        };
+        ensure!(
+            is_allowed == result.is_some(),
+            Rights,
+            "client {client:?} is {standing:?}, and gets {result:?} for {operation:?}"
+        );
+        let Some(result) = result else { return Ok(false) };
+        match asked {
+            Asked::Read(counter) => self.check_shown(counter, result)?,
+            Asked::Add(counter) => {
+                self.counters[counter] += 1;
+                self.check_shown(counter, result)?;
+            }
+            Asked::Put { counter, number, lease } => self.put(counter, number, lease, result)?,
+            Asked::Lease(operation) => {
+                self.leases.renew(&operation, result, client.filter(|_| shape.government.is_joint()))?;
+            }
+        }
+        Ok(true)
+    }
+
+    /// A lease has ended, and the counters that were attached to it are gone.
+    pub(super) fn end(&mut self, lease: LeaseId) {
+        for (counter, attached) in self.counters.iter_mut().zip(&mut self.attached).filter(|(_, it)| **it == lease) {
+            (*counter, *attached) = (0, LeaseId::NONE);
+        }
+    }
+
+    /// None for bytes that the service of an epoch does not understand.
+    fn parse(&self, shape: &Shape, operation: &Bytes) -> Option<Asked> {
+        let put = |key: &Bytes, value: &Bytes, lease| {
+            parse_entry(key, value).map(|(counter, number)| Asked::Put { counter, number, lease })
+        };
+        match (self.service, &operation[..], kv::Operation::parse(operation)) {
+            (Service::Counters, [GET, counter], _) => Some(Asked::Read(usize::from(*counter))),
+            (Service::Counters, [ADD, counter], _) => Some(Asked::Add(usize::from(*counter))),
+            (Service::Store, _, Ok(kv::Operation::Get { key })) => Some(Asked::Read(usize::from(key[1]))),
+            (Service::Store, _, Ok(kv::Operation::Put { key, value })) => put(&key, &value, LeaseId::NONE),
+            (Service::Store, ..) if self.service.has_leases(shape.service) => {
+                match Request::parse(operation).ok()?.operation {
+                    Operation::Put(request) => put(&request.key, &request.value, request.lease),
+                    other => Some(Asked::Lease(other)),
+                }
+            }
+            (Service::Counters | Service::Store, ..) => None,
+        }
+    }
+
+    fn check_shown(&self, counter: usize, result: &Bytes) -> Verdict {
+        let (shown, expected) = (self.service.shown(result), self.counters[counter]);
+        ensure!(shown == Some(expected), ExactlyOnce, "counter {counter} shows {shown:?}, not {expected}");
+        Ok(())
+    }
+
+    fn put(&mut self, counter: usize, number: u64, lease: LeaseId, result: &Bytes) -> Verdict {
+        let revision = match (lease, plain::decode(result.clone()), Answer::parse(result)) {
+            (LeaseId::NONE, Ok(kv::Answer::Put { revision }), _) => Some(revision.get()),
+            (_, _, Ok(Answer::Put(put))) => Some(put.revision.get().unsigned_abs()),
+            _ => None,
+        };
+        let must_succeed = lease == LeaseId::NONE || self.leases.exists(lease);
+        ensure!(revision.is_some() == must_succeed, Leases, "a put with the lease {lease} gets {result:?}");
+        if let Some(revision) = revision {
+            ensure!(revision > self.revision, ExactlyOnce, "revision {revision} follows revision {}", self.revision);
+            (self.counters[counter], self.attached[counter], self.revision) = (number, lease, revision);
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,140 @@
+//! When the leases of a store may end: not before their time has passed, and only by f+1 members of the current epoch.
+//!
+//! The time begins with the latest renewal, or when the holder was last suspended and so could not renew. Neither a
+//! change nor a restore shortens it.
+
+use super::roster::Roster;
+use super::{Verdict, Violation, ensure};
+use crate::plan::{OLD_LEASE_SECONDS, Plan, Shape};
+use crate::service::store::LEASE_SECOND;
+use bytes::Bytes;
+use std::collections::{BTreeMap, BTreeSet};
+use synod_etcd::{Answer, LeaseId, Operation, Renewal, Request, Seconds, Vote};
+use synod_kernel::ClientId;
+
+/// The leases after the last request.
+#[derive(Default)]
+pub(crate) struct Leases {
+    leases: BTreeMap<LeaseId, Lease>,
+    /// The virtual time and the epoch of the batch that is executed.
+    now: u64,
+    epoch: usize,
+    /// What has happened, for the counts of a run.
+    pub(super) events: Vec<&'static str>,
+}
+
+#[derive(Default)]
+struct Lease {
+    ttl: Seconds,
+    /// When its time has begun, and in which epoch.
+    begun: u64,
+    epoch: usize,
+    /// The last client that was granted it or has renewed it under joint governance.
+    holder: Option<usize>,
+    is_holder_suspended: bool,
+    /// The renewal with which the store has listed it last.
+    listed: Renewal,
+    /// The votes that the store has counted on that renewal or a later one.
+    votes: BTreeSet<(Renewal, ClientId)>,
+}
+
+impl Leases {
+    pub(super) fn new(plan: &Plan) -> Self {
+        let inherited = plan.past.iter().filter_map(|past| past.lease);
+        let lease = |id| (id, Lease { ttl: Seconds::new(OLD_LEASE_SECONDS), ..Lease::default() });
+        Self { leases: inherited.map(lease).collect(), ..Self::default() }
+    }
+
+    pub(super) fn exists(&self, id: LeaseId) -> bool {
+        self.leases.contains_key(&id)
+    }
+
+    /// The votes with which a liar would end all leases at once.
+    pub(crate) fn votes(&self) -> Vec<Operation> {
+        self.leases.iter().map(|(&id, lease)| Operation::LeaseExpired { id, renewal: lease.listed }).collect()
+    }
+
+    /// A lease that has to end before the run does.
+    pub(crate) fn awaited(&self) -> Option<LeaseId> {
+        self.leases.iter().find(|(_, lease)| !lease.is_holder_suspended).map(|(id, _)| *id)
+    }
+
+    /// Time has passed, and clients may have been suspended or resumed.
+    pub(super) fn pass(&mut self, now: u64, epoch: usize, roster: &Roster) {
+        (self.now, self.epoch) = (now, epoch);
+        for lease in self.leases.values_mut() {
+            if lease.is_holder_suspended {
+                lease.begun = now;
+            }
+            lease.is_holder_suspended = lease.holder.is_some_and(|holder| roster.is_suspended(holder));
+        }
+    }
+
+    /// A client has asked for a grant or a renewal. `holder` is that client, under joint governance.
+    pub(super) fn renew(&mut self, operation: &Operation, result: &Bytes, holder: Option<usize>) -> Verdict {
+        let answer = Answer::parse(result);
+        let (id, is_done, is_possible) = match (operation, &answer) {
+            (Operation::LeaseGrant { id, .. }, _) => {
+                (*id, matches!(answer, Ok(Answer::LeaseGrant { .. })), !self.exists(*id))
+            }
+            (Operation::LeaseRenew { ids }, Ok(Answer::LeaseRenew { leases, .. })) => {
+                (ids[0], leases[0].ttl.get() > 0, self.exists(ids[0]))
+            }
+            _ => return Err((super::Rule::Leases, format!("{operation:?} is answered {answer:?}"))),
+        };
+        ensure!(is_done == is_possible, Leases, "{operation:?} is answered {answer:?}");
+        if is_done {
+            let lease = self.leases.entry(id).or_default();
+            if let Operation::LeaseGrant { ttl, .. } = operation {
+                lease.ttl = *ttl;
+            }
+            (lease.begun, lease.epoch, lease.holder) = (self.now, self.epoch, holder.or(lease.holder));
+            lease.is_holder_suspended &= holder.is_none();
+            lease.votes.clear();
+        }
+        Ok(())
+    }
+
+    /// The client of a member has listed the leases, or has voted. Returns the lease that ends.
+    pub(super) fn apply_of_clock(
+        &mut self,
+        shape: &Shape,
+        voter: ClientId,
+        operation: &Bytes,
+        result: &Bytes,
+    ) -> Result<Option<LeaseId>, Violation> {
+        let (id, renewal, vote) = match (Request::parse(operation).map(|it| it.operation), Answer::parse(result)) {
+            (Ok(Operation::LeaseExpired { id, renewal }), Ok(Answer::LeaseExpired { vote, .. })) => (id, renewal, vote),
+            (_, Ok(Answer::Leases { leases, .. })) => {
+                for status in leases {
+                    ensure!(self.exists(status.id), Leases, "lease {} is listed after its end", status.id);
+                    self.leases.entry(status.id).and_modify(|lease| lease.listed = status.renewal);
+                }
+                return Ok(None);
+            }
+            _ => return Ok(None),
+        };
+        let Some(lease) = self.leases.get_mut(&id).filter(|_| vote != Vote::Void) else {
+            ensure!(vote == Vote::Void, Leases, "a vote counts for lease {id}, which does not exist");
+            let is_pardoned = self.leases.get(&id).is_some_and(|lease| lease.is_holder_suspended);
+            self.events.extend(is_pardoned.then_some("leases that wait for a suspended holder"));
+            return Ok(None);
+        };
+        lease.votes.insert((renewal, voter));
+        let present = shape.members.iter().filter(|it| lease.votes.contains(&(renewal, it.clock()))).count();
+        let is_ended = vote == Vote::Ended;
+        ensure!(is_ended == (present >= shape.weak()), Leases, "lease {id} is {vote:?} by {present} members");
+        if !is_ended {
+            return Ok(None);
+        }
+        let (lasted, owed) = (self.now - lease.begun, lease.ttl.get().unsigned_abs() * LEASE_SECOND);
+        ensure!(lasted >= owed, Leases, "lease {id} ends after {} ms of its {} ms", lasted / 1000, owed / 1000);
+        self.events.push(if lease.epoch < self.epoch {
+            "leases that expire in a later epoch"
+        } else {
+            "leases expired"
+        });
+        self.leases.remove(&id);
+        Ok(Some(id))
+    }
+}

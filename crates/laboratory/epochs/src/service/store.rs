@@ -1,0 +1,90 @@
+//! synod's stores, as the server runs them, and what clients ask of them. A counter is a key with a number.
+
+use crate::dice::Dice;
+use bytes::Bytes;
+use synod_etcd::{Answer, Error, LeaseId, Operation, PutRequest, Seconds};
+use synod_kernel::Encode;
+use synod_kernel::descriptor::{Cluster, ServiceName};
+use synod_kernel::plain;
+use synod_kv as kv;
+use synod_sim::options::MILLISECOND;
+use synod_state::StateMachine;
+use synod_stores::machine::{EtcdMachine, KeyValueMachine};
+use synod_stores::name::{Store, StoreName};
+
+/// How long a second of a lease lasts, so that leases expire again and again.
+pub(crate) const LEASE_SECOND: u64 = 100 * MILLISECOND;
+/// The first version with etcd's data model.
+pub(crate) const FIRST_ETCD: u64 = 2;
+
+/// The key-value store, the same with a quota, and then etcd's data model with a growing quota.
+pub(super) fn name(version: u64) -> Option<ServiceName> {
+    let name = StoreName::of(if version < FIRST_ETCD { Store::KeyValue } else { Store::Etcd }).at_newest_level();
+    format!("{version}GiB").parse().map_or(name, |quota| name.with_quota(quota)).service()
+}
+
+pub(super) fn machine(cluster: &Cluster) -> Box<dyn StateMachine> {
+    match StoreName::parse(cluster.service()).expect("no replica switches to another service") {
+        name if name.store == Store::Etcd => Box::new(EtcdMachine::of(cluster, name)),
+        name => Box::new(KeyValueMachine(name)),
+    }
+}
+
+fn key(counter: u8) -> Bytes {
+    Bytes::copy_from_slice(&[b'k', counter])
+}
+
+/// The counter with this key, and the number in this value.
+pub(crate) fn parse_entry(key: &[u8], value: &[u8]) -> Option<(usize, u64)> {
+    let [b'k', counter] = key else { return None };
+    Some((usize::from(*counter), u64::from_be_bytes(*value.first_chunk()?)))
+}
+
+/// Values are so long that a transfer soon takes several chunks, and so short that operators can vote on two writes.
+fn value(number: u64) -> Bytes {
+    number.to_be_bytes().repeat(24).into()
+}
+
+/// A write that both stores understand.
+pub(super) fn write(counter: u8, number: u64) -> Bytes {
+    kv::Operation::Put { key: key(counter), value: value(number) }.to_bytes().into()
+}
+
+pub(super) fn read(counter: u8) -> Bytes {
+    kv::Operation::Get { key: key(counter) }.to_bytes().into()
+}
+
+/// Whether a result refuses an operation for lack of rights.
+pub(crate) fn is_denial(result: &Bytes) -> bool {
+    Answer::parse(result) == Ok(Answer::Refused(Error::PermissionDenied))
+}
+
+pub(super) fn shown(result: &Bytes) -> Option<u64> {
+    let Ok(kv::Answer::Value { entry, .. }) = plain::decode(result.clone()) else { return None };
+    entry.map_or(Some(0), |entry| Some(parse_entry(&entry.key, &entry.value)?.1))
+}
+
+pub(super) fn showing(counter: u8, number: u64) -> Bytes {
+    let (key, value, revision) = (key(counter), value(number), kv::Revision::new(1));
+    let entry = kv::KeyValue { key, value, create_revision: revision, mod_revision: revision, version: 1 };
+    kv::Answer::Value { entry: Some(entry), revision }.to_bytes().into()
+}
+
+pub(crate) fn grant(id: LeaseId, seconds: i64) -> Bytes {
+    Operation::LeaseGrant { id, ttl: Seconds::new(seconds) }.to_bytes().into()
+}
+
+pub(crate) fn write_with_lease(counter: u8, number: u64, lease: LeaseId) -> Bytes {
+    let put = PutRequest { key: key(counter), value: value(number), lease, ..PutRequest::default() };
+    Operation::Put(put).to_bytes().into()
+}
+
+/// Grants a lease, renews one, or attaches a counter to one.
+pub(crate) fn draw_lease_operation(counter: u8, dice: &mut Dice) -> Bytes {
+    let id = LeaseId::new(dice.pick(&[1, 2, 3]));
+    match dice.below(5) {
+        0 | 1 => grant(id, dice.pick(&[2, 4, 8])),
+        2 => Operation::LeaseRenew { ids: vec![id] }.to_bytes().into(),
+        _ => write_with_lease(counter, dice.between(1, 999), id),
+    }
+}

@@ -1,0 +1,412 @@
+//! The client's side of the protocol: from operations to an outcome that f+1 replicas give.
+//!
+//! A [`Client`] is a deterministic state machine; each call appends effects to a list. It has no clock and no sockets,
+//! and verifies no signatures. The driver sends the requests, runs the timers, and passes replies to the client, each
+//! with the replica at the other end of its connection. It checks their signatures if an outcome has to convince
+//! others.
+//!
+//! The rules:
+//!
+//! * An outcome is accepted when f+1 distinct replicas give the same answer, so that at least one of them is
+//!   correct. [PBFT-OSDI99 §4.1]
+//! * A request that asks for it also has its outcome when *all* replicas give the same speculative answer, in one view
+//!   and after one history. The two kinds of answers are never counted together. [ZYZZYVA-07]
+//! * The id of a request is never used for other operations. A request with an unknown outcome is sent again under the
+//!   same key, and the sessions on the replicas ensure that it is executed at most once. A request is signed again for
+//!   a later session only if it was certified that it can never be executed under its key: the session was never
+//!   opened, or another program has used the id.
+//! * Requests in flight are never so far apart that one pushes another out of the session's window: their ids are
+//!   within [`WINDOW`] of the lowest unresolved id, and of the highest one known to be executed.
+//! * A request is sent to the presumed primary and later to all replicas, so a primary cannot ignore a client for long.
+//!   f faulty replicas cannot choose the presumed primary: it is that of the (f+1)-th largest view reported.
+//! * A large result is sent by one replica only, which the request names; the replicas take turns. The others sign its
+//!   digest. If f+1 replicas have signed a digest and the result does not arrive soon, the client asks all replicas,
+//!   which then answer in full. A replica that failed to send a result loses its turn for a while, so a faulty one
+//!   causes only a few delays. [PBFT-TOCS02 "digest replies"]
+//!
+//! At most [`WINDOW`] requests are held at once, with one answer from each replica, and with large results of at most
+//! f+1 different answers. So whatever faulty replicas send, the memory of a client is bounded by about
+//! `WINDOW * (MAX_REQUEST_BYTES + (f + 1) * MAX_RESULT_BYTES)` bytes.
+//!
+//! [`WINDOW`]: synod_state::sessions::WINDOW
+#![cfg_attr(not(test), no_std)]
+
+extern crate alloc;
+
+use alloc::collections::BTreeMap;
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+use bytes::Bytes;
+use core::fmt;
+use core::hash::{Hash, Hasher};
+use core::time::Duration;
+pub use paths::Paths;
+use pending::{Heard, Pending, Phase};
+pub use repliers::Repliers;
+use session::{INQUIRY, Standing};
+use synod_kernel::request::{Replier, RequestError};
+use synod_kernel::signature::{Author, Signer};
+use synod_kernel::{ClientId, ReplicaId, Reply, Request, RequestId, Scope, SessionId, Threshold, View, Weak};
+
+mod complete;
+#[cfg(test)]
+#[path = "../../state/src/fixture.rs"]
+#[allow(dead_code, reason = "other crates use the rest")]
+mod fixture;
+mod inquiry;
+mod paths;
+mod pending;
+pub mod receipt;
+mod repliers;
+mod session;
+mod speculative;
+mod vocabulary;
+
+pub use vocabulary::{
+    ClientEffect, ClientInput, ClientTimer, Destination, Outcome, SubmitError, Ticket, Timeouts, UnknownTicket,
+};
+
+/// One incarnation of a client: the client in one run of a program. Several may use the same key, one after the other
+/// or at the same time.
+#[derive(Clone)]
+pub struct Client {
+    scope: Scope,
+    signer: Arc<dyn Signer>,
+    identity: ClientId,
+    timeouts: Timeouts,
+    /// The session of new requests.
+    session: SessionId,
+    /// How much higher the number of the next session is when this one is left.
+    stride: u64,
+    /// Whether to ask the replicas if a session is still usable before sending requests in it.
+    asks_first: bool,
+    standing: Standing,
+    /// How many such inquiries were sent.
+    inquiries: u64,
+    /// The last id that was used in this session.
+    issued: RequestId,
+    /// The highest id in this session that is known to be executed.
+    executed: RequestId,
+    last_ticket: Ticket,
+    /// The latest view that each replica reported.
+    views: BTreeMap<ReplicaId, View>,
+    repliers: Repliers,
+    /// At most as many as the session's window has ids.
+    pending: BTreeMap<Ticket, Pending>,
+}
+
+impl Client {
+    /// Creates a client that signs with `signer`. The number of its session must be larger than any that was used with
+    /// this key before. The time from a clock with a fine resolution will do; if the clock was set back, the client
+    /// finds out.
+    ///
+    /// # Panics
+    /// If the key belongs to a replica, which is a bug in the caller.
+    pub fn new(scope: Scope, signer: Arc<dyn Signer>, session: SessionId, timeouts: Timeouts) -> Self {
+        let Author::Client(identity) = signer.author() else { panic!("clients sign with a client's key") };
+        Self {
+            scope,
+            signer,
+            identity,
+            timeouts,
+            session,
+            stride: 1,
+            asks_first: false,
+            standing: Standing::Trusted,
+            inquiries: 0,
+            issued: RequestId::default(),
+            executed: RequestId::default(),
+            last_ticket: Ticket::default(),
+            views: BTreeMap::new(),
+            repliers: Repliers::new(session),
+            pending: BTreeMap::new(),
+        }
+    }
+
+    /// Sets how much the session number grows when the client leaves a session; at least 1. Incarnations that use one
+    /// key at the same time must draw different strides. Otherwise they may meet again in the next session, and if both
+    /// send the same request, one of them gets the outcome of the other's.
+    #[must_use]
+    pub fn with_stride(mut self, stride: u64) -> Self {
+        self.stride = stride.max(1);
+        self
+    }
+
+    /// Makes the client ask the replicas whether its session is usable, before it sends the first request in it, and
+    /// whenever the driver calls [`Client::doubt_session`]. Otherwise a client whose clock was set back, or whose
+    /// session was evicted, learns this only when a request is refused, and may never learn whether that request was
+    /// executed ([`Refusal::SessionEvicted`](synod_state::Refusal::SessionEvicted)).
+    #[must_use]
+    pub fn asking_first(mut self) -> Self {
+        (self.asks_first, self.standing) = (true, Standing::Doubted);
+        self
+    }
+
+    /// Tells a client that [asks first](Self::asking_first) that its session may have been evicted by other programs
+    /// with this key. The driver should call this when none of its requests was executed for a while.
+    pub fn doubt_session(&mut self) {
+        if self.asks_first {
+            self.standing = Standing::Doubted;
+        }
+    }
+
+    /// Signs operations as one request and sends it. Later there will be one [`ClientEffect::Done`] with this ticket.
+    pub fn submit(
+        &mut self,
+        operations: Vec<Bytes>,
+        destination: Destination,
+        out: &mut Vec<ClientEffect>,
+    ) -> Result<Ticket, SubmitError> {
+        self.submit_with(operations, destination, None, out)
+    }
+
+    /// The same. With `patience` the request asks for speculative answers, and for signed ones only after that time.
+    /// The certificate of a speculative outcome has no signers. Replies must come from authenticated connections.
+    #[doc(hidden)]
+    pub fn submit_with(
+        &mut self,
+        operations: Vec<Bytes>,
+        destination: Destination,
+        patience: Option<Duration>,
+        out: &mut Vec<ClientEffect>,
+    ) -> Result<Ticket, SubmitError> {
+        self.ensure_capacity()?;
+        let id = self.issued.next();
+        let (request, replier) = self.sign(id, operations, patience.is_some())?;
+        self.issued = id;
+        self.last_ticket = self.last_ticket.next();
+        let ticket = self.last_ticket;
+        self.pending.insert(ticket, Pending::new(request, replier, destination, patience));
+        self.release(out);
+        out.push(ClientEffect::Arm { timer: ClientTimer::Deadline(ticket), after: self.timeouts.deadline });
+        Ok(ticket)
+    }
+
+    /// Sends a request with the outcome [`Outcome::Unknown`] again, with the same id and operations. There will be one
+    /// more [`ClientEffect::Done`], immediately if enough answers have arrived meanwhile. Has no effect on a request in
+    /// flight.
+    pub fn retry(&mut self, ticket: Ticket, out: &mut Vec<ClientEffect>) -> Result<(), UnknownTicket> {
+        let targets = self.targets(Destination::All);
+        let pending = self.pending.get_mut(&ticket).ok_or(UnknownTicket(ticket))?;
+        match &pending.phase {
+            Phase::Held | Phase::Active => {}
+            Phase::Unknown if !pending.is_sent => {
+                (pending.phase, pending.destination) = (Phase::Held, Destination::All);
+                self.release(out);
+                out.push(ClientEffect::Arm { timer: ClientTimer::Deadline(ticket), after: self.timeouts.deadline });
+            }
+            Phase::Unknown => {
+                pending.phase = Phase::Active;
+                pending.attempt = 0;
+                pending.send(ticket, &targets, &self.timeouts, out);
+                out.push(ClientEffect::Arm { timer: ClientTimer::Deadline(ticket), after: self.timeouts.deadline });
+            }
+            Phase::Completed(outcome) => {
+                out.push(ClientEffect::Done { ticket, outcome: outcome.clone() });
+                self.pending.remove(&ticket);
+            }
+        }
+        Ok(())
+    }
+
+    /// Gives a request up. It may or may not be executed, and its outcome will not be reported. Frees capacity for
+    /// another one.
+    pub fn forget(&mut self, ticket: Ticket, out: &mut Vec<ClientEffect>) {
+        if let Some(Pending { phase: Phase::Held | Phase::Active, .. }) = self.pending.remove(&ticket) {
+            disarm(ticket, out);
+        }
+    }
+
+    /// Tells the client that a connection to a replica has come up. That replica gets the requests in flight at once,
+    /// and the pauses between repetitions begin again with the shortest: the cluster may be back after an outage.
+    #[doc(hidden)]
+    pub fn reconnected(&mut self, to: ReplicaId, out: &mut Vec<ClientEffect>) {
+        for (&ticket, pending) in self.pending.iter_mut().filter(|(_, pending)| pending.phase == Phase::Active) {
+            pending.in_doubt += 1;
+            out.push(ClientEffect::Send { ticket, to, request: pending.request.clone() });
+            // The first timer runs on, or a primary that reconnects often could keep the request from the others.
+            if core::mem::take(&mut pending.attempt) > 0 {
+                out.push(ClientEffect::Arm { timer: ClientTimer::Retransmit(ticket), after: self.timeouts.pause(0) });
+            }
+        }
+        self.hurry_inquiry(to, out);
+    }
+
+    /// Goes on with the replicas of a later epoch. They get the requests in flight under the same keys, so none is
+    /// executed twice. Answers of the earlier replicas no longer count; the driver must pass on no further ones.
+    #[doc(hidden)]
+    pub fn enter(&mut self, scope: Scope, out: &mut Vec<ClientEffect>) {
+        (self.scope, self.views, self.repliers) = (scope, BTreeMap::new(), Repliers::new(self.session));
+        let targets = self.targets(Destination::All);
+        for (&ticket, pending) in &mut self.pending {
+            pending.forget_answers();
+            if pending.phase == Phase::Active {
+                pending.send(ticket, &targets, &self.timeouts, out);
+            }
+        }
+        if matches!(self.standing, Standing::Asked(_)) {
+            self.standing = Standing::Doubted;
+        }
+        self.release(out);
+    }
+
+    /// Processes an input.
+    pub fn step(&mut self, input: ClientInput, out: &mut Vec<ClientEffect>) {
+        match input {
+            ClientInput::Reply { from, reply } => self.on_reply(from, reply, out),
+            ClientInput::Unreachable { ticket: INQUIRY } => self.replace_witness(out),
+            ClientInput::Unreachable { ticket } => {
+                if let Some(pending) = self.pending.get_mut(&ticket) {
+                    pending.in_doubt = pending.in_doubt.saturating_sub(1);
+                }
+            }
+            ClientInput::Timeout(ClientTimer::Retransmit(INQUIRY)) => self.repeat_inquiry(out),
+            ClientInput::Timeout(ClientTimer::Retransmit(ticket)) => self.on_retransmit(ticket, out),
+            ClientInput::Timeout(ClientTimer::Deadline(ticket)) => self.on_deadline(ticket, out),
+        }
+        self.release(out);
+    }
+
+    /// The client's id.
+    pub fn identity(&self) -> ClientId {
+        self.identity
+    }
+
+    /// The session of new requests.
+    pub fn session(&self) -> SessionId {
+        self.session
+    }
+
+    /// How many requests are held: in flight, with an unknown outcome, or with an outcome that was not reported yet.
+    pub fn outstanding(&self) -> usize {
+        self.pending.len()
+    }
+
+    /// The presumed primary: that of the highest view which at least one correct replica has reached.
+    pub fn presumed_primary(&self) -> ReplicaId {
+        let mut views: Vec<View> = self.views.values().copied().collect();
+        views.sort_unstable();
+        let vouched = views.iter().rev().nth(Weak::size(&self.scope.membership) - 1);
+        self.scope.membership.primary(vouched.copied().unwrap_or_default())
+    }
+
+    /// Signs a request for the current session. Also returns the replica that it names to send the result.
+    fn sign(
+        &mut self,
+        id: RequestId,
+        operations: Vec<Bytes>,
+        is_speculative: bool,
+    ) -> Result<(Request, ReplicaId), RequestError> {
+        let (replier, domain) = (self.repliers.choose(&self.scope.membership), &self.scope.domain);
+        let request = match is_speculative {
+            true => Request::sign_speculative(replier, self.session, id, operations, domain, &*self.signer)?,
+            false => Request::sign_for(Replier::One(replier), self.session, id, operations, domain, &*self.signer)?,
+        };
+        Ok((request, replier))
+    }
+
+    fn targets(&self, destination: Destination) -> Vec<ReplicaId> {
+        match destination {
+            Destination::Primary => Vec::from([self.presumed_primary()]),
+            Destination::All => self.scope.membership.replicas().collect(),
+        }
+    }
+
+    fn on_reply(&mut self, from: ReplicaId, reply: Reply, out: &mut Vec<ClientEffect>) {
+        let members = self.scope.membership;
+        if reply.signer() != from || !members.contains(from) {
+            return;
+        }
+        self.repliers.hear(from);
+        let view = self.views.entry(from).or_default();
+        *view = reply.view().max(*view);
+        self.on_finding(&reply, out);
+        let key = reply.answer().request;
+        let mut unresolved = self.pending.iter_mut().filter(|(_, pending)| pending.is_unresolved_in(key.session));
+        let Some((&ticket, pending)) = unresolved.find(|(_, pending)| pending.is_sent && pending.request.key() == key)
+        else {
+            return;
+        };
+        let is_active = pending.phase == Phase::Active;
+        match pending.hear(reply, &members) {
+            Heard::Nothing => {}
+            Heard::Agreed(certificate, body) => {
+                if pending.was_served(certificate.answer()) {
+                    self.repliers.served(pending.replier);
+                }
+                self.complete(ticket, certificate, body, out);
+            }
+            Heard::ResultMissing if is_active => {
+                let timer = ClientTimer::Retransmit(ticket);
+                out.push(ClientEffect::Arm { timer, after: self.timeouts.result.min(self.timeouts.widen) });
+            }
+            Heard::ResultWithheld if is_active => self.ask_everyone(ticket, out),
+            // Nobody waits for the outcome now; a retry will ask all replicas.
+            Heard::ResultMissing | Heard::ResultWithheld => {}
+        }
+    }
+
+    /// Sends a request to all replicas again. If its result is missing, the replica that had to send it has failed.
+    fn ask_everyone(&mut self, ticket: Ticket, out: &mut Vec<ClientEffect>) {
+        let targets = self.targets(Destination::All);
+        if let Some(pending) = self.pending.get_mut(&ticket).filter(|pending| pending.phase == Phase::Active) {
+            if pending.lacks_result() {
+                self.repliers.failed(pending.replier);
+            }
+            pending.send(ticket, &targets, &self.timeouts, out);
+        }
+    }
+
+    fn on_retransmit(&mut self, ticket: Ticket, out: &mut Vec<ClientEffect>) {
+        if let Some(pending) = self.pending.get_mut(&ticket).filter(|pending| !pending.lacks_result()) {
+            // Who has only waited for speculative answers has not repeated itself yet.
+            pending.attempt += u32::from(pending.patience.take().is_none());
+        }
+        self.ask_everyone(ticket, out);
+    }
+
+    fn on_deadline(&mut self, ticket: Ticket, out: &mut Vec<ClientEffect>) {
+        let is_awaited = |pending: &&mut Pending| matches!(pending.phase, Phase::Held | Phase::Active);
+        let Some(pending) = self.pending.get_mut(&ticket).filter(is_awaited) else { return };
+        out.push(ClientEffect::Disarm(ClientTimer::Retransmit(ticket)));
+        if !pending.is_sent || pending.reached_nobody() {
+            self.pending.remove(&ticket);
+            out.push(ClientEffect::Done { ticket, outcome: Outcome::Unavailable });
+        } else {
+            pending.phase = Phase::Unknown;
+            out.push(ClientEffect::Done { ticket, outcome: Outcome::Unknown });
+        }
+    }
+}
+
+fn disarm(ticket: Ticket, out: &mut Vec<ClientEffect>) {
+    out.push(ClientEffect::Disarm(ClientTimer::Retransmit(ticket)));
+    out.push(ClientEffect::Disarm(ClientTimer::Deadline(ticket)));
+}
+
+impl fmt::Debug for Client {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Client")
+            .field("identity", &self.identity)
+            .field("session", &self.session)
+            .field("standing", &self.standing)
+            .field("issued", &self.issued)
+            .field("executed", &self.executed)
+            .field("views", &self.views)
+            .field("repliers", &self.repliers)
+            .field("pending", &self.pending)
+            .finish_non_exhaustive()
+    }
+}
+
+/// All mutable state. The key and the options never change.
+impl Hash for Client {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        (self.identity, self.session, self.stride, self.issued, self.executed, self.last_ticket).hash(state);
+        (self.asks_first, &self.standing, self.inquiries).hash(state);
+        (&self.views, &self.repliers, &self.pending).hash(state);
+    }
+}
+
+#[cfg(test)]
+mod tests;

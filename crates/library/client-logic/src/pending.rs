@@ -1,0 +1,231 @@
+//! One request, and the answers of the replicas to it.
+//!
+//! For each replica the latest answer counts, not the first. A refused request is refused again each time it is
+//! ordered, at another sequence number, so a correct replica may give several answers, and two correct replicas agree
+//! only on the last one. Late answers are recognized by their sequence number. It is safe to count matching answers of
+//! distinct replicas, whichever of their answers are compared, because a correct replica signs only what is true.
+//!
+//! Answers contain the digest of the result, and one replica sends the result itself. Results that are too large to be
+//! included in every answer are kept once for each different answer. Until f+1 replicas agree, these are at most f
+//! false ones and the right one; afterwards the false ones are dropped. [PBFT-TOCS02 "digest replies"]
+
+use super::speculative::SpeculativeAnswers;
+use super::{ClientEffect, ClientTimer, Destination, Outcome, Ticket, Timeouts};
+use alloc::collections::BTreeMap;
+use alloc::vec::Vec;
+use bytes::Bytes;
+use core::time::Duration;
+use synod_kernel::plain;
+use synod_kernel::reply::{Answer, AnswerCertificate, INLINE_RESULT_BYTES};
+use synod_kernel::{Membership, ReplicaId, Reply, Request, SessionId};
+use synod_state::{ReplyBody, Resolution};
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub(super) struct Pending {
+    pub(super) request: Request,
+    /// The replica that has to send the result.
+    pub(super) replier: ReplicaId,
+    pub(super) destination: Destination,
+    pub(super) phase: Phase,
+    /// How often the request was sent since it was submitted or retried.
+    pub(super) attempt: u32,
+    /// Whether the request was sent under its current key.
+    pub(super) is_sent: bool,
+    /// Messages with the request that may have reached a replica.
+    pub(super) in_doubt: u64,
+    /// How long it waits for speculative answers before it asks for signed ones; none once it has.
+    pub(super) patience: Option<Duration>,
+    speculative: SpeculativeAnswers,
+    /// Whether a replica has answered.
+    heard: bool,
+    /// The latest signed answer of each replica.
+    replies: BTreeMap<ReplicaId, Reply>,
+    /// The answer that f+1 replicas have signed and whose result is missing.
+    lacking: Option<Answer>,
+    /// Whether all replicas were asked for the result.
+    asked_in_full: bool,
+}
+
+/// What follows from an answer.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Heard {
+    Nothing,
+    /// Enough replicas agree: the certificate, and its content.
+    Agreed(AnswerCertificate, ReplyBody),
+    /// f+1 replicas agree on the digest of a result, but the replica that has to send it has not answered yet.
+    ResultMissing,
+    /// The same, but that replica has answered without the result, or differently.
+    ResultWithheld,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub(super) enum Phase {
+    /// Somebody waits for the outcome, but the request is not sent until its session is known to be usable.
+    Held,
+    /// The request was sent, and somebody waits for the outcome.
+    Active,
+    /// Nobody waits any more, because the deadline has passed.
+    Unknown,
+    /// The outcome arrived after the deadline.
+    Completed(Outcome),
+}
+
+impl Pending {
+    pub(super) fn new(
+        request: Request,
+        replier: ReplicaId,
+        destination: Destination,
+        patience: Option<Duration>,
+    ) -> Self {
+        Self {
+            request,
+            replier,
+            destination,
+            phase: Phase::Held,
+            attempt: 0,
+            is_sent: false,
+            in_doubt: 0,
+            patience,
+            speculative: SpeculativeAnswers::default(),
+            heard: false,
+            replies: BTreeMap::new(),
+            lacking: None,
+            asked_in_full: false,
+        }
+    }
+
+    /// Whether the request may still be executed in this session.
+    pub(super) fn is_unresolved_in(&self, session: SessionId) -> bool {
+        self.request.key().session == session && !matches!(self.phase, Phase::Completed(_))
+    }
+
+    /// Whether certainly no replica has received the request.
+    pub(super) fn reached_nobody(&self) -> bool {
+        self.in_doubt == 0 && !self.heard
+    }
+
+    /// Continues with the same operations under another key.
+    pub(super) fn replace(&mut self, request: Request, replier: ReplicaId) {
+        self.request = request;
+        self.replier = replier;
+        self.is_sent = false;
+        self.forget_answers();
+    }
+
+    /// Begins to count answers anew.
+    pub(super) fn forget_answers(&mut self) {
+        self.attempt = 0;
+        self.replies.clear();
+        self.speculative = SpeculativeAnswers::default();
+        self.lacking = None;
+        self.asked_in_full = false;
+    }
+
+    /// Sends the request, and sets a timer to send it again. Replicas that have answered it before answer in full now.
+    pub(super) fn send(
+        &mut self,
+        ticket: Ticket,
+        targets: &[ReplicaId],
+        timeouts: &Timeouts,
+        out: &mut Vec<ClientEffect>,
+    ) {
+        self.asked_in_full |= self.lacking.is_some();
+        self.is_sent = true;
+        self.in_doubt += targets.len() as u64;
+        out.extend(targets.iter().map(|&to| ClientEffect::Send { ticket, to, request: self.request.clone() }));
+        let pause = timeouts.pause(self.attempt);
+        let after = self.patience.map_or(pause, |patience| patience.min(pause));
+        out.push(ClientEffect::Arm { timer: ClientTimer::Retransmit(ticket), after });
+    }
+
+    /// Processes an answer.
+    pub(super) fn hear(&mut self, reply: Reply, members: &Membership) -> Heard {
+        if let Some(result) = reply.result() {
+            // One of f+1 signers is correct, and its results are well-formed, so a malformed one need not be counted.
+            let Ok(resolution) = plain::decode::<Resolution>(result.clone()) else { return Heard::Nothing };
+            if resolution.request != self.request.digest() {
+                // Another incarnation with this key may have used the same request key for other operations. Its
+                // answers are not for us, and neither is any other answer with the same digest.
+                self.replies.retain(|_, known| known.answer() != reply.answer());
+                self.lacking = self.lacking.filter(|lacking| lacking != reply.answer());
+                return Heard::Nothing;
+            }
+        }
+        self.heard = true;
+        if reply.history().is_some() {
+            let agreed = self.request.is_speculative().then(|| self.speculative.hear(reply, self.replier, members));
+            return agreed.flatten().map_or(Heard::Nothing, |(answer, result)| {
+                Heard::Agreed(AnswerCertificate::unsigned(answer), body_in(result))
+            });
+        }
+        let (answer, signer) = (*reply.answer(), reply.signer());
+        if self.replies.get(&signer).is_some_and(|known| known.answer().seq > answer.seq) {
+            return Heard::Nothing;
+        }
+        self.keep(reply);
+        let Some(certificate) = AnswerCertificate::gather(&answer, self.replies.values(), members) else {
+            return Heard::Nothing;
+        };
+        match self.body_of(&answer) {
+            Some(body) => Heard::Agreed(certificate, body),
+            None => self.lack(answer),
+        }
+    }
+
+    /// Stores an answer as the latest of its signer, with its result unless that is known already or known to be wrong.
+    fn keep(&mut self, reply: Reply) {
+        let is_wrong = self.lacking.is_some_and(|lacking| lacking != *reply.answer());
+        let signer = reply.signer();
+        // If a replica repeats its answer without the result, the result that it sent before is kept.
+        let known = self.replies.remove(&signer).filter(|known| known.answer() == reply.answer());
+        let reply = if reply.result().is_none() { known.unwrap_or(reply) } else { reply };
+        let is_known = self.results_of(reply.answer()).next().is_some();
+        self.replies.insert(signer, if is_wrong || is_known { reply.abridged() } else { reply });
+    }
+
+    fn results_of(&self, answer: &Answer) -> impl Iterator<Item = &Bytes> {
+        self.replies.values().filter(move |reply| reply.answer() == answer).filter_map(Reply::result)
+    }
+
+    fn body_of(&self, answer: &Answer) -> Option<ReplyBody> {
+        self.results_of(answer).next().cloned().map(body_in)
+    }
+
+    /// f+1 replicas have signed an answer whose result nobody has sent.
+    fn lack(&mut self, answer: Answer) -> Heard {
+        let is_new = self.lacking.replace(answer) != Some(answer);
+        for reply in self.replies.values_mut().filter(|reply| *reply.answer() != answer) {
+            *reply = reply.clone().abridged();
+        }
+        if self.asked_in_full {
+            return Heard::Nothing;
+        }
+        match self.replies.contains_key(&self.replier) {
+            true => Heard::ResultWithheld,
+            false if is_new => Heard::ResultMissing,
+            false => Heard::Nothing,
+        }
+    }
+
+    /// Whether the replica that had to send the result of this answer did so. Small results do not count, because all
+    /// replicas send them.
+    pub(super) fn was_served(&self, answer: &Answer) -> bool {
+        let reply = self.replies.get(&self.replier).filter(|reply| reply.answer() == answer);
+        reply.and_then(Reply::result).is_some_and(|result| result.len() > INLINE_RESULT_BYTES)
+    }
+
+    /// How many results are held that are too large to be included in every answer.
+    #[cfg(test)]
+    pub(super) fn large_results(&self) -> usize {
+        self.replies.values().filter_map(Reply::result).filter(|result| result.len() > INLINE_RESULT_BYTES).count()
+    }
+
+    /// Whether f+1 replicas have signed an answer whose result is missing and was not requested from all replicas yet.
+    pub(super) fn lacks_result(&self) -> bool {
+        self.lacking.is_some() && !self.asked_in_full
+    }
+}
+
+fn body_in(result: Bytes) -> ReplyBody {
+    plain::decode::<Resolution>(result).expect("a result is read before it is kept").body
+}

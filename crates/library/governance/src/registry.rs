@@ -1,0 +1,204 @@
+//! Registers clients, sets their rights and revokes them.
+//!
+//! A client of the descriptor may read and write everything until an administrator says otherwise. The client of a
+//! replica has no rights: its service alone knows what a replica's job is. Administrators cannot touch the clients that
+//! the operators have named as administrators, so one faulty administrator cannot lock the others out.
+//!
+//! Under joint governance no client has a right to data that was not granted to it, and no registered client
+//! administers.
+
+use super::table::{self, CLIENTS, NAMES, REGISTERED};
+use super::{Authority, Denial, Records, Rights, SystemAnswer, suspension};
+use alloc::collections::BTreeMap;
+use alloc::string::String;
+use alloc::vec::Vec;
+use synod_kernel::change::Possession;
+use synod_kernel::descriptor::{ClientEntry, Descriptor, Grant, read_key, read_text, write_key, write_text};
+use synod_kernel::{ClientId, Encode, wire};
+use synod_map::MerkleMap;
+
+/// Clients that administrators register in one epoch, at most. Revoked ones count, because their keys are remembered.
+pub const MAX_CLIENTS: usize = 10_000;
+
+/// Bytes of a list of clients, about. Sessions remember a result of this size.
+const LIST_BYTES: usize = 40 << 10;
+
+/// A client that the replicas serve.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Registration {
+    /// The key that signs its requests.
+    pub client: ClientId,
+    /// The key that authenticates its channels.
+    pub transport_key: [u8; 32],
+    /// What people call it.
+    pub name: String,
+    /// What it may do.
+    pub rights: Rights,
+    /// The administrator that has set or proposed the rights; none if they come from a descriptor.
+    pub by: Option<ClientId>,
+    /// Whether it is the client of a replica.
+    pub is_replica: bool,
+}
+
+wire!(struct Registration {
+    client,
+    transport_key: with(write_key, read_key),
+    name: with(write_text, read_text),
+    rights,
+    by,
+    is_replica,
+});
+
+impl Registration {
+    /// Whether only a change of the descriptor can alter it.
+    pub fn is_named_by_operators(&self) -> bool {
+        self.is_replica || (self.by.is_none() && self.rights.administer)
+    }
+
+    /// Its name and its keys.
+    pub fn entry(&self) -> ClientEntry {
+        ClientEntry { name: self.name.clone(), key: *self.client.as_bytes(), transport_key: self.transport_key }
+    }
+}
+
+/// The clients of a descriptor. The registry of a first descriptor is among them, because no switch has recorded it.
+pub(super) fn listed(descriptor: &Descriptor) -> BTreeMap<ClientId, Registration> {
+    let own = descriptor.replica_clients();
+    let registration = |ClientEntry { name, key, transport_key }: ClientEntry, rights: Rights| {
+        let client = ClientId::new(key);
+        let (is_replica, administer) = (own.contains(&client), descriptor.administrators().contains(&client));
+        let rights = if is_replica { Rights::default() } else { Rights { administer, ..rights } };
+        (client, Registration { client, transport_key, name, rights, by: None, is_replica })
+    };
+    let usual = if descriptor.is_joint() { Rights::default() } else { Rights::full() };
+    let entries = descriptor.clients.iter().map(|entry| registration(entry.clone(), usual.clone()));
+    let first = descriptor.grants().iter().filter(|_| descriptor.succession().is_none()).cloned();
+    entries.chain(first.map(|Grant { client, rights }| registration(client, rights))).collect()
+}
+
+impl Authority {
+    pub(super) fn registration(&self, map: &MerkleMap, client: ClientId) -> Option<Registration> {
+        let records = Records::of(map);
+        let listed = || self.listed.get(&client).filter(|_| !records.is_taken(client.as_bytes())).cloned();
+        records.registration(client).or_else(listed)
+    }
+
+    pub(super) fn check_administrator(&self, map: &MerkleMap, sender: ClientId) -> Result<(), Denial> {
+        let is_one = self.registration(map, sender).is_some_and(|registration| registration.rights.administer);
+        if is_one { Ok(()) } else { Err(Denial::NotAllowed) }
+    }
+
+    /// A client that is not the business of the descriptor alone.
+    pub(super) fn changeable(&self, map: &MerkleMap, client: ClientId) -> Result<Registration, Denial> {
+        let registration = self.registration(map, client).ok_or(Denial::NoSuchClient)?;
+        if registration.is_named_by_operators() { Err(Denial::NamedByOperators) } else { Ok(registration) }
+    }
+
+    fn check_rights(&self, rights: &Rights) -> Result<(), Denial> {
+        if self.is_joint() && rights.administer { Err(Denial::NoFurtherAdministrator) } else { Ok(()) }
+    }
+
+    pub(super) fn register(
+        &self,
+        map: &mut MerkleMap,
+        by: ClientId,
+        name: String,
+        keys: [Possession; 2],
+        rights: Rights,
+    ) -> Result<(), Denial> {
+        self.check_rights(&rights)?;
+        let ([signing, transport], records) = (keys, Records::of(map));
+        if signing.key == transport.key || !signing.is_valid() || !transport.is_valid() {
+            return Err(Denial::BadKey);
+        }
+        // Or an administrator could spoil a change by registering the key of a newcomer.
+        let announced = records.announced().map(|successor| successor.draft.descriptor.keys()).unwrap_or_default();
+        let listed = self.cluster.contents().keys();
+        let is_first =
+            |key: &[u8; 32]| self.listed.values().any(|it| it.client.as_bytes() == key || it.transport_key == *key);
+        let is_taken =
+            |key| records.is_taken(key) || listed.contains_key(key) || announced.contains_key(key) || is_first(key);
+        if is_taken(&signing.key) || is_taken(&transport.key) {
+            return Err(Denial::KeyTaken);
+        }
+        let is_listed = |listed: &Registration| listed.name == name && !records.is_taken(listed.client.as_bytes());
+        if name.is_empty()
+            || name.starts_with("replica-")
+            || records.has_name(&name)
+            || self.listed.values().any(is_listed)
+        {
+            return Err(Denial::NameTaken);
+        }
+        let registered = records.registered();
+        if registered >= MAX_CLIENTS as u64 {
+            return Err(Denial::TooManyClients);
+        }
+        let (client, transport_key) = (ClientId::new(signing.key), transport.key);
+        [signing.key, transport_key].iter().for_each(|key| table::take(map, key));
+        table::set(map, NAMES, name.as_bytes(), Some(client.to_bytes()));
+        table::set(map, REGISTERED, &[], Some((registered + 1).to_bytes()));
+        store(map, &Registration { client, transport_key, name, rights, by: Some(by), is_replica: false });
+        Ok(())
+    }
+
+    pub(super) fn grant(
+        &self,
+        map: &mut MerkleMap,
+        by: ClientId,
+        client: ClientId,
+        rights: Rights,
+    ) -> Result<(), Denial> {
+        self.check_rights(&rights)?;
+        let after = match self.registration(map, client) {
+            // An operator's client can be given rights to data, and keeps its vote whatever the others decide.
+            Some(voter) if self.is_joint() && voter.rights.administer => {
+                Registration { rights: Rights { administer: true, ..rights }, ..voter }
+            }
+            Some(_) | None => Registration { rights, by: Some(by), ..self.changeable(map, client)? },
+        };
+        store(map, &after);
+        Ok(())
+    }
+
+    pub(super) fn revoke(&self, map: &mut MerkleMap, client: ClientId) -> Result<(), Denial> {
+        let registration = self.changeable(map, client)?;
+        remove(map, &registration);
+        Ok(())
+    }
+
+    pub(super) fn list(&self, map: &MerkleMap, sender: ClientId, after: Option<ClientId>) -> SystemAnswer {
+        if self.check_administrator(map, sender).is_err() {
+            let own = self.registration(map, sender).filter(|own| Some(own.client) > after);
+            return SystemAnswer::Clients { clients: own.into_iter().collect(), more: false };
+        }
+        // Both lists are merged lazily, so that a page costs what it holds.
+        let records = Records::of(map);
+        let listed =
+            self.listed.keys().filter(|client| Some(**client) > after && records.registration(**client).is_none());
+        let mut listed = listed.filter_map(|client| self.registration(map, *client)).peekable();
+        let mut registered = records.registrations(after).peekable();
+        let mut rest = core::iter::from_fn(|| {
+            let is_first = |it: &Registration| registered.peek().is_none_or(|other| it.client < other.client);
+            listed.next_if(is_first).or_else(|| registered.next())
+        });
+        let (mut clients, mut bytes) = (Vec::new(), 0);
+        while bytes < LIST_BYTES
+            && let Some(registration) = rest.next()
+        {
+            bytes += registration.to_bytes().len();
+            clients.push(registration);
+        }
+        SystemAnswer::Clients { clients, more: rest.next().is_some() }
+    }
+}
+
+fn store(map: &mut MerkleMap, registration: &Registration) {
+    table::set(map, CLIENTS, registration.client.as_bytes(), Some(registration.to_bytes()));
+}
+
+/// Removes a client for good.
+pub(super) fn remove(map: &mut MerkleMap, Registration { client, transport_key, .. }: &Registration) {
+    table::set(map, CLIENTS, client.as_bytes(), None);
+    [client.as_bytes(), transport_key].into_iter().for_each(|key| table::take(map, key));
+    suspension::forget(map, *client);
+}

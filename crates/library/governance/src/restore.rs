@@ -1,0 +1,82 @@
+//! What a new cluster inherits from the records in a backup.
+
+use super::table::{self, CLIENTS, NAMES, TAKEN, VERSION};
+use super::{Records, Registration, Rights, clients, registry};
+use crate::SYSTEM;
+use alloc::collections::BTreeSet;
+use alloc::format;
+use alloc::vec::Vec;
+use bytes::Bytes;
+use synod_kernel::descriptor::{Cluster, MAX_TEXT_BYTES};
+use synod_kernel::plain;
+use synod_kernel::{ClientId, Encode};
+use synod_map::{MerkleMap, Snapshot};
+
+/// What is added to the name of a client of the old descriptor, because the new one is likely to have the same names.
+const SUFFIX: &str = ".old";
+
+/// The first state of a new cluster that is restored from a state of `cluster`. The part of the service is the same.
+///
+/// Sessions, changes and proposals end with the old cluster. The clients in `kept` keep their keys and may read and
+/// write as before, but none is an administrator, because the new operators name their own. All other clients are
+/// revoked, and revoked keys stay so.
+pub fn restored(cluster: &Cluster, state: &Snapshot, kept: &BTreeSet<ClientId>) -> MerkleMap {
+    let mut map = state.to_map();
+    for (key, _) in state.map().prefix(&[SYSTEM]).filter(|(key, _)| key.get(1) != Some(&TAKEN)) {
+        map.remove(key);
+    }
+    let (listed, all) = (cluster.contents().keys(), clients(cluster, state.map()));
+    let (mut staying, leaving): (Vec<Registration>, _) =
+        all.into_iter().filter(|client| !client.is_replica).partition(|it| kept.contains(&it.client));
+    leaving.iter().for_each(|client| registry::remove(&mut map, client));
+    // Registered clients come first, so that they keep their names.
+    staying.sort_by_key(|registration| listed.contains_key(registration.client.as_bytes()));
+    for Registration { client, transport_key, mut name, rights, .. } in staying {
+        if listed.contains_key(client.as_bytes()) {
+            name = format!("{name}{SUFFIX}");
+        }
+        while name.len() <= MAX_TEXT_BYTES && Records::of(&map).has_name(&name) {
+            name = format!("{name}{SUFFIX}");
+        }
+        if name.len() > MAX_TEXT_BYTES {
+            name = format!("{client}{SUFFIX}");
+        }
+        [client.as_bytes(), &transport_key].into_iter().for_each(|key| table::take(&mut map, key));
+        table::set(&mut map, NAMES, name.as_bytes(), Some(client.to_bytes()));
+        let rights = Rights { administer: false, ..rights };
+        let registration = Registration { client, transport_key, name, rights, by: None, is_replica: false };
+        table::set(&mut map, CLIENTS, client.as_bytes(), Some(registration.to_bytes()));
+    }
+    map
+}
+
+/// The clients in a first state, as operators review them. The state need not be trusted.
+#[derive(Clone, Debug, Default)]
+pub struct Inherited {
+    /// The clients that the new cluster serves besides those of its descriptor.
+    pub clients: Vec<Registration>,
+    /// The keys that its descriptor must not have.
+    pub taken: BTreeSet<[u8; 32]>,
+    /// Whether the state has a record that [`restored`] does not make. Such a record could admit keys that the review
+    /// does not show.
+    pub has_foreign_record: bool,
+}
+
+impl Inherited {
+    /// Takes note of an entry of the state.
+    pub fn see(&mut self, key: &[u8], value: &Bytes) {
+        let value = || Bytes::copy_from_slice(value);
+        let is_regular = match key {
+            [SYSTEM, CLIENTS, id @ ..] => {
+                let is_regular =
+                    |it: &Registration| it.client.as_bytes() == id && !it.is_replica && !it.rights.administer;
+                plain::decode(value()).ok().filter(is_regular).map(|it| self.clients.push(it)).is_some()
+            }
+            [SYSTEM, TAKEN, key @ ..] => <[u8; 32]>::try_from(key).map(|key| self.taken.insert(key)).is_ok(),
+            [SYSTEM, NAMES, ..] => plain::decode::<ClientId>(value()).is_ok(),
+            [SYSTEM, VERSION] => plain::decode::<u64>(value()).is_ok_and(|version| version < 1 << 62),
+            _ => key.first() != Some(&SYSTEM),
+        };
+        self.has_foreign_record |= !is_regular;
+    }
+}

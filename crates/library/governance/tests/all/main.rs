@@ -1,0 +1,13 @@
+//! Governance, as a service that executes requests shows it.
+#![allow(clippy::unwrap_used)]
+
+extern crate alloc;
+
+#[path = "../../../state/src/fixture.rs"]
+#[allow(dead_code, reason = "other crates use the rest")]
+mod fixture;
+mod governed;
+mod joint;
+mod operations;
+mod proposals;
+mod retention;
