@@ -1,7 +1,8 @@
 //! Records what the crate `synod` exports, and fails if that differs from the record in `crates/synod/api`.
 //!
 //! Whatever was exported once has to keep working. So a line that disappears breaks somebody's program, and a new line
-//! is a promise for ever. Each file has what one more feature adds.
+//! is a promise for ever, unless it is marked as unstable. That mark lasts for one release. Each file has what one more
+//! feature adds.
 
 mod exports;
 mod signature;
@@ -17,6 +18,9 @@ use std::{env, fs};
 const FEATURES: [&str; 3] = ["minimal", "testing", "command"];
 /// The version of rustdoc's JSON that this module reads. Other toolchains may describe the same crate in other words.
 pub(crate) const FORMAT: u64 = 57;
+/// What stands between a line of the record and the release in which it is unstable.
+const UNSTABLE: &str = " // unstable in ";
+const RELEASE: &str = concat!(env!("CARGO_PKG_VERSION_MAJOR"), ".", env!("CARGO_PKG_VERSION_MINOR"));
 /// Packages that export nothing through `synod`.
 const OTHERS: [&str; 5] = ["xtask", "lockd", "registry", "parking", "synod-hostile"];
 
@@ -30,7 +34,7 @@ pub(crate) fn run(root: &Path, options: &Options, output: &mut dyn Write) -> io:
         if options.write {
             fs::write(&path, lines.iter().flat_map(|line| [line, "\n"]).collect::<String>())?;
         }
-        for difference in compare(&fs::read_to_string(&path)?, &lines) {
+        for difference in compare(&fs::read_to_string(&path)?, &lines).into_iter().chain(overdue(&lines, RELEASE)) {
             writeln!(output, "{features}: {difference}")?;
             differences += 1;
         }
@@ -56,8 +60,20 @@ fn check_format(crates: &BTreeMap<String, Value>) -> io::Result<()> {
 
 fn compare(record: &str, lines: &BTreeSet<String>) -> Vec<String> {
     let recorded: BTreeSet<String> = record.lines().map(str::to_owned).collect();
-    let gone = recorded.difference(lines).map(|line| format!("GONE, which breaks programs: {line}"));
-    gone.chain(lines.difference(&recorded).map(|line| format!("new, and promised for ever: {line}"))).collect()
+    let tell = |line: &String, stable, unstable| {
+        format!("{}: {line}", if line.contains(UNSTABLE) { unstable } else { stable })
+    };
+    let gone = recorded.difference(lines).map(|line| tell(line, "GONE, which breaks programs", "gone"));
+    gone.chain(lines.difference(&recorded).map(|line| tell(line, "new, and promised for ever", "new"))).collect()
+}
+
+/// The lines that are marked as unstable in another release than this one.
+fn overdue(lines: &BTreeSet<String>, release: &str) -> impl Iterator<Item = String> {
+    let is_overdue = move |line: &&String| line.split(UNSTABLE).skip(1).any(|marked| marked != release);
+    lines
+        .iter()
+        .filter(is_overdue)
+        .map(move |line| format!("promise it or remove it, because this is {release}: {line}"))
 }
 
 /// rustdoc's description of each of our libraries, by its name.

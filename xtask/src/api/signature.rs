@@ -2,6 +2,7 @@
 //!
 //! Names of parameters are left out. A type of ours is called what `synod` exports it as, or is marked as internal.
 
+use super::UNSTABLE;
 use super::exports::{Crates, Definition};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
@@ -32,6 +33,11 @@ fn variant(value: &Value) -> (&str, &Value) {
 fn joined(open: &str, parts: impl Iterator<Item = String>, separator: &str, close: &str) -> String {
     let parts: Vec<String> = parts.filter(|part| !part.is_empty()).collect();
     if parts.is_empty() { String::new() } else { format!("{open}{}{close}", parts.join(separator)) }
+}
+
+/// The release in which an item is unstable, if its documentation says so: `**Unstable in 0.8.**`.
+fn unstable_in(item: &Value) -> Option<&str> {
+    Some(item["docs"].as_str()?.split_once("**Unstable in ")?.1.split_once(".**")?.0)
 }
 
 impl Names<'_> {
@@ -74,6 +80,9 @@ impl Names<'_> {
         let traits =
             traits.into_iter().filter(|name| !INCIDENTAL.contains(&name.as_str()) && !name.contains("internal"));
         lines.extend(Some(joined(" is ", traits, " + ", "")).filter(|line| !line.is_empty()));
+        if let Some(release) = unstable_in(item) {
+            lines.iter_mut().for_each(|line| *line += &format!("{UNSTABLE}{release}"));
+        }
         lines
     }
 

@@ -1,7 +1,7 @@
 //! What the record says of a small pair of crates, and how it is compared.
 #![allow(clippy::unwrap_used)]
 
-use super::{FORMAT, check_format, compare, exports};
+use super::{FORMAT, check_format, compare, exports, overdue};
 use serde_json::json;
 use std::collections::BTreeSet;
 
@@ -41,4 +41,21 @@ fn another_format_of_rustdoc_is_an_error() {
 fn a_line_that_has_changed_is_both_gone_and_new() {
     let differences = compare("same\nold\n", &["same", "changed"].map(str::to_owned).into());
     assert_eq!(differences, ["GONE, which breaks programs: old", "new, and promised for ever: changed"]);
+}
+
+#[test]
+fn an_unstable_item_may_go_and_has_to_be_decided_on_in_the_next_release() {
+    let docs = "Undoes a write.\n\n**Unstable in 0.8.** It may change.";
+    let synod = json!({
+        "root": 0,
+        "index": {
+            "0": { "crate_id": 0, "inner": { "module": { "items": [1] } } },
+            "1": { "crate_id": 0, "name": "undo", "docs": docs, "inner": { "function": {} } },
+        },
+    });
+    let [lines, ..] = exports::lines(&[("synod".to_owned(), synod)].into()).unwrap();
+    let line = "synod::undo function() // unstable in 0.8";
+    assert_eq!(compare("", &lines), [format!("new: {line}")]);
+    assert_eq!(compare(line, &BTreeSet::new()), [format!("gone: {line}")]);
+    assert_eq!([overdue(&lines, "0.8").count(), overdue(&lines, "0.9").count()], [0, 1]);
 }
