@@ -15,7 +15,7 @@ const FOLDER: &str = "SYNOD_STORAGE_TEST_FOLDER";
 fn a_second_process_is_locked_out_until_the_first_one_dies() {
     let folder = tempfile::tempdir().unwrap();
     let mut child = Command::new(std::env::current_exe().unwrap())
-        .args(["--exact", "disk::real::tests::holds_the_lock_until_told_otherwise", "--ignored", "--nocapture"])
+        .args(["--exact", "real::tests::holds_the_lock_until_told_otherwise", "--ignored", "--nocapture"])
         .env(FOLDER, folder.path())
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
