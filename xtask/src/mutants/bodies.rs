@@ -15,21 +15,12 @@ use syn::{Block, Signature};
 
 use super::patch::Patch;
 
-/// The crate that says which mutant is active. All others ask it.
-const KERNEL: &str = "crates/library/kernel/src/lib.rs";
-const SWITCH: &str = r#"
-extern crate self as synod_kernel;
-/// Which mutant is active in this process.
-pub mod mutants {
+/// An expression for the number in `SYNOD_MUTANT`, or for zero. It needs nothing of the crate in which it stands.
+const ACTIVE: &str = r#"{
     extern crate std;
-    /// The number in `SYNOD_MUTANT`; zero if there is none.
-    pub fn active() -> usize {
-        static ACTIVE: std::sync::OnceLock<usize> = std::sync::OnceLock::new();
-        let number = || std::env::var("SYNOD_MUTANT").ok().and_then(|number| number.parse().ok());
-        *ACTIVE.get_or_init(|| number().unwrap_or(0))
-    }
-}
-"#;
+    static ACTIVE: std::sync::OnceLock<usize> = std::sync::OnceLock::new();
+    *ACTIVE.get_or_init(|| std::env::var("SYNOD_MUTANT").ok().and_then(|number| number.parse().ok()).unwrap_or(0))
+}"#;
 
 /// Files by their path, with the bodies of all mutants that can stand side by side.
 #[derive(Default)]
@@ -43,7 +34,6 @@ impl Woven {
     /// Adds the bodies of every mutant for which that is possible.
     pub(super) fn weave<'a>(root: &Path, patches: impl Iterator<Item = &'a Patch>) -> io::Result<Self> {
         let mut woven = Self::default();
-        woven.files.insert(KERNEL.to_owned(), Source::parse(fs::read_to_string(root.join(KERNEL))?)?);
         for (number, patch) in (1..).zip(patches) {
             let texts = patch.apply(root)?;
             for path in texts.keys().filter(|path| !woven.files.contains_key(*path)).cloned().collect::<Vec<_>>() {
@@ -63,11 +53,7 @@ impl Woven {
 
     /// The files with the mutants in them.
     pub(super) fn texts(&self) -> BTreeMap<String, String> {
-        let text = |(path, source): (&String, &Source)| {
-            let switch = if path == KERNEL { SWITCH } else { "" };
-            (path.clone(), source.woven() + switch)
-        };
-        self.files.iter().map(text).collect()
+        self.files.iter().map(|(path, source)| (path.clone(), source.woven())).collect()
     }
 }
 
@@ -134,7 +120,7 @@ impl Source {
             None => sound.to_owned(),
             Some(others) => {
                 let arms: String = others.iter().map(|(mutant, body)| format!(" {mutant} => {body}")).collect();
-                format!("{{ match ::synod_kernel::mutants::active() {{{arms} _ => {sound} }} }}")
+                format!("{{ match {ACTIVE} {{{arms} _ => {sound} }} }}")
             }
         })
     }

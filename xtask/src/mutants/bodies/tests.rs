@@ -13,7 +13,7 @@ fn each_mutant_has_a_body_of_its_own_and_the_original_stays() {
     let second = source.difference(&TEXT.replace("{ 1 }", "{ 8 }").replace("four()", "five()")).unwrap();
     source.add(1, first);
     source.add(2, second);
-    let switch = "{ match ::synod_kernel::mutants::active() {";
+    let switch = format!("{{ match {} {{", super::ACTIVE);
     let woven = TEXT
         .replace("{ 1 }", &format!("{switch} 1 => {{ 7 }} 2 => {{ 8 }} _ => {{ 1 }} }} }}"))
         .replace("{ four() }", &format!("{switch} 2 => {{ five() }} _ => {{ four() }} }} }}"));
