@@ -1,7 +1,7 @@
 //! When the leases of a store may end: not before their time has passed, and only by f+1 members of the current epoch.
 //!
-//! The time begins with the latest renewal, or when the holder was last suspended and so could not renew. Neither a
-//! change nor a restore shortens it.
+//! The time begins with the latest renewal, or when the holder was last suspended and so could not renew. A holder
+//! that was revoked will never renew, and is not waited for. Neither a change nor a restore shortens the time.
 
 use super::roster::Roster;
 use super::{Verdict, Violation, ensure};
@@ -26,9 +26,11 @@ pub(crate) struct Leases {
 #[derive(Default)]
 struct Lease {
     ttl: Seconds,
-    /// When its time has begun, and in which epoch.
+    /// When it was granted or renewed last, and in which epoch.
     begun: u64,
     epoch: usize,
+    /// When its holder was suspended last, unless that client was revoked since.
+    suspended: u64,
     /// The last client that was granted it or has renewed it under joint governance.
     holder: Option<usize>,
     is_holder_suspended: bool,
@@ -64,7 +66,10 @@ impl Leases {
         (self.now, self.epoch) = (now, epoch);
         for lease in self.leases.values_mut() {
             if lease.is_holder_suspended {
-                lease.begun = now;
+                lease.suspended = now;
+            }
+            if lease.holder.is_some_and(|holder| !roster.standing(holder).is_served()) {
+                lease.suspended = 0;
             }
             lease.is_holder_suspended = lease.holder.is_some_and(|holder| roster.is_suspended(holder));
         }
@@ -127,7 +132,8 @@ impl Leases {
         if !is_ended {
             return Ok(None);
         }
-        let (lasted, owed) = (self.now - lease.begun, lease.ttl.get().unsigned_abs() * LEASE_SECOND);
+        let lasted = self.now - lease.begun.max(lease.suspended);
+        let owed = lease.ttl.get().unsigned_abs() * LEASE_SECOND;
         ensure!(lasted >= owed, Leases, "lease {id} ends after {} ms of its {} ms", lasted / 1000, owed / 1000);
         self.events.push(if lease.epoch < self.epoch {
             "leases that expire in a later epoch"
