@@ -16,6 +16,7 @@ from traffic import PREFIX, Gateway, encode
 REPLICA, GATEWAY = "synod-replica", "synod-gateway"
 SOCKET = "gateway.socket"
 RUNNING = "ActiveState=active SubState=running"
+AS_SYNOD = "setpriv --reuid=synod --regid=synod --clear-groups sh -c"
 
 
 class GuestGateway(Gateway):
@@ -82,14 +83,13 @@ class SystemdSite(NetworkSite):
 def confinement(site: SystemdSite) -> None:
     """The processes have no privileges, see no /home, and can write to their own folder but not beside it."""
     site.guest.shell("touch /home/visible")
-    as_synod = "setpriv --reuid=synod --regid=synod --clear-groups sh -c"
-    site.guest.shell(f"{as_synod} 'test -w /var/lib/synod -a -e /home/visible'")
+    site.guest.shell(f"{AS_SYNOD} 'test -w /var/lib/synod -a -e /home/visible'")
     for unit, folder in ((REPLICA, "replica"), (GATEWAY, "client")):
         process = site.guest.shell(f"systemctl show --property=MainPID --value {unit}").strip()
         status = f"grep -E '^(CapBnd|NoNewPrivs|Seccomp):' /proc/{process}/status"
         site.guest.expect(status, "CapBnd: 0000000000000000 NoNewPrivs: 1 Seccomp: 2")
         tests = f"test -w /var/lib/synod/{folder} -a ! -w /var/lib/synod -a ! -e /home/visible"
-        site.guest.shell(f"nsenter --target {process} --mount {as_synod} '{tests}'")
+        site.guest.shell(f"nsenter --target {process} --mount {AS_SYNOD} '{tests}'")
 
 
 def crash(site: SystemdSite) -> None:
@@ -119,11 +119,30 @@ def reboot(site: SystemdSite) -> None:
     site.expect_service()
 
 
+def rotation(site: SystemdSite) -> None:
+    """The confined replica takes new keys and a new descriptor into use at a change, and the gateway follows."""
+    site.guest.shell(f"{AS_SYNOD} 'synod-server rotate --dir /var/lib/synod/replica'")
+    card = site.guest.shell("cat /var/lib/synod/replica/*-next.card")
+    (site.root / "rotation.card").write_text(card, encoding="utf-8")
+    site.change("--rotate", "rotation.card", seconds=GUEST_MAX)
+    site.expect_service()
+    for unit in (REPLICA, GATEWAY):
+        site.expect(unit, f"{RUNNING} NRestarts=0")
+
+
+def removal(site: SystemdSite) -> None:
+    """A replica that was removed deletes its keys, and stays stopped."""
+    site.change("--replace", f"0={site.init('erin')}", newcomers=["erin"], seconds=GUEST_MAX)
+    site.expect(REPLICA, "ActiveState=inactive Result=success NRestarts=0")
+    site.guest.expect("find /var/lib/synod/replica -name '*.key' | wc -l", "0")
+    site.expect_service()
+
+
 def deploy_systemd(run: Run) -> None:
     """Boot Debian in qemu, and run a replica and a gateway under its systemd from the units in deploy/.
 
     The replica joins three others. Both processes are killed, the replica's folder is made unusable, and the machine
-    reboots. It needs root, debootstrap, qemu and ssh.
+    reboots. One change rotates the replica's keys, and another removes it. It needs root, debootstrap, qemu and ssh.
     """
     root = guest_root(run)
     files = {f"{unit}.service": run.root / f"deploy/{unit}.service" for unit in (REPLICA, GATEWAY)}
@@ -137,7 +156,7 @@ def deploy_systemd(run: Run) -> None:
             site.found(*SLOW_TERMS)
             site.start_gateway()
             site.write()
-            for step in (confinement, crash, refusal, reboot):
+            for step in (confinement, crash, refusal, reboot, rotation, removal):
                 say(f"{step.__name__}: {step.__doc__}")
                 step(site)
             site.expect_writes()
