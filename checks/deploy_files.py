@@ -190,7 +190,7 @@ def kubernetes(run: Run) -> str:
         plane.shell(f"{kubectl} apply --validate=strict --warnings-as-errors --filename manifests")
         plane.shell(f"{kubectl} wait statefulset/synod-replica --for=jsonpath={{.status.replicas}}=1 --timeout=1m")
         plane.shell(f"{kubectl} wait deployment/application --for=jsonpath={{.status.replicas}}=2 --timeout=1m")
-    return f"{tool('kube-apiserver', '--version')} takes the manifests and admits their pods; no pod ran"
+    return f"{tool('kube-apiserver', '--version')} takes the manifests and admits their pods"
 
 
 def completion(run: Run) -> str:

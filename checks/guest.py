@@ -24,7 +24,7 @@ SLOW_TERMS = ("--view-timeout-ms", 10_000)  # Or the replicas would keep suspect
 LOOK = 1  # Seconds between two looks into the guest.
 PACKAGES = (
     *("linux-image-cloud-amd64", "systemd-sysv", "udev", "dbus", "openssh-server", "iproute2", "etcd-client"),
-    *("containerd", "containernetworking-plugins", "iptables"),
+    *("containerd", "containernetworking-plugins", "iptables", "procps"),
 )
 TOOLS = {"qemu-system-x86_64": "qemu-system-x86", "mke2fs": "e2fsprogs", "ssh": "openssh-client"}
 NETWORK = f"[Match]\nDriver=virtio_net\n[Network]\nAddress={ADDRESS}/24\nLinkLocalAddressing=no\n"

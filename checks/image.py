@@ -40,6 +40,12 @@ class Images:
         self.buildah("config", f"--env=PATH={PATH}", *settings, container)
         self.buildah("commit", "--rm", container, name)
 
+    def derive(self, name: str, base: str, *settings: str) -> None:
+        """Makes an image that differs from another one in settings of `buildah config`."""
+        container = self.buildah("from", "--pull-never", base)
+        self.buildah("config", *settings, container)
+        self.buildah("commit", "--rm", container, name)
+
     def build(self) -> None:
         """Builds IMAGE. A program from --bin takes the place of the stage that compiles."""
         text = (self.run.root / "deploy/Containerfile").read_text(encoding="utf-8")
