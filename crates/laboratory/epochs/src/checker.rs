@@ -253,12 +253,13 @@ impl Checker {
     }
 
     /// A client believes the result of a read, which it began when `floor` was reached.
-    pub(crate) fn read(&mut self, client: usize, counter: u8, floor: Seq, number: u64) -> Verdict {
+    pub(crate) fn read(&mut self, client: usize, counter: u8, floor: Seq, number: Option<u64>) -> Verdict {
         let states = || (floor.get()..).zip(self.model.history.iter().skip(self.index(floor)));
         ensure!(states().any(|(_, state)| state.may_read(client)), Rights, "client {client} reads without the right");
-        let seen = states().find(|(_, state)| state.may_read(client) && state.counters[usize::from(counter)] == number);
+        let seen =
+            states().find(|(_, state)| state.may_read(client) && Some(state.counters[usize::from(counter)]) == number);
         let Some((seq, _)) = seen else {
-            return Err((Rule::Reads, format!("client {client} reads {number}, which no state from {floor} on has")));
+            return Err((Rule::Reads, format!("client {client} reads {number:?}, which no state from {floor} on has")));
         };
         self.reached = self.reached.max(Seq::new(seq));
         Ok(())

@@ -28,6 +28,8 @@ pub(super) struct Executed<'a> {
     /// The client that has sent it. None if the operators have voted for it, or a replica has sent it.
     pub(super) client: Option<usize>,
     pub(super) standing: Standing,
+    /// Whether that client may have rights to other keys, which the model does not know.
+    pub(super) has_other_rights: bool,
     pub(super) operation: &'a Bytes,
     pub(super) result: Option<&'a Bytes>,
 }
@@ -38,6 +40,13 @@ enum Asked {
     Add(usize),
     Put { counter: usize, number: u64, lease: LeaseId },
     Lease(Operation),
+}
+
+impl<'a> Executed<'a> {
+    /// An operation that no ordinary client has sent.
+    pub(super) fn without_client(standing: Standing, operation: &'a Bytes, result: Option<&'a Bytes>) -> Self {
+        Self { client: None, standing, has_other_rights: false, operation, result }
+    }
 }
 
 impl Data {
@@ -53,13 +62,13 @@ impl Data {
 
     /// Checks the result of an operation, and applies it. Returns false if it is beyond the rights of its client.
     pub(super) fn apply(&mut self, shape: &Shape, executed: &Executed<'_>) -> Result<bool, super::Violation> {
-        let Executed { client, standing, operation, result } = *executed;
+        let Executed { client, standing, has_other_rights, operation, result } = *executed;
         let Some(asked) = self.parse(shape, operation) else { return Ok(true) };
         let result = result.filter(|result| self.service == Service::Counters || !is_denial(result));
         let is_allowed = match asked {
             Asked::Read(_) => standing.may_read(),
             // A client that may write other keys may have leases, too.
-            Asked::Lease(_) if standing == Standing::Nothing && client.is_some() => result.is_some(),
+            Asked::Lease(_) if has_other_rights => result.is_some(),
             Asked::Add(_) | Asked::Put { .. } | Asked::Lease(_) => standing == Standing::Writer,
         };
         ensure!(

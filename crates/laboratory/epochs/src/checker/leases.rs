@@ -144,3 +144,9 @@ impl Leases {
         Ok(Some(id))
     }
 }
+
+/// Whether an operation lists the leases, or votes on one.
+pub(super) fn is_job_of_clock(operation: &Bytes) -> bool {
+    let operation = Request::parse(operation).map(|request| request.operation);
+    matches!(operation, Ok(Operation::Leases { .. } | Operation::LeaseExpired { .. }))
+}

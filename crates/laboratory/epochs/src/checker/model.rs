@@ -2,6 +2,7 @@
 
 use super::agenda::{Agenda, Cast};
 use super::data::{self, Data};
+use super::leases::is_job_of_clock;
 use super::roster::{Roster, Standing};
 use super::timers::Timers;
 use super::{Verdict, ensure};
@@ -169,7 +170,9 @@ impl Model {
             return answer.map_or(Ok(()), |answer| self.govern(plan, client, outcome.seq, operation, &answer));
         }
         let standing = self.roster.standing(client);
-        let executed = data::Executed { client: Some(client), standing, operation: &operation, result };
+        let has_other_rights = standing == Standing::Nothing && !self.roster.is_suspended(client);
+        let executed =
+            data::Executed { client: Some(client), standing, has_other_rights, operation: &operation, result };
         if !self.data.apply(&plan.shapes[self.epoch()], &executed)? {
             self.refusals += 1;
             self.events.extend((client == TRAITOR).then_some("writes of the faulty operator refused"));
@@ -187,9 +190,8 @@ impl Model {
             (None, _) if plan.service == Service::Counters => {
                 return self.timers.apply(shape, clock, operation, result.cloned());
             }
-            (None, _) if synod_kv::Operation::parse(operation).is_ok() => {
-                self.data
-                    .apply(shape, &data::Executed { client: None, standing: Standing::Nothing, operation, result })?;
+            (None, _) if !is_job_of_clock(operation) => {
+                self.data.apply(shape, &data::Executed::without_client(Standing::Nothing, operation, result))?;
             }
             (None, _) => {
                 let result = result.cloned().unwrap_or_default();
@@ -285,8 +287,7 @@ impl Model {
             let results = if let SystemAnswer::Executed { results } = answer { &results[..] } else { &[] };
             ensure!(results.len() == operations.len(), Ballots, "a decision is carried out with {answer:?}");
             for (operation, result) in operations.iter().zip(results.iter().map(Some)) {
-                self.data
-                    .apply(shape, &data::Executed { client: None, standing: Standing::Writer, operation, result })?;
+                self.data.apply(shape, &data::Executed::without_client(Standing::Writer, operation, result))?;
             }
             self.events.push("writes by vote");
         }

@@ -8,6 +8,7 @@ use super::{End, Event, Frame, MILLISECOND, World, epoch_of};
 use crate::plan::CHANGES;
 use crate::service::Service;
 use crate::service::counters::{TIMERS, vote};
+use crate::service::store::draw_lease_operation;
 use bytes::Bytes;
 use synod_governance::SystemOperation;
 use synod_kernel::signature::Author;
@@ -37,6 +38,7 @@ impl World {
         let is_joint = self.plan.shapes[epoch].government.is_joint();
         let operation = match self.dice.below(8) {
             _ if self.is_correct(host) => None,
+            0 if self.plan.service == Service::Store => Some(draw_lease_operation(0, &mut self.dice)),
             0 | 1 => Some(self.draw_write()),
             2..=4 if is_joint => Some(SystemOperation::Expire { now_ms: u64::MAX }.encoded()),
             5 if is_joint => Some(self.draw_intrigue().encoded()),

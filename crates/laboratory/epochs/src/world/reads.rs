@@ -4,6 +4,7 @@ use super::host::Process;
 use super::{Chore, End, Event, Frame, World, epoch_of};
 use crate::checker::{Verdict, ensure};
 use crate::plan::client_id;
+use crate::service::store::is_denial;
 use crate::service::{COUNTERS, Machine};
 use bytes::Bytes;
 use std::time::Duration;
@@ -134,7 +135,8 @@ impl World {
             Course::Over(findings) => {
                 let (counter, floor) = (read.counter, read.floor);
                 self.users[client].read = None;
-                if let Some(number) = findings.results.iter().flatten().find_map(|it| self.plan.service.shown(it)) {
+                if let Some(result) = findings.results.iter().flatten().find(|result| !is_denial(result)) {
+                    let number = self.plan.service.shown(result);
                     self.count("reads believed");
                     return self.checker.read(client, counter, floor, number);
                 }
