@@ -171,8 +171,8 @@ impl Download {
                 Ok(None) if self.idle.is_empty() && self.asked.is_empty() => {
                     return Err(SaveError::Interrupted(listed(&self.complaints)));
                 }
-                Ok(None) => {}
-                Err(_) => {
+                Ok(None) if !self.asked.is_empty() => {}
+                Ok(None) | Err(_) => {
                     for position in self.scheduler.asked().map(|(position, _)| *position).collect::<Vec<_>>() {
                         self.scheduler.time_out(&position);
                     }
