@@ -4,6 +4,7 @@ pub(crate) mod addresses;
 mod arguments;
 pub(crate) mod ceremony;
 
+use crate::stderr::tell;
 use addresses::GivenAddress;
 
 use crate::failure::{Cause, Failure};
@@ -74,6 +75,10 @@ fn make_empty(
         }
         None => StoreName::parse(service.as_ref()),
     };
+    // Earlier releases have let a service of one's own have that name.
+    if store.is_none() && StoreName::typed(service.as_ref()).is_some() {
+        tell!("warning: `kv` is taken for a service of your own; for synod's key-value store, leave out --service");
+    }
     Ok(match &store.map_or(service.clone(), |store| store.at_newest_level().service()) {
         None => genesis::dev_with_settings(dir, options, settings)?,
         Some(service) if is_etcd(service) => {
