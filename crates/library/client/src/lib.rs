@@ -1,4 +1,4 @@
-//! A client of a cluster: connections to every replica around the client logic of the state crate.
+//! A client of a cluster: connections to every replica around the crate `client-logic`.
 //!
 //! The client logic decides what to send, to which replica and how often, and when to accept an answer; this crate has
 //! the sockets, the verification of replies, and the clock. A result is returned only when f+1 replicas have given

@@ -39,8 +39,9 @@ use trial::Trials;
 ///    service changes, a member begins a [`trial`](Self::trial) of the migration, and objects until that has ended.
 /// 4. The command has the *switch* ordered, with the consents. Executing it closes the state, and
 ///    [`Driver::save_if_closed`](crate::Driver::save_if_closed) has that state saved.
-/// 5. [`observe`](Self::observe) learns that the closed state is durable, and the replica signs the closing statement.
-///    It polls the others for their signatures. A strong quorum of them makes the link, which extends the chain.
+/// 5. [`observe`](Self::observe) learns that the closed state is durable, and passes it to [`Handover::hold`], which
+///    signs the closing statement. The replica polls the others for their signatures. A strong quorum of them makes the
+///    link, which extends the chain.
 /// 6. The situation now has a later epoch. The replica ends the old protocol, makes the [`chain`](Self::chain) durable,
 ///    and reports that with [`rest`](Self::rest).
 /// 7. Its duty is to run, unless it has left or has to fetch the closed state first. [`OwnPast`](crate::OwnPast) says

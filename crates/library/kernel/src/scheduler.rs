@@ -7,6 +7,8 @@
 //! that has sent a chunk of a state keeps that state for us, and otherwise the only one that does might be faulty. A
 //! peer that sends a wrong chunk is not asked again, and one that sends none, or none in time, rests for some rounds. A
 //! chunk that comes late is as good as any, and its sender gets more time for the next.
+//!
+//! The handover measures no time and refuses nobody. It uses a [hedged](Scheduler::hedged) scheduler instead.
 
 use crate::process::KeyRange;
 use alloc::collections::{BTreeMap, BTreeSet};

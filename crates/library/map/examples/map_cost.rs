@@ -1,4 +1,4 @@
-//! Measures the Merkle map: `cargo run --release -p synod-state --example map_cost`.
+//! Measures the Merkle map: `cargo run --release -p synod-map --example map_cost`.
 //!
 //! Prints medians in microseconds, at 100,000 entries with keys of 24 bytes and values of 100.
 

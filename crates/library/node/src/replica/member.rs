@@ -1,7 +1,7 @@
 //! The life of a replica across epochs: it runs the protocol of each epoch in which it is a member, and in between
 //! fetches a state or serves one.
 //!
-//! From the end of one epoch to the first vote of the next:
+//! This is the I/O for the last two steps of a [change](synod_driver::EpochCoordinator):
 //!
 //! 1. The [main loop](super::main_loop) returns when the coordinator knows a later epoch. [`Instance::run`] ends the
 //!    threads of the old protocol, and takes the state back from them.
@@ -9,7 +9,7 @@
 //! 3. It calls the function that was given to [`run_member`]. That is `run_epoch` of the crate `synod-replica`, which
 //!    builds the protocol that the new descriptor names, and passes it to [`Instance::run`].
 //! 4. That opens the log ([`data::open`]), makes the driver, and starts threads and connections ([`super::parts`]).
-//! 5. The new main loop gives the protocol its first input.
+//! 5. The new main loop gives the protocol its first input. The first vote follows the first request, as in any epoch.
 //!
 //! The state stays in memory and the socket stays open throughout. The chain is durable before a new epoch runs, and
 //! before a key is destroyed.
