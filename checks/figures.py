@@ -1,0 +1,225 @@
+"""Turns what `checks/run performance` has measured into the tables of the manual.
+
+In a page, the lines between `<!-- figures: NAME -->` and `<!-- end of figures -->` are replaced.
+"""
+
+import pathlib
+import re
+import statistics
+from collections.abc import Iterable, Sequence
+from typing import Any
+
+Figures = dict[str, Any]
+
+PAGES = ("README.md", "docs/reference/performance.md")
+OWN_CLIENT = {
+    "one put, links of 10 ms (ms)": "one put at a time, every link 10 ms each way",
+    "one put (ms)": "one put at a time, on loopback",
+    "its processor time (ms)": "the processor time of that put",
+    "one put, one replica down (ms)": "one put at a time, one backup or follower down",
+    "63 x 1 puts (1/s)": "63 clients, 1 put outstanding each",
+    "16 x 8 puts (1/s)": "16 clients, 8 puts outstanding each",
+    "16 x 64 puts (1/s)": "16 clients, 64 puts outstanding each",
+    "one get (ms)": "one get at a time",
+    "16 x 8 gets (1/s)": "16 clients, 8 gets outstanding each",
+}
+GATEWAY = {
+    f"gateway, {clients} x 1 {calls} (1/s)": f"{calls} of {clients} client{'s' * (clients > 1)}"
+    for calls, counts in (("puts", (1, 16, 128, 512)), ("gets", (1, 16, 128)))
+    for clients in counts
+}
+HEADLINE = {
+    "one put, links of 10 ms (ms)": "time of one put, with 10 ms on every link",
+    "16 x 64 puts (1/s)": "puts of 16 clients with 64 outstanding each",
+    "gateway, 1 x 1 puts (1/s)": "puts of 1 client of etcd, through the gateway",
+    "gateway, 128 x 1 puts (1/s)": "puts of 128 clients of etcd, through the gateway",
+}
+CALLS = {
+    "list a fifth": "list 200,000 keys",
+    "list all": "list all keys",
+    "count": "count all keys",
+    "compare, count": "compare and count all keys in a transaction",
+    "keys of a lease": "list the keys of a lease",
+    "revoke, watch": "revoke that lease, until a watch has all events",
+    "compact": "compact them, until the space is free",
+    "delete, watch": "delete all keys, until a watch has all events",
+    "list values": "list 1 GiB of values",
+}
+RETURNS = {
+    "missed 1%": "missed writes to a hundredth of the keys",
+    "missed 1%, often": "missed more writes to that hundredth than its peers keep",
+    "wiped, idle": "lost its disk, in an idle cluster",
+    "wiped, load": "lost its disk, under full load",
+}
+CHANGES = {
+    "the quota is raised": "raise the quota",
+    "it is replaced": "replace one of four replicas",
+    "the cluster grows to seven": "grow from four replicas to seven",
+}
+
+
+def number(value: float, digits: int = 3) -> str:
+    """A number with so many significant digits, and commas between thousands."""
+    return f"{float(f'{value:.{digits}g}'):,g}"
+
+
+def seconds(value: float) -> str:
+    """A time with two significant digits."""
+    return f"{number(value, 2)} s"
+
+
+def milliseconds(microseconds: float) -> str:
+    """A latency with two significant digits."""
+    return f"{number(microseconds / 1000, 2)} ms"
+
+
+def percent(share: float) -> str:
+    """A share as a percentage with two significant digits."""
+    return f"{number(100 * share, 2)} %"
+
+
+def table(head: Sequence[str], rows: Iterable[Sequence[object]]) -> str:
+    """A table in Markdown."""
+    head_line, *lines = (f"| {' | '.join(map(str, row))} |" for row in (head, *rows))
+    return "\n".join([head_line, "|---" * len(head) + "|", *lines])
+
+
+def comparison(measured: Figures, titles: dict[str, str], has_ratios: bool = True) -> str:
+    """etcd and both protocols under these loads."""
+    rows = []
+    for load, title in titles.items():
+        unit = " ms" if load.endswith("(ms)") else "/s"
+        ours = [row for row in measured["medians"] if row["load"] == load]
+        cells = [title, number(ours[0]["etcd"]) + unit]
+        for row in ours:
+            cells += [number(row["synod"]) + unit, *[f"{row['ratio']} ({row['rounds']})"] * has_ratios]
+        rows.append(cells)
+    ratio = ["ratio to etcd"] * has_ratios
+    return table(["load", "etcd", "`pbft`", *ratio, "`speculative-pbft`", *ratio], rows)
+
+
+def origin(figures: Figures) -> str:
+    """What was measured, and where."""
+    run = figures["etcd"]
+    rows = [
+        ("program", f"{figures['program']}, a release build of `{run['commit']}`"),
+        ("peer", run["etcd"].replace(" Version:", "")),
+        ("processor", run["processor"]),
+        ("disk", f"{run['file_system'].split()[0]}, writing {figures['catching up']['disk_mib_per_s']:,} MiB/s"),
+        ("each round of a load", f"`{run['load']}`"),
+    ]
+    return table(["", ""], rows)
+
+
+def large_states(measured: Figures) -> str:
+    """Puts into a small store and into a large one."""
+    head = ["keys", "memory of a replica", "clients × puts outstanding", "puts", "99th percentile"]
+    rows = (
+        [
+            f"{row['keys']:,}",
+            f"{row['MiB each']} MiB",
+            f"{row['clients']} × {row['outstanding']}",
+            f"{number(row['puts/s'])}/s",
+            milliseconds(row["p99 us"]),
+            f"{row['checkpoints, % cpu']} %",
+        ]
+        for row in measured["sizes"]
+    )
+    return table([*head, "processor time for checkpoints"], rows)
+
+
+def large_clusters(measured: Figures) -> str:
+    """The cost of one put."""
+    head = ["replicas", "protocol", "latency", "processor time", "messages", "signatures checked", "disk syncs"]
+    rows = (
+        [
+            row["replicas"],
+            f"`{row['protocol']}`",
+            *(milliseconds(row[cost]) for cost in ("p50_us", "cpu_us_per_op")),
+            *(f"{row[f'{cost}_per_op']:,.0f}" for cost in ("messages", "signatures_checked", "fsyncs")),
+        ]
+        for row in measured["clusters"]
+    )
+    return table(head, rows)
+
+
+def faulty_primary(measured: Figures) -> str:
+    """The rate under each attack."""
+    rows = (
+        [
+            f"`{it['attack']}`",
+            f"{number(it['ops_per_second'])}/s",
+            f"{it['of_peaceful']:.2f}",
+            milliseconds(it["p99_us"]),
+        ]
+        for it in measured["clusters"]
+    )
+    return table(["attack", "puts", "ratio to no attack", "99th percentile"], rows)
+
+
+def titled(rows: Iterable[Figures], key: str, titles: dict[str, str]) -> list[tuple[str, Figures]]:
+    """The rows that have a title, in the order of the titles."""
+    by_key = {row[key]: row for row in rows}
+    return [(title, by_key[name]) for name, title in titles.items()]
+
+
+def large_calls(measured: Figures) -> str:
+    """The time of each call."""
+    columns = ("s at a tenth", "s", "etcd s")
+    rows = ([title, *(seconds(row[it]) for it in columns)] for title, row in titled(measured["calls"], "call", CALLS))
+    return table(["call", "gateway, a tenth of the size", "gateway", "etcd"], rows)
+
+
+def catching_up(measured: Figures) -> str:
+    """How soon a replica is back."""
+    returns = titled(measured["returns"], "replica", RETURNS)
+    rows = ([title, seconds(row["back after s"]), percent(row["received / state"])] for title, row in returns)
+    return table(["the replica has", "it is back after", "it receives, of the state's size"], rows)
+
+
+def changes(measured: Figures) -> str:
+    """How long a change takes, and holds writes up."""
+    steps = titled(measured["steps"], "step", CHANGES)
+    rows = ([title, seconds(row["seconds"]), seconds(row["longest wait, ms"] / 1000)] for title, row in steps)
+    return table(["change", "it takes", "longest wait of a write"], rows)
+
+
+def backups(measured: Figures) -> str:
+    """The cost of a backup."""
+
+    def median(rounds: str, column: str) -> float:
+        return statistics.median(row[column] for row in measured[f"{rounds} in each round"])
+
+    memory = measured["peak memory"][-1]
+    rows = [
+        ("time to save an idle cluster", seconds(median("speed", "save s"))),
+        ("time to save under full load", seconds(median("rate", "save s"))),
+        ("rate that writers keep meanwhile", percent(median("rate", "rate"))),
+        ("time to verify", seconds(memory["verify s"])),
+        ("memory to save", f"{memory['save MiB']:.0f} MiB"),
+        ("memory to verify", f"{memory['verify MiB']:.0f} MiB"),
+    ]
+    return table(["figure", "measured"], rows)
+
+
+def write_figures(root: pathlib.Path, figures: Figures) -> None:
+    """Renews the tables in all pages."""
+    tables = {
+        "origin": origin(figures),
+        "headline": comparison(figures["etcd"], HEADLINE, has_ratios=False),
+        "own client": comparison(figures["etcd"], OWN_CLIENT),
+        "gateway": comparison(figures["etcd"], GATEWAY),
+        "large states": large_states(figures["etcd"]),
+        "large clusters": large_clusters(figures["large clusters"]),
+        "faulty primary": faulty_primary(figures["faulty primary"]),
+        "large calls": large_calls(figures["large calls"]),
+        "catching up": catching_up(figures["catching up"]),
+        "changes": changes(figures["changes"]),
+        "backups": backups(figures["backups"]),
+    }
+    place = re.compile(r"(?s)(<!-- figures: ([a-z ]+) -->\n).*?(<!-- end of figures -->)")
+    for page in (root / name for name in PAGES):
+        text = place.sub(
+            lambda found: f"{found[1]}\n{tables[found[2]]}\n\n{found[3]}", page.read_text(encoding="utf-8")
+        )
+        page.write_text(text, encoding="utf-8")

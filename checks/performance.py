@@ -1,0 +1,69 @@
+"""All measurements of docs/reference/performance.md, in one run of one program."""
+
+import copy
+import json
+import statistics
+from collections.abc import Callable
+from functools import partial
+from typing import Any
+
+from bench_table import ONE, bench_etcd, running
+from cluster import Cluster, output, say
+from etcd_sizes import etcd_sizes
+from etcd_suites import target
+from figures import write_figures
+from manual import Run
+from operators import operators
+from snapshots import snapshots
+from transfer import transfer
+
+SIZES = (4, 13, 31)
+COSTS = ("p50_us", "cpu_us_per_op", "messages_per_op", "signatures_checked_per_op", "fsyncs_per_op")
+ATTACKS = ("silent", "equivocate", "slow-primary", "wild-numbers")
+ATTACK_WARMUP = 30  # Seconds. A slow primary is replaced after twenty.
+
+
+def large_clusters(run: Run, seconds: int, rounds: int) -> None:
+    """The cost of one put at a time in clusters of several sizes, with and without a collector."""
+    run.report["clusters"] = []
+    for replicas in SIZES:
+        for protocol in ("pbft", "linear-pbft"):
+            with Cluster(running(run, protocol), replicas) as cluster:
+                cluster.start_and_connect()
+                command = cluster.command("bench", "--json", *ONE, "--seconds", seconds, "--warmup", 1)
+                measured = [json.loads(output(command)) for _ in range(rounds)]
+            costs = {cost: statistics.median(each[cost] for each in measured) for cost in COSTS}
+            run.report["clusters"].append({"replicas": replicas, "protocol": protocol, **costs})
+
+
+def faulty_primary(run: Run, seconds: int) -> None:
+    """What is left of the rate once the replicas have had time to react to an attack."""
+    load = ["--clients", 16, "--outstanding", 8, "--warmup", ATTACK_WARMUP, "--seconds", 2 * seconds]
+    run.report.update(json.loads(output([run.program("synod"), "bench", "--json", "--attack", *ATTACKS, *load])))
+
+
+def performance(run: Run, seconds: int = 4, rounds: int = 3, write: bool = False) -> None:
+    """Take all figures of the page on performance, which takes more than half an hour on an idle machine.
+
+    It needs Go, etcdctl, iproute2 and 16 GiB of memory. With --write it renews the tables of that page and of the
+    README. The figures of each part are also kept in the build folder, as performance.json."""
+    parts: dict[str, Callable[[Run], None]] = {
+        "large clusters": partial(large_clusters, seconds=seconds, rounds=rounds),
+        "faulty primary": partial(faulty_primary, seconds=seconds),
+        "changes": operators,
+        "large calls": etcd_sizes,
+        "catching up": transfer,
+        "backups": partial(snapshots, only="large"),
+        "etcd": partial(bench_etcd, seconds=seconds, rounds=rounds),
+    }
+    figures: dict[str, Any] = {"program": output([run.program("synod"), "--version"]).strip()}
+    file = target(run).with_name("performance.json")
+    for name, part in parts.items():
+        say(f"measuring: {name}")
+        own = copy.copy(run)
+        figures[name] = own.report = {}
+        part(own)
+        file.write_text(json.dumps(figures, indent=1), encoding="utf-8")
+    run.report["figures"] = str(file)
+    if write and not run.failures:
+        write_figures(run.root, figures)
