@@ -43,7 +43,9 @@ fn lose_one_write(protocol: &str) {
     }
 
     let _running = cluster.run();
-    assert!((0..REPORTS_MAX).any(|_| status(&cluster).code == 4), "{protocol}");
+    // A read that is ordered after the command has given up takes the lost number, and hides the loss.
+    let patient = || synod(&["status", "--dir", text(&cluster.path("client")), "--timeout", "30s"]);
+    assert!((0..REPORTS_MAX).any(|_| patient().code == 4), "{protocol}");
     assert_eq!(status(&cluster).expect(4, &[]).json()["fallen_behind"], true);
     fs::remove_file(cluster.path("client").join("newest")).unwrap();
     assert_eq!(status(&cluster).json()["fallen_behind"], false);
