@@ -108,7 +108,7 @@ def origin(figures: Figures) -> str:
         ("disk", f"{run['file_system'].split()[0]}, writing {figures['catching up']['disk_mib_per_s']:,} MiB/s"),
         ("each round of a load", f"`{run['load']}`"),
     ]
-    return table(["", ""], rows)
+    return table(["condition", "value"], rows)
 
 
 def large_states(measured: Figures) -> str:

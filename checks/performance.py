@@ -42,8 +42,8 @@ def faulty_primary(run: Run, seconds: int) -> None:
     run.report.update(json.loads(output([run.program("synod"), "bench", "--json", "--attack", *ATTACKS, *load])))
 
 
-def performance(run: Run, seconds: int = 4, rounds: int = 3, write: bool = False) -> None:
-    """Take all figures of the page on performance, which takes more than half an hour on an idle machine.
+def performance(run: Run, seconds: int = 3, rounds: int = 3, write: bool = False) -> None:
+    """Take all figures of the page on performance, which takes half an hour on an idle machine.
 
     It needs Go, etcdctl, iproute2 and 16 GiB of memory. With --write it renews the tables of that page and of the
     README. The figures of each part are also kept in the build folder, as performance.json."""
