@@ -1,12 +1,15 @@
-//! What speculation may cost a replica, and how slow its primary may be. Its safety is shown by the laboratory's
-//! scripts and mutants.
+//! What speculation may cost a replica, and how slow its primary may be. Its safety is shown by the
+//! specification, and by the laboratory's scripts and mutants. The last tests are about what the proof has found.
 
+use super::amnesia::{has_forgotten, lose_log};
 use crate::support::{CLIENT, Cluster, id};
 use bytes::Bytes;
 use synod_kernel::descriptor::Parameters;
 use synod_kernel::signature::Author;
-use synod_kernel::{Address, Batch, Input, Message, Request, RequestId, Seq, SessionId, View};
-use synod_protocols::pbft::{Hint, Prepare, Round, Rule, Timer};
+use synod_kernel::{Address, Batch, Input, Message, Request, RequestId, Seq, SessionId, Signed, View};
+use synod_protocols::pbft::{
+    Certified, Commit, Hint, Inquiry, NewView, Prepare, Reports, Round, Rule, Timer, ViewChange,
+};
 
 fn parameters() -> Parameters {
     Parameters { checkpoint_interval: 16, window: 32, pipeline: 2, batch_bytes: 4096, ..Parameters::default() }
@@ -151,4 +154,60 @@ fn a_view_whose_batches_wait_all_the_time_has_its_trial() {
 fn a_request_that_is_answered_in_one_interval_and_committed_in_the_next_is_work_only_once() {
     let act = |led: &mut Led, interval| if interval % 2 == 1 { led.offer(1, 1) } else { led.commit(1) };
     assert_eq!(Led::new().tenure(200, act), None);
+}
+
+/// The NEW-VIEW message for view 1 that the faulty replica 1 makes of these messages of the replicas 0, 1 and 2.
+fn new_view(cluster: &Cluster, messages: [ViewChange; 3]) -> Signed<NewView> {
+    let (view, members) = (View::new(1), cluster.scope.membership);
+    let signed: Vec<_> = (0..).zip(messages).map(|(at, message)| cluster.sign(at, message)).collect();
+    let proposals = NewView::wanted_of(view, &signed, &members).unwrap().into_iter().map(|it| cluster.sign(1, it));
+    cluster.sign(1, NewView::new(view, signed, proposals.collect(), &members).unwrap())
+}
+
+/// This is the action `propose_round` of the specification.
+#[test]
+fn a_round_that_passes_for_a_batch_can_win_a_place_in_a_new_view_but_no_vote() {
+    let mut cluster = Cluster::speculative(parameters());
+    let (batch, members) = (cluster.batch(&[1]), cluster.scope.membership);
+    let round = Round::new(Seq::new(1), vec![batch.digest()]).unwrap();
+    let certificate =
+        cluster.certificate(&[0, 1, 2], Prepare { view: View::new(0), seq: round.last(), digest: round.digest() });
+    let message = |prepared| ViewChange::new(View::new(1), None, prepared, &members).unwrap();
+    let reports = Reports { prepared: Certified::each(certificate.clone(), Some(&round)), accepted: Vec::new() };
+    let honest = message(Vec::new()).with_reports(reports, &members).unwrap();
+    let message = new_view(&cluster, [message(Vec::new()), message(vec![certificate]), honest]);
+    assert_eq!(message.statement().proposals()[0].statement().digest, round.digest());
+
+    let vote = message.statement().proposals()[0].clone();
+    for hint in [Hint::NewView(message), Hint::Body(batch), Hint::Round { vote, round }] {
+        cluster.deliver_now(1, 3, &Message::Hint(hint));
+    }
+    assert_eq!((cluster.applied(3, Rule::EnterView), cluster.applied(3, Rule::Accept)), (1, 0));
+    assert!(cluster.vows(3).is_empty());
+}
+
+/// This is the guard `make_up.has_accepted` of the specification.
+#[test]
+fn a_replica_recovers_only_in_a_view_whose_proposals_it_has_accepted() {
+    let mut cluster = Cluster::speculative(parameters());
+    let (proposed, decided, members) = (cluster.batch(&[1]), cluster.batch(&[2]), cluster.scope.membership);
+    cluster.isolate(3);
+    lose_log(&mut cluster, 3, false);
+    for from in 0..3 {
+        let answer = Inquiry::Tell { nonce: 7, view: View::new(0), is_sure: true, held: Vec::new() };
+        cluster.deliver_now(from, 3, &Message::Hint(Hint::Inquiry(answer)));
+    }
+    // A later view has decided another batch than view 1 begins with, so the replica does not accept that proposal.
+    let certificate =
+        cluster.certificate(&[0, 1, 2], Commit { view: View::new(2), seq: Seq::new(1), digest: decided.digest() });
+    cluster.deliver_now(0, 3, &Message::Hint(Hint::Decided { certificate, batch: decided, more: false }));
+    let prepared =
+        cluster.certificate(&[0, 1, 2], Prepare { view: View::new(0), seq: Seq::new(1), digest: proposed.digest() });
+    let message = |prepared| ViewChange::new(View::new(1), None, prepared, &members).unwrap();
+    let message = new_view(&cluster, [message(Vec::new()), message(vec![prepared]), message(Vec::new())]);
+    for hint in [Hint::NewView(message), Hint::Body(proposed)] {
+        cluster.deliver_now(1, 3, &Message::Hint(hint));
+    }
+    assert_eq!((cluster.applied(3, Rule::EnterView), cluster.applied(3, Rule::Accept)), (1, 0));
+    assert!(has_forgotten(&cluster, 3));
 }

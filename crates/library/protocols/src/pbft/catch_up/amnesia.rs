@@ -241,7 +241,14 @@ impl Replica {
         let Some(message) = self.view.proof().filter(|_| self.past.is_forgotten() && self.is_active()) else { return };
         let (low, high) = (self.slots.low(), self.slots.high());
         let mut proposals = message.statement().proposals().iter().map(Signed::statement);
-        let is_there = |vote: &Prepare| vote.seq <= low || (vote.seq <= high && self.batches.contain(vote.digest));
+        // It does not accept a proposal where it knows that a later view has decided otherwise. Then it recovers there.
+        let is_accepted = |vote: &Prepare| {
+            !self.config.speculates()
+                || self.slots.get(vote.seq).is_some_and(|slot| slot.accepted_in(vote.view).is_some())
+        };
+        let is_there = |vote: &Prepare| {
+            vote.seq <= low || (vote.seq <= high && self.batches.contain(vote.digest) && is_accepted(vote))
+        };
         if low < self.view.min_s() || !proposals.all(is_there) {
             return;
         }
