@@ -15,6 +15,7 @@ def storm(run, rounds=50, replicas=4, seconds_per_round=3, writes_per_second=200
     SIGKILL loses what a process holds and nothing that it wrote, so what is shown is that start-up, recovery,
     reconnection and the client hold together; `durability` shows what was synced when."""
     with Cluster(run, replicas) as cluster:
+        cluster.trace()
         cluster.start_and_connect()
         load = Load(cluster, writes_per_second)
         load.wait_for(1, SERVE_MAX)
@@ -36,6 +37,7 @@ def storm(run, rounds=50, replicas=4, seconds_per_round=3, writes_per_second=200
             say(f"round {number}/{rounds}: {before} writes acknowledged{note}; served again after {down:.3f} s")
         run.report.update(replicas=replicas, kills=kills, slowest_recovery_s=slowest)
         settle(cluster, load)
+        cluster.validate()
 
 
 def memory(run, minutes=10, replicas=4, writes_per_second=5000, keys=4096):

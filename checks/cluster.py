@@ -170,6 +170,7 @@ class Cluster(Folder):
         self.admins = [replica["admin"] for replica in made["replicas"]]
         self.clients = made["clients"]
         self.lies = {}  # The replicas that lie once they are started, and how.
+        self.tracing = {}  # What makes the replicas write traces, if they do.
         with open(f"{self.clients[0]}/descriptor.toml", encoding="utf-8") as descriptor:
             self.checkpoint_interval = int(re.search(r"checkpoint_interval = (\d+)", descriptor.read())[1])
 
@@ -184,7 +185,26 @@ class Cluster(Folder):
                 folder = f"{self.path}/cluster/replica-{replica}"
                 command = [*prefix(replica), self.synod, "start", "--dir", folder, "--until-stdin-closes"]
                 command += ["--lie", self.lies[replica]] if replica in self.lies else []
-                self.spawn(f"replica-{replica}", command, env={**os.environ, **environment})
+                self.spawn(f"replica-{replica}", command, env={**os.environ, **self.tracing, **environment})
+
+    def trace(self) -> None:
+        """Has the replicas write traces from their first start on, if the specification covers their protocol."""
+        if self.run.protocol not in ("paxos", "guarded-paxos"):
+            self.tracing = {"SYNOD_TRACE": f"{self.path}/traces"}
+
+    def validate(self, twin: int | None = None) -> None:
+        """Checks the traces of replicas that have ended against the specification. Liars and twins are left out."""
+        if not self.tracing:
+            return
+        say("checking the replicas' traces against the specification")
+        faulty = [f"--faulty={replica}" for replica in [*self.lies, twin] if replica is not None]
+        command = [self.synod, "sim", "validate", "--json", self.tracing["SYNOD_TRACE"], *faulty]
+        ended = subprocess.run(command, capture_output=True, text=True, check=False)
+        if not ended.stdout:
+            raise Bad(f"the traces could not be checked: {ended.stderr.strip()}")
+        epochs = json.loads(ended.stdout)["epochs"]
+        self.run.report["steps of the specification"] = sum(sum(epoch["steps"].values()) for epoch in epochs)
+        self.run.failures += [refusal for epoch in epochs for refusal in epoch["refusals"]]
 
     def start_and_connect(self, **options):
         """The same, until each says that it is connected to every other."""

@@ -158,6 +158,7 @@ def endure(run, minutes=10, replicas=4, writes_per_second=1000, keys=4096, kill_
     seconds. How long writes wait while replicas are affected is reported and not judged: it depends on the machine."""
     with Cluster(run, replicas) as cluster:
         relays = Relays(cluster)
+        cluster.trace()
         cluster.start_and_connect()
         load = Load(cluster, writes_per_second, keys)
         watch, faults = Watch(cluster, load), Faults(run.random, replicas, kill_all)
@@ -169,3 +170,4 @@ def endure(run, minutes=10, replicas=4, writes_per_second=1000, keys=4096, kill_
         run.report.update(phases=watch.phases, view=watch.view, busy=busy(), memory_bytes=memory)
         # Replicas that were away may hear of nothing as long as nothing happens.
         settle(cluster, load, nudge=True)
+        cluster.validate()

@@ -128,6 +128,7 @@ def repair(run, rounds=10, replicas=7, writes_per_second=500):
     with Cluster(run, replicas) as cluster, small_disk(cluster) as disk:
         liar, rows = replicas - 1, []
         cluster.lies = {} if run.protocol == "paxos" else {liar: "lying-replies"}
+        cluster.trace()
         cluster.start_and_connect()
         load = Load(cluster, writes_per_second)
         load.wait_for(1, BACK_MAX)
@@ -163,5 +164,7 @@ def repair(run, rounds=10, replicas=7, writes_per_second=500):
         if accused := [line for line in lines if "contradictory" in line]:
             raise Bad(f"an honest replica was accused: {accused[0]}")
         say(run_twice.__doc__)
-        run_twice(cluster, load, run.random.randrange(liar))
+        twin = run.random.randrange(liar)
+        run_twice(cluster, load, twin)
         settle(cluster, load, nudge=True)
+        cluster.validate(twin)

@@ -56,6 +56,12 @@ enum Task {
         #[arg(long, value_enum, default_value_t = Runner::Auto)]
         runner: Runner,
     },
+    /// Prove the specification with Z3. --help lists the options.
+    #[command(disable_help_flag = true)]
+    Prove {
+        #[arg(allow_hyphen_values = true)]
+        options: Vec<String>,
+    },
     /// Simulate some dozens of clusters of each protocol under every attack.
     Campaign,
     /// Lint the laboratory's page, check its types, and test it in Chromium.
@@ -121,6 +127,7 @@ fn run(task: Task) -> io::Result<bool> {
         Task::Tidy => tidy::run(&root, &mut io::stdout()),
         Task::Test { quick: true, .. } => steps::run_one(&root, &steps::quick(), &mut io::stdout()),
         Task::Test { quick: false, runner } => one("test", runner),
+        Task::Prove { options } => steps::run_one(&root, &steps::prove(&options), &mut io::stdout()),
         Task::Campaign => one("campaign", Runner::Cargo),
         Task::Page => one("page", Runner::Cargo),
         Task::Doc => one("doc", Runner::Cargo),

@@ -34,6 +34,9 @@ pub(crate) struct Options {
     /// Processor time that a mutant may survive before it counts as unnoticed, in seconds.
     #[arg(long, value_name = "N", default_value_t = 600, value_parser = clap::value_parser!(u64).range(1..=36_000))]
     seconds: u64,
+    /// Go by these rules of the simulator alone, such as Specification, and try no scripts.
+    #[arg(long, value_name = "RULE", value_delimiter = ',')]
+    rules: Vec<String>,
     /// How many seeds run at once; one for each core by default.
     #[arg(long, value_name = "N")]
     jobs: Option<NonZero<usize>>,
@@ -60,6 +63,7 @@ pub(crate) fn run(root: &Path, options: &Options) -> io::Result<bool> {
     let trial = |program: &Path, active: usize, subject: &str, bound: [&str; 2]| {
         let mut command = Command::new(program);
         command.env("SYNOD_MUTANT", active.to_string()).args(subject.split(' ')).args(["--jobs", &jobs.to_string()]);
+        command.args(options.rules.iter().flat_map(|rule| ["--rules", rule]));
         let output = command.args(bound).stdin(Stdio::null()).stderr(Stdio::inherit()).output()?;
         let report: Value = serde_json::from_slice(&output.stdout)?;
         Ok::<Value, io::Error>(outcome(&report))

@@ -66,6 +66,10 @@ const CARGO_DENY: Tool = Tool {
     probe: "cargo deny --version",
     missing: "cargo-deny is not installed; `cargo install --locked cargo-deny` installs it",
 };
+const Z3: Tool = Tool {
+    probe: "z3 --version",
+    missing: "nothing is proved, because Z3 is not installed; `pip install z3-solver` installs it",
+};
 const CARGO_FUZZ: Tool = Tool {
     probe: "cargo fuzz --version",
     missing: "cargo-fuzz is not installed; `cargo install --locked cargo-fuzz` installs it",
@@ -104,6 +108,7 @@ pub(crate) fn all(runner: Runner) -> Vec<Step> {
         // Advisories change from day to day without a change here, and need the network: they are not CI's.
         step("deny", Some(CARGO_DENY), ["cargo deny --locked check licenses bans sources"]),
         step("python", Some(PYTHON), ["python3 -B -m unittest discover checks"]),
+        prove(&[]),
         step("build", None, ["cargo test --workspace --locked --no-run"]),
         step("test", None, tests(runner)),
         step(
@@ -120,7 +125,8 @@ pub(crate) fn all(runner: Runner) -> Vec<Step> {
         in_background(step("lessons", None, [format!("{SYNOD} lab lessons --check")])),
         in_background(step("doc", None, ["RUSTDOCFLAGS='-D warnings' cargo doc --workspace --no-deps --locked"])),
         in_background(step("api", Some(RUSTDOC), ["cargo xtask api"])),
-        // These two mostly wait. They do not call cargo, which the background has locked.
+        // These three mostly wait. They do not call cargo, which the background has locked.
+        step("traces", Some(PYTHON), [check("storm --protocol speculative-pbft --rounds 4 --writes-per-second 200")]),
         step("etcd", Some(ETCD_CLIENT), [check("etcd-clients --quick")]),
         step("manual", Some(CURL), ["reference", "manual"].map(check)),
     ]
@@ -133,6 +139,13 @@ fn step<T: Into<String>>(name: &'static str, needs: Option<Tool>, lines: impl In
 /// For a step that only computes, and has no deadline that a lack of processor time could make it miss.
 fn in_background(step: Step) -> Step {
     Step { is_in_background: true, ..step }
+}
+
+/// Proves the specification. With another solver among the options, the prover itself says if that is missing.
+pub(crate) fn prove(options: &[String]) -> Step {
+    let needs = options.iter().all(|option| !option.contains("cvc5")).then_some(Z3);
+    let quoted = options.iter().map(|option| format!(" '{}'", option.replace('\'', "'\\''")));
+    step("prove", needs, [format!("cargo run -q --locked --package synod-spec --{}", quoted.collect::<String>())])
 }
 
 /// Each protocol that is served, in so many seeds, under every attack.

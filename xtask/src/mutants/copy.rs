@@ -7,7 +7,7 @@ use std::process::Command;
 use std::{env, fs, io};
 
 /// What a build needs.
-const SOURCES: [&str; 6] = ["Cargo.toml", "Cargo.lock", "LICENSE", "checks/hostile", "crates", "xtask"];
+const SOURCES: [&str; 7] = ["Cargo.toml", "Cargo.lock", "LICENSE", "checks/hostile", "crates", "spec", "xtask"];
 
 /// Builds something of the repository at `root` with other texts in some of its files, and returns where the program
 /// is. Files that are as they were stay untouched, so that only what changed is built again.

@@ -13,7 +13,7 @@ const ANY: &[&str] = &["*"];
 const WORLD: &[&str] = &["synod-testkit", "synod-sim", "synod-state", "synod-kv", "synod-storage"];
 
 /// From the bottom up: a crate, the crates of ours that it may use, and those that its tests may use besides.
-const LAYERS: [(&str, &[&str], &[&str]); 37] = [
+const LAYERS: [(&str, &[&str], &[&str]); 39] = [
     ("synod-kernel", &[], ANY),
     ("synod-disk", &[], &[]),
     ("synod-testkit", &["synod-kernel", "synod-disk"], &[]),
@@ -32,6 +32,13 @@ const LAYERS: [(&str, &[&str], &[&str]); 37] = [
         "synod-sim",
         &["synod-kernel", "synod-testkit", "synod-state", "synod-storage", "synod-driver", "synod-client-logic"],
         &["synod-protocols", "synod-attacks", "synod-kv"],
+    ),
+    ("synod-spec", &[], &[]),
+    // Translates what PBFT does into steps of the specification.
+    (
+        "synod-conformance",
+        &["synod-kernel", "synod-protocols", "synod-driver", "synod-sim", "synod-spec"],
+        &["synod-testkit"],
     ),
     ("synod-net", &["synod-kernel", "synod-state", "synod-driver", "synod-handover"], ANY),
     ("synod-folders", &["synod-kernel", "synod-storage", "synod-net", "synod-handover"], &[]),
@@ -85,6 +92,7 @@ const LAYERS: [(&str, &[&str], &[&str]); 37] = [
     (
         "synod-clusters",
         &[
+            "synod-conformance",
             "synod-kernel",
             "synod-testkit",
             "synod-protocols",
@@ -100,6 +108,7 @@ const LAYERS: [(&str, &[&str], &[&str]); 37] = [
     (
         "synod-epochs",
         &[
+            "synod-conformance",
             "synod-kernel",
             "synod-testkit",
             "synod-protocols",
@@ -115,7 +124,7 @@ const LAYERS: [(&str, &[&str], &[&str]); 37] = [
             "synod-sim",
             "synod-stores",
         ],
-        &[],
+        &["synod-spec"],
     ),
     (
         "synod-lab",

@@ -16,10 +16,11 @@ use crate::setup::Sizes;
 use bytes::Bytes;
 use std::sync::Arc;
 use synod_attacks::Attacker;
+use synod_conformance::Conformance;
 use synod_kernel::descriptor::Parameters;
 use synod_kernel::process::{Message, Process, Proof, Question, Record, Shown, Status};
 use synod_kernel::{Digest, Membership, ReplicaId, Seq, Signer};
-use synod_sim::checkers::{Acceptance, Account, Prerequisite};
+use synod_sim::checkers::{Acceptance, Account, Prerequisite, Validator};
 use synod_sim::options::{Faults, MILLISECOND, Options, Speed};
 use synod_sim::{Agent, Backend, Booted, EngineError, Model, Scenario, Setting, Timing};
 use synod_state::StateMachine;
@@ -85,6 +86,17 @@ impl<S: Subject> Scenario for Cluster<S> {
 
     fn model(&self, _: &Setting) -> Box<dyn Model> {
         self.service.model()
+    }
+
+    fn validator(&self, setting: &Setting) -> Option<Box<dyn Validator>> {
+        let Options { corrupt, frail, .. } = &setting.options;
+        Some(Box::new(Conformance::new(synod_conformance::Setting {
+            scope: setting.scope,
+            protocol: self.subject.specified()?,
+            checkpoint_interval: self.sizes.parameters.checkpoint_interval,
+            start: Seq::default(),
+            faulty: corrupt.iter().chain(frail).copied().collect(),
+        })?))
     }
 
     fn proofs(&self, shown: Shown<'_, S::Process>) -> Vec<Proof> {

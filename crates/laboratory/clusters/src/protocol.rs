@@ -54,6 +54,11 @@ pub(crate) trait Subject {
     /// Counts that are always zero for this protocol, so that a summary does not report them as missing.
     fn never(&self) -> &'static [Count];
 
+    /// The protocol, if the specification covers it.
+    fn specified(&self) -> Option<Protocol> {
+        None
+    }
+
     /// Whether clients may ask for speculative answers.
     fn speculates(&self) -> bool {
         false

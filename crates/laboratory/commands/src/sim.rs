@@ -14,6 +14,7 @@ mod script;
 mod shrink;
 pub(crate) mod traces;
 mod twins;
+mod validate;
 
 pub use arguments::Sim;
 
@@ -45,6 +46,7 @@ pub fn run(arguments: &Sim) -> Result<(), Failure> {
         Some(Command::Twins(arguments)) => campaign(&arguments.plan()?).map(drop),
         Some(Command::Explore(arguments)) => explore::run(arguments),
         Some(Command::Epochs(arguments)) => epochs::run(arguments),
+        Some(Command::Validate(arguments)) => validate::run(arguments),
         None => {
             let summary = campaign(&arguments.campaign.plan()?)?;
             if arguments.campaign.complete { check_complete(&summary) } else { Ok(()) }

@@ -17,6 +17,8 @@ const JOBS_MAX: usize = 1024;
 pub struct SeedReport {
     /// How often each kind of event has happened.
     pub counts: BTreeMap<&'static str, u64>,
+    /// How often each action of the specification was taken.
+    pub steps: BTreeMap<&'static str, u64>,
     /// The rule that was broken, if any.
     pub failure: Option<Failure>,
 }
@@ -41,6 +43,8 @@ pub struct Summary {
     pub seeds: u64,
     /// How often each kind of event has happened in all of them.
     pub counts: BTreeMap<&'static str, u64>,
+    /// How often each action of the specification was taken.
+    pub steps: BTreeMap<&'static str, u64>,
     /// The failures, by seed.
     pub failures: Vec<Failure>,
 }
@@ -76,6 +80,7 @@ impl Summary {
     fn add(&mut self, report: SeedReport) {
         self.seeds += 1;
         report.counts.into_iter().for_each(|(what, count)| *self.counts.entry(what).or_default() += count);
+        report.steps.into_iter().for_each(|(action, times)| *self.steps.entry(action).or_default() += times);
         self.failures.extend(report.failure);
     }
 }

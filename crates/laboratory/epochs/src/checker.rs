@@ -7,6 +7,7 @@ mod data;
 mod leases;
 mod model;
 mod roster;
+mod specification;
 mod timers;
 
 use crate::plan::{PARTIES, PUPPET, Plan, TRAITOR, client_id, number};
@@ -58,6 +59,8 @@ pub enum Rule {
     Progress,
     /// Nothing panics, and what a correct replica writes or sends can be read.
     Assertions,
+    /// Each epoch is a run of the specification that is proved, and begins with the state that the link names.
+    Specification,
 }
 
 /// A rule that was broken, and a sentence that says how.
@@ -97,6 +100,7 @@ pub(crate) struct Checker {
     pub(crate) beliefs: Vec<(RequestKey, Seq, Option<Bytes>)>,
     /// The newest batch that a client has seen the effect of.
     pub(crate) reached: Seq,
+    pub(crate) specification: specification::Specification,
 }
 
 impl Checker {
@@ -115,6 +119,7 @@ impl Checker {
             vows,
             beliefs: Vec::new(),
             reached: first,
+            specification: specification::Specification::default(),
         }
     }
 
@@ -180,7 +185,9 @@ impl Checker {
     }
 
     /// A correct replica or client has this chain.
-    pub(crate) fn follows(&self, plan: &Plan, chain: &Chain) -> Verdict {
+    pub(crate) fn follows(&mut self, plan: &Plan, chain: &Chain) -> Verdict {
+        self.specification.follow(plan, chain);
+        self.specification.link(chain)?;
         let Some((epoch, link)) = chain.links().iter().enumerate().next_back() else { return Ok(()) };
         let (closing, expected) = (link.closing(), self.closing(epoch));
         ensure!(

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 use synod_attacks::Attack;
+use synod_driver::trace::Event;
 use synod_driver::{Driver, Recovered, Start};
 use synod_kernel::codec::decode_own;
 use synod_kernel::descriptor::Cluster;
@@ -46,6 +47,8 @@ pub(crate) enum Output {
     Marker(Memory),
     /// The protocol takes part for the first time.
     Begun,
+    /// For the specification.
+    Traced(Vec<Event>),
     Log(LogCommand),
     Send {
         to: Target,
@@ -148,9 +151,38 @@ impl<P: Process> Driven<P> {
         }
         let decode = |bytes: Vec<u8>| decode_own(bytes.into(), &scope).expect("a log holds records");
         let records: Vec<_> = records.into_iter().map(decode).collect();
-        let driver = Driver::new(process, cluster.start(), &Recovered { records: &records, executed, memory });
+        let mut driver = Driver::new(process, cluster.start(), &Recovered { records: &records, executed, memory });
+        driver.begin_trace();
         let first = Some(Input::Start { records, executed, state });
         Some(Box::new(Self { driver, scope, first, timers: BTreeMap::new(), tickets: 0 }))
+    }
+
+    fn take(&mut self, stimulus: Stimulus, referee: &Referee) -> Option<Vec<Output>> {
+        let input = match stimulus {
+            Stimulus::Start => self.first.take(),
+            Stimulus::Frame { from, bytes } => {
+                Some(Input::Deliver { from, message: receive(bytes, &self.scope, referee)? })
+            }
+            Stimulus::Request { from, request } => Some(Input::Request { from, request }),
+            Stimulus::Timeout(ticket) => {
+                let timer = self.timers.iter().find(|(_, armed)| **armed == ticket).map(|(timer, _)| *timer);
+                self.timers.retain(|_, armed| *armed != ticket);
+                timer.map(Input::Timeout)
+            }
+            Stimulus::Done(completion, closed) => {
+                let mut outputs = self.feed(Some(Input::Done(completion)));
+                outputs.extend(self.driver.save_if_closed(closed).and_then(|output| self.translate(output)));
+                return Some(outputs);
+            }
+            Stimulus::Durable(position) => {
+                let mut outputs = Vec::from_iter(self.driver.durable(position).then_some(Output::Marker(Memory::Kept)));
+                while let Some(output) = self.driver.release() {
+                    outputs.extend(self.translate(output));
+                }
+                return Some(outputs);
+            }
+        };
+        Some(self.feed(input))
     }
 
     fn feed(&mut self, input: Option<Input<P>>) -> Vec<Output> {
@@ -193,31 +225,10 @@ impl<P: Process> Driven<P> {
 
 impl<P: Process> Instance for Driven<P> {
     fn step(&mut self, stimulus: Stimulus, referee: &Referee) -> Option<Vec<Output>> {
-        let input = match stimulus {
-            Stimulus::Start => self.first.take(),
-            Stimulus::Frame { from, bytes } => {
-                Some(Input::Deliver { from, message: receive(bytes, &self.scope, referee)? })
-            }
-            Stimulus::Request { from, request } => Some(Input::Request { from, request }),
-            Stimulus::Timeout(ticket) => {
-                let timer = self.timers.iter().find(|(_, armed)| **armed == ticket).map(|(timer, _)| *timer);
-                self.timers.retain(|_, armed| *armed != ticket);
-                timer.map(Input::Timeout)
-            }
-            Stimulus::Done(completion, closed) => {
-                let mut outputs = self.feed(Some(Input::Done(completion)));
-                outputs.extend(self.driver.save_if_closed(closed).and_then(|output| self.translate(output)));
-                return Some(outputs);
-            }
-            Stimulus::Durable(position) => {
-                let mut outputs = Vec::from_iter(self.driver.durable(position).then_some(Output::Marker(Memory::Kept)));
-                while let Some(output) = self.driver.release() {
-                    outputs.extend(self.translate(output));
-                }
-                return Some(outputs);
-            }
-        };
-        Some(self.feed(input))
+        let mut outputs = self.take(stimulus, referee)?;
+        // Nothing counts before the log is durable, so the events may come before the effects.
+        outputs.insert(0, Output::Traced(self.driver.take_trace()));
+        Some(outputs)
     }
 
     fn is_convinced_by(&self, bytes: Bytes, referee: &Referee) -> bool {

@@ -200,9 +200,11 @@ impl World {
         for event in changes.chain(model.events()) {
             *self.counts.entry(event).or_default() += 1;
         }
+        let steps = self.checker.specification.taken();
+        self.counts.insert("steps of the specification", steps.values().sum());
         let failure =
             verdict.err().map(|(rule, sentence)| Failure { seed: self.seed, rule, sentence, story: self.story() });
-        SeedReport { counts: self.counts, failure }
+        SeedReport { counts: self.counts, steps, failure }
     }
 
     fn run_to_end(&mut self) -> Verdict {

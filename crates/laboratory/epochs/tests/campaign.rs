@@ -118,6 +118,12 @@ fn clusters_change_three_times_under_faults_and_attacks_without_breaking_a_rule(
     assert!(summary.failures.is_empty(), "{summary}");
     let never: Vec<_> = EXPECTED.iter().filter(|what| summary.counts.get(*what).is_none_or(|it| *it == 0)).collect();
     assert!(never.is_empty(), "never happened: {never:?}");
+    // No attack shows a round as a batch. A test of the protocol does that.
+    let actions = synod_spec::Specification::built_in().actions.into_iter().map(|action| action.name);
+    assert_eq!(
+        actions.filter(|name| !summary.steps.contains_key(name.as_str())).collect::<Vec<_>>(),
+        ["propose_round"]
+    );
 }
 
 #[test]

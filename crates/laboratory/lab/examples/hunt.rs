@@ -7,13 +7,20 @@
 use clap::Parser;
 use rustix::time::{ClockId, clock_gettime};
 use serde_json::{Value, json};
+use std::collections::BTreeMap;
 use std::num::NonZero;
+use std::ops::Range;
 use std::process::ExitCode;
+use std::sync::Mutex;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::thread;
 use std::time::Duration;
 use synod_lab::script::{EXAMPLES, Script};
 use synod_lab::summary::Finding;
 use synod_lab::{Assault, Campaign, NamedService, Next, Protocol, Shard, Summary, Trial, Workload, protocol, service};
+use synod_sim::Rule;
 use synod_sim::transcript::BROKEN;
+use synod_testkit::chooser::Seeded;
 
 /// Runs the default campaign on clusters that tolerate one faulty replica.
 #[derive(Debug, Parser)]
@@ -33,16 +40,22 @@ struct Arguments {
     /// Processor time, at most, in seconds. After that no more seeds are started.
     #[arg(long, default_value_t = u64::MAX)]
     seconds: u64,
+    /// Goes by these rules alone, and tries no scripts. Runs of epochs always go by all rules.
+    #[arg(long, value_delimiter = ',', value_parser = rule)]
+    rules: Vec<Rule>,
+    /// The first seed.
+    #[arg(long, default_value_t = 0)]
+    first: u64,
     /// How many seeds run at once.
     #[arg(long)]
     jobs: NonZero<usize>,
 }
 
 fn main() -> ExitCode {
-    let Arguments { simulator, protocol, service, seeds, seconds, jobs } = Arguments::parse();
+    let Arguments { simulator, protocol, service, seeds, seconds, rules, first, jobs } = Arguments::parse();
     let bound = Duration::from_secs(seconds);
     if simulator.is_some() {
-        return hunt_in_epochs(seeds, bound, jobs);
+        return hunt_in_epochs(first..first.saturating_add(seeds), bound, jobs);
     }
     let Ok(membership) = protocol.membership(protocol.usual_replicas(), 1) else { return ExitCode::FAILURE };
     let campaign = Campaign {
@@ -54,11 +67,14 @@ fn main() -> ExitCode {
         clients: Assault::Any,
         workload: Workload::Dense,
         corrupt: membership.tolerated(),
-        first: 0,
-        seeds: Some(seeds),
+        first,
+        seeds: Some(seeds.min(u64::MAX - first)),
         shard: Shard::WHOLE,
     }
     .with_larger();
+    if !rules.is_empty() {
+        return hunt_by_rules(&campaign, &rules, bound, jobs);
+    }
     let summary =
         campaign.run(
             jobs,
@@ -74,6 +90,30 @@ fn main() -> ExitCode {
     let report =
         json!({ "seeds": seeds, "cpu_seconds": seconds, "failure": failure, "defect": defect, "script": script });
     println!("{report}");
+    ExitCode::SUCCESS
+}
+
+fn rule(name: &str) -> Result<Rule, String> {
+    Rule::ALL.into_iter().find(|rule| rule.to_string() == name).ok_or_else(|| format!("there is no rule {name}"))
+}
+
+fn hunt_by_rules(campaign: &Campaign, rules: &[Rule], bound: Duration, jobs: NonZero<usize>) -> ExitCode {
+    let (begun, failures) = (AtomicU64::new(0), Mutex::new(BTreeMap::new()));
+    let failures = || failures.lock().expect("no thread has panicked");
+    let work = || {
+        while failures().is_empty() && processor_time() <= bound {
+            let is_left = |begun: u64| (Some(begun) < campaign.seeds).then_some(begun + 1);
+            let Ok(index) = begun.fetch_update(Ordering::Relaxed, Ordering::Relaxed, is_left) else { return };
+            let seed = campaign.first + index;
+            let failure = campaign.setup(seed).run(rules, &mut Seeded::new(seed)).failure;
+            failures().extend(failure.map(|failure| (seed, failure.violation)));
+        }
+    };
+    thread::scope(|scope| (0..jobs.get()).for_each(|_| drop(scope.spawn(work))));
+    let first = failures().pop_first();
+    let failure = first.map(|(seed, it)| json!({ "seed": seed, "rule": it.rule.to_string(), "sentence": it.sentence }));
+    let (seeds, seconds) = (begun.into_inner(), processor_time().as_secs_f64());
+    println!("{}", json!({ "seeds": seeds, "cpu_seconds": seconds, "failure": failure, "defect": null }));
     ExitCode::SUCCESS
 }
 
@@ -94,9 +134,9 @@ fn first_wrong_script(protocol: Protocol) -> Option<String> {
     findings.min().map(|(_, finding)| finding)
 }
 
-fn hunt_in_epochs(seeds: u64, bound: Duration, jobs: NonZero<usize>) -> ExitCode {
+fn hunt_in_epochs(seeds: Range<u64>, bound: Duration, jobs: NonZero<usize>) -> ExitCode {
     let goes_on = |so_far: &synod_epochs::Summary| so_far.failures.is_empty() && processor_time() <= bound;
-    let summary = synod_epochs::Summary::of(0..seeds, jobs, &goes_on);
+    let summary = synod_epochs::Summary::of(seeds, jobs, &goes_on);
     let first = summary.failures.first();
     let failure = first.map(|it| json!({ "seed": it.seed, "rule": format!("{:?}", it.rule), "sentence": it.sentence }));
     let seconds = processor_time().as_secs_f64();

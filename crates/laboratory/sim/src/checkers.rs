@@ -27,6 +27,7 @@ mod proofs;
 mod proposals;
 mod reference;
 mod sessions;
+mod specification;
 mod states;
 mod tenure;
 mod view_changes;
@@ -51,6 +52,7 @@ pub use prerequisites::{Prerequisite, Prerequisites};
 pub use proofs::Proofs;
 pub use proposals::{Acceptance, Proposals};
 pub use reference::{Effect, Model, Reference, Submission};
+pub use specification::{Observation, ReadId, Validator};
 pub use states::States;
 pub use tenure::Tenure;
 pub use view_changes::{Account, ViewChanges};
@@ -126,11 +128,13 @@ pub enum Rule {
     Authority,
     /// Honest replicas accept the same batches in a view whose primary is honest and has never crashed.
     SoleProposer,
+    /// What honest replicas and clients do is a run of the specification that is proved.
+    Specification,
 }
 
 impl Rule {
     /// All of them.
-    pub const ALL: [Self; 30] = [
+    pub const ALL: [Self; 31] = [
         Self::Agreement,
         Self::Validity,
         Self::StateEquality,
@@ -161,6 +165,7 @@ impl Rule {
         Self::BoundedWaiting,
         Self::Authority,
         Self::SoleProposer,
+        Self::Specification,
     ];
 }
 

@@ -4,7 +4,7 @@
 //! a run is in its [`Options`].
 
 use crate::agent::Agent;
-use crate::checkers::{Acceptance, Account, Model, Prerequisite};
+use crate::checkers::{Acceptance, Account, Model, Prerequisite, Validator};
 use crate::options::Options;
 use bytes::Bytes;
 use std::fmt;
@@ -94,6 +94,11 @@ pub trait Scenario {
 
     /// The model, before anything was executed.
     fn model(&self, setting: &Setting) -> Self::Model;
+
+    /// What follows the run in the specification of the protocol, if there is one for this setting.
+    fn validator(&self, _: &Setting) -> Option<Box<dyn Validator>> {
+        None
+    }
 
     /// The certificates in what a replica sends or records.
     fn proofs(&self, shown: Shown<'_, Self::Process>) -> Vec<Proof>;

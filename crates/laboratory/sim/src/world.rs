@@ -42,7 +42,7 @@ pub(crate) use watching::Sighting;
 use crate::agent::{Agent, agent_id};
 use crate::checkers::{
     Agreement, Beliefs, Clients, Damage, Disks, History, Latency, Model, OldCopies, Prerequisites, Proofs, Proposals,
-    Reference, Rule, States, Testimony, ViewChanges, Views, Violation, Violations, Vows,
+    Reference, Rule, States, Testimony, Validator, ViewChanges, Views, Violation, Violations, Vows,
 };
 use crate::counters::{Count, Counters};
 use crate::network::Network;
@@ -136,6 +136,8 @@ struct Checkers<M> {
     proofs: Proofs,
     proposals: Proposals,
     views: Views,
+    /// Until it refuses a step.
+    specification: Option<Box<dyn Validator>>,
 }
 
 impl<M: Model> Checkers<M> {
@@ -163,6 +165,7 @@ impl<M: Model> Checkers<M> {
             proofs: Proofs::new(members),
             proposals: Proposals::new(members),
             views: Views::new(scenario.views_max(setting), leap),
+            specification: scenario.validator(setting),
         }
     }
 }
@@ -309,10 +312,7 @@ impl<S: Scenario> World<S> {
             Action::Submit { client } => self.on_submit(client, choose),
             Action::Lie { client } => self.on_lie(client, choose),
             Action::Wake { client, timer, ticket } => self.on_wake(client, timer, ticket, choose),
-            Action::Query { client } => {
-                self.on_query(client, choose);
-                Ok(())
-            }
+            Action::Query { client } => self.on_query(client, choose),
             Action::Ask { to, question } => self.on_question(to, question, choose),
             Action::Expire { at } => self.on_expire(at, choose),
             Action::Told { from, to, seen } => self.on_told(from, to, seen, choose),

@@ -9,7 +9,10 @@
 //!
 //! All sequence numbers in inputs and outputs are those of the cluster, which go on from epoch to epoch.
 
+use crate::frontier::EarlierFrontier;
 use crate::numbering::Numbering;
+use crate::trace::{Event, Tracer};
+use alloc::vec::Vec;
 use synod_kernel::gate::{Admitted, Gate, LogCommand};
 use synod_kernel::process::{Memory, MemoryNote, Record};
 use synod_kernel::{Completion, Effect, Input, Outbox, Process, ReplicaState, Seq, Status, Task};
@@ -23,7 +26,9 @@ pub struct Driver<P: Process> {
     numbering: Numbering,
     memory: MemoryNote,
     visible: Visible,
+    earlier_frontier: EarlierFrontier,
     has_begun: bool,
+    tracer: Option<Tracer>,
 }
 
 /// What a replica has found on its disk when it starts a protocol.
@@ -71,8 +76,20 @@ impl<P: Process> Driver<P> {
             numbering: Numbering::new(start),
             memory: MemoryNote::new(recovered.memory),
             visible: Visible::up_to(recovered.executed),
+            earlier_frontier: EarlierFrontier::default(),
             has_begun: false,
+            tracer: None,
         }
+    }
+
+    /// Makes a [trace](crate::trace), if this is called before the first step.
+    pub fn begin_trace(&mut self) {
+        self.tracer = Some(Tracer::default());
+    }
+
+    /// The events since the last call. They have to be taken after each call of another method that changes the driver.
+    pub fn take_trace(&mut self) -> Vec<Event> {
+        self.tracer.as_mut().map(|tracer| core::mem::take(&mut tracer.events)).unwrap_or_default()
     }
 
     /// Passes an input to the protocol, which writes its effects to the outbox.
@@ -81,8 +98,17 @@ impl<P: Process> Driver<P> {
             // That state is a durable checkpoint.
             self.visible = Visible::up_to(*seq);
         }
+        if let (Some(tracer), Input::Done(completion)) = (&mut self.tracer, &input) {
+            tracer.completion(completion, self.numbering.of_cluster(Seq::default()));
+        }
         let Some(input) = self.numbering.input(input) else { return News::default() };
+        self.tracer.iter_mut().for_each(|tracer| tracer.start(&input));
+        let (is_first, frontier) = (matches!(input, Input::Start { .. }), self.process.frontier());
         self.process.step(input, out);
+        if !is_first && out.effects().iter().any(|effect| matches!(effect, Effect::Compact(_))) {
+            self.earlier_frontier.moved(frontier, self.process.frontier());
+        }
+        self.tracer.iter_mut().for_each(|tracer| tracer.stepped(&self.process, out.effects()));
         let has_begun = !self.has_begun && self.process.status().replica_state() == Some(ReplicaState::Normal);
         self.has_begun |= has_begun;
         News { has_forgotten: self.memory.must_write(self.process.has_forgotten()), has_begun }
@@ -100,14 +126,22 @@ impl<P: Process> Driver<P> {
 
     /// Takes the next effect from the outbox. None if it waits for the log, or the log holds it already.
     pub fn admit(&mut self, effect: Effect<P>) -> Option<Output<P>> {
+        self.tracer.iter_mut().for_each(|tracer| tracer.effect(&effect));
         let effect = if let Effect::Ask(task) = effect { Effect::Ask(self.numbering.task(task)) } else { effect };
-        self.pass(effect)
+        let output = self.pass(effect);
+        if let Some(tracer) = &mut self.tracer {
+            tracer.admitted(if let Some(Output::Log(command)) = &output { Some(command) } else { None });
+        }
+        output
     }
 
     /// Follows the step of each completion. `closed` is the executor's state after that task, if the state has closed
     /// the epoch. Such a state is saved at once, whether or not the protocol takes a checkpoint there.
     pub fn save_if_closed(&mut self, closed: Option<Seq>) -> Option<Output<P>> {
         let task = self.numbering.close(closed)?;
+        if let Some(tracer) = &mut self.tracer {
+            tracer.events.extend(closed.map(|seq| Event::Closed(self.numbering.of_instance(seq))));
+        }
         self.pass(Effect::Ask(task))
     }
 
@@ -116,6 +150,8 @@ impl<P: Process> Driver<P> {
     #[must_use]
     pub fn durable(&mut self, position: u64) -> bool {
         self.gate.durable(position);
+        self.earlier_frontier.durable(position, self.gate.commanded());
+        self.tracer.iter_mut().for_each(|tracer| tracer.events.push(Event::Durable(position)));
         self.memory.admitted(self.process.has_forgotten(), self.gate.commanded());
         self.memory.is_over(position)
     }
@@ -142,9 +178,9 @@ impl<P: Process> Driver<P> {
     }
 
     /// The last batch that may have been decided with this replica's help. A read that is not ordered has to see it,
-    /// so it is published before the effects of a step are admitted.
+    /// so it is published before the effects of a step are admitted. It may fall when the log has become durable.
     pub fn frontier(&self) -> Option<Seq> {
-        self.process.frontier().map(|seq| self.numbering.of_cluster(seq))
+        self.earlier_frontier.apply(self.process.frontier()).map(|seq| self.numbering.of_cluster(seq))
     }
 
     /// The last state that such a read may show: a crash of this replica can no longer undo it.

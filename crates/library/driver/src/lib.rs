@@ -6,6 +6,7 @@
 //! * [`EpochCoordinator`] outlasts the epochs. It decides when a protocol runs, whom the replica asks about epochs, and
 //!   what it answers. [Its page](EpochCoordinator#a-change-step-by-step) follows a change from beginning to end.
 //! * [`Directory`] says who holds each transport key.
+//! * [`trace`] has the events by which a run is checked against the specification.
 #![cfg_attr(not(test), no_std)]
 
 extern crate alloc;
@@ -13,8 +14,10 @@ extern crate alloc;
 mod coordinator;
 mod directory;
 mod driver;
+mod frontier;
 mod numbering;
 mod start;
+pub mod trace;
 
 pub use coordinator::{Asker, EpochCoordinator, Observation, Observer, Policy, Round, Situation};
 pub use coordinator::{MigrationTrial, TrialError};

@@ -29,7 +29,7 @@ impl Numbering {
     }
 
     /// The instance's number for a number of the cluster.
-    fn of_instance(&self, seq: Seq) -> Seq {
+    pub(crate) fn of_instance(&self, seq: Seq) -> Seq {
         seq.minus(self.start.get())
     }
 

@@ -179,6 +179,12 @@ pub trait Process: Clone + Debug + Hash + Send + 'static {
         Self::is_later(hint).then_some(crate::frame::RECOVERY_HINT)
     }
 
+    /// Whether a rule of the specification is about this hint, so that a trace of the replica has to show it.
+    #[doc(hidden)]
+    fn is_traced(_hint: &Self::Hint) -> bool {
+        false
+    }
+
     /// The current filter of stale messages. By default no message is stale.
     fn settled(&self) -> Self::Settled {
         Self::Settled::default()

@@ -57,6 +57,10 @@ impl Subject for Pbft {
         if self.speculates() { &[Count::Rollbacks] } else { &[Count::Rollbacks, Count::Beliefs] }
     }
 
+    fn specified(&self) -> Option<Protocol> {
+        Some(self.protocol())
+    }
+
     fn speculates(&self) -> bool {
         *self == Self::Speculative
     }

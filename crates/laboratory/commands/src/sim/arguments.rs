@@ -4,6 +4,7 @@ use super::epochs::Epochs;
 use super::explore::Explore;
 use super::report::Form;
 use super::twins::Twins;
+use super::validate::Validate;
 use crate::failure::{Cause, Failure};
 use clap::{Args, Subcommand};
 use std::io::{self, IsTerminal};
@@ -91,6 +92,7 @@ pub(super) enum Command {
     Merge(Merge),
     Explore(Explore),
     Epochs(Epochs),
+    Validate(Validate),
 }
 
 /// Replay the trace of a run, and show what happens in it

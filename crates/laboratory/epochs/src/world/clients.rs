@@ -18,6 +18,7 @@ use synod_kernel::change::{Chain, Link};
 use synod_kernel::plain;
 use synod_kernel::signature::Author;
 use synod_kernel::{ClientId, Encode, ReplicaId, SessionId};
+use synod_sim::checkers::Observation;
 use synod_state::Refusal;
 use synod_testkit::symbolic::Referee;
 
@@ -87,7 +88,7 @@ impl World {
         if client == WORKER && self.dice.percent(5) {
             self.begin_backup()?;
         } else if self.dice.percent(45) {
-            self.begin_read(client);
+            self.begin_read(client)?;
         } else if self.users[client].pending.len() < 2 {
             self.submit_load(client)?;
         }
@@ -102,7 +103,7 @@ impl World {
         for client in ROGUE + 1..=SUSPECT {
             if self.users[client].pending.len() < 3 && !self.users[client].has_sent_last {
                 self.submit_load(client)?;
-                self.begin_read(client);
+                self.begin_read(client)?;
             }
         }
         Ok(())
@@ -244,6 +245,9 @@ impl World {
             return self.act(client, effects);
         }
         let Some((operation, submitted_in)) = user.pending.remove(&ticket) else { return Ok(()) };
+        if let Outcome::Committed { certificate, .. } = &outcome {
+            self.checker.specification.observe(epoch_of(&user.chain), Observation::Believed(certificate.clone()))?;
+        }
         if let Some(host) = client.checked_sub(CLIENTS) {
             return self.on_clock_outcome(host, outcome);
         }

@@ -9,7 +9,7 @@ use std::time::Duration;
 use synod_kernel::gate::LogCommand;
 use synod_kernel::process::Memory;
 use synod_kernel::{Address, Completion, Encode, ReplicaId, Request, Target, Task};
-use synod_sim::checkers::Vows;
+use synod_sim::checkers::{Observation, Vows};
 use synod_storage::Performed;
 use synod_storage::log::{Log, LogError};
 use synod_testkit::disk::MemoryDisk;
@@ -82,7 +82,7 @@ impl World {
         let Some(outputs) = running.instance.step(stimulus, &self.referee) else { return Ok(false) };
         let epoch = running.epoch;
         for output in outputs {
-            if !self.survives_effect(host) {
+            if !matches!(output, Output::Traced(_)) && !self.survives_effect(host) {
                 break;
             }
             self.perform(host, epoch, output)?;
@@ -95,6 +95,10 @@ impl World {
         let Some(running) = self.hosts[host].running_mut() else { return Ok(()) };
         let (id, vows) = (running.id, &mut self.checker.vows[epoch]);
         match output {
+            Output::Traced(events) => {
+                let mut traced = events.into_iter().map(|event| Observation::Traced { at: id, event });
+                traced.try_for_each(|observation| self.checker.specification.observe(epoch, observation))?;
+            }
             Output::Marker(memory) => {
                 self.hosts[host].memory = memory;
                 if memory == Memory::Kept {

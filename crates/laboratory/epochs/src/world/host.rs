@@ -354,6 +354,7 @@ impl World {
             "host {host} starts {start:?} without its log"
         );
         if self.is_correct(host) {
+            self.checker.specification.follow(&self.plan, &self.hosts[host].chain);
             of_vows(self.checker.vows[epoch].recovered(id, records.iter().map(Vec::as_slice)), epoch)?;
         }
         let attacks = || synod_attacks::pbft::catalogue_of(cluster.contents().protocol);

@@ -11,6 +11,7 @@ use std::time::Duration;
 use synod_kernel::plain;
 use synod_kernel::request::Replier;
 use synod_kernel::{Completion, Encode, ReplicaId, Seq};
+use synod_sim::checkers::Observation;
 use synod_state::Service;
 use synod_state::query::waiting::{Need, Waiting};
 use synod_state::query::{Course, Query, Reading, Seen, Shown, Told};
@@ -45,11 +46,12 @@ impl Reads {
 
 impl World {
     /// A client begins a read, and gives up the one before.
-    pub(super) fn begin_read(&mut self, client: usize) {
+    pub(super) fn begin_read(&mut self, client: usize) -> Verdict {
         let reading = Reading::new(self.users[client].chain.current().scope().membership, 1, None);
         let (number, counter) = (self.ticket(), self.draw_counter());
         self.users[client].read = Some(Read { number, counter, floor: self.checker.reached, reading });
         self.query_all(client, None);
+        self.checker.specification.observe(epoch_of(&self.users[client].chain), Observation::Begun((client, number)))
     }
 
     pub(super) fn draw_counter(&mut self) -> u8 {
@@ -86,7 +88,12 @@ impl World {
         let Some(Process { executor, running: Some(running), .. }) = &mut self.hosts[host].process else {
             return Ok(());
         };
-        let Some(need) = Need::new(query.at, running.instance.frontier(), Duration::from_micros(self.now)) else {
+        let frontier = running.instance.frontier();
+        if let Some(frontier) = frontier.filter(|_| query.at.is_none()) {
+            let arrived = Observation::Arrived { at: running.id, read: (client, query.number), frontier };
+            self.checker.specification.observe(running.epoch, arrived)?;
+        }
+        let Some(need) = Need::new(query.at, frontier, Duration::from_micros(self.now)) else {
             self.tell(host, client, &query, None);
             return Ok(());
         };
@@ -98,11 +105,14 @@ impl World {
 
     pub(super) fn answer_reads(&mut self, host: usize) -> Verdict {
         let Some(running) = self.hosts[host].running_mut() else { return Ok(()) };
-        let (epoch, visible) = (running.epoch, running.instance.visible());
+        let (epoch, at, visible) = (running.epoch, running.id, running.instance.visible());
         for ((client, query), state) in running.reads.waiting.take_ready(visible, Duration::from_micros(self.now)) {
             let mut seen = None;
             if let Some((seq, service)) = state {
                 let result = synod_storage::read(&service, client_id(client), seq, &query.operations[0]);
+                let (read, is_current) = ((client, query.number), query.at.is_none());
+                let shown = Observation::Shown { at, read, state: seq, is_current, result: result.clone() };
+                self.checker.specification.observe(epoch, shown)?;
                 if self.checker.model.switches.get(epoch).is_some_and(|switch| switch.seq <= seq) {
                     ensure!(
                         result.is_none(),
@@ -136,7 +146,10 @@ impl World {
                 let (counter, floor) = (read.counter, read.floor);
                 self.users[client].read = None;
                 if let Some(result) = findings.results.iter().flatten().find(|result| !is_denial(result)) {
-                    let number = self.plan.service.shown(result);
+                    let (read, number) = ((client, told.number), self.plan.service.shown(result));
+                    let returned =
+                        Observation::Returned { read, floor: findings.seq.unwrap_or_default(), result: result.clone() };
+                    self.checker.specification.observe(epoch_of(&self.users[client].chain), returned)?;
                     self.count("reads believed");
                     return self.checker.read(client, counter, floor, number);
                 }

@@ -3,7 +3,7 @@
 use super::agents::Process;
 use super::{Action, World};
 use crate::agent::Agent;
-use crate::checkers::{Belief, Clients, Submission, Violation, convinces};
+use crate::checkers::{Belief, Clients, Observation, Submission, Violation, convinces};
 use crate::counters::Count;
 use crate::draw::{between, chance};
 use crate::scenario::{Scenario, Setting};
@@ -400,6 +400,7 @@ impl<S: Scenario> World<S> {
                 let is_speculative = sent.is_speculative() && certificate.signers().len() == 0;
                 let how = if is_speculative { "answered by all replicas" } else { "committed" };
                 self.note(location, Event::Learned(ticket.get(), format!("{key:?} is {how} at {seq}")));
+                self.observe(Observation::Believed(certificate.clone()))?;
                 let belief = Belief { submission, key, seq, results: results.clone() };
                 if is_speculative { self.believe_early(belief) } else { self.acknowledge(&belief) }?;
                 if first != submission {

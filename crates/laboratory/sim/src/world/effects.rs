@@ -60,6 +60,7 @@ impl<S: Scenario> World<S> {
                 };
                 self.counters.add(Count::Steps);
                 self.check_old_copy(at, choose)?;
+                self.observe_trace(at)?;
                 let is_honest = self.is_honest(at);
                 let Node::Honest(honest) = &mut self.nodes[at.index()] else { return Ok(()) };
                 let Some(running) = honest.running.as_mut() else { return Ok(()) };
@@ -135,7 +136,10 @@ impl<S: Scenario> World<S> {
         }
         let summary = if self.is_honest(at) { self.check_records(at, &effect)? } else { RecordSummary::default() };
         let Some(running) = self.nodes[at.index()].running() else { return Ok(()) };
-        match running.driver.admit(effect) {
+        let output = running.driver.admit(effect);
+        self.observe_trace(at)?;
+        let Some(running) = self.nodes[at.index()].running() else { return Ok(()) };
+        match output {
             Some(Output::Effect { effect, .. }) => self.act(at, effect, choose),
             Some(Output::Log(command)) => {
                 running.accounts.extend(summary.accounts);
@@ -252,6 +256,7 @@ impl<S: Scenario> World<S> {
         self.checkers.damage.synced(at);
         let (proofs, executed) = (std::mem::take(&mut running.written), std::mem::take(&mut running.executed));
         let (accepted, accounts) = (std::mem::take(&mut running.accepted), std::mem::take(&mut running.accounts));
+        self.observe_trace(at)?;
         if has_recovered {
             self.remove_marker(at);
         }
@@ -262,7 +267,7 @@ impl<S: Scenario> World<S> {
         for (batch, completion) in &executed {
             self.check_completion(at, batch.as_ref(), completion)?;
         }
-        self.answer_queries(at, choose);
+        self.answer_queries(at, choose)?;
         self.note(Location::Replica(at), Event::Synced(commanded));
         while let Some(Output::Effect { effect, .. }) =
             self.nodes[at.index()].running().and_then(|running| running.driver.release())

@@ -6,7 +6,7 @@
 
 use super::node::Node;
 use super::{Action, World};
-use crate::checkers::{Rule, Violation};
+use crate::checkers::{Observation, Rule, Violation};
 use crate::counters::Count;
 use crate::draw::{between, pick};
 use crate::options::SECOND;
@@ -63,6 +63,11 @@ pub struct Question {
     pub at: Option<Seq>,
 }
 
+/// What a read sees in the state after this batch.
+fn contents(state: Seq) -> Bytes {
+    Bytes::copy_from_slice(&state.get().to_le_bytes())
+}
+
 impl Queries {
     pub(super) fn new(clients: usize, each: u64) -> Self {
         Self { readers: vec![Reader { left: each, number: 0, reading: None }; clients] }
@@ -99,7 +104,7 @@ impl<S: Scenario> World<S> {
     }
 
     /// A client begins another query, and gives up the one before.
-    pub(super) fn on_query(&mut self, client: usize, choose: &mut dyn Chooser) {
+    pub(super) fn on_query(&mut self, client: usize, choose: &mut dyn Chooser) -> Result<(), Violation> {
         let (members, reached) = (self.setting.options.membership, self.checkers.history.reached());
         let reader = &mut self.queries.readers[client];
         reader.left -= 1;
@@ -108,6 +113,7 @@ impl<S: Scenario> World<S> {
         self.counters.add(Count::Queries);
         self.ask_all(client, None, choose);
         self.plan_query(client, choose);
+        self.observe(Observation::Begun((client, self.queries.readers[client].number)))
     }
 
     fn ask_all(&mut self, client: usize, at: Option<Seq>, choose: &mut dyn Chooser) {
@@ -132,7 +138,8 @@ impl<S: Scenario> World<S> {
             return Ok(());
         };
         let Some(running) = &mut honest.running else { return Ok(()) };
-        let need = Need::new(question.at, running.driver.frontier(), Duration::from_micros(self.now));
+        let frontier = running.driver.frontier();
+        let need = Need::new(question.at, frontier, Duration::from_micros(self.now));
         let (reads, client) = (&mut running.reads, self.setting.clients[question.client]);
         let Some(need) = need.filter(|_| reads.budget.take(client, READ_BYTES)) else {
             self.tell_state(to, question, None, choose);
@@ -146,17 +153,19 @@ impl<S: Scenario> World<S> {
             let sentence = format!("replica {to} may have forgotten what it prepared, and answers a read");
             self.violations.record(Err(Violation::of(Rule::SilentRecovery, sentence)))?;
         }
-        if running.driver.process().can_hurry() {
+        if let Some(frontier) = frontier.filter(|_| question.at.is_none()) {
+            self.observe(Observation::Arrived { at: to, read: (question.client, question.number), frontier })?;
+        }
+        if let Some(running) = self.nodes[to.index()].running().filter(|it| it.driver.process().can_hurry()) {
             running.driver.hurry(&mut self.outbox);
             self.follow(to, choose)?;
         }
-        self.answer_queries(to, choose);
-        Ok(())
+        self.answer_queries(to, choose)
     }
 
     /// An honest replica answers what it can by now, and refuses what has waited too long.
-    pub(super) fn answer_queries(&mut self, at: ReplicaId, choose: &mut dyn Chooser) {
-        let Some(running) = self.nodes[at.index()].running() else { return };
+    pub(super) fn answer_queries(&mut self, at: ReplicaId, choose: &mut dyn Chooser) -> Result<(), Violation> {
+        let Some(running) = self.nodes[at.index()].running() else { return Ok(()) };
         let (visible, reads) = (running.driver.visible(), &mut running.reads);
         let settled = reads.waiting.take_ready(visible, Duration::from_micros(self.now));
         for ((number, question), _) in &settled {
@@ -165,12 +174,17 @@ impl<S: Scenario> World<S> {
         }
         for ((_, question), state) in settled {
             self.tell_state(at, question, state.map(|(seq, ())| (seq, seq)), choose);
+            if let Some((state, ())) = state {
+                let (read, is_current) = ((question.client, question.number), question.at.is_none());
+                self.observe(Observation::Shown { at, read, state, is_current, result: Some(contents(state)) })?;
+            }
         }
+        Ok(())
     }
 
     /// The time for which a replica may hold a read is over.
     pub(super) fn on_expire(&mut self, at: ReplicaId, choose: &mut dyn Chooser) -> Result<(), Violation> {
-        self.answer_queries(at, choose);
+        self.answer_queries(at, choose)?;
         let oldest = self.nodes[at.index()].running().and_then(|running| running.reads.arrived.values().next());
         let Some(since) = oldest.filter(|since| **since + HELD_MAX <= self.now) else { return Ok(()) };
         let sentence = format!("replica {at} still holds a read that came at {} ms", since / 1000);
@@ -205,8 +219,7 @@ impl<S: Scenario> World<S> {
 
     /// A replica names a state, and shows what is in one.
     fn tell_state(&mut self, from: ReplicaId, to: Question, state: Option<(Seq, Seq)>, choose: &mut dyn Chooser) {
-        let show = |state: Seq| Shown::Whole(Bytes::copy_from_slice(&state.get().to_le_bytes()));
-        let seen = state.map(|(seq, shown)| Seen { seq, results: vec![show(shown)] });
+        let seen = state.map(|(seq, shown)| Seen { seq, results: vec![Shown::Whole(contents(shown))] });
         for time in self.arrivals(from.index(), self.network.clients(), choose) {
             self.schedule.plan(time, Action::Told { from, to, seen: seen.clone() });
         }
@@ -243,8 +256,10 @@ impl<S: Scenario> World<S> {
         let seq = Seq::new(u64::from_le_bytes(result[..].try_into().expect("a number is told")));
         self.counters.add(Count::QueriesAnswered);
         self.note(Location::Client(query.client), Event::Learned(query.number, format!("the state after {seq}")));
+        let (read, floor) = ((query.client, query.number), findings.seq.unwrap_or_default());
+        self.observe(Observation::Returned { read, floor, result: result.clone() })?;
         let newest = Seq::new(self.checkers.agreement.order().len() as u64);
-        let finding = self.checkers.history.read((query.client, query.number), reached, seq, newest);
+        let finding = self.checkers.history.read(read, reached, seq, newest);
         self.violations.record(finding)
     }
 }

@@ -1,7 +1,7 @@
 //! Passes the log records and certificates of honest replicas to the checkers, in terms that all protocols share.
 
 use super::{Node, World, is_honest};
-use crate::checkers::{Acceptance, Account, Prerequisite, Rule, Violation, weight};
+use crate::checkers::{Acceptance, Account, Observation, Prerequisite, Rule, Violation, weight};
 use crate::counters::Count;
 use crate::scenario::Scenario;
 use synod_kernel::process::{Effect, Proof, Record, Shown};
@@ -16,6 +16,21 @@ pub(super) struct RecordSummary {
 }
 
 impl<S: Scenario> World<S> {
+    /// Follows something that has happened in the specification.
+    pub(super) fn observe(&mut self, observation: Observation) -> Result<(), Violation> {
+        let Some(Err(sentence)) = self.checkers.specification.as_mut().map(|it| it.observe(observation)) else {
+            return Ok(());
+        };
+        self.checkers.specification = None;
+        self.violations.record(Err(Violation::of(Rule::Specification, sentence)))
+    }
+
+    /// The same for what the driver of a replica has traced.
+    pub(super) fn observe_trace(&mut self, at: ReplicaId) -> Result<(), Violation> {
+        let events = self.nodes[at.index()].running().map(|running| running.driver.take_trace());
+        events.into_iter().flatten().try_for_each(|event| self.observe(Observation::Traced { at, event }))
+    }
+
     /// Checks the certificates in what a replica sends or records.
     pub(super) fn show(&mut self, by: ReplicaId, shown: Shown<'_, S::Process>) -> Result<(), Violation> {
         let proofs = self.scenario.proofs(shown);

@@ -66,8 +66,12 @@ impl<S: Scenario> World<S> {
             process.resume(honest.memory, honest.life);
         }
         let recovered = Recovered { records: &opened.records, executed, memory: honest.memory };
+        let mut driver = Driver::new(process, Seq::default(), &recovered);
+        if self.checkers.specification.is_some() {
+            driver.begin_trace();
+        }
         honest.running = Some(Running {
-            driver: Driver::new(process, Seq::default(), &recovered),
+            driver,
             log: opened.log,
             body: Body::new(engine),
             syncing: false,

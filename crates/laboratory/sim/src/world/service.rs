@@ -134,8 +134,7 @@ impl<S: Scenario> World<S> {
         }
         self.note(Location::Replica(at), Event::Done(completion.clone()));
         self.step(at, Input::Done(completion), choose)?;
-        self.answer_queries(at, choose);
-        Ok(())
+        self.answer_queries(at, choose)
     }
 }
 

@@ -19,6 +19,7 @@ use super::outgoing::Outgoing;
 use super::queries::Queries;
 use super::shutdown::Shutdown;
 use super::stages::Stages;
+use super::trace_writer::TraceWriter;
 use super::waiting::Questions;
 use prometheus_client::metrics::counter::Counter;
 use std::collections::BTreeMap;
@@ -88,6 +89,7 @@ pub(super) struct MainLoop<P: Process> {
     pub(super) epoch: Epoch,
     pub(super) coordinator: Arc<SharedCoordinator>,
     pub(super) evidence: EvidenceWriter,
+    pub(super) trace: TraceWriter,
 }
 
 impl<P: Process> MainLoop<P> {
@@ -186,12 +188,12 @@ impl<P: Process> MainLoop<P> {
     }
 
     fn on_durable(&mut self, durable: u64) {
-        if self.driver.durable(durable)
-            && let Err(error) = self.marker.remove()
-        {
+        let has_recovered = self.driver.durable(durable);
+        self.write_trace();
+        if has_recovered && let Err(error) = self.marker.remove() {
             tracing::warn!("{error}; until then this replica recovers again whenever it starts");
         }
-        self.queries.show(self.driver.visible());
+        self.publish();
         while let Some(output) = self.driver.release() {
             self.carry_out(output);
         }
@@ -214,6 +216,7 @@ impl<P: Process> MainLoop<P> {
         if let Some(output) = self.driver.save_if_closed(closed) {
             self.carry_out(output);
         }
+        self.write_trace();
         Ok(())
     }
 
@@ -268,9 +271,15 @@ impl<P: Process> MainLoop<P> {
                 self.carry_out(output);
             }
         }
+        self.write_trace();
+    }
+
+    fn write_trace(&mut self) {
+        self.trace.write(&self.driver.take_trace());
     }
 
     fn carry_out(&mut self, output: Output<P>) {
+        self.write_trace();
         match output {
             Output::Log(command) => self.log.command(command),
             Output::Effect { effect, position } => self.perform(effect, position),

@@ -39,6 +39,7 @@ mod saver_thread;
 mod shortage;
 mod shutdown;
 mod stages;
+mod trace_writer;
 mod undo;
 mod unsaved;
 mod waiting;

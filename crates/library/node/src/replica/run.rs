@@ -15,6 +15,7 @@ use super::options::ReplicaOptions;
 use super::parts::{Base, Parts, failed};
 use super::shutdown::Shutdown;
 use super::stages::Stages;
+use super::trace_writer::TraceWriter;
 use crate::disk_space::{Gauge, measure};
 use std::collections::BTreeMap;
 use std::io;
@@ -142,7 +143,11 @@ fn run_core<P: Process>(
     let (data, mut past) = open_data(base, member, service.clone(), &mut |memory| core.resume(memory, nonce))?;
     let (records, syncs) = (past.decode::<P>(folder)?, data.states.syncs.clone());
     let Past { executed, state, memory, .. } = past;
-    let driver = Driver::new(core, folder.cluster().start(), &Recovered { records: &records, executed, memory });
+    let mut driver = Driver::new(core, folder.cluster().start(), &Recovered { records: &records, executed, memory });
+    let trace = TraceWriter::open(folder)?;
+    if trace.is_open() {
+        driver.begin_trace();
+    }
 
     let ((verified, inputs), verifier) = (inputs(), BatchVerifier::with_tables(folder.cluster()));
     let pool = Pool::start::<P>(member.options.verify_threads.get(), scope, &verifier, roster, metrics, &verified);
@@ -175,6 +180,7 @@ fn run_core<P: Process>(
         epoch: scope.domain.epoch,
         coordinator,
         evidence: EvidenceWriter::new(member.folder.clone()),
+        trace,
     };
     let result =
         base.block_on(Box::pin(main_loop.run(Input::Start { records, executed, state }, &mut member.shutdown)));

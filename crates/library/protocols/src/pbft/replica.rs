@@ -274,6 +274,10 @@ impl Process for Replica {
         if has_base { Some(frame::DELTA_HINT) } else { Self::is_later(hint).then_some(frame::RECOVERY_HINT) }
     }
 
+    fn is_traced(hint: &Hint) -> bool {
+        matches!(hint, Hint::Suspect(_) | Hint::Inquiry(_))
+    }
+
     fn rule_names() -> Vec<&'static str> {
         Rule::NAMES.to_vec()
     }

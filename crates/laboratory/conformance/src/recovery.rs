@@ -1,0 +1,85 @@
+//! The steps of `spec/recovery.ivy`, and the suspicions on which its argument rests.
+
+use crate::{Conformance, Verdict, id};
+use std::collections::{BTreeMap, BTreeSet};
+use synod_kernel::{ReplicaId, View};
+use synod_protocols::pbft::{Hint, Inquiry, Prepare};
+use synod_spec::Value;
+
+/// The questions of replicas that have started.
+#[derive(Default)]
+pub(crate) struct Inquiries {
+    /// The value of each replica's nonces, from 1 on.
+    nonces: BTreeMap<(ReplicaId, u64), Value>,
+    /// The last question of each replica.
+    last: BTreeMap<ReplicaId, Value>,
+    /// The questions that are steps, and who has answered which.
+    asked: BTreeSet<Value>,
+    answered: BTreeSet<(ReplicaId, Value)>,
+    /// The replicas that have lost their log, and have not entered a view since.
+    lost: BTreeSet<ReplicaId>,
+}
+
+impl Inquiries {
+    fn value(&mut self, asker: ReplicaId, nonce: u64) -> Value {
+        let next = self.nonces.len() as Value + 1;
+        *self.nonces.entry((asker, nonce)).or_insert(next)
+    }
+}
+
+impl Conformance {
+    pub(crate) fn on_forgot(&mut self, at: ReplicaId) -> Verdict {
+        self.inquiries.lost.insert(at);
+        self.steps.take("forget", &[id(at)])
+    }
+
+    /// A replica repeats its question, and its peers answer each time. Later answers name no lower view than the first
+    /// answer, so that is the only one which matters.
+    pub(crate) fn on_hint(&mut self, at: ReplicaId, to: Option<ReplicaId>, hint: &Hint) -> Verdict {
+        match (hint, to) {
+            (Hint::Suspect(vote), _) => self.steps.take("suspect", &[id(at), vote.statement().view.get()])?,
+            (Hint::Inquiry(Inquiry::Ask { nonce, .. }), _) => {
+                let question = self.inquiries.value(at, *nonce);
+                if self.inquiries.asked.insert(question) {
+                    self.inquiries.last.insert(at, question);
+                    self.steps.take("inquire", &[id(at), question])?;
+                }
+            }
+            (Hint::Inquiry(Inquiry::Tell { nonce, view, is_sure: true, .. }), Some(asker))
+                if self.is_correct(asker) =>
+            {
+                let question = self.inquiries.value(asker, *nonce);
+                if !self.inquiries.answered.contains(&(at, question)) {
+                    self.steps.take("tell", &[id(at), question, view.get()])?;
+                    self.inquiries.answered.insert((at, question));
+                }
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+
+    /// A replica is about to enter a view, which is its first view if it has lost its log.
+    pub(crate) fn learn_first_view(&mut self, at: ReplicaId, view: View) -> Verdict {
+        if self.inquiries.lost.contains(&at) {
+            let question = self.inquiries.last.get(&at).copied().unwrap_or_default();
+            self.steps.take("learn_first_view", &[id(at), question, view.get()])?;
+            self.inquiries.lost.remove(&at);
+        }
+        Ok(())
+    }
+
+    /// Takes the steps for the certificates that the replica has adopted, and leaves it to the guards of `make_up` to
+    /// say whether anything is missing.
+    pub(crate) fn on_made_up(&mut self, at: ReplicaId) -> Verdict {
+        let voter = &self.votes.replicas[at.index()];
+        let (view, beginning, kept) = (voter.view, voter.beginning.clone(), voter.kept.clone());
+        for proposal @ &Prepare { seq, digest, .. } in &beginning.proposals {
+            drop(self.propose(at, proposal));
+            if let Some(&view) = beginning.certified.get(&(seq, digest)).filter(|view| kept.get(&seq) >= Some(view)) {
+                drop(self.hold(at, &Prepare { view, seq, digest }));
+            }
+        }
+        self.steps.take("make_up", &[id(at), view.get(), beginning.quorum])
+    }
+}

@@ -1,0 +1,219 @@
+//! The steps of `spec/states.ivy` and `spec/epochs.ivy` by which replicas come to have states.
+//!
+//! A state is a sequence of batches, so two replicas that execute the same batches have the same value. The digest
+//! that a service computes only names such a sequence.
+
+use crate::steps::Steps;
+use crate::{Conformance, Verdict, id};
+use std::collections::BTreeMap;
+use synod_kernel::{Digest, ReplicaId, Seq};
+use synod_protocols::pbft::Checkpoint;
+use synod_spec::Value;
+
+/// The empty sequence.
+const FIRST: Value = 0;
+/// Stands for a state that no correct replica has computed.
+pub(crate) const UNKNOWN: Value = 1;
+
+/// The sequences of batches that correct replicas have executed.
+pub(crate) struct States {
+    /// By value.
+    all: Vec<State>,
+    /// What comes of a state and a batch.
+    next: BTreeMap<(Value, Digest), Value>,
+    /// The digests that services have given to states.
+    names: BTreeMap<Seq, BTreeMap<Digest, Value>>,
+    /// The state that has closed the epoch, once a replica has said so.
+    closed: Option<Value>,
+    pub(crate) replicas: Vec<Holder>,
+}
+
+#[derive(Clone, Copy)]
+struct State {
+    seq: Seq,
+    before: Value,
+    /// What the history of the next batch begins with.
+    history: Digest,
+}
+
+/// The states of one replica.
+#[derive(Clone)]
+pub(crate) struct Holder {
+    /// The state that its service has.
+    present: Value,
+    /// The committed state that it has had last at each number.
+    pub(crate) committed: BTreeMap<Seq, Value>,
+    /// The copies that its service has.
+    ahead: BTreeMap<Seq, Value>,
+    /// All copies that it has computed, by their number and their history.
+    pub(crate) copies: BTreeMap<(Seq, Digest), Value>,
+}
+
+impl States {
+    pub(crate) fn new(replicas: usize, steps: &mut Steps) -> Self {
+        steps.give("reaches", &[FIRST, 0]);
+        let (first, committed) =
+            (State { seq: Seq::default(), before: FIRST, history: Digest::ZERO }, [(Seq::default(), FIRST)]);
+        let holder =
+            Holder { present: FIRST, committed: committed.into(), ahead: BTreeMap::new(), copies: BTreeMap::new() };
+        Self {
+            all: vec![first; 2],
+            next: BTreeMap::new(),
+            names: BTreeMap::new(),
+            closed: None,
+            replicas: vec![holder; replicas],
+        }
+    }
+
+    pub(crate) fn name_first(&mut self, digest: Digest) {
+        self.names.entry(Seq::default()).or_default().insert(digest, FIRST);
+    }
+
+    fn get(&self, state: Value) -> State {
+        self.all[usize::try_from(state).expect("a position")]
+    }
+
+    /// The state that this replica has had at this number.
+    pub(crate) fn of(&self, at: ReplicaId, seq: Seq) -> Value {
+        self.replicas[at.index()].committed.get(&seq).copied().unwrap_or(UNKNOWN)
+    }
+
+    /// The state with this digest. A crash can keep a replica from telling the digest of a state that it has saved, so
+    /// the first digest at a number is taken for that of the batches that have been executed.
+    fn named(&mut self, seq: Seq, digest: Digest) -> Value {
+        let executed = self.replicas.iter().find_map(|replica| replica.committed.get(&seq));
+        let names = self.names.entry(seq).or_default();
+        if names.is_empty() {
+            names.extend(executed.map(|state| (digest, *state)));
+        }
+        names.get(&digest).copied().unwrap_or(UNKNOWN)
+    }
+}
+
+impl Conformance {
+    /// The state that comes of a batch at this number, and its history. The history is computed as `wire.md` describes.
+    fn extend(&mut self, before: Value, seq: Seq, batch: Digest) -> (Value, Digest) {
+        let (earlier, states) = (self.states.get(before), &mut self.states);
+        let history = Digest::of_parts(
+            "synod history v1",
+            &[earlier.history.as_bytes(), &seq.get().to_le_bytes(), batch.as_bytes()],
+        );
+        if before == UNKNOWN || earlier.seq.get().checked_add(1) != Some(seq.get()) {
+            return (UNKNOWN, history);
+        }
+        let new = states.all.len() as Value;
+        let state = *states.next.entry((before, batch)).or_insert(new);
+        if state == new {
+            let is_checkpoint = seq.get().is_multiple_of(self.setting.checkpoint_interval);
+            states.all.push(State { seq, before, history: if is_checkpoint { Digest::ZERO } else { history } });
+            let (batch, history) = (self.steps.value(batch), self.steps.value(history));
+            self.steps.give("follows", &[state, before, seq.get(), batch]);
+            self.steps.give("reaches", &[state, seq.get()]);
+            self.steps.give("history_of", &[state, history]);
+            if is_checkpoint {
+                self.steps.give("at_checkpoint", &[state]);
+            }
+        }
+        (state, history)
+    }
+
+    pub(crate) fn on_execute(&mut self, at: ReplicaId, seq: Seq, batch: Digest) -> Verdict {
+        let before = self.states.replicas[at.index()].present;
+        let ((state, _), digest) = (self.extend(before, seq, batch), self.steps.value(batch));
+        let views = self.votes.commits.get(&(seq, batch)).into_iter().flatten().copied();
+        self.steps.take_one("execute", views, |view| [id(at), view.get(), before, seq.get(), digest, state])?;
+        let holder = &mut self.states.replicas[at.index()];
+        if holder.ahead.remove(&seq) != Some(state) {
+            holder.ahead.clear();
+        }
+        holder.committed.insert(seq, state);
+        holder.present = state;
+        Ok(())
+    }
+
+    /// The service takes the copy before this number if it has one, whichever view that copy is from.
+    pub(crate) fn on_speculate(&mut self, at: ReplicaId, seq: Seq, batch: Digest) -> Verdict {
+        let (holder, view) = (&self.states.replicas[at.index()], self.votes.replicas[at.index()].view);
+        let before = holder.ahead.get(&seq.minus(1)).copied().unwrap_or(holder.present);
+        let ((state, history), batch) = (self.extend(before, seq, batch), self.steps.value(batch));
+        self.steps.take("speculate", &[id(at), view.get(), before, seq.get(), batch, state])?;
+        let holder = &mut self.states.replicas[at.index()];
+        holder.ahead.retain(|earlier, _| *earlier < seq);
+        holder.ahead.insert(seq, state);
+        holder.copies.insert((seq, history), state);
+        Ok(())
+    }
+
+    /// A replica starts from a state that it has saved, or from one that it has fetched between two epochs.
+    pub(crate) fn on_start(&mut self, at: ReplicaId, seq: Seq, digest: Digest) -> Verdict {
+        let state = self.states.named(seq, digest);
+        if state == UNKNOWN || state != self.states.of(at, seq) {
+            return self.on_install(at, seq, digest);
+        }
+        let holder = &mut self.states.replicas[at.index()];
+        (holder.present, holder.ahead) = (state, BTreeMap::new());
+        Ok(())
+    }
+
+    pub(crate) fn on_install(&mut self, at: ReplicaId, seq: Seq, digest: Digest) -> Verdict {
+        let state = self.states.named(seq, digest);
+        self.steps.take("install", &[id(at), state])?;
+        let holder = &mut self.states.replicas[at.index()];
+        (holder.present, holder.ahead) = (state, BTreeMap::new());
+        holder.committed.insert(seq, state);
+        Ok(())
+    }
+
+    pub(crate) fn on_saved(&mut self, at: ReplicaId, seq: Seq, digest: Digest) -> Verdict {
+        let state = self.states.of(at, seq);
+        if state != UNKNOWN && self.states.named(seq, digest) != state {
+            return Err(format!(
+                "the service has another state after batch {seq} than others: it is not deterministic"
+            ));
+        }
+        Ok(())
+    }
+
+    pub(crate) fn on_announcement(&mut self, at: ReplicaId, checkpoint: &Checkpoint) -> Verdict {
+        let state = self.states.named(checkpoint.seq, checkpoint.state);
+        self.steps.take("announce", &[id(at), state])
+    }
+
+    pub(crate) fn on_stable(&mut self, at: ReplicaId, checkpoint: &Checkpoint) -> Verdict {
+        let state = self.states.named(checkpoint.seq, checkpoint.state);
+        self.steps.take("stabilize", &[state])?;
+        self.steps.take("discard", &[id(at), checkpoint.seq.get(), state])
+    }
+
+    pub(crate) fn on_closed(&mut self, at: ReplicaId, seq: Seq) -> Verdict {
+        self.states.closed = self.states.closed.or(Some(self.states.of(at, seq)).filter(|state| *state != UNKNOWN));
+        Ok(())
+    }
+
+    /// Tells the specification whether a state has executed the switch, as far as the switch is known.
+    pub(crate) fn note_switch(&mut self, state: Value) {
+        let Some(closed) = self.states.closed else { return };
+        let mut earlier = state;
+        while self.states.get(earlier).seq > self.states.get(closed).seq {
+            earlier = self.states.get(earlier).before;
+        }
+        if earlier == closed {
+            self.steps.give("ended", &[state]);
+        }
+        if earlier == closed && state != closed {
+            self.steps.give("overrun", &[state]);
+        }
+    }
+
+    /// A correct party accepts a link with genuine signatures of these replicas.
+    pub(crate) fn on_link(&mut self, seq: Seq, digest: Digest, signers: &[ReplicaId]) -> Verdict {
+        let state = self.states.named(self.in_epoch(seq), digest);
+        self.note_switch(state);
+        for &signer in signers.iter().filter(|signer| !self.setting.faulty.contains(signer)) {
+            // A member may have fetched the closed state without running the protocol.
+            self.steps.try_take("install", &[id(signer), state]);
+            self.steps.take("sign_closing", &[id(signer), state])?;
+        }
+        self.steps.take("link", &[state])
+    }
+}

@@ -1,0 +1,102 @@
+//! The run of the specification, with numbers in the place of digests, and its refusals as sentences.
+
+use crate::Verdict;
+use std::collections::BTreeMap;
+use std::sync::LazyLock;
+use synod_kernel::{Digest, Membership, ReplicaId};
+use synod_spec::syntax::Term;
+use synod_spec::{Program, Refusal, Run, Specification, Value};
+
+static PROGRAM: LazyLock<Program> =
+    LazyLock::new(|| Program::new(Specification::built_in()).expect("the tests execute the same text"));
+
+/// A run of the specification.
+pub(crate) struct Steps {
+    run: Run<'static>,
+    /// The value of each digest, from 1 on.
+    values: BTreeMap<Digest, Value>,
+    quorums: BTreeMap<Vec<ReplicaId>, Value>,
+}
+
+impl Steps {
+    pub(crate) fn new(members: &Membership) -> Self {
+        let run = Run::new(&PROGRAM, members.size(), members.tolerated());
+        Self { run, values: BTreeMap::new(), quorums: BTreeMap::new() }
+    }
+
+    /// The value for a batch, a history, an answer or a nonce with this digest.
+    pub(crate) fn value(&mut self, digest: Digest) -> Value {
+        let next = self.values.len() as Value + 1;
+        *self.values.entry(digest).or_insert(next)
+    }
+
+    /// The value for the strong quorum of these replicas.
+    pub(crate) fn quorum(&mut self, members: Vec<ReplicaId>) -> Result<Value, String> {
+        let known = self.quorums.get(&members).copied();
+        let quorum = known.or_else(|| self.run.quorum(members.iter().copied().map(crate::id)));
+        let quorum = quorum.ok_or_else(|| format!("the replicas {} are no strong quorum", list(&members)))?;
+        self.quorums.insert(members, quorum);
+        Ok(quorum)
+    }
+
+    pub(crate) fn give(&mut self, relation: &str, values: &[Value]) {
+        self.run.give(relation, values);
+    }
+
+    pub(crate) fn take(&mut self, action: &str, arguments: &[Value]) -> Verdict {
+        self.run.step(action, arguments).map_err(|refusal| self.describe(&refusal))
+    }
+
+    /// Takes the step with the first choice that the guards allow. Otherwise the refusal is that of the last choice, or
+    /// of the default if there is none.
+    pub(crate) fn take_one<T: Default, const N: usize>(
+        &mut self,
+        action: &str,
+        mut choices: impl DoubleEndedIterator<Item = T>,
+        arguments: impl Fn(T) -> [Value; N],
+    ) -> Verdict {
+        let last = choices.next_back().unwrap_or_default();
+        let is_taken = choices.any(|choice| self.try_take(action, &arguments(choice)));
+        if is_taken { Ok(()) } else { self.take(action, &arguments(last)) }
+    }
+
+    /// Takes a step that the run may do without. Returns whether it could be taken.
+    pub(crate) fn try_take(&mut self, action: &str, arguments: &[Value]) -> bool {
+        self.run.step(action, arguments).is_ok()
+    }
+
+    pub(crate) fn taken(&self) -> &BTreeMap<&'static str, u64> {
+        self.run.taken()
+    }
+
+    fn describe(&self, Refusal { action, arguments, guard, witnesses }: &Refusal<'_>) -> String {
+        let values = |values: &[(&Term, Value)]| {
+            values
+                .iter()
+                .map(|(term, value)| format!("{} = {}", term.name, self.name(term, *value)))
+                .collect::<Vec<_>>()
+        };
+        let witnesses =
+            if witnesses.is_empty() { String::new() } else { format!(" for {}", values(witnesses).join(", ")) };
+        let (arguments, rule) = (values(arguments).join(", "), guard.description());
+        format!(
+            "the step {action}({arguments}) breaks the guard {action}.{}{witnesses}, which says: {rule}",
+            guard.label
+        )
+    }
+
+    fn name(&self, term: &Term, value: Value) -> String {
+        let name = match term.sort.as_str() {
+            "digest" | "history" => self.values.iter().find(|it| *it.1 == value).map(|(digest, _)| digest.to_string()),
+            "quorum" => {
+                self.quorums.iter().find(|it| *it.1 == value).map(|(members, _)| format!("{{{}}}", list(members)))
+            }
+            _ => None,
+        };
+        name.unwrap_or_else(|| value.to_string())
+    }
+}
+
+fn list(replicas: &[ReplicaId]) -> String {
+    replicas.iter().map(ReplicaId::to_string).collect::<Vec<_>>().join(" ")
+}

@@ -1,0 +1,162 @@
+//! What a driver writes down about its protocol, so that a run can be checked against the specification.
+//!
+//! A trace knows no protocol: records and hints are in it as bytes. Its events have the order of the protocol's
+//! effects, and count only once the commands to the log before them are durable. Whoever writes a trace to a file does
+//! so before it carries out the driver's next output. Then the file has every event that anybody else can know of, even
+//! after `kill -9`, and the digest of the log at the next start tells which of the last commands have survived.
+
+mod file;
+
+pub use file::{FileError, Header, TraceFile, frame};
+
+use alloc::vec::Vec;
+use bytes::Bytes;
+use synod_kernel::gate::LogCommand;
+use synod_kernel::reply::Answer;
+use synod_kernel::{Completion, Digest, Effect, Encode, Input, Malformed, Message, Process, Reader, ReplicaId, Seq};
+use synod_kernel::{Target, Task, View, Writer, wire};
+
+/// Bytes of a record or a hint, and records in a log, at most. The length of the input is the tighter limit.
+const LENGTH_MAX: usize = u32::MAX as usize;
+
+/// Something that has happened at a replica. Sequence numbers count from the start of the epoch, except in answers.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[allow(missing_docs, reason = "each variant explains its fields")]
+pub enum Event {
+    /// The protocol starts with a log of this [digest](log_digest), and the state with this number and digest.
+    Start { log: Digest, seq: Seq, state: Digest },
+    /// A command to append this record to the log.
+    Append(Bytes),
+    /// A command to replace the log by these records.
+    Replace(Vec<Bytes>),
+    /// So many commands to the log are durable, counted from the start.
+    Durable(u64),
+    /// The protocol sends a hint that [is traced](Process::is_traced), to one replica or to all others.
+    Hint { to: Option<ReplicaId>, hint: Bytes },
+    /// The service is to execute this committed batch.
+    Execute { seq: Seq, batch: Digest },
+    /// The service is to execute this batch on a copy of its state.
+    Speculate { seq: Seq, batch: Digest },
+    /// The service is to install the state with this digest.
+    Install { seq: Seq, state: Digest },
+    /// The service has saved the state with this digest.
+    Saved { seq: Seq, state: Digest },
+    /// The state after this batch has closed the epoch.
+    Closed(Seq),
+    /// The protocol answers a client. Only a speculative answer has a history.
+    Reply { answer: Answer, view: View, history: Option<Digest> },
+    /// Reads have to wait for the batches up to this number.
+    Frontier(Seq),
+    /// The protocol knows that it may have forgotten votes.
+    Forgot,
+    /// The protocol has made up for the votes that it had forgotten.
+    MadeUp,
+}
+
+wire!(enum Event("event of a trace") {
+    1 => Start { log, seq, state },
+    2 => Append(record: bytes("record", LENGTH_MAX)),
+    3 => Replace(records: with(write_records, read_records)),
+    4 => Durable(position),
+    5 => Hint { to, hint: bytes("hint", LENGTH_MAX) },
+    6 => Execute { seq, batch },
+    7 => Speculate { seq, batch },
+    8 => Install { seq, state },
+    9 => Saved { seq, state },
+    10 => Closed(seq),
+    11 => Reply { answer, view, history },
+    12 => Frontier(seq),
+    13 => Forgot,
+    14 => MadeUp,
+});
+
+fn write_records(records: &[Bytes], writer: &mut Writer) {
+    writer.count(records.len());
+    records.iter().for_each(|record| writer.bytes(record));
+}
+
+fn read_records(reader: &mut Reader<'_>) -> Result<Vec<Bytes>, Malformed> {
+    (0..reader.count("records", LENGTH_MAX)?).map(|_| reader.bytes("record", LENGTH_MAX)).collect()
+}
+
+/// The digest of a log with the digest `before` and these further records. An empty log has the digest zero.
+pub fn log_digest(before: Digest, records: impl IntoIterator<Item = impl AsRef<[u8]>>) -> Digest {
+    let extend = |log: Digest, record: &[u8]| Digest::of_parts("synod traced log v1", &[log.as_bytes(), record]);
+    records.into_iter().fold(before, |log, record| extend(log, record.as_ref()))
+}
+
+/// Makes the events of one driver.
+#[derive(Debug, Default)]
+pub(crate) struct Tracer {
+    /// The events that have not been taken.
+    pub(crate) events: Vec<Event>,
+    /// The events that follow the effects of the last step, and how many of those effects are still to come.
+    after_step: Vec<Event>,
+    effects_left: usize,
+    has_forgotten: bool,
+    frontier: Option<Seq>,
+}
+
+impl Tracer {
+    /// Notes an input with the numbers of the epoch, if it is the first.
+    pub(crate) fn start<P: Process>(&mut self, input: &Input<P>) {
+        if let Input::Start { records, executed, state } = input {
+            let log = log_digest(Digest::ZERO, records.iter().map(Encode::to_bytes));
+            self.events.push(Event::Start { log, seq: *executed, state: *state });
+        }
+    }
+
+    /// Notes a completion, with the numbers of the cluster. The epoch has begun after the batch `start`.
+    pub(crate) fn completion(&mut self, completion: &Completion, start: Seq) {
+        if let Completion::CheckpointTaken { seq, state } = *completion {
+            self.events.push(Event::Saved { seq: seq.minus(start.get()), state });
+        }
+    }
+
+    /// The protocol has taken a step with these effects, none of which has been admitted.
+    pub(crate) fn stepped<P: Process>(&mut self, process: &P, effects: &[Effect<P>]) {
+        match (core::mem::replace(&mut self.has_forgotten, process.has_forgotten()), self.has_forgotten) {
+            (false, true) => self.events.push(Event::Forgot),
+            (true, false) => self.after_step.push(Event::MadeUp),
+            (false, false) | (true, true) => {}
+        }
+        let is_new = core::mem::replace(&mut self.frontier, process.frontier()) != self.frontier;
+        let writes = effects.iter().any(|effect| matches!(effect, Effect::Persist(_) | Effect::Compact(_)));
+        self.after_step.extend(self.frontier.filter(|_| is_new || writes).map(Event::Frontier));
+        self.effects_left = effects.len();
+        self.finish_step();
+    }
+
+    /// An effect is about to pass the gate.
+    pub(crate) fn effect<P: Process>(&mut self, effect: &Effect<P>) {
+        self.events.push(match effect {
+            Effect::Send { to, message: Message::Hint(hint) } if P::is_traced(hint) => Event::Hint {
+                to: if let Target::One(id) = to { Some(*id) } else { None },
+                hint: hint.to_bytes().into(),
+            },
+            Effect::Reply { reply, .. } => {
+                Event::Reply { answer: *reply.answer(), view: reply.view(), history: reply.history() }
+            }
+            Effect::Ask(Task::Execute { seq, batch }) => Event::Execute { seq: *seq, batch: batch.digest() },
+            Effect::Ask(Task::Speculate { seq, batch, .. }) => Event::Speculate { seq: *seq, batch: batch.digest() },
+            Effect::Ask(Task::Install { seq, root }) => Event::Install { seq: *seq, state: *root },
+            _ => return,
+        });
+    }
+
+    /// That effect has passed the gate, and perhaps become a command to the log.
+    pub(crate) fn admitted(&mut self, command: Option<&LogCommand>) {
+        self.events.extend(command.map(|command| match command {
+            LogCommand::Append(record) => Event::Append(record.clone().into()),
+            LogCommand::Replace(records) => Event::Replace(records.iter().cloned().map(Bytes::from).collect()),
+        }));
+        self.effects_left = self.effects_left.saturating_sub(1);
+        self.finish_step();
+    }
+
+    fn finish_step(&mut self) {
+        if self.effects_left == 0 {
+            self.events.append(&mut self.after_step);
+        }
+    }
+}

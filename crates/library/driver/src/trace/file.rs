@@ -1,0 +1,138 @@
+//! The file with the trace of one start of one replica: a line that names the format, a header, and the events.
+//!
+//! The header and each event have their length before them, so an event that `kill -9` has cut off is recognized.
+
+use super::Event;
+use alloc::vec::Vec;
+use bytes::Bytes;
+use core::fmt;
+use synod_kernel::descriptor::Cluster;
+use synod_kernel::{Digest, Encode, Epoch, Malformed, ReplicaId, Seq, plain, wire};
+
+const KIND: &[u8] = b"synod trace ";
+const FORMAT: &[u8] = b"1\n";
+
+/// Whose trace a file has, and what is needed to read its records.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Header {
+    /// The number of the replica in its epoch.
+    pub replica: u16,
+    /// The id of the cluster.
+    pub cluster: Digest,
+    /// The epoch.
+    pub epoch: Epoch,
+    /// The last batch before the epoch.
+    pub start: Seq,
+    /// The name of the protocol.
+    pub protocol: Bytes,
+    /// n
+    pub replicas: u16,
+    /// f
+    pub tolerated: u16,
+    /// L
+    pub window: u64,
+    /// K
+    pub checkpoint_interval: u64,
+}
+
+wire!(struct Header {
+    replica,
+    cluster,
+    epoch,
+    start,
+    protocol: bytes("name of a protocol", 64),
+    replicas,
+    tolerated,
+    window,
+    checkpoint_interval,
+});
+
+/// Why bytes are no trace.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum FileError {
+    /// They do not begin as one.
+    OtherKind,
+    /// They have a format that this release does not know.
+    OtherFormat,
+    /// The header or an event is damaged.
+    Malformed(Malformed),
+}
+
+/// A trace that is being read. It yields its events, and ends where the file ends or is cut off.
+#[derive(Clone, Debug)]
+pub struct TraceFile {
+    /// Its header.
+    pub header: Header,
+    rest: Bytes,
+}
+
+/// Appends a header or an event to the bytes of a file.
+pub fn frame(item: &impl Encode, file: &mut Vec<u8>) {
+    let bytes = item.to_bytes();
+    file.extend((bytes.len() as u64).to_le_bytes());
+    file.extend(bytes);
+}
+
+fn next_frame(rest: &mut Bytes) -> Option<Bytes> {
+    let (length, after) = rest.split_first_chunk()?;
+    let length = usize::try_from(u64::from_le_bytes(*length)).ok().filter(|length| *length <= after.len())?;
+    Some(rest.split_to(size_of::<u64>() + length).split_off(size_of::<u64>()))
+}
+
+impl Header {
+    /// The header of this member of a cluster.
+    pub fn of(cluster: &Cluster, replica: ReplicaId) -> Self {
+        let (scope, descriptor) = (cluster.scope(), cluster.contents());
+        Self {
+            replica: replica.get(),
+            cluster: scope.domain.cluster,
+            epoch: scope.domain.epoch,
+            start: cluster.start(),
+            protocol: descriptor.protocol.name().into(),
+            replicas: scope.membership.size(),
+            tolerated: scope.membership.tolerated(),
+            window: scope.window,
+            checkpoint_interval: descriptor.parameters.checkpoint_interval,
+        }
+    }
+
+    /// The beginning of a file.
+    pub fn render(&self) -> Vec<u8> {
+        let mut file = [KIND, FORMAT].concat();
+        frame(self, &mut file);
+        file
+    }
+}
+
+impl TraceFile {
+    /// Reads the header of a file.
+    ///
+    /// # Errors
+    /// [`FileError`].
+    pub fn parse(file: &Bytes) -> Result<Self, FileError> {
+        let rest = file.strip_prefix(KIND).ok_or(FileError::OtherKind)?;
+        let mut rest = file.slice_ref(rest.strip_prefix(FORMAT).ok_or(FileError::OtherFormat)?);
+        let header = plain::decode(next_frame(&mut rest).unwrap_or_default()).map_err(FileError::Malformed)?;
+        Ok(Self { header, rest })
+    }
+}
+
+impl Iterator for TraceFile {
+    type Item = Result<Event, FileError>;
+
+    fn next(&mut self) -> Option<Self::Item> {
+        next_frame(&mut self.rest).map(|frame| plain::decode(frame).map_err(FileError::Malformed))
+    }
+}
+
+impl fmt::Display for FileError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::OtherKind => write!(f, "it is not the trace of a replica"),
+            Self::OtherFormat => write!(f, "this release reads only traces of format 1; use a newer release"),
+            Self::Malformed(why) => write!(f, "it is damaged: {why}"),
+        }
+    }
+}
+
+impl core::error::Error for FileError {}

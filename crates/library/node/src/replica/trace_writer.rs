@@ -1,0 +1,61 @@
+//! Writes the [trace](synod_driver::trace) of a replica to a file, if the variable `SYNOD_TRACE` names a folder.
+//!
+//! The protocol's thread writes each event before anything that follows from it happens, and never syncs. So a trace is
+//! whole after `kill -9`, but not after a power cut.
+
+use super::error::RunError;
+use std::fs::{DirBuilder, File, OpenOptions};
+use std::io::{self, Write};
+use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
+use std::path::Path;
+use synod_driver::trace::{Event, Header, frame};
+use synod_folders::ReplicaFolder;
+
+const VARIABLE: &str = "SYNOD_TRACE";
+
+/// The file of this start, until a write fails.
+pub(super) struct TraceWriter(Option<File>);
+
+impl TraceWriter {
+    /// Begins a new file, if a trace is wanted.
+    pub(super) fn open(folder: &ReplicaFolder) -> Result<Self, RunError> {
+        let Some(traces) = std::env::var_os(VARIABLE).filter(|traces| !traces.is_empty()) else {
+            return Ok(Self(None));
+        };
+        let file = create(Path::new(&traces), &Header::of(folder.cluster(), folder.id()));
+        let failed = |source| RunError::System { action: "begin a trace in the folder that SYNOD_TRACE names", source };
+        Ok(Self(Some(file.map_err(failed)?)))
+    }
+
+    pub(super) fn is_open(&self) -> bool {
+        self.0.is_some()
+    }
+
+    /// A replica goes on if its trace cannot be written.
+    pub(super) fn write(&mut self, events: &[Event]) {
+        let Some(file) = self.0.as_mut().filter(|_| !events.is_empty()) else { return };
+        let mut bytes = Vec::new();
+        events.iter().for_each(|event| frame(event, &mut bytes));
+        if let Err(error) = file.write_all(&bytes) {
+            tracing::warn!("the trace ends here, because it cannot be written: {error}");
+            self.0 = None;
+        }
+    }
+}
+
+/// The names of one replica's files count its starts. A trace has all requests in it, so only its owner may read it.
+fn create(traces: &Path, header: &Header) -> io::Result<File> {
+    DirBuilder::new().recursive(true).mode(0o700).create(traces)?;
+    let mut start = 0_u64;
+    loop {
+        let path = traces.join(format!("e{}-r{}-{start:06}.events", header.epoch, header.replica));
+        match OpenOptions::new().write(true).create_new(true).mode(0o600).open(&path) {
+            Err(error) if error.kind() == io::ErrorKind::AlreadyExists => start += 1,
+            opened => {
+                let mut file = opened?;
+                tracing::warn!("writing a trace with all requests to {}, without a limit", path.display());
+                return file.write_all(&header.render()).map(|()| file);
+            }
+        }
+    }
+}
