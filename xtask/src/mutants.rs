@@ -34,7 +34,7 @@ pub(crate) struct Options {
     /// Processor time that a mutant may survive before it counts as unnoticed, in seconds.
     #[arg(long, value_name = "N", default_value_t = 600, value_parser = clap::value_parser!(u64).range(1..=36_000))]
     seconds: u64,
-    /// Go by these rules of the simulator alone, such as Specification, and try no scripts.
+    /// Go by these rules of the simulator alone, such as Specification.
     #[arg(long, value_name = "RULE", value_delimiter = ',')]
     rules: Vec<String>,
     /// How many seeds run at once; one for each core by default.

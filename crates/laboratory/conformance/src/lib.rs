@@ -9,6 +9,7 @@
 mod clients;
 mod durable;
 mod files;
+mod new_view;
 mod recovery;
 mod states;
 mod steps;

@@ -30,7 +30,7 @@ impl Inquiries {
 impl Conformance {
     pub(crate) fn on_forgot(&mut self, at: ReplicaId) -> Verdict {
         self.inquiries.lost.insert(at);
-        self.steps.take("forget", &[id(at)])
+        self.steps.take("lose_log", &[id(at)])
     }
 
     /// A replica repeats its question, and its peers answer each time. Later answers name no lower view than the first
@@ -74,8 +74,7 @@ impl Conformance {
     pub(crate) fn on_made_up(&mut self, at: ReplicaId) -> Verdict {
         let voter = &self.votes.replicas[at.index()];
         let (view, beginning, kept) = (voter.view, voter.beginning.clone(), voter.kept.clone());
-        for proposal @ &Prepare { seq, digest, .. } in &beginning.proposals {
-            drop(self.propose(at, proposal));
+        for &Prepare { seq, digest, .. } in &beginning.proposals {
             if let Some(&view) = beginning.certified.get(&(seq, digest)).filter(|view| kept.get(&seq) >= Some(view)) {
                 drop(self.hold(at, &Prepare { view, seq, digest }));
             }

@@ -121,7 +121,7 @@ impl Conformance {
         let before = self.states.replicas[at.index()].present;
         let ((state, _), digest) = (self.extend(before, seq, batch), self.steps.value(batch));
         let views = self.votes.commits.get(&(seq, batch)).into_iter().flatten().copied();
-        self.steps.take_one("execute", views, |view| [id(at), view.get(), before, seq.get(), digest, state])?;
+        self.steps.take_one("execute_batch", views, |view| [id(at), view.get(), before, seq.get(), digest, state])?;
         let holder = &mut self.states.replicas[at.index()];
         if holder.ahead.remove(&seq) != Some(state) {
             holder.ahead.clear();
@@ -179,9 +179,14 @@ impl Conformance {
         self.steps.take("announce", &[id(at), state])
     }
 
-    pub(crate) fn on_stable(&mut self, at: ReplicaId, checkpoint: &Checkpoint) -> Verdict {
+    /// The step for the certificate of a checkpoint. Returns its state.
+    pub(crate) fn stabilize(&mut self, checkpoint: &Checkpoint) -> Result<Value, String> {
         let state = self.states.named(checkpoint.seq, checkpoint.state);
-        self.steps.take("stabilize", &[state])?;
+        self.steps.take("stabilize", &[state]).map(|()| state)
+    }
+
+    pub(crate) fn on_stable(&mut self, at: ReplicaId, checkpoint: &Checkpoint) -> Verdict {
+        let state = self.stabilize(checkpoint)?;
         self.steps.take("discard", &[id(at), checkpoint.seq.get(), state])
     }
 

@@ -1,13 +1,13 @@
 //! The steps of `spec/agreement.ivy`, for the records in a replica's log.
 
 use crate::durable::Item;
+use crate::new_view::Beginning;
 use crate::steps::Steps;
 use crate::{Conformance, Verdict, id};
 use std::collections::{BTreeMap, BTreeSet};
 use synod_kernel::process::Record;
-use synod_kernel::{Batch, Digest, ReplicaId, Seq, Signed, View};
-use synod_protocols::pbft::{Acceptance, Certified, Commit, Fact, NewView, Prepare, Replica, Round, ViewChange, Vow};
-use synod_spec::Value;
+use synod_kernel::{Batch, Digest, ReplicaId, Seq, View};
+use synod_protocols::pbft::{Acceptance, Certified, Commit, Fact, Prepare, Replica, Round, ViewChange, Vow};
 
 /// What is needed to turn records into steps.
 pub(crate) struct Votes {
@@ -30,21 +30,6 @@ pub(crate) struct Voter {
     given: BTreeSet<View>,
     /// The view of each prepared certificate that it kept when it last rewrote its log.
     pub(crate) kept: BTreeMap<Seq, View>,
-}
-
-/// What a view has begun with.
-#[derive(Clone, Default)]
-pub(crate) struct Beginning {
-    /// The senders of V.
-    pub(crate) quorum: Value,
-    /// max-s
-    top: Seq,
-    /// O
-    pub(crate) proposals: Vec<Prepare>,
-    /// For each batch at each number, the highest view of a certificate in V.
-    pub(crate) certified: BTreeMap<(Seq, Digest), View>,
-    /// The views with which V reports it.
-    reported: BTreeMap<(Seq, Digest), Vec<View>>,
 }
 
 impl Votes {
@@ -100,7 +85,7 @@ impl Conformance {
             Fact::Round { round, .. } => drop(self.votes.rounds.insert(round.digest(), round.clone())),
             Fact::Accepted(Acceptance { view, seq, digest }) => {
                 let batch = Prepare { view: *view, seq: *seq, digest: *digest };
-                self.choose(at, &batch).and_then(|()| self.vote("accept", at, &batch))?;
+                self.vote("choose", at, &batch).and_then(|()| self.vote("accept", at, &batch))?;
             }
             Fact::Prepared(certificate) => self.hold(at, certificate.statement())?,
             Fact::PreparedInRound(proof) => self.hold(at, &proved(proof))?,
@@ -131,13 +116,13 @@ impl Conformance {
     /// A primary that has the state at a number proposes there without the batch, so it may sign the digest of a round.
     /// No correct backup can vote for that digest, so the primary's vote is no step.
     pub(crate) fn on_own_proposal(&mut self, at: ReplicaId, proposal: &Prepare) -> Verdict {
-        if self.votes.rounds.contains_key(&proposal.digest) { Ok(()) } else { self.on_prepare(at, proposal) }
+        if self.is_round(proposal.digest) { Ok(()) } else { self.on_prepare(at, proposal) }
     }
 
     fn on_prepare(&mut self, at: ReplicaId, &Prepare { view, seq, digest }: &Prepare) -> Verdict {
         self.votes.batches_of(seq, digest).into_iter().try_for_each(|(seq, digest)| {
             let batch = Prepare { view, seq, digest };
-            self.choose(at, &batch).and_then(|()| self.vote("prepare", at, &batch))
+            self.vote("choose", at, &batch).and_then(|()| self.vote("prepare", at, &batch))
         })
     }
 
@@ -146,35 +131,20 @@ impl Conformance {
         self.steps.take(action, &[id(at), batch.view.get(), batch.seq.get(), digest])
     }
 
-    fn choose(&mut self, at: ReplicaId, batch: &Prepare) -> Verdict {
-        let voter = &self.votes.replicas[at.index()];
-        if batch.view == voter.view && batch.seq <= voter.beginning.top {
-            self.propose(at, batch)?;
-        }
-        self.vote("choose", at, batch)
+    /// The steps for a prepared certificate with this statement, which may be that of a round.
+    pub(crate) fn certify(&mut self, &Prepare { view, seq, digest }: &Prepare) -> Verdict {
+        self.votes.batches_of(seq, digest).into_iter().try_for_each(|(seq, batch)| {
+            let batch = self.steps.value(batch);
+            self.steps.take("certify", &[view.get(), seq.get(), batch])
+        })
     }
 
     pub(crate) fn hold(&mut self, at: ReplicaId, batch: &Prepare) -> Verdict {
-        let digest = self.steps.value(batch.digest);
-        self.steps.take("certify", &[batch.view.get(), batch.seq.get(), digest])?;
-        self.vote("hold", at, batch)
+        self.certify(batch).and_then(|()| self.vote("hold", at, batch))
     }
 
-    /// Looks for a rule by which the set V that this replica has entered its view with proposes the batch.
-    pub(crate) fn propose(&mut self, at: ReplicaId, &Prepare { view, seq, digest }: &Prepare) -> Verdict {
-        let (beginning, steps) = (&self.votes.replicas[at.index()].beginning, &mut self.steps);
-        let [v, q, s, d] = [view.get(), beginning.quorum, seq.get(), steps.value(digest)];
-        let mut refusal = None;
-        if let Some(w) = beginning.certified.get(&(seq, digest)).map(|w| w.get()) {
-            steps.try_take("certify", &[w, s, d]);
-            let Err(sentence) = steps.take("propose_certified", &[v, q, s, d, w]) else { return Ok(()) };
-            refusal = Some(sentence);
-        }
-        for u in beginning.reported.get(&(seq, digest)).into_iter().flatten() {
-            let Err(sentence) = steps.take("propose_reported", &[v, q, s, d, u.get()]) else { return Ok(()) };
-            refusal.get_or_insert(sentence);
-        }
-        steps.take("propose_null", &[v, q, s, d]).map_err(|sentence| refusal.unwrap_or(sentence))
+    pub(crate) fn is_round(&self, digest: Digest) -> bool {
+        self.votes.rounds.contains_key(&digest)
     }
 
     fn on_view_change(&mut self, at: ReplicaId, message: &ViewChange) -> Verdict {
@@ -199,36 +169,9 @@ impl Conformance {
         self.votes.replicas[at.index()].view_change = Some(message.clone());
         Ok(())
     }
-
-    fn on_new_view(&mut self, at: ReplicaId, message: &Signed<NewView>) -> Verdict {
-        let (view, view_changes) = (message.statement().view(), message.statement().view_changes());
-        let proposals: Vec<Prepare> = message.statement().proposals().iter().map(|it| *it.statement()).collect();
-        let checkpoints = view_changes.iter().map(|it| it.statement().stable_seq());
-        let top = checkpoints.chain(proposals.last().map(|last| last.seq)).max().unwrap_or_default();
-        let quorum = self.steps.quorum(view_changes.iter().map(Signed::signer).collect())?;
-        let mut beginning = Beginning { quorum, top, proposals, ..Beginning::default() };
-        for view_change in view_changes.iter().map(Signed::statement) {
-            for proof in view_change.all_prepared() {
-                let highest = beginning.certified.entry((proof.seq(), proof.batch())).or_default();
-                *highest = proof.view().max(*highest);
-            }
-            for accepted in &view_change.reports().accepted {
-                beginning.reported.entry((accepted.seq, accepted.digest)).or_default().push(accepted.view);
-            }
-        }
-        self.learn_first_view(at, view)?;
-        self.steps.take("enter", &[id(at), view.get(), quorum, top.get()])?;
-        for proposal in beginning.proposals.iter().filter(|it| self.votes.rounds.contains_key(&it.digest)) {
-            let digest = self.steps.value(proposal.digest);
-            self.steps.try_take("propose_round", &[view.get(), proposal.seq.get(), digest]);
-        }
-        let voter = &mut self.votes.replicas[at.index()];
-        (voter.view, voter.beginning) = (view, beginning);
-        Ok(())
-    }
 }
 
-fn proved(proof: &Certified<Prepare>) -> Prepare {
+pub(crate) fn proved(proof: &Certified<Prepare>) -> Prepare {
     Prepare { view: proof.view(), seq: proof.seq(), digest: proof.batch() }
 }
 

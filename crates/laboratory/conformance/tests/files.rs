@@ -74,7 +74,7 @@ fn check(files: &BTreeMap<String, Bytes>, faulty: &[u16]) -> Result<Checked, Tra
 #[test]
 fn an_event_waits_for_the_votes_of_other_replicas() {
     let checked = check(&files(&traces()), &[]).unwrap();
-    assert_eq!((checked.refusals.len(), checked.steps["execute"]), (0, 3));
+    assert_eq!((checked.refusals.len(), checked.steps["execute_batch"]), (0, 3));
 }
 
 #[test]
@@ -83,9 +83,9 @@ fn each_falsified_trace_is_refused_by_its_guard() {
     let cases: [(&str, Falsify); 6] = [
         ("certify.quorum", |events| drop(events.remove(PREPARE))),
         ("commit.holds", |events| events.swap(CERTIFICATE, COMMIT)),
-        ("execute.committed", |events| drop(events.remove(COMMIT))),
+        ("execute_batch.committed", |events| drop(events.remove(COMMIT))),
         ("receive_read.covers_certificates", |events| events[FRONTIER] = Event::Frontier(Seq::new(0))),
-        ("execute.next_batch", |events| events.push(events[COMMIT + 1].clone())),
+        ("execute_batch.next_batch", |events| events.push(events[COMMIT + 1].clone())),
         // The replica starts with an empty log, and votes as if nothing had happened.
         ("choose.in_view", |events| events.extend([start(), events[PREPARE].clone(), Event::Durable(1)])),
     ];

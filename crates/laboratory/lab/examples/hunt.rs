@@ -40,7 +40,7 @@ struct Arguments {
     /// Processor time, at most, in seconds. After that no more seeds are started.
     #[arg(long, default_value_t = u64::MAX)]
     seconds: u64,
-    /// Goes by these rules alone, and tries no scripts. Runs of epochs always go by all rules.
+    /// Goes by these rules alone. Runs of epochs always go by all rules.
     #[arg(long, value_delimiter = ',', value_parser = rule)]
     rules: Vec<Rule>,
     /// The first seed.
@@ -112,8 +112,16 @@ fn hunt_by_rules(campaign: &Campaign, rules: &[Rule], bound: Duration, jobs: Non
     thread::scope(|scope| (0..jobs.get()).for_each(|_| drop(scope.spawn(work))));
     let first = failures().pop_first();
     let failure = first.map(|(seed, it)| json!({ "seed": seed, "rule": it.rule.to_string(), "sentence": it.sentence }));
+    let is_broken = |text: &str| {
+        let script =
+            Script::parse(text).ok().filter(|it| it.setup().protocol == campaign.protocol && !text.contains(BROKEN));
+        script.and_then(|it| it.play().ok()).is_some_and(|it| it.ending.broken.iter().any(|rule| rules.contains(rule)))
+    };
+    let script = EXAMPLES.iter().find(|(_, _, text)| failure.is_none() && is_broken(text)).map(|(name, ..)| name);
     let (seeds, seconds) = (begun.into_inner(), processor_time().as_secs_f64());
-    println!("{}", json!({ "seeds": seeds, "cpu_seconds": seconds, "failure": failure, "defect": null }));
+    let report =
+        json!({ "seeds": seeds, "cpu_seconds": seconds, "failure": failure, "defect": null, "script": script });
+    println!("{report}");
     ExitCode::SUCCESS
 }
 

@@ -109,7 +109,7 @@ fn compare(program: &Program, seed: u64, seen: &mut BTreeSet<String>) {
     for _ in 0..3000 {
         let action = &specification.actions[usize::try_from(pick("action")).unwrap()];
         let arguments: Vec<Value> = action.parameters.iter().map(|parameter| pick(&parameter.sort)).collect();
-        if action.name == "forget" && (0..3).any(|_| pick("digest") == 0) {
+        if action.name == "lose_log" && (0..3).any(|_| pick("digest") == 0) {
             continue;
         }
         let named = action

@@ -1,0 +1,72 @@
+//! The steps of `spec/agreement.ivy` for a NEW-VIEW message in a replica's log: one for each certificate in V, one for
+//! each entry of O, and `enter`.
+
+use crate::votes::proved;
+use crate::{Conformance, Verdict, id};
+use std::collections::BTreeMap;
+use synod_kernel::{Batch, Digest, ReplicaId, Seq, Signed, View};
+use synod_protocols::pbft::{NewView, Prepare};
+use synod_spec::Value;
+
+/// What a view has begun with.
+#[derive(Clone, Default)]
+pub(crate) struct Beginning {
+    /// The senders of V.
+    pub(crate) quorum: Value,
+    /// O
+    pub(crate) proposals: Vec<Prepare>,
+    /// For each batch at each number, the highest view of a certificate in V.
+    pub(crate) certified: BTreeMap<(Seq, Digest), View>,
+    /// The views with which V reports it.
+    reported: BTreeMap<(Seq, Digest), Vec<View>>,
+}
+
+impl Conformance {
+    pub(crate) fn on_new_view(&mut self, at: ReplicaId, message: &Signed<NewView>) -> Verdict {
+        let (view, view_changes) = (message.statement().view(), message.statement().view_changes());
+        let proposals: Vec<Prepare> = message.statement().proposals().iter().map(|it| *it.statement()).collect();
+        let checkpoints = view_changes.iter().map(|it| it.statement().stable_seq());
+        let top = checkpoints.chain(proposals.last().map(|last| last.seq)).max().unwrap_or_default();
+        let senders = view_changes.iter().filter(|it| it.statement().view() == view).map(Signed::signer);
+        let mut beginning =
+            Beginning { quorum: self.steps.quorum(senders.collect())?, proposals, ..Beginning::default() };
+        for view_change in view_changes.iter().map(Signed::statement) {
+            view_change.stable().map(|stable| self.stabilize(stable.statement())).transpose()?;
+            for proof in view_change.all_prepared() {
+                self.certify(&proved(&proof))?;
+                let highest = beginning.certified.entry((proof.seq(), proof.batch())).or_default();
+                *highest = proof.view().max(*highest);
+            }
+            for accepted in &view_change.reports().accepted {
+                beginning.reported.entry((accepted.seq, accepted.digest)).or_default().push(accepted.view);
+            }
+        }
+        beginning.proposals.iter().try_for_each(|proposal| self.propose(&beginning, proposal))?;
+        self.learn_first_view(at, view)?;
+        self.steps.take("enter", &[id(at), view.get(), beginning.quorum, top.get()])?;
+        let voter = &mut self.votes.replicas[at.index()];
+        (voter.view, voter.beginning) = (view, beginning);
+        Ok(())
+    }
+
+    /// Looks for a rule by which V proposes this entry of O. The refusal is that of the first rule which suggests itself.
+    fn propose(&mut self, beginning: &Beginning, &Prepare { view, seq, digest }: &Prepare) -> Verdict {
+        let [v, q, s, d] = [view.get(), beginning.quorum, seq.get(), self.steps.value(digest)];
+        if self.is_round(digest) {
+            return self.steps.take("propose_round", &[v, s, d]);
+        }
+        let certified =
+            beginning.certified.get(&(seq, digest)).map(|w| ("propose_certified", vec![v, q, s, d, w.get()]));
+        let reported = beginning.reported.get(&(seq, digest)).into_iter().flatten();
+        let reported = reported.map(|u| ("propose_reported", vec![v, q, s, d, u.get()]));
+        let null = (digest == Batch::null().digest()).then(|| ("propose_null", vec![v, q, s, d]));
+        let rules: Vec<(&str, Vec<Value>)> = certified.into_iter().chain(reported).chain(null).collect();
+        if rules.iter().any(|(action, arguments)| self.steps.try_take(action, arguments)) {
+            return Ok(());
+        }
+        // A batch that V does not name at all has too few reports.
+        let unfounded = ("propose_reported", vec![v, q, s, d, 0]);
+        let (action, arguments) = rules.first().unwrap_or(&unfounded);
+        self.steps.take(action, arguments)
+    }
+}
