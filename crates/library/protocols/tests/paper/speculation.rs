@@ -2,13 +2,13 @@
 //! specification, and by the laboratory's scripts and mutants. The last tests are about what the proof has found.
 
 use super::amnesia::{has_forgotten, lose_log};
-use crate::support::{CLIENT, Cluster, id};
+use crate::support::{CLIENT, Cluster, id, vow};
 use bytes::Bytes;
 use synod_kernel::descriptor::Parameters;
 use synod_kernel::signature::Author;
 use synod_kernel::{Address, Batch, Input, Message, Request, RequestId, Seq, SessionId, Signed, View};
 use synod_protocols::pbft::{
-    Certified, Commit, Hint, Inquiry, NewView, Prepare, Reports, Round, Rule, Timer, ViewChange,
+    Certified, Checkpoint, Commit, Hint, Inquiry, NewView, Prepare, Reports, Round, Rule, Timer, ViewChange, Vow,
 };
 
 fn parameters() -> Parameters {
@@ -210,4 +210,23 @@ fn a_replica_recovers_only_in_a_view_whose_proposals_it_has_accepted() {
     }
     assert_eq!((cluster.applied(3, Rule::EnterView), cluster.applied(3, Rule::Accept)), (1, 0));
     assert!(has_forgotten(&cluster, 3));
+}
+
+/// Such a vote would also count for the batches of the round, which the guard `choose.is_batch` does not allow.
+#[test]
+fn a_primary_that_has_passed_a_number_does_not_propose_a_round_there() {
+    let mut cluster = Cluster::speculative(parameters());
+    cluster.lose(|_, to, message| to == 1 && matches!(vow(message), Some(Vow::Checkpoint(_))));
+    cluster.run(1..=16);
+    let (members, state) = (cluster.scope.membership, cluster.status(0).digest);
+    let round = Round::new(Seq::new(1), vec![cluster.batch(&[1]).digest()]).unwrap();
+    let certificate =
+        cluster.certificate(&[0, 2, 3], Prepare { view: View::new(0), seq: round.last(), digest: round.digest() });
+    let message = |prepared| ViewChange::new(View::new(1), None, prepared, &members).unwrap();
+    cluster.deliver_now(0, 1, &cluster.justify(0, message(vec![certificate])));
+    let stable = cluster.certificate(&[0, 2, 3], Checkpoint { seq: Seq::new(16), state });
+    cluster.deliver_now(0, 1, &Message::Hint(Hint::Stable(stable)));
+    assert_eq!(cluster.status(1).checkpoint, Seq::new(16));
+    cluster.deliver_now(2, 1, &cluster.justify(2, message(Vec::new())));
+    assert_eq!(cluster.applied(1, Rule::SendNewView), 0);
 }

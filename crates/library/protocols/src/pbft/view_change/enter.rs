@@ -13,7 +13,7 @@ use crate::pbft::rule::{Rule, Timer};
 use crate::pbft::statement::{NewView, Prepare, ViewChange};
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
-use synod_kernel::{Digest, ReplicaId, Signed, Target, View};
+use synod_kernel::{Digest, ReplicaId, Seq, Signed, Target, View};
 
 /// Batches asked for at once from the author of one view-change message, at most.
 const FETCH_MAX: usize = 32;
@@ -45,8 +45,8 @@ impl Replica {
         self.enter_view(message, out);
     }
 
-    /// The batches above h that the view may have to begin with which this replica is about to start, according to
-    /// those who asked for it.
+    /// The batches that the view may have to begin with which this replica is about to start, according to those who
+    /// asked for it.
     pub(crate) fn named_in_view_changes(&self) -> impl Iterator<Item = Digest> {
         let starts = !self.is_active() && self.config.is_primary(self.view());
         let messages =
@@ -54,7 +54,13 @@ impl Replica {
         let accepted = new_view::supported(messages(), self.config.membership().weak());
         let named = messages().flat_map(ViewChange::proved).map(|it| (it.seq, it.digest));
         let named = named.chain(accepted.into_iter().map(|it| (it.seq, it.digest)));
-        named.filter(|(seq, _)| *seq > self.slots.low()).map(|(_, digest)| digest)
+        named.filter(|(seq, _)| self.needs_batch_at(*seq)).map(|(_, digest)| digest)
+    }
+
+    /// Whether the new primary has to hold the batch that it proposes at this number. Up to h it needs none for itself.
+    /// But where there are rounds, only the batch shows that the digest which it signs is not that of a round.
+    fn needs_batch_at(&self, seq: Seq) -> bool {
+        seq > self.slots.low() || self.config.speculates()
     }
 
     /// V, if there is one by now: a strong quorum of view-change messages such that every batch O needs is here. A
@@ -69,7 +75,7 @@ impl Replica {
         while view_changes.len() >= self.config.membership().strong() {
             let proposals = NewView::wanted_of(view, &view_changes, self.config.membership())
                 .expect("genuine certificates lie within three windows");
-            let is_missing = |p: &&Prepare| p.seq > self.slots.low() && !self.batches.contain(p.digest);
+            let is_missing = |p: &&Prepare| self.needs_batch_at(p.seq) && !self.batches.contain(p.digest);
             let missing: BTreeSet<Digest> = proposals.iter().filter(is_missing).map(|p| p.digest).collect();
             if missing.is_empty() {
                 return Ok(view_changes);
