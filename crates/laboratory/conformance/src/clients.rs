@@ -61,8 +61,10 @@ impl Conformance {
         if certificate.signers().len() > 0 {
             return self.steps.take("believe_signed", &[a]);
         }
-        let named = self.clients.early.get(&a).into_iter().flatten().copied();
-        self.steps.take_one("believe_early", named, |[v, h]| [a, v, h])
+        let mut named = self.clients.early.get(&a).into_iter().flatten().copied();
+        let [v, h] = named.next_back().unwrap_or_default();
+        let is_believed = named.any(|[v, h]| self.steps.try_take("believe_early", &[a, v, h]));
+        if is_believed { Ok(()) } else { self.steps.take("believe_early", &[a, v, h]) }
     }
 
     /// Checks a frontier as if a read had come.

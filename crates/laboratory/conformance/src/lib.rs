@@ -3,12 +3,14 @@
 //! Each durable record of a correct replica, each task for its service, each of its answers and each belief of a client
 //! becomes steps of the specification, whose guards are evaluated by [`synod_spec::Run`]. This crate only chooses the
 //! steps and their arguments, and states facts about digests. It restates no rule: a wrong choice makes a guard refuse.
+//! Besides, it checks two assumptions of the proof: rewritten logs lose nothing, and the service is deterministic.
 //!
 //! The simulators feed a [`Conformance`] as things happen, and [`check_files`] feeds it the traces of real processes.
 
 mod clients;
 mod durable;
 mod files;
+mod memory;
 mod new_view;
 mod recovery;
 mod states;
@@ -125,7 +127,7 @@ impl Conformance {
     fn take(&mut self, at: ReplicaId, item: &Item) -> Result<Vec<Item>, String> {
         let event = match item {
             Item::Event(event) => event,
-            Item::Proposal(proposal) => return self.on_own_proposal(at, proposal).map(|()| Vec::new()),
+            Item::Proposal(proposal) => return self.on_prepare(at, proposal).map(|()| Vec::new()),
         };
         match event {
             Event::Append(record) => return self.on_record(at, &self.decode(record)?),

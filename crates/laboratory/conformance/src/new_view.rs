@@ -1,11 +1,10 @@
 //! The steps of `spec/agreement.ivy` for a NEW-VIEW message in a replica's log: one for each certificate in V, one for
 //! each entry of O, and `enter`.
 
-use crate::votes::proved;
 use crate::{Conformance, Verdict, id};
 use std::collections::BTreeMap;
-use synod_kernel::{Batch, Digest, ReplicaId, Seq, Signed, View};
-use synod_protocols::pbft::{NewView, Prepare};
+use synod_kernel::{Batch, Digest, Encode, ReplicaId, Seq, Signed, View};
+use synod_protocols::pbft::{NewView, Prepare, ViewChange};
 use synod_spec::Value;
 
 /// What a view has begun with.
@@ -27,25 +26,35 @@ impl Conformance {
         let proposals: Vec<Prepare> = message.statement().proposals().iter().map(|it| *it.statement()).collect();
         let checkpoints = view_changes.iter().map(|it| it.statement().stable_seq());
         let top = checkpoints.chain(proposals.last().map(|last| last.seq)).max().unwrap_or_default();
-        let senders = view_changes.iter().filter(|it| it.statement().view() == view).map(Signed::signer);
-        let mut beginning =
-            Beginning { quorum: self.steps.quorum(senders.collect())?, proposals, ..Beginning::default() };
-        for view_change in view_changes.iter().map(Signed::statement) {
-            view_change.stable().map(|stable| self.stabilize(stable.statement())).transpose()?;
-            for proof in view_change.all_prepared() {
-                self.certify(&proved(&proof))?;
-                let highest = beginning.certified.entry((proof.seq(), proof.batch())).or_default();
-                *highest = proof.view().max(*highest);
-            }
-            for accepted in &view_change.reports().accepted {
-                beginning.reported.entry((accepted.seq, accepted.digest)).or_default().push(accepted.view);
-            }
-        }
+        let (senders, contents) = (view_changes.iter().map(Signed::signer), message.statement().to_bytes());
+        let quorum = self.steps.quorum(senders.collect(), Some(Digest::of("synod traced view", &contents)))?;
+        let mut beginning = Beginning { quorum, proposals, ..Beginning::default() };
+        view_changes.iter().try_for_each(|view_change| self.take_in(view_change, &mut beginning))?;
+        self.steps.take("gather", &[view.get(), quorum])?;
         beginning.proposals.iter().try_for_each(|proposal| self.propose(&beginning, proposal))?;
         self.learn_first_view(at, view)?;
         self.steps.take("enter", &[id(at), view.get(), beginning.quorum, top.get()])?;
         let voter = &mut self.votes.replicas[at.index()];
         (voter.view, voter.beginning) = (view, beginning);
+        Ok(())
+    }
+
+    /// Takes the steps for the certificates in one message of V, and tells the specification what the message says.
+    fn take_in(&mut self, message: &Signed<ViewChange>, beginning: &mut Beginning) -> Verdict {
+        let ([q, n], message) = ([beginning.quorum, id(message.signer())], message.statement());
+        message.stable().map(|stable| self.stabilize(stable)).transpose()?;
+        for proof in message.all_prepared() {
+            self.certify("certify", &proof)?;
+            let highest = beginning.certified.entry((proof.seq(), proof.batch())).or_default();
+            *highest = proof.view().max(*highest);
+            let batch = self.steps.value(proof.batch());
+            self.steps.give("carries_certificate", &[q, n, proof.seq().get(), batch, proof.view().get()]);
+        }
+        for accepted in &message.reports().accepted {
+            beginning.reported.entry((accepted.seq, accepted.digest)).or_default().push(accepted.view);
+            let batch = self.steps.value(accepted.digest);
+            self.steps.give("carries_report", &[q, n, accepted.seq.get(), batch, accepted.view.get()]);
+        }
         Ok(())
     }
 

@@ -16,7 +16,7 @@ pub(crate) struct Inquiries {
     /// The questions that are steps, and who has answered which.
     asked: BTreeSet<Value>,
     answered: BTreeSet<(ReplicaId, Value)>,
-    /// The replicas that have lost their log, and have not entered a view since.
+    /// The replicas that have lost their log, and have not shown their first view since.
     lost: BTreeSet<ReplicaId>,
 }
 
@@ -30,6 +30,7 @@ impl Inquiries {
 impl Conformance {
     pub(crate) fn on_forgot(&mut self, at: ReplicaId) -> Verdict {
         self.inquiries.lost.insert(at);
+        self.votes.replicas[at.index()].is_recovering = true;
         self.steps.take("lose_log", &[id(at)])
     }
 
@@ -38,11 +39,14 @@ impl Conformance {
     pub(crate) fn on_hint(&mut self, at: ReplicaId, to: Option<ReplicaId>, hint: &Hint) -> Verdict {
         match (hint, to) {
             (Hint::Suspect(vote), _) => self.steps.take("suspect", &[id(at), vote.statement().view.get()])?,
-            (Hint::Inquiry(Inquiry::Ask { nonce, .. }), _) => {
+            (Hint::Inquiry(Inquiry::Ask { nonce, wanted, .. }), _) => {
                 let question = self.inquiries.value(at, *nonce);
                 if self.inquiries.asked.insert(question) {
                     self.inquiries.last.insert(at, question);
                     self.steps.take("inquire", &[id(at), question])?;
+                }
+                if *wanted > View::default() {
+                    self.learn_first_view(at, *wanted)?;
                 }
             }
             (Hint::Inquiry(Inquiry::Tell { nonce, view, is_sure: true, .. }), Some(asker))
@@ -59,7 +63,7 @@ impl Conformance {
         Ok(())
     }
 
-    /// A replica is about to enter a view, which is its first view if it has lost its log.
+    /// A replica asks for a view or is about to enter it. If it has lost its log, that shows its first view.
     pub(crate) fn learn_first_view(&mut self, at: ReplicaId, view: View) -> Verdict {
         if self.inquiries.lost.contains(&at) {
             let question = self.inquiries.last.get(&at).copied().unwrap_or_default();
@@ -73,12 +77,14 @@ impl Conformance {
     /// say whether anything is missing.
     pub(crate) fn on_made_up(&mut self, at: ReplicaId) -> Verdict {
         let voter = &self.votes.replicas[at.index()];
-        let (view, beginning, kept) = (voter.view, voter.beginning.clone(), voter.kept.clone());
+        let (view, beginning, kept) = (voter.view, voter.beginning.clone(), voter.memory.certificates.clone());
         for &Prepare { seq, digest, .. } in &beginning.proposals {
             if let Some(&view) = beginning.certified.get(&(seq, digest)).filter(|view| kept.get(&seq) >= Some(view)) {
-                drop(self.hold(at, &Prepare { view, seq, digest }));
+                drop(self.vote("hold", at, &Prepare { view, seq, digest }));
             }
         }
-        self.steps.take("make_up", &[id(at), view.get(), beginning.quorum])
+        self.steps.take("make_up", &[id(at), view.get(), beginning.quorum])?;
+        self.votes.replicas[at.index()].is_recovering = false;
+        Ok(())
     }
 }

@@ -6,7 +6,7 @@
 use crate::steps::Steps;
 use crate::{Conformance, Verdict, id};
 use std::collections::BTreeMap;
-use synod_kernel::{Digest, ReplicaId, Seq};
+use synod_kernel::{Certificate, Digest, ReplicaId, Seq};
 use synod_protocols::pbft::Checkpoint;
 use synod_spec::Value;
 
@@ -120,8 +120,8 @@ impl Conformance {
     pub(crate) fn on_execute(&mut self, at: ReplicaId, seq: Seq, batch: Digest) -> Verdict {
         let before = self.states.replicas[at.index()].present;
         let ((state, _), digest) = (self.extend(before, seq, batch), self.steps.value(batch));
-        let views = self.votes.commits.get(&(seq, batch)).into_iter().flatten().copied();
-        self.steps.take_one("execute_batch", views, |view| [id(at), view.get(), before, seq.get(), digest, state])?;
+        self.try_certify_commit(seq, batch);
+        self.steps.take("execute_batch", &[id(at), before, seq.get(), digest, state])?;
         let holder = &mut self.states.replicas[at.index()];
         if holder.ahead.remove(&seq) != Some(state) {
             holder.ahead.clear();
@@ -180,18 +180,22 @@ impl Conformance {
     }
 
     /// The step for the certificate of a checkpoint. Returns its state.
-    pub(crate) fn stabilize(&mut self, checkpoint: &Checkpoint) -> Result<Value, String> {
-        let state = self.states.named(checkpoint.seq, checkpoint.state);
-        self.steps.take("stabilize", &[state]).map(|()| state)
+    pub(crate) fn stabilize(&mut self, certificate: &Certificate<Checkpoint>) -> Result<Value, String> {
+        let state = self.states.named(certificate.statement().seq, certificate.statement().state);
+        let quorum = self.steps.quorum(certificate.signers().collect(), None)?;
+        self.steps.take("stabilize", &[quorum, state]).map(|()| state)
     }
 
-    pub(crate) fn on_stable(&mut self, at: ReplicaId, checkpoint: &Checkpoint) -> Verdict {
-        let state = self.stabilize(checkpoint)?;
-        self.steps.take("discard", &[id(at), checkpoint.seq.get(), state])
+    pub(crate) fn on_stable(&mut self, at: ReplicaId, certificate: &Certificate<Checkpoint>) -> Verdict {
+        let state = self.stabilize(certificate)?;
+        self.steps.take("discard", &[id(at), certificate.statement().seq.get(), state])
     }
 
     pub(crate) fn on_closed(&mut self, at: ReplicaId, seq: Seq) -> Verdict {
-        self.states.closed = self.states.closed.or(Some(self.states.of(at, seq)).filter(|state| *state != UNKNOWN));
+        let state = self.states.of(at, seq);
+        if state != UNKNOWN && *self.states.closed.get_or_insert(state) != state {
+            return Err(format!("the service closes the epoch after batch {seq}, and others close it elsewhere"));
+        }
         Ok(())
     }
 

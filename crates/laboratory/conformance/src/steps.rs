@@ -15,7 +15,7 @@ pub(crate) struct Steps {
     run: Run<'static>,
     /// The value of each digest, from 1 on.
     values: BTreeMap<Digest, Value>,
-    quorums: BTreeMap<Vec<ReplicaId>, Value>,
+    quorums: BTreeMap<(Vec<ReplicaId>, Option<Digest>), Value>,
 }
 
 impl Steps {
@@ -31,11 +31,12 @@ impl Steps {
     }
 
     /// The value for the strong quorum of these replicas.
-    pub(crate) fn quorum(&mut self, members: Vec<ReplicaId>) -> Result<Value, String> {
-        let known = self.quorums.get(&members).copied();
+    /// Each set V has a quorum of its own, so `contents` tells them apart.
+    pub(crate) fn quorum(&mut self, members: Vec<ReplicaId>, contents: Option<Digest>) -> Result<Value, String> {
+        let known = self.quorums.get(&(members.clone(), contents)).copied();
         let quorum = known.or_else(|| self.run.quorum(members.iter().copied().map(crate::id)));
         let quorum = quorum.ok_or_else(|| format!("the replicas {} are no strong quorum", list(&members)))?;
-        self.quorums.insert(members, quorum);
+        self.quorums.insert((members, contents), quorum);
         Ok(quorum)
     }
 
@@ -45,19 +46,6 @@ impl Steps {
 
     pub(crate) fn take(&mut self, action: &str, arguments: &[Value]) -> Verdict {
         self.run.step(action, arguments).map_err(|refusal| self.describe(&refusal))
-    }
-
-    /// Takes the step with the first choice that the guards allow. Otherwise the refusal is that of the last choice, or
-    /// of the default if there is none.
-    pub(crate) fn take_one<T: Default, const N: usize>(
-        &mut self,
-        action: &str,
-        mut choices: impl DoubleEndedIterator<Item = T>,
-        arguments: impl Fn(T) -> [Value; N],
-    ) -> Verdict {
-        let last = choices.next_back().unwrap_or_default();
-        let is_taken = choices.any(|choice| self.try_take(action, &arguments(choice)));
-        if is_taken { Ok(()) } else { self.take(action, &arguments(last)) }
     }
 
     /// Takes a step that the run may do without. Returns whether it could be taken.
@@ -89,7 +77,7 @@ impl Steps {
         let name = match term.sort.as_str() {
             "digest" | "history" => self.values.iter().find(|it| *it.1 == value).map(|(digest, _)| digest.to_string()),
             "quorum" => {
-                self.quorums.iter().find(|it| *it.1 == value).map(|(members, _)| format!("{{{}}}", list(members)))
+                self.quorums.iter().find(|it| *it.1 == value).map(|((members, _), _)| format!("{{{}}}", list(members)))
             }
             _ => None,
         };

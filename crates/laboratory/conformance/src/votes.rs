@@ -1,20 +1,21 @@
 //! The steps of `spec/agreement.ivy`, for the records in a replica's log.
 
 use crate::durable::Item;
+use crate::memory::Memory;
 use crate::new_view::Beginning;
 use crate::steps::Steps;
 use crate::{Conformance, Verdict, id};
 use std::collections::{BTreeMap, BTreeSet};
 use synod_kernel::process::Record;
 use synod_kernel::{Batch, Digest, ReplicaId, Seq, View};
-use synod_protocols::pbft::{Acceptance, Certified, Commit, Fact, Prepare, Replica, Round, ViewChange, Vow};
+use synod_protocols::pbft::{Acceptance, Certified, Commit, Fact, Prepare, Replica, Round, ViewChange, Vote, Vow};
 
 /// What is needed to turn records into steps.
 pub(crate) struct Votes {
     /// The rounds that correct replicas have logged, by their digests.
     rounds: BTreeMap<Digest, Round>,
-    /// The views in which correct replicas have signed Commit for each batch.
-    pub(crate) commits: BTreeMap<(Seq, Digest), BTreeSet<View>>,
+    /// The correct replicas that have signed Commit for each batch, in each view.
+    commits: BTreeMap<(Seq, Digest), BTreeMap<View, BTreeSet<ReplicaId>>>,
     pub(crate) replicas: Vec<Voter>,
 }
 
@@ -28,8 +29,10 @@ pub(crate) struct Voter {
     view_change: Option<ViewChange>,
     /// The views whose messages the specification has been given.
     given: BTreeSet<View>,
-    /// The view of each prepared certificate that it kept when it last rewrote its log.
-    pub(crate) kept: BTreeMap<Seq, View>,
+    /// What its log says.
+    pub(crate) memory: Memory,
+    /// Whether it has lost its log and not made up for that. Until then it starts as if it had no log.
+    pub(crate) is_recovering: bool,
 }
 
 impl Votes {
@@ -49,6 +52,7 @@ impl Votes {
 impl Conformance {
     /// A record that was appended to the log is durable.
     pub(crate) fn on_record(&mut self, at: ReplicaId, record: &Record<Replica>) -> Result<Vec<Item>, String> {
+        self.votes.replicas[at.index()].memory.note(record);
         match record {
             Record::Vow(Vow::PrePrepare(message)) => {
                 note_batch(message.batch(), &mut self.steps);
@@ -59,7 +63,7 @@ impl Conformance {
                 let Commit { view, seq, digest } = *vote.statement();
                 for (seq, batch) in self.votes.batches_of(seq, digest) {
                     self.vote("commit", at, &Prepare { view, seq, digest: batch })?;
-                    self.votes.commits.entry((seq, batch)).or_default().insert(view);
+                    self.votes.commits.entry((seq, batch)).or_default().entry(view).or_default().insert(at);
                 }
             }
             Record::Vow(Vow::Checkpoint(vote)) => self.on_announcement(at, vote.statement())?,
@@ -87,11 +91,13 @@ impl Conformance {
                 let batch = Prepare { view: *view, seq: *seq, digest: *digest };
                 self.vote("choose", at, &batch).and_then(|()| self.vote("accept", at, &batch))?;
             }
-            Fact::Prepared(certificate) => self.hold(at, certificate.statement())?,
-            Fact::PreparedInRound(proof) => self.hold(at, &proved(proof))?,
-            Fact::Stable(certificate) => self.on_stable(at, certificate.statement())?,
+            Fact::Prepared(certificate) => self.hold(at, &certificate.clone().into())?,
+            Fact::PreparedInRound(proof) => self.hold(at, proof)?,
+            Fact::Stable(certificate) => self.on_stable(at, certificate)?,
             Fact::NewView(message) => self.on_new_view(at, message)?,
-            Fact::Proposal(_) | Fact::Evidence(_) | Fact::Decided(_) | Fact::DecidedInRound(_) => {}
+            Fact::Decided(certificate) => self.certify("certify_commit", &Certified::from(certificate.clone()))?,
+            Fact::DecidedInRound(proof) => self.certify("certify_commit", proof)?,
+            Fact::Proposal(_) | Fact::Evidence(_) => {}
         }
         Ok(())
     }
@@ -99,48 +105,57 @@ impl Conformance {
     /// A rewritten log is durable. Only its stable checkpoint and its VIEW-CHANGE message can be new, and the
     /// certificates that a recovering replica has adopted.
     pub(crate) fn on_rewritten_log(&mut self, at: ReplicaId, records: &[Record<Replica>]) -> Verdict {
-        let mut kept = BTreeMap::new();
+        let (voter, mut memory) = (&self.votes.replicas[at.index()], Memory::default());
+        records.iter().for_each(|record| memory.note(record));
+        if !voter.is_recovering {
+            voter.memory.is_kept_by(&memory)?;
+        }
         for record in records {
             match record {
                 Record::Fact(fact @ (Fact::Stable(_) | Fact::Body(_))) => self.on_fact(at, fact)?,
-                Record::Fact(Fact::Prepared(it)) => drop(kept.insert(it.statement().seq, it.statement().view)),
-                Record::Fact(Fact::PreparedInRound(proof)) => drop(kept.insert(proof.seq(), proof.view())),
                 Record::Vow(Vow::ViewChange(justified)) => self.on_view_change(at, justified.vote().statement())?,
                 Record::Vow(_) | Record::Fact(_) => {}
             }
         }
-        self.votes.replicas[at.index()].kept = kept;
+        self.votes.replicas[at.index()].memory = memory;
         Ok(())
     }
 
-    /// A primary that has the state at a number proposes there without the batch, so it may sign the digest of a round.
-    /// No correct backup can vote for that digest, so the primary's vote is no step.
-    pub(crate) fn on_own_proposal(&mut self, at: ReplicaId, proposal: &Prepare) -> Verdict {
-        if self.is_round(proposal.digest) { Ok(()) } else { self.on_prepare(at, proposal) }
-    }
-
-    fn on_prepare(&mut self, at: ReplicaId, &Prepare { view, seq, digest }: &Prepare) -> Verdict {
+    pub(crate) fn on_prepare(&mut self, at: ReplicaId, &Prepare { view, seq, digest }: &Prepare) -> Verdict {
         self.votes.batches_of(seq, digest).into_iter().try_for_each(|(seq, digest)| {
             let batch = Prepare { view, seq, digest };
             self.vote("choose", at, &batch).and_then(|()| self.vote("prepare", at, &batch))
         })
     }
 
-    fn vote(&mut self, action: &str, at: ReplicaId, batch: &Prepare) -> Verdict {
+    pub(crate) fn vote(&mut self, action: &str, at: ReplicaId, batch: &Prepare) -> Verdict {
         let digest = self.steps.value(batch.digest);
         self.steps.take(action, &[id(at), batch.view.get(), batch.seq.get(), digest])
     }
 
-    /// The steps for a prepared certificate with this statement, which may be that of a round.
-    pub(crate) fn certify(&mut self, &Prepare { view, seq, digest }: &Prepare) -> Verdict {
-        self.votes.batches_of(seq, digest).into_iter().try_for_each(|(seq, batch)| {
+    /// The steps for a certificate, which may be that of a round, also where it is shown as that of a batch.
+    pub(crate) fn certify<S: Vote>(&mut self, action: &str, proof: &Certified<S>) -> Verdict {
+        let quorum = self.steps.quorum(proof.certificate().signers().collect(), None)?;
+        self.votes.batches_of(proof.seq(), proof.batch()).into_iter().try_for_each(|(seq, batch)| {
             let batch = self.steps.value(batch);
-            self.steps.take("certify", &[view.get(), seq.get(), batch])
+            self.steps.take(action, &[proof.view().get(), quorum, seq.get(), batch])
         })
     }
 
-    pub(crate) fn hold(&mut self, at: ReplicaId, batch: &Prepare) -> Verdict {
-        self.certify(batch).and_then(|()| self.vote("hold", at, batch))
+    fn hold(&mut self, at: ReplicaId, proof: &Certified<Prepare>) -> Verdict {
+        self.certify("certify", proof)?;
+        self.vote("hold", at, &Prepare { view: proof.view(), seq: proof.seq(), digest: proof.batch() })
+    }
+
+    /// A replica logs a commit certificate only at a checkpoint. So this makes one, if that can be done, from the votes
+    /// of correct replicas so far and those that faulty replicas may have cast.
+    pub(crate) fn try_certify_commit(&mut self, seq: Seq, batch: Digest) {
+        for (view, voters) in self.votes.commits.get(&(seq, batch)).into_iter().flatten() {
+            if let Ok(quorum) = self.steps.quorum(voters.union(&self.setting.faulty).copied().collect(), None) {
+                let batch = self.steps.value(batch);
+                self.steps.try_take("certify_commit", &[view.get(), quorum, seq.get(), batch]);
+            }
+        }
     }
 
     pub(crate) fn is_round(&self, digest: Digest) -> bool {
@@ -162,17 +177,13 @@ impl Conformance {
                 self.steps.give(relation, &[n, v, seq.get(), digest, view.get()]);
             }
         }
-        message.stable().map_or(Ok(()), |stable| self.on_stable(at, stable.statement()))?;
+        message.stable().map_or(Ok(()), |stable| self.on_stable(at, stable))?;
         // After a recovery a replica may show a certificate from its old log that is newer than one it has adopted.
-        message.all_prepared().for_each(|proof| drop(self.hold(at, &proved(&proof))));
+        message.all_prepared().for_each(|proof| drop(self.hold(at, &proof)));
         self.steps.take("leave", &[n, v])?;
         self.votes.replicas[at.index()].view_change = Some(message.clone());
         Ok(())
     }
-}
-
-pub(crate) fn proved(proof: &Certified<Prepare>) -> Prepare {
-    Prepare { view: proof.view(), seq: proof.seq(), digest: proof.batch() }
 }
 
 fn note_batch(batch: &Batch, steps: &mut Steps) {

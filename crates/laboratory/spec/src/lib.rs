@@ -3,8 +3,8 @@
 //! [`smt`] turns it into proof obligations for a solver, and [`Run`] executes it on the steps of a real run. Both work
 //! on the one syntax tree that [`Specification::read`] makes, so runs are checked against the text that is proved.
 //!
-//! **The proof trusts the modules `syntax`, `parse` and `smt`.** A mistake elsewhere can let a wrong run pass, but
-//! cannot make a false statement provable.
+//! **The proof trusts the modules `syntax`, `parse` and `smt`, and the program `prove`, which reads the solver's
+//! answers.** A mistake elsewhere can let a wrong run pass, but cannot make a false statement provable.
 
 pub mod fragment;
 mod parse;

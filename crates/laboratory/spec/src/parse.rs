@@ -37,7 +37,13 @@ impl Specification {
     pub fn read(name: &str, file: &dyn Fn(&str) -> Option<String>) -> Result<Self, SyntaxError> {
         let init = Action { name: "init".to_owned(), ..Action::default() };
         let specification = Self { init, ..Self::default() };
-        let mut parser = Parser { specification, definitions: Definitions::new(), names: BTreeSet::new(), part: 0 };
+        let mut parser = Parser {
+            specification,
+            definitions: Definitions::new(),
+            names: BTreeSet::from([("step", "init".to_owned())]),
+            part: 0,
+            is_in_proof: false,
+        };
         let mut tokens = Tokens::of(name, &format!("include {name}"))?;
         parser.declaration(&mut tokens, file)?;
         let specification = parser.specification;
@@ -51,26 +57,35 @@ impl Specification {
     }
 }
 
+/// The kind of the relations that files of the proof declare.
+const OF_PROOF: &str = "relation of the proof";
+
 struct Parser {
     specification: Specification,
     definitions: Definitions,
     /// What has been declared, each with its kind.
     names: BTreeSet<(&'static str, String)>,
     part: usize,
+    /// Whether the name of the file that is being read begins with `proof_`.
+    is_in_proof: bool,
 }
 
 impl Parser {
     fn declaration(&mut self, tokens: &mut Tokens, file: &dyn Fn(&str) -> Option<String>) -> Result<(), SyntaxError> {
         let comment = tokens.comment();
         match tokens.word()?.as_str() {
+            keyword @ ("include" | "type" | "axiom" | "action") if self.is_in_proof => {
+                return Err(tokens.error(format!("a file of the proof cannot have `{keyword}`")));
+            }
             "include" => {
                 let name = self.new_name(tokens, "file")?;
                 let text = file(&name).ok_or_else(|| tokens.error(format!("cannot read {name}.ivy")))?;
                 let mut included = Tokens::of(&name, &text)?;
-                self.part += 1;
+                (self.part, self.is_in_proof) = (self.part + 1, name.starts_with("proof_"));
                 while !included.peek().is_empty() {
                     self.declaration(&mut included, file)?;
                 }
+                self.is_in_proof = false;
             }
             "type" => {
                 let name = self.new_name(tokens, "sort")?;
@@ -132,6 +147,7 @@ impl Parser {
     fn relation(&mut self, tokens: &mut Tokens) -> Result<(), SyntaxError> {
         let (name, parameters) = (self.new_name(tokens, "relation")?, self.parameters(tokens, char::is_uppercase)?);
         if !tokens.skip("=") {
+            self.names.extend(self.is_in_proof.then(|| (OF_PROOF, name.clone())));
             self.specification.relations.push((name, parameters.into_iter().map(|it| it.sort).collect()));
             return Ok(());
         }
@@ -144,10 +160,19 @@ impl Parser {
         Ok(())
     }
 
+    /// The rules and the promises mean the same without the files of the proof.
+    fn keep_proof_apart(&self, tokens: &Tokens, formula: &Formula) -> Result<(), SyntaxError> {
+        match self.names.iter().find(|(kind, name)| *kind == OF_PROOF && !self.is_in_proof && formula.mentions(name)) {
+            Some((_, name)) => Err(tokens.error(format!("{name} belongs to the proof"))),
+            None => Ok(()),
+        }
+    }
+
     /// A label and a formula, which holds for all values of its free variables.
     fn statement(&self, tokens: &mut Tokens, comment: Vec<String>, of: &[Term]) -> Result<Statement, SyntaxError> {
         let ((), label, ()) = (tokens.expect("[")?, tokens.word()?, tokens.expect("]")?);
         let formula = self.reader(tokens, of).formula()?;
+        self.keep_proof_apart(tokens, &formula)?;
         let lists = comment.iter().filter_map(|line| line.strip_prefix("Follows from:"));
         let follows_from: Vec<String> = lists.flat_map(str::split_whitespace).map(str::to_owned).collect();
         // Only earlier invariants are known here, so no invariant can follow from itself.
@@ -206,6 +231,10 @@ impl Parser {
             if !is_plain {
                 return Err(tokens.error("an assignment has each variable once on its left, and no quantifier".into()));
             }
+            if self.is_in_proof != self.names.contains(&(OF_PROOF, relation.clone())) {
+                return Err(tokens.error(format!("the proof and the rules cannot both assign {relation}")));
+            }
+            self.keep_proof_apart(tokens, &value)?;
             tokens.expect(";")?;
             assignments.push(Assignment { relation, arguments, value });
         }

@@ -48,7 +48,7 @@ macro_rules! example {
 }
 
 /// Scripts that are worth looking at: the name, the title and the text of each.
-pub const EXAMPLES: [(&str, &str, &str); 17] = [
+pub const EXAMPLES: [(&str, &str, &str); 18] = [
     example!("pbft/normal_case", "PBFT: the normal case"),
     example!("pbft/equivocating_primary", "PBFT: the primary proposes two batches"),
     example!("pbft/silent_primary", "PBFT: the primary is silent"),
@@ -57,6 +57,7 @@ pub const EXAMPLES: [(&str, &str, &str); 17] = [
     example!("pbft/two_liars", "PBFT: two liars of four make a fork"),
     example!("pbft/power_cut", "PBFT: all replicas lose power"),
     example!("pbft/checkpoint_and_catch_up", "PBFT: a replica catches up"),
+    example!("pbft/views_on_request", "PBFT: a liar asks for a new view"),
     example!("speculative-pbft/normal_case", "Speculation: an answer after one round"),
     example!("speculative-pbft/believed_batch_survives", "Speculation: a view change keeps what was believed"),
     example!("speculative-pbft/old_certificate", "Speculation: Zyzzyva's first fork fails"),

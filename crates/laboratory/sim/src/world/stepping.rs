@@ -94,6 +94,8 @@ impl<S: Scenario> World<S> {
         self.byzantine.corrupt(at, driver.process().clone(), Arc::new(self.referee.signer(Author::Replica(at))));
         self.nodes[at.index()] = Node::Byzantine(Body { life, ..body });
         self.setting.options.corrupt.push(at);
+        // The specification has one set of faulty replicas for the whole run.
+        self.checkers.specification = None;
         self.note(Location::Replica(at), Event::World("LIES", "from now on".to_owned()));
         Ok(true)
     }

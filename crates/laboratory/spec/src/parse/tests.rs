@@ -81,6 +81,7 @@ fn each_mistake_is_refused_with_its_cause() {
         ("action s(X:t) = { }", "cannot be called X"),
         ("relation d(X:t) = exists X. p(X)", "binds a parameter"),
         ("relation d = p(X)", "has a free variable"),
+        ("action init = { }", "there is a step init already"),
         ("after nothing { }", "nothing is no action"),
         ("include main", "there is a file main already"),
         ("include other", "cannot read other.ivy"),
@@ -89,6 +90,22 @@ fn each_mistake_is_refused_with_its_cause() {
     ] {
         let error = read(text).unwrap_err();
         assert!(error.sentence.contains(cause), "{text}: {error}");
+    }
+}
+
+#[test]
+fn the_proof_changes_no_rule_and_no_promise() {
+    for (proof, later, cause) in [
+        ("axiom [x] a", "", "cannot have `axiom`"),
+        ("action t = { }", "", "cannot have `action`"),
+        ("after s { a := false; }", "", "cannot both assign a"),
+        ("relation past", "invariant [i] past", "past belongs to the proof"),
+        ("relation past relation d = past", "action t = { require [g] d; }", "past belongs to the proof"),
+        ("relation past", "after s { a := past; }", "past belongs to the proof"),
+    ] {
+        let main = format!("{HEAD} action s = {{ }} include proof_of_it {later}");
+        let file = |name: &str| Some(if name == "main" { main.clone() } else { proof.to_owned() });
+        assert!(Specification::read("main", &file).unwrap_err().sentence.contains(cause), "{proof}");
     }
 }
 

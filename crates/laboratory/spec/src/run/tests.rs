@@ -100,7 +100,8 @@ fn compare(program: &Program, seed: u64, seen: &mut BTreeSet<String>) {
         let has_bound = specification.axioms.iter().any(|axiom| axiom.label == format!("{name}_downward"));
         for _ in 0..(seed % 3 + 1) * (1 + 3 * u64::from(name == "follows")) {
             let mut tuple: Vec<Value> = sorts.iter().map(|sort| pick(sort)).collect();
-            run.give(name, &tuple);
+            let named = sorts.iter().zip(&tuple).map(|(sort, it)| if sort == "quorum" { quorums[it] } else { *it });
+            run.give(name, &named.collect::<Vec<_>>());
             while naive.facts.insert((name.clone(), tuple.clone())) && has_bound && tuple[sorts.len() - 1] > 0 {
                 tuple[sorts.len() - 1] -= 1;
             }
