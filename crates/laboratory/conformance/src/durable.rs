@@ -42,8 +42,8 @@ impl Queue {
                 *log
             }
             Event::Durable(position) => return self.release(*position),
-            // These two tell about states whose batches count already, and others may rely on them at once.
-            Event::Saved { .. } | Event::Closed(_) => return self.ready.push_back(Item::Event(event)),
+            // The batches of a saved state count already, and others may rely on that state at once.
+            Event::Saved { .. } => return self.ready.push_back(Item::Event(event)),
             Event::Append(record) => log_digest(before, [record]),
             Event::Replace(records) => log_digest(Digest::ZERO, records),
             _ => before,

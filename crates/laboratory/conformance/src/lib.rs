@@ -136,7 +136,7 @@ impl Conformance {
                 self.on_rewritten_log(at, &records?)
             }
             Event::Start { seq, state, .. } => self.on_start(at, *seq, *state),
-            Event::Hint { to, hint } => self.on_hint(at, *to, &self.decode(hint)?),
+            Event::Hint { to, hint } => self.on_hint(at, to.map(ReplicaId::new), &self.decode(hint)?),
             Event::Execute { seq, batch } => self.on_execute(at, *seq, *batch),
             Event::Speculate { seq, batch } => self.on_speculate(at, *seq, *batch),
             Event::Install { seq, state } => self.on_install(at, *seq, *state),

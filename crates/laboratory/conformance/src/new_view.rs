@@ -58,7 +58,7 @@ impl Conformance {
         Ok(())
     }
 
-    /// Looks for a rule by which V proposes this entry of O. The refusal is that of the first rule which suggests itself.
+    /// Looks for a rule by which V proposes this entry of O. A refusal is that of the first rule that was tried.
     fn propose(&mut self, beginning: &Beginning, &Prepare { view, seq, digest }: &Prepare) -> Verdict {
         let [v, q, s, d] = [view.get(), beginning.quorum, seq.get(), self.steps.value(digest)];
         if self.is_round(digest) {

@@ -9,7 +9,7 @@ use synod_kernel::signature::Author;
 use synod_kernel::{
     Batch, Digest, Domain, Encode, Epoch, Protocol, Record, ReplicaId, Seq, Signed, Statement, Tally, View,
 };
-use synod_protocols::pbft::{Commit, Fact, Prepare, Replica, Vow};
+use synod_protocols::pbft::{Commit, Fact, Hint, Inquiry, Prepare, Replica, Vow};
 use synod_testkit::symbolic::Referee;
 
 const DOMAIN: Domain = Domain { cluster: Digest::ZERO, epoch: Epoch::new(0) };
@@ -33,12 +33,13 @@ fn start() -> Event {
     Event::Start { log: Digest::ZERO, seq: Seq::new(0), state: Digest::ZERO }
 }
 
-/// The replicas 0 to 2 decide and execute the null request at number 1, and replica 3 hears nothing.
+/// The replicas 0 to 2 decide and execute the null request at number 1, and replica 3 only asks a question.
 fn traces() -> Vec<Vec<Event>> {
     let (view, seq, digest) = (View::new(0), Seq::new(1), Batch::null().digest());
     let (prepare, mut tally) = (Prepare { view, seq, digest }, Tally::<Prepare>::default());
     (0..3).for_each(|at| assert!(tally.cast(sign(at, prepare)).is_ok()));
     let certificate = tally.certificate(&prepare, &Protocol::Pbft.membership(4, 1).unwrap()).unwrap();
+    let question = Hint::Inquiry(Inquiry::Ask { nonce: 7, view, wanted: view });
     let trace = |at| {
         vec![
             start(),
@@ -50,7 +51,7 @@ fn traces() -> Vec<Vec<Event>> {
             Event::Durable(3),
         ]
     };
-    (0..3).map(trace).chain([vec![start()]]).collect()
+    (0..3).map(trace).chain([vec![start(), Event::Hint { to: Some(2), hint: question.to_bytes().into() }]]).collect()
 }
 
 fn files(traces: &[Vec<Event>]) -> BTreeMap<String, Bytes> {

@@ -38,9 +38,17 @@ pub struct Program {
 struct Step {
     parameters: Vec<Term>,
     slots: usize,
-    /// Each guard with its outer variables, and the search for values that make it false.
-    guards: Vec<(Statement, Vec<(Term, Slot)>, Vec<Stage>)>,
+    guards: Vec<Guard>,
     updates: Vec<Update>,
+}
+
+#[derive(Debug)]
+struct Guard {
+    statement: Statement,
+    /// Its outer variables.
+    variables: Vec<(Term, Slot)>,
+    /// The search for values of these variables that make it false.
+    stages: Vec<Stage>,
 }
 
 /// Why a step cannot be taken.
@@ -94,11 +102,8 @@ impl Step {
         for guard in &action.guards {
             let (variables, broken) = guard.formula.counterexample();
             let stages = planner.search(&variables, broken)?;
-            guards.push((
-                guard.clone(),
-                variables.into_iter().map(|it| (it.clone(), planner.slot(&it))).collect(),
-                stages,
-            ));
+            let variables = variables.into_iter().map(|it| (it.clone(), planner.slot(&it))).collect();
+            guards.push(Guard { statement: guard.clone(), variables, stages });
         }
         let all_guards = || specification.actions.iter().flat_map(|action| &action.guards);
         let read =
@@ -168,7 +173,7 @@ impl<'a> Run<'a> {
         let (action, step) = known.unwrap_or_else(|| panic!("{action} is no action with {} values", arguments.len()));
         let mut values = vec![0; step.slots];
         values[..arguments.len()].copy_from_slice(arguments);
-        for (guard, variables, stages) in &step.guards {
+        for Guard { statement: guard, variables, stages } in &step.guards {
             if self.database.search(stages, &mut values) {
                 let witnesses = variables.iter().map(|(variable, slot)| (variable, values[*slot])).collect();
                 let arguments = step.parameters.iter().zip(arguments.iter().copied()).collect();

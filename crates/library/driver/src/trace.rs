@@ -13,7 +13,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use synod_kernel::gate::LogCommand;
 use synod_kernel::reply::Answer;
-use synod_kernel::{Completion, Digest, Effect, Encode, Input, Malformed, Message, Process, Reader, ReplicaId, Seq};
+use synod_kernel::{Completion, Digest, Effect, Encode, Input, Malformed, Message, Process, Reader, Seq};
 use synod_kernel::{Target, Task, View, Writer, wire};
 
 /// Bytes of a record or a hint, and records in a log, at most. The length of the input is the tighter limit.
@@ -31,8 +31,8 @@ pub enum Event {
     Replace(Vec<Bytes>),
     /// So many commands to the log are durable, counted from the start.
     Durable(u64),
-    /// The protocol sends a hint that [is traced](Process::is_traced), to one replica or to all others.
-    Hint { to: Option<ReplicaId>, hint: Bytes },
+    /// The protocol sends a hint that [is traced](Process::is_traced), to the replica with this number or to all.
+    Hint { to: Option<u16>, hint: Bytes },
     /// The service is to execute this committed batch.
     Execute { seq: Seq, batch: Digest },
     /// The service is to execute this batch on a copy of its state.
@@ -131,7 +131,7 @@ impl Tracer {
     pub(crate) fn effect<P: Process>(&mut self, effect: &Effect<P>) {
         self.events.push(match effect {
             Effect::Send { to, message: Message::Hint(hint) } if P::is_traced(hint) => Event::Hint {
-                to: if let Target::One(id) = to { Some(*id) } else { None },
+                to: if let Target::One(id) = to { Some(id.get()) } else { None },
                 hint: hint.to_bytes().into(),
             },
             Effect::Reply { reply, .. } => {

@@ -49,7 +49,10 @@ pub(super) fn run(Validate { folder, faulty, json }: &Validate) -> Result<(), Fa
         return Err(Failure::new(Cause::Usage, sentence));
     }
     if *json {
-        let row = |it: &Checked| json!({ "epoch": it.epoch.get(), "files": it.files, "steps": it.steps, "refusals": it.refusals });
+        let row = |Checked { epoch, files, steps, refusals }: &Checked| {
+            let epoch = epoch.get();
+            json!({ "epoch": epoch, "files": files, "steps": steps, "refusals": refusals })
+        };
         output::print_json(&json!({ "epochs": epochs.iter().map(row).collect::<Vec<_>>() }))?;
     } else {
         let text: String = epochs.iter().map(describe).collect();

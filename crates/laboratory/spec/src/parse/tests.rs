@@ -1,4 +1,5 @@
 //! What the parser makes of a text, and what it refuses.
+#![allow(clippy::unwrap_used)]
 
 use super::*;
 use crate::smt;
@@ -46,7 +47,8 @@ fn an_assignment_sees_the_assignments_before_it() {
     let text = "action s(x:t) = { p(x) := a; } after s { q(x,Y) := p(Y); p(X) := ~p(X); } invariant [i] p(X)";
     let specification = read(text).unwrap();
     let expected = [
-        "(define-fun $p!1 (($Argument.0/t $t)) Bool (ite (and true true (= $Argument.0/t $x/t)) $a!0 ($p!0 $Argument.0/t)))",
+        "(define-fun $p!1 (($Argument.0/t $t)) Bool (ite (and true true (= $Argument.0/t $x/t)) $a!0 \
+         ($p!0 $Argument.0/t)))",
         "(define-fun $q!1 (($Argument.0/t $t) ($Y/t $t)) Bool (ite (and true true (= $Argument.0/t $x/t)) ($p!1 $Y/t) \
          ($q!0 $Argument.0/t $Y/t)))",
         "(define-fun $p!2 (($X/t $t)) Bool (ite (and true true ) (not ($p!1 $X/t)) ($p!1 $X/t)))",

@@ -1,4 +1,5 @@
 //! A run gives the verdicts that the definition of the logic gives.
+#![allow(clippy::unwrap_used)]
 
 use super::*;
 use crate::syntax::Formula;
