@@ -23,6 +23,8 @@ pub struct Checked {
     /// For each replica whose next event the specification refuses, a sentence. One of these replicas is at fault, and
     /// the others may only wait for it. Empty if the traces are accepted.
     pub refusals: Vec<String>,
+    /// The replicas whose traces were allowed to their end.
+    pub ended: Vec<ReplicaId>,
 }
 
 /// Why traces cannot be checked.
@@ -30,26 +32,33 @@ pub struct Checked {
 pub enum TraceError {
     /// The file with this name cannot be read.
     File(String, FileError),
-    /// The file with this name is of another cluster than the first file, or describes its epoch otherwise.
-    OtherCluster(String),
-    /// The specification does not cover the protocol of the file with this name.
+    /// The files with these names are of different clusters, or describe their epoch differently.
+    OtherCluster(String, String),
+    /// The files with these names are of the same start of one replica.
+    Duplicate(String, String),
+    /// The specification does not cover the protocol with this name.
     NotCovered(String),
-    /// More replicas are said to be faulty than this epoch tolerates, or one of them is no member.
-    Faulty(Epoch),
-    /// No trace of this correct replica begins with an empty log.
-    Missing(Epoch, ReplicaId),
+    /// A replica that is said to be faulty is no member of this epoch.
+    NoMember(Epoch, ReplicaId),
+    /// More replicas are said to be faulty than this epoch tolerates.
+    TooManyFaulty(Epoch),
+    /// The file with this number of this correct replica is missing.
+    Missing(Epoch, ReplicaId, u64),
+    /// The first file of this correct replica does not begin with an empty log.
+    Late(Epoch, ReplicaId),
 }
 
 impl fmt::Display for TraceError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::File(name, why) => write!(f, "cannot use {name}: {why}"),
-            Self::OtherCluster(name) => write!(f, "{name} is of another cluster than the other traces"),
-            Self::NotCovered(name) => write!(f, "the specification does not cover the protocol of {name}"),
-            Self::Faulty(epoch) => {
-                write!(f, "the faulty replicas are more than epoch {epoch} tolerates, or no members")
-            }
-            Self::Missing(epoch, id) => write!(f, "no trace has the first start of replica {id} in epoch {epoch}"),
+            Self::OtherCluster(one, other) => write!(f, "{one} and {other} are traces of different clusters"),
+            Self::Duplicate(one, other) => write!(f, "{one} and {other} are traces of the same start"),
+            Self::NotCovered(name) => write!(f, "the specification covers PBFT's code, and not {name:?}"),
+            Self::NoMember(epoch, id) => write!(f, "epoch {epoch} has no replica {id}"),
+            Self::TooManyFaulty(epoch) => write!(f, "epoch {epoch} does not tolerate so many faulty replicas"),
+            Self::Missing(epoch, id, number) => write!(f, "the trace e{epoch}-r{id}-{number:06}.events is missing"),
+            Self::Late(epoch, id) => write!(f, "replica {id} had run in epoch {epoch} before its first trace began"),
         }
     }
 }
@@ -59,26 +68,45 @@ impl std::error::Error for TraceError {}
 /// The files of one replica that are still to be read, each with its name.
 type Files = VecDeque<(String, TraceFile)>;
 
-/// Checks each epoch of these files, whose names sort in the order of each replica's starts. The files of faulty
-/// replicas are not looked at.
+/// Checks each epoch of these files, which are given by their names. The events of faulty replicas are not read.
 ///
 /// # Errors
 /// [`TraceError`].
 pub fn check_files(files: &BTreeMap<String, Bytes>, faulty: &BTreeSet<ReplicaId>) -> Result<Vec<Checked>, TraceError> {
-    let mut epochs = BTreeMap::<Epoch, (Setting, BTreeMap<ReplicaId, Files>)>::new();
+    let mut epochs = BTreeMap::<Epoch, (&String, Setting, BTreeMap<ReplicaId, Files>)>::new();
     // A replica that is killed as it starts leaves an empty file.
     for (name, bytes) in files.iter().filter(|(_, bytes)| !bytes.is_empty()) {
         let file = TraceFile::parse(bytes).map_err(|why| TraceError::File(name.clone(), why))?;
-        let (at, setting) = (ReplicaId::new(file.header.replica), setting_of(&file.header, faulty));
-        let setting = setting.ok_or_else(|| TraceError::NotCovered(name.clone()))?;
-        let is_foreign = epochs.values().any(|(other, _)| other.scope.domain.cluster != file.header.cluster);
-        let (known, replicas) = epochs.entry(file.header.epoch).or_insert_with(|| (setting.clone(), BTreeMap::new()));
-        if is_foreign || *known != setting || !setting.scope.membership.contains(at) {
-            return Err(TraceError::OtherCluster(name.clone()));
+        let not_covered = || TraceError::NotCovered(String::from_utf8_lossy(&file.header.protocol).into_owned());
+        let setting = setting_of(&file.header, faulty).ok_or_else(not_covered)?;
+        let differs = |other: &Setting| match other.scope.domain.epoch == file.header.epoch {
+            true => *other != setting,
+            false => other.scope.domain.cluster != file.header.cluster,
+        };
+        if let Some((first, ..)) = epochs.values().find(|(_, other, _)| differs(other)) {
+            return Err(TraceError::OtherCluster((*first).clone(), name.clone()));
         }
-        replicas.entry(at).or_default().push_back((name.clone(), file));
+        let (.., replicas) = epochs.entry(file.header.epoch).or_insert((name, setting, BTreeMap::new()));
+        replicas.entry(ReplicaId::new(file.header.replica)).or_default().push_back((name.clone(), file));
     }
-    epochs.into_values().map(|(setting, replicas)| check_epoch(setting, replicas)).collect()
+    epochs.into_values().map(|(_, setting, replicas)| check_epoch(setting, replicas)).collect()
+}
+
+/// Sorts the files of a correct replica, which have to cover all its starts.
+fn put_in_order(epoch: Epoch, id: ReplicaId, files: &mut Files) -> Result<(), TraceError> {
+    let files = files.make_contiguous();
+    files.sort_by_key(|(_, file)| file.header.number);
+    if let Some([(one, _), (other, _)]) = files.windows(2).find(|pair| pair[0].1.header == pair[1].1.header) {
+        return Err(TraceError::Duplicate(one.clone(), other.clone()));
+    }
+    let gap = (0..).zip(files.iter()).find(|(number, (_, file))| file.header.number != *number).map(|it| it.0);
+    if let Some(number) = gap.or(files.is_empty().then_some(0)) {
+        return Err(TraceError::Missing(epoch, id, number));
+    }
+    match files.iter().find_map(|(_, file)| file.clone().next()) {
+        Some(Ok(Event::Start { log, .. })) if log != Digest::ZERO => Err(TraceError::Late(epoch, id)),
+        _ => Ok(()),
+    }
 }
 
 fn setting_of(header: &Header, faulty: &BTreeSet<ReplicaId>) -> Option<Setting> {
@@ -91,14 +119,13 @@ fn setting_of(header: &Header, faulty: &BTreeSet<ReplicaId>) -> Option<Setting> 
 
 fn check_epoch(setting: Setting, mut replicas: BTreeMap<ReplicaId, Files>) -> Result<Checked, TraceError> {
     let (epoch, members) = (setting.scope.domain.epoch, setting.scope.membership);
-    let are_members = setting.faulty.iter().all(|id| members.contains(*id));
-    let mut checker = Conformance::new(setting).filter(|_| are_members).ok_or(TraceError::Faulty(epoch))?;
+    if let Some(id) = setting.faulty.iter().chain(replicas.keys()).find(|id| !members.contains(**id)) {
+        return Err(TraceError::NoMember(epoch, *id));
+    }
+    let mut checker = Conformance::new(setting).ok_or(TraceError::TooManyFaulty(epoch))?;
     replicas.retain(|id, _| checker.is_correct(*id));
     for id in members.replicas().filter(|id| checker.is_correct(*id)) {
-        let first = replicas.get(&id).and_then(|files| files.iter().find_map(|(_, file)| file.clone().next()));
-        if !matches!(first, Some(Ok(Event::Start { log: Digest::ZERO, .. }) | Err(_))) {
-            return Err(TraceError::Missing(epoch, id));
-        }
+        put_in_order(epoch, id, replicas.entry(id).or_default())?;
     }
     let files = replicas.values().map(VecDeque::len).sum();
     loop {
@@ -109,7 +136,8 @@ fn check_epoch(setting: Setting, mut replicas: BTreeMap<ReplicaId, Files>) -> Re
             has_moved |= checker.items > before;
         }
         if refusals.is_empty() || !has_moved {
-            return Ok(Checked { epoch, files, steps: checker.taken().clone(), refusals });
+            let ended = replicas.iter().filter(|(_, files)| files.is_empty()).map(|(id, _)| *id).collect();
+            return Ok(Checked { epoch, files, steps: checker.taken().clone(), refusals, ended });
         }
     }
 }

@@ -68,8 +68,8 @@ impl Steps {
             if witnesses.is_empty() { String::new() } else { format!(" for {}", values(witnesses).join(", ")) };
         let (arguments, rule) = (values(arguments).join(", "), guard.description());
         format!(
-            "the step {action}({arguments}) breaks the guard {action}.{}{witnesses}, which says: {rule}",
-            guard.label
+            "the step {action}({arguments}) breaks the guard {action}.{}{witnesses}. That guard ({}) requires: {rule}",
+            guard.label, guard.place
         )
     }
 

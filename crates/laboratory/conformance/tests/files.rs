@@ -58,8 +58,18 @@ fn files(traces: &[Vec<Event>]) -> BTreeMap<String, Bytes> {
     let file = |(replica, events): (u16, &Vec<Event>)| {
         let (Domain { cluster, epoch }, protocol) = (DOMAIN, "pbft".into());
         let (start, window, checkpoint_interval) = (Seq::new(0), 4, 2);
-        let header =
-            Header { replica, cluster, epoch, start, protocol, replicas: 4, tolerated: 1, window, checkpoint_interval };
+        let header = Header {
+            replica,
+            number: 0,
+            cluster,
+            epoch,
+            start,
+            protocol,
+            replicas: 4,
+            tolerated: 1,
+            window,
+            checkpoint_interval,
+        };
         let mut bytes = header.render();
         events.iter().for_each(|event| frame(event, &mut bytes));
         (format!("r{replica}"), bytes.into())
@@ -102,26 +112,26 @@ fn each_falsified_trace_is_refused_by_its_guard() {
 #[test]
 fn traces_that_are_missing_or_of_too_many_faulty_replicas_are_not_checked() {
     let mut files = files(&traces());
-    assert_eq!(check(&files, &[1, 2]), Err(TraceError::Faulty(Epoch::new(0))));
-    assert_eq!(check(&files, &[4]), Err(TraceError::Faulty(Epoch::new(0))));
+    let epoch = Epoch::new(0);
+    assert_eq!(check(&files, &[1, 2]), Err(TraceError::TooManyFaulty(epoch)));
+    assert_eq!(check(&files, &[4]), Err(TraceError::NoMember(epoch, ReplicaId::new(4))));
     files.remove("r3");
-    assert_eq!(check(&files, &[]), Err(TraceError::Missing(Epoch::new(0), ReplicaId::new(3))));
+    assert_eq!(check(&files, &[]), Err(TraceError::Missing(epoch, ReplicaId::new(3), 0)));
+    files.insert("copy".to_owned(), files["r1"].clone());
+    assert_eq!(check(&files, &[]), Err(TraceError::Duplicate("copy".to_owned(), "r1".to_owned())));
     files.insert("other".to_owned(), "synod trace 2\n".into());
     assert_eq!(check(&files, &[]), Err(TraceError::File("other".to_owned(), FileError::OtherFormat)));
 }
 
 #[test]
-fn no_damage_to_a_file_causes_a_panic() {
-    let whole = files(&traces());
-    let bytes = whole["r0"].to_vec();
-    let mut refused = 0;
+fn every_changed_byte_is_noticed_and_a_file_may_end_anywhere() {
+    let mut files = files(&traces());
+    let bytes = files["r3"].to_vec();
     for position in 0..bytes.len() {
-        let changed = |byte: u8| [&bytes[..position], &[byte], &bytes[position + 1..]].concat();
-        for damaged in [bytes[..position].to_vec(), changed(0), changed(0xff), changed(bytes[position] ^ 1)] {
-            let mut files = whole.clone();
-            files.insert("r0".to_owned(), damaged.into());
-            refused += usize::from(!check(&files, &[]).is_ok_and(|checked| checked.refusals.is_empty()));
-        }
+        let changed = [&bytes[..position], &[bytes[position] ^ 0x81], &bytes[position + 1..]].concat();
+        files.insert("r3".to_owned(), changed.into());
+        assert!(matches!(check(&files, &[]), Err(TraceError::File(..))), "{position}");
+        files.insert("r3".to_owned(), bytes[..position].to_vec().into());
+        assert!(check(&files, &[]).map_or(position < bytes.len() / 2, |it| it.refusals.is_empty()), "{position}");
     }
-    assert!(refused > bytes.len());
 }

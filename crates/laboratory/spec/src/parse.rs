@@ -171,7 +171,7 @@ impl Parser {
     /// A label and a formula, which holds for all values of its free variables.
     fn statement(&self, tokens: &mut Tokens, comment: Vec<String>, of: &[Term]) -> Result<Statement, SyntaxError> {
         let ((), label, ()) = (tokens.expect("[")?, tokens.word()?, tokens.expect("]")?);
-        let formula = self.reader(tokens, of).formula()?;
+        let (place, formula) = (tokens.place(), self.reader(tokens, of).formula()?);
         self.keep_proof_apart(tokens, &formula)?;
         let lists = comment.iter().filter_map(|line| line.strip_prefix("Follows from:"));
         let follows_from: Vec<String> = lists.flat_map(str::split_whitespace).map(str::to_owned).collect();
@@ -182,6 +182,7 @@ impl Parser {
         }
         Ok(Statement {
             label,
+            place,
             comment,
             formula: for_all(formula.free_variables(), formula),
             part: self.part,
@@ -220,7 +221,9 @@ impl Parser {
         while !tokens.skip("}") {
             let relation = tokens.word()?;
             let Some(sorts) = self.specification.sorts_of(&relation) else {
-                return Err(tokens.error(format!("{relation} is no relation that can be assigned")));
+                return Err(
+                    tokens.error(format!("{relation} is no relation that can be assigned, and guards come first"))
+                );
             };
             let mut reader = self.reader(tokens, parameters);
             let (arguments, (), value) = (reader.arguments(sorts)?, reader.tokens.expect(":=")?, reader.formula()?);

@@ -45,7 +45,7 @@ impl Obligation<'_> {
         };
         let axioms = specification.axioms.iter().filter(|axiom| axiom.part <= invariant.part);
         let assumed = axioms.chain(specification.invariants.iter().filter(is_assumed));
-        before(specification, action, assumed) + &breaks(action, invariant)
+        before(specification, action, assumed) + &breaks(action, &invariant.formula)
     }
 }
 
@@ -75,13 +75,13 @@ fn before<'a>(
 }
 
 /// Asserts that the action breaks the invariant. The outer variables of the invariant become constants.
-pub fn breaks(action: &Action, invariant: &Statement) -> String {
+pub fn breaks(action: &Action, invariant: &Formula) -> String {
     let (mut lines, mut versions) = (Vec::new(), Versions::new());
     for assignment in &action.assignments {
         lines.push(next_version(assignment, &versions));
         *versions.entry(&assignment.relation).or_default() += 1;
     }
-    let (variables, broken) = invariant.formula.counterexample();
+    let (variables, broken) = invariant.counterexample();
     lines.extend(variables.iter().map(constant));
     lines.push(format!("(assert {})", formula(&broken, &versions)));
     lines.join("\n") + "\n"
@@ -123,7 +123,7 @@ fn formula(whole: &Formula, versions: &Versions<'_>) -> String {
 }
 
 /// The name of a term for the solver.
-pub fn term(Term { name, sort }: &Term) -> String {
+fn term(Term { name, sort }: &Term) -> String {
     format!("${name}/{sort}")
 }
 
@@ -133,7 +133,7 @@ pub fn before_step(whole: &Formula) -> String {
 }
 
 /// Declares a term as a constant.
-pub fn constant(name: &Term) -> String {
+fn constant(name: &Term) -> String {
     format!("(declare-const {} ${})", term(name), name.sort)
 }
 

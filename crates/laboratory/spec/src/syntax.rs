@@ -38,6 +38,8 @@ pub struct Statement {
     pub label: String,
     /// The lines of the comment directly above it.
     pub comment: Vec<String>,
+    /// Its file and its line.
+    pub place: String,
     /// What it says.
     pub formula: Formula,
     /// How many `include` lines came before it. Its proof assumes only statements with the same or a lower number.
@@ -115,7 +117,7 @@ impl Formula {
     }
 
     /// Calls `change` on every term, including the variables that quantifiers bind.
-    pub(crate) fn change_terms(&mut self, change: &mut dyn FnMut(&mut Term)) {
+    pub fn change_terms(&mut self, change: &mut dyn FnMut(&mut Term)) {
         match self {
             Self::Holds(_, terms) => terms.iter_mut().for_each(change),
             Self::Equal(left, right) | Self::Less(left, right) => [left, right].into_iter().for_each(change),

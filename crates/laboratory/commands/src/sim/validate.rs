@@ -32,8 +32,8 @@ pub(super) struct Validate {
     /// The folder with the traces
     #[arg(value_name = "DIR")]
     folder: PathBuf,
-    /// The replicas whose traces are not checked, because they lie or run twice
-    #[arg(long, value_name = "N", value_delimiter = ',')]
+    /// The replicas whose traces are not checked, because they lie or run twice, such as 2,5
+    #[arg(long, value_name = "REPLICAS", value_delimiter = ',')]
     faulty: Vec<u16>,
     /// Print the result as JSON, with the number of steps of each action
     #[arg(long)]
@@ -49,7 +49,7 @@ pub(super) fn run(Validate { folder, faulty, json }: &Validate) -> Result<(), Fa
         return Err(Failure::new(Cause::Usage, sentence));
     }
     if *json {
-        let row = |Checked { epoch, files, steps, refusals }: &Checked| {
+        let row = |Checked { epoch, files, steps, refusals, .. }: &Checked| {
             let epoch = epoch.get();
             json!({ "epoch": epoch, "files": files, "steps": steps, "refusals": refusals })
         };
@@ -61,16 +61,19 @@ pub(super) fn run(Validate { folder, faulty, json }: &Validate) -> Result<(), Fa
     if epochs.iter().all(|epoch| epoch.refusals.is_empty()) { Ok(()) } else { Err(Failure::told(Cause::Failed)) }
 }
 
-fn describe(Checked { epoch, files, steps, refusals }: &Checked) -> String {
+fn describe(Checked { epoch, files, steps, refusals, ended }: &Checked) -> String {
     let steps: u64 = steps.values().sum();
     if refusals.is_empty() {
-        return format!("epoch {epoch}: the specification allows all {steps} steps in {files} traces\n");
+        return format!(
+            "epoch {epoch}: the specification allows all {steps} steps in {files} traces of correct replicas\n"
+        );
     }
     let head = format!(
-        "epoch {epoch}: REFUSED after {steps} steps. These replicas cannot go on. One of them is at fault, \
-        or a trace ends too early, and the others may only wait for it.\n"
+        "epoch {epoch}: REFUSED after {steps} steps. The next step of each replica below is not allowed. One of them has \
+         broken a rule, or a trace ends too early. The other steps may only wait for that replica.\n"
     );
-    refusals.iter().fold(head, |text, refusal| text + "\n" + refusal + "\n")
+    let ended = ended.iter().map(|id| format!("The traces of replica {id} end before this point."));
+    refusals.iter().cloned().chain(ended).fold(head, |text, paragraph| text + "\n" + &paragraph + "\n")
 }
 
 /// The traces in a folder, by their names.

@@ -53,13 +53,14 @@ impl Reader<'_> {
     /// The arguments of a relation with these sorts.
     pub(super) fn arguments(&mut self, sorts: &[String]) -> Result<Vec<Term>, SyntaxError> {
         let mut terms = Vec::new();
+        let count = |tokens: &Tokens| tokens.error(format!("this relation takes {} arguments", sorts.len()));
         for sort in sorts {
-            self.tokens.expect(if terms.is_empty() { "(" } else { "," })?;
+            self.tokens.expect(if terms.is_empty() { "(" } else { "," }).map_err(|_| count(self.tokens))?;
             let name = self.name()?;
             terms.push(self.term(name, sort.clone())?);
         }
         if !terms.is_empty() {
-            self.tokens.expect(")")?;
+            self.tokens.expect(")").map_err(|_| count(self.tokens))?;
         }
         Ok(terms)
     }
@@ -141,7 +142,7 @@ impl Reader<'_> {
     fn comparison(&mut self) -> Result<Formula, SyntaxError> {
         let left = self.name()?;
         let Some(symbol) = ["=", "~=", "<", "<="].into_iter().find(|symbol| self.tokens.skip(symbol)) else {
-            return Err(self.tokens.error(format!("{left} is no relation, and is not compared with anything")));
+            return Err(self.tokens.error(format!("{left} is no relation that has been declared")));
         };
         let right = self.name()?;
         let Some(sort) = self.sorts.get(&left).or(self.sorts.get(&right)).cloned() else {

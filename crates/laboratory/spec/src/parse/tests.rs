@@ -56,7 +56,7 @@ fn an_assignment_sees_the_assignments_before_it() {
         "(assert (not ($p!2 $X/t)))",
     ];
     assert_eq!(
-        smt::breaks(&specification.actions[0], &specification.invariants[0]).lines().collect::<Vec<_>>(),
+        smt::breaks(&specification.actions[0], &specification.invariants[0].formula).lines().collect::<Vec<_>>(),
         expected
     );
 }
@@ -73,7 +73,8 @@ fn each_mistake_is_refused_with_its_cause() {
         ("invariant [i] nothing(X)", "nothing is no relation"),
         ("invariant [i] a invariant [i] b", "there is a statement i already"),
         ("invariant [i] a ≠ b", "has no meaning here"),
-        ("invariant [i] q(X", "found the end of the file"),
+        ("invariant [i] q(X)", "takes 2 arguments"),
+        ("invariant [i] (a", "found the end of the file"),
         ("# Follows from: i\ninvariant [i] a", "i is no earlier invariant"),
         ("axiom [x] a action s = { a := false; }", "mentions a, which is assigned"),
         ("action s(x:t) = { q(X,X) := a; }", "each variable once"),

@@ -55,6 +55,11 @@ impl Tokens {
         SyntaxError { file: self.file.clone(), line: self.line, sentence }
     }
 
+    /// The file and the line of the token that was taken last.
+    pub(super) fn place(&self) -> String {
+        format!("{}.ivy:{}", self.file, self.line)
+    }
+
     /// The next token, which is empty at the end.
     pub(super) fn peek(&self) -> &str {
         self.rest.front().map_or("", |token| &token.text)

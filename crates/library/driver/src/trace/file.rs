@@ -1,13 +1,14 @@
 //! The file with the trace of one start of one replica: a line that names the format, a header, and the events.
 //!
-//! The header and each event have their length before them, so an event that `kill -9` has cut off is recognized.
+//! Before the header and each event stand its length, the complement of its length, and the first bytes of its digest.
+//! So an event that `kill -9` has cut off can be told from damage.
 
 use super::Event;
 use alloc::vec::Vec;
 use bytes::Bytes;
 use core::fmt;
 use synod_kernel::descriptor::Cluster;
-use synod_kernel::{Digest, Encode, Epoch, Malformed, ReplicaId, Seq, plain, wire};
+use synod_kernel::{Decode, Digest, Encode, Epoch, Malformed, ReplicaId, Seq, plain, wire};
 
 const KIND: &[u8] = b"synod trace ";
 const FORMAT: &[u8] = b"1\n";
@@ -17,6 +18,8 @@ const FORMAT: &[u8] = b"1\n";
 pub struct Header {
     /// The number of the replica in its epoch.
     pub replica: u16,
+    /// How many files this replica has begun before in this epoch.
+    pub number: u64,
     /// The id of the cluster.
     pub cluster: Digest,
     /// The epoch.
@@ -37,6 +40,7 @@ pub struct Header {
 
 wire!(struct Header {
     replica,
+    number,
     cluster,
     epoch,
     start,
@@ -69,22 +73,37 @@ pub struct TraceFile {
 /// Appends a header or an event to the bytes of a file.
 pub fn frame(item: &impl Encode, file: &mut Vec<u8>) {
     let bytes = item.to_bytes();
-    file.extend((bytes.len() as u64).to_le_bytes());
+    let length = bytes.len() as u64;
+    file.extend([length, !length, checksum(&bytes)].into_iter().flat_map(u64::to_le_bytes));
     file.extend(bytes);
 }
 
-fn next_frame(rest: &mut Bytes) -> Option<Bytes> {
-    let (length, after) = rest.split_first_chunk()?;
-    let length = usize::try_from(u64::from_le_bytes(*length)).ok().filter(|length| *length <= after.len())?;
-    Some(rest.split_to(size_of::<u64>() + length).split_off(size_of::<u64>()))
+fn checksum(bytes: &[u8]) -> u64 {
+    Digest::of("synod trace v1", bytes).as_bytes().first_chunk().copied().map_or(0, u64::from_le_bytes)
+}
+
+/// None at the end of the file, and where it is cut off.
+fn next_frame<T: Decode>(rest: &mut Bytes) -> Option<Result<T, FileError>> {
+    const PREFIX: usize = 3 * size_of::<u64>();
+    let damage = FileError::Malformed(Malformed::Inconsistent("bytes that do not match their checksum"));
+    let words = rest.get(..PREFIX)?.as_chunks().0;
+    let [length, complement, sum] = [0, 1, 2].map(|index| u64::from_le_bytes(words[index]));
+    if length != !complement {
+        rest.clear();
+        return Some(Err(damage));
+    }
+    let length = usize::try_from(length).ok().filter(|length| *length <= rest.len() - PREFIX)?;
+    let bytes = rest.split_to(PREFIX + length).split_off(PREFIX);
+    Some(if checksum(&bytes) == sum { plain::decode(bytes).map_err(FileError::Malformed) } else { Err(damage) })
 }
 
 impl Header {
-    /// The header of this member of a cluster.
-    pub fn of(cluster: &Cluster, replica: ReplicaId) -> Self {
+    /// The header of the file with this number of this member of a cluster.
+    pub fn of(cluster: &Cluster, replica: ReplicaId, number: u64) -> Self {
         let (scope, descriptor) = (cluster.scope(), cluster.contents());
         Self {
             replica: replica.get(),
+            number,
             cluster: scope.domain.cluster,
             epoch: scope.domain.epoch,
             start: cluster.start(),
@@ -112,7 +131,7 @@ impl TraceFile {
     pub fn parse(file: &Bytes) -> Result<Self, FileError> {
         let rest = file.strip_prefix(KIND).ok_or(FileError::OtherKind)?;
         let mut rest = file.slice_ref(rest.strip_prefix(FORMAT).ok_or(FileError::OtherFormat)?);
-        let header = plain::decode(next_frame(&mut rest).unwrap_or_default()).map_err(FileError::Malformed)?;
+        let header = next_frame(&mut rest).unwrap_or(Err(FileError::OtherKind))?;
         Ok(Self { header, rest })
     }
 }
@@ -121,7 +140,7 @@ impl Iterator for TraceFile {
     type Item = Result<Event, FileError>;
 
     fn next(&mut self) -> Option<Self::Item> {
-        next_frame(&mut self.rest).map(|frame| plain::decode(frame).map_err(FileError::Malformed))
+        next_frame(&mut self.rest)
     }
 }
 

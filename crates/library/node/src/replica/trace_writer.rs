@@ -22,9 +22,11 @@ impl TraceWriter {
         let Some(traces) = std::env::var_os(VARIABLE).filter(|traces| !traces.is_empty()) else {
             return Ok(Self(None));
         };
-        let file = create(Path::new(&traces), &Header::of(folder.cluster(), folder.id()));
-        let failed = |source| RunError::System { action: "begin a trace in the folder that SYNOD_TRACE names", source };
-        Ok(Self(Some(file.map_err(failed)?)))
+        let file = create(Path::new(&traces), folder).map_err(|error| {
+            let source = io::Error::other(format!("{} is no folder that can be written: {error}", traces.display()));
+            RunError::System { action: "begin the trace that SYNOD_TRACE asks for", source }
+        });
+        Ok(Self(Some(file?)))
     }
 
     pub(super) fn is_open(&self) -> bool {
@@ -43,19 +45,13 @@ impl TraceWriter {
     }
 }
 
-/// The names of one replica's files count its starts. A trace has all requests in it, so only its owner may read it.
-fn create(traces: &Path, header: &Header) -> io::Result<File> {
+/// The files of one replica are numbered without gaps, so a file that a crash has left empty is used again. A trace has
+/// all requests in it, so only its owner may read it.
+fn create(traces: &Path, folder: &ReplicaFolder) -> io::Result<File> {
     DirBuilder::new().recursive(true).mode(0o700).create(traces)?;
-    let mut start = 0_u64;
-    loop {
-        let path = traces.join(format!("e{}-r{}-{start:06}.events", header.epoch, header.replica));
-        match OpenOptions::new().write(true).create_new(true).mode(0o600).open(&path) {
-            Err(error) if error.kind() == io::ErrorKind::AlreadyExists => start += 1,
-            opened => {
-                let mut file = opened?;
-                tracing::warn!("writing a trace with all requests to {}, without a limit", path.display());
-                return file.write_all(&header.render()).map(|()| file);
-            }
-        }
-    }
+    let path = |number: u64| traces.join(format!("e{}-r{}-{number:06}.events", folder.cluster().epoch(), folder.id()));
+    let number = (0..).find(|number| !path(*number).metadata().is_ok_and(|file| file.len() > 0)).unwrap_or_default();
+    let mut file = OpenOptions::new().append(true).create(true).mode(0o600).open(path(number))?;
+    tracing::warn!("writing a trace with all requests to {}, without a limit", path(number).display());
+    file.write_all(&Header::of(folder.cluster(), folder.id(), number).render()).map(|()| file)
 }

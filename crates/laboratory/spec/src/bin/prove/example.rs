@@ -1,13 +1,15 @@
 //! Finds a small state in which a step breaks an invariant, and writes it down for people.
+//!
+//! Quantifiers are written out for the few elements of each sort, because solvers are slow to find a state otherwise.
 
 use crate::solver::{Answer, Solver};
 use std::collections::BTreeMap;
 use synod_spec::Specification;
 use synod_spec::smt::{self, Obligation};
-use synod_spec::syntax::{Formula, Term, ZERO};
+use synod_spec::syntax::{Action, Formula, Statement, Term, ZERO};
 
 /// The most elements of a sort that are tried.
-const SIZE_MAX: usize = 4;
+pub(crate) const SIZE_MAX: usize = 3;
 /// How long one search may take, in seconds.
 const SECONDS: u32 = 16;
 /// Columns of the text, at most.
@@ -16,11 +18,33 @@ const WIDTH: usize = 80;
 /// How many elements each sort has, at most.
 pub(crate) type Sizes<'a> = BTreeMap<&'a str, usize>;
 
-/// A search for a small state that satisfies some assertions.
+/// A search for a small state with all axioms and invariants in which an action can happen.
 pub(crate) struct Search<'a> {
     pub(crate) specification: &'a Specification,
     pub(crate) solver: Solver,
-    pub(crate) assertions: String,
+    pub(crate) action: &'a Action,
+    /// The invariant that the action has to break there.
+    pub(crate) broken: Option<&'a Statement>,
+}
+
+/// The formula without quantifiers, for sorts of these sizes.
+fn written_out(formula: &Formula, sizes: &Sizes<'_>) -> Formula {
+    let all = |operands: &[Formula]| operands.iter().map(|operand| written_out(operand, sizes)).collect();
+    match formula {
+        Formula::Holds(..) | Formula::Equal(..) | Formula::Less(..) => formula.clone(),
+        Formula::Not(inner) => written_out(inner, sizes).negated(),
+        Formula::And(operands) => Formula::And(all(operands)),
+        Formula::Or(operands) => Formula::Or(all(operands)),
+        Formula::Exists(variable, inner) => {
+            let inner = written_out(inner, sizes);
+            let with = |index| {
+                let (mut instance, value) = (inner.clone(), element(&variable.sort, index));
+                instance.change_terms(&mut |term| *term = if term == variable { value.clone() } else { term.clone() });
+                instance
+            };
+            Formula::Or((0..sizes[variable.sort.as_str()]).map(with).collect())
+        }
+    }
 }
 
 fn element(sort: &str, index: usize) -> Term {
@@ -28,13 +52,18 @@ fn element(sort: &str, index: usize) -> Term {
 }
 
 impl<'a> Search<'a> {
-    /// The sizes of a state, if a small one is found.
-    pub(crate) fn find(&self) -> Option<Sizes<'a>> {
-        let uniform = |size| self.specification.sorts.iter().map(|sort| (sort.as_str(), size)).collect();
-        (2..=SIZE_MAX).map(uniform).find(|sizes| self.values(sizes, &[]).is_some())
+    /// The sizes of a state in which every sort has so many elements, if one is found.
+    pub(crate) fn find_of_size(&self, size: usize) -> Option<Sizes<'a>> {
+        let sizes = self.specification.sorts.iter().map(|sort| (sort.as_str(), size)).collect();
+        self.values(&sizes, &[]).map(|_| sizes)
     }
 
-    /// Describes a state that is as small as it can be made, for assertions about this obligation.
+    /// The sizes of a state, if a small one is found.
+    pub(crate) fn find(&self) -> Option<Sizes<'a>> {
+        (1..=SIZE_MAX).find_map(|size| self.find_of_size(size))
+    }
+
+    /// Describes a state that is as small as it can be made, with the relations that this obligation mentions.
     pub(crate) fn describe(&self, mut sizes: Sizes<'a>, obligation: Obligation<'_>) -> Option<String> {
         for sort in &self.specification.sorts {
             let mut smaller = sizes.clone();
@@ -80,8 +109,13 @@ impl<'a> Search<'a> {
             };
             terms.iter().filter_map(value).collect::<Vec<_>>()
         };
-        let mut text = "  Before the step these facts hold. Relations of the guards and of the\n".to_owned();
-        text += "  invariant are false wherever they are not listed.\n";
+        let mut text = "  Take a state with these facts. It has all invariants, but need not be
+"
+        .to_owned();
+        text += "  reachable. The relations that the guards and the broken invariant mention are
+";
+        text += "  false elsewhere, and other relations are not shown.
+";
         for (relation, _) in &self.specification.relations {
             let tuple = |fact: &&Formula| match fact {
                 Formula::Holds(name, terms) if name == relation => {
@@ -92,7 +126,12 @@ impl<'a> Search<'a> {
             text += &fill(facts.iter().filter_map(tuple).collect());
         }
         text += &format!("  Then {} happens, with\n{}", action.name, fill(values(&action.parameters)));
-        text += &format!("  Afterwards {} is false, for\n{}", invariant.label, fill(values(variables)));
+        text += &format!(
+            "  Afterwards {} ({}) is false, for\n{}",
+            invariant.label,
+            invariant.place,
+            fill(values(variables))
+        );
         text
     }
 
@@ -110,23 +149,44 @@ impl<'a> Search<'a> {
         is_compared
     }
 
+    /// The assertions about a state with exactly these sizes. The elements are parameters of the action.
+    fn assertions(&self, sizes: &Sizes<'_>) -> String {
+        let (mut specification, mut action) = (self.specification.clone(), self.action.clone());
+        let statements = specification.axioms.iter_mut().chain(&mut specification.invariants).chain(&mut action.guards);
+        statements.for_each(|statement| statement.formula = written_out(&statement.formula, sizes));
+        if self.action.name == "init" {
+            specification.invariants.clear();
+        }
+        let (variables, broken) =
+            self.broken.map_or((Vec::new(), Formula::And(Vec::new())), |it| it.formula.counterexample());
+        action.parameters.extend(variables);
+        let is_element = |term: &Term| {
+            Formula::Or(
+                (0..sizes[term.sort.as_str()])
+                    .map(|it| Formula::Equal(term.clone(), element(&term.sort, it)))
+                    .collect(),
+            )
+        };
+        let mut shape: Vec<Formula> = action.parameters.iter().map(is_element).collect();
+        for (sort, &size) in sizes {
+            action.parameters.extend((1..size).map(|index| element(sort, index)));
+            for (earlier, later) in (0..size).flat_map(|later| (0..later).map(move |earlier| (earlier, later))) {
+                let (earlier, later) = (element(sort, earlier), element(sort, later));
+                shape.push(match self.is_ordered(sort) {
+                    true => Formula::Less(earlier, later),
+                    false => Formula::Equal(earlier, later).negated(),
+                });
+            }
+        }
+        let shape = format!("(assert {})\n", smt::before_step(&Formula::And(shape)));
+        smt::can_happen(&specification, &action)
+            + &shape
+            + &smt::breaks(&action, &written_out(&broken, sizes).negated())
+    }
+
     /// The values of some formulas in a state with exactly these sizes. None if no such state is found.
     fn values(&self, sizes: &Sizes<'_>, asked: &[Formula]) -> Option<Vec<bool>> {
-        let mut script = self.assertions.clone();
-        for (sort, &size) in sizes {
-            let elements: Vec<Term> = (0..size).map(|index| element(sort, index)).collect();
-            script.extend(elements[1..].iter().map(smt::constant));
-            let any = Term { name: "Any".to_owned(), sort: (*sort).to_owned() };
-            let is_listed = Formula::Or(elements.iter().map(|it| Formula::Equal(any.clone(), it.clone())).collect());
-            let mut shape = vec![Formula::Exists(any, Box::new(is_listed.negated())).negated()];
-            for (index, later) in elements.iter().enumerate() {
-                shape.extend(elements[..index].iter().map(|earlier| match self.is_ordered(sort) {
-                    true => Formula::Less(earlier.clone(), later.clone()),
-                    false => Formula::Equal(earlier.clone(), later.clone()).negated(),
-                }));
-            }
-            script += &format!("(assert {})\n", smt::before_step(&Formula::And(shape)));
-        }
+        let mut script = self.assertions(sizes);
         script += "(check-sat)\n";
         script.extend(asked.iter().map(|formula| format!("(get-value ({}))\n", smt::before_step(formula))));
         let Answer::Satisfiable(printed) = self.solver.ask(&script, SECONDS) else { return None };

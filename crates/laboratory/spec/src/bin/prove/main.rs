@@ -31,7 +31,7 @@ struct Arguments {
     #[arg(long, value_enum, default_value_t = Solver::Z3)]
     solver: Solver,
     /// The longest that the solver may work on one obligation in one go.
-    #[arg(long, value_name = "N", default_value_t = 64, value_parser = clap::value_parser!(u32).range(1..=86_400))]
+    #[arg(long, value_name = "N", default_value_t = 256, value_parser = clap::value_parser!(u32).range(1..=86_400))]
     seconds: u32,
     /// Only write each obligation to a file in this folder, for other solvers.
     #[arg(long, value_name = "DIR", conflicts_with_all = ["guards", "without"])]
@@ -54,13 +54,20 @@ fn main() -> ExitCode {
 impl Arguments {
     fn run(&self) -> Result<(), String> {
         let file = |name: &str| fs::read_to_string(self.folder.join(format!("{name}.ivy"))).ok();
+        file("synod").ok_or_else(|| format!("cannot read synod.ivy in the folder {}", self.folder.display()))?;
         let specification = Specification::read("synod", &file).map_err(|error| error.to_string())?;
         fragment::check(&specification)?;
         if let Some(folder) = &self.write {
             return write(&specification, folder)
                 .map_err(|error| format!("cannot write {}: {error}", folder.display()));
         }
-        let missing = |error| format!("nothing is proved, because {} does not run: {error}", self.solver.program());
+        let program = self.solver.program();
+        let missing = |error| {
+            format!(
+                "nothing is proved, because {program} is not in the PATH or does not run:
+  {error}"
+            )
+        };
         println!("{}", self.solver.version().map_err(missing)?);
         if let Some(guard) = &self.without {
             return self.show_without(&specification, guard);
@@ -92,9 +99,9 @@ impl Arguments {
                 Answer::Satisfiable(_) => println!("FAILED: {action} does not keep {invariant}"),
             }
             failed += 1;
-            if failed <= EXAMPLES_MAX {
-                let search =
-                    Search { specification, solver: self.solver, assertions: obligation.assertions(specification) };
+            if failed <= EXAMPLES_MAX && self.solver == Solver::Z3 {
+                let Obligation { action, invariant } = obligation;
+                let search = Search { specification, solver: self.solver, action, broken: Some(invariant) };
                 print!("{}", search.find().and_then(|sizes| search.describe(sizes, obligation)).unwrap_or_default());
             }
         }
@@ -122,8 +129,10 @@ impl Arguments {
     /// Contradictory axioms or guards would prove everything.
     fn allow_actions(&self, specification: &Specification) -> Result<(), String> {
         let impossible = in_parallel(&specification.actions, |action| {
-            let assertions = smt::can_happen(specification, action);
-            Search { specification, solver: self.solver, assertions }.find().is_none().then(|| action.name.clone())
+            Search { specification, solver: self.solver, action, broken: None }
+                .find()
+                .is_none()
+                .then(|| action.name.clone())
         });
         if let Some(name) = impossible.into_iter().flatten().next() {
             return Err(format!("no state is found in which {name} can happen"));
@@ -149,7 +158,9 @@ impl Arguments {
 
     fn show_without(&self, specification: &Specification, guard: &str) -> Result<(), String> {
         let Some((_, action, index)) = guards(specification).into_iter().find(|(name, ..)| name == guard) else {
-            return Err(format!("there is no guard {guard}; write it like commit.holds"));
+            return Err(format!(
+                "there is no guard {guard}; name an action and one of its labels,\n  as in commit.holds"
+            ));
         };
         println!("Without {guard}: {}", action.guards[index].description());
         let text = self.first_broken(specification, &without(action, index), |search, sizes, obligation| {
@@ -164,15 +175,16 @@ impl Arguments {
     fn first_broken<'a, T>(
         &self,
         specification: &'a Specification,
-        weakened: &Action,
+        weakened: &'a Action,
         found: impl Fn(&Search<'a>, example::Sizes<'a>, Obligation<'_>) -> T,
     ) -> Option<T> {
         let obligations = smt::obligations(specification).into_iter().filter(|it| it.action.name == weakened.name);
-        let obligations = obligations.map(|obligation| Obligation { action: weakened, ..obligation });
-        obligations.filter(|it| self.ask(&it.assertions(specification)) != Answer::Unsatisfiable).find_map(|it| {
-            let assertions = smt::can_happen(specification, weakened) + &smt::breaks(weakened, it.invariant);
-            let search = Search { specification, solver: self.solver, assertions };
-            search.find().map(|sizes| found(&search, sizes, it))
+        let is_in_doubt = |it: &Obligation<'_>| !self.solver.refutes_at_once(&it.assertions(specification));
+        let in_doubt: Vec<_> =
+            obligations.map(|it| Obligation { action: weakened, ..it }).filter(is_in_doubt).collect();
+        (2..=example::SIZE_MAX).flat_map(|size| in_doubt.iter().map(move |it| (size, *it))).find_map(|(size, it)| {
+            let search = Search { specification, solver: self.solver, action: weakened, broken: Some(it.invariant) };
+            search.find_of_size(size).map(|sizes| found(&search, sizes, it))
         })
     }
 }

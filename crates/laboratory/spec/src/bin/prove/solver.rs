@@ -67,6 +67,12 @@ impl Solver {
         Answer::Unknown(printed)
     }
 
+    /// Whether the first strategy finds the assertions unsatisfiable within a second.
+    pub(crate) fn refutes_at_once(self, assertions: &str) -> bool {
+        let printed = self.run(&format!("{assertions}(check-sat)\n"), self.strategies()[0], 1);
+        printed.is_ok_and(|printed| printed.starts_with("unsat"))
+    }
+
     fn run(self, script: &str, strategy: &str, seconds: u32) -> io::Result<String> {
         let arguments = match self {
             Self::Z3 => format!("-smt2 -in -T:{seconds} {strategy}"),
