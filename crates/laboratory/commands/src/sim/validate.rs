@@ -69,8 +69,8 @@ fn describe(Checked { epoch, files, steps, refusals, ended }: &Checked) -> Strin
         );
     }
     let head = format!(
-        "epoch {epoch}: REFUSED after {steps} steps. The next step of each replica below is not allowed. One of them has \
-         broken a rule, or a trace ends too early. The other steps may only wait for that replica.\n"
+        "epoch {epoch}: REFUSED after {steps} steps. The next step of each replica below is not allowed. One of them \
+         has broken a rule, or a trace ends too early. The other steps may only wait for that replica.\n"
     );
     let ended = ended.iter().map(|id| format!("The traces of replica {id} end before this point."));
     refusals.iter().cloned().chain(ended).fold(head, |text, paragraph| text + "\n" + &paragraph + "\n")
