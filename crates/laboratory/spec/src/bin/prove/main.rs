@@ -5,7 +5,7 @@ mod solver;
 
 use clap::Parser;
 use example::Search;
-use solver::{Answer, Solver, in_parallel};
+use solver::{Answer, Solver, in_parallel, narrowed};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::Instant;
@@ -81,6 +81,8 @@ impl Arguments {
     }
 
     fn ask(&self, assertions: &str) -> Answer {
+        let assertions =
+            if self.solver == Solver::Z3 { assertions.to_owned() } else { narrowed(assertions, self.seconds) };
         self.solver.ask(&format!("{assertions}(check-sat)\n"), self.seconds)
     }
 
@@ -94,7 +96,7 @@ impl Arguments {
         for (&obligation, (answer, _)) in obligations.iter().zip(&answers) {
             let (action, invariant) = (&obligation.action.name, &obligation.invariant.label);
             match answer {
-                Answer::Unsatisfiable => continue,
+                Answer::Unsatisfiable(_) => continue,
                 Answer::Unknown(why) => println!("UNKNOWN whether {action} keeps {invariant}\n  {}", why.trim_end()),
                 Answer::Satisfiable(_) => println!("FAILED: {action} does not keep {invariant}"),
             }
@@ -120,7 +122,7 @@ impl Arguments {
     fn prove_quorums(&self) -> Result<(), String> {
         let script = fs::read_to_string(self.folder.join("quorums.smt2"));
         match self.solver.ask(&script.map_err(|error| format!("cannot read quorums.smt2: {error}"))?, self.seconds) {
-            Answer::Unsatisfiable => println!("proved: the axioms about quorums hold for every n >= 3f+1"),
+            Answer::Unsatisfiable(_) => println!("proved: the axioms about quorums hold for every n >= 3f+1"),
             Answer::Satisfiable(_) | Answer::Unknown(_) => return Err("quorums.smt2 is not proved".to_owned()),
         }
         Ok(())

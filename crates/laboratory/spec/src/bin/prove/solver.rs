@@ -19,8 +19,9 @@ pub(crate) enum Solver {
 /// What a solver says about some assertions.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Answer {
-    Unsatisfiable,
     /// With what the solver has printed after that.
+    Unsatisfiable(String),
+    /// The same.
     Satisfiable(String),
     /// The solver has given up, or has complained. With all that it has printed.
     Unknown(String),
@@ -44,7 +45,7 @@ impl Solver {
     fn strategies(self) -> &'static [&'static str] {
         match self {
             Self::Z3 => &["smt.random_seed=0", "smt.ematching=false", "smt.random_seed=1"],
-            Self::Cvc5 => &["--finite-model-find", "--full-saturate-quant", "--finite-model-find --fmf-inst-engine"],
+            Self::Cvc5 => &["--mbqi --no-e-matching", "--finite-model-find", "--full-saturate-quant", "--mbqi"],
         }
     }
 
@@ -59,7 +60,7 @@ impl Solver {
                 self.run(script, strategy, seconds).unwrap_or_else(|error| format!("{}: {error}", self.program()));
             // A complaint about an assertion comes first, so it is never taken for an answer.
             match printed.split_once('\n').map(|(first, rest)| (first.trim_end(), rest)) {
-                Some(("unsat", _)) => return Answer::Unsatisfiable,
+                Some(("unsat", rest)) => return Answer::Unsatisfiable(rest.to_owned()),
                 Some(("sat", rest)) => return Answer::Satisfiable(rest.to_owned()),
                 Some(_) | None => {}
             }
@@ -91,6 +92,22 @@ impl Solver {
         });
         child.wait().and(read).map(|_| printed)
     }
+}
+
+/// Leaves out the assertions that Z3 has not needed to find these unsatisfiable. That helps another solver, and lends
+/// Z3 no trust: if some of the assertions are unsatisfiable, all of them are.
+pub(crate) fn narrowed(assertions: &str, seconds: u32) -> String {
+    let asserted = |line: &'_ str| Some(line.strip_prefix("(assert ")?.strip_suffix(')')?.to_owned());
+    let named = assertions.lines().enumerate().map(|(index, line)| match asserted(line) {
+        Some(formula) => format!("(assert (! {formula} :named line{index}))\n"),
+        None => format!("{line}\n"),
+    });
+    let script =
+        format!("(set-option :produce-unsat-cores true)\n{}(check-sat)\n(get-unsat-core)\n", named.collect::<String>());
+    let Answer::Unsatisfiable(core) = Solver::Z3.ask(&script, seconds) else { return assertions.to_owned() };
+    let is_needed = |index: usize| core.split([' ', '\n', '(', ')']).any(|name| name == format!("line{index}"));
+    let kept = assertions.lines().enumerate().filter(|(index, line)| asserted(line).is_none() || is_needed(*index));
+    kept.map(|(_, line)| format!("{line}\n")).collect()
 }
 
 /// Does some work for each item, on all processors. The results have the order of the items.
