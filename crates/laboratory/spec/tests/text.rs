@@ -68,7 +68,7 @@ fn the_prover_proves_what_is_true_and_nothing_else() {
     for (name, text, options, is_good, line) in [
         ("true", LOCK.to_owned(), &[][..], true, "proved: all 2 actions keep all 2 invariants"),
         ("needed", LOCK.to_owned(), &["--guards"], true, "any one of the 2 guards"),
-        ("example", LOCK.to_owned(), &["--without", "lock.is_free"], true, "Afterwards one_owner is false"),
+        ("example", LOCK.to_owned(), &["--without", "lock.is_free"], true, "one_owner (synod.ivy:9) is false"),
         ("step", changed("free := false;", ""), &[], false, "FAILED: lock does not keep not_both"),
         ("init", changed("owns(C) := false;", ""), &[], false, "FAILED: init does not keep not_both"),
         ("logic", changed("invariant [one", "# Follows from: not_both\ninvariant [one"), &[], false, "FAILED: logic"),

@@ -132,7 +132,7 @@ fn random_steps_of_the_specification_get_the_verdicts_of_a_naive_evaluator() {
     let actions = &program.specification().actions;
     let verdicts: usize = actions.iter().map(|action| 1 + action.guards.len()).sum();
     assert!(
-        10 * seen.len() >= 9 * verdicts && seen.contains("propose_round"),
+        10 * seen.len() >= 9 * verdicts && seen.contains("propose_null") && seen.contains("propose_round"),
         "too few verdicts were compared: {seen:?}"
     );
 }
