@@ -135,6 +135,10 @@ impl<S: Subject> Scenario for Cluster<S> {
         S::answered_start(message)
     }
 
+    fn told_acceptances(&self, message: &Message<S::Process>) -> Option<(u64, Vec<Acceptance>)> {
+        S::told_acceptances(message)
+    }
+
     fn recovery_max(&self) -> u64 {
         S::RECOVERY_INTERVALS * 1000 * u64::from(self.sizes.parameters.status_interval_ms)
     }

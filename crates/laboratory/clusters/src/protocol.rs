@@ -109,6 +109,11 @@ pub(crate) trait Subject {
         None
     }
 
+    /// The same with the acceptances, if a message tells a replica what its sender has accepted speculatively.
+    fn told_acceptances(_: &Message<Self::Process>) -> Option<(u64, Vec<Acceptance>)> {
+        None
+    }
+
     /// The parts of a log record that later vows depend on.
     fn prerequisites(record: &Record<Self::Process>) -> Vec<Prerequisite>;
 

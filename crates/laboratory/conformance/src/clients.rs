@@ -16,6 +16,8 @@ const ANY_READ: Value = 0;
 pub(crate) struct Clients {
     /// The views and histories with which each answer was given speculatively.
     early: BTreeMap<Value, BTreeSet<[Value; 2]>>,
+    /// The same for answers when prepared, with the correct replicas that have given them.
+    prepared: BTreeMap<Value, BTreeMap<[Value; 2], BTreeSet<ReplicaId>>>,
     /// A query can arrive twice. These are the lowest frontier with which it has, and the lowest number in an answer.
     frontiers: BTreeMap<(ReplicaId, ReadId), Seq>,
     named: BTreeMap<(ReplicaId, ReadId), Seq>,
@@ -55,11 +57,27 @@ impl Conformance {
         Ok(())
     }
 
+    pub(crate) fn on_prepared_reply(&mut self, at: ReplicaId, answer: &Answer, view: View, history: Digest) -> Verdict {
+        let (a, seq, holder) = (self.answer(answer), self.in_epoch(answer.seq), &self.states.replicas[at.index()]);
+        let state = holder.copies.get(&(seq, history)).copied().unwrap_or(UNKNOWN);
+        let [v, h] = [view.get(), self.steps.value(history)];
+        self.note_switch(state);
+        self.extend_prepared(at, view, state)?;
+        self.steps.take("reply_prepared", &[id(at), a, v, h, state])?;
+        self.clients.prepared.entry(a).or_default().entry([v, h]).or_default().insert(at);
+        Ok(())
+    }
+
     /// A client does not tell which view and history it has gone by, so each that a correct replica has named is tried.
     pub(crate) fn on_belief(&mut self, certificate: &AnswerCertificate) -> Verdict {
         let a = self.answer(certificate.answer());
         if certificate.signers().len() > 0 {
             return self.steps.take("believe_signed", &[a]);
+        }
+        if let Some(prepared) = self.clients.prepared.get(&a) {
+            let (&[v, h], givers) = prepared.iter().max_by_key(|(_, givers)| givers.len()).expect("an answer");
+            let quorum = self.steps.quorum(givers.union(&self.setting.faulty).copied().collect(), None)?;
+            return self.steps.take("believe_prepared", &[a, v, h, quorum]);
         }
         let mut named = self.clients.early.get(&a).into_iter().flatten().copied();
         let [v, h] = named.next_back().unwrap_or_default();

@@ -143,6 +143,7 @@ impl Conformance {
             Event::Saved { seq, state } => self.on_saved(at, *seq, *state),
             Event::Closed(seq) => self.on_closed(at, *seq),
             Event::Reply { answer, view, history } => self.on_reply(at, answer, history.map(|it| (*view, it))),
+            Event::PreparedReply { answer, view, history } => self.on_prepared_reply(at, answer, *view, *history),
             Event::Frontier(seq) => self.on_frontier(at, *seq),
             Event::Forgot => self.on_forgot(at),
             Event::MadeUp => self.on_made_up(at),

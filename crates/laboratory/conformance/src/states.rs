@@ -6,7 +6,7 @@
 use crate::steps::Steps;
 use crate::{Conformance, Verdict, id};
 use std::collections::BTreeMap;
-use synod_kernel::{Certificate, Digest, ReplicaId, Seq};
+use synod_kernel::{Certificate, Digest, ReplicaId, Seq, View};
 use synod_protocols::pbft::Checkpoint;
 use synod_spec::Value;
 
@@ -32,6 +32,8 @@ pub(crate) struct States {
 struct State {
     seq: Seq,
     before: Value,
+    /// Its last batch.
+    batch: Digest,
     /// What the history of the next batch begins with.
     history: Digest,
 }
@@ -52,8 +54,10 @@ pub(crate) struct Holder {
 impl States {
     pub(crate) fn new(replicas: usize, steps: &mut Steps) -> Self {
         steps.give("reaches", &[FIRST, 0]);
-        let (first, committed) =
-            (State { seq: Seq::default(), before: FIRST, history: Digest::ZERO }, [(Seq::default(), FIRST)]);
+        let (first, committed) = (
+            State { seq: Seq::default(), before: FIRST, batch: Digest::ZERO, history: Digest::ZERO },
+            [(Seq::default(), FIRST)],
+        );
         let holder =
             Holder { present: FIRST, committed: committed.into(), ahead: BTreeMap::new(), copies: BTreeMap::new() };
         Self {
@@ -105,7 +109,7 @@ impl Conformance {
         let state = *states.next.entry((before, batch)).or_insert(new);
         if state == new {
             let is_checkpoint = seq.get().is_multiple_of(self.setting.checkpoint_interval);
-            states.all.push(State { seq, before, history: if is_checkpoint { Digest::ZERO } else { history } });
+            states.all.push(State { seq, before, batch, history: if is_checkpoint { Digest::ZERO } else { history } });
             let (batch, history) = (self.steps.value(batch), self.steps.value(history));
             self.steps.give("follows", &[state, before, seq.get(), batch]);
             self.steps.give("reaches", &[state, seq.get()]);
@@ -142,6 +146,19 @@ impl Conformance {
         holder.ahead.insert(seq, state);
         holder.copies.insert((seq, history), state);
         Ok(())
+    }
+
+    /// The steps by which a copy is prepared, from the last state before it that the replica has committed.
+    pub(crate) fn extend_prepared(&mut self, at: ReplicaId, view: View, copy: Value) -> Verdict {
+        let is_uncommitted =
+            |state: &Value| *state != UNKNOWN && self.states.of(at, self.states.get(*state).seq) != *state;
+        let earlier = std::iter::successors(Some(copy), |state| Some(self.states.get(*state).before));
+        let uncommitted: Vec<Value> = earlier.take_while(is_uncommitted).collect();
+        uncommitted.into_iter().rev().try_for_each(|state| {
+            let State { seq, before, batch, .. } = self.states.get(state);
+            let batch = self.steps.value(batch);
+            self.steps.take("extend_prepared", &[id(at), view.get(), before, seq.get(), batch, state])
+        })
     }
 
     /// A replica starts from a state that it has saved, or from one that it has fetched between two epochs.

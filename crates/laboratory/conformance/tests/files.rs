@@ -119,7 +119,7 @@ fn traces_that_are_missing_or_of_too_many_faulty_replicas_are_not_checked() {
     assert_eq!(check(&files, &[]), Err(TraceError::Missing(epoch, ReplicaId::new(3), 0)));
     files.insert("copy".to_owned(), files["r1"].clone());
     assert_eq!(check(&files, &[]), Err(TraceError::Duplicate("copy".to_owned(), "r1".to_owned())));
-    files.insert("other".to_owned(), "synod trace 2\n".into());
+    files.insert("other".to_owned(), "synod trace 3\n".into());
     assert_eq!(check(&files, &[]), Err(TraceError::File("other".to_owned(), FileError::OtherFormat)));
 }
 

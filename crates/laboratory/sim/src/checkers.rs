@@ -19,6 +19,7 @@ mod evidence;
 #[allow(clippy::unwrap_used)]
 mod fixture;
 mod history;
+mod late_offers;
 mod latency;
 mod memory;
 mod old_copies;
@@ -45,6 +46,7 @@ pub use determinism::repeats;
 pub use disk::Disks;
 pub use evidence::{Testimony, accuses};
 pub use history::History;
+pub use late_offers::LateOffers;
 pub use latency::Latency;
 pub use memory::{weigh, weight};
 pub use old_copies::OldCopies;
@@ -117,7 +119,8 @@ pub enum Rule {
     Attention,
     /// A replica that leaves a view reports everything that it accepted, until a stable checkpoint covers it.
     CompleteReports,
-    /// An older copy of a log is noticed if an honest replica that answers holds a later vote.
+    /// An older copy of a log is noticed if an honest replica that answers holds a later vote, and gets back
+    /// the acceptances that clients may rely on.
     NoticedOldCopy,
     /// A replica that may have forgotten what it prepared answers no read.
     SilentRecovery,

@@ -35,6 +35,8 @@ counts! {
     Operations => "operations",
     /// Requests whose outcomes clients believed because of speculative answers.
     Beliefs => "speculative outcomes",
+    /// The same for answers when prepared.
+    PreparedBeliefs => "outcomes when prepared",
     /// Requests that clients know to be refused.
     Rejections => "rejections",
     /// Times a client moved to a later session because of what replicas answered.

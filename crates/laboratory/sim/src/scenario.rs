@@ -143,6 +143,12 @@ pub trait Scenario {
         None
     }
 
+    /// The same with the acceptances, if a message tells a replica what its sender has accepted speculatively.
+    #[doc(hidden)]
+    fn told_acceptances(&self, _: &Message<Self::Process>) -> Option<(u64, Vec<Acceptance>)> {
+        None
+    }
+
     /// For how many microseconds after everything healed a replica that has forgotten its votes may be kept waiting.
     fn recovery_max(&self) -> u64 {
         0

@@ -41,8 +41,8 @@ pub(crate) use watching::Sighting;
 
 use crate::agent::{Agent, agent_id};
 use crate::checkers::{
-    Agreement, Beliefs, Clients, Damage, Disks, History, Latency, Model, OldCopies, Prerequisites, Proofs, Proposals,
-    Reference, Rule, States, Testimony, Validator, ViewChanges, Views, Violation, Violations, Vows,
+    Agreement, Beliefs, Clients, Damage, Disks, History, LateOffers, Latency, Model, OldCopies, Prerequisites, Proofs,
+    Proposals, Reference, Rule, States, Testimony, Validator, ViewChanges, Views, Violation, Violations, Vows,
 };
 use crate::counters::{Count, Counters};
 use crate::network::Network;
@@ -132,6 +132,7 @@ struct Checkers<M> {
     history: History,
     latency: Latency,
     old_copies: OldCopies,
+    late_offers: LateOffers,
     pace: pace::Pace,
     proofs: Proofs,
     proposals: Proposals,
@@ -161,6 +162,7 @@ impl<M: Model> Checkers<M> {
             history: History::default(),
             latency: Latency::default(),
             old_copies: OldCopies::new(members),
+            late_offers: LateOffers::new(members),
             pace: pace::Pace::default(),
             proofs: Proofs::new(members),
             proposals: Proposals::new(members),

@@ -47,6 +47,7 @@ fn a_sound_toy_survives_every_seed() {
         Count::KeptOut,
         Count::Churns,
         Count::Beliefs,
+        Count::PreparedBeliefs,
     ];
     // Torn logs depend on where their blocks are, and nudges on whether a replica lags when the last request ends.
     // Campaigns count both.

@@ -9,8 +9,9 @@
 //!
 //! * An outcome is accepted when f+1 distinct replicas give the same answer, so that at least one of them is
 //!   correct. [PBFT-OSDI99 §4.1]
-//! * A request that asks for it also has its outcome when *all* replicas give the same speculative answer, in one view
-//!   and after one history. The two kinds of answers are never counted together. [ZYZZYVA-07]
+//! * A request that asks for it also has its outcome when *all* replicas give the same speculative answer, or a strong
+//!   quorum the same answer when prepared, in one view and after one history. Different kinds of answers are never
+//!   counted together. [ZYZZYVA-07] [PBFT-OSDI99 §5.1.2]
 //! * The id of a request is never used for other operations. A request with an unknown outcome is sent again under the
 //!   same key, and the sessions on the replicas ensure that it is executed at most once. A request is signed again for
 //!   a later session only if it was certified that it can never be executed under its key: the session was never
@@ -40,15 +41,18 @@ use bytes::Bytes;
 use core::fmt;
 use core::hash::{Hash, Hasher};
 use core::time::Duration;
-pub use paths::Paths;
+pub use paths::{Path, Paths};
 use pending::{Heard, Pending, Phase};
 pub use repliers::Repliers;
 use session::{INQUIRY, Standing};
-use synod_kernel::request::{Replier, RequestError};
+use synod_kernel::request::RequestError;
 use synod_kernel::signature::{Author, Signer};
-use synod_kernel::{ClientId, ReplicaId, Reply, Request, RequestId, Scope, SessionId, Threshold, View, Weak};
+use synod_kernel::{
+    AnswerKind, ClientId, ReplicaId, Reply, Request, RequestId, Scope, SessionId, Threshold, View, Weak,
+};
 
 mod complete;
+mod early;
 #[cfg(test)]
 #[path = "../../state/src/fixture.rs"]
 #[allow(dead_code, reason = "other crates use the rest")]
@@ -59,7 +63,6 @@ mod pending;
 pub mod receipt;
 mod repliers;
 mod session;
-mod speculative;
 mod vocabulary;
 
 pub use vocabulary::{
@@ -157,11 +160,10 @@ impl Client {
         destination: Destination,
         out: &mut Vec<ClientEffect>,
     ) -> Result<Ticket, SubmitError> {
-        self.submit_with(operations, destination, None, out)
+        self.submit_by(Path::Signed, operations, destination, out)
     }
 
-    /// The same. With `patience` the request asks for speculative answers, and for signed ones only after that time.
-    /// The certificate of a speculative outcome has no signers. Replies must come from authenticated connections.
+    /// The same. With `patience` the request asks for speculative answers.
     #[doc(hidden)]
     pub fn submit_with(
         &mut self,
@@ -170,13 +172,26 @@ impl Client {
         patience: Option<Duration>,
         out: &mut Vec<ClientEffect>,
     ) -> Result<Ticket, SubmitError> {
+        self.submit_by(patience.map_or(Path::Signed, Path::Speculative), operations, destination, out)
+    }
+
+    /// The same on any path. The certificate of an outcome from early answers has no signers. Replies must come from
+    /// authenticated connections.
+    #[doc(hidden)]
+    pub fn submit_by(
+        &mut self,
+        path: Path,
+        operations: Vec<Bytes>,
+        destination: Destination,
+        out: &mut Vec<ClientEffect>,
+    ) -> Result<Ticket, SubmitError> {
         self.ensure_capacity()?;
         let id = self.issued.next();
-        let (request, replier) = self.sign(id, operations, patience.is_some())?;
+        let (request, replier) = self.sign(id, operations, path.kind())?;
         self.issued = id;
         self.last_ticket = self.last_ticket.next();
         let ticket = self.last_ticket;
-        self.pending.insert(ticket, Pending::new(request, replier, destination, patience));
+        self.pending.insert(ticket, Pending::new(request, replier, destination, path.patience()));
         self.release(out);
         out.push(ClientEffect::Arm { timer: ClientTimer::Deadline(ticket), after: self.timeouts.deadline });
         Ok(ticket)
@@ -223,6 +238,7 @@ impl Client {
     pub fn reconnected(&mut self, to: ReplicaId, out: &mut Vec<ClientEffect>) {
         for (&ticket, pending) in self.pending.iter_mut().filter(|(_, pending)| pending.phase == Phase::Active) {
             pending.in_doubt += 1;
+            pending.early.expire();
             out.push(ClientEffect::Send { ticket, to, request: pending.request.clone() });
             // The first timer runs on, or a primary that reconnects often could keep the request from the others.
             if core::mem::take(&mut pending.attempt) > 0 {
@@ -295,13 +311,10 @@ impl Client {
         &mut self,
         id: RequestId,
         operations: Vec<Bytes>,
-        is_speculative: bool,
+        kind: AnswerKind,
     ) -> Result<(Request, ReplicaId), RequestError> {
         let (replier, domain) = (self.repliers.choose(&self.scope.membership), &self.scope.domain);
-        let request = match is_speculative {
-            true => Request::sign_speculative(replier, self.session, id, operations, domain, &*self.signer)?,
-            false => Request::sign_for(Replier::One(replier), self.session, id, operations, domain, &*self.signer)?,
-        };
+        let request = Request::sign_asking_for(kind, replier, self.session, id, operations, domain, &*self.signer)?;
         Ok((request, replier))
     }
 
@@ -359,8 +372,13 @@ impl Client {
 
     fn on_retransmit(&mut self, ticket: Ticket, out: &mut Vec<ClientEffect>) {
         if let Some(pending) = self.pending.get_mut(&ticket).filter(|pending| !pending.lacks_result()) {
-            // Who has only waited for speculative answers has not repeated itself yet.
-            pending.attempt += u32::from(pending.patience.take().is_none());
+            // Who has only waited for early answers has not repeated itself yet.
+            if pending.patience.take().is_none() {
+                pending.attempt += 1;
+                pending.early.expire();
+            } else if pending.early.lacks_result() {
+                self.repliers.failed(pending.replier);
+            }
         }
         self.ask_everyone(ticket, out);
     }
@@ -374,6 +392,7 @@ impl Client {
             out.push(ClientEffect::Done { ticket, outcome: Outcome::Unavailable });
         } else {
             pending.phase = Phase::Unknown;
+            pending.early.expire();
             out.push(ClientEffect::Done { ticket, outcome: Outcome::Unknown });
         }
     }

@@ -1,10 +1,14 @@
-//! Chooses for each request whether to ask for speculative answers, by what that has gained or lost so far.
+//! Chooses for each request which kind of answers to ask for, by what that has gained or lost so far.
 //!
-//! One replica that is slow, silent or lying spoils the fast path, and a faulty one may answer just before any timeout
-//! that it knows of. So no timeout decides. The client keeps an account of time instead: a speculative request is
-//! credited with what it took less than a plain one usually does, and charged with what it took more. While the account
-//! is overdrawn all requests are plain, and each repays a sixteenth of its time. So speculation costs a client about
-//! a sixteenth of its time at most, unless its results are so large that replicas ration their repeated answers.
+//! One replica that is slow, silent or lying spoils speculation, and a faulty one may answer just before any timeout
+//! that it knows of. So no timeout decides. The client keeps an account of time for a fast path instead: a request on
+//! that path is credited with what it took less than a plain request usually does, and charged with what it took more.
+//! While the account is overdrawn all requests are plain, and each repays a small part of its time.
+//!
+//! One account weighs speculative answers against the other two paths. The other account weighs answers when prepared
+//! against signed answers, because a faulty primary or a replica of an earlier release can spoil them, too. So both
+//! together cost a client about a sixteenth of its time at most, unless its results are so large that replicas ration
+//! their repeated answers.
 //!
 //! A plain request right after a speculative one waits for the votes that were put off. So its time says nothing about
 //! the usual time, and what it loses is charged to speculation.
@@ -12,9 +16,10 @@
 //! This choice does not affect which results are accepted. Here is no clock: the driver hands in what it has measured.
 
 use core::time::Duration;
+use synod_kernel::AnswerKind;
 
 /// A plain request repays this fraction of its usual time.
-const REPAID: i64 = 16;
+const REPAID: i64 = 32;
 
 /// The account holds the usual time of at most so many plain requests.
 const SAVED_MAX: i64 = 16;
@@ -23,42 +28,94 @@ const SAVED_MAX: i64 = 16;
 const PLAIN_RUN: u32 = 4;
 const PLAIN_EVERY: u32 = 256;
 
-/// Microseconds that a client waits for speculative answers besides twice the usual time: timers are not finer.
+/// Microseconds that a client waits for early answers besides twice the usual time: timers are not finer.
 const PATIENCE_MIN: i64 = 2_000;
 
 /// No request counts as longer than this many microseconds, so that no sum overflows.
 const TIME_MAX: i64 = 60_000_000;
 
-/// What a client knows of its two paths, in microseconds.
+/// The answers that a request asks for. It waits so long for early answers before it asks for signed answers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Path {
+    /// Signed answers, after five message delays.
+    Signed,
+    /// Answers when prepared, after four.
+    Prepared(Duration),
+    /// Speculative answers, after three.
+    Speculative(Duration),
+}
+
+impl Path {
+    pub(super) fn kind(self) -> AnswerKind {
+        match self {
+            Self::Signed => AnswerKind::Signed,
+            Self::Prepared(_) => AnswerKind::Prepared,
+            Self::Speculative(_) => AnswerKind::Speculative,
+        }
+    }
+
+    pub(super) fn patience(self) -> Option<Duration> {
+        match self {
+            Self::Signed => None,
+            Self::Prepared(patience) | Self::Speculative(patience) => Some(patience),
+        }
+    }
+}
+
+/// What a client knows of its three paths.
 #[derive(Clone, Debug, Default)]
 pub struct Paths {
+    speculative: Account,
+    prepared: Account,
+}
+
+impl Paths {
+    /// The path of the next request. Speculation is tried only if all replicas are connected.
+    pub fn choose(&mut self, are_all_connected: bool) -> Path {
+        let speculative = are_all_connected.then(|| self.speculative.choose()).flatten().map(Path::Speculative);
+        speculative.or_else(|| self.prepared.choose().map(Path::Prepared)).unwrap_or(Path::Signed)
+    }
+
+    /// A request that has asked for this kind of answers had its outcome after this time.
+    pub fn note(&mut self, asked: AnswerKind, took: Duration) {
+        let is_speculative = asked == AnswerKind::Speculative;
+        if !is_speculative && self.speculative.follows_plain {
+            self.prepared.note(asked == AnswerKind::Prepared, took);
+        }
+        self.speculative.note(is_speculative, took);
+    }
+}
+
+/// What a client knows of a fast path and the plain requests beside it, in microseconds.
+#[derive(Clone, Debug, Default)]
+struct Account {
     /// The moving average of what plain requests took; none until two of them were answered in a row.
     usual: Option<i64>,
-    account: i64,
+    balance: i64,
     /// Requests so far, modulo [`PLAIN_EVERY`].
     position: u32,
     /// Whether the last request that was answered was plain.
     follows_plain: bool,
 }
 
-impl Paths {
-    /// For how long the next request should wait for speculative answers; none if it should not ask for any.
-    pub fn choose(&mut self) -> Option<Duration> {
-        let usual = self.usual.filter(|_| self.account >= 0 && self.position >= PLAIN_RUN);
+impl Account {
+    /// For how long the next request should wait for answers on the fast path; none if it should be plain.
+    fn choose(&mut self) -> Option<Duration> {
+        let usual = self.usual.filter(|_| self.balance >= 0 && self.position >= PLAIN_RUN);
         self.position = (self.position + 1) % PLAIN_EVERY;
         usual.map(|usual| Duration::from_micros(patience(usual).unsigned_abs()))
     }
 
     /// A request was answered after this time.
-    pub fn note(&mut self, was_speculative: bool, took: Duration) {
+    fn note(&mut self, was_fast: bool, took: Duration) {
         let took = i64::try_from(took.as_micros()).unwrap_or(TIME_MAX).min(TIME_MAX);
-        let is_usual = core::mem::replace(&mut self.follows_plain, !was_speculative) && !was_speculative;
+        let is_usual = core::mem::replace(&mut self.follows_plain, !was_fast) && !was_fast;
         let Some(usual) = self.usual.or(is_usual.then_some(took)) else { return };
-        // Once its patience is over, a speculative request is like a plain one. What it takes then is no loss.
+        // Once its patience is over, a request is like a plain one. What it takes then is no loss.
         let gain = if is_usual { usual / REPAID + 1 } else { (usual - took).max(-patience(usual)) };
-        self.account = (self.account + gain).min(SAVED_MAX * usual);
+        self.balance = (self.balance + gain).min(SAVED_MAX * usual);
         if is_usual {
-            // A slow moment must not pass for the usual time, because speculation would then seem to pay.
+            // A slow moment must not pass for the usual time, because the fast path would then seem to pay.
             self.usual =
                 Some(if took < usual { (usual + took) / 2 } else { (3 * usual + took.min(patience(usual))) / 4 });
         }

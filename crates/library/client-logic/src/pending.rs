@@ -9,7 +9,7 @@
 //! included in every answer are kept once for each different answer. Until f+1 replicas agree, these are at most f
 //! false ones and the right one; afterwards the false ones are dropped. [PBFT-TOCS02 "digest replies"]
 
-use super::speculative::SpeculativeAnswers;
+use super::early::EarlyAnswers;
 use super::{ClientEffect, ClientTimer, Destination, Outcome, Ticket, Timeouts};
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
@@ -33,9 +33,9 @@ pub(super) struct Pending {
     pub(super) is_sent: bool,
     /// Messages with the request that may have reached a replica.
     pub(super) in_doubt: u64,
-    /// How long it waits for speculative answers before it asks for signed ones; none once it has.
+    /// How long it waits for early answers before it asks for signed ones; none once it has.
     pub(super) patience: Option<Duration>,
-    speculative: SpeculativeAnswers,
+    pub(super) early: EarlyAnswers,
     /// Whether a replica has answered.
     heard: bool,
     /// The latest signed answer of each replica.
@@ -78,6 +78,7 @@ impl Pending {
         patience: Option<Duration>,
     ) -> Self {
         Self {
+            early: EarlyAnswers::new(request.asks_for()),
             request,
             replier,
             destination,
@@ -86,7 +87,6 @@ impl Pending {
             is_sent: false,
             in_doubt: 0,
             patience,
-            speculative: SpeculativeAnswers::default(),
             heard: false,
             replies: BTreeMap::new(),
             lacking: None,
@@ -116,7 +116,7 @@ impl Pending {
     pub(super) fn forget_answers(&mut self) {
         self.attempt = 0;
         self.replies.clear();
-        self.speculative = SpeculativeAnswers::default();
+        self.early = EarlyAnswers::new(self.request.asks_for());
         self.lacking = None;
         self.asked_in_full = false;
     }
@@ -153,8 +153,7 @@ impl Pending {
         }
         self.heard = true;
         if reply.history().is_some() {
-            let agreed = self.request.is_speculative().then(|| self.speculative.hear(reply, self.replier, members));
-            return agreed.flatten().map_or(Heard::Nothing, |(answer, result)| {
+            return self.early.hear(reply, self.replier, members).map_or(Heard::Nothing, |(answer, result)| {
                 Heard::Agreed(AnswerCertificate::unsigned(answer), body_in(result))
             });
         }

@@ -103,7 +103,7 @@ impl Client {
     pub(super) fn sign_anew(&mut self, ticket: Ticket) {
         let operations = self.pending[&ticket].request.operations().collect();
         self.issued = self.issued.next();
-        let signed = self.sign(self.issued, operations, self.pending[&ticket].request.is_speculative());
+        let signed = self.sign(self.issued, operations, self.pending[&ticket].request.asks_for());
         let (request, replier) = signed.expect("the same operations were within the bounds before");
         self.pending.get_mut(&ticket).expect("it was there just now").replace(request, replier);
     }

@@ -11,6 +11,7 @@ use synod_state::sessions::WINDOW;
 use synod_state::{Refusal, ReplyBody, Resolution};
 
 mod closed_loop;
+mod early;
 mod incarnations;
 mod inquiry;
 mod reconnection;

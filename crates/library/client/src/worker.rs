@@ -14,7 +14,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use synod_client_logic::{
-    Client as Logic, ClientEffect, ClientInput, ClientTimer, Destination, Outcome, SubmitError, Ticket, Timeouts,
+    Client as Logic, ClientEffect, ClientInput, ClientTimer, Destination, Outcome, Path, SubmitError, Ticket, Timeouts,
 };
 use synod_folders::ClientFolder;
 use synod_kernel::frame::{DISK, Empty, FETCHED, FrameKind, Header, LOCAL, QUERY, REMEDY};
@@ -77,7 +77,7 @@ pub(super) struct Worker {
     stale: StaleReads,
     local: LocalQuestions,
     receipts: Receipts,
-    /// None if the replicas give no speculative answers, or this client needs their signatures.
+    /// None if the replicas give no early answers, or this client needs their signatures.
     speculation: Option<Speculation>,
     /// The callers that wait, by the ticket of their request. The client logic bounds the number of requests.
     calls: BTreeMap<Ticket, (Purpose, Answer)>,
@@ -266,11 +266,11 @@ impl Worker {
     fn on_command(&mut self, command: Command, out: &mut Vec<ClientEffect>) {
         match command {
             Command::Submit { operations, to, purpose, answer } => {
-                let patience = self.patience(to);
-                self.on_submit(operations, to, patience, purpose, answer, out);
+                let path = self.path(to);
+                self.on_submit(operations, to, path, purpose, answer, out);
             }
             Command::SubmitForReceipt { operations, to, answer, receipt } => {
-                if let Some(ticket) = self.on_submit(operations, to, None, Purpose::Write, answer, out) {
+                if let Some(ticket) = self.on_submit(operations, to, Path::Signed, Purpose::Write, answer, out) {
                     self.receipts.want(ticket, receipt);
                 }
             }
@@ -302,11 +302,11 @@ impl Worker {
         }
     }
 
-    /// For how long the next request waits for speculative answers. It asks for none while a replica is missing.
-    fn patience(&mut self, to: Destination) -> Option<Duration> {
-        let speculation = self.speculation.as_mut().filter(|_| to == Destination::Primary)?;
+    /// The kind of answers that the next request asks for.
+    fn path(&mut self, to: Destination) -> Path {
         let are_all_there = self.connections.current.connectivity.outbound_up().len() == self.connections.origins.len();
-        are_all_there.then(|| speculation.choose()).flatten()
+        let speculation = self.speculation.as_mut().filter(|_| to == Destination::Primary);
+        speculation.map_or(Path::Signed, |speculation| speculation.choose(are_all_there))
     }
 
     /// Submits a request for a caller. Returns its ticket, unless the caller was told why it has none.
@@ -314,7 +314,7 @@ impl Worker {
         &mut self,
         operations: Vec<Bytes>,
         to: Destination,
-        patience: Option<Duration>,
+        path: Path,
         purpose: Purpose,
         answer: Answer,
         out: &mut Vec<ClientEffect>,
@@ -324,7 +324,7 @@ impl Worker {
         if is_first_write && self.executed.elapsed() >= IDLE {
             self.logic.doubt_session();
         }
-        let submitted = self.submit(operations, to, patience, out);
+        let submitted = self.submit(operations, to, path, out);
         match submitted {
             Ok(ticket) => drop(self.calls.insert(ticket, (purpose, answer))),
             Err(error) => drop(answer.send(Err(CallError::Submit(error)))),
@@ -338,10 +338,10 @@ impl Worker {
         &mut self,
         operations: Vec<Bytes>,
         to: Destination,
-        patience: Option<Duration>,
+        path: Path,
         out: &mut Vec<ClientEffect>,
     ) -> Result<Ticket, SubmitError> {
-        let submitted = self.logic.submit_with(operations.clone(), to, patience, out);
+        let submitted = self.logic.submit_by(path, operations.clone(), to, out);
         let Err(SubmitError::Busy { .. }) = submitted else { return submitted };
         self.calls.retain(|ticket, (_, caller)| {
             let is_abandoned = caller.is_closed();
@@ -350,7 +350,7 @@ impl Worker {
             }
             !is_abandoned
         });
-        self.logic.submit_with(operations, to, patience, out)
+        self.logic.submit_by(path, operations, to, out)
     }
 
     /// Performs the effects of the client logic. Results that are known at once are passed back to it.

@@ -12,7 +12,7 @@ pub use file::{FileError, Header, TraceFile, frame};
 use alloc::vec::Vec;
 use bytes::Bytes;
 use synod_kernel::gate::LogCommand;
-use synod_kernel::reply::Answer;
+use synod_kernel::reply::{Answer, AnswerKind};
 use synod_kernel::{Completion, Digest, Effect, Encode, Input, Malformed, Message, Process, Reader, Seq};
 use synod_kernel::{Target, Task, View, Writer, wire};
 
@@ -43,7 +43,7 @@ pub enum Event {
     Saved { seq: Seq, state: Digest },
     /// The state after this batch has closed the epoch.
     Closed(Seq),
-    /// The protocol answers a client. Only a speculative answer has a history.
+    /// The protocol gives a client a signed answer, or a speculative answer with a history.
     Reply { answer: Answer, view: View, history: Option<Digest> },
     /// Reads have to wait for the batches up to this number.
     Frontier(Seq),
@@ -51,6 +51,8 @@ pub enum Event {
     Forgot,
     /// The protocol has made up for the votes that it had forgotten.
     MadeUp,
+    /// The protocol gives a client an answer when prepared.
+    PreparedReply { answer: Answer, view: View, history: Digest },
 }
 
 wire!(enum Event("event of a trace") {
@@ -68,6 +70,7 @@ wire!(enum Event("event of a trace") {
     12 => Frontier(seq),
     13 => Forgot,
     14 => MadeUp,
+    15 => PreparedReply { answer, view, history },
 });
 
 fn write_records(records: &[Bytes], writer: &mut Writer) {
@@ -134,9 +137,12 @@ impl Tracer {
                 to: if let Target::One(id) = to { Some(id.get()) } else { None },
                 hint: hint.to_bytes().into(),
             },
-            Effect::Reply { reply, .. } => {
-                Event::Reply { answer: *reply.answer(), view: reply.view(), history: reply.history() }
-            }
+            Effect::Reply { reply, .. } => match (*reply.answer(), reply.view(), reply.history()) {
+                (answer, view, Some(history)) if reply.kind() == AnswerKind::Prepared => {
+                    Event::PreparedReply { answer, view, history }
+                }
+                (answer, view, history) => Event::Reply { answer, view, history },
+            },
             Effect::Ask(Task::Execute { seq, batch }) => Event::Execute { seq: *seq, batch: batch.digest() },
             Effect::Ask(Task::Speculate { seq, batch, .. }) => Event::Speculate { seq: *seq, batch: batch.digest() },
             Effect::Ask(Task::Install { seq, root }) => Event::Install { seq: *seq, state: *root },

@@ -51,7 +51,7 @@ pub use process::{
     Status, Target, Task,
 };
 pub use protocol::Protocol;
-pub use reply::Reply;
+pub use reply::{AnswerKind, Reply};
 pub use request::{Batch, Request, RequestKey};
 pub use signature::{Invalid, Signature, Signer, Verifier};
 pub use statement::{Domain, Kind, Signed, Statement};

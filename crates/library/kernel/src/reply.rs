@@ -14,9 +14,9 @@
 //! index it determines how long the path is and on which side of each step it stands. A reader is not told the root:
 //! it computes it, and what it computes is what must have been signed.
 //!
-//! A *speculative* answer is given before its batch is committed, and is not signed. It names the view in which the
-//! replica has accepted the batch, and the digest of the history that led to it. A client believes it only if all
-//! replicas say the same, each on its own connection. It never becomes part of a certificate. [ZYZZYVA-07]
+//! An *early* answer may be given before its batch is committed, and is not signed. It names a view, and the digest of
+//! the history that led to it. A client believes it only if enough replicas say the same, each on its own connection:
+//! see [`AnswerKind`]. It never becomes part of a certificate.
 
 use crate::codec::{Decode, Encode, Malformed, Reader, Writer};
 use crate::digest::Digest;
@@ -43,6 +43,18 @@ pub const INLINE_RESULT_BYTES: usize = 64;
 /// The digest by which answers name a result.
 pub fn result_digest(result: &[u8]) -> Digest {
     Digest::of("synod result v1", result)
+}
+
+/// When a replica gives an answer, and so how many equal answers a client needs. Kinds are never counted together.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[doc(hidden)]
+pub enum AnswerKind {
+    /// The batch is committed. A client needs f+1 answers.
+    Signed = 0,
+    /// The replica has accepted the batch. A client needs the answers of all replicas. [ZYZZYVA-07]
+    Speculative = 1,
+    /// The replica has sent COMMIT for the batch. A client needs a strong quorum. [PBFT-OSDI99 §5.1.2]
+    Prepared = 2,
 }
 
 /// What a replica says about one request: its sequence number, and the digest of its result.
@@ -131,10 +143,12 @@ enum Backing {
     /// A signature, because the batch is committed. Shared, because replies are kept as well as sent.
     Voucher(Arc<Voucher>),
     /// The digest of the batches that the replica has executed or accepted, up to the one that it answers.
-    History(Digest),
+    Accepted(Digest),
+    /// The same digest, of batches that the replica has executed or has sent COMMIT for.
+    Prepared(Digest),
 }
 
-/// One replica's answer. Unless that is speculative, the view is only a hint about where to send the next request.
+/// One replica's answer. In a signed answer, the view is only a hint about where to send the next request.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Reply {
     view: View,
@@ -201,22 +215,39 @@ impl Reply {
         result: Bytes,
     ) -> Self {
         let answer = Answer { request, seq, result: result_digest(&result) };
-        Self { view, answer, result: Some(result), signer: by, backing: Backing::History(history) }
+        Self { view, answer, result: Some(result), signer: by, backing: Backing::Accepted(history) }
     }
 
-    /// The history of a speculative answer; none if the answer is signed.
+    /// The same early answer, given when its batch is prepared.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn when_prepared(self) -> Self {
+        Self { backing: self.history().map_or(self.backing, Backing::Prepared), ..self }
+    }
+
+    /// Which kind of answer this is.
+    #[doc(hidden)]
+    pub fn kind(&self) -> AnswerKind {
+        match self.backing {
+            Backing::Voucher(_) => AnswerKind::Signed,
+            Backing::Accepted(_) => AnswerKind::Speculative,
+            Backing::Prepared(_) => AnswerKind::Prepared,
+        }
+    }
+
+    /// The history of an early answer; none if the answer is signed.
     #[doc(hidden)]
     pub fn history(&self) -> Option<Digest> {
         match self.backing {
             Backing::Voucher(_) => None,
-            Backing::History(history) => Some(history),
+            Backing::Accepted(history) | Backing::Prepared(history) => Some(history),
         }
     }
 
     fn voucher(&self) -> Option<&Arc<Voucher>> {
         match &self.backing {
             Backing::Voucher(voucher) => Some(voucher),
-            Backing::History(_) => None,
+            Backing::Accepted(_) | Backing::Prepared(_) => None,
         }
     }
 
@@ -248,7 +279,7 @@ impl Reply {
         self.signer
     }
 
-    /// The signature, which other answers may share. That of a speculative answer is all zeros, and proves nothing.
+    /// The signature, which other answers may share. That of an early answer is all zeros, and proves nothing.
     pub fn signature(&self) -> Signature {
         self.voucher().map_or(Signature([0; 64]), |voucher| voucher.signature)
     }
@@ -261,15 +292,20 @@ impl Reply {
 
 const BY_DIGEST: u8 = 0;
 const IN_FULL: u8 = 1;
-/// Added to either for a speculative answer.
+/// Added to either for a speculative answer, and for an answer when prepared.
 const SPECULATIVE: u8 = 2;
+const PREPARED: u8 = 4;
 
 impl Encode for Reply {
     fn encode(&self, writer: &mut Writer) {
         self.view.encode(writer);
         self.answer.request.encode(writer);
         self.answer.seq.encode(writer);
-        let kind = if self.history().is_some() { SPECULATIVE } else { 0 };
+        let kind = match self.kind() {
+            AnswerKind::Signed => 0,
+            AnswerKind::Speculative => SPECULATIVE,
+            AnswerKind::Prepared => PREPARED,
+        };
         match &self.result {
             // It stands for its digest, so the two cannot differ.
             Some(result) => {
@@ -284,7 +320,7 @@ impl Encode for Reply {
         self.signer.encode(writer);
         match &self.backing {
             Backing::Voucher(voucher) => voucher.encode(writer),
-            Backing::History(history) => history.encode(writer),
+            Backing::Accepted(history) | Backing::Prepared(history) => history.encode(writer),
         }
     }
 }
@@ -293,17 +329,21 @@ impl Decode for Reply {
     fn decode(reader: &mut Reader<'_>) -> Result<Self, Malformed> {
         let (view, request, seq) = (View::decode(reader)?, RequestKey::decode(reader)?, Seq::decode(reader)?);
         let tag = u8::decode(reader)?;
-        let (digest, result) = match tag & !SPECULATIVE {
-            BY_DIGEST => (Digest::decode(reader)?, None),
-            IN_FULL => {
-                let result = reader.bytes("result", MAX_RESULT_BYTES)?;
-                (result_digest(&result), Some(result))
-            }
+        let early: Option<fn(Digest) -> Backing> = match tag & !IN_FULL {
+            0 => None,
+            SPECULATIVE => Some(Backing::Accepted),
+            PREPARED => Some(Backing::Prepared),
             _ => return Err(Malformed::UnknownTag { what: "result", tag }),
         };
+        let (digest, result) = if tag & IN_FULL == BY_DIGEST {
+            (Digest::decode(reader)?, None)
+        } else {
+            let result = reader.bytes("result", MAX_RESULT_BYTES)?;
+            (result_digest(&result), Some(result))
+        };
         let (answer, signer) = (Answer { request, seq, result: digest }, ReplicaId::decode(reader)?);
-        if tag & SPECULATIVE != 0 {
-            return Ok(Self { view, answer, result, signer, backing: Backing::History(Digest::decode(reader)?) });
+        if let Some(backing) = early {
+            return Ok(Self { view, answer, result, signer, backing: backing(Digest::decode(reader)?) });
         }
         let voucher = Voucher::decode(reader)?;
         let Check { author, digest, signature } = voucher.check(signer, &answer, &reader.scope().domain);

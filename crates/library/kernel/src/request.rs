@@ -6,6 +6,7 @@
 use crate::codec::{Decode, Encode, Malformed, Reader, Writer};
 use crate::digest::{Digest, Hasher};
 use crate::id::{ClientId, ReplicaId, RequestId, SessionId};
+use crate::reply::AnswerKind;
 use crate::signature::{Author, Signature, Signer};
 use crate::statement::{Domain, Kind};
 use crate::wire;
@@ -67,17 +68,23 @@ impl Replier {
     /// On the wire, in the place of a replica's number, which is far below.
     const EVERYONE: u16 = u16::MAX;
 
-    /// On the wire, added to a replica's number by a request that asks for speculative answers.
-    const SPECULATIVE: u16 = 1 << 14;
+    /// On the wire, the bits from this one on say which kind of answers the request asks for.
+    const KIND_SHIFT: u16 = 14;
 
-    /// The replier that this stands for in a request, and whether that request asks for speculative answers.
-    fn split(self) -> (Self, bool) {
-        match self {
-            Self::One(id) if id.get() / Self::SPECULATIVE == 1 => {
-                (Self::One(ReplicaId::new(id.get() - Self::SPECULATIVE)), true)
-            }
-            Self::One(_) | Self::Everyone => (self, false),
-        }
+    /// What stands in a request that names this replier and asks for this kind of answers.
+    fn join(id: ReplicaId, kind: AnswerKind) -> Self {
+        Self::One(ReplicaId::new(id.get() | (kind as u16) << Self::KIND_SHIFT))
+    }
+
+    /// The replier that this stands for in a request, and the kind of answers that the request asks for.
+    fn split(self) -> (Self, AnswerKind) {
+        let Self::One(id) = self else { return (self, AnswerKind::Signed) };
+        let kind = match id.get() >> Self::KIND_SHIFT {
+            1 => AnswerKind::Speculative,
+            2 => AnswerKind::Prepared,
+            _ => return (self, AnswerKind::Signed),
+        };
+        (Self::One(ReplicaId::new(id.get() % (1 << Self::KIND_SHIFT))), kind)
     }
 
     /// Whether this replica answers in full.
@@ -251,14 +258,33 @@ impl Request {
         domain: &Domain,
         signer: &dyn Signer,
     ) -> Result<Self, RequestError> {
-        let replier = Replier::One(ReplicaId::new(replier.get() | Replier::SPECULATIVE));
-        Self::sign_for(replier, session, id, operations, domain, signer)
+        Self::sign_asking_for(AnswerKind::Speculative, replier, session, id, operations, domain, signer)
+    }
+
+    /// The same for any kind of answers.
+    #[doc(hidden)]
+    pub fn sign_asking_for(
+        kind: AnswerKind,
+        replier: ReplicaId,
+        session: SessionId,
+        id: RequestId,
+        operations: Vec<Bytes>,
+        domain: &Domain,
+        signer: &dyn Signer,
+    ) -> Result<Self, RequestError> {
+        Self::sign_for(Replier::join(replier, kind), session, id, operations, domain, signer)
+    }
+
+    /// The kind of answers that it asks for. When it is sent again, it gets signed answers in any case.
+    #[doc(hidden)]
+    pub fn asks_for(&self) -> AnswerKind {
+        self.0.replier.split().1
     }
 
     /// Whether it asks for speculative answers.
     #[doc(hidden)]
     pub fn is_speculative(&self) -> bool {
-        self.0.replier.split().1
+        self.asks_for() == AnswerKind::Speculative
     }
 
     /// Whose, and which one.
@@ -349,6 +375,8 @@ struct BatchBody {
     digest: Digest,
     /// How many of the requests ask for speculative answers.
     speculative: usize,
+    /// Whether a request asks for any other than signed answers.
+    wants_early_answers: bool,
 }
 
 impl Batch {
@@ -365,7 +393,8 @@ impl Batch {
         }
         let digest = hasher.finish();
         let speculative = requests.iter().filter(|request| request.is_speculative()).count();
-        Self(Arc::new(BatchBody { requests, digest, speculative }))
+        let wants_early_answers = requests.iter().any(|request| request.asks_for() != AnswerKind::Signed);
+        Self(Arc::new(BatchBody { requests, digest, speculative, wants_early_answers }))
     }
 
     /// The null request.
@@ -387,6 +416,12 @@ impl Batch {
     #[doc(hidden)]
     pub fn speculative_requests(&self) -> usize {
         self.0.speculative
+    }
+
+    /// Whether one of its requests asks for answers before the batch is committed.
+    #[doc(hidden)]
+    pub fn wants_early_answers(&self) -> bool {
+        self.0.wants_early_answers
     }
 
     /// What votes name it by.

@@ -50,7 +50,7 @@ fn view(truth: View, choose: &mut dyn Chooser) -> View {
     }
 }
 
-/// Hides what it holds of a replica that has started, and asks others to change views for it.
+/// Hides what it holds of a replica that has started, misplaces its acceptances, and asks others to change views for it.
 fn inquiry(truth: Inquiry, choose: &mut dyn Chooser) -> Inquiry {
     match truth {
         Inquiry::Ask { nonce, view: truth, wanted } => {
@@ -58,6 +58,12 @@ fn inquiry(truth: Inquiry, choose: &mut dyn Chooser) -> Inquiry {
         }
         Inquiry::Tell { nonce, view: truth, is_sure, .. } => {
             Inquiry::Tell { nonce, view: view(truth, choose), is_sure, held: Vec::new() }
+        }
+        Inquiry::Accepted { nonce, mut accepted } => {
+            for acceptance in &mut accepted {
+                (acceptance.view, acceptance.seq) = (view(acceptance.view, choose), seq(acceptance.seq, choose));
+            }
+            Inquiry::Accepted { nonce, accepted }
         }
     }
 }

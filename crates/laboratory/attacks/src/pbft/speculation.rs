@@ -1,7 +1,9 @@
-//! Attacks on answers after one round: on offers, on rounds, on the answers themselves, on their pace, and on what a
-//! view change hears.
+//! Attacks on early answers: on offers, on rounds, on the answers themselves, on their pace, and on what a view change
+//! hears.
 
 mod answers;
+mod echoes;
+mod hiding;
 mod offers;
 mod reports;
 mod rounds;
@@ -16,12 +18,13 @@ use synod_protocols::pbft::Replica;
 const HERE: Protocols = Protocols::Only(&[Protocol::SpeculativePbft.name()]);
 
 /// All of them.
-pub(super) fn catalogue() -> [Attack<Replica>; 6] {
+pub(super) fn catalogue() -> [Attack<Replica>; 7] {
     [
         Attack::of::<offers::SplitOffers>(&offers::DESCRIPTION),
         Attack::of::<reports::FalseAcceptances>(&reports::DESCRIPTION),
         Attack::of::<rounds::OddRounds>(&rounds::DESCRIPTION),
         Attack::of::<answers::LateAnswers>(&answers::DESCRIPTION),
+        Attack::of::<hiding::AnswerAndHide>(&hiding::DESCRIPTION),
         Attack::of::<slow::RareRounds>(&slow::RARE_ROUNDS),
         Attack::of::<slow::LateCommits>(&slow::LATE_COMMITS),
     ]

@@ -27,6 +27,7 @@ impl Subject for GuardedPaxos {
     fn never(&self) -> &'static [Count] {
         &[
             Count::Beliefs,
+            Count::PreparedBeliefs,
             Count::Rollbacks,
             Count::Damages,
             Count::OldDisks,

@@ -28,6 +28,7 @@ impl Subject for Paxos {
     fn never(&self) -> &'static [Count] {
         &[
             Count::Beliefs,
+            Count::PreparedBeliefs,
             Count::Rollbacks,
             Count::Damages,
             Count::OldDisks,

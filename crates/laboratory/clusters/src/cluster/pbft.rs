@@ -29,7 +29,8 @@ pub(crate) enum Pbft {
 }
 
 /// The rules of speculation, and those of the collector.
-const OF_SPECULATION: [&str; 5] = ["Offer", "Accept", "Speculate", "Undo", "StartRound"];
+const OF_SPECULATION: [&str; 7] =
+    ["Offer", "Accept", "Speculate", "Undo", "StartRound", "AnswerPrepared", "TakeLateOffer"];
 const OF_COLLECTOR: [&str; 2] = ["Collect", "Bypass"];
 
 impl Pbft {
@@ -54,7 +55,11 @@ impl Subject for Pbft {
 
     /// Speculative states are kept apart, so the service never returns to an earlier one.
     fn never(&self) -> &'static [Count] {
-        if self.speculates() { &[Count::Rollbacks] } else { &[Count::Rollbacks, Count::Beliefs] }
+        if self.speculates() {
+            &[Count::Rollbacks]
+        } else {
+            &[Count::Rollbacks, Count::Beliefs, Count::PreparedBeliefs]
+        }
     }
 
     fn specified(&self) -> Option<Protocol> {
@@ -116,6 +121,11 @@ impl Subject for Pbft {
     fn answered_start(message: &Message<Replica>) -> Option<u64> {
         let Message::Hint(Hint::Inquiry(Inquiry::Tell { nonce, .. })) = message else { return None };
         Some(*nonce)
+    }
+
+    fn told_acceptances(message: &Message<Replica>) -> Option<(u64, Vec<Acceptance>)> {
+        let Message::Hint(Hint::Inquiry(Inquiry::Accepted { nonce, accepted })) = message else { return None };
+        Some((*nonce, accepted.iter().map(holdings::accepted).collect()))
     }
 
     fn prerequisites(record: &Record<Replica>) -> Vec<Prerequisite> {

@@ -91,6 +91,10 @@ fn hint(hint: &Hint) -> String {
             let doubt = if *is_sure { "" } else { ", and may have forgotten votes" };
             format!("I am in view {view}{doubt}; I hold {held}")
         }
+        Hint::Inquiry(Inquiry::Accepted { accepted, .. }) => {
+            let accepted = accepted.iter().map(|it| batch_at(it.digest, it.seq, it.view));
+            format!("I have accepted {}", all(accepted, "nothing"))
+        }
     }
 }
 

@@ -57,6 +57,13 @@ fn clients_do_without_answers_that_come_late() {
 }
 
 #[test]
+fn answers_when_prepared_are_believed_and_kept_although_the_liars_hide() {
+    let counters =
+        counters(Protocol::SpeculativePbft, Attack::named("answer-and-hide", Protocol::SpeculativePbft).unwrap());
+    assert!(counters.get(Count::PreparedBeliefs) > 0 && counters.get(Count::ViewChanges) > 0);
+}
+
+#[test]
 fn a_collector_that_withholds_is_bypassed() {
     let (with, without) = withstood(Protocol::LinearPbft, "withhold-certificates", |it| it.rule("Bypass"));
     assert!(with > without, "{with} and {without}");

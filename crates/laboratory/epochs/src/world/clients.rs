@@ -12,7 +12,9 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
-use synod_client_logic::{Client, ClientEffect, ClientInput, ClientTimer, Destination, Outcome, Ticket, Timeouts};
+use synod_client_logic::{
+    Client, ClientEffect, ClientInput, ClientTimer, Destination, Outcome, Path, Ticket, Timeouts,
+};
 use synod_handover::{Answer, Question};
 use synod_kernel::change::{Chain, Link};
 use synod_kernel::plain;
@@ -117,20 +119,25 @@ impl World {
             2..=5 if has_leases => draw_lease_operation(counter, &mut self.dice),
             _ => self.draw_write(),
         };
-        // Speculative requests also go to epochs that do not speculate, as those do that are sent across a switch.
-        let patience = self.dice.percent(60).then_some(Duration::from_millis(50));
-        self.submit_with(client, vec![operation], patience)
+        // Requests for early answers also go to epochs that give none, as those do that are sent across a switch.
+        let patience = Duration::from_millis(50);
+        let path = match self.dice.below(10) {
+            0..=3 => Path::Speculative(patience),
+            4..=6 => Path::Prepared(patience),
+            _ => Path::Signed,
+        };
+        self.submit_with(client, vec![operation], path)
     }
 
     pub(super) fn submit(&mut self, client: usize, operation: Bytes) -> Verdict {
-        self.submit_with(client, vec![operation], None)
+        self.submit_with(client, vec![operation], Path::Signed)
     }
 
-    pub(super) fn submit_with(&mut self, client: usize, operations: Vec<Bytes>, patience: Option<Duration>) -> Verdict {
+    pub(super) fn submit_with(&mut self, client: usize, operations: Vec<Bytes>, path: Path) -> Verdict {
         let (user, mut effects) = (&mut self.users[client], Vec::new());
         let destination = self.dice.pick(&[Destination::Primary, Destination::All]);
         let operation = operations[0].clone();
-        if let Ok(ticket) = user.logic.submit_with(operations, destination, patience, &mut effects) {
+        if let Ok(ticket) = user.logic.submit_by(path, operations, destination, &mut effects) {
             user.pending.insert(ticket, (operation, epoch_of(&user.chain)));
         }
         self.act(client, effects)

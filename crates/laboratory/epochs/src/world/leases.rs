@@ -5,7 +5,7 @@ use super::{Event, MILLISECOND, World};
 use crate::checker::{Rule, Verdict};
 use crate::plan::CLIENTS;
 use crate::service::store::LEASE_SECOND;
-use synod_client_logic::Outcome;
+use synod_client_logic::{Outcome, Path};
 use synod_etcd::{Answer, Error, Leases};
 use synod_kernel::Encode;
 use synod_sim::Agent;
@@ -58,7 +58,7 @@ impl World {
         clock.agent.look(&running.instance.waiting());
         match clock.agent.next(self.now, self.dice.chooser()) {
             Step::Pause(pause) => self.wake_clock(host, pause),
-            Step::Ask(operations) => self.submit_with(CLIENTS + host, operations, None)?,
+            Step::Ask(operations) => self.submit_with(CLIENTS + host, operations, Path::Signed)?,
         }
         Ok(())
     }

@@ -7,6 +7,9 @@
 //! leaves a view has to report what it has accepted last, and must not vote against what it has accepted,
 //! or accept anything else where its view has begun with a batch.
 //!
+//! For answers when prepared, the honest members of a strong quorum must instead have a durable certificate of one view
+//! for each batch. An equivocating primary may still have other replicas accept another batch in that view.
+//!
 //! Only a primary can make honest replicas accept different batches in its view: by lying, or by crashing between an
 //! offer and its sync. If a backup could do so, no fork would follow, but no view would last.
 
@@ -32,7 +35,9 @@ pub struct Belief {
 #[derive(Clone, Debug)]
 pub struct Beliefs {
     accepted: BTreeMap<Seq, BTreeMap<(View, Digest), BTreeSet<ReplicaId>>>,
-    /// The batches on which beliefs rest, each with the view in which all have accepted it.
+    /// The same for prepared certificates.
+    prepared: BTreeMap<Seq, BTreeMap<(View, Digest), BTreeSet<ReplicaId>>>,
+    /// The batches on which beliefs rest, each with the view from which on no other batch may be accepted.
     fixed: BTreeMap<Seq, (View, Digest)>,
     /// The beliefs whose batches are not in the agreed order yet.
     open: Vec<Belief>,
@@ -48,6 +53,7 @@ impl Beliefs {
     pub fn new(replicas: usize) -> Self {
         Self {
             accepted: BTreeMap::new(),
+            prepared: BTreeMap::new(),
             fixed: BTreeMap::new(),
             open: Vec::new(),
             reports: ViewChanges::new(replicas),
@@ -81,7 +87,13 @@ impl Beliefs {
             Account::Reports { view, stable, accepted } => self
                 .reports
                 .heard(at, &Account::ViewChange { view: *view, stable: *stable, accepted: accepted.clone() }),
-            Account::Owes(_) | Account::MadeUp(_) | Account::ViewChange { .. } => Ok(()),
+            Account::Owes(Acceptance { seq, ballot, value }) => {
+                if !self.rounds.contains_key(value) {
+                    self.prepared.entry(*seq).or_default().entry((*ballot, *value)).or_default().insert(at);
+                }
+                Ok(())
+            }
+            Account::MadeUp(_) | Account::ViewChange { .. } => Ok(()),
         }
     }
 
@@ -112,8 +124,11 @@ impl Beliefs {
     /// If an honest replica has accepted another batch there.
     pub fn check_sole_proposer(&self, at: ReplicaId, acceptance: &Acceptance) -> Result<(), Violation> {
         let &Acceptance { seq, ballot, value } = acceptance;
-        let mut accepted = self.accepted.get(&seq).into_iter().flat_map(BTreeMap::keys);
-        let Some((_, other)) = accepted.find(|(view, batch)| *view == ballot && *batch != value) else { return Ok(()) };
+        let accepted = || self.accepted.get(&seq).into_iter().flat_map(BTreeMap::keys);
+        // A late offer may come from a later view, and then this view is over anyway.
+        let is_late = |batch: Digest| accepted().any(|(view, later)| *view > ballot && *later == batch);
+        let is_rival = |(view, batch): &&(View, Digest)| *view == ballot && *batch != value && !is_late(*batch);
+        let Some((_, other)) = accepted().find(is_rival).filter(|_| !is_late(value)) else { return Ok(()) };
         let sentence = format!(
             "replica {at} accepts {value} at {seq} in view {ballot}, where {other} is accepted under an honest primary"
         );
@@ -146,14 +161,34 @@ impl Beliefs {
         Ok(())
     }
 
+    /// A client believes answers when prepared. A strong quorum has at least `needed` honest members.
+    ///
+    /// # Errors
+    /// As for [`Beliefs::believe`].
+    pub fn believe_prepared(&mut self, belief: Belief, agreed: Seq, needed: usize) -> Result<(), Violation> {
+        let (key, last) = (belief.key, belief.seq);
+        self.open.push(belief);
+        for seq in (agreed.get() + 1..=last.get()).map(Seq::new) {
+            let batches = self.prepared.get(&seq).into_iter().flatten();
+            let Some(((view, batch), _)) = batches.rev().find(|(_, by)| by.len() >= needed) else {
+                let sentence = format!(
+                    "{key:?} was acknowledged at {last}, and at {seq} no batch is committed, or durably prepared by \
+                     {needed} honest replicas in one view"
+                );
+                return Err(Violation::of(Rule::AcknowledgedWrites, sentence));
+            };
+            self.fixed.entry(seq).or_insert((view.next(), *batch));
+        }
+        Ok(())
+    }
+
     /// An honest replica does something with a batch at this sequence number.
     ///
     /// # Errors
     /// If a client relies on another batch there.
     pub fn keeps(&self, at: ReplicaId, does: &str, seq: Seq, batch: Digest) -> Result<(), Violation> {
-        let Some((view, fixed)) = self.fixed.get(&seq).filter(|(_, fixed)| *fixed != batch) else { return Ok(()) };
-        let sentence =
-            format!("replica {at} {does} {batch} at {seq}, where a client has believed {fixed} in view {view}");
+        let Some((_, fixed)) = self.fixed.get(&seq).filter(|(_, fixed)| *fixed != batch) else { return Ok(()) };
+        let sentence = format!("replica {at} {does} {batch} at {seq}, where a client has believed {fixed}");
         Err(Violation::of(Rule::AcknowledgedWrites, sentence))
     }
 

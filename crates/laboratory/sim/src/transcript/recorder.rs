@@ -282,7 +282,10 @@ impl Recorder {
         let answer = reply.answer();
         let result = format!("REPLY {:?}: result {}", answer.request, number_in(&mut self.results, answer.result));
         let text = match reply.history().map(|history| number_in(&mut self.histories, history)) {
-            Some(history) => format!("SPECULATIVE {result} after history {history} in view {}", reply.view()),
+            Some(history) => {
+                let kind = if reply.kind() == synod_kernel::AnswerKind::Prepared { "PREPARED" } else { "SPECULATIVE" };
+                format!("{kind} {result} after history {history} in view {}", reply.view())
+            }
             None => result,
         };
         ("Reply".to_owned(), self.narrator.named(&text, None))

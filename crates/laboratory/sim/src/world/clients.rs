@@ -3,7 +3,7 @@
 use super::agents::Process;
 use super::{Action, World};
 use crate::agent::Agent;
-use crate::checkers::{Belief, Clients, Observation, Submission, Violation, convinces};
+use crate::checkers::{Belief, Clients, LateOffers, Observation, Submission, Violation, convinces};
 use crate::counters::Count;
 use crate::draw::{between, chance};
 use crate::scenario::{Scenario, Setting};
@@ -13,9 +13,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::mem;
 use std::sync::Arc;
 use std::time::Duration;
-use synod_client_logic::{Client, ClientEffect, ClientInput, ClientTimer, Destination, Outcome, Ticket, Timeouts};
+use synod_client_logic::{
+    Client, ClientEffect, ClientInput, ClientTimer, Destination, Outcome, Path, Ticket, Timeouts,
+};
 use synod_kernel::signature::Author;
-use synod_kernel::{Address, ClientId, ReplicaId, Reply, Request, Seq, SessionId};
+use synod_kernel::{Address, AnswerKind, ClientId, ReplicaId, Reply, Request, Seq, SessionId};
 use synod_state::Refusal;
 use synod_testkit::chooser::Chooser;
 use synod_testkit::symbolic::Referee;
@@ -40,8 +42,9 @@ pub(crate) struct Caller {
     operations: u64,
     /// The number of operations of each pending request.
     open: BTreeMap<Ticket, u64>,
-    /// The last request that was sent for each ticket, and the first submission for which this same request was signed.
-    sent: BTreeMap<Ticket, (Request, Submission)>,
+    /// The last request that was sent for each ticket, the first submission for which this same request was signed,
+    /// and when it was sent first.
+    sent: BTreeMap<Ticket, (Request, Submission, u64)>,
     /// Pending requests that were only submitted because another client waits.
     extra: BTreeSet<Ticket>,
     /// The client as it was at the start, if it is to lose its memory once.
@@ -263,14 +266,14 @@ impl<S: Scenario> World<S> {
         destination: Destination,
         choose: &mut dyn Chooser,
     ) -> Result<Option<Ticket>, Violation> {
-        let patience = self.draw_patience(choose);
+        let path = self.draw_path(choose);
         let is_idle = |caller: &Caller| caller.agent.is_some() || caller.is_idle();
         if self.callers[client].agent.is_none() && self.callers.iter().all(is_idle) {
             self.note_resumed();
         }
         let (caller, count) = (&mut self.callers[client], operations.len() as u64);
         let mut effects = Vec::new();
-        let Ok(ticket) = caller.client.submit_with(operations, destination, patience, &mut effects) else {
+        let Ok(ticket) = caller.client.submit_by(path, operations, destination, &mut effects) else {
             return Ok(None);
         };
         self.asked += 1;
@@ -288,11 +291,18 @@ impl<S: Scenario> World<S> {
         Ok(Some(ticket))
     }
 
-    /// For how long a request waits for speculative answers, if it asks for them. In every third run all requests do.
-    fn draw_patience(&self, choose: &mut dyn Chooser) -> Option<Duration> {
+    /// The answers that a request asks for. In every third run all requests ask for speculative answers.
+    fn draw_path(&self, choose: &mut dyn Chooser) -> Path {
         let options = &self.setting.options;
-        let asks = self.scenario.speculates() && (options.seed % 3 == 2 || choose.choose("signed answers", 3) != 1);
-        asks.then(|| Duration::from_micros(options.load.widen / 2))
+        let patience = Duration::from_micros(options.load.widen / 2);
+        if !self.scenario.speculates() {
+            return Path::Signed;
+        }
+        match if options.seed % 3 == 2 { 0 } else { choose.choose("kind of answers", 5) } {
+            1 => Path::Signed,
+            2 | 3 => Path::Prepared(patience),
+            _ => Path::Speculative(patience),
+        }
     }
 
     /// Compares what clients have believed speculatively with the agreed order, as far as that is known.
@@ -307,13 +317,22 @@ impl<S: Scenario> World<S> {
         self.violations.record(finding)
     }
 
-    /// A client believes speculative answers. Its request counts as open until its batch is committed.
-    fn believe_early(&mut self, belief: Belief) -> Result<(), Violation> {
-        self.counters.add(Count::Beliefs);
+    /// A client believes early answers of this kind. Its request counts as open until its batch is committed.
+    fn believe_early(&mut self, belief: Belief, kind: AnswerKind, sent_at: u64) -> Result<(), Violation> {
         self.note_believed(belief.seq);
         let agreed = Seq::new(self.checkers.agreement.order().len() as u64);
-        let honest: Vec<ReplicaId> = self.honest().collect();
-        self.violations.record(self.checkers.beliefs.believe(belief, agreed, &honest))?;
+        let (honest, members): (Vec<ReplicaId>, _) = (self.honest().collect(), self.setting.scope.membership);
+        let finding = if kind == AnswerKind::Prepared {
+            self.counters.add(Count::PreparedBeliefs);
+            let needed = (members.strong() + honest.len()).saturating_sub(members.size().into());
+            self.checkers.beliefs.believe_prepared(belief, agreed, needed)
+        } else {
+            self.counters.add(Count::Beliefs);
+            let waited_max = 3 * self.setting.options.load.widen;
+            self.violations.record(LateOffers::believed(belief.key, self.now - sent_at, waited_max))?;
+            self.checkers.beliefs.believe(belief, agreed, &honest)
+        };
+        self.violations.record(finding)?;
         self.check_beliefs()
     }
 
@@ -364,7 +383,9 @@ impl<S: Scenario> World<S> {
                 ClientEffect::Send { ticket, to, request } => {
                     let submission = self.callers[client].submission(client, ticket);
                     let first = self.checkers.reference.submit(submission, &request);
-                    self.callers[client].sent.insert(ticket, (request.clone(), first));
+                    let sent = &mut self.callers[client].sent;
+                    let since = sent.get(&ticket).filter(|(known, ..)| *known == request).map_or(self.now, |it| it.2);
+                    sent.insert(ticket, (request.clone(), first, since));
                     self.note(Location::Client(client), Event::Submitted(to, request.clone()));
                     let from = Address::Client(self.setting.clients[client]);
                     self.send_request(from, to, request, choose)?;
@@ -396,19 +417,28 @@ impl<S: Scenario> World<S> {
         match outcome {
             Outcome::Committed { seq, results, certificate } => {
                 let key = certificate.answer().request;
-                let (sent, first) = self.callers[client].sent.remove(&ticket).expect("what is committed was sent");
-                let is_speculative = sent.is_speculative() && certificate.signers().len() == 0;
-                let how = if is_speculative { "answered by all replicas" } else { "committed" };
+                let (sent, first, sent_at) =
+                    self.callers[client].sent.remove(&ticket).expect("what is committed was sent");
+                let kind = if certificate.signers().len() == 0 { sent.asks_for() } else { AnswerKind::Signed };
+                let how = match kind {
+                    AnswerKind::Signed => "committed",
+                    AnswerKind::Speculative => "answered by all replicas",
+                    AnswerKind::Prepared => "prepared by a strong quorum",
+                };
                 self.note(location, Event::Learned(ticket.get(), format!("{key:?} is {how} at {seq}")));
                 self.observe(Observation::Believed(certificate.clone()))?;
                 let belief = Belief { submission, key, seq, results: results.clone() };
-                if is_speculative { self.believe_early(belief) } else { self.acknowledge(&belief) }?;
+                if kind == AnswerKind::Signed {
+                    self.acknowledge(&belief)
+                } else {
+                    self.believe_early(belief, kind, sent_at)
+                }?;
                 if first != submission {
                     self.checkers.history.dismissed(submission);
                 }
                 let finding = self.checkers.history.told(first, seq);
                 self.violations.record(finding)?;
-                if !is_speculative {
+                if kind == AnswerKind::Signed {
                     let finding = convinces(&certificate, &sent, seq, &results, &self.setting.scope, &self.referee);
                     self.violations.record(finding)?;
                 }

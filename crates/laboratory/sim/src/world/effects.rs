@@ -59,6 +59,7 @@ impl<S: Scenario> World<S> {
                     }
                 };
                 self.counters.add(Count::Steps);
+                self.check_late_offers(at)?;
                 self.check_old_copy(at, choose)?;
                 self.observe_trace(at)?;
                 let is_honest = self.is_honest(at);
@@ -285,7 +286,10 @@ impl<S: Scenario> World<S> {
         match effect {
             Effect::Send { to, message } => self.send(at, to, message, choose),
             Effect::Forward { to, request } => self.send_request(Address::Replica(at), to, request, choose),
-            Effect::Reply { to, reply } => self.send_reply(at, to, reply, choose),
+            Effect::Reply { to, reply } => {
+                self.check_speculative_answer(at, &reply)?;
+                self.send_reply(at, to, reply, choose)
+            }
             Effect::Arm { timer, after } => {
                 self.arm(at, timer, after);
                 Ok(())
@@ -345,6 +349,7 @@ impl<S: Scenario> World<S> {
         body.timers.remove(&timer);
         self.note(Location::Replica(at), Event::Fired(timer));
         self.checkers.old_copies.waited(at);
+        self.checkers.late_offers.waited(at);
         self.step(at, Input::Timeout(timer), choose)?;
         self.look_at(at)
     }

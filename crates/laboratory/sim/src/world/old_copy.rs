@@ -8,15 +8,15 @@
 use super::node::Node;
 use super::replica::Survival;
 use super::{Action, World};
-use crate::checkers::Violation;
+use crate::checkers::{Acceptance, Violation};
 use crate::counters::Count;
 use crate::draw::chance;
 use crate::scenario::Scenario;
 use crate::transcript::{Event, Location};
 use std::sync::Arc;
-use synod_kernel::ReplicaId;
 use synod_kernel::process::Memory;
 use synod_kernel::process::{Binding, Message, Outbox, Process, ReplicaState};
+use synod_kernel::{AnswerKind, ReplicaId, Reply};
 use synod_testkit::chooser::Chooser;
 use synod_testkit::disk::MemoryDisk;
 
@@ -84,6 +84,7 @@ impl<S: Scenario> World<S> {
     /// A replica starts: what was queued for it arrives before anything else.
     pub(super) fn reconnect(&mut self, to: ReplicaId) {
         self.checkers.old_copies.started(to);
+        self.checkers.late_offers.started(to);
         let Node::Honest(honest) = &mut self.nodes[to.index()] else { return };
         honest.backup.syncs = 0;
         for (from, message) in honest.backup.queued.drain(..) {
@@ -93,10 +94,16 @@ impl<S: Scenario> World<S> {
 
     /// A replica is about to process a message: a vote that it will hold, or an answer to the question of its start.
     pub(super) fn note_held(&mut self, from: ReplicaId, to: ReplicaId, message: &Message<S::Process>) {
+        let (life, their_life) = (self.nodes[to.index()].life(), self.nodes[from.index()].life());
+        if let Some((nonce, accepted)) = self.scenario.told_acceptances(message)
+            && nonce == life
+            && self.is_honest(from)
+        {
+            self.checkers.late_offers.told(to, from, accepted);
+        }
         if !self.has_old_copies() || !self.is_honest(to) {
             return;
         }
-        let (life, their_life) = (self.nodes[to.index()].life(), self.nodes[from.index()].life());
         if self.scenario.answered_start(message) == Some(life) {
             self.checkers.old_copies.answered(to, from, their_life);
         }
@@ -105,6 +112,33 @@ impl<S: Scenario> World<S> {
         {
             self.checkers.old_copies.received(from, to, life, &vow.question());
         }
+    }
+
+    /// An honest replica has taken a step. If it has begun with it, it must have taken its late offers. Only a faulty
+    /// primary could have given it a reason not to.
+    pub(super) fn check_late_offers(&mut self, at: ReplicaId) -> Result<(), Violation> {
+        let is_starting = self.scenario.speculates() && self.checkers.late_offers.is_starting(at);
+        let Some(running) = self.nodes[at.index()].running().filter(|_| is_starting) else { return Ok(()) };
+        let (status, frontier) = (running.driver.process().status(), running.driver.process().frontier());
+        let is_normal = match status.replica_state() {
+            Some(ReplicaState::Starting) => return Ok(()),
+            state => {
+                state == Some(ReplicaState::Normal)
+                    && self.is_honest(self.setting.scope.membership.primary(status.view))
+            }
+        };
+        let high = status.checkpoint.plus(self.setting.scope.window);
+        let is_open = |it: &Acceptance| is_normal && it.ballot == status.view && it.seq <= high;
+        let finding = self.checkers.late_offers.begun(at, frontier.unwrap_or(high), is_open);
+        self.violations.record(finding)
+    }
+
+    /// A replica gives an answer.
+    pub(super) fn check_speculative_answer(&mut self, at: ReplicaId, reply: &Reply) -> Result<(), Violation> {
+        if reply.kind() != AnswerKind::Speculative || !self.is_honest(at) {
+            return Ok(());
+        }
+        self.violations.record(self.checkers.late_offers.answered(at, reply.view()))
     }
 
     /// A replica has taken a step, whose effects are not performed yet. If it begins with an older copy of its log

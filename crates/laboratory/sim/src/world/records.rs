@@ -72,6 +72,9 @@ impl<S: Scenario> World<S> {
                 for (question, answer) in self.scenario.promises(vow) {
                     self.checkers.proofs.promised(at, question, answer);
                     self.checkers.old_copies.signed(at, &question);
+                    if let (Some(view), Some(_)) = (question.view, question.seq) {
+                        self.checkers.late_offers.voted(at, view);
+                    }
                 }
             }
             let (proofs, accepted) = (self.scenario.proofs(Shown::Record(record)), self.acceptance_in(record));

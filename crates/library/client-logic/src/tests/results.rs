@@ -2,6 +2,7 @@
 
 use super::*;
 use core::ops::Range;
+use synod_kernel::request::Replier;
 
 /// Too large to be included in every answer.
 static LARGE: [u8; 200] = [7; 200];

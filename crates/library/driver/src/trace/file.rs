@@ -11,7 +11,9 @@ use synod_kernel::descriptor::Cluster;
 use synod_kernel::{Decode, Digest, Encode, Epoch, Malformed, ReplicaId, Seq, plain, wire};
 
 const KIND: &[u8] = b"synod trace ";
-const FORMAT: &[u8] = b"1\n";
+const FORMAT: &[u8] = b"2\n";
+/// The same without answers when prepared.
+const FIRST_FORMAT: &[u8] = b"1\n";
 
 /// Whose trace a file has, and what is needed to read its records.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -130,7 +132,8 @@ impl TraceFile {
     /// [`FileError`].
     pub fn parse(file: &Bytes) -> Result<Self, FileError> {
         let rest = file.strip_prefix(KIND).ok_or(FileError::OtherKind)?;
-        let mut rest = file.slice_ref(rest.strip_prefix(FORMAT).ok_or(FileError::OtherFormat)?);
+        let rest = rest.strip_prefix(FORMAT).or(rest.strip_prefix(FIRST_FORMAT));
+        let mut rest = file.slice_ref(rest.ok_or(FileError::OtherFormat)?);
         let header = next_frame(&mut rest).unwrap_or(Err(FileError::OtherKind))?;
         Ok(Self { header, rest })
     }
@@ -148,7 +151,9 @@ impl fmt::Display for FileError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::OtherKind => write!(f, "it is not the trace of a replica"),
-            Self::OtherFormat => write!(f, "this release reads only traces of format 1; use a newer release"),
+            Self::OtherFormat => {
+                write!(f, "this release reads only traces of the formats 1 and 2; use a newer release")
+            }
             Self::Malformed(why) => write!(f, "it is damaged: {why}"),
         }
     }

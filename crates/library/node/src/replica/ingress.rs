@@ -13,8 +13,8 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant as StdInstant};
 use synod_kernel::frame::{
-    CHANGED, DELTA_HINT, DISK, Empty, FETCHED, FOLLOW, Foreign, FrameKind, HEADER_BYTES, Header, LOCAL, PROCESS, QUERY,
-    RECOVERY_HINT, REMEDY,
+    ACCEPTED_HINT, CHANGED, DELTA_HINT, DISK, Empty, FETCHED, FOLLOW, Foreign, FrameKind, HEADER_BYTES, Header, LOCAL,
+    PROCESS, QUERY, RECOVERY_HINT, REMEDY,
 };
 use synod_kernel::plain;
 use synod_kernel::{Address, ClientId, Domain, SessionId};
@@ -243,7 +243,9 @@ impl Sink for Ingress {
         let Shared { domain, protocol, .. } = &*self.shared;
         let header = match Header::parse(&frame, domain, *protocol) {
             Ok(header) => header,
-            Err(Foreign::Kind(RECOVERY_HINT | DELTA_HINT)) if matches!(origin.peer, Address::Replica(_)) => {
+            Err(Foreign::Kind(RECOVERY_HINT | DELTA_HINT | ACCEPTED_HINT))
+                if matches!(origin.peer, Address::Replica(_)) =>
+            {
                 self.verify(origin, Content::Message, frame.slice(HEADER_BYTES..), permits);
                 return Ok(());
             }

@@ -17,6 +17,9 @@ pub(crate) const CHUNK_MAX: usize = 8 << 20;
 /// checkpoint, and its view-change message, alone and in a NEW-VIEW message.
 pub(crate) const HELD_MAX: usize = 4 * 4096 + 3;
 
+/// Acceptances in such an answer: one for each number in a window.
+const ACCEPTED_MAX: usize = 4096;
+
 /// `<<PRE-PREPARE, v, n, d>, m>`: the primary's vote with the batch it names. [PBFT-OSDI99 §4.2]
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct PrePrepare {
@@ -217,6 +220,13 @@ pub enum Inquiry {
         /// The statements of the receiver that the sender holds.
         held: Vec<Vow>,
     },
+    /// The second answer, where replicas speculate.
+    Accepted {
+        /// That of the question.
+        nonce: u64,
+        /// What the sender has accepted last at each number.
+        accepted: Vec<Acceptance>,
+    },
 }
 
 /// How far a replica is. By default, at the beginning of everything, and not in its view.
@@ -357,6 +367,7 @@ wire!(enum Hint("hint") {
 wire!(enum Inquiry("inquiry") {
     1 => Ask { nonce, view, wanted },
     2 => Tell { nonce, view, is_sure, held: list("statements held", HELD_MAX) },
+    3 => Accepted { nonce, accepted: list("acceptances", ACCEPTED_MAX) },
 });
 
 fn names_round(vote: &Signed<Prepare>, round: &Round) -> Result<(), Malformed> {

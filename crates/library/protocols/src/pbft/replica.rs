@@ -13,7 +13,7 @@ use super::checkpoints::votes::Checkpoints;
 use super::clients::requests::Requests;
 use super::config::Config;
 use super::evidence::Accusations;
-use super::message::{Fact, Hint, Vow};
+use super::message::{Fact, Hint, Inquiry, Vow};
 use super::normal::batches::Batches;
 use super::normal::collector::Collector;
 use super::normal::early::EarlyVotes;
@@ -270,12 +270,15 @@ impl Process for Replica {
     }
 
     fn later_kind(hint: &Hint) -> Option<u8> {
-        let has_base = matches!(hint, Hint::FetchChunk { range, .. } | Hint::Chunk { range, .. } if range.has_base());
-        if has_base { Some(frame::DELTA_HINT) } else { Self::is_later(hint).then_some(frame::RECOVERY_HINT) }
+        match hint {
+            Hint::FetchChunk { range, .. } | Hint::Chunk { range, .. } if range.has_base() => Some(frame::DELTA_HINT),
+            Hint::Inquiry(Inquiry::Accepted { .. }) => Some(frame::ACCEPTED_HINT),
+            _ => Self::is_later(hint).then_some(frame::RECOVERY_HINT),
+        }
     }
 
     fn is_traced(hint: &Hint) -> bool {
-        matches!(hint, Hint::Suspect(_) | Hint::Inquiry(_))
+        matches!(hint, Hint::Suspect(_) | Hint::Inquiry(Inquiry::Ask { .. } | Inquiry::Tell { .. }))
     }
 
     fn rule_names() -> Vec<&'static str> {

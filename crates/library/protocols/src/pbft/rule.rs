@@ -108,6 +108,10 @@ rules! {
         Collect,
         /// The collector is late: a backup asks for the votes of the others directly.
         Bypass,
+        /// A request is answered because its batch is prepared, and so are those before it. [PBFT-OSDI99 §5.1.2]
+        AnswerPrepared,
+        /// A replica that has started takes a batch that f+1 peers have accepted, as if the primary offered it.
+        TakeLateOffer,
     }
 }
 

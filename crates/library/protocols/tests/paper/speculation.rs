@@ -8,10 +8,10 @@ use synod_kernel::descriptor::Parameters;
 use synod_kernel::signature::Author;
 use synod_kernel::{Address, Batch, Input, Message, Request, RequestId, Seq, SessionId, Signed, View};
 use synod_protocols::pbft::{
-    Certified, Checkpoint, Commit, Hint, Inquiry, NewView, Prepare, Reports, Round, Rule, Timer, ViewChange, Vow,
+    Certified, Checkpoint, Commit, Hint, Inquiry, NewView, Prepare, Reports, Round, Rule, ViewChange, Vow,
 };
 
-fn parameters() -> Parameters {
+pub fn parameters() -> Parameters {
     Parameters { checkpoint_interval: 16, window: 32, pipeline: 2, batch_bytes: 4096, ..Parameters::default() }
 }
 
@@ -42,7 +42,7 @@ fn the_primary_offers_no_more_bytes_than_its_pipeline_holds_until_they_are_commi
         cluster.step(0, Input::Request { from: Address::Client(CLIENT), request });
     }
     assert_eq!(cluster.applied(0, Rule::Offer), 2);
-    cluster.fire(0, Timer::Round);
+    assert_eq!(cluster.applied(0, Rule::StartRound), 1);
     cluster.deliver_all();
     assert_eq!(cluster.applied(0, Rule::Offer), 4);
 }

@@ -128,6 +128,8 @@ pub struct Service {
     pub window: Option<u64>,
     /// What it adds to each range that it lacks.
     pub fingerprints: Option<Bytes>,
+    /// Whether it declines to speculate, as a real service does when it holds too many results.
+    pub declines: bool,
 }
 
 impl Service {
@@ -208,6 +210,7 @@ impl Service {
                 self.sealed = self.kept.clone();
                 Some(Completion::Installed { seq, state: root })
             }
+            Task::Speculate { seq, .. } if self.declines => Some(Completion::Executed { seq, outcomes: Vec::new() }),
             Task::Speculate { seq, batch, .. } => Some(self.speculate(seq, batch)),
             Task::Rollback { .. } => panic!("PBFT rolls nothing back"),
         }

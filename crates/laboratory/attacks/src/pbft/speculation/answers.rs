@@ -1,7 +1,7 @@
 //! Speculative answers that come just too late, or reach only some clients.
 //!
 //! With f or more: a client needs the speculative answers of all replicas, so a single liar spoils the fast path.
-//! Clients notice that it does not pay, and ask for signed answers from the start.
+//! Clients notice that it does not pay, and ask for answers when prepared.
 
 use super::HERE;
 use crate::description::Description;
@@ -15,9 +15,9 @@ use synod_testkit::chooser::Chooser;
 
 pub(super) const DESCRIPTION: Description = Description {
     name: "late-answers",
-    tells: "The corrupted replicas give half of the sessions no speculative answers, and hold the other answers back \
+    tells: "The corrupted replicas give half of the sessions no early answers, and hold the other answers back \
             for some milliseconds.",
-    withstood: "A client that loses time by asking for speculative answers asks for signed ones instead.",
+    withstood: "A client that loses time by asking for speculative answers asks for answers when prepared instead.",
     breaks: &[],
     sources: &["ZYZZYVA-07", "AARDVARK-09"],
     rows: &["L-27"],

@@ -4,15 +4,14 @@
 //! decided. With f+1: both sides get a quorum for their own rounds, and the service forks. [ZYZZYVA-07]
 
 use super::HERE;
+use super::echoes::Echoes;
 use crate::description::Description;
 use crate::material::Material;
 use crate::pbft::forge::{Chorus, hint, sign};
 use crate::strings::{receivers, wishes};
 use alloc::collections::BTreeMap;
-use alloc::vec::Vec;
 use core::time::Duration;
-use synod_kernel::reply::Answer;
-use synod_kernel::{Address, Batch, Effect, Input, Message, Outbox, ReplicaId, Reply, Seq, View};
+use synod_kernel::{Address, Batch, Effect, Input, Message, Outbox, ReplicaId, Seq, View};
 use synod_protocols::pbft::{Hint, Prepare, Replica, Round};
 use synod_testkit::adversary::{Adversary, ByzantineReplicas, Letter};
 use synod_testkit::chooser::Chooser;
@@ -20,7 +19,7 @@ use synod_testkit::chooser::Chooser;
 pub(super) const DESCRIPTION: Description = Description {
     name: "split-offers",
     tells: "A primary offers one batch to some replicas and another to the rest, and starts a round for each side. The \
-            corrupted replicas vote with both sides, and repeat every speculative answer that they see.",
+            corrupted replicas vote with both sides, and repeat every early answer that they see.",
     withstood: "Replicas that have accepted different batches name different histories, so no client believes them. \
                 Only one side can get a quorum.",
     breaks: &["Agreement"],
@@ -29,7 +28,7 @@ pub(super) const DESCRIPTION: Description = Description {
     protocols: HERE,
 };
 
-/// Offers and answers remembered, at most. The oldest are dropped first.
+/// Offers remembered, at most. The oldest are dropped first.
 const REMEMBERED_MAX: usize = 1024;
 
 /// Offers different batches.
@@ -39,8 +38,7 @@ pub(super) struct SplitOffers {
     /// What each replica was offered in place of the core's batch.
     others: BTreeMap<(View, Seq), BTreeMap<ReplicaId, Batch>>,
     chorus: Chorus,
-    /// Answers of honest replicas, in the names of corrupted ones that have yet to send them.
-    echoes: Vec<Reply>,
+    echoes: Echoes,
 }
 
 impl SplitOffers {
@@ -98,7 +96,7 @@ impl Adversary<Replica> for SplitOffers {
         out: &mut Outbox<Replica>,
     ) {
         self.material.note(&input);
-        self.echoes.extract_if(.., |echo| echo.signer() == at).for_each(|echo| out.reply(echo));
+        self.echoes.send(at, out);
         if let Input::Deliver { from, message: Message::Hint(Hint::Round { vote, round }) } = &input
             && byzantine.contains(*from)
         {
@@ -130,15 +128,7 @@ impl Adversary<Replica> for SplitOffers {
         letter: Letter<'_, Replica>,
         _: &mut dyn Chooser,
     ) -> Duration {
-        if let Letter::Reply(reply) = letter
-            && let Some((history, result)) = reply.history().zip(reply.result())
-            && !byzantine.contains(reply.signer())
-            && self.echoes.len() < REMEMBERED_MAX
-        {
-            let (Answer { request, seq, .. }, view) = (*reply.answer(), reply.view());
-            self.echoes
-                .extend(byzantine.ids().map(|by| Reply::speculative(by, view, history, request, seq, result.clone())));
-        }
+        self.echoes.hear(byzantine, &letter);
         Duration::ZERO
     }
 }

@@ -22,7 +22,7 @@ fn votes_of(proof: &Certified<Prepare>) -> Option<Acceptance> {
     Some(prepared(proof.certificate().statement())).filter(|votes| votes.seq == proof.seq())
 }
 
-fn accepted(acceptance: &synod_protocols::pbft::Acceptance) -> Acceptance {
+pub(super) fn accepted(acceptance: &synod_protocols::pbft::Acceptance) -> Acceptance {
     Acceptance { seq: acceptance.seq, ballot: acceptance.view, value: acceptance.digest }
 }
 

@@ -179,7 +179,10 @@ impl Replica {
     pub(crate) fn on_inquiry(&mut self, from: ReplicaId, inquiry: Inquiry, out: &mut Out) {
         match inquiry {
             Inquiry::Ask { nonce, view, wanted } => self.answer_inquiry(from, nonce, view, wanted, out),
-            Inquiry::Tell { nonce, .. } if Some(nonce) != self.wanted_answers() => out.applied(Rule::IgnoreUnwanted),
+            Inquiry::Tell { nonce, .. } | Inquiry::Accepted { nonce, .. } if Some(nonce) != self.wanted_answers() => {
+                out.applied(Rule::IgnoreUnwanted);
+            }
+            Inquiry::Accepted { accepted, .. } => self.on_accepted(from, &accepted, out),
             Inquiry::Tell { view, is_sure, held, .. } => {
                 self.past.answers.insert(from, is_sure.then_some(view));
                 self.find_first_view(out);
@@ -195,6 +198,7 @@ impl Replica {
         let is_sure = !self.is_asking() && !self.past.is_forgotten();
         let answer = Inquiry::Tell { nonce, view: self.view(), is_sure, held: self.held_of(from, theirs) };
         self.help.send(from, Hint::Inquiry(answer), out);
+        self.tell_accepted(from, nonce, out);
         if is_sure && wanted > self.view() {
             self.on_view_wanted(from, out);
         }

@@ -6,6 +6,8 @@
 //! 2. It goes on asking the others for ten seconds, and their answers count all the same.
 //! 3. If an answer shows a statement with its own signature that it neither found in its log nor has signed since,
 //!    the log is an older copy, and the replica has forgotten votes: see [`amnesia`](super::amnesia).
+//! 4. Where replicas speculate, it waits in the same way for their acceptances, and for the batches of
+//!    [late offers](crate::pbft::speculation::late_offers).
 //!
 //! An answer can leave votes out, but it cannot invent any. So a log that is whole is never taken for an older copy,
 //! and an older copy is noticed whenever a correct replica that answers holds a later vote. If only faulty replicas
@@ -17,6 +19,7 @@ use crate::pbft::message::{HELD_MAX, Hint, Inquiry, Vow, answer_of_view_change};
 use crate::pbft::proofs::promises;
 use crate::pbft::replica::{Out, Replica};
 use crate::pbft::rule::{Rule, Timer};
+use crate::pbft::speculation::late_offers::LateOffers;
 use crate::pbft::statement::{NewView, ViewChange};
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
@@ -40,7 +43,7 @@ pub(crate) struct RollbackCheck {
     /// What the replica begins with, as long as it has not begun.
     restart: Option<Restart>,
     /// The view of its log. What it signed in earlier views is forgotten on purpose.
-    view: View,
+    pub(crate) view: View,
     /// Whether that view had begun.
     is_active: bool,
     /// Its statements from that view on and above `low`: those in its log, and those that it has signed since.
@@ -51,6 +54,7 @@ pub(crate) struct RollbackCheck {
     unanswered: BTreeMap<ReplicaId, (u32, bool)>,
     /// Status intervals since enough have answered, or since the replica has begun.
     waited: u32,
+    pub(crate) late_offers: LateOffers,
 }
 
 impl RollbackCheck {
@@ -143,6 +147,8 @@ impl Replica {
             Input::Deliver { from, message: Message::Hint(Hint::Inquiry(inquiry)) } => {
                 self.on_inquiry(from, inquiry, out);
             }
+            Input::Deliver { from, message: Message::Hint(Hint::Fetch(batch)) } => self.on_fetch(from, batch, out),
+            Input::Deliver { message: Message::Hint(Hint::Body(batch)), .. } => self.on_late_batch(batch, out),
             Input::Deliver { from, message: Message::Hint(Hint::Progress(_)) } => {
                 let (intervals, has_reported) = check.unanswered.entry(from).or_default();
                 *intervals += u32::from(!core::mem::replace(has_reported, true));
@@ -156,6 +162,7 @@ impl Replica {
                 out.arm(Timer::Status, self.config.status_interval());
                 self.renew_shares(out);
                 self.ask_unanswered(out);
+                self.take_late_offers(out);
                 self.begin_if_answered(out);
             }
             _ => out.applied(Rule::IgnoreUnwanted),
@@ -168,8 +175,14 @@ impl Replica {
         if check.answered.is_empty() {
             return out.hint(Target::Others, ask);
         }
+        self.unanswered_peers().for_each(|id| out.hint(Target::One(id), ask.clone()));
+    }
+
+    /// The peers of which an answer is missing.
+    fn unanswered_peers(&self) -> impl Iterator<Item = ReplicaId> {
+        let has_told = |id: &ReplicaId| self.rollback_check.as_ref().is_none_or(|check| check.answered.contains(id));
         let others = self.config.membership().replicas().filter(|id| *id != self.config.id());
-        others.filter(|id| !check.answered.contains(id)).for_each(|id| out.hint(Target::One(id), ask.clone()));
+        others.filter(move |id| !(has_told(id) && self.has_accepted_of(*id)))
     }
 
     /// A peer tells which statements of this replica it holds.
@@ -186,9 +199,9 @@ impl Replica {
     }
 
     /// Begins with the log as it is, once all have answered, or enough of them and the others have had their time.
-    fn begin_if_answered(&mut self, out: &mut Out) {
+    pub(crate) fn begin_if_answered(&mut self, out: &mut Out) {
+        let is_complete = self.unanswered_peers().next().is_none() && self.missing_late_offers().next().is_none();
         let Some(check) = &mut self.rollback_check else { return };
-        let is_complete = check.answered.len() + 1 == usize::from(self.config.membership().size());
         let restart = check.restart.take_if(|_| is_complete || check.waited >= STRAGGLERS_MAX);
         if restart.is_some() {
             check.waited = 0;
@@ -208,6 +221,7 @@ impl Replica {
         }
         self.rollback_check.take_if(|check| check.waited >= LATE_MAX);
         self.ask_unanswered(out);
+        self.take_late_offers(out);
     }
 
     /// Notes what this replica has just signed, so that a late answer can be told from what it has done since.

@@ -6,11 +6,11 @@
 use crate::clients::{Asked, sign_answers};
 use crate::pbft::replica::{Out, Replica};
 use alloc::vec::Vec;
-use synod_kernel::{Batch, Executed, ExecutionOutcome};
+use synod_kernel::{AnswerKind, Batch, Executed, ExecutionOutcome};
 
 impl Replica {
     /// Answers the requests of a batch that was executed, with one signature, and stops waiting for them. If the
-    /// batch `was_answered` speculatively, a client that asked for that gets the signed answer only when it asks again.
+    /// batch `was_answered` early, a client that asked for that gets the signed answer only when it asks again.
     pub(crate) fn answer_batch(
         &mut self,
         batch: Option<&Batch>,
@@ -30,7 +30,7 @@ impl Replica {
             };
             if execution == ExecutionOutcome::Executed {
                 self.answers.keep(request, reply.clone());
-                if was_answered && request.is_speculative() && asked == Asked::Elsewhere {
+                if was_answered && request.asks_for() != AnswerKind::Signed && asked == Asked::Elsewhere {
                     continue;
                 }
                 let is_in_full = request.replier().includes(self.config.id());

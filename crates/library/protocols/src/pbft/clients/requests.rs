@@ -19,7 +19,7 @@ use crate::pbft::rule::{Rule, Timer};
 use crate::pbft::view_change::notes::Reason;
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
-use synod_kernel::{Address, Batch, Executed, Recalled, Request, RequestKey};
+use synod_kernel::{Address, AnswerKind, Batch, Executed, Recalled, Request, RequestKey};
 
 /// The requests that wait, and how much was done for others.
 #[derive(Clone, Debug, Default, Hash)]
@@ -94,14 +94,14 @@ impl Replica {
             Address::Replica(backup) if self.is_active_primary() => Path::Forwarded(backup),
             Address::Replica(_) => Path::Relayed,
         };
-        // A client that sends its request to the primary once is content with speculative answers.
-        let is_speculative = self.config.speculates() && request.is_speculative() && self.is_active_primary();
+        // A client that sends its request to the primary once is content with the early answers that it asks for.
+        let is_early = self.config.speculates() && request.asks_for() != AnswerKind::Signed && self.is_active_primary();
         let stage = self.requests.backlog.stage(&key);
-        let noted = if is_speculative && stage.is_none() { Asked::Elsewhere } else { asked };
+        let noted = if is_early && stage.is_none() { Asked::Elsewhere } else { asked };
         if self.requests.backlog.admit(&request, path, noted, out) == Arrival::Refused {
             return;
         }
-        if is_speculative && stage == Some(Stage::Proposed) {
+        if is_early && stage == Some(Stage::Proposed) {
             return self.hurry_round(out);
         }
         if asked == Asked::Here && self.is_active_primary() {

@@ -57,6 +57,7 @@ impl Replica {
                 out.assign(Task::Checkpoint { seq });
             }
         }
+        self.answer_prepared(out);
         self.ask_helper_on(out);
         self.propose(out);
     }
@@ -73,12 +74,12 @@ impl Replica {
     /// The service executed a batch.
     pub(crate) fn on_executed(&mut self, seq: Seq, outcomes: Vec<Executed>, out: &mut Out) {
         let work = outcomes.iter().filter(|outcome| self.config.is_work(outcome)).count();
-        let was_answered = match self.purpose_of(seq) {
+        let was_speculated = match self.purpose_of(seq) {
             Some(Purpose::Accepted(view, history, batch)) => {
                 self.pace.note_work_if(work > 0);
-                return self.answer_speculatively(seq, &batch, view, history, outcomes, out);
+                return self.answer_speculatively(seq, &batch, view, history, &outcomes, out);
             }
-            Some(Purpose::Committed { was_answered }) if seq > self.execution.executed => was_answered,
+            Some(Purpose::Committed { was_speculated }) if seq > self.execution.executed => was_speculated,
             // Reported before state was installed over it.
             Some(Purpose::Committed { .. }) | None => return out.applied(Rule::IgnoreUnwanted),
         };
@@ -88,10 +89,11 @@ impl Replica {
         if self.is_active() && outcomes.iter().any(|outcome| outcome.fate == ExecutionOutcome::Executed) {
             self.view.note_progress();
             self.pace.note_executed(work);
-            self.pace.note_work_if(work > 0 && !was_answered);
+            self.pace.note_work_if(work > 0 && !was_speculated);
         }
         let batch = self.slots.get(seq).and_then(Slot::decided).and_then(|digest| self.batches.get(digest));
         self.requests.note_work(&outcomes, batch.as_ref(), &self.config);
+        let was_answered = self.finish_early_answers(seq, batch.as_ref(), &outcomes, was_speculated, out);
         self.answer_batch(batch.as_ref(), outcomes, was_answered, out);
     }
 }

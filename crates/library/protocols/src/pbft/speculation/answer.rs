@@ -9,9 +9,9 @@
 
 use crate::pbft::replica::{Out, Replica};
 use crate::pbft::rule::Rule;
-use alloc::collections::VecDeque;
+use alloc::collections::{BTreeMap, VecDeque};
 use alloc::vec::Vec;
-use synod_kernel::{Batch, Digest, Executed, ExecutionOutcome, Reply, Seq, Task, View};
+use synod_kernel::{AnswerKind, Batch, Digest, Executed, ExecutionOutcome, Reply, Seq, Task, View};
 
 /// What the service was given speculatively.
 #[derive(Clone, Debug, Default, Hash)]
@@ -19,15 +19,27 @@ pub(crate) struct Speculation {
     /// The history up to the last committed batch; none right after a checkpoint.
     committed: Option<Digest>,
     /// The batches after it that were given in this view, each with the history that ends with it.
-    ahead: VecDeque<(Digest, Digest)>,
+    pub(super) ahead: VecDeque<(Digest, Digest)>,
+    /// The batches that the service has reported, until it reports them as committed.
+    pub(super) reported: BTreeMap<Seq, Reported>,
     /// The last of these batches that the service has reported.
     answered: Seq,
     /// Up to here batches of this view were executed in vain. They are not tried again, or a faulty primary could have
     /// the whole window executed anew for each batch that it replaces.
     undone: Seq,
-
+    /// Whether this replica is known to have sent PREPARE since it has entered its view or installed a state.
+    has_voted: bool,
     /// The batches that the service has yet to report, in the order of their tasks.
     tasks: VecDeque<(Seq, Purpose)>,
+}
+
+/// A batch that the service was given speculatively, and has reported.
+#[derive(Clone, Debug, Hash)]
+pub(super) struct Reported {
+    pub(super) view: View,
+    pub(super) history: Digest,
+    /// The answers that wait until the batch is prepared. None if the service has declined to execute the batch.
+    pub(super) held: Option<Vec<Reply>>,
 }
 
 /// Why the service executes a batch.
@@ -35,8 +47,8 @@ pub(crate) struct Speculation {
 pub(crate) enum Purpose {
     /// It was accepted in this view, at the end of this history.
     Accepted(View, Digest, Batch),
-    /// It is committed. Its clients may have had speculative answers.
-    Committed { was_answered: bool },
+    /// It is committed. The service may have been given the same batch speculatively.
+    Committed { was_speculated: bool },
 }
 
 fn extend(history: Option<Digest>, seq: Seq, batch: Digest) -> Digest {
@@ -52,18 +64,27 @@ impl Speculation {
 
     /// What was accepted in earlier views counts no longer.
     pub(crate) fn begin_view(&mut self) {
-        (self.ahead, self.answered, self.undone) = Default::default();
+        (self.ahead, self.reported, self.answered, self.undone, self.has_voted) = Default::default();
     }
 }
 
 impl Replica {
-    /// Hands accepted batches to the service, without gaps, up to the last one whose clients want speculative answers.
+    /// Whether this replica may answer early. Its peers must have been sent a vote that shows its view and its window,
+    /// or an old copy of its log could lie too far back to take [late offers](super::late_offers).
+    pub(super) fn may_speculate(&mut self) -> bool {
+        let (own, is_at_start) = (self.config.id(), (self.view(), self.slots.low()) == Default::default());
+        let has_voted = &mut self.speculation.has_voted;
+        *has_voted = *has_voted || self.slots.range(..).any(|(_, slot)| slot.prepare_of(own).is_some());
+        *has_voted || is_at_start
+    }
+
+    /// Hands accepted batches to the service, without gaps, up to the last one whose clients want early answers.
     pub(crate) fn speculate(&mut self, out: &mut Out) {
         if !self.config.speculates() || !self.is_active() || self.is_reinstalling() {
             return;
         }
         let (view, ordered) = (self.view(), self.execution.ordered());
-        if ordered < self.speculation.undone {
+        if !self.may_speculate() || ordered < self.speculation.undone {
             return;
         }
         let mut seq = ordered.plus(self.speculation.ahead.len() as u64);
@@ -75,7 +96,7 @@ impl Replica {
             let Some(batch) = digest.and_then(|digest| self.batches.get(digest)) else { break };
             accepted.push((seq, batch));
         }
-        let wanted = accepted.iter().rposition(|(_, batch)| batch.speculative_requests() > 0);
+        let wanted = accepted.iter().rposition(|(_, batch)| batch.wants_early_answers());
         for (seq, batch) in accepted.into_iter().take(wanted.map_or(0, |last| last + 1)) {
             let speculation = &mut self.speculation;
             let before = speculation.ahead.back().map(|(_, history)| *history).or(speculation.committed);
@@ -102,41 +123,73 @@ impl Replica {
             speculation.answered = Seq::default();
         }
         speculation.committed = (!self.config.is_checkpoint(seq)).then(|| extend(speculation.committed, seq, batch));
-        speculation.tasks.push_back((seq, Purpose::Committed { was_answered: speculated == Some(batch) }));
+        speculation.tasks.push_back((seq, Purpose::Committed { was_speculated: speculated == Some(batch) }));
     }
 
     /// The service has executed a batch: why it was asked to. None if it was not.
     pub(crate) fn purpose_of(&mut self, seq: Seq) -> Option<Purpose> {
         if !self.config.speculates() {
-            return Some(Purpose::Committed { was_answered: false });
+            return Some(Purpose::Committed { was_speculated: false });
         }
         self.speculation.tasks.pop_front().filter(|(asked, _)| *asked == seq).map(|(_, purpose)| purpose)
     }
 
-    /// Answers the requests that ask for it and were executed here for the first time. The others are answered when
-    /// the batch is committed, within their clients' shares.
+    /// The early answers to a batch, for the requests that ask for them and were executed for the first time. The other
+    /// requests are answered when the batch is committed, within their clients' shares.
+    fn early_answers(&self, batch: &Batch, view: View, history: Digest, outcomes: &[Executed]) -> Vec<Reply> {
+        let own = self.config.id();
+        let executed = batch.requests().iter().zip(outcomes).filter(|(_, it)| it.fate == ExecutionOutcome::Executed);
+        let answers = executed.filter(|(request, _)| request.asks_for() != AnswerKind::Signed).map(|(request, it)| {
+            let reply = Reply::speculative(own, view, history, it.request, it.seq, it.result.clone());
+            let reply = if request.asks_for() == AnswerKind::Prepared { reply.when_prepared() } else { reply };
+            if request.replier().includes(own) { reply } else { reply.abridged() }
+        });
+        answers.collect()
+    }
+
+    /// The service has executed an accepted batch, or has declined to and reports no outcomes. Gives the speculative
+    /// answers, and holds the answers back that wait until the batch is prepared.
     pub(crate) fn answer_speculatively(
         &mut self,
         seq: Seq,
         batch: &Batch,
         view: View,
         history: Digest,
-        outcomes: Vec<Executed>,
+        outcomes: &[Executed],
         out: &mut Out,
     ) {
-        let own = self.config.id();
-        for (request, outcome) in batch.requests().iter().zip(outcomes) {
-            if request.is_speculative() && outcome.fate == ExecutionOutcome::Executed {
-                let reply = Reply::speculative(own, view, history, outcome.request, outcome.seq, outcome.result);
-                out.reply(if request.replier().includes(own) { reply } else { reply.abridged() });
-            }
+        let is_declined = outcomes.len() < batch.requests().len();
+        let mut held = self.early_answers(batch, view, history, outcomes);
+        held.extract_if(.., |reply| reply.kind() == AnswerKind::Speculative).for_each(|reply| out.reply(reply));
+        self.speculation.reported.insert(seq, Reported { view, history, held: (!is_declined).then_some(held) });
+        if view != self.view() {
+            return;
         }
-        if view == self.view() {
-            self.speculation.answered = seq;
-            if batch.speculative_requests() == batch.requests().len() {
-                self.gather_answered(seq, out);
-            }
-            self.propose(out);
+        self.answer_prepared(out);
+        self.speculation.answered = seq;
+        if is_declined {
+            return self.hurry_round(out);
         }
+        if batch.speculative_requests() == batch.requests().len() {
+            self.gather_answered(seq, out);
+        }
+        self.propose(out);
+    }
+
+    /// The service has executed a committed batch. If that `was_speculated`, this gives the early answers that are
+    /// still owed, because their clients need answers of one kind. Returns whether all early answers are given.
+    pub(crate) fn finish_early_answers(
+        &mut self,
+        seq: Seq,
+        batch: Option<&Batch>,
+        outcomes: &[Executed],
+        was_speculated: bool,
+        out: &mut Out,
+    ) -> bool {
+        let reported = self.speculation.reported.remove(&seq).filter(|_| was_speculated);
+        let Some((Reported { view, history, held }, batch)) = reported.zip(batch) else { return false };
+        let owed = held.unwrap_or_else(|| self.early_answers(batch, view, history, outcomes));
+        owed.into_iter().for_each(|reply| out.reply(reply));
+        true
     }
 }

@@ -6,7 +6,8 @@
 //!    votes only for what it has accepted.
 //! 3. **Answer.** It executes what it has accepted, without gaps, on a copy of its state. It answers with its view and
 //!    the digest of all batches since the last checkpoint, and never goes beyond a checkpoint that is not committed.
-//! 4. **Believe.** A client believes the same answer of all n replicas, or of f+1 once the batch is committed.
+//! 4. **Believe.** A client believes the same answer of all n replicas, or of f+1 once the batch is committed. A
+//!    request can instead ask for answers when [`prepared`], of which a client needs a strong quorum.
 //! 5. **Vote.** The primary names a [`Round`](round::Round) of batches, and PREPARE and COMMIT name the digest of that
 //!    round. A certificate for a round counts as a certificate for each of its batches.
 //! 6. **Report.** A VIEW-CHANGE message also says what its author has accepted last at each number, and in which view.
@@ -25,9 +26,13 @@
 //! * [`round`]: what votes name in place of a batch, and a certificate as it concerns one sequence number.
 //! * [`accept`]: offers, and when a replica accepts.
 //! * [`answer`]: speculative execution and its answers.
+//! * [`prepared`]: answers when prepared.
+//! * [`late_offers`]: how an old copy of a log gets its acceptances back.
 //! * [`vote`]: when the primary starts a round, and what backups do with it.
 
 pub(crate) mod accept;
 pub(crate) mod answer;
+pub(crate) mod late_offers;
+pub(crate) mod prepared;
 pub(crate) mod round;
 pub(crate) mod vote;

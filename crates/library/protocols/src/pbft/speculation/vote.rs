@@ -1,7 +1,7 @@
 //! When the primary starts a round of votes for the batches that it has offered, and what backups do with it.
 //!
 //! A round starts when it is full, or reaches a checkpoint. It also starts after a short time, when a read waits, and
-//! when a client wants signed answers; but then only once the round before it is prepared. So no client makes replicas
+//! when a client wants other answers; but then only once the round before it is prepared. So no client makes replicas
 //! vote more often than they do without speculation.
 
 use super::round::Round;
