@@ -3,8 +3,10 @@
 #![allow(clippy::unwrap_used)]
 
 use criterion::{BatchSize, Criterion, Throughput, criterion_group, criterion_main};
+use rand_xoshiro::SplitMix64;
+use rand_xoshiro::rand_core::{Rng, SeedableRng};
 use std::hint::black_box;
-use synod_map::MerkleMap;
+use synod_map::{MerkleMap, Snapshot};
 
 const ENTRIES: u64 = 10_000;
 const CHANGES: u64 = 1024;
@@ -14,8 +16,12 @@ fn key(number: u64) -> Vec<u8> {
 }
 
 fn full() -> MerkleMap {
+    with_entries(ENTRIES)
+}
+
+fn with_entries(entries: u64) -> MerkleMap {
     let mut map = MerkleMap::new();
-    for number in 0..ENTRIES {
+    for number in 0..entries {
         map.insert(&key(number), &[0x5a; 256]).unwrap();
     }
     map
@@ -56,5 +62,45 @@ fn map(criterion: &mut Criterion) {
     group.finish();
 }
 
-criterion_group!(benches, map);
+/// The parts of a checkpoint of a map that is much larger than the processor's cache.
+fn checkpoint(criterion: &mut Criterion) {
+    const LARGE: u64 = 1_000_000;
+    const CHANGED: u64 = 30_000;
+    let (sealed, mut random) = (with_entries(LARGE).seal(), SplitMix64::seed_from_u64(0));
+    sealed.root();
+    let mut changed = || {
+        let mut map = sealed.to_map();
+        (0..CHANGED).for_each(|_| drop(map.insert(&key(random.next_u64() % LARGE), &[0xa5; 256]).unwrap()));
+        map.seal()
+    };
+    let mut group = criterion.benchmark_group("checkpoint of a million keys");
+    group.sample_size(10).throughput(Throughput::Elements(CHANGED));
+    group.bench_function("root", |bencher| {
+        bencher.iter_batched(&mut changed, |state| (state.root(), state), BatchSize::PerIteration);
+    });
+    let mut written = Vec::new();
+    let mut write = |key: &[u8], value: &[u8]| {
+        written.clear();
+        written.extend_from_slice(key);
+        written.extend_from_slice(value);
+        black_box(&written);
+    };
+    group.bench_function("root and changes", |bencher| {
+        let save = |state: Snapshot| {
+            sealed.diff(&state).for_each(|(key, value)| write(&key, &value.unwrap()));
+            state
+        };
+        bencher.iter_batched(&mut changed, save, BatchSize::PerIteration);
+    });
+    // As in a store that has run for a while, neighbours in the map are not neighbours in memory.
+    let mut scattered = MerkleMap::new();
+    (0..LARGE).for_each(|number| drop(scattered.insert(&key(number * 618_033 % LARGE), &[0x5a; 256]).unwrap()));
+    group.throughput(Throughput::Elements(LARGE));
+    group.bench_function("all entries", |bencher| {
+        bencher.iter(|| scattered.iter().for_each(|(key, value)| write(key, value)))
+    });
+    group.finish();
+}
+
+criterion_group!(benches, map, checkpoint);
 criterion_main!(benches);

@@ -4,8 +4,8 @@
 //! are even the same node, whose digest need not be read.
 //! Otherwise the node whose path comes first is expanded; if it is a leaf, its key exists only on that side.
 
-use super::nibbles;
 use super::node::{Leaf, Node, NodeRef};
+use super::{nibbles, prefetch};
 use alloc::vec::Vec;
 use bytes::Bytes;
 use core::cmp::Ordering;
@@ -15,11 +15,23 @@ use core::cmp::Ordering;
 pub struct Diff<'a> {
     older: Cursor<'a>,
     newer: Cursor<'a>,
+    /// The differences below the pending nodes of the newer snapshot are in the cache, from this position on.
+    loaded_from: usize,
 }
 
 impl<'a> Diff<'a> {
     pub(super) fn new(older: Option<&'a Node>, newer: Option<&'a Node>) -> Self {
-        Self { older: Cursor::new(older), newer: Cursor::new(newer) }
+        Self { older: Cursor::new(older), newer: Cursor::new(newer), loaded_from: usize::MAX }
+    }
+
+    /// If the next nodes are branches with the same path, loads the differences below them, unless that was done.
+    fn load_ahead(&mut self) {
+        if let (Some(NodeRef::Branch(older)), Some(NodeRef::Branch(newer))) = (self.older.peek(), self.newer.peek()) {
+            let position = self.newer.pending.len() - 1;
+            if position < self.loaded_from {
+                self.loaded_from = if prefetch::differences(older, newer) { position } else { usize::MAX };
+            }
+        }
     }
 
     /// How many branches were expanded so far in both snapshots, which is the cost of the comparison.
@@ -57,6 +69,7 @@ impl Iterator for Diff<'_> {
                     }
                 }
                 Ordering::Equal => {
+                    self.load_ahead();
                     if let Some(changed) = take_changed(&mut self.older, &mut self.newer) {
                         return Some((changed.key().clone(), Some(changed.value().clone())));
                     }

@@ -88,6 +88,11 @@ impl DigestCell {
         Some(Digest(bytes))
     }
 
+    /// Whether the digest was computed.
+    pub(super) fn is_set(&self) -> bool {
+        self.ready.load(Ordering::Acquire)
+    }
+
     /// Stores the digest of the node that contains this cell.
     pub(super) fn set(&self, digest: Digest) {
         let (chunks, _) = digest.as_bytes().as_chunks::<4>();

@@ -35,6 +35,7 @@ mod fixture;
 mod hash;
 mod nibbles;
 mod node;
+mod prefetch;
 mod prove;
 mod range;
 mod snapshot;

@@ -6,13 +6,17 @@
 
 use super::buffer::{Path, joined};
 use super::hash::{self, BranchHeader, DigestCell};
-use super::nibbles;
+use super::{nibbles, prefetch};
+use alloc::collections::VecDeque;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use bytes::Bytes;
 use core::hint::black_box;
 use core::slice;
 use synod_kernel::Digest;
+
+/// Branches whose children are loaded and hashed together.
+const HASHED_TOGETHER: usize = 32;
 
 /// A leaf: an entry of the map.
 #[derive(Debug)]
@@ -78,6 +82,24 @@ impl<'a> NodeRef<'a> {
             Self::Leaf(leaf) => (&leaf.key, nibbles::count(&leaf.key)),
             Self::Branch(branch) => (branch.sample(), branch.depth()),
         }
+    }
+
+    /// The node, if it is a leaf.
+    pub(super) fn leaf(self) -> Option<&'a Leaf> {
+        if let Self::Leaf(leaf) = self { Some(leaf) } else { None }
+    }
+
+    /// Whether the digest was computed.
+    fn is_hashed(self) -> bool {
+        match self {
+            Self::Leaf(leaf) => leaf.digest.is_set(),
+            Self::Branch(branch) => branch.digest.is_set(),
+        }
+    }
+
+    /// Reads from the beginning of the node, where its digest is, for [`prefetch`].
+    pub(super) fn read_first_line(self) -> usize {
+        usize::from(self.is_hashed())
     }
 
     /// Whether both are the same node in memory. Different nodes may have the same content.
@@ -167,6 +189,12 @@ impl Branch {
             Node::Branch(branch) => Arc::strong_count(branch),
         });
         black_box(counts.fold(0, usize::wrapping_add));
+    }
+
+    /// Reads from all over this branch, for [`prefetch`].
+    pub(super) fn read_lines(&self) -> usize {
+        let slots = [0, 4, 8, 12, 15].map(|nibble| usize::from(self.children[nibble].is_some()));
+        self.depth() + self.sample().len() + slots.iter().sum::<usize>()
     }
 
     pub(super) fn depth(&self) -> usize {
@@ -260,45 +288,54 @@ impl Branch {
     /// Whether the digest was computed.
     #[cfg(test)]
     pub(super) fn is_hashed(&self) -> bool {
-        self.digest.get().is_some()
+        self.digest.is_set()
     }
 
-    /// The digest, computed on first use. Children are hashed first, with an explicit stack.
+    /// The digest, computed on first use.
+    ///
+    /// The branches without a digest are found level by level, in groups whose children are loaded side by side. A
+    /// branch is hashed at once if only leaves are left to hash below it, and otherwise on the way back.
     pub(super) fn digest(&self) -> Digest {
         if let Some(digest) = self.digest.get() {
             return digest;
         }
-        let mut buffer = Vec::new();
-        let mut segment = Vec::new();
-        self.fetch_children();
-        let mut stack = Vec::from([(self, self.children_from(0))]);
-        let mut digest = Digest::ZERO;
-        while let Some((branch, rest)) = stack.last_mut() {
-            let unhashed = rest.flatten().find_map(|child| match child {
-                Node::Branch(child) if child.digest.get().is_none() => Some(&**child),
-                Node::Branch(_) | Node::Leaf(_) => None,
-            });
-            if let Some(child) = unhashed {
-                child.fetch_children();
-                stack.push((child, child.children_from(0)));
-            } else {
-                digest = branch.combine(&mut segment, &mut buffer);
-                stack.pop();
+        let (mut segment, mut buffer, mut leaves) = (Vec::new(), Vec::new(), Vec::new());
+        let (mut found, mut upper) = (VecDeque::from([self]), Vec::new());
+        while !found.is_empty() {
+            let group: Vec<&Self> = found.drain(..found.len().min(HASHED_TOGETHER)).collect();
+            prefetch::children(&group);
+            let mut lowest = Vec::new();
+            for branch in group {
+                let before = found.len();
+                for slot in branch.slots().filter(|slot| !slot.is_hashed()) {
+                    match slot {
+                        NodeRef::Leaf(leaf) => leaves.push(leaf),
+                        NodeRef::Branch(child) => found.push_back(child),
+                    }
+                }
+                if found.len() == before { lowest.push(branch) } else { upper.push(branch) }
             }
+            prefetch::entries(&leaves);
+            for leaf in leaves.drain(..) {
+                leaf.digest();
+            }
+            lowest.into_iter().for_each(|branch| branch.combine(&mut segment, &mut buffer));
         }
-        digest
+        for group in upper.rchunks(HASHED_TOGETHER) {
+            prefetch::children(group);
+            group.iter().rev().for_each(|branch| branch.combine(&mut segment, &mut buffer));
+        }
+        self.digest.get().expect("the topmost branch is hashed last")
     }
 
     /// Computes the digest. Those of the branches below must be known.
-    fn combine(&self, segment: &mut Vec<u8>, buffer: &mut Vec<u8>) -> Digest {
+    fn combine(&self, segment: &mut Vec<u8>, buffer: &mut Vec<u8>) {
         let entry = self.entry.iter().map(|leaf| leaf.digest());
         let children = self.children().map(|child| match child {
             Node::Leaf(leaf) => leaf.digest(),
             Node::Branch(branch) => branch.digest.get().expect("children are hashed before their parent"),
         });
-        let digest = self.header(segment).digest(entry.chain(children), buffer);
-        self.digest.set(digest);
-        digest
+        self.digest.set(self.header(segment).digest(entry.chain(children), buffer));
     }
 
     /// The fields of this branch that its digest covers, without those of its slots. The segment is written to

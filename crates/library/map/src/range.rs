@@ -1,11 +1,14 @@
 //! Iterates over entries in key order.
 
-use super::nibbles;
 use super::node::{Leaf, Node, NodeRef};
+use super::{nibbles, prefetch};
 use alloc::vec::Vec;
 use bytes::Bytes;
 use core::cmp::Ordering;
 use core::slice;
+
+/// After so many branches a range is taken for a long one, and loads the leaves of each branch side by side.
+const LONG_AFTER: usize = 8;
 
 /// The entries of a key range, in key order. The first one costs one descent of the trie, each further one O(1)
 /// amortised.
@@ -16,11 +19,13 @@ pub struct Range<'a> {
     /// For each branch on the path, the children that are still to be visited.
     stack: Vec<slice::Iter<'a, Option<Node>>>,
     to: Option<Bytes>,
+    /// How many branches were entered after the first descent.
+    entered: usize,
 }
 
 impl<'a> Range<'a> {
     pub(super) fn new(top: Option<&'a Node>, from: &[u8], to: Option<&[u8]>) -> Self {
-        let mut range = Self { first: None, stack: Vec::new(), to: to.map(Bytes::copy_from_slice) };
+        let mut range = Self { first: None, stack: Vec::new(), to: to.map(Bytes::copy_from_slice), entered: 0 };
         let mut node = top;
         while let Some(next) = node {
             node = range.seek(next, from);
@@ -62,6 +67,10 @@ impl<'a> Range<'a> {
             match rest.flatten().next() {
                 Some(Node::Leaf(leaf)) => return Some(leaf),
                 Some(Node::Branch(child)) => {
+                    self.entered += 1;
+                    if self.entered > LONG_AFTER {
+                        prefetch::leaves_of(child);
+                    }
                     self.stack.push(child.children_from(0));
                     if let Some(leaf) = child.entry() {
                         return Some(leaf);
