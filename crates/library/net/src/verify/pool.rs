@@ -134,10 +134,16 @@ pub struct InlineVerifier<P: Process> {
 }
 
 impl<P: Process> InlineVerifier<P> {
-    /// Waits for a frame, and does with it what a thread would. `None` when the pool has ended. Cancel-safe.
+    /// Waits for frames, and does with them what a thread would. `None` when the pool has ended. Cancel-safe.
     pub async fn verify_next(&mut self) -> Option<()> {
-        let job = self.waiting.recv().await?;
-        self.worker.work(vec![job])
+        let mut jobs = vec![self.waiting.recv().await?];
+        // A vote may make the next vote needless. Requests are all needed, and cost less if they are verified together.
+        while jobs.last().is_some_and(|(_, job)| job.content == Content::Request)
+            && let Ok(job) = self.waiting.try_recv()
+        {
+            jobs.push(job);
+        }
+        self.worker.work(jobs)
     }
 }
 
