@@ -121,11 +121,8 @@ impl World {
         };
         // Requests for early answers also go to epochs that give none, as those do that are sent across a switch.
         let patience = Duration::from_millis(50);
-        let path = match self.dice.below(10) {
-            0..=3 => Path::Speculative(patience),
-            4..=6 => Path::Prepared(patience),
-            _ => Path::Signed,
-        };
+        let early = if client == 0 { Path::Prepared(patience) } else { Path::Speculative(patience) };
+        let path = if self.dice.percent(60) { early } else { Path::Signed };
         self.submit_with(client, vec![operation], path)
     }
 

@@ -80,8 +80,8 @@ fn the_view_is_signed_by_nobody() {
 #[test]
 fn an_answer_is_in_full_or_by_digest() {
     let mut bytes = reply().to_bytes();
-    bytes[8 + 48 + 8] = 4;
-    assert_eq!(read::<Reply>(&bytes).map(drop), Err(Malformed::UnknownTag { what: "result", tag: 4 }));
+    bytes[8 + 48 + 8] = 6;
+    assert_eq!(read::<Reply>(&bytes).map(drop), Err(Malformed::UnknownTag { what: "result", tag: 6 }));
 }
 
 #[test]

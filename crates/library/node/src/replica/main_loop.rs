@@ -7,6 +7,7 @@
 //! always served, so it cannot deadlock.
 
 use super::admission::Admission;
+use super::audience::Audience;
 use super::coordination::SharedCoordinator;
 use super::durability;
 use super::error::RunError;
@@ -86,6 +87,7 @@ pub(super) struct MainLoop<P: Process> {
     pub(super) questions: Questions,
     /// Clients whose reads are not ordered go by what this replica has prepared.
     pub(super) queries: Arc<Queries>,
+    pub(super) audience: Audience,
     pub(super) epoch: Epoch,
     pub(super) coordinator: Arc<SharedCoordinator>,
     pub(super) evidence: EvidenceWriter,
@@ -107,7 +109,8 @@ impl<P: Process> MainLoop<P> {
             if leave.as_mut().is_some_and(|leave| self.can_leave(leave)) {
                 return Ok(());
             }
-            let next = [self.timers.next(), leave.as_ref().map(Leave::until)].into_iter().flatten().min();
+            let awaited = self.audience.due(self.driver.process().can_hurry());
+            let next = [self.timers.next(), awaited, leave.as_ref().map(Leave::until)].into_iter().flatten().min();
             if let Some(next) = next.filter(|next| *next != alarm.deadline()) {
                 alarm.as_mut().reset(next);
             }
@@ -123,6 +126,9 @@ impl<P: Process> MainLoop<P> {
                 durable = self.log.changed() => self.on_durable(durable?),
                 done = self.executor.done() => self.on_done(done?)?,
                 () = &mut alarm, if next.is_some() => {
+                    if self.audience.take_due(Instant::now()) {
+                        self.hurry();
+                    }
                     if let Some(timer) = self.timers.fire(Instant::now()) {
                         self.step(Input::Timeout(timer))?;
                     }
@@ -242,7 +248,7 @@ impl<P: Process> MainLoop<P> {
         self.queries.show(self.driver.visible());
     }
 
-    /// A read waits for a decision that the protocol has put off.
+    /// A read or a watch waits for a decision that the protocol has put off.
     fn hurry(&mut self) {
         let mut out = Outbox::default();
         self.driver.hurry(&mut out);

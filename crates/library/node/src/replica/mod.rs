@@ -12,6 +12,7 @@ mod admission;
 mod announce;
 mod answering;
 mod aside;
+mod audience;
 mod checks;
 mod coordination;
 mod data;

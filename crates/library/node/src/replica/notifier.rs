@@ -36,13 +36,20 @@ impl Notifier {
         self.followers.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// The state may have changed in this batch. Never waits.
+    /// The state may have changed in this batch. Wakes no task unless somebody follows.
     pub(super) fn changed(&self, seq: Seq) {
+        // Held throughout, so that a client who begins to follow either is seen here or sees this number.
+        let followers = self.followers();
         self.changed.send_if_modified(|latest| {
             let is_newer = seq > *latest;
             *latest = seq.max(*latest);
-            is_newer
+            is_newer && !followers.is_empty()
         });
+    }
+
+    /// Whether a client that is still connected follows the changes.
+    pub(super) fn is_followed(&self) -> bool {
+        self.followers().iter().any(|origin| origin.strong_count() > 0)
     }
 
     /// Tells a client on this connection what the last change was, and then of every later one. To ask twice changes

@@ -1,6 +1,7 @@
 //! Starts and ends all that surrounds the protocol: threads, connections and the admin pages. It knows no protocol.
 
 use super::announce::announce;
+use super::audience::Audience;
 use super::checks::Checks;
 use super::coordination::SharedCoordinator;
 use super::data::{Data, States};
@@ -67,6 +68,7 @@ pub(super) struct Parts {
     pub(super) log: LogThread,
     pub(super) executor: ExecutorThread,
     pub(super) queries: Arc<Queries>,
+    pub(super) audience: Audience,
     pub(super) outgoing: Outgoing,
 }
 
@@ -169,6 +171,7 @@ impl<'a> Base<'a> {
         let sink = Ingress::new(scope.domain, protocol, pool.handle(), machine, shared);
         let sink = sink.reporting_later_epochs_to(coordinator.later_epoch.clone());
         let (notifier, queries) = (sink.notifier(), sink.queries());
+        let audience = Audience::new(queries.clone(), notifier.clone());
 
         let identity = TlsIdentity::new(folder.transport());
         let (stop_accepting, stopped) = watch::channel(false);
@@ -197,6 +200,7 @@ impl<'a> Base<'a> {
             observe: Box::new(move |observation| coordinator.observe(observation)),
         };
         let parts = Parts {
+            audience,
             log: LogThread::start(log, folder.data(), metrics.clone(), space.clone())
                 .map_err(failed("start the log thread"))?,
             executor: ExecutorThread::start(executor, saver.with_log_of(folder.log_identity()), surroundings)

@@ -38,6 +38,8 @@ pub(super) struct Queries {
     /// Whether the protocol puts off a decision, and wants to know when a read waits for it.
     can_hurry: AtomicBool,
     hurry: Notify,
+    /// When the last query came, in milliseconds since `begun`.
+    asked_ms: AtomicU64,
     service: OnceLock<mpsc::Sender<Work>>,
     budget: Arc<Mutex<Budget>>,
     /// The instant from which time is counted.
@@ -84,6 +86,7 @@ impl Queries {
             is_awaited: AtomicBool::new(false),
             can_hurry: AtomicBool::new(false),
             hurry: Notify::new(),
+            asked_ms: AtomicU64::new(0),
             service: OnceLock::new(),
             budget: Arc::default(),
             begun: Instant::now(),
@@ -105,6 +108,11 @@ impl Queries {
     /// Waits until a read has come that the protocol can hurry for. Cancel-safe.
     pub(super) async fn awaited(&self) {
         self.hurry.notified().await;
+    }
+
+    /// The time since the last query.
+    pub(super) fn idle_for(&self) -> Duration {
+        self.now().saturating_sub(Duration::from_millis(self.asked_ms.load(Ordering::Relaxed)))
     }
 
     /// States up to this one may be shown.
@@ -136,7 +144,9 @@ impl Queries {
         let length = body.len();
         let query: Query = plain::decode(body).map_err(|_| Refusal("malformed content"))?;
         let frontier = Some(self.frontier.load(Ordering::SeqCst)).filter(|frontier| *frontier != NOTHING);
-        let need = Need::new(query.at, frontier.map(Seq::new), self.now());
+        let now = self.now();
+        self.asked_ms.store(u64::try_from(now.as_millis()).unwrap_or(u64::MAX), Ordering::Relaxed);
+        let need = Need::new(query.at, frontier.map(Seq::new), now);
         let share = self.share(client, READ_BYTES + length + OPERATION_BYTES * query.operations.len());
         let (Some(service), Some(need), Some(share)) = (self.service.get(), need, share) else {
             tell(origin, &self.header, &query, None);

@@ -157,12 +157,13 @@ fn run_core<P: Process>(
     metrics.show(&status.borrow());
     let questions = std::mem::take(&mut member.options.questions);
     let (parts, tasks) = base.start(data, member, pool, status.subscribe(), service)?;
-    let Parts { log, executor, queries, outgoing } = parts;
+    let Parts { log, executor, queries, audience, outgoing } = parts;
     let mut main_loop = MainLoop {
         driver,
         log,
         executor,
         queries,
+        audience,
         outgoing,
         inputs,
         inline,

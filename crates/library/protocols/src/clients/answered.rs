@@ -6,8 +6,9 @@
 //! in flight, and [`OF_CLIENT_BYTES`] or one reply; of all clients [`OF_ALL_BYTES`]. A reply counts as
 //! its result and [`REPLY_BYTES`]. Entries of clients without replies do not stay, so there is nothing else.
 
+use crate::config::Config;
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
-use synod_kernel::{ClientId, Digest, Reply, Request, RequestKey};
+use synod_kernel::{AnswerKind, ClientId, Digest, Reply, Request, RequestKey};
 
 /// Replies kept per client, at most: of 64 sessions 64 each, as many as the service remembers.
 const OF_CLIENT: usize = 64 * 64;
@@ -87,6 +88,16 @@ impl Answered {
     /// The reply that was given last under this key.
     pub(crate) fn get(&self, key: &RequestKey) -> Option<&Reply> {
         Some(&self.clients.get(&key.client)?.kept.get(key)?.reply)
+    }
+
+    /// The same with a signature. An early answer gets it now, so each request costs at most one signature.
+    pub(crate) fn signed(&mut self, key: &RequestKey, config: &Config) -> Option<Reply> {
+        let reply = &mut self.clients.get_mut(&key.client)?.kept.get_mut(key)?.reply;
+        if reply.kind() != AnswerKind::Signed {
+            let (seq, result) = (reply.answer().seq, reply.result()?.clone());
+            *reply = Reply::sign(reply.view(), *key, seq, result, config.domain(), config.signer());
+        }
+        Some(reply.clone())
     }
 
     /// Keeps the reply to the request with this digest, in place of any other under the same key.

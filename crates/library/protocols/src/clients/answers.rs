@@ -19,7 +19,7 @@ pub(crate) struct Answers {
 }
 
 impl Answers {
-    /// Remembers the answer to a request that was executed just now.
+    /// Remembers the answer to a request that was executed just now. An early answer is signed when it is given again.
     pub(crate) fn keep(&mut self, request: &Request, reply: Reply) {
         self.answered.keep(request.digest(), reply);
     }
@@ -31,6 +31,7 @@ impl Answers {
         request: &Request,
         asked: Asked,
         view: View,
+        config: &Config,
         out: &mut Outbox<P>,
     ) -> bool
     where
@@ -39,7 +40,7 @@ impl Answers {
         let is_answered = self.answered.reply_to(request).is_some();
         match asked {
             Asked::Here if is_answered => {
-                self.repeat(request.key(), view, out);
+                self.repeat(request.key(), view, config, out);
             }
             Asked::Elsewhere if is_answered => out.applied(Rule::IgnoreSettled.into()),
             Asked::Here | Asked::Elsewhere => {}
@@ -55,13 +56,14 @@ impl Answers {
         execution: ExecutionOutcome,
         asked: Asked,
         reply: Reply,
-        view: View,
+        config: &Config,
         out: &mut Outbox<P>,
     ) where
         P::Rule: From<Rule>,
     {
-        let key = request.key();
-        let known = self.answered.reply_to(request).filter(|_| execution == ExecutionOutcome::Repeated).cloned();
+        let (key, view) = (request.key(), reply.view());
+        let is_known = execution == ExecutionOutcome::Repeated && self.answered.reply_to(request).is_some();
+        let known = is_known.then(|| self.answered.signed(&key, config)).flatten();
         let is_kept = execution != ExecutionOutcome::Deferred;
         if known.is_none() && is_kept {
             self.answered.keep(request.digest(), reply.clone());
@@ -81,7 +83,7 @@ impl Answers {
 
     /// Gives the answer that is remembered once more, or in the next interval if its client has used up its share.
     /// Returns whether it was given now.
-    fn repeat<P: Process>(&mut self, key: RequestKey, view: View, out: &mut Outbox<P>) -> bool
+    fn repeat<P: Process>(&mut self, key: RequestKey, view: View, config: &Config, out: &mut Outbox<P>) -> bool
     where
         P::Rule: From<Rule>,
     {
@@ -93,17 +95,17 @@ impl Answers {
         }
         self.repeats.charge(key.client, cost(reply));
         out.applied(Rule::RepeatReply.into());
-        out.reply(reply.clone().in_view(view));
+        self.answered.signed(&key, config).into_iter().for_each(|reply| out.reply(reply.in_view(view)));
         true
     }
 
     /// A new interval begins: clients get the answers for which they have waited.
-    pub(crate) fn repeat_deferred<P: Process>(&mut self, view: View, out: &mut Outbox<P>)
+    pub(crate) fn repeat_deferred<P: Process>(&mut self, view: View, config: &Config, out: &mut Outbox<P>)
     where
         P::Rule: From<Rule>,
     {
         for key in self.repeats.renew() {
-            if self.repeat(key, view, out) {
+            if self.repeat(key, view, config, out) {
                 self.repeats.serve(key.client);
             }
         }

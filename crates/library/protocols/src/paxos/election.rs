@@ -179,7 +179,7 @@ impl Replica {
         self.peers.values_mut().for_each(|peer| peer.age = peer.age.saturating_add(1));
         let interval = if self.learned == self.reported { Interval::Fruitless } else { Interval::Fruitful };
         (self.reported, self.asked) = (self.learned, false);
-        self.answers.repeat_deferred(self.view(), out);
+        self.answers.repeat_deferred(self.view(), &self.config, out);
         self.release_checkpoints(out);
         if self.role != Role::Follower {
             self.watch_ourselves(interval, out);

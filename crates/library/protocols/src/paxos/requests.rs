@@ -22,7 +22,7 @@ impl Replica {
     pub(super) fn on_request(&mut self, from: Address, request: Request, out: &mut Out) {
         let key = request.key();
         let asked = if from == Address::Client(key.client) { Asked::Here } else { Asked::Elsewhere };
-        if self.answers.answer_again(&request, asked, self.view(), out) {
+        if self.answers.answer_again(&request, asked, self.view(), &self.config, out) {
             return;
         }
         let path = match from {
@@ -112,7 +112,7 @@ impl Replica {
                 self.answers.keep(request, reply.clone());
                 out.reply(reply);
             } else {
-                self.answers.answer_ordered_again(request, execution, asked, reply, view, out);
+                self.answers.answer_ordered_again(request, execution, asked, reply, &self.config, out);
             }
         }
     }

@@ -97,7 +97,7 @@ impl Replica {
         self.note_lag();
         self.renew_shares(out);
         self.watch_collector(out);
-        self.answers.repeat_deferred(self.view.number(), out);
+        self.answers.repeat_deferred(self.view.number(), &self.config, out);
         self.abandon_transfer(out);
         if is_stuck {
             self.fetch_target(out);

@@ -6,37 +6,43 @@
 use crate::clients::{Asked, sign_answers};
 use crate::pbft::replica::{Out, Replica};
 use alloc::vec::Vec;
-use synod_kernel::{AnswerKind, Batch, Executed, ExecutionOutcome};
+use synod_kernel::{AnswerKind, Batch, Digest, Executed, ExecutionOutcome, Reply, Request};
 
 impl Replica {
-    /// Answers the requests of a batch that was executed, with one signature, and stops waiting for them. If the
-    /// batch `was_answered` early, a client that asked for that gets the signed answer only when it asks again.
+    /// Answers the requests of a batch that was executed, with one signature, and stops waiting for them. If the batch
+    /// was answered early after this `history`, a client that asked for that gets a signed answer when it asks again.
     pub(crate) fn answer_batch(
         &mut self,
         batch: Option<&Batch>,
         outcomes: Vec<Executed>,
-        was_answered: bool,
+        history: Option<Digest>,
         out: &mut Out,
     ) {
-        let of_outcome = |outcome: &Executed| (outcome.fate, self.requests.backlog.asked(&outcome.request));
-        let executions: Vec<(ExecutionOutcome, Asked)> = outcomes.iter().map(of_outcome).collect();
+        let (own, view, requests) = (self.config.id(), self.view(), batch.map_or(&[][..], Batch::requests));
+        let asked: Vec<Asked> = outcomes.iter().map(|outcome| self.requests.backlog.asked(&outcome.request)).collect();
         outcomes.iter().for_each(|outcome| self.stop_waiting_for(outcome, out));
-        let view = self.view();
-        let replies = sign_answers(outcomes, view, &self.config);
-        for (index, (reply, (execution, asked))) in replies.into_iter().zip(executions).enumerate() {
-            let Some(request) = batch.and_then(|batch| batch.requests().get(index)) else {
-                out.reply(reply);
-                continue;
+        let (mut to_sign, mut owed) = (Vec::new(), Vec::new());
+        for (index, (outcome, asked)) in outcomes.into_iter().zip(asked).enumerate() {
+            let is_content = |request: &&Request| {
+                request.asks_for() != AnswerKind::Signed
+                    && (outcome.fate, asked) == (ExecutionOutcome::Executed, Asked::Elsewhere)
             };
-            if execution == ExecutionOutcome::Executed {
-                self.answers.keep(request, reply.clone());
-                if was_answered && request.asks_for() != AnswerKind::Signed && asked == Asked::Elsewhere {
-                    continue;
-                }
-                let is_in_full = request.replier().includes(self.config.id());
-                out.reply(if is_in_full { reply } else { reply.abridged() });
+            if let Some((request, history)) = requests.get(index).filter(is_content).zip(history) {
+                let Executed { request: key, seq, result, .. } = outcome;
+                self.answers.keep(request, Reply::speculative(own, view, history, key, seq, result));
             } else {
-                self.answers.answer_ordered_again(request, execution, asked, reply, view, out);
+                owed.push((requests.get(index), outcome.fate, asked));
+                to_sign.push(outcome);
+            }
+        }
+        for (reply, (request, execution, asked)) in sign_answers(to_sign, view, &self.config).into_iter().zip(owed) {
+            match request {
+                None => out.reply(reply),
+                Some(request) if execution == ExecutionOutcome::Executed => {
+                    self.answers.keep(request, reply.clone());
+                    out.reply(if request.replier().includes(own) { reply } else { reply.abridged() });
+                }
+                Some(request) => self.answers.answer_ordered_again(request, execution, asked, reply, &self.config, out),
             }
         }
     }

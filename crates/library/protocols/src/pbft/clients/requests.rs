@@ -86,7 +86,7 @@ impl Replica {
     pub(crate) fn on_request(&mut self, from: Address, request: Request, out: &mut Out) {
         let key = request.key();
         let asked = if from == Address::Client(key.client) { Asked::Here } else { Asked::Elsewhere };
-        if self.answers.answer_again(&request, asked, self.view.number(), out) {
+        if self.answers.answer_again(&request, asked, self.view.number(), &self.config, out) {
             return;
         }
         let path = match from {

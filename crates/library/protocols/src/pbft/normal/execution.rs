@@ -93,7 +93,7 @@ impl Replica {
         }
         let batch = self.slots.get(seq).and_then(Slot::decided).and_then(|digest| self.batches.get(digest));
         self.requests.note_work(&outcomes, batch.as_ref(), &self.config);
-        let was_answered = self.finish_early_answers(seq, batch.as_ref(), &outcomes, was_speculated, out);
-        self.answer_batch(batch.as_ref(), outcomes, was_answered, out);
+        let history = self.finish_early_answers(seq, batch.as_ref(), &outcomes, was_speculated, out);
+        self.answer_batch(batch.as_ref(), outcomes, history, out);
     }
 }

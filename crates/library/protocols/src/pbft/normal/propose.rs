@@ -39,7 +39,7 @@ impl Replica {
     }
 
     /// Whether the batches in flight, of which the last is `last`, have fewer bytes than a full pipeline.
-    fn has_bytes_left(&self, last: Seq) -> bool {
+    pub(crate) fn has_bytes_left(&self, last: Seq) -> bool {
         let in_flight = self.slots.range(self.execution.ordered().next()..).take_while(|(seq, _)| *seq <= last);
         let batches = in_flight.filter_map(|(_, slot)| self.batches.stored(slot.proposed()?));
         let bytes: usize = batches.flat_map(Batch::requests).map(Request::size).sum();

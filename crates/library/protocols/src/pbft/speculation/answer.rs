@@ -177,7 +177,7 @@ impl Replica {
     }
 
     /// The service has executed a committed batch. If that `was_speculated`, this gives the early answers that are
-    /// still owed, because their clients need answers of one kind. Returns whether all early answers are given.
+    /// still owed, because their clients need answers of one kind. Returns their history once all are given.
     pub(crate) fn finish_early_answers(
         &mut self,
         seq: Seq,
@@ -185,11 +185,10 @@ impl Replica {
         outcomes: &[Executed],
         was_speculated: bool,
         out: &mut Out,
-    ) -> bool {
-        let reported = self.speculation.reported.remove(&seq).filter(|_| was_speculated);
-        let Some((Reported { view, history, held }, batch)) = reported.zip(batch) else { return false };
-        let owed = held.unwrap_or_else(|| self.early_answers(batch, view, history, outcomes));
+    ) -> Option<Digest> {
+        let Reported { view, history, held } = self.speculation.reported.remove(&seq).filter(|_| was_speculated)?;
+        let owed = held.or_else(|| Some(self.early_answers(batch?, view, history, outcomes)))?;
         owed.into_iter().for_each(|reply| out.reply(reply));
-        true
+        Some(history)
     }
 }

@@ -75,8 +75,9 @@ impl Replica {
         let (view, primary) = (self.view(), self.config.primary(self.view()));
         let offers: Vec<(Seq, Digest)> = self.late_offers().map(|(seq, batch, _)| (seq, batch)).collect();
         for (seq, batch) in offers {
-            let has_voted = self.slots.at(seq).prepare_of(self.config.id()).is_some();
-            if !has_voted && self.check_offer(primary, view, seq).is_ok() && self.slots.at(seq).offer(view, batch) {
+            let slot = self.slots.at(seq);
+            let is_free = slot.offered().is_none() && slot.prepare_of(self.config.id()).is_none();
+            if is_free && self.check_offer(primary, view, seq).is_ok() && self.slots.at(seq).offer(view, batch) {
                 out.applied(Rule::TakeLateOffer);
                 if !self.is_asking() {
                     self.advance(seq, out);

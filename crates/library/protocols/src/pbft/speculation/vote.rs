@@ -1,8 +1,8 @@
 //! When the primary starts a round of votes for the batches that it has offered, and what backups do with it.
 //!
-//! A round starts when it is full, or reaches a checkpoint. It also starts after a short time, when a read waits, and
-//! when a client wants other answers; but then only once the round before it is prepared. So no client makes replicas
-//! vote more often than they do without speculation.
+//! A round starts when it is full, or reaches a checkpoint. It also starts after a short time, when a read or a watch
+//! waits, when a client wants other answers, and when the pipeline has no bytes left; but then only once the round
+//! before it is prepared. So no client makes replicas vote more often than they do without speculation.
 
 use super::round::Round;
 use crate::pbft::message::{Fact, Hint, Vow};
@@ -15,7 +15,7 @@ use synod_kernel::descriptor::MAX_ROUND;
 use synod_kernel::{Batch, Digest, ReplicaId, Seq, Signed, Target};
 
 /// The longest time from an offer to its round, and the part of the view timeout that it takes at most.
-const WAIT_MAX: Duration = Duration::from_millis(10);
+const WAIT_MAX: Duration = Duration::from_millis(50);
 const TIMEOUT_PARTS: u32 = 32;
 
 /// Why the primary's next round is due.
@@ -71,6 +71,7 @@ impl Replica {
         let open = if self.config.speculates() { self.open_batches() } else { Vec::new() };
         let (Some(&(first, _)), Some(&(last, _))) = (open.first(), open.last()) else { return };
         let is_full = open.len() == MAX_ROUND || self.config.is_checkpoint(last);
+        self.rounds.is_wanted |= !self.has_bytes_left(last);
         if !(is_full || self.rounds.is_wanted && self.unprepared(first.minus(1)).next().is_none()) {
             if !self.rounds.is_wanted && !core::mem::replace(&mut self.rounds.is_timed, true) {
                 out.arm(Timer::Round, WAIT_MAX.min(self.config.view_timeout(0) / TIMEOUT_PARTS));
