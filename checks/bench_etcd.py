@@ -1,4 +1,4 @@
-"""Measures four replicas of synod and three members of etcd under the same loads, each with its own client."""
+"""What the comparisons with etcd share: its members, large states, medians, and the description of the machine."""
 
 import json
 import os
@@ -8,32 +8,6 @@ import subprocess
 
 from cluster import Bad, Cluster, Folder, busy, free_ports, output, page, say, usage, wait_for
 from etcd_suites import build_etcd
-
-# What is called, by how many clients, and how many calls each keeps outstanding. Puts come first: they fill the store.
-LOADS = [("put", 16, 64), ("put", 16, 8), ("put", 63, 1), ("put", 1, 1), ("get", 1, 1), ("get", 16, 8)]
-
-
-def measure(load, ask):
-    """One round: every load, one after the other. `ask` has it measured with these arguments."""
-    measured = {}
-    for call, clients, outstanding in LOADS:
-        say(f"  {call}, {clients} clients with {outstanding} outstanding each")
-        arguments = ["--clients", clients, "--outstanding", outstanding, *load]
-        measured[call, clients, outstanding] = json.loads(ask(call == "get", arguments))
-    return measured
-
-
-def measure_synod(run, load):
-    """One round with synod."""
-    with Cluster(run) as cluster:
-        cluster.start_and_connect()
-
-        def ask(gets, arguments):
-            return output(cluster.command("bench", "--json", "--read-percent", 100 if gets else 0, *arguments))
-
-        measured = measure(load, ask)
-        cluster.end()
-        return measured
 
 
 def measure_sizes(run, value_size):
@@ -94,16 +68,6 @@ class Members(Folder):
             if "\netcd_server_is_leader 1\n" in (page(member, "/metrics") or ""):
                 return member
         raise Bad("no member of etcd says that it leads")
-
-
-def measure_etcd(run, generator, load, leader_only):
-    """One round with etcd."""
-    with Members(run) as members:
-        members.start()
-        pids = ",".join(str(process.pid) for process in members.processes.values())
-        endpoints = ["--endpoints", members.leader() if leader_only else ",".join(members.clients)]
-        command = [generator, *endpoints, "--metrics", ",".join(members.clients), "--pids", pids]
-        return measure(load, lambda gets, arguments: output([*command, *(["--gets"] if gets else []), *arguments]))
 
 
 def medians(loads, rounds_of):

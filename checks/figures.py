@@ -14,6 +14,7 @@ Figures = dict[str, Any]
 PAGES = ("README.md", "docs/reference/performance.md")
 OWN_CLIENT = {
     "one put, links of 10 ms (ms)": "one put at a time, every link 10 ms each way",
+    "one put, links of 10 ms, one replica down (ms)": "the same with one backup or follower down",
     "one put (ms)": "one put at a time, on loopback",
     "its processor time (ms)": "the processor time of that put",
     "one put, one replica down (ms)": "one put at a time, one backup or follower down",
@@ -30,6 +31,7 @@ GATEWAY = {
 }
 HEADLINE = {
     "one put, links of 10 ms (ms)": "time of one put, with 10 ms on every link",
+    "one put, links of 10 ms, one replica down (ms)": "the same with one replica down",
     "16 x 64 puts (1/s)": "puts of 16 clients with 64 outstanding each",
     "gateway, 1 x 1 puts (1/s)": "puts of 1 client of etcd, through the gateway",
     "gateway, 128 x 1 puts (1/s)": "puts of 128 clients of etcd, through the gateway",
@@ -89,26 +91,42 @@ def comparison(measured: Figures, titles: dict[str, str], has_ratios: bool = Tru
     rows = []
     for load, title in titles.items():
         unit = " ms" if load.endswith("(ms)") else "/s"
-        ours = [row for row in measured["medians"] if row["load"] == load]
+        ours = [row for row in measured["medians"] if row["load"] == load and row["store"] != "cometbft"]
         cells = [title, number(ours[0]["etcd"]) + unit]
         for row in ours:
-            cells += [number(row["synod"]) + unit, *[f"{row['ratio']} ({row['rounds']})"] * has_ratios]
+            cells += [number(row["figure"]) + unit, *[f"{row['ratio']} ({row['rounds']})"] * has_ratios]
         rows.append(cells)
     ratio = ["ratio to etcd"] * has_ratios
     return table(["load", "etcd", "`pbft`", *ratio, "`speculative-pbft`", *ratio], rows)
 
 
+def cometbft(measured: Figures) -> str:
+    """CometBFT under the loads that it has had."""
+    rows = (
+        [title, number(row["figure"]) + (" ms" if row["load"].endswith("(ms)") else "/s"), row["ratio"]]
+        for load, title in OWN_CLIENT.items()
+        for row in measured["medians"]
+        if (row["load"], row["store"]) == (load, "cometbft")
+    )
+    return table(["load", "CometBFT", "ratio to etcd"], rows)
+
+
 def origin(figures: Figures) -> str:
-    """What was measured, and where."""
+    """What was compared, and where."""
     run = figures["etcd"]
     rows = [
         ("program", f"{figures['program']}, a release build of `{run['commit']}`"),
-        ("peer", run["etcd"].replace(" Version:", "")),
-        ("processor", run["processor"]),
-        ("disk", f"{run['file_system'].split()[0]}, writing {figures['catching up']['disk_mib_per_s']:,} MiB/s"),
-        ("each round of a load", f"`{run['load']}`"),
+        ("peers", f"{run['etcd'].replace(' Version:', '')} and CometBFT {run['cometbft']}"),
+        ("machine", f"{run['processor']}, with {run['file_system'].split()[0]}"),
+        ("each round of a load", f"{run['turns']} turns of `{run['load']}`"),
     ]
     return table(["condition", "value"], rows)
+
+
+def costs_origin(figures: Figures) -> str:
+    """The same for the other tables."""
+    speed = figures["catching up"]["disk_mib_per_s"]
+    return f"The build was `{figures['commit']}`, and the disk wrote {speed:,} MiB/s."
 
 
 def large_states(measured: Figures) -> str:
@@ -203,23 +221,31 @@ def backups(measured: Figures) -> str:
 
 
 def write_figures(root: pathlib.Path, figures: Figures) -> None:
-    """Renews the tables in all pages."""
-    tables = {
-        "origin": origin(figures),
-        "headline": comparison(figures["etcd"], HEADLINE, has_ratios=False),
-        "own client": comparison(figures["etcd"], OWN_CLIENT),
-        "gateway": comparison(figures["etcd"], GATEWAY),
-        "large states": large_states(figures["etcd"]),
-        "large clusters": large_clusters(figures["large clusters"]),
-        "faulty primary": faulty_primary(figures["faulty primary"]),
-        "large calls": large_calls(figures["large calls"]),
-        "catching up": catching_up(figures["catching up"]),
-        "changes": changes(figures["changes"]),
-        "backups": backups(figures["backups"]),
-    }
+    """Renews the tables of the parts that were measured, in all pages."""
+    tables: dict[str, str] = {}
+    if "etcd" in figures:
+        tables |= {
+            "origin": origin(figures),
+            "headline": comparison(figures["etcd"], HEADLINE, has_ratios=False),
+            "own client": comparison(figures["etcd"], OWN_CLIENT),
+            "gateway": comparison(figures["etcd"], GATEWAY),
+            "cometbft": cometbft(figures["etcd"]),
+            "large states": large_states(figures["etcd"]),
+        }
+    if "catching up" in figures:
+        tables |= {
+            "origin of costs": costs_origin(figures),
+            "large clusters": large_clusters(figures["large clusters"]),
+            "faulty primary": faulty_primary(figures["faulty primary"]),
+            "large calls": large_calls(figures["large calls"]),
+            "catching up": catching_up(figures["catching up"]),
+            "changes": changes(figures["changes"]),
+            "backups": backups(figures["backups"]),
+        }
+
+    def renew(found: re.Match[str]) -> str:
+        return f"{found[1]}\n{tables[found[2]]}\n\n{found[3]}" if found[2] in tables else found[0]
+
     place = re.compile(r"(?s)(<!-- figures: ([a-z ]+) -->\n).*?(<!-- end of figures -->)")
     for page in (root / name for name in PAGES):
-        text = place.sub(
-            lambda found: f"{found[1]}\n{tables[found[2]]}\n\n{found[3]}", page.read_text(encoding="utf-8")
-        )
-        page.write_text(text, encoding="utf-8")
+        page.write_text(place.sub(renew, page.read_text(encoding="utf-8")), encoding="utf-8")

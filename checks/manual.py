@@ -68,7 +68,7 @@ class Manual(Folder):
         super().__init__(run)
         self.ports = {int(port): first + PORTS_EACH * index for index, port in enumerate(named)}
         self.text = re.sub(rf"\b({'|'.join(named)})\b", lambda found: str(self.ports[int(found[0])]), text)
-        self.text = re.sub(r"(synod genesis dev .*--base-port \d+)", rf"\1 --protocol {run.protocol}", self.text)
+        self.text = re.sub(r"(synod genesis dev .*--protocol) \S+", rf"\1 {run.protocol}", self.text)
         self.size, self.base_port = REPLICAS, self.ports[7700]
         self.environment = {name: value for name, value in os.environ.items() if not FOREIGN.match(name)}
         self.environment["PATH"] = f"{programs}{os.pathsep}{os.environ['PATH']}"

@@ -1,4 +1,4 @@
-"""All measurements of docs/reference/performance.md, in one run of one program."""
+"""All measurements of docs/reference/performance.md."""
 
 import copy
 import json
@@ -8,7 +8,7 @@ from functools import partial
 from typing import Any
 
 from bench_table import ONE, bench_etcd, running
-from cluster import Cluster, output, say
+from cluster import CannotTry, Cluster, output, say
 from etcd_sizes import etcd_sizes
 from etcd_suites import target
 from figures import write_figures
@@ -42,21 +42,26 @@ def faulty_primary(run: Run, seconds: int) -> None:
     run.report.update(json.loads(output([run.program("synod"), "bench", "--json", "--attack", *ATTACKS, *load])))
 
 
-def performance(run: Run, seconds: int = 3, rounds: int = 3, write: bool = False) -> None:
-    """Take all figures of the page on performance, which takes half an hour on an idle machine.
+def performance(run: Run, seconds: int = 3, rounds: int = 3, only: str = "", write: bool = False) -> None:
+    """Take all figures of the page on performance, which takes an hour on an idle machine.
 
-    It needs Go, etcdctl, iproute2 and 16 GiB of memory. With --write it renews the tables of that page and of the
-    README. The figures of each part are also kept in the build folder, as performance.json."""
-    parts: dict[str, Callable[[Run], None]] = {
+    `--only comparison` measures beside etcd and CometBFT, and `--only costs` measures the rest. It needs Go, etcdctl,
+    iproute2 and 16 GiB of memory. With --write it renews the tables of that page and of the README. The figures of each
+    part are also kept in the build folder, as performance.json."""
+    if only not in ("", "comparison", "costs"):
+        raise CannotTry(f"there is no part `{only}`; there are `comparison` and `costs`")
+    costs: dict[str, Callable[[Run], None]] = {
         "large clusters": partial(large_clusters, seconds=seconds, rounds=rounds),
         "faulty primary": partial(faulty_primary, seconds=seconds),
         "changes": operators,
         "large calls": etcd_sizes,
         "catching up": transfer,
         "backups": partial(snapshots, only="large"),
-        "etcd": partial(bench_etcd, seconds=seconds, rounds=rounds),
     }
+    comparison: dict[str, Callable[[Run], None]] = {"etcd": partial(bench_etcd, rounds=rounds)}
+    parts = {"": costs | comparison, "comparison": comparison, "costs": costs}[only]
     figures: dict[str, Any] = {"program": output([run.program("synod"), "--version"]).strip()}
+    figures["commit"] = output(["git", "-C", run.root, "describe", "--always", "--dirty"]).strip()
     file = target(run).with_name("performance.json")
     for name, part in parts.items():
         say(f"measuring: {name}")

@@ -2,9 +2,10 @@
 //!
 //! Each client is one HTTP/2 connection to one member, in turn, with a fixed number of calls outstanding on it. What is
 //! printed, as JSON, has the names that `synod bench` uses. It asks for nothing that a real client would not, and does
-//! no more than it must, so that what is measured is etcd.
+//! no more than it must, so that what is measured is etcd. With `--cometbft` it puts the same load on CometBFT.
 
 mod api;
+mod cometbft;
 mod members;
 mod workload;
 
@@ -42,6 +43,9 @@ struct Options {
     /// Get keys in place of putting them.
     #[arg(long)]
     gets: bool,
+    /// The endpoints are those of CometBFT's RPC. Each outstanding put has a connection of its own.
+    #[arg(long, conflicts_with_all = ["gets", "fill", "metrics"])]
+    cometbft: bool,
     /// Put every key once before anything is measured.
     #[arg(long)]
     fill: bool,
@@ -126,11 +130,17 @@ struct Used {
 async fn start(options: &Options, shared: &Shared) -> Result<JoinSet<()>, Problem> {
     let mut tasks = JoinSet::new();
     for (position, endpoint) in (0..u64::from(options.clients)).zip(options.endpoints.iter().cycle()) {
-        let kv = Kv::connect(endpoint).await?;
+        let kv = if options.cometbft { None } else { Some(Kv::connect(endpoint).await?) };
         for slot in 0..u64::from(options.outstanding) {
             let task = position * u64::from(options.outstanding) + slot;
-            let workload = Workload::new(task, options.keys, options.value_size);
-            tasks.spawn(ask(kv.clone(), workload, options.gets, shared.clone()));
+            // CometBFT refuses a transaction that it has seen before, so each run has other values.
+            let seed = task + u64::from(options.cometbft) * (u64::from(std::process::id()) << 32);
+            let call = match kv.clone() {
+                Some(kv) if options.gets => Call::Get(kv),
+                Some(kv) => Call::Put(kv),
+                None => Call::Transaction(cometbft::Node::connect(endpoint).await?),
+            };
+            tasks.spawn(ask(call, Workload::new(seed, options.keys, options.value_size), shared.clone()));
         }
     }
     Ok(tasks)
@@ -156,18 +166,29 @@ async fn fill(options: &Options) -> Result<(), Problem> {
     Ok(())
 }
 
+/// What a task calls, with its connection.
+enum Call {
+    Get(Kv),
+    Put(Kv),
+    Transaction(cometbft::Node),
+}
+
 /// One call after the other, until the task is aborted.
-async fn ask(mut kv: Kv, mut workload: Workload, gets: bool, shared: Shared) {
+async fn ask(mut call: Call, mut workload: Workload, shared: Shared) {
     loop {
         let (key, value) = workload.next();
         let begun = Instant::now();
-        let answer = if gets { kv.get(key).await } else { kv.put(key, value).await };
+        let is_answered = match &mut call {
+            Call::Get(kv) => kv.get(key).await.is_ok(),
+            Call::Put(kv) => kv.put(key, value).await.is_ok(),
+            Call::Transaction(node) => node.put(&key, &value).await.is_ok(),
+        };
         let took = u64::try_from(begun.elapsed().as_micros()).unwrap_or(u64::MAX);
-        with(&shared, |measured| match answer {
-            Ok(_) => measured.latencies.saturating_record(took),
-            Err(_) => measured.errors += 1,
+        with(&shared, |measured| match is_answered {
+            true => measured.latencies.saturating_record(took),
+            false => measured.errors += 1,
         });
-        if answer.is_err() {
+        if !is_answered {
             tokio::time::sleep(Duration::from_millis(20)).await;
         }
     }
