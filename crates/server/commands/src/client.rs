@@ -12,6 +12,7 @@ use crate::ceremony::retention::is_called;
 use crate::ceremony::review;
 use crate::ceremony::text::{label, misuse, next, say, shown, spelled, unusable};
 use crate::failure::{Cause, Failure};
+use crate::genesis::RECOMMENDED;
 use crate::init::make_client;
 use crate::output::typed;
 use crate::session::block_on;
@@ -64,7 +65,7 @@ fn init_first(name: &str, dir: &Path, rights: &Rights) -> Result<(), Failure> {
     }
     let path = make_card(name, dir, Some(rights.into()))?;
     say(format_args!("It asks for these rights:\n{}", allowed(rights)))?;
-    let draft = format_args!("genesis draft {path} OTHER.card... --governance joint --out draft.toml");
+    let draft = format_args!("genesis draft {path} OTHER.card... {RECOMMENDED} --out draft.toml");
     next("Send the card to whoever makes the draft, who runs:", draft)?;
     let join = format_args!("join draft.toml *.signature --dir {} --name DIGEST", typed(dir));
     next("When all operators have signed, ask one of them for the digest of the draft, and run:", join)

@@ -5,6 +5,7 @@ use crate::ceremony::folders::{self, OPERATOR_KEY, OWN_CARD, Role};
 use crate::ceremony::text::{misuse, next, parse_name, refused, say};
 use crate::failure::Failure;
 use crate::genesis::DEFAULT_BASE_PORT;
+use crate::genesis::RECOMMENDED;
 use crate::genesis::addresses::{GivenAddress, derive_sites, parse_admin};
 use crate::output::typed;
 use clap::Args;
@@ -80,7 +81,7 @@ pub fn run(Init { name, address, admin, replica_only, dir }: &Init) -> Result<()
         let sentence = "Sign the card with your operator's key, so that the others can tell that it is yours:";
         next(sentence, format_args!("endorse {path} --dir OPERATOR"))?;
     }
-    let draft = format_args!("genesis draft {path} OTHER.card... --governance joint --out draft.toml");
+    let draft = format_args!("genesis draft {path} OTHER.card... {RECOMMENDED} --out draft.toml");
     next("Hand out the card. For a new cluster, one of you collects all cards and runs:", draft)?;
     let propose = format_args!("change propose --add {path} --dir CLIENT --out change.toml");
     next("For a cluster that exists, one of its operators runs:", propose)

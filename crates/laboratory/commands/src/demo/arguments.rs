@@ -26,7 +26,7 @@ pub struct Demo {
     pub(crate) dir: Option<PathBuf>,
     /// The protocol: pbft, speculative-pbft, linear-pbft or byzantine-paxos tolerate replicas that lie; paxos
     /// or guarded-paxos tolerate crashes only
-    #[arg(long, value_name = "NAME", default_value_t = Protocol::Pbft, value_parser = protocol::parse)]
+    #[arg(long, value_name = "NAME", default_value_t = Protocol::SpeculativePbft, value_parser = protocol::parse)]
     pub(crate) protocol: Protocol,
     /// How many replicas: n, from 1 to 100 [default: 4, or 3 with paxos]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=100))]

@@ -25,9 +25,11 @@ use synod_stores::name::ETCD;
 Anybody can do this, without a key. The order of the cards does not matter.
 By default the cluster runs etcd's data model on PBFT, with a quota of 2GiB.
 Without --governance joint, each operator alone can delete everything.
+With --protocol speculative-pbft, writes are faster and just as safe.
 
 Examples:
-  synod genesis draft *.card --governance joint --out draft.toml
+  synod genesis draft *.card --governance joint --protocol speculative-pbft \\
+    --out draft.toml
   synod genesis draft *.card --governance joint --quota 8GiB --out draft.toml")]
 pub struct DraftGenesis {
     /// The cards that `init` has made; under joint governance also those of the first clients, from `client init`

@@ -11,6 +11,7 @@ use crate::files::{
     Target, advised,
     input::{self, subject},
 };
+use crate::genesis::RECOMMENDED;
 use crate::output;
 use crate::state::differences::{Differences, USUAL_LIMIT};
 use clap::Args;
@@ -68,10 +69,7 @@ impl Destination {
             let from = advised(path);
             next("For a development cluster, run:", format_args!("genesis dev --from {from} --dir FOLDER"))?;
             let sentence = "For a cluster of several operators, each makes a card with `init`. Then run:";
-            return next(
-                sentence,
-                format_args!("genesis draft *.card --governance joint --from {from} --out draft.toml"),
-            );
+            return next(sentence, format_args!("genesis draft *.card {RECOMMENDED} --from {from} --out draft.toml"));
         };
         if (theirs.origin, &theirs.service) == (about.origin, &about.service) {
             return say(format_args!("{} has the same state as yours. {}", subject(path), first.describe()));

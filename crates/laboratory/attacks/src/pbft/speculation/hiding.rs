@@ -23,7 +23,7 @@ pub(super) const DESCRIPTION: Description = Description {
                 view keeps the batch, and reads wait for it.",
     breaks: &[],
     sources: &["PBFT-OSDI99 §5.1.2"],
-    rows: &["L-27"],
+    rows: &["L-33"],
     protocols: HERE,
 };
 
