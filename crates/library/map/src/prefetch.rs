@@ -14,6 +14,8 @@ const LINE_BYTES: usize = 64;
 const VALUE_BYTES_MAX: usize = 512;
 /// Pairs of nodes that [`differences`] loads, at most, so that they are still in the cache when they are compared.
 const PAIRS_MAX: usize = 256;
+/// Levels that it goes down, at most. So a node is visited only so often before the walk comes to it, in any trie.
+const LEVELS_MAX: usize = 5;
 
 fn read_all(reads: impl Iterator<Item = usize>) {
     black_box(reads.fold(0, usize::wrapping_add));
@@ -40,12 +42,16 @@ pub(super) fn leaves_of(branch: &Branch) {
     entries(&branch.children().filter_map(|child| child.as_ref().leaf()).collect::<Vec<_>>());
 }
 
-/// Loads the nodes in which two branches with the same path differ. Returns false if there are too many, and then has
-/// loaded only the upper levels.
+/// Loads the nodes in which two branches with the same path differ. Returns false if they are too many or too deep,
+/// and then has loaded only the upper levels.
 pub(super) fn differences(older: &Branch, newer: &Branch) -> bool {
-    let (mut level, mut pairs) = (Vec::from([(older, newer)]), 0);
+    let (mut level, mut pairs, mut levels) = (Vec::from([(older, newer)]), 0, 0);
     let (mut old_leaves, mut new_leaves) = (Vec::new(), Vec::new());
     while !level.is_empty() {
+        levels += 1;
+        if levels > LEVELS_MAX {
+            return false;
+        }
         read_all(level.iter().map(|(older, newer)| older.read_lines() + newer.read_lines()));
         for (older, newer) in core::mem::take(&mut level) {
             for nibble in 0..16 {
