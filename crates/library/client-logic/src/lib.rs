@@ -259,6 +259,9 @@ impl Client {
             if pending.phase == Phase::Active {
                 pending.send(ticket, &targets, &self.timeouts, out);
             }
+            if pending.is_sent {
+                pending.early.expire();
+            }
         }
         if matches!(self.standing, Standing::Asked(_)) {
             self.standing = Standing::Doubted;

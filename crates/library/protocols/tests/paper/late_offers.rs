@@ -3,11 +3,11 @@
 use super::amnesia::{has_forgotten, start};
 use super::early_answers::{ask, kinds, request};
 use super::speculation::parameters;
-use crate::support::{Cluster, hint};
+use crate::support::{Cluster, hint, vow};
 use synod_kernel::AnswerKind::Speculative;
 use synod_kernel::process::Memory;
 use synod_kernel::{Batch, Message, Seq, View};
-use synod_protocols::pbft::{Acceptance, Hint, Inquiry, Replica, Rule, Timer};
+use synod_protocols::pbft::{Acceptance, Checkpoint, Hint, Inquiry, Replica, Rule, Timer, Vow};
 
 const NONCE: u64 = 11;
 
@@ -82,6 +82,20 @@ fn reports_that_come_after_the_start_still_count() {
     cluster.lose(|_, _, message| matches!(hint(message), Some(Hint::Offer { .. })));
     cluster.deliver_all();
     assert_eq!((cluster.applied(2, Rule::TakeLateOffer), reports(&cluster, 2)), (1, reports(&cluster, 1)));
+}
+
+#[test]
+fn a_replica_answers_early_only_within_the_window_of_its_last_vote() {
+    let mut cluster = Cluster::speculative(parameters());
+    cluster.lose(|_, to, message| to == 3 && matches!(vow(message), Some(Vow::Checkpoint(_))));
+    cluster.run(1..=32);
+    cluster.heal();
+    let stable = cluster.certificate(&[0, 1, 2], Checkpoint { seq: Seq::new(32), state: cluster.status(0).digest });
+    cluster.deliver_now(0, 3, &Message::Hint(Hint::Stable(stable)));
+    (0..4).for_each(|at| cluster.node(at).replies.clear());
+    ask(&mut cluster, 0, Speculative, 33);
+    assert_eq!((kinds(&cluster, 2), kinds(&cluster, 3)), (vec![Speculative], Vec::new()));
+    assert_eq!(reports(&cluster, 3), reports(&cluster, 2));
 }
 
 #[test]

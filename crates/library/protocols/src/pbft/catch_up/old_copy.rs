@@ -162,7 +162,7 @@ impl Replica {
                 out.arm(Timer::Status, self.config.status_interval());
                 self.renew_shares(out);
                 self.ask_unanswered(out);
-                self.take_late_offers(out);
+                self.fetch_late_offers(|_| true, out);
                 self.begin_if_answered(out);
             }
             _ => out.applied(Rule::IgnoreUnwanted),
@@ -175,7 +175,9 @@ impl Replica {
         if check.answered.is_empty() {
             return out.hint(Target::Others, ask);
         }
-        self.unanswered_peers().for_each(|id| out.hint(Target::One(id), ask.clone()));
+        // A peer of an earlier release never reports its acceptances, and each of its answers may be long.
+        let peers = self.unanswered_peers().filter(|id| check.is_open() || !check.answered.contains(id));
+        peers.for_each(|id| out.hint(Target::One(id), ask.clone()));
     }
 
     /// The peers of which an answer is missing.
@@ -221,7 +223,7 @@ impl Replica {
         }
         self.rollback_check.take_if(|check| check.waited >= LATE_MAX);
         self.ask_unanswered(out);
-        self.take_late_offers(out);
+        self.fetch_late_offers(|_| true, out);
     }
 
     /// Notes what this replica has just signed, so that a late answer can be told from what it has done since.

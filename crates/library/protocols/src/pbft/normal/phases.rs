@@ -196,6 +196,7 @@ impl Replica {
         }
         let vote = self.config.sign(Prepare { view, seq, digest });
         if self.count_prepare(vote.clone(), out) {
+            self.note_own_prepare();
             self.cast(Vow::Prepare(vote), out);
         }
     }

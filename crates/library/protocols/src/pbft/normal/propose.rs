@@ -63,6 +63,7 @@ impl Replica {
             }
             let vote = self.config.sign(Prepare { view: self.view(), seq, digest: batch.digest() });
             self.slots.at(seq).accept(vote.clone());
+            self.note_own_prepare();
             out.applied(Rule::Propose);
             self.batches.insert(batch.clone());
             out.vow(Target::Others, Vow::PrePrepare(PrePrepare::new(vote, batch)));

@@ -17,7 +17,7 @@ impl Replica {
         out.hint(Target::Others, Hint::Offer { view, seq, batch: batch.clone() });
         self.requests.release(&batch);
         self.slots.at(seq).offer(view, batch.digest());
-        let somebody_waits = batch.speculative_requests() < batch.requests().len() || !self.may_speculate();
+        let somebody_waits = batch.speculative_requests() < batch.requests().len() || seq > self.speculation_limit();
         self.rounds.want_if(somebody_waits);
         if !self.batches.contain(batch.digest()) {
             out.remember(Fact::Body(batch.clone()));

@@ -27,8 +27,8 @@ pub(crate) struct Speculation {
     /// Up to here batches of this view were executed in vain. They are not tried again, or a faulty primary could have
     /// the whole window executed anew for each batch that it replaces.
     undone: Seq,
-    /// Whether this replica is known to have sent PREPARE since it has entered its view or installed a state.
-    has_voted: bool,
+    /// The high watermark at the time of this replica's last PREPARE in this view, since it has started.
+    voted_with: Seq,
     /// The batches that the service has yet to report, in the order of their tasks.
     tasks: VecDeque<(Seq, Purpose)>,
 }
@@ -64,18 +64,21 @@ impl Speculation {
 
     /// What was accepted in earlier views counts no longer.
     pub(crate) fn begin_view(&mut self) {
-        (self.ahead, self.reported, self.answered, self.undone, self.has_voted) = Default::default();
+        (self.ahead, self.reported, self.answered, self.undone, self.voted_with) = Default::default();
     }
 }
 
 impl Replica {
-    /// Whether this replica may answer early. Its peers must have been sent a vote that shows its view and its window,
-    /// or an old copy of its log could lie too far back to take [late offers](super::late_offers).
-    pub(super) fn may_speculate(&mut self) -> bool {
-        let (own, is_at_start) = (self.config.id(), (self.view(), self.slots.low()) == Default::default());
-        let has_voted = &mut self.speculation.has_voted;
-        *has_voted = *has_voted || self.slots.range(..).any(|(_, slot)| slot.prepare_of(own).is_some());
-        *has_voted || is_at_start
+    /// This replica casts a PREPARE, as a backup or as the primary.
+    pub(crate) fn note_own_prepare(&mut self) {
+        self.speculation.voted_with = self.slots.high();
+    }
+
+    /// The last number at which this replica may answer early. An old copy of its log either lacks its last PREPARE and
+    /// is noticed, or has the view and the window of that vote and can take [late offers](super::late_offers) up to here.
+    pub(super) fn speculation_limit(&self) -> Seq {
+        let is_at_start = (self.view(), self.slots.low()) == Default::default();
+        if is_at_start { self.slots.high() } else { self.speculation.voted_with }
     }
 
     /// Hands accepted batches to the service, without gaps, up to the last one whose clients want early answers.
@@ -84,14 +87,14 @@ impl Replica {
             return;
         }
         let (view, ordered) = (self.view(), self.execution.ordered());
-        if !self.may_speculate() || ordered < self.speculation.undone {
+        if ordered < self.speculation.undone {
             return;
         }
         let mut seq = ordered.plus(self.speculation.ahead.len() as u64);
         let mut accepted = Vec::new();
         while seq == ordered || !self.config.is_checkpoint(seq) {
             seq = seq.next();
-            let Some(slot) = self.slots.get(seq) else { break };
+            let Some(slot) = self.slots.get(seq).filter(|_| seq <= self.speculation_limit()) else { break };
             let digest = slot.accepted_in(view).filter(|digest| !slot.is_decided_otherwise(*digest));
             let Some(batch) = digest.and_then(|digest| self.batches.get(digest)) else { break };
             accepted.push((seq, batch));

@@ -26,10 +26,12 @@ pub(crate) struct LateOffers {
 }
 
 impl Replica {
-    /// Tells a peer that has started what this replica has accepted last at each number.
+    /// Tells a peer that has started what this replica has accepted last at each number. A committed batch needs no
+    /// report: its certificates protect it, as in PBFT.
     pub(crate) fn tell_accepted(&mut self, to: ReplicaId, nonce: u64, out: &mut Out) {
         if self.config.speculates() {
-            let accepted = self.slots.range(..).filter_map(|(_, slot)| slot.accepted()).collect();
+            let open = self.slots.range(..).filter(|(_, slot)| slot.committed().is_none());
+            let accepted = open.filter_map(|(_, slot)| slot.accepted()).collect();
             self.help.send(to, Hint::Inquiry(Inquiry::Accepted { nonce, accepted }), out);
         }
     }
@@ -72,19 +74,26 @@ impl Replica {
 
     /// Takes the late offers where nothing else stands, and asks for their batches.
     pub(crate) fn take_late_offers(&mut self, out: &mut Out) {
-        let (view, primary) = (self.view(), self.config.primary(self.view()));
+        let (view, primary, null) = (self.view(), self.config.primary(self.view()), Batch::null().digest());
         let offers: Vec<(Seq, Digest)> = self.late_offers().map(|(seq, batch, _)| (seq, batch)).collect();
-        for (seq, batch) in offers {
+        let mut taken = BTreeSet::new();
+        for (seq, batch) in offers.into_iter().filter(|(_, batch)| *batch != null) {
             let slot = self.slots.at(seq);
             let is_free = slot.offered().is_none() && slot.prepare_of(self.config.id()).is_none();
             if is_free && self.check_offer(primary, view, seq).is_ok() && self.slots.at(seq).offer(view, batch) {
                 out.applied(Rule::TakeLateOffer);
+                taken.insert(seq);
                 if !self.is_asking() {
                     self.advance(seq, out);
                 }
             }
         }
-        for (_, batch, reporters) in self.missing_late_offers() {
+        self.fetch_late_offers(|seq| taken.contains(&seq), out);
+    }
+
+    /// Asks for the missing batches at the numbers that are wanted, of so many peers that one is correct.
+    pub(crate) fn fetch_late_offers(&self, is_wanted: impl Fn(Seq) -> bool, out: &mut Out) {
+        for (_, batch, reporters) in self.missing_late_offers().filter(|(seq, ..)| is_wanted(*seq)) {
             let peers = reporters.iter().take(self.config.membership().weak());
             peers.for_each(|peer| out.hint(Target::One(*peer), Hint::Fetch(batch)));
         }

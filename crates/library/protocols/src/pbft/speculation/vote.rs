@@ -90,6 +90,7 @@ impl Replica {
         out.hint(Target::Others, Hint::Round { vote: vote.clone(), round: round.clone() });
         self.slots.open(view, round);
         self.slots.at(last).accept(vote);
+        self.note_own_prepare();
         self.advance(last, out);
     }
 
