@@ -19,7 +19,14 @@ use core::time::Duration;
 use synod_kernel::AnswerKind;
 
 /// A plain request repays this fraction of its usual time.
-const REPAID: i64 = 32;
+const REPAID: i64 = 64;
+
+/// An answer when prepared has to save this fraction of its time. It costs the replicas a copy of their state and saves
+/// them no votes, so on busy processors a smaller gain of one client is a loss for all.
+const PREPARED_PRICE: u32 = 8;
+
+/// The balance counts in so many parts of the usual time. A debt from a slow period then shrinks with that time.
+const PARTS: i64 = 1024;
 
 /// The account holds the usual time of at most so many plain requests.
 const SAVED_MAX: i64 = 16;
@@ -80,16 +87,18 @@ impl Paths {
     pub fn note(&mut self, asked: AnswerKind, took: Duration) {
         let is_speculative = asked == AnswerKind::Speculative;
         if !is_speculative && self.speculative.follows_plain {
-            self.prepared.note(asked == AnswerKind::Prepared, took);
+            let is_prepared = asked == AnswerKind::Prepared;
+            let price = if is_prepared { took / PREPARED_PRICE } else { Duration::ZERO };
+            self.prepared.note(is_prepared, took.saturating_add(price));
         }
         self.speculative.note(is_speculative, took);
     }
 }
 
-/// What a client knows of a fast path and the plain requests beside it, in microseconds.
+/// What a client knows of a fast path and the plain requests beside it.
 #[derive(Clone, Debug, Default)]
 struct Account {
-    /// The moving average of what plain requests took; none until two of them were answered in a row.
+    /// The moving average of the microseconds that plain requests took; none until two of them were answered in a row.
     usual: Option<i64>,
     balance: i64,
     /// Requests so far, modulo [`PLAIN_EVERY`].
@@ -112,8 +121,9 @@ impl Account {
         let is_usual = core::mem::replace(&mut self.follows_plain, !was_fast) && !was_fast;
         let Some(usual) = self.usual.or(is_usual.then_some(took)) else { return };
         // Once its patience is over, a request is like a plain one. What it takes then is no loss.
-        let gain = if is_usual { usual / REPAID + 1 } else { (usual - took).max(-patience(usual)) };
-        self.balance = (self.balance + gain).min(SAVED_MAX * usual);
+        let saved = (usual - took).max(-patience(usual));
+        let gain = if is_usual { PARTS / REPAID } else { saved * PARTS / usual.max(1) };
+        self.balance = (self.balance + gain).min(SAVED_MAX * PARTS);
         if is_usual {
             // A slow moment must not pass for the usual time, because the fast path would then seem to pay.
             self.usual =

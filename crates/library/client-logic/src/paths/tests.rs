@@ -84,3 +84,19 @@ fn speculation_begins_again_when_the_replica_is_back() {
     let cost = cost_of_speculation(|number, patience| if number < REQUESTS / 2 { patience + SIGNED } else { FAST });
     assert!(cost < 0.74, "{cost}");
 }
+
+#[test]
+fn a_loss_under_heavy_load_does_not_keep_a_client_from_speculating_for_long_afterwards() {
+    let mut speculative = 0;
+    cost(true, |number, path| {
+        let is_speculative = matches!(path, Path::Speculative(_));
+        speculative += u32::from(is_speculative);
+        match (number < 10, is_speculative) {
+            (true, true) => 300 * SIGNED,
+            (true, false) => 100 * SIGNED,
+            (false, true) => FAST,
+            (false, false) => SIGNED,
+        }
+    });
+    assert!(speculative > REQUESTS * 9 / 10, "{speculative}");
+}

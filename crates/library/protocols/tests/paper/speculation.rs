@@ -35,6 +35,31 @@ fn batches_that_a_primary_replaces_one_by_one_are_tried_once() {
 }
 
 #[test]
+fn a_backup_fetches_a_batch_that_the_primary_withholds_as_soon_as_it_is_committed() {
+    let mut cluster = Cluster::speculative(parameters());
+    cluster.lose(|from, to, message| match message {
+        Message::Vow(Vow::PrePrepare(_)) => to == 3,
+        Message::Hint(hint) => from == 0 || matches!(hint, Hint::Progress(_)),
+        Message::Vow(_) => false,
+    });
+    cluster.run([1]);
+    cluster.assert_executed(0..4, &[1]);
+}
+
+#[test]
+fn backups_that_each_lack_another_offer_of_a_round_get_them_from_each_other() {
+    let mut led = Led::new();
+    for seq in 1..=3 {
+        led.offered.push(Batch::new(vec![speculative(&led.cluster, seq, 1)]));
+        let batch = led.offered.last().unwrap().clone();
+        let offer = Message::Hint(Hint::Offer { view: View::new(0), seq: Seq::new(seq), batch });
+        (1..4).filter(|at| u64::from(*at) != seq).for_each(|at| led.cluster.deliver_now(0, at, &offer));
+    }
+    led.commit(3);
+    led.cluster.assert_executed(1..4, &[1, 2, 3]);
+}
+
+#[test]
 fn the_primary_offers_no_more_bytes_than_its_pipeline_holds_until_they_are_committed() {
     let mut cluster = Cluster::speculative(parameters());
     for number in 1..=4 {

@@ -4,8 +4,9 @@ use super::slot::Slot;
 use crate::pbft::message::{Fact, Hint};
 use crate::pbft::replica::{Out, Replica};
 use crate::pbft::rule::Rule;
+use crate::pbft::statement::Commit;
 use alloc::collections::{BTreeMap, BTreeSet};
-use synod_kernel::{Batch, Digest, Seq, Target};
+use synod_kernel::{Batch, Certificate, Digest, Seq, Target};
 
 /// Batches that are durable here: at most five per slot, those that the view-change messages name which
 /// this replica holds, and what was proposed in the view left last, until a view is entered.
@@ -86,10 +87,13 @@ impl Replica {
     /// asked with the next progress reports.
     pub(crate) fn fetch_committed(&self, seq: Seq, out: &mut Out) {
         let Some(proof) = self.slots.get(seq).and_then(Slot::committed) else { return };
-        let (certificate, digest) = (proof.certificate(), proof.batch());
-        if seq <= self.execution.ordered() || self.batches.contain(digest) {
-            return;
+        if seq > self.execution.ordered() && !self.batches.contain(proof.batch()) {
+            self.fetch_from_signers(proof.certificate(), proof.batch(), out);
         }
+    }
+
+    /// Asks f+1 backups that have signed these commits for a batch.
+    pub(crate) fn fetch_from_signers(&self, certificate: &Certificate<Commit>, digest: Digest, out: &mut Out) {
         let (own, primary) = (self.config.id(), self.config.primary(self.view()));
         let peers = certificate.signers().filter(|&id| id != own && id != primary);
         peers.take(self.config.membership().weak()).for_each(|id| out.hint(Target::One(id), Hint::Fetch(digest)));

@@ -131,9 +131,14 @@ impl Replica {
             return self.evidence.accuse(Evidence::Commit(equivocation), out);
         }
         self.advance(seq, out);
-        if is_new && self.slots.at(seq).newly_committed(self.config.membership()).is_some() {
+        if let Some(certificate) = self.slots.at(seq).newly_committed(self.config.membership()) {
             // Something is committed of which this replica does not know whether it is a batch or a round.
-            self.ask_for_help(Target::One(from), out);
+            if self.slots.at(seq).note_unknown(certificate.statement().digest) {
+                self.fetch_from_signers(&certificate, certificate.statement().digest, out);
+            }
+            if is_new {
+                self.ask_for_help(Target::One(from), out);
+            }
         }
     }
 

@@ -20,6 +20,8 @@ pub(crate) struct Slot {
     prepares: Tally<Prepare>,
     /// Commits of the current view.
     commits: Tally<Commit>,
+    /// What a strong quorum of these names, if this replica has neither a batch nor a round with that digest.
+    unknown: Option<Digest>,
     /// The prepared certificate of the highest view.
     prepared: Option<Certified<Prepare>>,
     /// Proof that a batch is committed here, in whatever view.
@@ -92,7 +94,7 @@ impl Slot {
 
     /// Forgets what belonged to the view that was left. Certificates stay, and so does what was accepted.
     pub(crate) fn leave_view(&mut self) {
-        (self.proposal, self.offered, self.round) = (None, None, None);
+        (self.proposal, self.offered, self.round, self.unknown) = (None, None, None, None);
         self.prepares = Tally::default();
         self.commits = Tally::default();
     }
@@ -152,6 +154,11 @@ impl Slot {
         is_new
     }
 
+    /// Notes that something with this digest is committed here. Returns whether that is new.
+    pub(crate) fn note_unknown(&mut self, digest: Digest) -> bool {
+        self.unknown.replace(digest).is_none()
+    }
+
     /// Notes that a batch is committed here.
     pub(crate) fn note_committed(&mut self, proof: Certified<Commit>) {
         self.committed = Some(proof);
@@ -192,6 +199,6 @@ impl Slot {
     /// Every batch that something here names.
     pub(crate) fn digests(&self) -> impl Iterator<Item = Digest> + '_ {
         let (prepared, accepted) = (self.prepared.as_ref().map(Certified::batch), self.accepted.map(|it| it.digest));
-        [self.offered, self.signed(), accepted, prepared, self.decided()].into_iter().flatten()
+        [self.offered, self.signed(), accepted, prepared, self.decided().or(self.unknown)].into_iter().flatten()
     }
 }

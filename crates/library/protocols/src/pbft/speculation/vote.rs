@@ -116,7 +116,8 @@ impl Replica {
         for (seq, batch) in round.batches() {
             let is_wanted = self.slots.get(seq).is_some_and(|slot| slot.proposed() == Some(batch));
             if is_wanted && !self.batches.contain(batch) {
-                out.hint(Target::One(from), Hint::Fetch(batch));
+                // If each backup lacks another batch, none can vote, and the primary may be withholding them.
+                out.hint(Target::Others, Hint::Fetch(batch));
             }
             self.accept(seq, out);
         }
