@@ -1,8 +1,8 @@
 //! Has the processor load many nodes into its cache side by side.
 //!
 //! In a large map nearly every node that a checkpoint visits is a wait for memory, and a walk learns the address of the
-//! next node only from the one before it. So the functions here go ahead of a walk, level by level, in short loops whose
-//! reads do not depend on each other. They compute nothing, and no result depends on them.
+//! next node only from the one before it. So the functions here go ahead of a walk, level by level, in short loops
+//! whose reads do not depend on each other. They compute nothing, and no result depends on them.
 
 use super::node::{Branch, Leaf, Node, NodeRef};
 use alloc::vec::Vec;

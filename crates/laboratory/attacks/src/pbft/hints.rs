@@ -50,7 +50,7 @@ fn view(truth: View, choose: &mut dyn Chooser) -> View {
     }
 }
 
-/// Hides what it holds of a replica that has started, misplaces its acceptances, and asks others to change views for it.
+/// Hides what it holds of a replica that has started, misplaces its acceptances, and asks for new views.
 fn inquiry(truth: Inquiry, choose: &mut dyn Chooser) -> Inquiry {
     match truth {
         Inquiry::Ask { nonce, view: truth, wanted } => {

@@ -16,6 +16,7 @@ use std::time::Duration;
 use synod_client_logic::{
     Client, ClientEffect, ClientInput, ClientTimer, Destination, Outcome, Path, Ticket, Timeouts,
 };
+use synod_kernel::reply::AnswerCertificate;
 use synod_kernel::signature::Author;
 use synod_kernel::{Address, AnswerKind, ClientId, ReplicaId, Reply, Request, Seq, SessionId};
 use synod_state::Refusal;
@@ -405,6 +406,44 @@ impl<S: Scenario> World<S> {
         Ok(())
     }
 
+    /// A client believes that its request was executed.
+    fn on_committed(
+        &mut self,
+        client: usize,
+        ticket: Ticket,
+        seq: Seq,
+        results: &[Bytes],
+        certificate: &AnswerCertificate,
+    ) -> Result<(), Violation> {
+        let (location, submission) = (Location::Client(client), self.callers[client].submission(client, ticket));
+        let key = certificate.answer().request;
+        let (sent, first, sent_at) = self.callers[client].sent.remove(&ticket).expect("what is committed was sent");
+        let kind = if certificate.signers().len() == 0 { sent.asks_for() } else { AnswerKind::Signed };
+        let how = match kind {
+            AnswerKind::Signed => "committed",
+            AnswerKind::Speculative => "answered by all replicas",
+            AnswerKind::Prepared => "prepared by a strong quorum",
+        };
+        self.note(location, Event::Learned(ticket.get(), format!("{key:?} is {how} at {seq}")));
+        self.observe(Observation::Believed(certificate.clone()))?;
+        let belief = Belief { submission, key, seq, results: results.to_vec() };
+        if kind == AnswerKind::Signed { self.acknowledge(&belief) } else { self.believe_early(belief, kind, sent_at) }?;
+        if first != submission {
+            self.checkers.history.dismissed(submission);
+        }
+        let finding = self.checkers.history.told(first, seq);
+        self.violations.record(finding)?;
+        if kind == AnswerKind::Signed {
+            let finding = convinces(certificate, &sent, seq, results, &self.setting.scope, &self.referee);
+            self.violations.record(finding)?;
+        }
+        let count = self.callers[client].open.remove(&ticket).unwrap_or(0);
+        self.counters.add_many(Count::Operations, count);
+        self.tell_agent(client, results)?;
+        self.check_latency()?;
+        self.check_pace(client)
+    }
+
     fn on_outcome(
         &mut self,
         client: usize,
@@ -416,37 +455,7 @@ impl<S: Scenario> World<S> {
         let submission = self.callers[client].submission(client, ticket);
         match outcome {
             Outcome::Committed { seq, results, certificate } => {
-                let key = certificate.answer().request;
-                let (sent, first, sent_at) =
-                    self.callers[client].sent.remove(&ticket).expect("what is committed was sent");
-                let kind = if certificate.signers().len() == 0 { sent.asks_for() } else { AnswerKind::Signed };
-                let how = match kind {
-                    AnswerKind::Signed => "committed",
-                    AnswerKind::Speculative => "answered by all replicas",
-                    AnswerKind::Prepared => "prepared by a strong quorum",
-                };
-                self.note(location, Event::Learned(ticket.get(), format!("{key:?} is {how} at {seq}")));
-                self.observe(Observation::Believed(certificate.clone()))?;
-                let belief = Belief { submission, key, seq, results: results.clone() };
-                if kind == AnswerKind::Signed {
-                    self.acknowledge(&belief)
-                } else {
-                    self.believe_early(belief, kind, sent_at)
-                }?;
-                if first != submission {
-                    self.checkers.history.dismissed(submission);
-                }
-                let finding = self.checkers.history.told(first, seq);
-                self.violations.record(finding)?;
-                if kind == AnswerKind::Signed {
-                    let finding = convinces(&certificate, &sent, seq, &results, &self.setting.scope, &self.referee);
-                    self.violations.record(finding)?;
-                }
-                let count = self.callers[client].open.remove(&ticket).unwrap_or(0);
-                self.counters.add_many(Count::Operations, count);
-                self.tell_agent(client, &results)?;
-                self.check_latency()?;
-                self.check_pace(client)?;
+                self.on_committed(client, ticket, seq, &results, &certificate)?;
             }
             Outcome::Rejected(refusal) => {
                 self.note(location, Event::Learned(ticket.get(), refusal.to_string()));

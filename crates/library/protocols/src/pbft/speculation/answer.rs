@@ -75,7 +75,8 @@ impl Replica {
     }
 
     /// The last number at which this replica may answer early. An old copy of its log either lacks its last PREPARE and
-    /// is noticed, or has the view and the window of that vote and can take [late offers](super::late_offers) up to here.
+    /// is noticed, or has the view and the window of that vote and can take [late offers](super::late_offers) up to
+    /// here.
     pub(super) fn speculation_limit(&self) -> Seq {
         let is_at_start = (self.view(), self.slots.low()) == Default::default();
         if is_at_start { self.slots.high() } else { self.speculation.voted_with }
