@@ -3,7 +3,7 @@
 use std::num::NonZero;
 use synod_epochs::{Summary, run};
 
-const SEEDS: u64 = 48;
+const SEEDS: u64 = 80;
 
 /// What has to happen in these seeds, or they prove little.
 const EXPECTED: &[&str] = &[

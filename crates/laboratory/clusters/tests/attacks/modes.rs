@@ -34,8 +34,8 @@ fn withstood(protocol: Protocol, name: &str, figure: impl Fn(&Counters) -> u64) 
 
 #[test]
 fn batches_that_only_some_replicas_were_offered_are_undone() {
-    let (with, without) = withstood(Protocol::SpeculativePbft, "split-offers", |it| it.get(Count::Beliefs));
-    assert!(with < without, "{with} and {without}");
+    let (_, without) = withstood(Protocol::SpeculativePbft, "split-offers", |counters| counters.rule("Undo"));
+    assert_eq!(without, 0);
     let attack = Attack::named("split-offers", Protocol::SpeculativePbft).unwrap();
     let undoes = |seed| run_mode(Protocol::SpeculativePbft, seed, 1, attack).counters.rule("Undo") > 0;
     assert!((0..SEEDS_BEYOND).any(undoes));

@@ -338,5 +338,6 @@ async fn a_few_small_frames_are_verified_inline_and_a_flood_waits_for_its_turns(
     }
     soon(inline.verify_next()).await.unwrap();
     assert!(pool.handle().submit(request(&honest, world.request(40)).await));
-    assert_eq!(inline.waiting.len(), 15, "nothing passes frames that wait");
+    assert_eq!(verified.requests.len(), 16, "the requests that wait for the protocol's thread are verified together");
+    assert!(inline.waiting.is_empty(), "nothing passes frames that wait");
 }
