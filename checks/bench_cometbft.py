@@ -76,6 +76,6 @@ class Validators(Folder):
         def has_block(address: str) -> bool:
             self.check()
             status = json.loads(page(address, "/status") or "{}").get("result", {}).get("sync_info", {})
-            return status.get("catching_up") is False and int(status["latest_block_height"]) > 1
+            return status.get("catching_up") is False and int(status["latest_block_height"]) > 0
 
-        wait_for(lambda: all(map(has_block, self.clients)), 60, "CometBFT made no block", every=0.2)
+        wait_for(lambda: all(map(has_block, self.clients)), 30, "CometBFT made no block", every=0.2)

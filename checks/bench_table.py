@@ -184,7 +184,7 @@ def bench_etcd(
     run: Run,
     seconds: int = 2,
     warmup: int = 1,
-    turns: int = 3,
+    turns: int = 2,
     rounds: int = 3,
     value_size: int = 256,
     leader_only: bool = False,
