@@ -158,11 +158,6 @@ pub(crate) fn warnings(descriptor: &Descriptor) -> Vec<String> {
     if !descriptor.protocol.survives_lies() {
         warnings.push("The protocol tolerates no replica that lies.".to_owned());
     }
-    if descriptor.protocol.speculates() {
-        let sentence = "With speculation, a replica that is restored from an older copy counts as faulty unless its \
-                        operator runs `synod recover` first.";
-        warnings.push(sentence.to_owned());
-    }
     let mut groups: BTreeMap<String, Vec<String>> = BTreeMap::new();
     for (position, Member { operator, entry, .. }) in members.replicas.iter().enumerate() {
         let shared = [format!("the operator {}", label(&operator.name)), format!("the host {}", host(&entry.address))];

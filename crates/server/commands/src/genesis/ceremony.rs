@@ -25,7 +25,7 @@ use synod_stores::name::ETCD;
 Anybody can do this, without a key. The order of the cards does not matter.
 By default the cluster runs etcd's data model on PBFT, with a quota of 2GiB.
 Without --governance joint, each operator alone can delete everything.
-With --protocol speculative-pbft, writes are faster and just as safe.
+We recommend --protocol speculative-pbft, which answers a write sooner.
 
 Examples:
   synod genesis draft *.card --governance joint --protocol speculative-pbft \\
