@@ -50,7 +50,7 @@ fn view(truth: View, choose: &mut dyn Chooser) -> View {
     }
 }
 
-/// Hides what it holds of a replica that has started, misplaces its acceptances, and asks for new views.
+/// Hides what it holds of a replica that has started, and asks others to change views for it.
 fn inquiry(truth: Inquiry, choose: &mut dyn Chooser) -> Inquiry {
     match truth {
         Inquiry::Ask { nonce, view: truth, wanted } => {
@@ -58,12 +58,6 @@ fn inquiry(truth: Inquiry, choose: &mut dyn Chooser) -> Inquiry {
         }
         Inquiry::Tell { nonce, view: truth, is_sure, .. } => {
             Inquiry::Tell { nonce, view: view(truth, choose), is_sure, held: Vec::new() }
-        }
-        Inquiry::Accepted { nonce, mut accepted } => {
-            for acceptance in &mut accepted {
-                (acceptance.view, acceptance.seq) = (view(acceptance.view, choose), seq(acceptance.seq, choose));
-            }
-            Inquiry::Accepted { nonce, accepted }
         }
     }
 }
@@ -96,6 +90,12 @@ impl FalseHints {
             Hint::Evidence(_) => return None,
             Hint::Inquiry(_) if once_in(4, "no answer", choose) => return None,
             Hint::Inquiry(truth) => Hint::Inquiry(inquiry(truth, choose)),
+            Hint::Accepted { nonce, mut accepted } => {
+                for acceptance in &mut accepted {
+                    (acceptance.view, acceptance.seq) = (view(acceptance.view, choose), seq(acceptance.seq, choose));
+                }
+                Hint::Accepted { nonce, accepted }
+            }
             Hint::Offer { .. }
             | Hint::Round { .. }
             | Hint::Prepares(_)

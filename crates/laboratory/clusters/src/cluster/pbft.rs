@@ -124,7 +124,7 @@ impl Subject for Pbft {
     }
 
     fn told_acceptances(message: &Message<Replica>) -> Option<(u64, Vec<Acceptance>)> {
-        let Message::Hint(Hint::Inquiry(Inquiry::Accepted { nonce, accepted })) = message else { return None };
+        let Message::Hint(Hint::Accepted { nonce, accepted }) = message else { return None };
         Some((*nonce, accepted.iter().map(holdings::accepted).collect()))
     }
 

@@ -91,7 +91,7 @@ fn hint(hint: &Hint) -> String {
             let doubt = if *is_sure { "" } else { ", and may have forgotten votes" };
             format!("I am in view {view}{doubt}; I hold {held}")
         }
-        Hint::Inquiry(Inquiry::Accepted { accepted, .. }) => {
+        Hint::Accepted { accepted, .. } => {
             let accepted = accepted.iter().map(|it| batch_at(it.digest, it.seq, it.view));
             format!("I have accepted {}", all(accepted, "nothing"))
         }

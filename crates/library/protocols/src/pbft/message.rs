@@ -185,6 +185,13 @@ pub enum Hint {
     Commits(Certificate<Commit>),
     /// The sender waits for the collector in vain, and asks to be sent votes directly.
     Bypass,
+    /// The second answer to an [`Inquiry`], where replicas speculate.
+    Accepted {
+        /// That of the question.
+        nonce: u64,
+        /// What the sender has accepted last at each number that is not committed.
+        accepted: Vec<Acceptance>,
+    },
 }
 
 impl Hint {
@@ -219,13 +226,6 @@ pub enum Inquiry {
         is_sure: bool,
         /// The statements of the receiver that the sender holds.
         held: Vec<Vow>,
-    },
-    /// The second answer, where replicas speculate.
-    Accepted {
-        /// That of the question.
-        nonce: u64,
-        /// What the sender has accepted last at each number.
-        accepted: Vec<Acceptance>,
     },
 }
 
@@ -363,11 +363,11 @@ wire!(enum Hint("hint") {
     16 => Prepares(certificate),
     17 => Commits(certificate),
     18 => Bypass,
+    19 => Accepted { nonce, accepted: list("acceptances", ACCEPTED_MAX) },
 });
 wire!(enum Inquiry("inquiry") {
     1 => Ask { nonce, view, wanted },
     2 => Tell { nonce, view, is_sure, held: list("statements held", HELD_MAX) },
-    3 => Accepted { nonce, accepted: list("acceptances", ACCEPTED_MAX) },
 });
 
 fn names_round(vote: &Signed<Prepare>, round: &Round) -> Result<(), Malformed> {

@@ -76,6 +76,7 @@ fn of_hint(hint: &Hint, found: &mut Vec<Proof>) {
         Hint::Offer { .. }
         | Hint::Round { .. }
         | Hint::Bypass
+        | Hint::Accepted { .. }
         | Hint::Progress(_)
         | Hint::Proposal(_)
         | Hint::Fetch(_)

@@ -13,7 +13,7 @@ use super::checkpoints::votes::Checkpoints;
 use super::clients::requests::Requests;
 use super::config::Config;
 use super::evidence::Accusations;
-use super::message::{Fact, Hint, Inquiry, Vow};
+use super::message::{Fact, Hint, Vow};
 use super::normal::batches::Batches;
 use super::normal::collector::Collector;
 use super::normal::early::EarlyVotes;
@@ -202,6 +202,7 @@ impl Replica {
             Hint::Evidence(evidence) => self.evidence.on_evidence(&evidence, out),
             Hint::FetchChunk { seq, range } => self.on_fetch_chunk(from, seq, range, out),
             Hint::Chunk { seq, range, chunk } => self.on_chunk(from, seq, range, chunk, out),
+            Hint::Accepted { nonce, accepted } => self.on_accepted(from, nonce, &accepted, out),
             Hint::Inquiry(inquiry) => self.on_inquiry(from, inquiry, out),
         }
     }
@@ -266,19 +267,19 @@ impl Process for Replica {
     }
 
     fn is_later(hint: &Hint) -> bool {
-        matches!(hint, Hint::Inquiry(_))
+        matches!(hint, Hint::Inquiry(_) | Hint::Accepted { .. })
     }
 
     fn later_kind(hint: &Hint) -> Option<u8> {
         match hint {
             Hint::FetchChunk { range, .. } | Hint::Chunk { range, .. } if range.has_base() => Some(frame::DELTA_HINT),
-            Hint::Inquiry(Inquiry::Accepted { .. }) => Some(frame::ACCEPTED_HINT),
+            Hint::Accepted { .. } => Some(frame::ACCEPTED_HINT),
             _ => Self::is_later(hint).then_some(frame::RECOVERY_HINT),
         }
     }
 
     fn is_traced(hint: &Hint) -> bool {
-        matches!(hint, Hint::Suspect(_) | Hint::Inquiry(Inquiry::Ask { .. } | Inquiry::Tell { .. }))
+        matches!(hint, Hint::Suspect(_) | Hint::Inquiry(_))
     }
 
     fn rule_names() -> Vec<&'static str> {

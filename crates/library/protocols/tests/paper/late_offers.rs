@@ -7,7 +7,7 @@ use crate::support::{Cluster, hint, vow};
 use synod_kernel::AnswerKind::Speculative;
 use synod_kernel::process::Memory;
 use synod_kernel::{Batch, Message, Seq, View};
-use synod_protocols::pbft::{Acceptance, Checkpoint, Hint, Inquiry, Replica, Rule, Timer, Vow};
+use synod_protocols::pbft::{Acceptance, Checkpoint, Hint, Replica, Rule, Timer, Vow};
 
 const NONCE: u64 = 11;
 
@@ -28,7 +28,7 @@ fn reports(cluster: &Cluster, at: u16) -> Vec<Acceptance> {
 
 fn invention(cluster: &Cluster, seq: u64) -> Message<Replica> {
     let accepted = vec![Acceptance { view: View::new(0), seq: Seq::new(seq), digest: cluster.batch(&[9]).digest() }];
-    Message::Hint(Hint::Inquiry(Inquiry::Accepted { nonce: NONCE, accepted }))
+    Message::Hint(Hint::Accepted { nonce: NONCE, accepted })
 }
 
 #[test]
@@ -56,7 +56,7 @@ fn what_one_peer_reports_is_not_taken_and_delays_nothing() {
 
 #[test]
 fn all_replicas_begin_after_a_power_cut_whatever_is_lost_or_silent() {
-    let is_report = |hint: &Hint| matches!(hint, Hint::Inquiry(Inquiry::Accepted { .. }));
+    let is_report = |hint: &Hint| matches!(hint, Hint::Accepted { .. });
     let is_batch = |hint: &Hint| matches!(hint, Hint::Body(_));
     // Peers of earlier releases send no reports.
     for is_lost in [is_report, is_batch, |_: &Hint| false] {
@@ -72,9 +72,7 @@ fn all_replicas_begin_after_a_power_cut_whatever_is_lost_or_silent() {
 #[test]
 fn reports_that_come_after_the_start_still_count() {
     let mut cluster = with_old_copy_at(2);
-    cluster.lose(|_, _, message| {
-        matches!(hint(message), Some(Hint::Inquiry(Inquiry::Accepted { .. }) | Hint::Offer { .. }))
-    });
+    cluster.lose(|_, _, message| matches!(hint(message), Some(Hint::Accepted { .. } | Hint::Offer { .. })));
     start(&mut cluster, 2, Memory::Kept, NONCE);
     cluster.deliver_all();
     (0..4).for_each(|_| cluster.fire(2, Timer::Status));

@@ -179,10 +179,7 @@ impl Replica {
     pub(crate) fn on_inquiry(&mut self, from: ReplicaId, inquiry: Inquiry, out: &mut Out) {
         match inquiry {
             Inquiry::Ask { nonce, view, wanted } => self.answer_inquiry(from, nonce, view, wanted, out),
-            Inquiry::Tell { nonce, .. } | Inquiry::Accepted { nonce, .. } if Some(nonce) != self.wanted_answers() => {
-                out.applied(Rule::IgnoreUnwanted);
-            }
-            Inquiry::Accepted { accepted, .. } => self.on_accepted(from, &accepted, out),
+            Inquiry::Tell { nonce, .. } if Some(nonce) != self.wanted_answers() => out.applied(Rule::IgnoreUnwanted),
             Inquiry::Tell { view, is_sure, held, .. } => {
                 self.past.answers.insert(from, is_sure.then_some(view));
                 self.find_first_view(out);

@@ -147,6 +147,9 @@ impl Replica {
             Input::Deliver { from, message: Message::Hint(Hint::Inquiry(inquiry)) } => {
                 self.on_inquiry(from, inquiry, out);
             }
+            Input::Deliver { from, message: Message::Hint(Hint::Accepted { nonce, accepted }) } => {
+                self.on_accepted(from, nonce, &accepted, out);
+            }
             Input::Deliver { from, message: Message::Hint(Hint::Fetch(batch)) } => self.on_fetch(from, batch, out),
             Input::Deliver { message: Message::Hint(Hint::Body(batch)), .. } => self.on_late_batch(batch, out),
             Input::Deliver { from, message: Message::Hint(Hint::Progress(_)) } => {

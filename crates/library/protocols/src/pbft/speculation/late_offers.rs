@@ -8,7 +8,7 @@
 //! make a replica recover, and delay its start only as long as a silent peer does: see
 //! [`old_copy`](crate::pbft::catch_up::old_copy).
 
-use crate::pbft::message::{Fact, Hint, Inquiry};
+use crate::pbft::message::{Fact, Hint};
 use crate::pbft::replica::{Out, Replica};
 use crate::pbft::rule::Rule;
 use crate::pbft::statement::Acceptance;
@@ -32,12 +32,15 @@ impl Replica {
         if self.config.speculates() {
             let open = self.slots.range(..).filter(|(_, slot)| slot.committed().is_none());
             let accepted = open.filter_map(|(_, slot)| slot.accepted()).collect();
-            self.help.send(to, Hint::Inquiry(Inquiry::Accepted { nonce, accepted }), out);
+            self.help.send(to, Hint::Accepted { nonce, accepted }, out);
         }
     }
 
     /// A peer reports what it has accepted.
-    pub(crate) fn on_accepted(&mut self, from: ReplicaId, accepted: &[Acceptance], out: &mut Out) {
+    pub(crate) fn on_accepted(&mut self, from: ReplicaId, nonce: u64, accepted: &[Acceptance], out: &mut Out) {
+        if Some(nonce) != self.wanted_answers() {
+            return out.applied(Rule::IgnoreUnwanted);
+        }
         let view = self.view();
         let Some(check) = self.rollback_check.as_mut().filter(|_| self.config.speculates()) else { return };
         if check.late_offers.heard.insert(from) {

@@ -143,13 +143,7 @@ fn hints() -> Vec<(&'static str, Hint)> {
         ("evidence", Hint::Evidence(Box::new(evidence().remove(0).1))),
         ("inquiry", Hint::Inquiry(Inquiry::Ask { nonce: 7, view: View::new(1), wanted: View::new(2) })),
         ("answer", Hint::Inquiry(Inquiry::Tell { nonce: 7, view: View::new(1), is_sure: true, held })),
-        (
-            "accepted",
-            Hint::Inquiry(Inquiry::Accepted {
-                nonce: 7,
-                accepted: vec![Acceptance { view: View::new(1), seq, digest }],
-            }),
-        ),
+        ("accepted", Hint::Accepted { nonce: 7, accepted: vec![Acceptance { view: View::new(1), seq, digest }] }),
     ]
 }
 
