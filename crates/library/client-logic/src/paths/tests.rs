@@ -61,7 +61,7 @@ fn no_replica_makes_early_answers_cost_more_than_a_sixteenth() {
     let barely_slower = spoiled(|_, _| SIGNED + SIGNED / 10);
     let fickle = spoiled(|number, patience| if number % 50 < 25 { FAST } else { patience + SIGNED });
     for cost in [silent, just_in_time, barely_slower, fickle] {
-        assert!(cost < 1.09, "{cost}");
+        assert!(cost < 1.0 + 1.0 / 16.0, "{cost}");
     }
 }
 
