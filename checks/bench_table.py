@@ -81,11 +81,11 @@ class Comparison:
     measured: dict[tuple[str, Load], dict[int, list[dict[str, Any]]]] = field(default_factory=dict)
 
     def measure(self, setting: str, stores: dict[str, Command], is_wanted: Callable[[Load], bool] = bool) -> None:
-        """Puts each load of a setting on these stores in turns. Slow links need no second turn."""
+        """Puts each load of a setting on these stores in turns. Slow links and slow stores need no second turn."""
         for load in dict.fromkeys(load for _, load, _ in ROWS if load.setting == setting and is_wanted(load)):
             say(f"round {self.round + 1}, {setting}: {load.clients} x {load.outstanding} {load.call}s")
             shape = ["--clients", load.clients, "--outstanding", load.outstanding]
-            for store in [*stores] * (1 if "far" in setting else self.turns):
+            for store in [*stores] * (1 if "far" in setting or "cometbft" in stores else self.turns):
                 result = json.loads(output([*stores[store](load), *shape, *self.options]))
                 self.measured.setdefault((store, load), defaultdict(list))[self.round].append(result)
                 if lost := result["errors"] + result.get("unknown", 0):
@@ -184,7 +184,7 @@ def bench_etcd(
     run: Run,
     seconds: int = 2,
     warmup: int = 1,
-    turns: int = 2,
+    turns: int = 4,
     rounds: int = 3,
     value_size: int = 256,
     leader_only: bool = False,

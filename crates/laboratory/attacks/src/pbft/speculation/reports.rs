@@ -13,7 +13,7 @@ use crate::strings::{any, keep, receivers, say};
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::time::Duration;
-use synod_kernel::{Address, Digest, Effect, Input, Message, Outbox, ReplicaId, Seq, Target};
+use synod_kernel::{Address, Digest, Effect, Input, Message, Outbox, ReplicaId, Seq, Target, View};
 use synod_protocols::pbft::{Acceptance, Hint, JustifiedViewChange, Replica, Reports, Suspect, ViewChange, Vow};
 use synod_testkit::adversary::{Adversary, ByzantineReplicas, Letter};
 use synod_testkit::chooser::Chooser;
@@ -21,7 +21,8 @@ use synod_testkit::chooser::Chooser;
 pub(super) const DESCRIPTION: Description = Description {
     name: "false-acceptances",
     tells: "In their view-change messages the corrupted replicas hide what they have accepted, or claim to have \
-            accepted other batches in the latest view. As primaries they split their offers and withhold rounds.",
+            accepted other batches in the latest view. They invent acceptances for a replica that starts. As \
+            primaries they split their offers and withhold rounds.",
     withstood: "A batch that all replicas have accepted is reported by f+1 honest ones, and any other batch by f \
                 replicas at most.",
     breaks: &["AcknowledgedWrites"],
@@ -91,6 +92,13 @@ impl FalseAcceptances {
         ViewChange::new(view, truth.stable().cloned(), alone, members).ok()?.with_reports(reports, members).ok()
     }
 
+    /// What it tells a replica that starts: that the last batch which it has seen stands at the next numbers, too.
+    fn invent(&self, view: View) -> Vec<Acceptance> {
+        let last = self.seen.last_key_value().and_then(|(seq, batches)| Some((*seq, *batches.first()?)));
+        let again = |(seq, digest): (Seq, Digest)| (1..=REPORTED).map(move |it| (seq.plus(it), digest));
+        last.into_iter().flat_map(again).map(|(seq, digest)| Acceptance { view, seq, digest }).collect()
+    }
+
     fn depart(
         &mut self,
         byzantine: &ByzantineReplicas<Replica>,
@@ -144,6 +152,10 @@ impl Adversary<Replica> for FalseAcceptances {
                             |report: &synod_kernel::Signed<_>| usize::from(!byzantine.contains(report.signer()));
                         let lie = self.view_changes.new_view(byzantine, at, truth.statement().view(), is_honest);
                         tell(to, Vow::NewView(lie.unwrap_or_else(|| truth.clone())), out);
+                    }
+                    &Message::Hint(Hint::Accepted { nonce, .. }) => {
+                        let accepted = self.invent(byzantine.core(at).view());
+                        out.hint(Target::One(to), Hint::Accepted { nonce, accepted });
                     }
                     Message::Hint(Hint::Round { .. }) | Message::Vow(Vow::Commit(_))
                         if choose.choose("withholds", 2) == 1 => {}
