@@ -22,10 +22,10 @@ use crate::service::{NOT_DECODABLE, decode, encode, encode_checked};
 use bytes::Bytes;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-use std::borrow::Borrow;
+use std::borrow::{Borrow, Cow};
 use std::marker::PhantomData;
 use std::ops::{Bound, RangeBounds};
-use synod_state::Space;
+use synod_state::{Space, map};
 
 /// Between the name of a collection and a key. No name contains it, so no collection has keys of another.
 pub(crate) const SEPARATOR: u8 = 0;
@@ -64,7 +64,7 @@ impl<K: Key, V: Serialize + DeserializeOwned> Map<K, V> {
     where
         K: Borrow<Q>,
     {
-        space.get(&self.name.of(key)).map(|value| self.name.read(value))
+        space.value(&self.name.of(key)).map(|value| self.name.read(&value))
     }
 
     /// Whether there is a value.
@@ -72,7 +72,7 @@ impl<K: Key, V: Serialize + DeserializeOwned> Map<K, V> {
     where
         K: Borrow<Q>,
     {
-        space.get(&self.name.of(key)).is_some()
+        space.value(&self.name.of(key)).is_some()
     }
 
     /// Sets the value of a key.
@@ -93,9 +93,7 @@ impl<K: Key, V: Serialize + DeserializeOwned> Map<K, V> {
 
     /// Removes all entries, whatever their types. A migration does this with a map that its version no longer has.
     pub fn clear(&self, space: &mut Space<'_>) {
-        let keys: Vec<Vec<u8>> =
-            space.range(&self.name.prefix(), Some(&self.name.end())).map(|(key, _)| key.to_vec()).collect();
-        keys.iter().for_each(|key| drop(space.remove(key)));
+        space.remove_range(&self.name.prefix(), Some(&self.name.end()));
     }
 
     /// All entries, in the order of their keys; `rev` gives the opposite order. To stop early costs nothing.
@@ -167,33 +165,33 @@ impl<K: Key, V: Serialize + DeserializeOwned> Map<K, V> {
         K: OwnedKey,
     {
         let (name, skip) = (self.name, self.name.prefix().len());
-        let entries = Entries { ahead: space.range(&from, Some(&to)), space, from, to, taken: None };
-        entries.map(move |(key, value)| (name.read_key(&key[skip..]), name.read(value)))
+        let entries = Entries { ahead: space.scan(&from, Some(&to)), space, from, to, taken: None };
+        entries.map(move |(key, value)| (name.read_key(&key[skip..]), name.read(&value)))
     }
 }
 
 /// The entries with `from <= key < to`, from both ends.
-struct Entries<'s, I> {
+struct Entries<'s> {
     space: &'s Space<'s>,
-    ahead: I,
+    ahead: map::Entries<'s>,
     from: Vec<u8>,
     /// It moves down to each key that is taken from the back.
     to: Vec<u8>,
     /// The last key that was taken from the front.
-    taken: Option<&'s [u8]>,
+    taken: Option<Cow<'s, [u8]>>,
 }
 
-impl<'s, I: Iterator<Item = (&'s [u8], &'s Bytes)>> Iterator for Entries<'s, I> {
-    type Item = I::Item;
+impl<'s> Iterator for Entries<'s> {
+    type Item = map::Entry<'s>;
 
     fn next(&mut self) -> Option<Self::Item> {
-        self.ahead.next().filter(|(key, _)| **key < *self.to).inspect(|(key, _)| self.taken = Some(key))
+        self.ahead.next().filter(|(key, _)| **key < *self.to).inspect(|(key, _)| self.taken = Some(key.clone()))
     }
 }
 
-impl<'s, I: Iterator<Item = (&'s [u8], &'s Bytes)>> DoubleEndedIterator for Entries<'s, I> {
+impl DoubleEndedIterator for Entries<'_> {
     fn next_back(&mut self) -> Option<Self::Item> {
-        let last = self.space.last(&self.from, &self.to).filter(|(key, _)| Some(*key) > self.taken);
+        let last = self.space.last(&self.from, &self.to).filter(|(key, _)| Some(key) > self.taken.as_ref());
         last.inspect(|(key, _)| self.to = key.to_vec())
     }
 }
@@ -211,7 +209,7 @@ impl<V: Serialize + DeserializeOwned> Item<V> {
 
     /// The value, if it was set.
     pub fn get(&self, space: &Space<'_>) -> Option<V> {
-        space.get(&self.name.prefix()).map(|value| self.name.read(value))
+        space.value(&self.name.prefix()).map(|value| self.name.read(&value))
     }
 
     /// Sets the value.

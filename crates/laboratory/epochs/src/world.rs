@@ -34,6 +34,7 @@ use synod_sim::Count;
 use synod_sim::options::{MILLISECOND, SECOND};
 use synod_sim::panics::caught;
 use synod_sim::schedule::Schedule;
+use synod_storage::{Disk, UNREADABLE_RECORD};
 use synod_testkit::symbolic::Referee;
 
 /// How long after the healing everything has to be complete.
@@ -228,12 +229,21 @@ impl World {
                     self.crash(liar);
                     Ok(())
                 })?,
-                None => self.handle(event)?,
+                None => caught(|| Ok(self.handle(event))).unwrap_or_else(|panic| self.on_unwinding(panic.sentence))?,
             }
         }
         self.counts.insert("events", self.tickets);
         self.counts.insert("virtual seconds", self.now / SECOND);
         Ok(())
+    }
+
+    /// Reading a state on disk unwinds when the power has gone off. That ends the host, and anything else the run.
+    fn on_unwinding(&mut self, sentence: String) -> Verdict {
+        let is_off = |host: &Host| host.is_disk_doomed && host.disk.list().is_err();
+        match self.hosts.iter().position(is_off).filter(|_| sentence.ends_with(UNREADABLE_RECORD)) {
+            Some(host) => self.on_disk_error(host, &sentence),
+            None => Err((Rule::Assertions, sentence)),
+        }
     }
 
     fn liar_of(&self, event: &Event) -> Option<usize> {

@@ -10,7 +10,8 @@ use std::sync::Arc;
 use synod_kernel::ReplicaId;
 use synod_kernel::process::{Completion, Task};
 use synod_state::StateMachine;
-use synod_storage::{CHUNK_BYTES, Executor, Opened, Performed, Save, Saver};
+use synod_state::map::stored::Layout;
+use synod_storage::{CHUNK_BYTES, Executor, Opened, Performed, Save, Saver, StateOptions};
 use synod_testkit::disk::MemoryDisk;
 
 /// Bytes of a chunk of state for every second seed, and of the parts in which full checkpoints are written.
@@ -62,6 +63,29 @@ impl<M> fmt::Debug for Backend<M> {
     }
 }
 
+/// How the machine with this number keeps its state. For every third seed, three of four machines move it to the disk
+/// at once or after a few writes, each with tiny records, files and caches of its own. The others keep it in memory, so
+/// the digests of all are compared with those of a map in memory.
+pub fn state_options(seed: u64, machine: usize, window: u64) -> StateOptions {
+    let mut number = (seed / 3).wrapping_add(machine as u64);
+    if seed % 3 != 2 || number.is_multiple_of(4) {
+        return StateOptions::within(u64::MAX, window);
+    }
+    let mut draw = |[first, second, third]: [usize; 3]| {
+        let drawn = match number % 3 {
+            0 => first,
+            1 => second,
+            _ => third,
+        };
+        number /= 3;
+        drawn
+    };
+    let (bucket_bytes, memory_bytes) = (draw([0, 150, 600]), draw([0, 4000, 16_000]));
+    let (layer_bytes, cache_bytes) = (draw([1 << 20, 3000, 1000]), draw([0, 2000, 1 << 20]));
+    let layout = Layout { bucket_bytes, memory_bytes, layer_bytes, obsolete_percent: 75, slack_bytes: 1024 };
+    StateOptions { layout, cache_bytes, file_bytes: 4096, window }
+}
+
 impl Setting {
     /// Opens the executor and the saver of a replica on this disk.
     ///
@@ -73,7 +97,9 @@ impl Setting {
         disk: MemoryDisk,
         machine: Arc<M>,
     ) -> Result<Booted<Backend<M>>, EngineError> {
-        let Opened { executor, saver, executed, state } = Executor::open(disk, self.identity(id), machine)?;
+        let options = state_options(self.options.seed, id.index(), self.scope.window);
+        let Opened { executor, saver, executed, state } =
+            Executor::open_within(disk, self.identity(id), machine, options)?;
         // States are small here: only small chunks make a transfer take several of them, and a full checkpoint.
         let (executor, saver) = if self.options.seed.is_multiple_of(2) {
             (executor.with_chunk_bytes(CHUNK_BYTES), saver)

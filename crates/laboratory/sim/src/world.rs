@@ -101,6 +101,8 @@ pub struct World<S: Scenario> {
     outsiders: Vec<ReplicaId>,
     /// The replica that lost its state to a damaged disk. There is one at most, so that enough others have the state.
     without_state: Option<ReplicaId>,
+    /// The same replica, if it may still come to a record that cannot be read.
+    has_damaged_records: Option<ReplicaId>,
     /// The last messages that anybody sent, for trial restarts.
     recent: VecDeque<(ReplicaId, Arc<Message<S::Process>>)>,
     /// The last messages that each replica received, if this run delivers them again to a copy.
@@ -225,6 +227,7 @@ impl<S: Scenario> World<S> {
             votes: BTreeSet::new(),
             outsiders: Vec::new(),
             without_state: None,
+            has_damaged_records: None,
             recent: VecDeque::new(),
             heard: (0..replicas).map(|_| Heard::default()).collect(),
             vows_received: 0,

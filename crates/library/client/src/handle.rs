@@ -14,6 +14,7 @@ use synod_client_logic::{Destination, Outcome, SubmitError, Ticket, UnknownTicke
 use synod_folders::ClientFolder;
 use synod_kernel::change::Chain;
 use synod_kernel::descriptor::Cluster;
+use synod_kernel::frame::{CLEANING, REMEDY};
 use synod_kernel::request::MAX_REQUEST_BYTES;
 use synod_kernel::{ClientId, Epoch, Membership, ReplicaId, Seq};
 use synod_net::metrics::Metrics;
@@ -401,8 +402,12 @@ impl Client {
     /// Whether it said then that deleting keys can relieve that disk.
     #[doc(hidden)]
     pub async fn can_deletion_help(&self, replica: ReplicaId) -> bool {
+        self.flag(replica, REMEDY).await
+    }
+
+    async fn flag(&self, replica: ReplicaId, kind: u8) -> bool {
         let (answer, answered) = oneshot::channel();
-        self.commands.send(Command::Remedy { replica, answer }).await.is_ok() && answered.await.unwrap_or(false)
+        self.commands.send(Command::Flag { replica, kind, answer }).await.is_ok() && answered.await.unwrap_or(false)
     }
 
     /// How far it had fetched a state then. `None` also if it fetches none, or has no piece of it yet.
@@ -415,16 +420,32 @@ impl Client {
     /// The connected replicas that say within `time_limit` that their disks are full: these take no operations that may
     /// grow the state of the service. If there are more of them than replicas may be faulty, none does.
     pub async fn full_disks(&self, time_limit: Duration) -> Vec<ReplicaId> {
+        let mut full = Vec::new();
+        for replica in self.ask_statuses(time_limit).await {
+            full.extend(self.disk(replica).await.filter(|disk| disk.is_full).map(|_| replica));
+        }
+        full
+    }
+
+    /// How many connected replicas say within `time_limit` that they are still freeing the space of deleted data.
+    #[doc(hidden)]
+    pub async fn cleaning_disks(&self, time_limit: Duration) -> usize {
+        let mut count = 0;
+        for replica in self.ask_statuses(time_limit).await {
+            count += usize::from(self.flag(replica, CLEANING).await);
+        }
+        count
+    }
+
+    /// Asks all connected replicas for their status, and returns those that answer in time, in order.
+    async fn ask_statuses(&self, time_limit: Duration) -> Vec<ReplicaId> {
         let mut asked = JoinSet::new();
         for replica in self.current().connectivity.outbound_up() {
             let client = self.clone();
-            asked.spawn(async move {
-                timeout(time_limit, client.status(replica)).await.ok()?.ok()?;
-                client.disk(replica).await.filter(|disk| disk.is_full).map(|_| replica)
-            });
+            asked.spawn(async move { timeout(time_limit, client.status(replica)).await.ok()?.ok().map(|_| replica) });
         }
-        let mut full: Vec<ReplicaId> = asked.join_all().await.into_iter().flatten().collect();
-        full.sort_unstable();
-        full
+        let mut answered: Vec<ReplicaId> = asked.join_all().await.into_iter().flatten().collect();
+        answered.sort_unstable();
+        answered
     }
 }

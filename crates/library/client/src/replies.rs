@@ -3,7 +3,9 @@
 use super::changes::Changes;
 use bytes::Bytes;
 use std::sync::Arc;
-use synod_kernel::frame::{CHANGED, DISK, FETCHED, Foreign, FrameKind, HEADER_BYTES, Header, LOCAL, QUERY, REMEDY};
+use synod_kernel::frame::{
+    CHANGED, CLEANING, DISK, FETCHED, Foreign, FrameKind, HEADER_BYTES, Header, LOCAL, QUERY, REMEDY,
+};
 use synod_kernel::signature::{Author, Check};
 use synod_kernel::{Address, Decode, Invalid, ReplicaId, Reply, Scope, Seq, Unverified, Verifier};
 use synod_net::status::DiskReport;
@@ -29,8 +31,8 @@ pub(super) enum Heard {
     Local { from: ReplicaId, answer: LocalAnswer },
     /// How much space its disk has, as it reports itself.
     Disk { from: ReplicaId, disk: DiskReport },
-    /// Whether deleting keys can relieve that disk, as it reports itself.
-    Remedy { from: ReplicaId, can_deletion_help: bool },
+    /// Its yes or no to a further question about that disk, by the kind of the question's frame.
+    Flag { from: ReplicaId, kind: u8, is_so: bool },
     /// How far it has fetched a state, as it reports itself.
     Fetched { from: ReplicaId, fetched: Fetched },
 }
@@ -94,9 +96,9 @@ impl Sink for Replies {
                 let _ = self.heard.send(Heard::Disk { from, disk }).await;
                 return Ok(());
             }
-            Err(Foreign::Kind(REMEDY)) => {
-                let can_deletion_help = self.read(from, frame.slice(HEADER_BYTES..))?;
-                let _ = self.heard.send(Heard::Remedy { from, can_deletion_help }).await;
+            Err(Foreign::Kind(kind @ (REMEDY | CLEANING))) => {
+                let is_so = self.read(from, frame.slice(HEADER_BYTES..))?;
+                let _ = self.heard.send(Heard::Flag { from, kind, is_so }).await;
                 return Ok(());
             }
             Err(Foreign::Kind(FETCHED)) => {

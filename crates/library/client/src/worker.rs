@@ -17,7 +17,7 @@ use synod_client_logic::{
     Client as Logic, ClientEffect, ClientInput, ClientTimer, Destination, Outcome, Path, SubmitError, Ticket, Timeouts,
 };
 use synod_folders::ClientFolder;
-use synod_kernel::frame::{DISK, Empty, FETCHED, FrameKind, Header, LOCAL, QUERY, REMEDY};
+use synod_kernel::frame::{CLEANING, DISK, Empty, FETCHED, FrameKind, Header, LOCAL, QUERY, REMEDY};
 use synod_kernel::{Encode, ReplicaId, Request, SessionId};
 use synod_net::metrics::Metrics;
 use synod_net::status::DiskReport;
@@ -57,7 +57,7 @@ pub(super) enum Command {
     Forget { ticket: Ticket },
     Status { replica: ReplicaId, answer: oneshot::Sender<Result<NodeStatus, StatusError>> },
     Disk { replica: ReplicaId, answer: oneshot::Sender<DiskReport> },
-    Remedy { replica: ReplicaId, answer: oneshot::Sender<bool> },
+    Flag { replica: ReplicaId, kind: u8, answer: oneshot::Sender<bool> },
     Fetched { replica: ReplicaId, answer: oneshot::Sender<Fetched> },
     Follow,
 }
@@ -86,8 +86,8 @@ pub(super) struct Worker {
     queries: BTreeMap<ReplicaId, VecDeque<oneshot::Sender<Result<NodeStatus, StatusError>>>>,
     /// What each replica last said of its disk, which it does just before it answers a status query.
     disks: BTreeMap<ReplicaId, DiskReport>,
-    /// The same for whether deleting keys can relieve the disk.
-    remedies: BTreeMap<ReplicaId, bool>,
+    /// The same for the further questions about the disk, by the kinds of their frames.
+    flags: BTreeMap<(ReplicaId, u8), bool>,
     /// The same for how far it has fetched a state.
     fetched: BTreeMap<ReplicaId, Fetched>,
 }
@@ -163,7 +163,7 @@ impl Worker {
             executed: Instant::now(),
             queries: BTreeMap::new(),
             disks: BTreeMap::new(),
-            remedies: BTreeMap::new(),
+            flags: BTreeMap::new(),
             fetched: BTreeMap::new(),
         }
     }
@@ -188,7 +188,7 @@ impl Worker {
         for (replica, waiting) in std::mem::take(&mut self.queries) {
             waiting.into_iter().for_each(|query| drop(query.send(Err(StatusError::NotConnected(replica)))));
         }
-        (self.disks, self.remedies, self.fetched) = Default::default();
+        (self.disks, self.flags, self.fetched) = Default::default();
         self.current.send_replace(connections.current.clone());
         self.connections = connections;
         self.receipts.enter(folder.chain().clone());
@@ -237,7 +237,7 @@ impl Worker {
                     Heard::Local { from, answer } => self.local.hear(from, answer),
                     Heard::Status { from, status } => self.on_status(from, &status),
                     Heard::Fetched { from, fetched } => drop(self.fetched.insert(from, fetched)),
-                    Heard::Remedy { from, can_deletion_help } => drop(self.remedies.insert(from, can_deletion_help)),
+                    Heard::Flag { from, kind, is_so } => drop(self.flags.insert((from, kind), is_so)),
                     Heard::Disk { from, disk } => drop(self.disks.insert(from, disk)),
                 },
                 Ok(()) = links.changed() => self.on_links(&mut connected, &mut out),
@@ -294,7 +294,9 @@ impl Worker {
             }
             Command::Status { replica, answer } => self.ask_status(replica, answer),
             Command::Disk { replica, answer } => drop(self.disks.get(&replica).map(|disk| answer.send(*disk))),
-            Command::Remedy { replica, answer } => drop(self.remedies.get(&replica).map(|said| answer.send(*said))),
+            Command::Flag { replica, kind, answer } => {
+                let _ = self.flags.get(&(replica, kind)).map(|it| answer.send(*it));
+            }
             Command::Fetched { replica, answer } => drop(self.fetched.get(&replica).map(|said| answer.send(*said))),
             Command::Follow => {
                 self.connections.current.changes.want(self.connections.origins.iter().map(|origin| &*origin.queue))
@@ -422,7 +424,7 @@ impl Worker {
         } else if !self.connections.current.connectivity.is_outbound(replica) {
             drop(answer.send(Err(StatusError::NotConnected(replica))));
         } else {
-            for kind in [DISK, REMEDY, FETCHED] {
+            for kind in [DISK, REMEDY, CLEANING, FETCHED] {
                 let question = Bytes::from(self.connections.header.frame_of(kind, &Empty));
                 self.connections.origins[replica.index()].queue.push(question, Weight::Expendable);
             }

@@ -155,6 +155,13 @@ impl EpochCoordinator {
         self.handover.hold(states);
     }
 
+    /// The replica has opened its checkpoints. If they are damaged, only what `salvaged` lacks has to be fetched.
+    pub fn reopen(&mut self, states: BTreeMap<Seq, Snapshot>, salvaged: Option<Snapshot>) {
+        self.fetched = None;
+        self.handover.hold(states);
+        self.handover.reopen(salvaged);
+    }
+
     /// The state that was fetched, if the replica still needs it. The replica saves it, and then rests.
     pub fn take_fetched(&mut self) -> Option<(Seq, Snapshot)> {
         self.fetched.take().filter(|_| self.handover.duty() == Duty::Fetch)

@@ -42,6 +42,8 @@ pub const FIRST_STATE_FILE: &str = "first.state";
 const SETTINGS_FILE: &str = "replica.toml";
 const LEFT_FILE: &str = "left";
 const MAX_SETTINGS_BYTES: u64 = 64 << 10;
+/// A smaller budget would not hold the writes of one batch.
+const MEMORY_BUDGET_MIN: u64 = 16 << 20;
 
 /// The settings of this replica alone: the content of `replica.toml`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
@@ -75,6 +77,9 @@ struct SettingsFile {
     admin: Option<String>,
     #[serde(default, deserialize_with = "ip_address")]
     outgoing: Option<IpAddr>,
+    /// The budget of memory for the state, in bytes.
+    #[serde(default, deserialize_with = "memory_budget")]
+    memory: Option<u64>,
 }
 
 /// A replica's folder, read and checked.
@@ -299,6 +304,12 @@ impl ReplicaFolder {
     pub fn outgoing_address(&self) -> Option<IpAddr> {
         self.settings.outgoing
     }
+
+    /// The bytes of memory that the state may take; `None` to let the machine's memory decide.
+    #[doc(hidden)]
+    pub fn memory_budget(&self) -> Option<u64> {
+        self.settings.memory
+    }
 }
 
 /// Writes a new replica folder. Does not check that the keys are those in the descriptor; opening the folder does.
@@ -406,6 +417,15 @@ fn ip_address<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<IpAdd
     let refuse =
         |_| D::Error::custom("this takes an IP address of this machine, without a port: the system chooses one");
     String::deserialize(deserializer)?.parse().map(Some).map_err(refuse)
+}
+
+fn memory_budget<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<u64>, D::Error> {
+    let text = String::deserialize(deserializer).unwrap_or_default();
+    let read = |unit, shift| Some(u64::from(text.strip_suffix(unit)?.trim().parse::<u32>().ok()?) << shift);
+    let bytes = read("MiB", 20).or_else(|| read("GiB", 30)).filter(|bytes| *bytes >= MEMORY_BUDGET_MIN);
+    bytes
+        .map(Some)
+        .ok_or_else(|| D::Error::custom("this takes 16MiB or more, in quotes, such as \"512MiB\" or \"4GiB\""))
 }
 
 /// Whether the text has the form `host:port`. Only the system can tell whether the host exists.

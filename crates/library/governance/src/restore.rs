@@ -22,8 +22,8 @@ const SUFFIX: &str = ".old";
 /// revoked, and revoked keys stay so.
 pub fn restored(cluster: &Cluster, state: &Snapshot, kept: &BTreeSet<ClientId>) -> MerkleMap {
     let mut map = state.to_map();
-    for (key, _) in state.map().prefix(&[SYSTEM]).filter(|(key, _)| key.get(1) != Some(&TAKEN)) {
-        map.remove(key);
+    for (key, _) in state.map().scan_prefix(&[SYSTEM]).filter(|(key, _)| key.get(1) != Some(&TAKEN)) {
+        map.remove(&key);
     }
     let (listed, all) = (cluster.contents().keys(), clients(cluster, state.map()));
     let (mut staying, leaving): (Vec<Registration>, _) =

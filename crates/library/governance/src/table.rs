@@ -18,6 +18,7 @@
 
 use super::{Proposal, Registration, Suspension};
 use crate::SYSTEM;
+use alloc::borrow::Cow;
 use alloc::string::String;
 use alloc::vec::Vec;
 use bytes::Bytes;
@@ -102,7 +103,7 @@ impl<'a> Records<'a> {
     /// The registrations behind a client, or all of them, in the order of their keys.
     pub(super) fn registrations(self, after: Option<ClientId>) -> impl Iterator<Item = Registration> + 'a {
         let from = after.map_or_else(Vec::new, |client| [&client.as_bytes()[..], &[0]].concat());
-        self.0.range(&key(CLIENTS, &from), Some(&key(CLIENTS + 1, &[]))).map(|(_, record)| read(record))
+        self.0.scan(&key(CLIENTS, &from), Some(&key(CLIENTS + 1, &[]))).map(|(_, record)| read(record))
     }
 
     /// Whether a registered client has this name.
@@ -122,7 +123,7 @@ impl<'a> Records<'a> {
 
     /// The open proposals, in the order of their numbers.
     pub fn proposals(self) -> impl Iterator<Item = Proposal> + 'a {
-        self.0.prefix(&key(PROPOSALS, &[])).map(|(_, record)| read(record))
+        self.0.scan_prefix(&key(PROPOSALS, &[])).map(|(_, record)| read(record))
     }
 
     /// When the replica with this client has to say next that a ballot has expired, in milliseconds since 1970.
@@ -148,18 +149,23 @@ impl<'a> Records<'a> {
 
     /// The clients that are suspended, each with its suspension.
     pub(super) fn suspended(self) -> Vec<(ClientId, Suspension)> {
-        let all =
-            self.0.prefix(&key(SUSPENSIONS, &[])).map(|(key, it)| (read(&key.slice(2..)), read::<Suspension>(it)));
+        let all = self
+            .0
+            .scan_prefix(&key(SUSPENSIONS, &[]))
+            .map(|(key, it)| (read(Cow::Owned(Bytes::copy_from_slice(&key[2..]))), read::<Suspension>(it)));
         all.filter(|(_, it)| it.is_active()).collect()
     }
 
     /// The names of the operators that have used their suspension.
     pub(super) fn suspenders(self) -> Vec<String> {
-        self.0.prefix(&key(SUSPENDERS, &[])).map(|(key, _)| String::from_utf8_lossy(&key[2..]).into_owned()).collect()
+        self.0
+            .scan_prefix(&key(SUSPENDERS, &[]))
+            .map(|(key, _)| String::from_utf8_lossy(&key[2..]).into_owned())
+            .collect()
     }
 
     fn get<T: Decode>(self, table: u8, rest: &[u8]) -> Option<T> {
-        self.0.get(&key(table, rest)).map(read)
+        self.0.value(&key(table, rest)).map(read)
     }
 }
 
@@ -183,6 +189,6 @@ fn key(table: u8, rest: &[u8]) -> Vec<u8> {
     [&[SYSTEM, table], rest].concat()
 }
 
-fn read<T: Decode>(value: &Bytes) -> T {
-    plain::decode(value.clone()).expect("the records of governance hold what was written there")
+fn read<T: Decode>(value: Cow<'_, Bytes>) -> T {
+    plain::decode(value.into_owned()).expect("the records of governance hold what was written there")
 }

@@ -24,9 +24,16 @@ pub(super) struct Fetch {
     complete: Option<(StateName, Option<Snapshot>)>,
     /// How many states were fetched, or found to be here.
     rounds: u32,
+    /// What is left of a damaged state of our own, until a fetch has begun with it.
+    salvaged: Option<Snapshot>,
 }
 
 impl Fetch {
+    /// Nothing is fetched yet.
+    pub(super) fn with_salvaged(salvaged: Option<Snapshot>) -> Self {
+        Self { salvaged, ..Self::default() }
+    }
+
     /// Whether the state is recent. Much may have happened while the first one was fetched, so that takes a second one.
     pub(super) fn is_recent(&self) -> bool {
         self.rounds >= 2 && self.target.as_ref().is_none_or(|(_, assembler)| assembler.fed() <= BEHIND_BYTES_MAX)
@@ -57,7 +64,7 @@ impl Fetch {
         }
         let mut assembler = Assembler::new(name.root);
         let before = self.target.take().map(|(_, assembler)| assembler.into_partial());
-        before.into_iter().chain(own.cloned()).for_each(|donor| assembler.reuse(donor));
+        before.into_iter().chain(self.salvaged.take()).chain(own.cloned()).for_each(|donor| assembler.reuse(donor));
         self.scheduler = Scheduler::hedged();
         self.scheduler.set_missing(fetch::missing(&assembler));
         self.target = Some((name, assembler));

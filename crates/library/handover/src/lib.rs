@@ -131,6 +131,16 @@ impl Handover {
         before
     }
 
+    /// The sequence number of the oldest durable state.
+    pub fn oldest(&self) -> Option<Seq> {
+        self.states.keys().next().copied()
+    }
+
+    /// The folder was opened anew, so what was fetched is forgotten. `salvaged` is what is left of a damaged state.
+    pub fn reopen(&mut self, salvaged: Option<Snapshot>) {
+        self.fetch = Fetch::with_salvaged(salvaged);
+    }
+
     /// The protocol of the current epoch has found enough other members to take part.
     pub fn witness(&mut self) {
         self.witnessed = Some(self.chain.epoch());

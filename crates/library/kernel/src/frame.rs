@@ -55,6 +55,9 @@ pub const REMEDY: u8 = 16;
 /// The number of the kind that carries the hint by which a replica tells a peer that has started what it has accepted.
 /// The body is that of [`FrameKind::Message`]. Releases up to 0.7.0 drop frames of this kind.
 pub const ACCEPTED_HINT: u8 = 17;
+/// The number of the kind by which a client asks a replica whether it is still freeing the space of deleted data, with
+/// an empty body, and by which the replica answers with a [`bool`].
+pub const CLEANING: u8 = 18;
 
 /// What a frame carries.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

@@ -5,23 +5,104 @@
 //! Otherwise the node whose path comes first is expanded; if it is a leaf, its key exists only on that side.
 
 use super::node::{Leaf, Node, NodeRef};
-use super::{nibbles, prefetch};
+use super::stored::walker::Changes;
+use super::{Entries, Entry, MerkleMap, nibbles, prefetch};
+use alloc::boxed::Box;
 use alloc::vec::Vec;
 use bytes::Bytes;
 use core::cmp::Ordering;
+use core::iter::Peekable;
 
 /// The keys in which two snapshots differ: see [`Snapshot::diff`](super::Snapshot::diff).
 #[derive(Clone, Debug)]
-pub struct Diff<'a> {
-    older: Cursor<'a>,
-    newer: Cursor<'a>,
-    /// The differences below the pending nodes of the newer snapshot are in the cache, from this position on.
-    loaded_from: usize,
+pub struct Diff<'a>(Comparison<'a>);
+
+#[derive(Clone, Debug)]
+enum Comparison<'a> {
+    InMemory(ChangedLeaves<'a>),
+    Stored(Box<Changes<'a>>),
+    /// Maps that are laid out differently are compared entry by entry.
+    Scans(Box<[Peekable<Entries<'a>>; 2]>),
 }
 
 impl<'a> Diff<'a> {
-    pub(super) fn new(older: Option<&'a Node>, newer: Option<&'a Node>) -> Self {
-        Self { older: Cursor::new(older), newer: Cursor::new(newer), loaded_from: usize::MAX }
+    pub(super) fn new(older: &'a MerkleMap, newer: &'a MerkleMap) -> Self {
+        Self(match (older.whole_base(), newer.whole_base()) {
+            (Some(older), Some(newer)) => {
+                Comparison::Stored(Box::new(Changes { older: older.walk(&[], None), newer: newer.walk(&[], None) }))
+            }
+            _ if older.is_stored() || newer.is_stored() => {
+                Comparison::Scans(Box::new([older, newer].map(|map| map.scan(&[], None).peekable())))
+            }
+            _ => Comparison::InMemory(ChangedLeaves {
+                compares_digests: true,
+                ..ChangedLeaves::by_content(older.top(), newer.top())
+            }),
+        })
+    }
+
+    /// How many branches in memory were expanded so far in both snapshots, which is the cost of the comparison.
+    pub fn opened(&self) -> usize {
+        match &self.0 {
+            Comparison::InMemory(leaves) => leaves.older.opened + leaves.newer.opened,
+            Comparison::Stored(_) | Comparison::Scans(_) => 0,
+        }
+    }
+}
+
+impl Iterator for Diff<'_> {
+    /// A key, and its value in the newer snapshot; `None` if it is not in there.
+    type Item = (Bytes, Option<Bytes>);
+
+    fn next(&mut self) -> Option<Self::Item> {
+        match &mut self.0 {
+            Comparison::InMemory(leaves) => {
+                let (older, newer) = leaves.next()?;
+                Some((newer.or(older)?.key().clone(), newer.map(|leaf| leaf.value().clone())))
+            }
+            Comparison::Stored(changes) => changes.next(),
+            Comparison::Scans(scans) => next_difference(scans),
+        }
+    }
+}
+
+fn next_difference([older, newer]: &mut [Peekable<Entries<'_>>; 2]) -> Option<(Bytes, Option<Bytes>)> {
+    loop {
+        let is_gone = |(key, _): &Entry<'_>| newer.peek().is_none_or(|(next, _)| key < next);
+        if let Some((key, _)) = older.next_if(is_gone) {
+            return Some((key.into_owned().into(), None));
+        }
+        let (key, value) = newer.next()?;
+        if older.next_if(|(old, _)| *old == key).is_none_or(|(_, before)| before != value) {
+            return Some((key.into_owned().into(), Some(value.into_owned())));
+        }
+    }
+}
+
+/// The leaves in which two tries in memory differ: the older and the newer leaf of each such key.
+#[derive(Clone, Debug)]
+pub(super) struct ChangedLeaves<'a> {
+    older: Cursor<'a>,
+    newer: Cursor<'a>,
+    /// Layers are never hashed, so their leaves are compared by their content.
+    compares_digests: bool,
+    /// The differences below the pending nodes of the newer trie are in the cache, from this position on.
+    loaded_from: usize,
+}
+
+impl<'a> ChangedLeaves<'a> {
+    pub(super) fn by_content(older: Option<&'a Node>, newer: Option<&'a Node>) -> Self {
+        Self { older: Cursor::new(older), newer: Cursor::new(newer), compares_digests: false, loaded_from: usize::MAX }
+    }
+
+    fn are_equal(&self, older: NodeRef<'_>, newer: NodeRef<'_>) -> bool {
+        let are_alike =
+            |(older, newer): (&Leaf, &Leaf)| older.key() == newer.key() && older.present() == newer.present();
+        match self.compares_digests {
+            _ if older.is(newer) => true,
+            true => older.digest() == newer.digest(),
+            false => older.leaf().zip(newer.leaf()).is_some_and(are_alike),
+        }
     }
 
     /// If the next nodes are branches with the same path, loads the differences below them, unless that was done.
@@ -33,16 +114,10 @@ impl<'a> Diff<'a> {
             }
         }
     }
-
-    /// How many branches were expanded so far in both snapshots, which is the cost of the comparison.
-    pub fn opened(&self) -> usize {
-        self.older.opened + self.newer.opened
-    }
 }
 
-impl Iterator for Diff<'_> {
-    /// A key, and its value in the newer snapshot; `None` if it is not in there.
-    type Item = (Bytes, Option<Bytes>);
+impl<'a> Iterator for ChangedLeaves<'a> {
+    type Item = (Option<&'a Leaf>, Option<&'a Leaf>);
 
     fn next(&mut self) -> Option<Self::Item> {
         loop {
@@ -50,7 +125,7 @@ impl Iterator for Diff<'_> {
                 (None, None) => return None,
                 (Some(_), None) => Ordering::Less,
                 (None, Some(_)) => Ordering::Greater,
-                (Some(older), Some(newer)) if older.is(newer) || older.digest() == newer.digest() => {
+                (Some(older), Some(newer)) if self.are_equal(older, newer) => {
                     self.older.pending.pop();
                     self.newer.pending.pop();
                     continue;
@@ -60,18 +135,18 @@ impl Iterator for Diff<'_> {
             match order {
                 Ordering::Less => {
                     if let Some(gone) = self.older.take_leaf() {
-                        return Some((gone.key().clone(), None));
+                        return Some((Some(gone), None));
                     }
                 }
                 Ordering::Greater => {
                     if let Some(new) = self.newer.take_leaf() {
-                        return Some((new.key().clone(), Some(new.value().clone())));
+                        return Some((None, Some(new)));
                     }
                 }
                 Ordering::Equal => {
                     self.load_ahead();
-                    if let Some(changed) = take_changed(&mut self.older, &mut self.newer) {
-                        return Some((changed.key().clone(), Some(changed.value().clone())));
+                    if let Some((old, new)) = take_changed(&mut self.older, &mut self.newer) {
+                        return Some((Some(old), Some(new)));
                     }
                 }
             }
@@ -80,11 +155,10 @@ impl Iterator for Diff<'_> {
 }
 
 /// For nodes with equal paths: expands branches, or takes two leaves with the same key, whose values then differ.
-fn take_changed<'a>(older: &mut Cursor<'a>, newer: &mut Cursor<'a>) -> Option<&'a Leaf> {
+fn take_changed<'a>(older: &mut Cursor<'a>, newer: &mut Cursor<'a>) -> Option<(&'a Leaf, &'a Leaf)> {
     let leaves = matches!((older.peek(), newer.peek()), (Some(NodeRef::Leaf(_)), Some(NodeRef::Leaf(_))));
     if leaves {
-        older.take_leaf();
-        return newer.take_leaf();
+        return older.take_leaf().zip(newer.take_leaf());
     }
     if let (Some(NodeRef::Branch(old)), Some(NodeRef::Branch(new))) = (older.peek(), newer.peek()) {
         older.open_to(old.slots_not_in(new));

@@ -16,8 +16,8 @@
 //! * *Binding*: two different contents with the same root would be a BLAKE3 collision. Values, leaves, branches and
 //!   roots are hashed with different contexts, and every field in the hash of a node has a fixed or stated length.
 //!
-//! The map does not store itself on disk, knows nothing about sessions or access rights, and does not limit the number
-//! of entries; that is left to the code that executes operations.
+//! A map that is too large for memory keeps its trie as records in a [store](stored). The map knows nothing about
+//! files, sessions or access rights, and does not limit the number of entries; that is left to the code that uses it.
 #![cfg_attr(not(test), no_std)]
 
 extern crate alloc;
@@ -28,6 +28,7 @@ mod buffer;
 mod chunk;
 mod delta;
 mod diff;
+mod entries;
 mod error;
 pub mod fetch;
 #[cfg(test)]
@@ -35,19 +36,22 @@ mod fixture;
 mod hash;
 mod nibbles;
 mod node;
+mod pins;
 mod prefetch;
 mod prove;
 mod range;
 mod snapshot;
+pub mod stored;
 mod tree;
+mod trie;
 mod verify;
 mod walk;
 
 pub use assemble::Assembler;
 pub use chunk::{Chunk, MAX_CHUNK_BYTES};
 pub use diff::Diff;
+pub use entries::{Entries, Entry, Range};
 pub use error::{AssembleError, ChunkError, MapError};
-pub use range::Range;
 pub use snapshot::Snapshot;
 pub use tree::MerkleMap;
 pub use verify::{Content, VerifiedChunk};

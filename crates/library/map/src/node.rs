@@ -18,11 +18,12 @@ use synod_kernel::Digest;
 /// Branches whose children are loaded and hashed together.
 const HASHED_TOGETHER: usize = 32;
 
-/// A leaf: an entry of the map.
-#[derive(Debug)]
+/// A leaf: an entry of the map, or in a layer the mark that an entry of the base is removed.
+#[derive(Clone, Debug)]
 #[repr(C)] // The digest lies beside the count of references: a checkpoint needs both of each neighbour of a change.
 pub(super) struct Leaf {
     digest: DigestCell,
+    is_removal: bool,
     key: Bytes,
     value: Bytes,
 }
@@ -33,7 +34,17 @@ impl Leaf {
     pub(super) fn new(key: &[u8], value: &[u8]) -> Self {
         let mut value = joined(key, value);
         let key = value.split_to(key.len());
-        Self { key, value, digest: DigestCell::default() }
+        Self { key, value, is_removal: false, digest: DigestCell::default() }
+    }
+
+    /// The same, or a removal if there is no value.
+    pub(super) fn of(key: &[u8], value: Option<&Bytes>) -> Self {
+        Self { is_removal: value.is_none(), ..Self::new(key, value.map_or(&[], |value| value)) }
+    }
+
+    /// The value, unless this is a removal.
+    pub(super) fn present(&self) -> Option<&Bytes> {
+        (!self.is_removal).then_some(&self.value)
     }
 
     /// The same for an entry whose digest is known.
@@ -129,7 +140,7 @@ impl Node {
     }
 
     /// Updates the node, because its slot now begins at nibble `start`.
-    fn restart(&mut self, start: usize) {
+    pub(super) fn restart(&mut self, start: usize) {
         match self {
             Self::Leaf(_) => {}
             Self::Branch(branch) => Branch::edit(branch).start = position(start),

@@ -2,11 +2,17 @@
 
 use super::bounds::{Bounds, Span};
 use super::chunk::{self, BRANCH, DIGESTED, ENTRY, PRUNED};
-use super::node::{Branch, Leaf, NodeRef};
+use super::hash::BranchHeader;
+use super::node::{Branch, Leaf, Node, NodeRef};
+use super::stored::record::BranchRecord;
+use super::stored::{self, Base, Content, Part};
 use super::tree::check_key;
+use super::trie::Trie;
 use super::{Chunk, MapError, Snapshot, hash, nibbles};
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 use bytes::Bytes;
+use synod_kernel::Digest;
 
 /// The maximum size of the entries in a chunk, in bytes; larger requests are reduced to this.
 const MAX_BUDGET_BYTES: usize = 4 * 1024 * 1024;
@@ -58,9 +64,9 @@ impl Snapshot {
     fn fill(&self, from: &[u8], to: Option<&[u8]>, max_bytes: usize) -> Chunk {
         let budget = max_bytes.min(MAX_BUDGET_BYTES);
         let mut used = 0;
-        let beyond = self.range(from, to).enumerate().find_map(|(position, (key, value))| {
-            used += chunk::weight(key, value);
-            (position > 0 && used > budget).then(|| key.clone())
+        let beyond = self.map().scan(from, to).enumerate().find_map(|(position, (key, value))| {
+            used += chunk::weight(&key, &value);
+            (position > 0 && used > budget).then(|| Bytes::from(key.into_owned()))
         });
         let next = beyond.or_else(|| to.map(Bytes::copy_from_slice));
         self.prune(from, next.as_deref(), Values::Full)
@@ -69,13 +75,19 @@ impl Snapshot {
     /// Encodes the trie without the subtrees that cannot contain a key of the range.
     fn prune(&self, from: &[u8], next: Option<&[u8]>, values: Values) -> Chunk {
         let span = Span::new(from, next).expect("the next key is beyond the first");
-        let mut pruner = Pruner { span, values, out: Vec::new(), segment: Vec::new(), pending: Vec::new() };
-        if let Some(top) = self.map().top() {
-            let bounds = Bounds::new(span);
-            pruner.pending.push(Pending { node: top.as_ref(), start: 0, bounds, shown: bounds.overlaps() });
-        }
-        while let Some(next) = pruner.pending.pop() {
-            pruner.write(next);
+        let (mut pruner, bounds) = (Pruner { span, values, out: Vec::new(), segment: Vec::new() }, Bounds::new(span));
+        match (self.map().whole_base(), self.map().top()) {
+            (Some(base), _) => pruner.records(base, bounds),
+            (None, _) if self.map().is_stored() => {
+                // Replicas prove only checkpoints, which have no layer.
+                let mut merged = self.to_map();
+                merged.merge().expect("a map with a layer is proved only while its store takes records");
+                return merged.seal().prune(from, next, values);
+            }
+            (None, Some(top)) => {
+                pruner.nodes(Pending { node: top.as_ref(), start: 0, bounds, shown: bounds.overlaps() })
+            }
+            (None, None) => {}
         }
         Chunk::assemble(next, self.map().entries(), &pruner.out)
     }
@@ -98,20 +110,55 @@ struct Pruner<'a> {
     values: Values,
     out: Vec<u8>,
     segment: Vec<u8>,
-    /// The next node is last in this list. It has at most 17 nodes for each node on a path.
-    pending: Vec<Pending<'a>>,
 }
 
 impl<'a> Pruner<'a> {
-    fn write(&mut self, pending: Pending<'a>) {
-        match pending.node {
-            node if !pending.shown => {
-                self.out.push(PRUNED);
-                self.out.extend_from_slice(node.digest().as_bytes());
+    /// Encodes a subtree in memory.
+    fn nodes<'n>(&mut self, top: Pending<'n>)
+    where
+        'a: 'n,
+    {
+        // The next node is last in this list. It has at most 17 nodes for each node on a path.
+        let mut pending = Vec::from([top]);
+        while let Some(next) = pending.pop() {
+            match next.node {
+                node if !next.shown => self.pruned(&node.digest()),
+                NodeRef::Leaf(leaf) => self.leaf(leaf, next.start),
+                NodeRef::Branch(branch) => self.branch(branch, next.bounds, &mut pending),
             }
-            NodeRef::Leaf(leaf) => self.leaf(leaf, pending.start),
-            NodeRef::Branch(branch) => self.branch(branch, pending.bounds),
         }
+    }
+
+    /// Encodes a trie in a store.
+    fn records(&mut self, base: &Base, bounds: Bounds<'a>) {
+        let (store, mut parts) = (&*base.store, Vec::new());
+        let mut pending = Vec::from_iter(base.manifest.top.map(|top| (Part::top(top), bounds)));
+        while let Some((part, bounds)) = pending.pop() {
+            let (pointer, start) = (part.pointer().expect("branches have records below them"), part.path.nibbles);
+            if !(if part.is_key { bounds.contains() } else { bounds.overlaps() }) {
+                self.pruned(&pointer.digest);
+                continue;
+            }
+            part.open(store, &mut parts);
+            if pointer.is_branch {
+                let record = stored::read(store, pointer);
+                let branch = BranchRecord::decode(&record, start).unwrap_or_else(|| store.fail(pointer));
+                put_header(&mut self.out, &branch.header);
+                pending.extend(parts.drain(..).rev().map(|child| {
+                    let nibbles = (start..child.path.nibbles).map(|at| nibbles::at(&child.path.bytes, at));
+                    let bounds = nibbles.fold(bounds, Bounds::push);
+                    (child, bounds)
+                }));
+            } else {
+                let top = bucket_trie(parts.drain(..), start);
+                self.nodes(Pending { node: top.as_ref(), start, bounds, shown: true });
+            }
+        }
+    }
+
+    fn pruned(&mut self, digest: &Digest) {
+        self.out.push(PRUNED);
+        self.out.extend_from_slice(digest.as_bytes());
     }
 
     fn leaf(&mut self, leaf: &Leaf, start: usize) {
@@ -129,16 +176,12 @@ impl<'a> Pruner<'a> {
         }
     }
 
-    fn branch(&mut self, branch: &'a Branch, bounds: Bounds<'a>) {
+    fn branch<'n>(&mut self, branch: &'n Branch, bounds: Bounds<'n>, pending: &mut Vec<Pending<'n>>) {
         let header = branch.header(&mut self.segment);
-        self.out.push(BRANCH);
-        hash::put_position(&mut self.out, header.depth);
-        self.out.extend_from_slice(header.segment);
-        self.out.push(u8::from(header.has_entry));
-        self.out.extend_from_slice(&header.occupied.to_le_bytes());
+        put_header(&mut self.out, &header);
         let (start, depth) = (header.start, header.depth);
         let bounds = (start..depth).fold(bounds, |bounds, at| bounds.push(nibbles::at(branch.sample(), at)));
-        self.pending.extend(branch.slots().rev().map(|node| match node.path() {
+        pending.extend(branch.slots().rev().map(|node| match node.path() {
             (_, length) if length == depth => Pending { node, start: depth, bounds, shown: bounds.contains() },
             (key, _) => {
                 let bounds = bounds.push(nibbles::at(key, depth));
@@ -146,4 +189,26 @@ impl<'a> Pruner<'a> {
             }
         }));
     }
+}
+
+fn put_header(out: &mut Vec<u8>, header: &BranchHeader<'_>) {
+    out.push(BRANCH);
+    hash::put_position(out, header.depth);
+    out.extend_from_slice(header.segment);
+    out.push(u8::from(header.has_entry));
+    out.extend_from_slice(&header.occupied.to_le_bytes());
+}
+
+/// The subtree with the entries of a bucket, whose slot begins at the nibble `start`.
+fn bucket_trie(entries: impl Iterator<Item = Part>, start: usize) -> Node {
+    let mut trie = Trie::default();
+    for entry in entries {
+        if let Content::Value(value) = &entry.content {
+            trie.insert_at(&entry.path.bytes, Arc::new(Leaf::new(&entry.path.bytes, value)));
+        }
+    }
+    let mut top = trie.top().expect("a bucket has an entry").clone();
+    drop(trie);
+    top.restart(start);
+    top
 }

@@ -1,4 +1,4 @@
-//! Iterates over entries in key order.
+//! Iterates over the leaves of a trie in memory, in key order.
 
 use super::node::{Leaf, Node, NodeRef};
 use super::{nibbles, prefetch};
@@ -10,10 +10,9 @@ use core::slice;
 /// After so many branches a range is taken for a long one, and loads the leaves of each branch side by side.
 const LONG_AFTER: usize = 8;
 
-/// The entries of a key range, in key order. The first one costs one descent of the trie, each further one O(1)
-/// amortised.
+/// The leaves of a key range.
 #[derive(Clone, Debug)]
-pub struct Range<'a> {
+pub(super) struct Leaves<'a> {
     /// A leaf that comes before all nodes on the stack.
     first: Option<&'a Leaf>,
     /// For each branch on the path, the children that are still to be visited.
@@ -23,7 +22,7 @@ pub struct Range<'a> {
     entered: usize,
 }
 
-impl<'a> Range<'a> {
+impl<'a> Leaves<'a> {
     pub(super) fn new(top: Option<&'a Node>, from: &[u8], to: Option<&[u8]>) -> Self {
         let mut range = Self { first: None, stack: Vec::new(), to: to.map(Bytes::copy_from_slice), entered: 0 };
         let mut node = top;
@@ -85,8 +84,8 @@ impl<'a> Range<'a> {
     }
 }
 
-impl<'a> Iterator for Range<'a> {
-    type Item = (&'a Bytes, &'a Bytes);
+impl<'a> Iterator for Leaves<'a> {
+    type Item = &'a Leaf;
 
     fn next(&mut self) -> Option<Self::Item> {
         let leaf = self.advance()?;
@@ -94,7 +93,7 @@ impl<'a> Iterator for Range<'a> {
             self.stack.clear();
             return None;
         }
-        Some((leaf.key(), leaf.value()))
+        Some(leaf)
     }
 }
 

@@ -6,6 +6,7 @@
 use super::{Diff, MerkleMap, Range};
 use bytes::Bytes;
 use synod_kernel::Digest;
+use synod_kernel::process::KeyRange;
 
 /// The sealed content of a map. Cloning costs O(1). It never changes, not even when the map from which it was taken is
 /// written to.
@@ -46,11 +47,19 @@ impl Snapshot {
 
     /// The encoded chunk of about `max_bytes` with which a peer's question for a range is answered.
     #[doc(hidden)]
-    pub fn chunk_for(&self, range: &synod_kernel::process::KeyRange, max_bytes: usize) -> Bytes {
+    pub fn chunk_for(&self, range: &KeyRange, max_bytes: usize) -> Bytes {
         // If the end of the range is not a valid boundary, the chunk simply ends where its size is reached.
         let chunk = self.prove_range(range.from(), range.to().map(AsRef::as_ref), max_bytes);
         let chunk = chunk.unwrap_or_else(|_| self.chunk(range.from(), max_bytes));
         chunk.encode_against(&self.root(), range.fingerprints())
+    }
+
+    /// The same as the difference from an earlier content, which the question has [named](crate::fetch::named_root).
+    /// None unless both contents are stored.
+    #[doc(hidden)]
+    pub fn difference_for(&self, earlier: &Self, range: &KeyRange, max_bytes: usize) -> Option<Bytes> {
+        let (from, to) = (range.from(), range.to().map(AsRef::as_ref));
+        self.map.whole_base()?.difference(earlier.map.whole_base()?, from, to, max_bytes)
     }
 
     /// The content as a read-only map.
@@ -67,7 +76,7 @@ impl Snapshot {
     /// it was removed. Subtrees with equal digests are skipped, so once both are hashed the cost is proportional to the
     /// difference.
     pub fn diff<'a>(&'a self, newer: &'a Self) -> Diff<'a> {
-        Diff::new(self.map.top(), newer.map.top())
+        Diff::new(&self.map, &newer.map)
     }
 }
 

@@ -1,13 +1,15 @@
-//! The map for reading and writing.
-//!
-//! A write descends the trie once, and copies only branches that are shared with a snapshot or another clone. After
-//! every write, each branch on the path has at least two slots in use and is where its keys diverge, so the structure
-//! depends only on the content.
+//! The map for reading and writing: a trie in memory, which is the whole content or a layer above a base in a store.
 
+mod in_store;
+
+use super::entries::{Entries, Entry};
 use super::hash;
-use super::nibbles;
-use super::node::{Branch, Leaf, Node};
+use super::node::{Leaf, Node};
+use super::pins::Pins;
+use super::stored::{Base, Store};
+use super::trie::Trie;
 use super::{MAX_KEY_BYTES, MAX_VALUE_BYTES, MapError, Range, Snapshot};
+use alloc::borrow::Cow;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use bytes::Bytes;
@@ -21,9 +23,14 @@ use synod_kernel::Digest;
 /// root, and so the content.
 #[derive(Clone, Default)]
 pub struct MerkleMap {
-    top: Option<Node>,
+    layer: Trie,
+    /// None while the layer is the whole content. It has no removals then.
+    base: Option<Arc<Base>>,
+    /// Where the content goes when the layer takes more memory than the number of bytes beside it.
+    overflow: Option<(Arc<dyn Store>, usize)>,
     len: usize,
     bytes: usize,
+    pins: Pins,
 }
 
 impl MerkleMap {
@@ -47,28 +54,26 @@ impl MerkleMap {
         self.len == 0
     }
 
-    /// The value of `key`.
+    /// The value of `key`. A map on disk keeps that value in memory until it is written to or dropped.
     pub fn get(&self, key: &[u8]) -> Option<&Bytes> {
-        self.leaf(key).map(|leaf| leaf.value())
+        Some(match self.value(key)? {
+            Cow::Borrowed(value) => value,
+            Cow::Owned(value) => self.pins.pin(&[], &value).value(),
+        })
     }
 
-    /// The leaf of `key`.
-    pub(super) fn leaf(&self, key: &[u8]) -> Option<&Arc<Leaf>> {
-        let mut node = self.top.as_ref()?;
-        loop {
-            match node {
-                Node::Leaf(leaf) => return (leaf.key() == key).then_some(leaf),
-                Node::Branch(branch) if nibbles::count(key) > branch.depth() => {
-                    node = branch.child(nibbles::at(key, branch.depth()))?;
-                }
-                Node::Branch(branch) => return branch.entry().filter(|leaf| leaf.key() == key),
-            }
+    /// The value of `key`, which the map does not keep for its caller.
+    #[doc(hidden)]
+    pub fn value(&self, key: &[u8]) -> Option<Cow<'_, Bytes>> {
+        match self.layer.leaf(key) {
+            Some(leaf) => leaf.present().map(Cow::Borrowed),
+            None => self.base.as_ref()?.value(key).map(Cow::Owned),
         }
     }
 
     /// Whether `key` is present.
     pub fn contains_key(&self, key: &[u8]) -> bool {
-        self.get(key).is_some()
+        self.value(key).is_some()
     }
 
     /// Sets the value of `key`, and returns the previous one. Both key and value are copied, so the map never keeps a
@@ -81,51 +86,80 @@ impl MerkleMap {
         if value.len() > MAX_VALUE_BYTES {
             return Err(MapError::ValueTooLong { bytes: value.len() });
         }
-        Ok(self.insert_leaf(key, Arc::new(Leaf::new(key, value))).map(|leaf| leaf.value().clone()))
+        Ok(self.insert_leaf(key, Arc::new(Leaf::new(key, value))))
     }
 
-    /// Inserts a leaf, which has this key, and returns the one that it replaces.
-    pub(super) fn insert_leaf(&mut self, key: &[u8], leaf: Arc<Leaf>) -> Option<Arc<Leaf>> {
-        self.bytes += key.len() + leaf.value().len();
-        let replaced = match &mut self.top {
-            Some(top) => insert_leaf(top, key, leaf),
-            None => {
-                self.top = Some(Node::Leaf(leaf));
-                None
-            }
-        };
-        self.bytes -= replaced.as_ref().map_or(0, |leaf| key.len() + leaf.value().len());
-        self.len += usize::from(replaced.is_none());
-        replaced
+    /// Inserts a leaf, which has this key, and returns the previous value.
+    pub(super) fn insert_leaf(&mut self, key: &[u8], leaf: Arc<Leaf>) -> Option<Bytes> {
+        // The base is read first, so that a read that fails leaves the map as it was.
+        let stored = self.base.as_ref().filter(|_| self.layer.leaf(key).is_none()).and_then(|base| base.value(key));
+        let added = key.len() + leaf.value().len();
+        let before = self.layer.insert_at(key, leaf).and_then(|leaf| leaf.present().cloned()).or(stored);
+        self.bytes = (self.bytes + added).saturating_sub(before.as_ref().map_or(0, |value| key.len() + value.len()));
+        self.len += usize::from(before.is_none());
+        self.after_write();
+        before
     }
 
     /// Removes `key`, and returns its value. Copies and changes nothing if the key is absent.
     pub fn remove(&mut self, key: &[u8]) -> Option<Bytes> {
-        let value = self.get(key)?.clone();
-        match &mut self.top {
-            Some(top @ Node::Branch(_)) => detach(top, key),
-            Some(Node::Leaf(_)) | None => self.top = None,
-        }
-        self.len -= 1;
-        self.bytes -= key.len() + value.len();
+        let value = match self.base.as_ref().and_then(|base| base.value(key)) {
+            None => self.layer.remove(key)?.present()?.clone(),
+            Some(stored) => {
+                let value = self.layer.leaf(key).map_or(Some(stored), |leaf| leaf.present().cloned())?;
+                self.layer.insert_at(key, Arc::new(Leaf::of(key, None)));
+                value
+            }
+        };
+        (self.len, self.bytes) = (self.len.saturating_sub(1), self.bytes.saturating_sub(key.len() + value.len()));
+        self.after_write();
         Some(value)
     }
 
+    /// Merges a layer that has grown too large. If the store has no room, that is tried again at twice the size.
+    fn after_write(&mut self) {
+        self.unpin();
+        let size = self.layer.memory_bytes();
+        if self.overflow.as_ref().is_some_and(|(_, limit)| size > *limit) && self.merge().is_err() {
+            self.overflow.iter_mut().for_each(|(_, limit)| *limit = size.saturating_mul(2));
+        }
+    }
+
     /// The entries with `from <= key`, and `key < to` if there is an end, in key order. Use `take` to limit their
-    /// number.
+    /// number. A map on disk keeps the entries that were taken in memory until it is written to or dropped.
     pub fn range(&self, from: &[u8], to: Option<&[u8]>) -> Range<'_> {
-        Range::new(self.top.as_ref(), from, to)
+        Range { entries: self.scan(from, to), pins: &self.pins }
+    }
+
+    /// The same entries, which the map does not keep for its caller.
+    #[doc(hidden)]
+    pub fn scan(&self, from: &[u8], to: Option<&[u8]>) -> Entries<'_> {
+        Entries::new(self.layer.leaves(from, to), self.base.as_ref().map(|base| base.walk(from, to)))
     }
 
     /// The last entry whose key comes before `to`.
     #[doc(hidden)]
-    pub fn last_before(&self, to: &[u8]) -> Option<(&Bytes, &Bytes)> {
-        super::range::last_before(self.top()?, to).map(|leaf| (leaf.key(), leaf.value()))
+    pub fn last_before(&self, to: &[u8]) -> Option<Entry<'_>> {
+        let stored_before = |to: &[u8]| self.base.as_ref().and_then(|base| base.last_before(to));
+        let (mut leaf, mut stored) = (self.layer.last_before(to), stored_before(to));
+        while let Some(last) = leaf.filter(|leaf| stored.as_ref().is_none_or(|(key, _)| key <= leaf.key())) {
+            if let Some(value) = last.present() {
+                return Some((Cow::Borrowed(last.key()), Cow::Borrowed(value)));
+            }
+            (leaf, stored) = (self.layer.last_before(last.key()), stored_before(last.key()));
+        }
+        stored.map(|(key, value)| (Cow::Owned(key.to_vec()), Cow::Owned(value)))
     }
 
     /// The entries whose keys begin with `prefix`, in key order.
     pub fn prefix(&self, prefix: &[u8]) -> Range<'_> {
         self.range(prefix, prefix_end(prefix).as_deref())
+    }
+
+    /// The same entries, which the map does not keep for its caller.
+    #[doc(hidden)]
+    pub fn scan_prefix(&self, prefix: &[u8]) -> Entries<'_> {
+        self.scan(prefix, prefix_end(prefix).as_deref())
     }
 
     /// All entries, in key order.
@@ -135,7 +169,11 @@ impl MerkleMap {
 
     /// The digest of the content. Hashes only nodes that have no digest yet, in this map or in one that shares them.
     pub fn root(&self) -> Digest {
-        hash::root_digest(self.entries(), self.top.as_ref().map(|top| top.as_ref().digest()).as_ref())
+        let top = match &self.base {
+            None => self.top().map(|top| top.as_ref().digest()),
+            Some(base) => base.digest_with(self.layer.changes()),
+        };
+        hash::root_digest(self.entries(), top.as_ref())
     }
 
     /// The current content, in O(1): it shares all nodes, and is hashed only when somebody needs a digest. The map can
@@ -144,26 +182,9 @@ impl MerkleMap {
         Snapshot::new(self.clone())
     }
 
-    /// The digest of the node in the slot that begins at the end of `path`, which has one nibble per element; `None` if
-    /// no slot in use begins there.
-    pub(super) fn slot_digest(&self, path: &[u8]) -> Option<Digest> {
-        let mut node = self.top.as_ref()?;
-        let mut start = 0;
-        while start < path.len() {
-            let Node::Branch(branch) = node else { return None };
-            node = branch.child(*path.get(branch.depth())?)?;
-            start = branch.depth() + 1;
-        }
-        let (key, length) = node.as_ref().path();
-        let is_there = start == path.len()
-            && length >= start
-            && path.iter().enumerate().all(|(position, nibble)| nibbles::at(key, position) == *nibble);
-        is_there.then(|| node.as_ref().digest())
-    }
-
-    /// The topmost node.
+    /// The topmost node in memory.
     pub(super) fn top(&self) -> Option<&Node> {
-        self.top.as_ref()
+        self.layer.top()
     }
 
     /// The number of entries, with the type in which it is hashed and encoded.
@@ -175,61 +196,6 @@ impl MerkleMap {
 /// Refuses a key that is too long.
 pub(super) fn check_key(key: &[u8]) -> Result<(), MapError> {
     if key.len() > MAX_KEY_BYTES { Err(MapError::KeyTooLong { bytes: key.len() }) } else { Ok(()) }
-}
-
-/// Inserts `leaf`, which has this key, into the trie below `slot`, and returns the leaf that it replaces.
-fn insert_leaf(mut slot: &mut Node, key: &[u8], leaf: Arc<Leaf>) -> Option<Arc<Leaf>> {
-    let mut start = 0;
-    while let Some((depth, nibble)) = next_step(slot, key) {
-        start = depth + 1;
-        slot = step_down(slot, nibble);
-    }
-    match slot {
-        Node::Leaf(old) if *old.key() == key => return Some(core::mem::replace(old, leaf)),
-        Node::Branch(branch) if branch.leads_to(key) => return Branch::edit(branch).attach(Node::Leaf(leaf)),
-        Node::Leaf(_) | Node::Branch(_) => {}
-    }
-    let (sample, length) = slot.as_ref().path();
-    let depth = nibbles::common(sample, key, start).min(length);
-    let displaced = core::mem::replace(slot, Node::Leaf(Arc::clone(&leaf)));
-    *slot = Node::Branch(Arc::new(Branch::fork(start, depth, displaced, leaf)));
-    None
-}
-
-/// Removes the leaf with `key`, which must be below the branch `slot`.
-fn detach(mut slot: &mut Node, key: &[u8]) {
-    while let Some((_, nibble)) = next_step(slot, key) {
-        if is_leaf_at(slot, nibble) {
-            break;
-        }
-        slot = step_down(slot, nibble);
-    }
-    let Node::Branch(branch) = slot else { unreachable!("a leaf is never stepped onto") };
-    let branch = Branch::edit(branch);
-    branch.detach(key).expect("the key was found before anything was copied");
-    if let Some(only) = branch.take_only_slot() {
-        *slot = only;
-    }
-}
-
-/// If `slot` is a branch with a child on the path to `key`: the depth of the branch, and the nibble of the child.
-fn next_step(slot: &Node, key: &[u8]) -> Option<(usize, u8)> {
-    let Node::Branch(branch) = slot else { return None };
-    if !branch.leads_to(key) || nibbles::count(key) == branch.depth() {
-        return None;
-    }
-    let nibble = nibbles::at(key, branch.depth());
-    branch.child(nibble).map(|_| (branch.depth(), nibble))
-}
-
-fn is_leaf_at(slot: &Node, nibble: u8) -> bool {
-    matches!(slot, Node::Branch(branch) if matches!(branch.child(nibble), Some(Node::Leaf(_))))
-}
-
-/// The child that [`next_step`] found, for changing it.
-fn step_down(slot: &mut Node, nibble: u8) -> &mut Node {
-    let Node::Branch(branch) = slot else { unreachable!("only a branch has children") };
-    Branch::edit(branch).child_mut(nibble).expect("`next_step` has found this child")
 }
 
 /// The smallest key greater than all keys that begin with `prefix`; `None` if there is none.

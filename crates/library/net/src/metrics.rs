@@ -198,6 +198,8 @@ metrics! {
     state_entries: Gauge = Gauge::default(),
     /// Bytes of their keys and values.
     state_bytes: Gauge = Gauge::default(),
+    /// Bytes of the live records of a state on disk; 0 while the state is in memory.
+    state_record_bytes: Gauge = Gauge::default(),
     /// The epoch in which this replica takes part. All counters begin at 0 in each epoch.
     epoch: Gauge = Gauge::default(),
     /// Entries of the state that this replica fetches; 0 if it fetches none.

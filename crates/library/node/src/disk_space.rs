@@ -92,6 +92,8 @@ pub(crate) struct DiskSpace {
     takes_growth: AtomicBool,
     /// Whether the log is only preparing for later, which need not succeed.
     is_preparing: AtomicBool,
+    /// Whether checkpoints would free much of a state on disk.
+    wants_checkpoints: AtomicBool,
 }
 
 #[derive(Debug)]
@@ -148,6 +150,7 @@ impl DiskSpace {
             ending: Condvar::new(),
             takes_growth: AtomicBool::new(true),
             is_preparing: AtomicBool::new(false),
+            wants_checkpoints: AtomicBool::new(false),
         }
     }
 
@@ -191,6 +194,21 @@ impl DiskSpace {
     pub(crate) fn awaits_checkpoints(&self) -> bool {
         let state = self.state();
         state.report.is_full && state.budget().suffices_after_checkpoints()
+    }
+
+    /// Whether checkpoints would free much of a state on disk, however full the disk is.
+    pub(crate) fn wants_checkpoints(&self) -> bool {
+        self.wants_checkpoints.load(Ordering::Relaxed)
+    }
+
+    /// Whether this replica is bringing those checkpoints about.
+    pub(crate) fn is_cleaning(&self) -> bool {
+        self.wants_checkpoints() && self.state().setting.has_client
+    }
+
+    /// Sets [`DiskSpace::wants_checkpoints`].
+    pub(crate) fn want_checkpoints(&self, wants: bool) {
+        self.wants_checkpoints.store(wants, Ordering::Relaxed);
     }
 
     /// Bytes of the current state as a full checkpoint.

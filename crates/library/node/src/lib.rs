@@ -36,4 +36,4 @@ pub use replica::run_measured;
 pub use replica::{InspectionOptions, ReplicaOptions, RunError, Shutdown, ShutdownHandle, run_replica, shutdown};
 pub use replica::{Instance, OneService, Services, closed_state, run_member, stored_states, undo_switch};
 pub use replica::{Questions, WaitingRequests, waiting_requests};
-pub use resources::{group_memory, machine_memory};
+pub use resources::{default_memory_budget, group_memory, machine_memory};

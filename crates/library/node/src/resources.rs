@@ -11,6 +11,11 @@ pub fn machine_memory() -> Option<u64> {
     parse_memory(&fs::read_to_string("/proc/meminfo").ok()?)
 }
 
+/// The memory that a state may take unless its operator says otherwise: a quarter of what this process may have.
+pub fn default_memory_budget() -> u64 {
+    machine_memory().into_iter().chain(group_memory()).min().map_or(1 << 30, |bytes| bytes / 4)
+}
+
 /// How many files and sockets this process may have open at once.
 pub(crate) fn open_files_max() -> Option<usize> {
     parse_open_files(&fs::read_to_string("/proc/self/limits").ok()?)

@@ -62,9 +62,7 @@ impl Stream<'_> {
         let Head { mut dropped, mut last, mut bytes } = self.head(space);
         if last == dropped {
             // The events of a backup are removed with the first new event.
-            let (from, to) = (self.key(&[0]), self.key(&[0xff; 9]));
-            let old: Vec<Vec<u8>> = space.range(&from, Some(&to)).map(|(key, _)| key.to_vec()).collect();
-            old.iter().for_each(|key| drop(space.remove(key)));
+            space.remove_range(&self.key(&[0]), Some(&self.key(&[0xff; 9])));
         }
         (last, bytes) = (last + 1, bytes + event.len() as u64);
         space.set(&self.key(&last.to_be_bytes()), event);

@@ -82,6 +82,12 @@ impl<M: StateMachine> Service<M> {
         service
     }
 
+    /// Moves the state onto the newest records. Its content stays the same.
+    #[doc(hidden)]
+    pub fn follow(&mut self, lineage: &crate::map::stored::Lineage) {
+        lineage.follow(&mut self.map);
+    }
+
     /// Whether the state belongs to another epoch, so that nothing is executed and no read is answered.
     #[doc(hidden)]
     pub fn is_closed(&self) -> bool {
@@ -192,6 +198,7 @@ impl<M: StateMachine> Service<M> {
             return Some(result);
         }
         let (mut map, mut journal) = (self.map.clone(), Journal::default());
+        map.never_merge();
         let context = Context { client, seq, index: 0, room: MAX_RESULT_BYTES - BODY_BYTES - RESULT_BYTES };
         let mut space = Space::journaled(&mut map, &mut journal).restricted_to(rights).with_privilege(privilege);
         space.count_work(u64::MAX);
@@ -368,6 +375,7 @@ impl<M: StateMachine> Service<M> {
         } else {
             journal.undo(&mut self.map);
         }
+        self.map.unpin();
         result
     }
 }

@@ -4,7 +4,8 @@
 //! each key that it is given, and removes it from each key that it returns. So a state machine cannot access the part
 //! with the client sessions.
 
-use crate::map::{MAX_KEY_BYTES, MapError, MerkleMap};
+use crate::map::{Entries, Entry, MAX_KEY_BYTES, MapError, MerkleMap};
+use alloc::borrow::Cow;
 use alloc::collections::BTreeMap;
 use alloc::string::String;
 use alloc::sync::Arc;
@@ -162,9 +163,16 @@ impl<'a> Space<'a> {
         unchecked.is_some_and(|rights| !rights.may_read_all() || self.has_written())
     }
 
-    /// The value of `key`.
+    /// The value of `key`. If the state is on disk, the value stays in memory until the next write or the end of the
+    /// operation.
     pub fn get(&self, key: &[u8]) -> Option<&Bytes> {
         self.map.get(&placed(key))
+    }
+
+    /// The value of `key`, which stays in memory only as long as the caller keeps it.
+    #[doc(hidden)]
+    pub fn value(&self, key: &[u8]) -> Option<Cow<'_, Bytes>> {
+        self.map.value(&placed(key))
     }
 
     /// Sets the value of `key`, and returns the previous one. Fails for a key or a value that is too long, and then
@@ -226,7 +234,8 @@ impl<'a> Space<'a> {
     }
 
     /// The entries with `from <= key`, and `key < to` if there is an end, in key order. The first one costs one descent
-    /// of the trie, each further one O(1) amortised.
+    /// of the trie, each further one O(1) amortised. If the state is on disk, the entries that were taken stay in
+    /// memory until the next write or the end of the operation. The iterators of a `Map` keep nothing.
     pub fn range<'s>(
         &'s self,
         from: &[u8],
@@ -236,11 +245,31 @@ impl<'a> Space<'a> {
         self.map.range(&placed(from), Some(&end)).map(|(key, value)| (&key[1..], value))
     }
 
+    /// The same entries, each of which stays in memory only as long as the caller keeps it.
+    #[doc(hidden)]
+    pub fn scan(&self, from: &[u8], to: Option<&[u8]>) -> Entries<'_> {
+        let end = to.map_or_else(|| Vec::from([SERVICE + 1]), placed);
+        self.map.scan(&placed(from), Some(&end)).without_prefix(1)
+    }
+
+    /// Removes the entries with `from <= key`, and `key < to` if there is an end, however many they are.
+    #[doc(hidden)]
+    pub fn remove_range(&mut self, from: &[u8], to: Option<&[u8]>) {
+        let mut before = self.map.clone();
+        Space::new(&mut before).scan(from, to).for_each(|(key, _)| drop(self.remove(&key)));
+    }
+
     /// The last entry with `from <= key < to`. It costs one descent of the trie.
     #[doc(hidden)]
-    pub fn last(&self, from: &[u8], to: &[u8]) -> Option<(&[u8], &Bytes)> {
+    pub fn last(&self, from: &[u8], to: &[u8]) -> Option<Entry<'_>> {
         let (key, value) = self.map.last_before(&placed(to))?;
-        service_key(key).filter(|key| *key >= from).map(|key| (key, value))
+        service_key(&key).filter(|key| *key >= from).map(|key| (key.to_vec().into(), value))
+    }
+
+    /// Unwinds if a record of the state could not be read, so that nothing which has needed it counts.
+    #[doc(hidden)]
+    pub fn check_store(&self) {
+        self.map.store().into_iter().for_each(|store| store.check());
     }
 
     /// The name under which an administrator has registered a client, or has set its rights.
@@ -343,9 +372,10 @@ impl Journal {
         let changed = self
             .before
             .iter()
-            .map(|(key, before)| (key, before.as_ref(), map.get(key)))
-            .filter(|(_, before, now)| before != now);
+            .map(|(key, before)| (key, before.as_ref(), map.value(key)))
+            .filter(|(_, before, now)| *before != now.as_deref());
         let digests = changed.map(|(key, _, now)| {
+            let now = now.as_deref();
             let lengths = [key.len() as u64, now.map_or(u64::MAX, |value| value.len() as u64)].map(u64::to_le_bytes);
             let Digest([a, b, c, d, e, f, g, h, ..]) =
                 Digest::of_parts("synod write v1", &[lengths.as_flattened(), key, now.map_or(&[], |value| value)]);

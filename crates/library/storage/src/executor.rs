@@ -13,14 +13,17 @@
 
 mod epochs;
 mod incoming;
+mod loading;
+pub(crate) mod on_disk;
+mod opening;
 mod panics;
 mod renewal;
 mod saver;
 mod serial;
 mod speculation;
 
-use crate::checkpoint::{CheckpointError, CheckpointStore, Replayed};
-use crate::{Disk, Identity};
+use crate::checkpoint::CheckpointError;
+use crate::{Disk, Identity, RECORDS_PREFIX, ReadGuard};
 use bytes::Bytes;
 use incoming::Incoming;
 pub use panics::{ServicePanic, is_service_panic, migrate, panic_message, read};
@@ -34,7 +37,8 @@ use std::mem;
 use std::sync::Arc;
 use synod_kernel::process::{KeyRange, Transfer};
 use synod_kernel::{Completion, Digest, ReplicaId, Seq, Task};
-use synod_state::map::{MapError, MerkleMap, Snapshot};
+use synod_state::map::stored::Store;
+use synod_state::map::{MerkleMap, Snapshot, fetch};
 use synod_state::{Service, StateMachine};
 
 /// The approximate size of a chunk of state for a peer, in bytes. The receiver syncs each chunk, which takes about as
@@ -66,13 +70,19 @@ pub struct Executor<M, D: Disk> {
     retired: Vec<Snapshot>,
     /// The oldest checkpoint that must be kept.
     keep_from: Seq,
-    /// The checkpoint from which each peer last read a chunk, until the peer is released.
-    served: BTreeMap<ReplicaId, Seq>,
+    /// The checkpoint from which each peer last read a chunk, and the one that it has already if it takes the
+    /// difference, until the peer is released.
+    served: BTreeMap<ReplicaId, [Seq; 2]>,
     /// The state that is being fetched.
     incoming: Option<Incoming<D>>,
     chunk_bytes: usize,
     /// The panic of the service in the last batch, if any.
     panicked: Option<ServicePanic>,
+    /// Where states go that are too large for memory.
+    store: Option<Arc<dyn Store>>,
+    guard: ReadGuard,
+    /// What can still be read of a damaged checkpoint, until another state is durable.
+    salvaged: Option<Snapshot>,
 }
 
 /// The executor and the saver for an opened folder.
@@ -119,6 +129,20 @@ pub enum ExecutorError {
     },
 }
 
+impl ExecutorError {
+    /// Whether a write has found no space, so that the same may be tried again.
+    #[doc(hidden)]
+    pub fn is_for_want_of_room(&self) -> bool {
+        matches!(self, Self::Checkpoint(CheckpointError::Disk(error)) if error.is_for_want_of_room())
+    }
+
+    /// Whether a record of the state is damaged. The folder is repaired from peers if it is opened again.
+    #[doc(hidden)]
+    pub fn is_damaged_record(&self) -> bool {
+        matches!(self, Self::Checkpoint(CheckpointError::Damaged { file, .. }) if file.starts_with(RECORDS_PREFIX))
+    }
+}
+
 impl fmt::Display for ExecutorError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -152,63 +176,6 @@ impl From<CheckpointError> for ExecutorError {
 }
 
 impl<M: StateMachine, D: Disk> Executor<M, D> {
-    /// Opens the checkpoints of a folder, which may be empty, and loads them. The newest one becomes the current state.
-    ///
-    /// # Errors
-    /// Any error in a checkpoint; an older one is never used instead.
-    pub fn open(disk: D, identity: Identity, machine: Arc<M>) -> Result<Opened<M, D>, ExecutorError> {
-        let error = match Self::load(disk.clone(), identity, machine.clone()) {
-            Err(ExecutorError::Checkpoint(error)) if error.is_damage() => error,
-            loaded => return loaded,
-        };
-        // If the repair fails, the damage is what the caller has to deal with.
-        let repaired = crate::checkpoint::repair(&disk, identity).unwrap_or_default();
-        if repaired.is_empty() {
-            return Err(error.into());
-        }
-        let mut opened = Self::load(disk, identity, machine)?;
-        opened.saver.repaired = repaired;
-        Ok(opened)
-    }
-
-    fn load(disk: D, identity: Identity, machine: Arc<M>) -> Result<Opened<M, D>, ExecutorError> {
-        let store = CheckpointStore::open(disk.clone(), identity)?;
-        let mut executor = Self {
-            service: Service::new(machine),
-            executed: Seq::default(),
-            speculation: Speculation::default(),
-            disk,
-            identity,
-            sealed: BTreeMap::new(),
-            saving: VecDeque::new(),
-            durable: BTreeMap::new(),
-            retired: Vec::new(),
-            keep_from: Seq::default(),
-            served: BTreeMap::new(),
-            incoming: None,
-            chunk_bytes: CHUNK_BYTES,
-            panicked: None,
-        };
-        let mut map = MerkleMap::new();
-        store.replay(|replayed| -> Result<(), ExecutorError> {
-            let seq = Seq::new(replayed.sequence);
-            let expected = Digest(replayed.digest);
-            replay(&mut map, replayed).map_err(|_| ExecutorError::BadEntry { seq })?;
-            let state = map.seal();
-            if state.root() != expected {
-                return Err(ExecutorError::WrongState { seq, expected, found: state.root() });
-            }
-            executor.durable.insert(seq, state);
-            Ok(())
-        })?;
-        let newest = executor.durable.last_key_value().map(|(&seq, state)| (seq, state.clone()));
-        if let Some((seq, _)) = newest {
-            executor.return_to(seq, map);
-        }
-        let (executed, state) = (executor.executed, executor.service.root());
-        Ok(Opened { executor, saver: Saver::new(store, newest), executed, state })
-    }
-
     /// Sets the approximate size of the chunks for peers, in place of [`CHUNK_BYTES`].
     #[must_use]
     pub fn with_chunk_bytes(self, chunk_bytes: usize) -> Self {
@@ -239,6 +206,10 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
     #[doc(hidden)]
     pub fn carry_out(&mut self, task: Task) -> Result<Performed, ExecutorError> {
         assert!(self.is_ready_for(&task), "whoever drives the executor waits for what is being saved");
+        self.guard().run(|| self.perform_unguarded(task))?
+    }
+
+    fn perform_unguarded(&mut self, task: Task) -> Result<Performed, ExecutorError> {
         let completion = match task {
             Task::Checkpoint { seq } => return Ok(self.checkpoint(seq)),
             Task::Install { seq, root } => return Ok(self.install(seq, root)),
@@ -315,14 +286,21 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
     /// # Panics
     /// If states are not saved in the requested order.
     pub fn saved(&mut self, saved: Saved) -> Result<Completion, ExecutorError> {
-        let Saved { seq, state, root, purpose } = saved;
+        let Saved { seq, state, root, purpose, lineage } = saved;
         assert!(self.saving.pop_front() == Some((seq, purpose)), "states are saved in the order asked");
         if purpose == Purpose::Installation {
             // Our own later checkpoints, if there were any, have been removed from the disk, too.
             self.durable.retain(|&kept, _| kept < seq);
         }
         self.durable.insert(seq, state.clone());
+        self.salvaged = None;
         self.trim();
+        if purpose == Purpose::Checkpoint {
+            self.guard().run(|| {
+                self.service.follow(&lineage);
+                self.speculation.follow(&lineage);
+            })?;
+        }
         if self.incoming.is_none() {
             // Chunks on the disk may be left from a transfer before a restart that is no longer needed.
             incoming::discard_up_to(&self.disk, seq)?;
@@ -383,15 +361,20 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
     fn trim(&mut self) {
         let newest = self.durable.keys().rev().nth(SERVED_BESIDES).copied().unwrap_or_default();
         let (served, kept) = (&self.served, newest.min(self.keep_from));
-        let is_needed = |seq: &Seq| *seq >= kept || served.values().any(|served| served == seq);
+        let is_needed = |seq: &Seq| *seq >= kept || served.values().any(|served| served.contains(seq));
         let (needed, retired) = mem::take(&mut self.durable).into_iter().partition(|(seq, _)| is_needed(seq));
         self.durable = needed;
-        self.retired.extend(BTreeMap::into_values(retired));
+        // A state on disk is dropped at once, because the next checkpoint may need its space.
+        self.retired.extend(BTreeMap::into_values(retired).filter(|state| !state.map().is_stored()));
     }
 
     fn read_chunk(&mut self, to: ReplicaId, seq: Seq, range: &KeyRange) -> Option<Bytes> {
-        let chunk = self.durable.get(&seq)?.chunk_for(range, self.chunk_bytes);
-        if self.served.insert(to, seq) != Some(seq) {
+        let (state, root) = (self.durable.get(&seq)?, fetch::named_root(range));
+        let earlier = root.and_then(|root| self.durable.iter().find(|(_, state)| state.root() == root));
+        let difference =
+            earlier.and_then(|(at, earlier)| Some((*at, state.difference_for(earlier, range, self.chunk_bytes)?)));
+        let (earlier, chunk) = difference.unwrap_or_else(|| (seq, state.chunk_for(range, self.chunk_bytes)));
+        if self.served.insert(to, [seq, earlier]) != Some([seq, earlier]) {
             self.trim();
         }
         Some(chunk)
@@ -400,9 +383,10 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
     fn begin_transfer(&mut self, seq: Seq, root: Digest) -> Result<Transfer, ExecutorError> {
         if !self.incoming.as_ref().is_some_and(|incoming| incoming.is(seq, &root)) {
             let before = self.incoming.take().map(Incoming::into_partial);
-            let newest = self.durable.last_key_value().map(|(_, state)| state.clone());
-            let donors = before.into_iter().chain(newest);
-            self.incoming = Some(Incoming::begin(&self.disk, self.identity, seq, root, donors, self.chunk_bytes)?);
+            let own = self.salvaged.as_ref().or(self.durable.values().next_back()).cloned();
+            let own = own.unwrap_or_else(|| self.empty_map().seal());
+            self.incoming =
+                Some(Incoming::begin(&self.disk, self.identity, seq, root, (before, own), self.chunk_bytes)?);
         }
         Ok(self.incoming.as_mut().expect("just begun").transfer())
     }
@@ -413,34 +397,13 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
         self.save(seq, incoming.finish().seal(), Purpose::Installation)
     }
 
-    fn return_to(&mut self, seq: Seq, map: MerkleMap) {
+    fn return_to(&mut self, seq: Seq, mut map: MerkleMap) {
+        self.store.iter().for_each(|store| map.overflow_into(store));
         self.service = self.service.with_state(Some(map));
         self.executed = seq;
         self.speculation = Speculation::default();
         self.sealed.retain(|&sealed, _| sealed <= seq);
     }
-}
-
-/// Turns the content of one checkpoint into that of the next. Unchanged entries are not touched, so both share them.
-fn replay(map: &mut MerkleMap, replayed: Replayed) -> Result<(), MapError> {
-    if replayed.is_base {
-        let mut kept = replayed.changes.iter().map(|(key, _)| key.as_slice()).peekable();
-        let before = map.seal();
-        for (key, _) in before.range(&[], None) {
-            while kept.next_if(|kept| *kept < key).is_some() {}
-            if kept.peek().is_none_or(|kept| *kept != key) {
-                map.remove(key);
-            }
-        }
-    }
-    for (key, value) in replayed.changes {
-        match value {
-            Some(value) if map.get(&key).is_some_and(|known| *known == value) => {}
-            Some(value) => drop(map.insert(&key, &value)?),
-            None => drop(map.remove(&key)),
-        }
-    }
-    Ok(())
 }
 
 impl<M, D: Disk> fmt::Debug for Executor<M, D> {

@@ -4,13 +4,20 @@
 //! These are the checkpoints, and the segments of the log that are not written any more. They are read a piece at a
 //! time, and whoever asks for the pieces decides how fast. Nothing is written. While a file is read it may be removed,
 //! or used for something else. So what looks damaged is read once more from its beginning, under the same name.
+//!
+//! A round ends with the records of a state on disk, in the order of their keys. Reading them mends what parity can.
 
 use crate::checkpoint::{self, CheckpointError};
+use crate::executor::on_disk::Shown;
 use crate::log::{self, LogError};
-use crate::{Disk, DiskError, Failure, Identity};
+use crate::{Disk, DiskError, Failure, Identity, ReadGuard};
 use std::collections::VecDeque;
 use std::fmt;
+use std::sync::PoisonError;
 use synod_kernel::Seq;
+
+/// Bytes of keys and values that are read at once from a state on disk.
+const RECORD_PIECE_BYTES: usize = 256 << 10;
 
 /// Reads through the files of a folder, again and again.
 pub struct Inspector<D: Disk> {
@@ -23,6 +30,9 @@ pub struct Inspector<D: Disk> {
     current: Option<File<D::File>>,
     /// Whether the current file looked damaged and is being read once more.
     is_suspect: bool,
+    /// The newest state on disk, and the key from which it is still to be read in this round.
+    records: Option<(Shown, ReadGuard)>,
+    next_key: Option<Vec<u8>>,
 }
 
 enum File<F> {
@@ -68,11 +78,30 @@ enum ReadFailure {
 impl<D: Disk> Inspector<D> {
     /// Will read the files of this owner.
     pub fn new(disk: D, identity: Identity) -> Self {
-        Self { disk, identity, log: identity, names: None, current: None, is_suspect: false }
+        Self {
+            disk,
+            identity,
+            log: identity,
+            names: None,
+            current: None,
+            is_suspect: false,
+            records: None,
+            next_key: None,
+        }
     }
 
     pub(crate) fn with_log_of(self, log: Option<Identity>) -> Self {
         Self { log: log.unwrap_or(self.log), ..self }
+    }
+
+    pub(crate) fn with_records(self, records: Option<(Shown, ReadGuard)>) -> Self {
+        Self { records, ..self }
+    }
+
+    /// Guards its reads of records, and knows which were mended.
+    #[doc(hidden)]
+    pub fn guard(&self) -> ReadGuard {
+        self.records.as_ref().map(|(_, guard)| guard.clone()).unwrap_or_default()
     }
 
     /// Reads the next piece, of some ten kilobytes. After the end of a round the next one begins.
@@ -80,7 +109,7 @@ impl<D: Disk> Inspector<D> {
         let Some(names) = &self.names else {
             return match self.disk.list() {
                 Ok(names) => {
-                    self.names = Some(names.into());
+                    (self.names, self.next_key) = (Some(names.into()), Some(Vec::new()));
                     Inspected::Intact(0)
                 }
                 Err(error) => {
@@ -90,8 +119,10 @@ impl<D: Disk> Inspector<D> {
             };
         };
         let Some(file) = names.front().cloned() else {
-            self.names = None;
-            return Inspected::Finished;
+            return self.read_records().unwrap_or_else(|| {
+                self.names = None;
+                Inspected::Finished
+            });
         };
         match self.read(&file) {
             Ok(Some(bytes)) => return Inspected::Intact(bytes),
@@ -107,6 +138,27 @@ impl<D: Disk> Inspector<D> {
             }
         }
         Inspected::Intact(0)
+    }
+
+    /// Reads the next entries of the state on disk; `None` if there are none.
+    fn read_records(&mut self) -> Option<Inspected> {
+        let (from, (shown, guard)) = self.next_key.take().zip(self.records.as_ref())?;
+        let (seq, state) = shown.lock().unwrap_or_else(PoisonError::into_inner).clone()?;
+        let mut bytes = 0;
+        let is_beyond = |(key, value): &synod_state::map::Entry<'_>| {
+            let is_beyond = bytes >= RECORD_PIECE_BYTES;
+            bytes += key.len() + value.len();
+            is_beyond
+        };
+        let (file, reason) = match guard.run(|| state.scan(&from, None).find(is_beyond)) {
+            Ok(next) => {
+                self.next_key = next.map(|(key, _)| key.into_owned());
+                return Some(Inspected::Intact(bytes));
+            }
+            Err(CheckpointError::Damaged { file, offset }) => (file, ReadFailure::reason_at(offset)),
+            Err(error) => (crate::RECORDS_PREFIX.to_owned(), error.to_string()),
+        };
+        Some(Inspected::Damaged(Damage { file, checkpoint: Some(seq), reason }))
     }
 
     /// Goes on to the next file.
@@ -160,7 +212,11 @@ impl From<LogError> for ReadFailure {
 
 impl ReadFailure {
     fn at(offset: u64) -> Self {
-        Self::Damaged(format!("at offset {offset} it is not as it was written"))
+        Self::Damaged(Self::reason_at(offset))
+    }
+
+    fn reason_at(offset: u64) -> String {
+        format!("at offset {offset} it is not as it was written")
     }
 }
 

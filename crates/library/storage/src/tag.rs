@@ -29,6 +29,11 @@ impl TagKey {
         TagKey(blake3::derive_key(context, salt))
     }
 
+    /// A digest as the key.
+    pub(crate) fn of(digest: [u8; 32]) -> TagKey {
+        TagKey(digest)
+    }
+
     pub(crate) fn tag(&self, bytes: &[u8]) -> Tag {
         Tag(array(blake3::keyed_hash(&self.0, bytes).as_bytes(), 0))
     }

@@ -41,7 +41,7 @@ fn approve(Approve { file, dir, review, unsigned: excused }: &Approve) -> Result
     let (chain, successor, cards) = read(file)?;
     let chain = folders::longer_chain(&folder, &chain)?;
     let plan = Plan::new(&chain, &successor, &cards).map_err(|why| unusable(file, why))?;
-    say(format_args!("{plan}{}", review::memory(&successor.draft)))?;
+    say(format_args!("{plan}{}", review::disk(&successor.draft)))?;
     let purpose = if *review { Purpose::Review } else { Purpose::Signature };
     notes::note_shown(&folder, &Shown { file, draft: &successor.draft, is_joint: plan.is_joint() }, purpose)?;
     plan.check_time(now_ms()).map_err(|why| unusable(file, why))?;

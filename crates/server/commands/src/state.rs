@@ -5,6 +5,7 @@ pub(crate) mod differences;
 use crate::ceremony::folders::Role;
 use crate::ceremony::text::{say, unusable};
 use crate::failure::{Cause, Failure};
+use crate::files::scratch::{guarded, with_empty_map};
 use crate::files::{input, is_standard};
 use crate::output;
 use crate::snapshot;
@@ -16,7 +17,8 @@ use std::path::{Path, PathBuf};
 use synod_folders::ReplicaFolder;
 use synod_kernel::Seq;
 use synod_kernel::descriptor::ServiceName;
-use synod_state::map::Snapshot;
+use synod_state::map::{MerkleMap, Snapshot};
+use synod_storage::ReadGuard;
 use synod_stores::name::Store;
 
 /// Examine the states in snapshots and in the folders of stopped replicas
@@ -54,8 +56,15 @@ pub struct Diff {
 type States = BTreeMap<Seq, (Snapshot, Option<ServiceName>)>;
 
 /// Runs the command.
-pub fn run(StateCommand::Diff(Diff { left, right, limit, json }): &StateCommand) -> Result<(), Failure> {
-    let sides = [read(left)?, read(right)?];
+pub fn run(StateCommand::Diff(arguments): &StateCommand) -> Result<(), Failure> {
+    with_empty_map(|empty| {
+        let ((left, left_guard), (right, right_guard)) =
+            (read(&arguments.left, empty)?, read(&arguments.right, empty)?);
+        guarded(&left_guard, || guarded(&right_guard, || compare(arguments, &[left, right])))
+    })
+}
+
+fn compare(Diff { left, right, limit, json }: &Diff, sides: &[States; 2]) -> Result<(), Failure> {
     let common = sides[0].keys().rfind(|seq| sides[1].contains_key(seq));
     let chosen = sides.each_ref().map(|side| {
         let state = common.and_then(|seq| side.get_key_value(seq)).or(side.last_key_value());
@@ -95,11 +104,12 @@ pub fn run(StateCommand::Diff(Diff { left, right, limit, json }): &StateCommand)
     if is_same { Ok(()) } else { Err(Failure::told(Cause::Failed)) }
 }
 
-fn read(path: &Path) -> Result<States, Failure> {
+fn read(path: &Path, empty: &MerkleMap) -> Result<(States, ReadGuard), Failure> {
     if is_standard(path) || !path.is_dir() {
         let reader = snapshot::open(path)?;
         let (seq, service) = (reader.header().name().seq, reader.header().service().cloned());
-        return Ok(States::from([(seq, (reader.load().map_err(snapshot::refusal(path))?, service))]));
+        let state = reader.load_into(empty.clone()).map_err(snapshot::refusal(path))?;
+        return Ok((States::from([(seq, (state, service))]), ReadGuard::default()));
     }
     let why = "it is no folder of a replica; give such a folder, or a snapshot";
     let folder = ReplicaFolder::open(&Role::Replica.find(path).ok_or_else(|| unusable(path, why))?)?;
@@ -109,6 +119,6 @@ fn read(path: &Path) -> Result<States, Failure> {
     if folder.is_running() {
         return Err(unusable(path, "this replica runs; stop it, or save a snapshot of the cluster instead"));
     }
-    let states = synod_node::stored_states(&folder).map_err(|error| Failure::new(Cause::Disk, error))?;
-    Ok(states.into_iter().map(|(seq, state)| (seq, (state, folder.cluster().service().cloned()))).collect())
+    let (states, guard) = synod_node::stored_states(&folder).map_err(|error| Failure::new(Cause::Disk, error))?;
+    Ok((states.into_iter().map(|(seq, state)| (seq, (state, folder.cluster().service().cloned()))).collect(), guard))
 }

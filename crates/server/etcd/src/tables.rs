@@ -31,11 +31,14 @@ use crate::auth::{Permission, read_names, write_names};
 use crate::number::{AuthRevision, LeaseId, Renewal, Revision, Seconds};
 use crate::operation::Position;
 use crate::{MAX_PASSWORD_BYTES, MAX_ROLE_PERMISSIONS};
+use alloc::borrow::Cow;
 use alloc::string::String;
 use alloc::vec::Vec;
 use bytes::Bytes;
+use core::borrow::Borrow;
 use synod_kernel::plain;
 use synod_kernel::{ClientId, Decode, Digest, Encode, wire};
+use synod_state::map::Entries;
 use synod_state::{MAX_SPACE_KEY_BYTES, Space};
 
 pub(crate) const TOTALS: u8 = 0;
@@ -166,8 +169,8 @@ wire!(struct Role { permissions: list("permissions", MAX_ROLE_PERMISSIONS) });
 wire!(struct Lease { ttl, renewal, keys, votes: list("votes", usize::from(u16::MAX)) });
 
 /// Reads a value of the space.
-pub(crate) fn read<T: Decode>(bytes: &Bytes) -> T {
-    plain::decode(bytes.clone()).expect("the entries of the space were written by this store")
+pub(crate) fn read<T: Decode>(bytes: impl Borrow<Bytes>) -> T {
+    plain::decode(bytes.borrow().clone()).expect("the entries of the space were written by this store")
 }
 
 /// A key of the space: the byte of its table and what follows.
@@ -248,7 +251,7 @@ pub(crate) struct Tables<'s, 'a> {
 
 impl<'s, 'a> Tables<'s, 'a> {
     pub(crate) fn open(space: &'s mut Space<'a>) -> Self {
-        let totals = space.get(&[TOTALS]).map_or(Totals::EMPTY, read);
+        let totals = space.value(&[TOTALS]).map_or(Totals::EMPTY, read);
         Self { space, before: totals, totals }
     }
 
@@ -269,17 +272,13 @@ impl<'s, 'a> Tables<'s, 'a> {
         self.space.count_work(work as u64);
     }
 
-    pub(crate) fn get(&self, key: &[u8]) -> Option<&Bytes> {
-        self.space.get(key)
+    pub(crate) fn get(&self, key: &[u8]) -> Option<Cow<'_, Bytes>> {
+        self.space.value(key)
     }
 
     /// The entries from one on and before another, in order.
-    pub(crate) fn range<'t>(
-        &'t self,
-        from: &[u8],
-        to: &[u8],
-    ) -> impl Iterator<Item = (&'t [u8], &'t Bytes)> + use<'t, 's, 'a> {
-        self.space.range(from, Some(to))
+    pub(crate) fn range(&self, from: &[u8], to: &[u8]) -> Entries<'_> {
+        self.space.scan(from, Some(to))
     }
 
     pub(crate) fn set(&mut self, key: &[u8], value: &[u8]) {

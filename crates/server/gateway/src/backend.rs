@@ -27,6 +27,11 @@ pub trait Backend: Send + Sync + 'static {
         true
     }
 
+    /// Returns when the replicas have given the space of deleted data back to their disks.
+    fn has_cleaned_disks(&self) -> Answered<'_, ()> {
+        Box::pin(async {})
+    }
+
     /// Whether the store refuses what would make it grow because disks are full, whatever its quota allows.
     fn are_disks_full(&self) -> bool {
         false

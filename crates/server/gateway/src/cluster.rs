@@ -349,6 +349,10 @@ impl Backend for Cluster {
         self.replicas.presence.are_disks_full()
     }
 
+    fn has_cleaned_disks(&self) -> Answered<'_, ()> {
+        Box::pin(crate::sweeper::wait_for_cleaning(&self.replicas.client))
+    }
+
     fn probes(&self) -> Option<&crate::Probes> {
         Some(&self.replicas.presence.probes)
     }

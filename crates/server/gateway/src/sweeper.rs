@@ -3,6 +3,7 @@
 use crate::gateway::{Gateway, unexpected};
 use crate::responses::{is_refusal, timed_out};
 use std::time::Duration;
+use synod_client::Client;
 use synod_etcd::{Answer, Error, Operation, Revision};
 use tokio::time::{Instant, sleep, timeout};
 use tonic::Status;
@@ -13,8 +14,34 @@ const ROUND: Duration = Duration::from_secs(60);
 const HELD_PAUSE: Duration = Duration::from_millis(500);
 /// How long one sweep may last.
 const SWEEP_TIMEOUT: Duration = Duration::from_secs(600);
+/// How often replicas are asked whether they are still freeing space, and how long each has to answer.
+const CLEANING_POLL: Duration = Duration::from_millis(250);
+const CLEANING_ANSWER: Duration = Duration::from_secs(2);
+/// How long the last f replicas are waited for, at least. Faulty replicas could say for ever that they are not done.
+const STRAGGLERS_MIN: Duration = Duration::from_secs(10);
+
+/// Waits until no replica says that it is still freeing space. The last f get as long again as the others have taken.
+pub(crate) async fn wait_for_cleaning(client: &Client) {
+    let (begun, tolerated) = (Instant::now(), usize::from(client.cluster().scope().membership.tolerated()));
+    let mut until = begun + STRAGGLERS_MIN;
+    while Instant::now() < until {
+        // A replica that lags learns of the last deletion meanwhile.
+        sleep(CLEANING_POLL).await;
+        match client.cleaning_disks(CLEANING_ANSWER).await {
+            0 => return,
+            count if count > tolerated => until = Instant::now() + begun.elapsed().max(STRAGGLERS_MIN),
+            _ => {}
+        }
+    }
+}
 
 impl Gateway {
+    /// Returns when the space of all data compacted so far is free, and the replicas' files have shrunk.
+    pub(crate) async fn defragment(&self) -> Result<(), Status> {
+        self.sweep().await?;
+        timeout(SWEEP_TIMEOUT, self.backend.has_cleaned_disks()).await.map_err(|_| timed_out())
+    }
+
     /// Compacts with the rights of the caller. The space is freed soon after. Returns the revision of the store.
     pub(crate) async fn compact(&self, revision: Revision) -> Result<Revision, Status> {
         let Answer::Compact { revision } = self.call(Operation::Compact { revision }).await? else {

@@ -29,7 +29,7 @@ pub struct KeyValueStore;
 impl KeyValueStore {
     /// The bytes of a key and its value, if the key exists.
     pub fn size_of(space: &Space<'_>, key: &[u8]) -> Option<usize> {
-        space.get(&space_key(key)).map(|record| key.len() + record.len() - RECORD_BYTES)
+        space.value(&space_key(key)).map(|record| key.len() + record.len() - RECORD_BYTES)
     }
 }
 
@@ -54,9 +54,9 @@ impl StateMachine for KeyValueStore {
 }
 
 /// The revision of the store in a space, and all its keys in order.
-pub fn contents(space: &Space<'_>) -> (Revision, Vec<KeyValue>) {
-    let found = space.range(&[KEYS], Some(&[KEYS + 1]));
-    (revision(space), found.map(|(key, value)| record(value).entry(Bytes::copy_from_slice(&key[1..]))).collect())
+pub fn contents<'s>(space: &'s Space<'_>) -> (Revision, impl Iterator<Item = KeyValue> + use<'s>) {
+    let found = space.scan(&[KEYS], Some(&[KEYS + 1])).without_prefix(1);
+    (revision(space), found.map(|(key, value)| record(&value).entry(key.into_owned().into())))
 }
 
 /// What a key has in a space that need not be trusted. None also if its record is damaged.
@@ -68,9 +68,9 @@ pub fn inspect(space: &Space<'_>, key: &[u8]) -> Option<KeyValue> {
 /// Gives the store in a backup a later revision. Returns false, and changes nothing, if the entries before `end` are
 /// not those of this store.
 pub fn restore(space: &mut Space<'_>, end: Option<&[u8]>, later: impl FnOnce(Revision) -> Revision) -> bool {
-    let is_ours = space.range(&[], end).all(|(key, value)| match key {
-        REVISION => plain::decode::<Revision>(value.clone()).is_ok(),
-        [KEYS, ..] => plain::decode::<Record>(value.clone()).is_ok(),
+    let is_ours = space.scan(&[], end).all(|(key, value)| match &*key {
+        REVISION => plain::decode::<Revision>(value.into_owned()).is_ok(),
+        [KEYS, ..] => plain::decode::<Record>(value.into_owned()).is_ok(),
         _ => false,
     });
     if is_ours {
@@ -130,10 +130,10 @@ fn range(space: &Space<'_>, from: &[u8], to: Option<&[u8]>, limit: u32, capacity
     let limit = usize::try_from(limit).map_or(MAX_RANGE_ENTRIES, |limit| limit.min(MAX_RANGE_ENTRIES));
     let limit = if limit == 0 { MAX_RANGE_ENTRIES } else { limit };
     let end = to.map_or_else(|| Vec::from([KEYS + 1]), space_key);
-    let found = space.range(&space_key(from), Some(&end));
+    let found = space.scan(&space_key(from), Some(&end));
     let (mut entries, mut more, mut bytes) = (Vec::new(), false, RANGE_BYTES);
     for (key, value) in found {
-        let entry = record(value).entry(Bytes::copy_from_slice(&key[1..]));
+        let entry = record(&value).entry(Bytes::copy_from_slice(&key[1..]));
         bytes += entry.size();
         if entries.len() == limit || (!entries.is_empty() && bytes > capacity.min(MAX_RANGE_BYTES)) {
             more = true;
@@ -159,7 +159,7 @@ fn advance(space: &mut Space<'_>) -> Revision {
 }
 
 fn read(space: &Space<'_>, key: &[u8]) -> Option<Record> {
-    space.get(&space_key(key)).map(record)
+    space.value(&space_key(key)).as_deref().map(record)
 }
 
 fn record(bytes: &Bytes) -> Record {

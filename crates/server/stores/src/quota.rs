@@ -12,7 +12,7 @@ use synod_kernel::plain;
 use synod_kv::{KeyValueStore, Operation};
 use synod_state::{Context, Space, StateMachine};
 
-/// Bytes that the state of a store may take in memory: a whole number of mebibytes.
+/// Bytes that the state of a store may take: a whole number of mebibytes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Quota(u32);
 
@@ -60,7 +60,7 @@ impl LimitedStore {
     /// Counts the bytes of a key-value store that gets a quota.
     pub(crate) fn count_bytes(space: &mut Space<'_>) {
         let (_, keys) = synod_kv::contents(space);
-        let used: u64 = keys.iter().map(|kv| (kv.key.len() + kv.value.len()) as u64 + ENTRY_BYTES).sum();
+        let used: u64 = keys.map(|kv| (kv.key.len() + kv.value.len()) as u64 + ENTRY_BYTES).sum();
         space.set(USED, &used.to_bytes());
     }
 

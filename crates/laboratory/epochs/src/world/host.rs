@@ -160,10 +160,11 @@ impl World {
 
     pub(super) fn open(&self, host: usize, disk: MemoryDisk) -> Result<Opened<Machine, MemoryDisk>, ExecutorError> {
         let machine = &self.hosts[host];
-        Executor::open(
+        Executor::open_within(
             disk,
             machine.identity(Epoch::default()),
             Arc::new(self.plan.service.machine(machine.chain.current())),
+            synod_sim::state_options(self.seed, host, u64::MAX),
         )
     }
 

@@ -16,13 +16,13 @@ use std::sync::Arc;
 use synod_kernel::process::{Memory, Process};
 use synod_kernel::signature::Author;
 use synod_kernel::{Batch, ReplicaId};
-use synod_storage::Disk;
+use synod_storage::{Disk, RECORDS_PREFIX};
 use synod_testkit::chooser::Chooser;
 use synod_testkit::disk::MemoryDisk;
 
 /// The files of a log, with those that are kept for later use.
 fn log_files(disk: &MemoryDisk) -> Vec<String> {
-    let is_state = |name: &str| name.starts_with("checkpoint-") || is_parity(name);
+    let is_state = |name: &str| name.starts_with("checkpoint-") || name.starts_with(RECORDS_PREFIX) || is_parity(name);
     disk.list().unwrap_or_default().into_iter().filter(|name| !is_state(name)).collect()
 }
 

@@ -20,7 +20,7 @@ use synod_kernel::gate::LogCommand;
 use synod_kernel::process::{Effect, Input, Outbox, Process};
 use synod_kernel::process::{Memory, Message, Record};
 use synod_kernel::{Address, ReplicaId};
-use synod_storage::Disk;
+use synod_storage::{Disk, RECORDS_PREFIX};
 use synod_testkit::adversary::Adversary;
 use synod_testkit::chooser::Chooser;
 
@@ -223,6 +223,11 @@ impl<S: Scenario> World<S> {
                 self.crash(at, "because its disk failed", choose);
                 Ok(())
             }
+            EngineError::Broken(why) if self.has_damaged_records == Some(at) && why.contains(RECORDS_PREFIX) => {
+                self.note(Location::Replica(at), Event::World("STOPS", why));
+                self.crash(at, "to open its damaged state anew", choose);
+                Ok(())
+            }
             EngineError::Broken(why) if self.setting.options.frail.contains(&at) => {
                 self.refuse(at, why);
                 Ok(())
@@ -385,8 +390,9 @@ impl<S: Scenario> World<S> {
     pub(super) fn look_at_disk(&mut self, at: ReplicaId) -> Result<(), Violation> {
         let Node::Honest(honest) = &self.nodes[at.index()] else { return Ok(()) };
         let Ok(names) = honest.disk.list() else { return Ok(()) };
-        // A checkpoint and its parity count as one.
-        let files: BTreeSet<String> = names.iter().map(|name| name.replace("parity-", "checkpoint-")).collect();
+        // A checkpoint and its parity count as one. The number of files with records depends on the state.
+        let counted = names.iter().filter(|name| !name.starts_with(RECORDS_PREFIX));
+        let files: BTreeSet<String> = counted.map(|name| name.replace("parity-", "checkpoint-")).collect();
         let others = LOG_FILES.saturating_add(self.scenario.files_max(&self.setting));
         let disks = &self.checkers.disks;
         let findings =

@@ -3,6 +3,9 @@
 //! It has to notice that when it starts. Its operator then does what the error message says: the checkpoint files are
 //! moved away and the log stays. So the replica is still bound by all its vows, and fetches the state from the others,
 //! some of which may be faulty. Unlike a frail replica it has to follow every rule.
+//!
+//! The records of a state on disk are read only when they are needed, so there the replica notices later, and repairs
+//! its state by itself.
 
 use super::World;
 use super::damage::{Damage, change};
@@ -13,7 +16,7 @@ use crate::draw::{chance, pick};
 use crate::scenario::{Booted, Scenario};
 use crate::transcript::{Event, Location};
 use synod_kernel::ReplicaId;
-use synod_storage::Disk;
+use synod_storage::{Disk, RECORDS_PREFIX};
 use synod_testkit::chooser::Chooser;
 use synod_testkit::disk::MemoryDisk;
 
@@ -63,6 +66,9 @@ impl<S: Scenario> World<S> {
         if names.is_empty() {
             return Ok(());
         }
+        if self.perhaps_damage_records(at, &disk, choose) {
+            return Ok(());
+        }
         let (copy, name) = (disk.fork(), &names[choose.choose("file", names.len())]);
         let damage = pick(choose, "kind of damage", &[Damage::Flip, Damage::Astray, Damage::Lost, Damage::Cut]);
         let (mut how, mut is_same) = ("", true);
@@ -89,6 +95,25 @@ impl<S: Scenario> World<S> {
         let why = format!("{name} {how}");
         self.lose_state(at, &why);
         Ok(())
+    }
+
+    /// Perhaps damages a file of a state on disk. The replica notices that only when it reads there, and must not
+    /// answer anything wrong until then or afterwards.
+    fn perhaps_damage_records(&mut self, at: ReplicaId, disk: &MemoryDisk, choose: &mut dyn Chooser) -> bool {
+        let names = disk.list().unwrap_or_default().into_iter().filter(|name| name.starts_with(RECORDS_PREFIX));
+        let (parity, names): (Vec<String>, Vec<String>) = names.partition(|name| name.contains("parity-"));
+        if names.is_empty() || choose.choose("records", 4) == 0 {
+            return false;
+        }
+        // The newest file has the most records that are still needed.
+        let name = &names[names.len() - 1 - choose.choose("file", names.len().min(2))];
+        let (damage, mut how) = (pick(choose, "kind of damage", &[Damage::Flip, Damage::Lost, Damage::Cut]), "");
+        disk.edit(name, |bytes| how = change(damage, bytes, None, choose));
+        parity.iter().filter(|_| self.setting.options.seed % 4 < 2).for_each(|name| drop(disk.remove(name)));
+        (self.without_state, self.has_damaged_records) = (Some(at), Some(at));
+        self.counters.add(Count::LostStates);
+        self.note(Location::Replica(at), Event::World("DAMAGE", format!("{name} {how}")));
+        true
     }
 
     /// Moves the checkpoints of an honest replica that is down away, for this reason. Its log stays.

@@ -210,7 +210,15 @@ impl<R: Read> Reader<R> {
     /// # Errors
     /// As [`Reader::read`].
     pub fn load(self) -> Result<Snapshot, SnapshotError> {
-        let (root, mut map) = (self.header.name().root, MerkleMap::new());
+        self.load_into(MerkleMap::new())
+    }
+
+    /// The same in an empty map, which may move to a disk as it grows.
+    ///
+    /// # Errors
+    /// As [`Reader::read`].
+    pub fn load_into(self, mut map: MerkleMap) -> Result<Snapshot, SnapshotError> {
+        let root = self.header.name().root;
         self.read(|key, value| drop(map.insert(key, value)))?;
         // Whoever makes a first state can compute the root of a trie that no map has.
         let error = SnapshotError::Chunk { at: 0, error: ChunkError::WrongRoot };

@@ -11,7 +11,7 @@ use synod_kernel::change::{Endorsement, Successor};
 use synod_kernel::descriptor::ReplicaKeys;
 use synod_kernel::process::{KeyRange, Memory};
 use synod_kernel::{Epoch, Seq};
-use synod_state::map::Snapshot;
+use synod_state::map::{Snapshot, fetch};
 
 /// Backups at a time, at most: of one key, and in all. Each keeps an old state, which may come to be a whole copy.
 const BACKUPS_OF_KEY: usize = 2;
@@ -24,6 +24,8 @@ pub struct Asker {
     role: Role,
     /// The states that were named to it last.
     kept: BTreeMap<Seq, Snapshot>,
+    /// The state on disk from which it has read last, and the one before that if it takes the difference.
+    fetched: Vec<Snapshot>,
     backup: Option<Arc<[u8; 32]>>,
 }
 
@@ -34,7 +36,7 @@ pub(super) struct Backups(Vec<Weak<[u8; 32]>>);
 impl Asker {
     /// Somebody who has proved this transport key.
     pub fn new(transport_key: [u8; 32]) -> Self {
-        Self { transport_key, role: Role::Other, kept: BTreeMap::new(), backup: None }
+        Self { transport_key, role: Role::Other, kept: BTreeMap::new(), fetched: Vec::new(), backup: None }
     }
 
     /// Whether it was given vouchers, and may fetch their states.
@@ -49,7 +51,14 @@ impl Asker {
 
     /// The answer to its question for a range of a state, in about so many bytes.
     pub fn chunk(&mut self, seq: Seq, range: &KeyRange, bytes: usize) -> Answer {
-        Answer::chunk(&mut self.kept, seq, range, bytes)
+        let (root, state) = (fetch::named_root(range), self.kept.get(&seq).filter(|it| it.map().is_stored()).cloned());
+        let earlier = root.and_then(|root| self.fetched.iter().chain(self.kept.values()).find(|it| it.root() == root));
+        let difference = state.as_ref().zip(earlier).and_then(|(state, it)| state.difference_for(it, range, bytes));
+        if self.role == Role::Replica && state.is_some() {
+            self.fetched = state.into_iter().chain(earlier.cloned()).collect();
+        }
+        self.kept.retain(|other, _| *other == seq);
+        difference.map_or_else(|| Answer::chunk(&mut self.kept, seq, range, bytes), |it| Answer::Chunk(Some(it)))
     }
 }
 
@@ -70,14 +79,22 @@ impl EpochCoordinator {
     pub fn admit(&self, asker: &mut Asker, role: Role) {
         asker.role = role;
         if role != Role::Replica && !(self.may_back_up(role) && asker.is_backing_up()) {
-            (asker.kept, asker.backup) = (BTreeMap::new(), None);
+            (asker.kept, asker.fetched, asker.backup) = (BTreeMap::new(), Vec::new(), None);
         }
+    }
+
+    /// Keeps no state on disk for an asker that this replica does not keep for itself, because the space is needed.
+    pub fn release_records(&self, asker: &mut Asker) {
+        let oldest_needed = self.handover.oldest();
+        asker.kept.retain(|seq, state| !state.map().is_stored() || Some(*seq) >= oldest_needed);
+        asker.fetched.clear();
     }
 
     /// The answer to a survey by somebody who knows the chain up to `epoch`. Only a replica is told of states.
     pub fn survey(&self, asker: &mut Asker, epoch: Epoch, wants_states: bool) -> Answer {
         let (report, states) = self.handover.report(epoch, wants_states && asker.role == Role::Replica);
         asker.kept = states;
+        asker.fetched.retain(|_| wants_states);
         Answer::Report(Box::new(report))
     }
 

@@ -12,8 +12,9 @@ mod ballots;
 use super::machine::Machine;
 use super::member::Services;
 use std::collections::BTreeMap;
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, PoisonError};
-use std::time::UNIX_EPOCH;
+use std::time::{Duration, UNIX_EPOCH};
 use synod_driver::{EpochCoordinator, Observation, Policy, Situation};
 use synod_folders::ReplicaFolder;
 use synod_kernel::Seq;
@@ -35,6 +36,8 @@ pub(super) struct SharedCoordinator {
     pub(super) directory: Arc<PeerDirectory>,
     /// Is notified when somebody has sent a frame of a later epoch.
     pub(super) later_epoch: Arc<Notify>,
+    /// Whether the disk is full, so that no old state is kept there for a peer or a backup.
+    pub(super) is_disk_full: Arc<AtomicBool>,
     services: Arc<dyn Services>,
     arrivals: mpsc::Sender<(TlsStream<TcpStream>, [u8; 32])>,
     runtime: Handle,
@@ -70,12 +73,13 @@ impl SharedCoordinator {
             locked: Mutex::new(Locked { coordinator, folder, running: None }),
             directory: Arc::default(),
             later_epoch: Arc::default(),
+            is_disk_full: Arc::default(),
             services,
             arrivals,
             runtime: Handle::current(),
         });
-        tokio::spawn(asking::run(shared.clone()));
-        tokio::spawn(ballots::run(shared.clone()));
+        tokio::spawn(keep_running(shared.clone(), asking::run));
+        tokio::spawn(keep_running(shared.clone(), ballots::run));
         tokio::spawn(answering::run(shared.clone(), arrived));
         shared
     }
@@ -133,6 +137,16 @@ impl SharedCoordinator {
         let situation = locked.coordinator.situation();
         self.situation.send_if_modified(|known| std::mem::replace(known, situation) != situation);
         result
+    }
+}
+
+/// Starts a task again that has unwound because a record could not be read. The replica repairs its state meanwhile.
+async fn keep_running<F>(shared: Arc<SharedCoordinator>, task: fn(Arc<SharedCoordinator>) -> F)
+where
+    F: Future<Output: Send> + Send + 'static,
+{
+    while tokio::spawn(task(shared.clone())).await.is_err_and(|error| error.is_panic()) {
+        tokio::time::sleep(Duration::from_secs(1)).await;
     }
 }
 

@@ -8,6 +8,7 @@ use super::aside::put_aside;
 use super::error::RunError;
 use super::executor_thread::ExecutorThread;
 use super::machine::Machine;
+use crate::default_memory_budget;
 use crate::disk_space::DiskSpace;
 use bytes::Bytes;
 use std::collections::BTreeMap;
@@ -15,7 +16,7 @@ use std::fs;
 use std::path::Path;
 use std::sync::Arc;
 use synod_client::snapshot;
-use synod_driver::{Markers, OwnPast, Start};
+use synod_driver::{EpochCoordinator, Markers, OwnPast, Start};
 use synod_folders::{
     FIRST_STATE_FILE, FileError, FileProblem, RecoveringMarker, ReplicaFolder, has_voted, mark_as_voted,
 };
@@ -23,10 +24,13 @@ use synod_kernel::codec::decode_own;
 use synod_kernel::descriptor::Origin;
 use synod_kernel::process::{Memory, Record};
 use synod_kernel::{Digest, Epoch, Process, Seq};
-use synod_state::map::Snapshot;
+use synod_state::map::stored::Layout;
+use synod_state::map::{MerkleMap, Snapshot};
 use synod_storage::checkpoint::CheckpointError;
 use synod_storage::log::{Log, LogError, LogOptions};
-use synod_storage::{Executor, ExecutorError, Identity, Opened, RealDisk, Saver, SyncCounter};
+use synod_storage::{
+    Executor, ExecutorError, Opened, RECORDS_PREFIX, ReadGuard, RealDisk, Saver, StateOptions, SyncCounter,
+};
 
 /// All durable data, open and locked.
 pub(super) struct Data {
@@ -42,6 +46,13 @@ pub(super) struct States {
     pub(super) saver: Saver<RealDisk>,
     /// Counts the syncs of checkpoints.
     pub(super) syncs: SyncCounter,
+}
+
+impl States {
+    /// Tells a coordinator that these are the checkpoints of its replica from now on.
+    pub(super) fn show_to(&self, coordinator: &mut EpochCoordinator) {
+        coordinator.reopen(self.executor.durable_states(), self.executor.salvaged().cloned());
+    }
 }
 
 /// What a protocol starts from.
@@ -78,16 +89,23 @@ pub(super) fn open_states(folder: &ReplicaFolder) -> Result<States, RunError> {
         synod_folders::create_folder(&path)?;
     }
     let disk = RealDisk::open(&path).map_err(|error| RunError::log(path.clone(), error.into()))?;
-    let opened = open_executor(folder, &disk, folder.identity(), &Arc::new(Machine::idle()))?;
-    let Opened { mut executor, mut saver, .. } = opened;
+    let Opened { mut executor, mut saver, .. } = open_executor(folder, &disk)?;
+    if executor.salvaged().is_some() {
+        if folder.cluster().scope().membership.size() == 1 {
+            return Err(damaged_records(folder));
+        }
+        tracing::warn!("{}: the state is damaged, and what it lacks is fetched from the others", path.display());
+    }
     for file in saver.repaired() {
         tracing::warn!("{} was damaged, and is repaired from its parity; check the disk", path.join(file).display());
     }
     let first = folder.path().join(FIRST_STATE_FILE);
     if let Some(origin) = folder.cluster().contents().origin().filter(|origin| executor.executed() < origin.seq)
+        && executor.salvaged().is_none()
         && exists(&first)?
     {
-        let state = load_first_state(&first, origin)?;
+        let loaded = executor.guard().run(|| load_first_state(&first, origin, executor.empty_map()));
+        let state = loaded.map_err(|error| RunError::executor(path.clone(), error.into()))??;
         tracing::info!("loaded the first state from {}: {} entries", first.display(), state.len());
         let adopted = executor.adopt(&mut saver, origin.seq, state).and_then(|()| saver.renew());
         adopted.map_err(|error| RunError::executor(path, error))?;
@@ -95,26 +113,43 @@ pub(super) fn open_states(folder: &ReplicaFolder) -> Result<States, RunError> {
     Ok(States { executor, saver, syncs: disk.syncs().clone() })
 }
 
-fn load_first_state(path: &Path, origin: Origin) -> Result<Snapshot, FileError> {
+fn damaged_records(folder: &ReplicaFolder) -> RunError {
+    let place = "records of its state are damaged beyond their parity".to_owned();
+    let why = "only other replicas can repair that; without any, restore a snapshot";
+    FileError { path: folder.data(), problem: FileProblem::Value { place, why } }.into()
+}
+
+fn load_first_state(path: &Path, origin: Origin, empty: MerkleMap) -> Result<Snapshot, FileError> {
     let why = "put the right file there, or remove it, so that the state is fetched from the other replicas";
     let refuse = |place| FileError { path: path.to_owned(), problem: FileProblem::Value { place, why } };
     let reader = snapshot::open(path)?.map_err(|error| refuse(error.to_string()))?;
     if reader.header().name().root != origin.state {
         return Err(refuse("it is not the state that the descriptor names".to_owned()));
     }
-    reader.load().map_err(|error| refuse(error.to_string()))
+    reader.load_into(empty).map_err(|error| refuse(error.to_string()))
 }
 
 /// The durable states in the folder of a replica that does not run, by their sequence numbers. Like a start, this
-/// repairs a damaged checkpoint from its parity.
+/// repairs a damaged checkpoint from its parity. It moves no state to the disk. The guard is for reading them.
 ///
 /// # Errors
 /// If the data is missing or damaged.
-pub fn stored_states(folder: &ReplicaFolder) -> Result<BTreeMap<Seq, Snapshot>, RunError> {
+pub fn stored_states(folder: &ReplicaFolder) -> Result<(BTreeMap<Seq, Snapshot>, ReadGuard), RunError> {
     let path = folder.data();
     let disk = RealDisk::open(&path).map_err(|error| RunError::log(path.clone(), error.into()))?;
-    let opened = Executor::open(disk, folder.identity(), Arc::new(Machine::idle()));
-    Ok(opened.map_err(|error| RunError::executor(path, error))?.executor.durable_states())
+    let options = StateOptions::within(budget(folder), u64::MAX);
+    let options = StateOptions { layout: Layout { memory_bytes: usize::MAX, ..options.layout }, ..options };
+    let opened = Executor::open_within(disk, folder.identity(), Arc::new(Machine::idle()), options);
+    let executor = opened.map_err(|error| RunError::executor(path, error))?.executor;
+    if executor.salvaged().is_some() {
+        Err(damaged_records(folder))
+    } else {
+        Ok((executor.durable_states(), executor.guard()))
+    }
+}
+
+fn budget(folder: &ReplicaFolder) -> u64 {
+    folder.memory_budget().unwrap_or_else(default_memory_budget)
 }
 
 /// Takes the checkpoints from the threads of an epoch that has ended.
@@ -198,7 +233,7 @@ pub(super) fn open(
 }
 
 /// What is wrong, without what to do about it: that is done here.
-fn without_advice(error: &impl ToString) -> String {
+pub(super) fn without_advice(error: &impl ToString) -> String {
     let text = error.to_string();
     text.split_once(';').map_or(text.as_str(), |(fault, _)| fault).to_owned()
 }
@@ -209,15 +244,13 @@ fn is_damage(error: &LogError) -> bool {
 }
 
 /// Opens the checkpoints. If they are damaged, the replica starts without: the others have the state.
-fn open_executor(
-    folder: &ReplicaFolder,
-    disk: &RealDisk,
-    identity: Identity,
-    machine: &Arc<Machine>,
-) -> Result<Opened<Machine, RealDisk>, RunError> {
-    let path = folder.data();
+fn open_executor(folder: &ReplicaFolder, disk: &RealDisk) -> Result<Opened<Machine, RealDisk>, RunError> {
+    // The checkpoints may be those of an earlier epoch.
+    let window = folder.chain().clusters().iter().map(|cluster| cluster.contents().parameters.window).max();
+    let (path, options) = (folder.data(), StateOptions::within(budget(folder), window.unwrap_or(u64::MAX)));
+    let open = || Executor::open_within(disk.clone(), folder.identity(), Arc::new(Machine::idle()), options);
     let failed = |error| RunError::executor(path.clone(), error);
-    let error = match Executor::open(disk.clone(), identity, machine.clone()) {
+    let error = match open() {
         Ok(opened) => return Ok(opened),
         Err(error) => error,
     };
@@ -226,16 +259,16 @@ fn open_executor(
         ExecutorError::WrongState { .. }
             | ExecutorError::Checkpoint(CheckpointError::Damaged { .. } | CheckpointError::Missing { .. })
     );
-    if !is_damage || folder.cluster().scope().membership.size() == 1 {
+    if !is_damage || error.is_damaged_record() || folder.cluster().scope().membership.size() == 1 {
         return Err(failed(error));
     }
-    let aside = put_aside(&path, "checkpoint-", false)?;
+    let aside = put_aside(&path, "checkpoint-", false).and_then(|_| put_aside(&path, RECORDS_PREFIX, false))?;
     tracing::warn!(
         "{}. All saved states are now in {}, and the newest is fetched from the others; check the disk",
         without_advice(&error),
         aside.display()
     );
-    Executor::open(disk.clone(), identity, machine.clone()).map_err(failed)
+    open().map_err(failed)
 }
 
 fn exists(path: &Path) -> Result<bool, FileError> {

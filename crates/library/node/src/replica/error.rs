@@ -97,6 +97,11 @@ impl RunError {
         }
     }
 
+    /// Whether a record of the state cannot be read, which a replica repairs when it opens its folder again.
+    pub(super) fn is_damaged_record(&self) -> bool {
+        matches!(self, Self::Executor { error, .. } if error.is_damaged_record())
+    }
+
     pub(super) fn log(path: PathBuf, error: LogError) -> Self {
         match &error {
             LogError::Disk(disk) if disk.failure == Failure::Locked => Self::Locked { path },

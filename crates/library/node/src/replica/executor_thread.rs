@@ -147,7 +147,8 @@ impl ExecutorThread {
             checks,
             path: path.clone(),
         };
-        let executor = thread::Builder::new().name("executor".to_owned()).spawn(move || worker.run(&given))?;
+        let run = move || worker.executor.guard().run(|| worker.run(&given)).map_err(ExecutorError::from)?;
+        let executor = thread::Builder::new().name("executor".to_owned()).spawn(run)?;
         let (work, executor, saver) = (Some(work), Some(executor), Some(saver));
         Ok(Self { work, done, pending: 0, stop, executor, saver, returned: Vec::new(), _reading: reading, path })
     }
@@ -349,6 +350,15 @@ impl<M: StateMachine, D: Disk + 'static> Worker<M, D> {
         let (state, gauge) = (self.executor.service().seal(), |count| i64::try_from(count).unwrap_or(i64::MAX));
         self.unsaved.see(&state);
         self.space.expect(self.unsaved.demand());
+        if state.map().is_stored() && self.space.report().is_full {
+            self.executor.release_records();
+        }
+        self.space.want_checkpoints(self.executor.wants_checkpoints());
+        let (before, record_bytes) = (self.metrics.state_record_bytes.get(), state.map().stored_bytes().1);
+        if before == 0 && record_bytes > 0 {
+            tracing::info!("the state is on disk: {} entries in {} MiB of records", state.len(), record_bytes >> 20);
+        }
+        self.metrics.state_record_bytes.set(record_bytes.cast_signed());
         self.metrics.state_entries.set(gauge(state.len()));
         self.metrics.state_bytes.set(gauge(state.map().bytes()));
         let (entries, total) = self.executor.fetched();

@@ -13,8 +13,8 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant as StdInstant};
 use synod_kernel::frame::{
-    ACCEPTED_HINT, CHANGED, DELTA_HINT, DISK, Empty, FETCHED, FOLLOW, Foreign, FrameKind, HEADER_BYTES, Header, LOCAL,
-    PROCESS, QUERY, RECOVERY_HINT, REMEDY,
+    ACCEPTED_HINT, CHANGED, CLEANING, DELTA_HINT, DISK, Empty, FETCHED, FOLLOW, Foreign, FrameKind, HEADER_BYTES,
+    Header, LOCAL, PROCESS, QUERY, RECOVERY_HINT, REMEDY,
 };
 use synod_kernel::plain;
 use synod_kernel::{Address, ClientId, Domain, SessionId};
@@ -155,9 +155,10 @@ impl Ingress {
                 answer(origin, header.frame_of(DISK, &self.shared.reporter.disk().report()));
                 Ok(())
             }
-            (REMEDY, Address::Client(_)) if body.is_empty() => {
-                let can_deletion_help = self.shared.reporter.disk().can_deletion_help();
-                answer(origin, self.header(FrameKind::Status).frame_of(REMEDY, &can_deletion_help));
+            (REMEDY | CLEANING, Address::Client(_)) if body.is_empty() => {
+                let disk = self.shared.reporter.disk();
+                let is_so = if kind == REMEDY { disk.can_deletion_help() } else { disk.is_cleaning() };
+                answer(origin, self.header(FrameKind::Status).frame_of(kind, &is_so));
                 Ok(())
             }
             (FETCHED, Address::Client(_)) if body.is_empty() => {
@@ -179,7 +180,7 @@ impl Ingress {
                 }
                 Ok(())
             }
-            (FOLLOW | DISK | REMEDY | FETCHED, Address::Client(_)) => Err(Refusal("a question with a body")),
+            (FOLLOW | DISK | REMEDY | CLEANING | FETCHED, Address::Client(_)) => Err(Refusal("a question with a body")),
             (_, Address::Client(_) | Address::Replica(_)) => Err(Refusal("an answer that nobody asked for")),
         }
     }
@@ -251,7 +252,7 @@ impl Sink for Ingress {
             }
             Err(Foreign::Kind(QUERY)) => return self.shared.queries.take(origin, frame.slice(HEADER_BYTES..)),
             Err(Foreign::Kind(LOCAL)) => return self.answer_locally(origin, frame.slice(HEADER_BYTES..)),
-            Err(Foreign::Kind(kind @ (FOLLOW | CHANGED | DISK | REMEDY | FETCHED | PROCESS))) => {
+            Err(Foreign::Kind(kind @ (FOLLOW | CHANGED | DISK | REMEDY | CLEANING | FETCHED | PROCESS))) => {
                 return self.take_numbered(origin, kind, &frame[HEADER_BYTES..]);
             }
             Err(foreign) => {

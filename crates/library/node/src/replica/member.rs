@@ -15,7 +15,7 @@
 //! before a key is destroyed.
 
 use super::coordination::SharedCoordinator;
-use super::data::{self, States};
+use super::data::{self, States, without_advice};
 use super::error::RunError;
 use super::network::Network;
 use super::options::ReplicaOptions;
@@ -35,12 +35,18 @@ use synod_net::metrics::Metrics;
 use synod_net::transport::warn_if_heard_here_only;
 use synod_net::transport::{Acceptor, Connectivity, Origin, Permits, Refusal, Roster, Sink, TlsIdentity};
 use synod_state::StateMachine;
+use synod_storage::ReadGuard;
 use tokio::runtime::Handle;
 use tokio::sync::watch;
 use tokio::time::sleep;
 
 /// How long a replica that nobody needs any more stays, for clients that know no other address.
 const LINGER: Duration = Duration::from_secs(5);
+/// How often one process opens its folder anew because of damaged records. A disk that fails more often needs an
+/// operator.
+const REOPENINGS_MAX: u32 = 8;
+/// How often a replica without a protocol looks whether a record could not be read.
+const GUARD_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The services that a program can run.
 pub trait Services: Send + Sync {
@@ -137,12 +143,26 @@ impl Member {
         options: ReplicaOptions,
         shutdown: Shutdown,
     ) -> Result<Self, RunError> {
+        // The first reads may come to a damaged record. The second start then reads all records first.
+        let open = || Self::start_coordinator(folder, &services);
+        let (states, thread, coordinator) =
+            open().or_else(|error| if error.is_damaged_record() { open() } else { Err(error) })?;
+        let (address, folder) = (folder.listen_address().to_owned(), Arc::new(folder.clone()));
+        Ok(Self { folder, options, shutdown, coordinator, states: Some(states), services, address, thread })
+    }
+
+    fn start_coordinator(
+        folder: &ReplicaFolder,
+        services: &Arc<dyn Services>,
+    ) -> Result<(States, Network, Arc<SharedCoordinator>), RunError> {
         let (states, folder) = (data::open_states(folder)?, Arc::new(folder.clone()));
         let thread = Network::start("epochs").map_err(failed("start a thread"))?;
         let held = states.executor.durable_states();
-        let coordinator = thread.enter(async { SharedCoordinator::start(folder.clone(), held, services.clone()) });
-        let address = folder.listen_address().to_owned();
-        Ok(Self { folder, options, shutdown, coordinator, states: Some(states), services, address, thread })
+        let start = || thread.enter(async { SharedCoordinator::start(folder.clone(), held, services.clone()) });
+        let coordinator = states.executor.guard().run(start);
+        let coordinator = coordinator.map_err(|error| RunError::executor(folder.data(), error.into()))?;
+        coordinator.with(|coordinator| states.show_to(coordinator));
+        Ok((states, thread, coordinator))
     }
 
     /// `gauge` says how much space the disk has in the first epoch that runs.
@@ -151,15 +171,49 @@ impl Member {
         gauge: Gauge,
         run: &mut dyn FnMut(Instance<'_>) -> Result<(), RunError>,
     ) -> Result<(), RunError> {
-        let (mut gauge, mut told) = (Some(gauge), None);
+        let (mut gauge, mut reopenings) = (Some(gauge), 0);
         loop {
+            let (guard, path) = (self.guard()?, self.folder.data());
+            let lived = guard.run(|| self.live_with_states(&mut gauge, run));
+            match lived.map_err(|error| RunError::executor(path, error.into())).and_then(|ended| ended) {
+                Err(error) if error.is_damaged_record() && reopenings < REOPENINGS_MAX => {
+                    tracing::error!(
+                        "{}; this replica reads its whole state now; check the disk",
+                        without_advice(&error)
+                    );
+                    reopenings += 1;
+                }
+                ended => return ended,
+            }
+            if self.shutdown.is_requested() {
+                return Ok(());
+            }
+            // The old states have the lock of the folder.
+            self.states = None;
+            let states = self.states.insert(data::open_states(&self.folder)?);
+            self.coordinator.with(|coordinator| states.show_to(coordinator));
+        }
+    }
+
+    fn guard(&self) -> Result<ReadGuard, RunError> {
+        Ok(self.states.as_ref().ok_or(RunError::ThreadEnded("executor"))?.executor.guard())
+    }
+
+    fn live_with_states(
+        &mut self,
+        gauge: &mut Option<Gauge>,
+        run: &mut dyn FnMut(Instance<'_>) -> Result<(), RunError>,
+    ) -> Result<(), RunError> {
+        let mut told = None;
+        loop {
+            self.guard()?.check().map_err(|error| RunError::executor(self.folder.data(), error.into()))?;
             let duty = self.settle()?;
             let is_news = told.replace((self.folder.chain().epoch(), duty)) != told;
             match duty {
                 Duty::Run(_) => {
                     let machine = self.start_service()?;
                     let gauge = gauge.take().unwrap_or_else(|| Box::new(measure));
-                    run(Instance { member: &mut self, machine, gauge })?;
+                    run(Instance { member: self, machine, gauge })?;
                 }
                 Duty::Fetch | Duty::Serve | Duty::Leave => {
                     if is_news {
@@ -260,7 +314,12 @@ impl Member {
 
     /// Serves handover connections until there is something else to do. Returns whether the replica may leave.
     fn wait(&mut self, duty: Duty) -> Result<bool, RunError> {
-        let (listener, cluster) = (self.listener()?, self.folder.cluster());
+        let (guard, listener, cluster) = (self.guard()?, self.listener()?, self.folder.cluster());
+        let has_failed = async {
+            while guard.check().is_ok() {
+                sleep(GUARD_INTERVAL).await;
+            }
+        };
         let (identity, metrics) = (TlsIdentity::new(self.folder.transport()), Arc::new(Metrics::default()));
         let (limits, connectivity) = (self.options.limits.clone(), Connectivity::new(&cluster.scope().membership));
         let (coordinator, shutdown, address) = (&self.coordinator, &mut self.shutdown, &self.address);
@@ -286,6 +345,7 @@ impl Member {
                 () = sleep(LINGER), if duty == Duty::Leave => Ok(true),
                 _ = situations.wait_for(has_changed) => Ok(false),
                 () = shutdown.requested() => Ok(false),
+                () = has_failed => Ok(false),
             }
         })
     }

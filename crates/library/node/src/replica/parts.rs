@@ -16,7 +16,7 @@ use super::notifier::Notifier;
 use super::options::ReplicaOptions;
 use super::outgoing::Outgoing;
 use super::queries::Queries;
-use super::shortage::{bring_checkpoints_about, own_client, tell_of_shortage};
+use super::shortage::{bring_checkpoints_about, own_client, show_shortage, tell_of_shortage};
 use crate::admin::{self, Admin};
 use crate::disk_space::{DiskSpace, Gauge, Setting, Watch, segment_bytes_max};
 use crate::resources;
@@ -47,9 +47,9 @@ use tokio::time::timeout;
 /// asks for what it has missed. More would only delay that, because it has to process them first.
 const BACKLOG_BYTES: usize = 1 << 20;
 
-/// File descriptors for everything except clients and handshakes: the log, checkpoints, two connections with each of up
-/// to 32 other replicas, the admin pages.
-const RESERVED_FILES: usize = 128;
+/// File descriptors for everything except clients and handshakes: the log, checkpoints, 64 files of records, two
+/// connections with each of up to 32 other replicas, the admin pages.
+const RESERVED_FILES: usize = 192;
 
 /// What the parts of a replica share, and what they run on. It has to outlive them.
 pub(super) struct Base<'a> {
@@ -182,6 +182,7 @@ impl<'a> Base<'a> {
         let (dialers, origins) = self.dial_others(&identity, header, &reporter);
         let mut observers = observe(folder, members, connectivity.clone(), notifier.clone());
         observers.spawn(tell_of_shortage(space.clone(), origins.values().cloned().collect(), header));
+        observers.spawn(show_shortage(space.clone(), coordinator.is_disk_full.clone()));
         if let Some(client) = own_client(folder) {
             observers.spawn(bring_checkpoints_about(space.clone(), client));
         }

@@ -3,7 +3,8 @@
 //! Disks lose data without a word, and a replica would learn of it at its next start, when it is too late. So every
 //! checkpoint, and what is finished of the log, is read from the disk and verified once a day. It is read slowly, at a
 //! low priority, so that nothing else waits for it. A damaged checkpoint is saved anew by the thread that saves them,
-//! because the whole state is in memory. The log is written anew by the protocol when its next checkpoint is stable.
+//! because the whole state is in memory. A damaged record of a state on disk is mended from parity, or else makes the
+//! replica fetch its range. The log is written anew by the protocol when its next checkpoint is stable.
 
 use super::saver_thread::{Order, Saves};
 use std::convert::Infallible;
@@ -14,7 +15,7 @@ use std::sync::{Arc, Weak};
 use std::thread;
 use std::time::Duration;
 use synod_net::metrics::Metrics;
-use synod_storage::{Disk, Inspected, Inspector};
+use synod_storage::{Disk, Inspected, Inspector, ReadGuard};
 
 /// How often and how fast a replica reads its files again, to learn of damage in time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -83,6 +84,7 @@ impl<D: Disk> Reader<D> {
         loop {
             match self.inspector.read_on() {
                 Inspected::Intact(bytes) => {
+                    report_repairs(&self.inspector.guard(), &self.path, &self.metrics);
                     self.metrics.inspected_bytes.inc_by(bytes as u64);
                     let seconds = bytes as f64 / f64::from(self.options.bytes_per_second.max(1));
                     if !self.pause(Duration::from_secs_f64(seconds)) {
@@ -106,6 +108,14 @@ impl<D: Disk> Reader<D> {
                 Inspected::Finished => return true,
             }
         }
+    }
+}
+
+/// Logs and counts the files of records that were mended when they were read.
+pub(super) fn report_repairs(guard: &ReadGuard, folder: &Path, metrics: &Metrics) {
+    for file in guard.take_repaired() {
+        tracing::warn!("{} was damaged, and is repaired from its parity; check the disk", folder.join(file).display());
+        metrics.damaged_files.inc();
     }
 }
 

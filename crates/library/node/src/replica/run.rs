@@ -186,6 +186,7 @@ fn run_core<P: Process>(
     let result =
         base.block_on(Box::pin(main_loop.run(Input::Start { records, executed, state }, &mut member.shutdown)));
     main_loop.outgoing.finish();
+    member.options.questions = std::mem::take(&mut main_loop.questions);
     let farewell_max = match member.shutdown.is_requested() {
         _ if member.shutdown.is_crash() => Duration::ZERO,
         true => FAREWELL,
@@ -197,7 +198,6 @@ fn run_core<P: Process>(
     } else {
         member.states = Some(data::take_back(folder, &mut main_loop.executor, syncs)?);
     }
-    member.options.questions = main_loop.questions;
     Ok(())
 }
 

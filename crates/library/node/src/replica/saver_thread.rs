@@ -12,7 +12,7 @@
 //! The thread also replaces checkpoints that turned out to be damaged.
 
 use super::executor_thread::{Returned, Work};
-use super::reader_thread::lower_priority;
+use super::reader_thread::{lower_priority, report_repairs};
 use crate::disk_space::DiskSpace;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -80,6 +80,7 @@ where
                 saver.renew()?;
                 meter.worked(saved_at);
             }
+            report_repairs(&saver.guard(), &path, &metrics);
         }
         Returned::Ok(Box::new(saver))
     })?;

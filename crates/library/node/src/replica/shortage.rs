@@ -1,11 +1,13 @@
 //! What a replica does about its full disk.
 //!
 //! It tells the other replicas, so that they stop what would fill the disk up further when f+1 replicas say so. And it
-//! brings checkpoints about if these would free space: they come only with batches, and writes are refused.
+//! brings checkpoints about if these would free space: they come only with batches, and writes are refused, or nobody
+//! writes after a large deletion.
 
 use crate::disk_space::{DiskSpace, REMIND};
 use bytes::Bytes;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use synod_client::{Client, ClientOptions};
 use synod_client_logic::Outcome;
 use synod_folders::{ClientFolder, ReplicaFolder};
@@ -36,13 +38,22 @@ pub(super) async fn tell_of_shortage(space: Arc<DiskSpace>, others: Vec<Arc<Orig
     }
 }
 
+/// Keeps a flag up to date that says whether the disk is full. Never returns.
+pub(super) async fn show_shortage(space: Arc<DiskSpace>, is_full: Arc<AtomicBool>) {
+    loop {
+        is_full.store(space.report().is_full, Ordering::Relaxed);
+        sleep(REMIND).await;
+    }
+}
+
 /// The replica's own client, if the descriptor lists one.
 pub(super) fn own_client(folder: &ReplicaFolder) -> Option<ClientFolder> {
     folder.own_client().ok().filter(|client| folder.cluster().contents().replica_clients().contains(&client.id()))
 }
 
-/// Has requests ordered that change nothing, while the disk is full only of what checkpoints remove. If
-/// [`CHECKPOINTS_MAX`] have not helped, it goes on only after the state has lost a quarter. Never returns.
+/// Has requests ordered that change nothing, while the disk is full only of what checkpoints remove, or a state on disk
+/// has far too many obsolete records. If [`CHECKPOINTS_MAX`] have not helped a full disk, it goes on only after the
+/// state has lost a quarter. Never returns.
 pub(super) async fn bring_checkpoints_about(space: Arc<DiskSpace>, folder: ClientFolder) {
     let descriptor = folder.cluster().contents();
     // The page after the last client is empty. Whether this client may see it does not matter.
@@ -54,14 +65,15 @@ pub(super) async fn bring_checkpoints_about(space: Arc<DiskSpace>, folder: Clien
         if !space.report().is_full || space.state_bytes() < state_bytes / 4 * 3 {
             (left, state_bytes) = (requests_max, space.state_bytes());
         }
-        if left == 0 || !space.awaits_checkpoints() {
+        let is_wanted = |left| left > 0 && space.awaits_checkpoints() || space.wants_checkpoints();
+        if !is_wanted(left) {
             continue;
         }
         tracing::info!("empty requests are ordered, so that the next checkpoints free space on the disk");
         let client = Client::connect_without_proofs(&folder, ClientOptions::new(descriptor.protocol.number())).await;
-        while left > 0 && space.awaits_checkpoints() {
+        while is_wanted(left) {
             match client.read(vec![nothing.clone()]).await {
-                Ok(Outcome::Committed { .. }) => left -= 1,
+                Ok(Outcome::Committed { .. }) => left = left.saturating_sub(1),
                 Ok(_) | Err(_) => sleep(REMIND).await,
             }
         }

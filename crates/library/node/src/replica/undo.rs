@@ -18,8 +18,9 @@ use synod_state::map::Snapshot;
 /// # Errors
 /// If the data is missing or damaged.
 pub fn closed_state(folder: &ReplicaFolder) -> Result<Option<Digest>, RunError> {
-    let newest = data::stored_states(folder)?.pop_last();
-    Ok(newest.filter(|(_, state)| is_closed(folder, state)).map(|(_, state)| state.root()))
+    let (mut states, guard) = data::stored_states(folder)?;
+    let closed = guard.run(|| states.pop_last().filter(|(_, state)| is_closed(folder, state)));
+    Ok(closed.map_err(|error| RunError::executor(folder.data(), error.into()))?.map(|(_, state)| state.root()))
 }
 
 /// Drops the closed state. At its next start the replica replays its log, and so executes the switch again. It will

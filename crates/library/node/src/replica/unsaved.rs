@@ -10,6 +10,8 @@ use synod_state::map::Snapshot;
 
 /// Bytes that an entry takes in a checkpoint besides its key and its value.
 const ENTRY_BYTES: usize = 9;
+/// Bytes of records that an operation on a state on disk has rewritten, about: two buckets and their branches.
+const OPERATION_BYTES: usize = 12 << 10;
 
 /// The changes that no durable checkpoint has.
 #[derive(Debug)]
@@ -19,12 +21,19 @@ pub(super) struct Unsaved {
     demand: Demand,
     /// Bytes of the batch that is being executed.
     batch: u64,
+    /// What each operation adds to that.
+    operation_bytes: usize,
 }
 
 impl Unsaved {
     /// This state is durable.
     pub(super) fn after(state: &Snapshot) -> Self {
-        Self { sealed: BTreeMap::new(), demand: Demand { state: size(state), ..Demand::default() }, batch: 0 }
+        Self {
+            sealed: BTreeMap::new(),
+            demand: Demand { state: size(state), ..Demand::default() },
+            batch: 0,
+            operation_bytes: 0,
+        }
     }
 
     /// What checkpoints will have to hold.
@@ -35,7 +44,8 @@ impl Unsaved {
     /// This task is about to be performed.
     pub(super) fn note(&mut self, task: &Task) {
         if let Task::Execute { batch, .. } = task {
-            self.batch = batch.requests().iter().map(Request::size).sum::<usize>() as u64;
+            let bytes = |request: &Request| request.size() + self.operation_bytes * request.operations().len();
+            self.batch = batch.requests().iter().map(bytes).sum::<usize>() as u64;
         } else if let Task::Seal { seq } = task {
             *self.sealed.entry(*seq).or_default() += std::mem::take(&mut self.demand.written).min(self.demand.state);
         }
@@ -43,6 +53,7 @@ impl Unsaved {
 
     /// The service has this state now.
     pub(super) fn see(&mut self, state: &Snapshot) {
+        self.operation_bytes = if state.map().is_stored() { OPERATION_BYTES } else { 0 };
         let before = std::mem::replace(&mut self.demand.state, size(state));
         self.demand.written += std::mem::take(&mut self.batch).max(self.demand.state.saturating_sub(before));
     }

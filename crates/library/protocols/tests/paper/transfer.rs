@@ -371,7 +371,7 @@ fn pbft_tocs_a_checkpoint_is_kept_for_a_peer_while_it_fetches_and_no_longer() {
         cluster.fire(0, Timer::Status);
         released.extend(is_released(&cluster).then_some(interval));
     }
-    assert_eq!(released, [2_401], "after ten minutes, whatever the peer does");
+    assert_eq!(released, [0; 0], "a large state takes more than ten minutes");
     ask(&mut cluster);
     let waited = (1..100).find(|_| {
         cluster.fire(0, Timer::Status);

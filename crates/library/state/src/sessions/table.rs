@@ -5,7 +5,8 @@
 //! module, or came with a checkpoint that a strong quorum has signed, so it is an invariant that they can be decoded.
 
 use super::{MAX_SESSIONS, WINDOW};
-use crate::map::{MerkleMap, Range};
+use crate::map::{Entries, MerkleMap};
+use alloc::borrow::Cow;
 use alloc::vec::Vec;
 use bytes::Bytes;
 use synod_governance::SYSTEM;
@@ -68,32 +69,32 @@ impl Entry {
 
 /// The window of a session; `None` if the session is not live.
 pub(super) fn window(map: &MerkleMap, key: &RequestKey) -> Option<Window> {
-    map.get(&session_key(WINDOWS, key)).map(read)
+    map.value(&session_key(WINDOWS, key)).map(read)
 }
 
 /// The live sessions of a client, ascending.
 pub(super) fn live(map: &MerkleMap, key: &RequestKey) -> impl Iterator<Item = (SessionId, Window)> {
-    let windows = map.prefix(&client_key(WINDOWS, key)).take(MAX_SESSIONS);
-    windows.map(|(key, window)| (SessionId::new(last_number(key)), read(window)))
+    let windows = map.scan_prefix(&client_key(WINDOWS, key)).take(MAX_SESSIONS);
+    windows.map(|(key, window)| (SessionId::new(last_number(&key)), read(window)))
 }
 
 /// The highest session of a client that was evicted.
 pub(super) fn evicted(map: &MerkleMap, key: &RequestKey) -> Option<SessionId> {
-    map.get(&client_key(EVICTED, key)).map(read)
+    map.value(&client_key(EVICTED, key)).map(read)
 }
 
 /// The record of a request, if there is one.
 pub(super) fn entry(map: &MerkleMap, key: &RequestKey) -> Option<Entry> {
-    map.get(&entry_key(key)).map(read)
+    map.value(&entry_key(key)).map(read)
 }
 
 /// All records of a session's requests, in ascending order.
 pub(super) fn entries(map: &MerkleMap, key: &RequestKey) -> impl Iterator<Item = (RequestId, Entry)> {
-    ids(map.prefix(&session_key(ENTRIES, key)))
+    ids(map.scan_prefix(&session_key(ENTRIES, key)))
 }
 
-fn ids(range: Range<'_>) -> impl Iterator<Item = (RequestId, Entry)> {
-    range.map(|(key, entry)| (RequestId::new(last_number(key)), read(entry)))
+fn ids(range: Entries<'_>) -> impl Iterator<Item = (RequestId, Entry)> {
+    range.map(|(key, entry)| (RequestId::new(last_number(&key)), read(entry)))
 }
 
 pub(super) fn put_window(map: &mut MerkleMap, key: &RequestKey, window: &Window) {
@@ -115,7 +116,7 @@ pub(super) fn drain(map: &mut MerkleMap, key: &RequestKey, first: RequestId, las
     }
     let from = entry_key(&RequestKey { id: first, ..*key });
     let to = entry_key(&RequestKey { id: last.next(), ..*key });
-    let leaving: Vec<(RequestId, Entry)> = ids(map.range(&from, Some(&to))).collect();
+    let leaving: Vec<(RequestId, Entry)> = ids(map.scan(&from, Some(&to))).collect();
     let remove = |(id, entry): (RequestId, Entry)| {
         map.remove(&entry_key(&RequestKey { id, ..*key }));
         entry
@@ -152,13 +153,13 @@ fn entry_key(key: &RequestKey) -> Vec<u8> {
 }
 
 /// The number at the end of a key.
-fn last_number(key: &Bytes) -> u64 {
+fn last_number(key: &[u8]) -> u64 {
     let number = key.last_chunk().expect("keys of sessions and entries end with a number");
     u64::from_be_bytes(*number)
 }
 
-fn read<T: Decode>(value: &Bytes) -> T {
-    plain::decode(value.clone()).expect("the session tables hold what was written there")
+fn read<T: Decode>(value: Cow<'_, Bytes>) -> T {
+    plain::decode(value.into_owned()).expect("the session tables hold what was written there")
 }
 
 fn write(map: &mut MerkleMap, key: &[u8], value: &impl Encode) {

@@ -18,6 +18,8 @@ pub(super) const PARENT_AT: usize = 120;
 
 const MAGIC: [u8; 8] = *b"SYNODCKP";
 const VERSION: u32 = 1;
+/// The version of a file that has a manifest instead of the entries.
+pub(super) const MANIFEST_VERSION: u32 = 2;
 const BODY_AT: usize = Tag::BYTES;
 const PREFIX: &str = "checkpoint-";
 const DIGITS: usize = 20;
@@ -40,6 +42,7 @@ pub(super) struct Header {
     pub(super) digest: [u8; 32],
     /// `None` for a base.
     pub(super) parent: Option<Parent>,
+    pub(super) is_manifest: bool,
 }
 
 impl Header {
@@ -47,7 +50,7 @@ impl Header {
     pub(super) fn encode(&self) -> (Vec<u8>, Tag, TagKey) {
         let mut bytes = vec![0; Tag::BYTES];
         bytes.extend_from_slice(&MAGIC);
-        bytes.extend_from_slice(&VERSION.to_le_bytes());
+        bytes.extend_from_slice(&if self.is_manifest { MANIFEST_VERSION } else { VERSION }.to_le_bytes());
         bytes.extend_from_slice(&u32::from(self.parent.is_some()).to_le_bytes());
         bytes.extend_from_slice(&self.identity.encode());
         bytes.extend_from_slice(&[0; 6]);
@@ -76,7 +79,7 @@ impl Header {
             return Err(damaged());
         }
         let version = u32::from_le_bytes(array(body, 8));
-        if version != VERSION {
+        if version != VERSION && version != MANIFEST_VERSION {
             return Err(CheckpointError::UnsupportedVersion { file: file.to_owned(), version });
         }
         let parent = Parent {
@@ -88,6 +91,7 @@ impl Header {
             sequence: u64::from_le_bytes(array(body, 64)),
             digest: array(body, 72),
             parent: (u32::from_le_bytes(array(body, 12)) != 0).then_some(parent),
+            is_manifest: version == MANIFEST_VERSION,
         };
         if header.identity != identity {
             let (file, found) = (file.to_owned(), header.identity);
@@ -115,12 +119,12 @@ pub(crate) fn sequence_of(name: &str) -> Option<u64> {
 }
 
 /// A name that ends with a number.
-pub(super) fn numbered(prefix: &str, sequence: u64) -> String {
+pub(crate) fn numbered(prefix: &str, sequence: u64) -> String {
     format!("{prefix}{sequence:0DIGITS$}")
 }
 
 /// The number in a name made with this prefix; `None` for any other name.
-pub(super) fn number_of(name: &str, prefix: &str) -> Option<u64> {
+pub(crate) fn number_of(name: &str, prefix: &str) -> Option<u64> {
     let digits = name.strip_prefix(prefix)?;
     let well_formed = digits.len() == DIGITS && digits.bytes().all(|byte| byte.is_ascii_digit());
     if well_formed { digits.parse().ok() } else { None }

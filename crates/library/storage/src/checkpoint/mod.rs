@@ -22,6 +22,8 @@
 //! A large base is written as a draft, a little at a time, while deltas are saved as usual. When it is complete, one
 //! rename puts it in place of the newest delta, which leads to the same content.
 //!
+//! The checkpoint of a state that is larger than memory is only a *manifest*, which says where its records are.
+//!
 //! Beside a checkpoint there may be a file with its parity, which repairs it. Earlier releases ignore these files.
 //!
 //! The folder may also have files with chunks of a checkpoint that is being fetched from peers. They are not part of
@@ -36,6 +38,7 @@ mod error;
 mod format;
 mod frames;
 mod inspection;
+mod manifests;
 mod parity;
 pub(crate) mod staging;
 mod store;
@@ -43,8 +46,9 @@ mod store;
 pub(crate) use draft::Draft;
 pub use error::CheckpointError;
 pub use format::TEMPORARY;
-pub(crate) use format::sequence_of;
+pub(crate) use format::{number_of, numbered, sequence_of};
 pub(crate) use inspection::Inspection;
+pub(crate) use manifests::Kind;
 pub(crate) use parity::repair;
 pub use store::{CheckpointStore, Loaded, Replayed};
 

@@ -11,57 +11,11 @@ use super::error::CheckpointError;
 use super::format::{name_of, number_of, numbered, sequence_of};
 use super::frames::FrameReader;
 use super::store::{LOCK, read_header};
-use crate::tag::{Tag, TagKey, array};
+use crate::stripes::{BLOCK_BYTES, Parity, STRIPE_BYTES, at_most};
+use crate::tag::Tag;
 use crate::{Disk, DiskError, DiskFile, Failure, Identity};
 
 const PREFIX: &str = "parity-";
-const CONTEXT: &str = "synod storage checkpoint version 1: parity";
-/// Bytes that a disk loses at once. It takes them again only as a whole.
-const BLOCK_BYTES: usize = 4096;
-/// A frame, and 64 KiB of damage that begin at its end.
-const STRIPE_BYTES: usize = 34 * BLOCK_BYTES;
-/// A file has a tag over all the rest, the last tag and the length of its checkpoint, and the sum.
-const SUM_AT: usize = 2 * Tag::BYTES + 8;
-
-/// The content of a parity file.
-struct Parity {
-    end: Tag,
-    length: u64,
-    sum: Vec<u8>,
-}
-
-impl Parity {
-    /// The parity of this checkpoint, if it is there and whole.
-    fn read(disk: &impl Disk, sequence: u64) -> Option<Self> {
-        let file = disk.open(&numbered(PREFIX, sequence)).ok()?;
-        let mut bytes = vec![0; at_most(file.length().ok()?, SUM_AT + STRIPE_BYTES).max(SUM_AT)];
-        file.read_at(0, &mut bytes).ok()?;
-        let is_whole = TagKey::derive(CONTEXT, &[]).tag(&bytes[Tag::BYTES..]) == Tag::from_bytes(array(&bytes, 0));
-        let (end, length) = (Tag::from_bytes(array(&bytes, Tag::BYTES)), u64::from_le_bytes(array(&bytes, SUM_AT - 8)));
-        let sum = bytes.split_off(SUM_AT);
-        (is_whole && sum.len() == at_most(length, STRIPE_BYTES)).then_some(Self { end, length, sum })
-    }
-
-    fn encode(&self) -> Vec<u8> {
-        let body = [&self.end.as_bytes()[..], &self.length.to_le_bytes(), &self.sum].concat();
-        [&TagKey::derive(CONTEXT, &[]).tag(&body).as_bytes()[..], &body].concat()
-    }
-
-    /// Adds all stripes of a checkpoint to the sum.
-    fn add(&mut self, file: &impl DiskFile) -> Result<(), DiskError> {
-        let mut stripe = self.sum.clone();
-        for offset in (0..self.length).step_by(STRIPE_BYTES) {
-            stripe.truncate(at_most(self.length - offset, STRIPE_BYTES));
-            file.read_at(offset, &mut stripe)?;
-            self.sum.iter_mut().zip(&stripe).for_each(|(sum, byte)| *sum ^= byte);
-        }
-        Ok(())
-    }
-}
-
-fn at_most(bytes: u64, max: usize) -> usize {
-    usize::try_from(bytes).map_or(max, |bytes| bytes.min(max))
-}
 
 /// The checkpoint whose parity has this name; `None` for any other name.
 pub(super) fn owner_of(name: &str) -> Option<u64> {
@@ -70,18 +24,16 @@ pub(super) fn owner_of(name: &str) -> Option<u64> {
 
 /// Writes the parity of the checkpoint with this last tag and length, unless it is there. Does not sync the folder.
 pub(super) fn write(disk: &impl Disk, sequence: u64, end: Tag, length: u64) -> Result<(), DiskError> {
-    if Parity::read(disk, sequence).is_some_and(|parity| parity.end == end) {
+    if Parity::read(disk, &numbered(PREFIX, sequence)).is_some_and(|parity| parity.end == end) {
         return Ok(());
     }
     remove(disk, sequence)?;
-    let mut parity = Parity { end, length, sum: vec![0; at_most(length, STRIPE_BYTES)] };
-    if parity.add(&disk.open(&name_of(sequence))?).is_err() {
+    let mut parity = Parity::empty(end);
+    if parity.extend(&disk.open(&name_of(sequence))?, length).is_err() {
         // It is too late for this file. The inspector finds it, and it is saved anew.
         return Ok(());
     }
-    let mut file = disk.create(&numbered(PREFIX, sequence))?;
-    file.write_at(0, &parity.encode())?;
-    file.sync()
+    parity.write(disk, &numbered(PREFIX, sequence))
 }
 
 /// Removes the parity of a checkpoint, if it has any.
@@ -97,7 +49,7 @@ pub(crate) fn repair(disk: &impl Disk, identity: Identity) -> Result<Vec<String>
     let _lock = disk.lock(LOCK)?;
     let mut repaired = Vec::new();
     for sequence in disk.list()?.iter().filter_map(|name| sequence_of(name)) {
-        if let Some(parity) = Parity::read(disk, sequence)
+        if let Some(parity) = Parity::read(disk, &numbered(PREFIX, sequence))
             && repair_file(disk, identity, sequence, parity)?
         {
             repaired.push(name_of(sequence));
@@ -121,7 +73,7 @@ fn repair_file(disk: &impl Disk, identity: Identity, sequence: u64, mut parity: 
         // Only its length is wrong, or what cannot be read were zeros.
         Ok(_) => length,
     };
-    parity.add(&mended(0, &[])?)?;
+    parity.add(&mended(0, &[])?, 0)?;
     if verify(mended(from, &parity.sum)?, identity, sequence) != Ok(parity.end) {
         return Ok(false);
     }

@@ -43,18 +43,19 @@ pub struct Replayed {
 #[derive(Debug)]
 pub struct CheckpointStore<D: Disk> {
     disk: D,
-    identity: Identity,
+    pub(super) identity: Identity,
     _lock: D::Lock,
-    files: BTreeMap<u64, Indexed>,
+    pub(super) files: BTreeMap<u64, Indexed>,
     poisoned: Option<CheckpointError>,
 }
 
 /// What the index knows about a file.
 #[derive(Clone, Copy, Debug)]
-struct Indexed {
-    parent: Option<Parent>,
+pub(super) struct Indexed {
+    pub(super) parent: Option<Parent>,
+    pub(super) is_manifest: bool,
     /// The last tag in the file.
-    end: Tag,
+    pub(super) end: Tag,
     bytes: u64,
     /// Whether its parity was written or checked since the store was opened.
     is_protected: bool,
@@ -99,17 +100,22 @@ impl<D: Disk> CheckpointStore<D> {
         parent: Option<u64>,
         changes: impl IntoIterator<Item = (K, Option<V>)>,
     ) -> Result<(), CheckpointError> {
-        self.guarded(|store| {
-            let header = store.header(sequence, digest, parent)?;
-            match store.write(&header, changes) {
-                Ok(written) => store.publish(TEMPORARY, &header, written),
-                Err(error) => {
-                    // The unfinished file must not use up disk space, or be in the way of the next attempt.
-                    store.disk.remove(TEMPORARY)?;
-                    Err(error)
-                }
+        self.guarded(|store| store.save_file(&store.header(sequence, digest, parent)?, changes))
+    }
+
+    pub(super) fn save_file<K: AsRef<[u8]>, V: AsRef<[u8]>>(
+        &mut self,
+        header: &Header,
+        changes: impl IntoIterator<Item = (K, Option<V>)>,
+    ) -> Result<(), CheckpointError> {
+        match self.write(header, changes) {
+            Ok(written) => self.publish(TEMPORARY, header, written),
+            Err(error) => {
+                // The unfinished file must not use up disk space, or be in the way of the next attempt.
+                self.disk.remove(TEMPORARY)?;
+                Err(error)
             }
-        })
+        }
     }
 
     /// Writes the parity of all checkpoints that have none, as far as there is space.
@@ -134,7 +140,8 @@ impl<D: Disk> CheckpointStore<D> {
         self.guarded(|store| {
             // Any header will do, but stale blocks of another draft should not fit this one.
             let sequence = store.newest().unwrap_or_default();
-            let header = Header { identity: store.identity, sequence, digest: [0; 32], parent: None };
+            let header =
+                Header { identity: store.identity, sequence, digest: [0; 32], parent: None, is_manifest: false };
             Draft::begin(store.disk.create(DRAFT)?, &header)
         })
     }
@@ -209,10 +216,7 @@ impl<D: Disk> CheckpointStore<D> {
     /// As [`CheckpointStore::load_newest`], for any of the checkpoints. An error of `visit` ends the call and is
     /// returned.
     pub fn replay<E: From<CheckpointError>>(&self, visit: impl FnMut(Replayed) -> Result<(), E>) -> Result<(), E> {
-        let Some(newest) = self.newest() else { return Ok(()) };
-        self.chain(newest)?;
-        let whole = self.files.keys().copied().filter(|&sequence| self.chain(sequence).is_ok());
-        self.replay_chain(whole, visit)
+        self.replay_chain(self.loadable()?.into_iter().map(|(sequence, _)| sequence), visit)
     }
 
     /// Reads a sequence of files, each of which is a base or a delta on the one before it.
@@ -226,8 +230,8 @@ impl<D: Disk> CheckpointStore<D> {
             let mut changes = Vec::new();
             let is_base = self.files.get(&sequence).is_some_and(|file| file.parent.is_none());
             let parent = before.filter(|_| !is_base);
-            let (Header { digest, .. }, end) = self.read(sequence, parent, |key, value| changes.push((key, value)))?;
-            before = Some(end);
+            let digest = self.stream(sequence, parent, |key, value| changes.push((key, value)))?;
+            before = Some(sequence);
             visit(Replayed { sequence, digest, is_base, changes })?;
         }
         Ok(())
@@ -386,7 +390,10 @@ impl<D: Disk> CheckpointStore<D> {
     }
 
     /// Runs `work` unless the store is poisoned. Poisons it if the disk fails for any reason but being full.
-    fn guarded<T>(&mut self, work: impl FnOnce(&mut Self) -> Result<T, CheckpointError>) -> Result<T, CheckpointError> {
+    pub(super) fn guarded<T>(
+        &mut self,
+        work: impl FnOnce(&mut Self) -> Result<T, CheckpointError>,
+    ) -> Result<T, CheckpointError> {
         if let Some(error) = &self.poisoned {
             return Err(error.clone());
         }
@@ -408,7 +415,8 @@ impl<D: Disk> CheckpointStore<D> {
             Some(file) if parent < sequence => Ok(Parent { sequence: parent, end: file.end }),
             Some(_) | None => Err(CheckpointError::UnknownParent { parent }),
         };
-        Ok(Header { identity: self.identity, sequence, digest, parent: parent.map(link).transpose()? })
+        let parent = parent.map(link).transpose()?;
+        Ok(Header { identity: self.identity, sequence, digest, parent, is_manifest: false })
     }
 
     /// Writes and syncs the temporary file. Returns its last tag and its length.
@@ -435,12 +443,13 @@ impl<D: Disk> CheckpointStore<D> {
         }
         self.disk.rename(file, &format::name_of(header.sequence))?;
         self.disk.sync_dir()?;
-        self.files.insert(header.sequence, Indexed { parent: header.parent, end, bytes, is_protected: false });
+        let Header { sequence, parent, is_manifest, .. } = *header;
+        self.files.insert(sequence, Indexed { parent, is_manifest, end, bytes, is_protected: false });
         Ok(())
     }
 
     /// Reads a file whose parent must end with the tag `before`. Returns its header and its own last tag.
-    fn read(
+    pub(super) fn read(
         &self,
         sequence: u64,
         before: Option<Tag>,
@@ -460,7 +469,7 @@ impl<D: Disk> CheckpointStore<D> {
     }
 
     /// The checkpoints that must be read to load `newest`, from that one down to its base.
-    fn chain(&self, newest: u64) -> Result<Vec<u64>, CheckpointError> {
+    pub(super) fn chain(&self, newest: u64) -> Result<Vec<u64>, CheckpointError> {
         let mut chain = vec![newest];
         let mut link = self.files.get(&newest).and_then(|file| file.parent);
         let mut needed_by = newest;
@@ -499,5 +508,6 @@ fn index<D: Disk>(disk: &D, identity: Identity, sequence: u64) -> Result<Indexed
     let bytes = file.length()?;
     let mut end = [0; Tag::BYTES];
     file.read_at(bytes - Tag::BYTES as u64, &mut end)?;
-    Ok(Indexed { parent: header.parent, end: Tag::from_bytes(end), bytes, is_protected: false })
+    let Header { parent, is_manifest, .. } = header;
+    Ok(Indexed { parent, is_manifest, end: Tag::from_bytes(end), bytes, is_protected: false })
 }

@@ -15,7 +15,7 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
     #[doc(hidden)]
     pub fn durable_states(&self) -> BTreeMap<Seq, Snapshot> {
         match self.durable.is_empty() {
-            true => BTreeMap::from([(Seq::default(), MerkleMap::new().seal())]),
+            true => BTreeMap::from([(Seq::default(), self.empty_map().seal())]),
             false => self.durable.clone(),
         }
     }
@@ -55,7 +55,9 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
         self.keep_from = seq;
         let Performed::Save(save) = self.save(seq, state.clone(), purpose) else { unreachable!("that is a save") };
         self.saved(saver.save(Save { is_awaited: true, ..save })?)?;
-        self.return_to(seq, state.to_map());
+        // The saver may have moved it to the disk.
+        let saved = saver.newest_state().map_or(state, |(_, saved)| saved);
+        self.return_to(seq, saved.to_map());
         Ok(())
     }
 

@@ -38,27 +38,32 @@ pub(super) struct Incoming<D: Disk> {
 }
 
 impl<D: Disk> Incoming<D> {
-    /// Starts to fetch a checkpoint, reusing its stored chunks, and what it has in common with `donors`. Peers send
-    /// chunks of about `chunk_bytes`.
+    /// Starts to fetch a checkpoint, reusing its stored chunks, and what it has in common with the last attempt and
+    /// with our own state. Peers send chunks of about `chunk_bytes`.
     pub(super) fn begin(
         disk: &D,
         identity: Identity,
         seq: Seq,
         root: Digest,
-        donors: impl IntoIterator<Item = Snapshot>,
+        (attempt, own): (Option<Snapshot>, Snapshot),
         chunk_bytes: usize,
     ) -> Result<Self, CheckpointError> {
-        let mut assembler = Assembler::new(root);
-        donors.into_iter().for_each(|donor| assembler.reuse(donor));
         let mut others = staging::staged(disk)?;
         others.retain(|&other| other != seq.get());
         while others.len() >= STAGED_MAX {
             let smallest = staging::smallest(disk, &others)?;
             staging::discard(disk, others.remove(smallest))?;
         }
+        // An attempt on disk includes the state from which it has started, so it is the only donor.
+        let is_stored = |state: &Snapshot| state.map().is_stored();
+        let (mut assembler, mut earlier) = (Assembler::new(root), Vec::new());
         for &other in others.iter().rev() {
-            assembler.reuse(partial(disk, identity, other)?);
+            if !attempt.iter().chain(&earlier).any(is_stored) {
+                earlier.push(partial(disk, identity, other, &own)?);
+            }
         }
+        let (on_disk, in_memory): (Vec<_>, Vec<_>) = earlier.into_iter().partition(is_stored);
+        attempt.into_iter().chain(on_disk).chain([own]).chain(in_memory).for_each(|donor| assembler.reuse(donor));
         let mut staged = 0;
         let opened = Staging::open(disk, identity, seq.get(), &root, |root, from, chunk| {
             staged += chunk.len() as u64;
@@ -96,7 +101,7 @@ impl<D: Disk> Incoming<D> {
     pub(super) fn store(&mut self, range: &KeyRange, chunk: Bytes) -> Result<Transfer, CheckpointError> {
         match fetch::store(&mut self.assembler, range, chunk, range.has_base().then_some(self.base_bytes)) {
             Stored::Added(chunk) => self.keep(range, &chunk.encode())?,
-            Stored::Superfluous => {}
+            Stored::Applied | Stored::Superfluous => {}
             Stored::Refused => return Ok(Transfer::Refused),
         }
         Ok(self.transfer())
@@ -138,11 +143,18 @@ pub(super) fn discard_up_to<D: Disk>(disk: &D, seq: Seq) -> Result<(), Checkpoin
     Ok(())
 }
 
-/// The parts of another checkpoint that its stored chunks contain.
-fn partial<D: Disk>(disk: &D, identity: Identity, sequence: u64) -> Result<Snapshot, CheckpointError> {
+/// The parts of another checkpoint that its stored chunks contain, above our own state if that is on disk.
+fn partial<D: Disk>(disk: &D, identity: Identity, sequence: u64, own: &Snapshot) -> Result<Snapshot, CheckpointError> {
+    let mut start = if own.map().is_stored() { own.to_map() } else { MerkleMap::new() };
+    own.map().store().into_iter().for_each(|store| start.overflow_into(store));
+    let begin = |root: &Digest| {
+        let mut assembler = Assembler::new(*root);
+        assembler.reuse(start.seal());
+        assembler
+    };
     let mut assembler: Option<Assembler> = None;
     staging::read(disk, identity, sequence, |root, from, chunk| {
-        add(assembler.get_or_insert_with(|| Assembler::new(*root)), root, &from, chunk);
+        add(assembler.get_or_insert_with(|| begin(root)), root, &from, chunk);
     })?;
     Ok(assembler.map_or_else(|| MerkleMap::new().seal(), Assembler::into_partial))
 }

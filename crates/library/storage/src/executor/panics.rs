@@ -5,6 +5,9 @@
 //! goes on, see [`Service::execute_by`]. A panic in synod itself must end the process, because a confused replica must
 //! be silent. The two are distinguished by whether the state machine was running on this thread.
 //!
+//! A record of the state that cannot be read unwinds, too. That is the fault of this replica's disk, so it must not
+//! give the operation the result of a panic: the unwinding goes on.
+//!
 //! Only the panic hook knows the location of a panic. It is recorded when the program's hook calls
 //! [`is_service_panic`].
 
@@ -103,6 +106,7 @@ pub fn migrate<M: StateMachine + ?Sized>(machine: &M, space: &mut Space<'_>, suc
     let was_running = IS_RUNNING.replace(true);
     let migrated = panic::catch_unwind(AssertUnwindSafe(|| machine.migrate(space, successor)));
     IS_RUNNING.set(was_running);
+    space.check_store();
     migrated.unwrap_or(false) && space.refused().is_none()
 }
 
@@ -125,6 +129,7 @@ fn apply<M: StateMachine>(
     // Safe to continue: everything that the operation wrote is undone, and the state machine has no state of its own.
     let answer = panic::catch_unwind(AssertUnwindSafe(|| machine.apply(space, context, operation)));
     IS_RUNNING.set(was_running);
+    space.check_store();
     answer.map_err(|payload| {
         let panicked = ServicePanic {
             seq: context.seq,

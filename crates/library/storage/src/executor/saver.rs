@@ -5,18 +5,24 @@
 //! due. On a disk without space for a full checkpoint, the changes will do. A large full checkpoint is written a little
 //! at a time, by [`Saver::renew`]. Once the saver is open, nothing else uses the checkpoint store.
 //!
+//! A state that is too large for memory is saved by [`OnDisk`] instead.
+//!
 //! The saver does not decide which states are saved, and does not serve them to peers.
 
 use super::ExecutorError;
+use super::on_disk::OnDisk;
 use super::renewal::Renewal;
 use crate::checkpoint::{CheckpointError, CheckpointStore};
-use crate::{Disk, Inspector};
+use crate::{Disk, Inspector, ReadGuard};
 use std::fmt;
 use synod_kernel::{Digest, Seq};
 use synod_state::map::Snapshot;
+use synod_state::map::stored::Lineage;
 
 /// Saves states in the order in which an executor returns them.
 pub struct Saver<D: Disk> {
+    /// None if every state stays in memory. It is dropped before the store unlocks the folder.
+    on_disk: Option<OnDisk>,
     store: CheckpointStore<D>,
     /// The state that was saved or loaded last, which is the parent of the next one.
     newest: Option<(Seq, Snapshot)>,
@@ -32,6 +38,8 @@ pub struct Saver<D: Disk> {
     /// The owner of the log beside the checkpoints, if it is another one than theirs.
     log: Option<crate::Identity>,
     pub(super) repaired: Vec<String>,
+    /// Whether the checkpoints in the store are damaged, and are kept only until another state is durable.
+    pub(super) replaces_damaged: bool,
 }
 
 /// After so many of them a full one is tried again, unless the state shrinks earlier: for a moment it uses up all free
@@ -44,6 +52,8 @@ const PARTS_MAX: u64 = 32;
 /// After each save, so many times its bytes are written of the next full checkpoint. With twice as many the changes
 /// that come meanwhile would be half as large as the state.
 const PACE: u64 = 4;
+/// Bytes that are copied to the disk after one save, at most, unless the state is so large that it needs larger parts.
+const COPIED_BYTES_MAX: usize = 64 << 20;
 
 /// A state to be made durable. Clones share the state.
 #[derive(Clone, Debug)]
@@ -75,6 +85,8 @@ pub struct Saved {
     pub(super) state: Snapshot,
     pub(super) root: Digest,
     pub(super) purpose: Purpose,
+    /// Moves later states onto the records of this one.
+    pub(super) lineage: Lineage,
 }
 
 /// Why a state is saved.
@@ -87,8 +99,11 @@ pub(super) enum Purpose {
 }
 
 impl<D: Disk> Saver<D> {
-    pub(super) fn new(store: CheckpointStore<D>, newest: Option<(Seq, Snapshot)>) -> Self {
+    pub(super) fn new(store: CheckpointStore<D>, newest: Option<(Seq, Snapshot)>, on_disk: Option<OnDisk>) -> Self {
+        on_disk.iter().zip(&newest).for_each(|(on_disk, (seq, state))| on_disk.show(*seq, state));
         Self {
+            on_disk,
+            replaces_damaged: false,
             store,
             newest,
             crowded: 0,
@@ -131,6 +146,7 @@ impl<D: Disk> Saver<D> {
     /// [`ExecutorError::Checkpoint`], which is final: nothing can be saved after it. Only if the error
     /// [`is_for_want_of_room`](crate::DiskError::is_for_want_of_room), the same state may be saved again later.
     pub fn save(&mut self, save: Save) -> Result<Saved, ExecutorError> {
+        self.on_disk.iter().for_each(|on_disk| on_disk.records.set_tight(false));
         let is_due = self.store.should_rebase() && !self.is_large() && !self.store.is_compact(self.state_bytes());
         let is_due = is_due && !save.is_awaited;
         match self.save_as(save.clone(), is_due) {
@@ -150,15 +166,42 @@ impl<D: Disk> Saver<D> {
     /// # Errors
     /// [`ExecutorError::Checkpoint`], which is final. A full disk is none: it is tried again later.
     pub fn renew(&mut self) -> Result<(), ExecutorError> {
-        match self.write_part() {
-            Err(CheckpointError::Disk(error)) if !error.is_for_want_of_room() => {
-                return Err(CheckpointError::Disk(error).into());
-            }
-            // Nothing depends on a draft, so a damaged one is no reason to end either.
-            Err(_) => self.postpone_renewal()?,
-            Ok(()) => {}
+        match self.guard().run(|| self.move_part())? {
+            Some(Err(error)) if error.is_for_want_of_room() => self.postponed = TRY_EVERY,
+            Some(moved) => moved?,
+            None => self.renew_base()?,
         }
+        self.on_disk.iter().try_for_each(|on_disk| on_disk.records.protect()).map_err(CheckpointError::Disk)?;
         Ok(self.store.protect()?)
+    }
+
+    /// Copies a part of a state that has outgrown memory to the disk. None if the state is small, or its copy has to
+    /// wait.
+    fn move_part(&mut self) -> Option<Result<(), ExecutorError>> {
+        let (on_disk, (seq, state)) = self.on_disk.as_mut().zip(self.newest.as_ref())?;
+        if state.map().is_stored() || on_disk.lineage.begins_in_memory() {
+            return Some(Ok(()));
+        }
+        // The copy has to gain on a state that grows.
+        let bytes = usize::try_from(self.part_bytes.max(PACE * self.store.last_bytes())).unwrap_or(usize::MAX);
+        let is_due = on_disk.is_for(state.map()) || on_disk.is_copying();
+        self.postponed -= u32::from(is_due && self.postponed > 0);
+        (is_due && self.postponed == 0).then(|| on_disk.copy_part(*seq, state, bytes.min(COPIED_BYTES_MAX)))
+    }
+
+    fn renew_base(&mut self) -> Result<(), CheckpointError> {
+        match self.write_part() {
+            Err(CheckpointError::Disk(error)) if !error.is_for_want_of_room() => Err(CheckpointError::Disk(error)),
+            // Nothing depends on a draft, so a damaged one is no reason to end either.
+            Err(_) => self.postpone_renewal(),
+            Ok(()) => Ok(()),
+        }
+    }
+
+    /// Guards whatever reads the saved states.
+    #[doc(hidden)]
+    pub fn guard(&self) -> ReadGuard {
+        self.on_disk.as_ref().map(OnDisk::guard).unwrap_or_default()
     }
 
     fn write_part(&mut self) -> Result<(), CheckpointError> {
@@ -204,9 +247,10 @@ impl<D: Disk> Saver<D> {
     /// As [`Saver::save`].
     pub fn save_compactly(&mut self, save: Save) -> Result<Saved, ExecutorError> {
         self.stop_renewal()?;
+        self.on_disk.iter().for_each(|on_disk| on_disk.records.set_tight(true));
         // An installed state makes the older ones superfluous only once it is durable.
         if save.keep_from < save.seq {
-            self.store.prune(save.keep_from.get())?;
+            self.prune(save.keep_from)?;
         }
         let is_due = self.store.should_rebase() || size(&save.state) <= self.store.newest_bytes() / 4 * 3;
         self.save_as(save, is_due)
@@ -225,57 +269,94 @@ impl<D: Disk> Saver<D> {
     }
 
     fn save_as(&mut self, save: Save, is_due: bool) -> Result<Saved, ExecutorError> {
-        let Save { seq, state, purpose, keep_from, retired, is_awaited: _ } = save;
-        let root = state.root();
-        match purpose {
-            Purpose::Checkpoint => {}
-            Purpose::Installation => {
-                // The installed state replaces our own later checkpoints, if there are any, because they were wrong.
-                self.stop_renewal()?;
-                self.store.discard_from(seq.get())?;
-                self.newest = None;
-            }
+        let Save { seq, mut state, purpose, keep_from, retired, is_awaited: _ } = save;
+        if purpose == Purpose::Installation || self.replaces_damaged {
+            // The state replaces our own later checkpoints, if there are any, because they were wrong or damaged.
+            self.stop_renewal()?;
+            self.store.discard_from(seq.get())?;
+            self.on_disk.iter_mut().for_each(OnDisk::begin_anew);
+            self.newest = None;
         }
-        match &self.newest {
-            Some((parent, before)) if !self.store.must_rebase() => {
-                let has_shrunk = size(&state) < self.crowded_bytes / 4 * 3;
+        // No delta builds on a manifest.
+        let parent = self.newest.clone().filter(|(_, before)| !before.map().is_stored() && !self.store.must_rebase());
+        let (guard, store) = (self.guard(), &mut self.store);
+        let merged = self.on_disk.as_mut().map(|it| guard.run(|| it.save(store, seq, &state, parent.is_some()))?);
+        match merged.transpose()?.flatten() {
+            Some(merged) => {
+                self.stop_renewal()?;
+                state = merged;
+            }
+            None => self.save_entries(seq, &state, parent, is_due)?,
+        }
+        self.newest = Some((seq, state.clone()));
+        self.on_disk.iter().for_each(|on_disk| on_disk.show(seq, &state));
+        if std::mem::take(&mut self.replaces_damaged) {
+            self.prune(seq)?;
+            self.on_disk.iter().try_for_each(|on_disk| on_disk.records.unmark()).map_err(CheckpointError::Disk)?;
+        }
+        self.prune(keep_from)?;
+        drop(retired);
+        let lineage = self.on_disk.as_ref().filter(|_| state.map().is_stored()).map(|it| it.lineage.clone());
+        Ok(Saved { seq, root: state.root(), state, purpose, lineage: lineage.unwrap_or_default() })
+    }
+
+    fn prune(&mut self, keep_from: Seq) -> Result<(), CheckpointError> {
+        self.store.prune(keep_from.get())?;
+        self.on_disk.iter_mut().try_for_each(|on_disk| on_disk.release(&self.store))
+    }
+
+    /// Saves a state in memory: its changes since `parent`, or all its entries.
+    fn save_entries(
+        &mut self,
+        seq: Seq,
+        state: &Snapshot,
+        parent: Option<(Seq, Snapshot)>,
+        is_due: bool,
+    ) -> Result<(), CheckpointError> {
+        let root = state.root();
+        match parent {
+            Some((parent, before)) => {
+                let has_shrunk = size(state) < self.crowded_bytes / 4 * 3;
                 let is_tried = is_due && (has_shrunk || self.crowded.is_multiple_of(TRY_EVERY));
-                if is_tried && !found_no_space(save_base(&mut self.store, seq, &state))? {
+                if is_tried && !found_no_space(save_base(&mut self.store, seq, state))? {
                     self.crowded = 0;
                 } else {
-                    self.store.save(seq.get(), root.0, Some(parent.get()), before.diff(&state))?;
+                    self.store.save(seq.get(), root.0, Some(parent.get()), before.diff(state))?;
                     self.crowded = if is_due { self.crowded + 1 } else { 0 };
                     if is_tried {
-                        self.crowded_bytes = size(&state);
+                        self.crowded_bytes = size(state);
                     }
                 }
             }
-            Some(_) | None => {
+            None => {
                 self.stop_renewal()?;
-                save_base(&mut self.store, seq, &state)?;
+                save_base(&mut self.store, seq, state)?;
             }
         }
-        self.newest = Some((seq, state.clone()));
-        self.store.prune(keep_from.get())?;
-        drop(retired);
-        Ok(Saved { seq, state, root, purpose })
+        Ok(())
     }
 
     /// Will read the files again, while they are in use.
     pub fn inspector(&self) -> Inspector<D> {
-        self.store.inspector().with_log_of(self.log)
+        let records = self.on_disk.as_ref().map(|on_disk| (on_disk.shown.clone(), on_disk.guard()));
+        self.store.inspector().with_log_of(self.log).with_records(records)
     }
 
     /// Makes a damaged checkpoint superfluous: saves the newest state anew, completely, and removes the damaged file.
     /// False if it was removed already.
     ///
     /// # Errors
-    /// As [`Saver::save`], but a full disk changes nothing, and is not final.
+    /// As [`Saver::save`], but a full disk changes nothing, and is not final. A damaged record is final: there is no
+    /// other copy of it here.
     pub fn replace(&mut self, damaged: Seq) -> Result<bool, ExecutorError> {
+        self.guard().check()?;
         let is_there = self.store.sequences().any(|sequence| sequence == damaged.get());
         self.stop_renewal()?;
         let Some((seq, state)) = self.newest.as_ref().filter(|_| is_there) else { return Ok(false) };
-        save_base(&mut self.store, *seq, state)?;
+        match self.on_disk.as_mut().filter(|_| state.map().is_stored()) {
+            Some(on_disk) => on_disk.publish(&mut self.store, *seq, state)?,
+            None => save_base(&mut self.store, *seq, state)?,
+        }
         self.store.remove_older(damaged.get())?;
         self.store.protect()?;
         Ok(true)

@@ -7,6 +7,7 @@
 use super::panics::{self, ServicePanic};
 use std::collections::VecDeque;
 use synod_kernel::{Batch, Digest, Executed, Seq};
+use synod_state::map::stored::Lineage;
 use synod_state::{Service, StateMachine};
 
 /// No further copy is made while the results of the others have so many bytes. Clients then wait for the decision.
@@ -50,6 +51,11 @@ impl<M: StateMachine> Speculation<M> {
         let bytes = outcomes.iter().map(|outcome| outcome.result.len()).sum();
         self.0.push_back(Speculated { batch: batch.digest(), state, outcomes: outcomes.clone(), bytes, panicked });
         outcomes
+    }
+
+    /// Moves the last copy onto the newest records. Later copies are made from it, and the others are soon gone.
+    pub(super) fn follow(&mut self, lineage: &Lineage) {
+        self.0.back_mut().into_iter().for_each(|last| last.state.follow(lineage));
     }
 
     /// Brings `service` to the state after the next decided batch.

@@ -194,17 +194,11 @@ pub(crate) fn paragraph(warnings: &[String]) -> String {
     if warnings.is_empty() { String::new() } else { format!("Warnings:\n  {}\n", warnings.join("\n  ")) }
 }
 
-/// Whether the quota fits into the memory of this machine; empty if either is unknown.
-pub(crate) fn memory(draft: &Draft) -> String {
-    let quota = StoreName::parse(draft.service.as_ref()).and_then(StoreName::quota);
-    let Some((quota, memory)) = quota.zip(synod_node::machine_memory()) else { return String::new() };
-    // A replica holds older versions of the state for checkpoints and transfers.
-    let fits = if quota.bytes().saturating_mul(2) <= memory { "fits" } else { "DOES NOT FIT" };
-    format!(
-        "The quota of {quota} {fits} twice into the {} MiB of memory of this machine. Check the replica's machine if \
-         that is another one.\n",
-        memory >> 20
-    )
+/// The disk that the quota takes; empty if there is no quota.
+pub(crate) fn disk(draft: &Draft) -> String {
+    let Some(quota) = StoreName::parse(draft.service.as_ref()).and_then(StoreName::quota) else { return String::new() };
+    let gibibytes = quota.bytes().saturating_mul(5).div_ceil(1 << 30);
+    format!("With the quota of {quota}, allow {gibibytes} GiB of your replica's disk for the state, besides the log.\n")
 }
 
 const LOCAL: &str = "localhost";

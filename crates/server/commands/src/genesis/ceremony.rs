@@ -174,7 +174,7 @@ pub(super) fn sign(SignGenesis { file, dir, from, review, unsigned: excused }: &
     cards.push(card);
     let unsigned = Unsigned::find(None, &draft.descriptor, &cards);
     show(&draft, first.as_ref(), &unsigned)?;
-    say(review::memory(&draft) + "The draft has your card as you made it.")?;
+    say(review::disk(&draft) + "The draft has your card as you made it.")?;
     let purpose = if *review { Purpose::Review } else { Purpose::Signature };
     notes::note_shown(&folder, &Shown { file, draft: &draft, is_joint: draft.descriptor.is_joint() }, purpose)?;
     unsigned

@@ -24,7 +24,7 @@ use synod_folders::FIRST_STATE_FILE;
 use synod_folders::durable;
 use synod_governance::{Inherited, Registration};
 use synod_kernel::descriptor::{Draft, Grant, Origin, ServiceName};
-use synod_state::map::Snapshot;
+use synod_state::map::{MerkleMap, Snapshot};
 use synod_stores::name::{Store, StoreName};
 use synod_stores::quota::Quota;
 use synod_stores::restore::{AGE_MAX, number_at};
@@ -43,11 +43,11 @@ pub(crate) struct Destination {
 
 impl Destination {
     /// The state that is to be checked, if there is one. Refuses a file to create that has content.
-    pub(crate) fn given(&self) -> Result<Option<(FirstState, Snapshot)>, Failure> {
+    pub(crate) fn given(&self, empty: &MerkleMap) -> Result<Option<(FirstState, Snapshot)>, Failure> {
         self.out.as_deref().map(Target::unused).transpose()?;
         let load = |path: &PathBuf| {
             let (reader, about) = open_first(path, input::open(path)?)?;
-            Ok((about, reader.load().map_err(refusal(path))?))
+            Ok((about, reader.load_into(empty.clone()).map_err(refusal(path))?))
         };
         self.check.as_ref().map(load).transpose()
     }
@@ -61,7 +61,7 @@ impl Destination {
     ) -> Result<(), Failure> {
         let path = self.out.as_ref().or(self.check.as_ref()).expect("one of them is required");
         let mut first = First::new(path, about.clone());
-        state.range(&[], None).for_each(|(key, value)| first.see(key, value));
+        state.map().scan(&[], None).for_each(|(key, value)| first.see(&key, &value));
         let Some((theirs, their_state)) = given else {
             let target = Target::unused(path)?;
             write(&target, about, state)?;
@@ -93,13 +93,18 @@ impl Destination {
 
 fn clients_of(state: &Snapshot) -> Vec<Registration> {
     let mut inherited = Inherited::default();
-    state.range(&[], None).for_each(|(key, value)| inherited.see(key, value));
+    state.map().scan(&[], None).for_each(|(key, value)| inherited.see(&key, &value));
     inherited.clients
 }
 
 fn write(target: &Target, about: &FirstState, state: &Snapshot) -> Result<(), Failure> {
+    // Chunks are made from records, so the last writes to a state on disk have to be merged.
+    let mut map = state.to_map();
+    if map.is_stored() {
+        map.merge().map_err(|error| Failure::new(Cause::Disk, format_args!("{error}; TMPDIR names another folder")))?;
+    }
     let mut output = Output::create(target)?;
-    snapshot::encode(&Header::First(about.clone()), state).try_for_each(|bytes| output.write(&bytes))?;
+    snapshot::encode(&Header::First(about.clone()), &map.seal()).try_for_each(|bytes| output.write(&bytes))?;
     output.finish()
 }
 

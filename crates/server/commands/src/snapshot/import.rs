@@ -7,6 +7,7 @@ use super::first::Destination;
 use super::summary::counted;
 use crate::ceremony::text::{say, shown};
 use crate::failure::{Cause, Failure};
+use crate::files::scratch::with_empty_map;
 use crate::files::{input, is_standard};
 use crate::output::{self, Layout};
 use crate::trust::unverified;
@@ -69,7 +70,11 @@ pub struct Import {
 }
 
 pub(super) fn run(arguments: &Import) -> Result<(), Failure> {
-    let given = arguments.destination.given()?;
+    with_empty_map(|empty| run_with(arguments, empty))
+}
+
+fn run_with(arguments: &Import, empty: &MerkleMap) -> Result<(), Failure> {
+    let given = arguments.destination.given(empty)?;
     let login = arguments.user.as_deref().map(login_of).transpose()?;
     let import = match &arguments.file {
         Some(path) => read_file(path)?,
@@ -98,7 +103,7 @@ pub(super) fn run(arguments: &Import) -> Result<(), Failure> {
         (Source::Snapshot | Source::Database, Some((_, theirs))) => compare_passwords(&contents, theirs)?,
         (Source::Running { .. } | Source::Snapshot | Source::Database, None) => {}
     }
-    let mut map = MerkleMap::new();
+    let mut map = empty.clone();
     let bytes = contents.write_to(&mut Space::new(&mut map));
     let (quota, state) = (quota_for(bytes), map.seal());
     say(format_args!("\nThe state takes {}MiB of a quota of {quota}.", bytes.div_ceil(1 << 20)))?;

@@ -7,6 +7,7 @@ use crate::ceremony::retention::{Choice, tell_of};
 use crate::ceremony::text::{misuse, say};
 use crate::failure::Failure;
 use crate::files::input::subject;
+use crate::files::scratch::with_empty_map;
 use crate::trust::Trust;
 use clap::Args;
 use std::path::PathBuf;
@@ -14,7 +15,7 @@ use std::time::SystemTime;
 use synod_client::snapshot::FirstState;
 use synod_governance::{self as governance, Records, Registration};
 use synod_kernel::descriptor::{Cluster, Origin};
-use synod_state::map::Snapshot;
+use synod_state::map::{MerkleMap, Snapshot};
 use synod_stores::name::Store;
 use synod_stores::restore::{Restored, number_at, plausible_reading, restore};
 
@@ -50,15 +51,20 @@ pub struct Restore {
     remove_client: Vec<String>,
 }
 
-pub(super) fn run(
+pub(super) fn run(arguments: &Restore) -> Result<(), Failure> {
+    with_empty_map(|empty| run_with(arguments, empty))
+}
+
+fn run_with(
     Restore { file, trust, destination, own_service, keep, remove_client }: &Restore,
+    empty: &MerkleMap,
 ) -> Result<(), Failure> {
     let (reader, chain, certificate) = open_backup(file, trust)?;
-    let (cluster, seq, given) = (chain.current(), certificate.name.seq, destination.given()?);
+    let (cluster, seq, given) = (chain.current(), certificate.name.seq, destination.given(empty)?);
     let store = Store::of_service(cluster.service()).filter(|_| !*own_service || cluster.service().is_some());
     let now = SystemTime::now();
     let chosen = given.as_ref().and_then(|(about, _)| plausible_reading(about.origin.seq, seq, now));
-    let old = reader.load().map_err(refusal(file))?;
+    let old = reader.load_into(empty.clone()).map_err(refusal(file))?;
     let choice = Choice { keep, remove: remove_client };
     let (kept, left_out) =
         choice.divide(governance::clients(cluster, old.map()), |it| is_trusted(cluster, &old, it))?;

@@ -50,7 +50,8 @@ impl Differences {
         let (mut keys, mut others, mut bookkeeping, mut entries) = (BTreeSet::new(), Vec::new(), Vec::new(), 0);
         let mut have_same_keys = store.is_some();
         for (entry, _) in states[0].diff(states[1]) {
-            let (entry, values) = (&entry[..], states.map(|state| state.get(&entry)));
+            let (entry, values) = (&entry[..], states.map(|state| state.map().value(&entry)));
+            let values = values.each_ref().map(Option::as_deref);
             entries += 1;
             let named = values.into_iter().flatten().filter_map(|value| key_of(store?, service_key(entry)?, value));
             let changed: Vec<Bytes> = named.filter(|key| is_changed(current(store, states, key))).collect();

@@ -121,7 +121,7 @@ impl Store<'_, '_> {
         loop {
             self.visits = self.visits.checked_sub(1).ok_or(Error::RequestTooLarge)?;
             let Some(key) = self.keys_of(id, &from).next() else { return Ok(()) };
-            match allowed.end_at(key).ok_or(Error::PermissionDenied)? {
+            match allowed.end_at(&key).ok_or(Error::PermissionDenied)? {
                 Some(end) => from = end.to_vec(),
                 None => return Ok(()),
             }

@@ -83,7 +83,7 @@ impl Store<'_, '_> {
 
     fn names(&self, table: u8) -> Vec<String> {
         let name = |key: &[u8]| core::str::from_utf8(&key[1..]).expect("it was written as text").to_owned();
-        self.tables.range(&[table], &[table + 1]).map(|(key, _)| name(key)).collect()
+        self.tables.range(&[table], &[table + 1]).map(|(key, _)| name(&key)).collect()
     }
 
     fn enable(&mut self) -> Result<(), Error> {

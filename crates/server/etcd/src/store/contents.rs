@@ -13,6 +13,7 @@ use bytes::Bytes;
 use synod_kernel::Encode;
 use synod_kernel::plain;
 use synod_state::Space;
+use synod_state::map::Entry;
 
 /// The current keys, leases, users and roles of a store.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -46,25 +47,35 @@ impl Contents {
     /// # Panics
     /// If this store has not written the space.
     pub fn of(space: &mut Space<'_>) -> Self {
-        let tables = Tables::open(space);
-        let all = |table: u8| tables.range(&[table], &[table + 1]).map(|(key, value)| (&key[1..], value));
-        let current = |(_, position)| {
-            let change = tables.get(&tables::change(tables::read(position)));
+        Self { keys: Self::keys_of(space).collect(), ..Self::without_keys(space) }
+    }
+
+    /// The keys of the store in a space, one after the other.
+    pub(super) fn keys_of<'s>(space: &'s Space<'_>) -> impl Iterator<Item = KeyValue> + use<'s> {
+        let space: &'s Space<'s> = space;
+        space.scan(&[KEYS], Some(&[KEYS + 1])).map(|(_, position)| {
+            let change = space.value(&tables::change(tables::read(position)));
             tables::read::<Change>(change.expect("a key has its latest change")).kv
-        };
-        let lease = |(id, lease): (&[u8], _)| {
-            let id = LeaseId::new(i64::from_be_bytes(id.try_into().expect("it was written so")));
+        })
+    }
+
+    /// The rest of its contents.
+    pub(super) fn without_keys(space: &mut Space<'_>) -> Self {
+        let tables = Tables::open(space);
+        let all = |table: u8| tables.range(&[table], &[table + 1]).without_prefix(1);
+        let lease = |(id, lease): Entry<'_>| {
+            let id = LeaseId::new(i64::from_be_bytes(id[..].try_into().expect("it was written so")));
             (id, tables::read::<Lease>(lease).ttl)
         };
         let name = |name: &[u8]| String::from_utf8_lossy(name).into_owned();
         let account = |User { password, roles, .. }| Account { password, roles };
         Self {
             revision: tables.totals.revision,
-            keys: all(KEYS).map(current).collect(),
+            keys: Vec::new(),
             leases: all(LEASES).map(lease).collect(),
             is_auth_enabled: tables.get(&[AUTH]).is_some_and(|auth| tables::read::<Auth>(auth).enabled),
-            users: all(USERS).map(|(key, user)| (name(key), account(tables::read(user)))).collect(),
-            roles: all(ROLES).map(|(key, role)| (name(key), tables::read::<Role>(role).permissions)).collect(),
+            users: all(USERS).map(|(key, user)| (name(&key), account(tables::read(user)))).collect(),
+            roles: all(ROLES).map(|(key, role)| (name(&key), tables::read::<Role>(role).permissions)).collect(),
         }
     }
 
@@ -86,14 +97,22 @@ impl Contents {
     ///
     /// # Panics
     /// If authentication is enabled, and nobody may do everything.
-    pub fn write_to(self, space: &mut Space<'_>) -> u64 {
-        let Self { revision, keys, leases, is_auth_enabled: enabled, users, roles } = self;
+    pub fn write_to(mut self, space: &mut Space<'_>) -> u64 {
+        let keys = core::mem::take(&mut self.keys);
+        self.write_with(keys.into_iter(), space)
+    }
+
+    /// The same with keys that need not fit into memory, in place of its own.
+    pub(super) fn write_with(self, keys: impl Iterator<Item = KeyValue>, space: &mut Space<'_>) -> u64 {
+        let Self { revision, keys: _, leases, is_auth_enabled: enabled, users, roles } = self;
         assert!(!enabled || users.get(ROOT).is_some_and(|root| root.roles.iter().any(|role| role == ROOT)));
         let mut tables = Tables::open(space);
-        let (mut changed, mut attached) = (BTreeMap::<Revision, u32>::new(), BTreeMap::<LeaseId, u32>::new());
+        let mut attached = BTreeMap::<LeaseId, u32>::new();
         for kv in keys {
-            let index = changed.entry(kv.mod_revision).or_default();
-            let position = Position { revision: kv.mod_revision, index: core::mem::replace(index, *index + 1) };
+            let [first, behind] =
+                [0, u32::MAX].map(|index| tables::change(Position { revision: kv.mod_revision, index }));
+            let index = tables.space().last(&first, &behind).map_or(0, |(last, _)| tables::changed_at(&last).index + 1);
+            let position = Position { revision: kv.mod_revision, index };
             tables.set(&entry(KEYS, &[&kv.key]), &position.to_bytes());
             if kv.lease != LeaseId::NONE {
                 *attached.entry(kv.lease).or_default() += 1;

@@ -12,6 +12,7 @@ use crate::error::Error;
 use crate::number::Revision;
 use crate::tables::{self, GATEWAYS, HOLDS, entry};
 use crate::{MAX_ABOUT_BYTES, MAX_GATEWAYS, MAX_RESTRICTED_GATEWAYS};
+use alloc::borrow::Cow;
 use alloc::vec::Vec;
 use bytes::Bytes;
 use synod_kernel::{ClientId, Encode, wire};
@@ -107,7 +108,7 @@ impl Store<'_, '_> {
         if is_beyond { Err(Error::TooManyRequests) } else { Ok(()) }
     }
 
-    fn records(&self) -> impl Iterator<Item = &Bytes> {
+    fn records(&self) -> impl Iterator<Item = Cow<'_, Bytes>> {
         self.tables.range(&[GATEWAYS], &[GATEWAYS + 1]).map(|(_, record)| record)
     }
 

@@ -4,8 +4,6 @@ use super::Contents;
 use crate::answer::KeyValue;
 use crate::number::{LeaseId, Revision, Version};
 use crate::tables::GRANTEES;
-use alloc::vec::Vec;
-use bytes::Bytes;
 use synod_state::Space;
 
 /// Replaces the state of [`synod_kv`] in a space by the same keys in etcd's data model, and removes everything else.
@@ -13,30 +11,26 @@ use synod_state::Space;
 /// Each key keeps its value, its revisions and its version, and the store keeps its revision. That store has no
 /// history, so its revision is the oldest one that can be read, and events begin with the next one.
 pub fn import_key_value_store(space: &mut Space<'_>) {
-    let (revision, keys) = synod_kv::contents(space);
+    let mut before = space.to_map();
+    let before = Space::new(&mut before);
+    let (revision, keys) = synod_kv::contents(&before);
     let convert = |synod_kv::KeyValue { key, value, create_revision, mod_revision, version }| {
         let [create_revision, mod_revision] = [create_revision, mod_revision].map(|it| Revision::new(signed(it.get())));
         let version = Version::new(signed(version));
         KeyValue { key, create_revision, mod_revision, version, value, lease: LeaseId::NONE }
     };
-    let (revision, keys) = (Revision::new(signed(revision.get())), keys.into_iter().map(convert).collect());
-    clear(space, None);
-    Contents { revision, keys, ..Contents::default() }.write_to(space);
+    space.remove_range(&[], None);
+    Contents { revision: Revision::new(signed(revision.get())), ..Contents::default() }
+        .write_with(keys.map(convert), space);
 }
 
 /// Turns the state of a backup into the first state of a new cluster, at a later revision. What remains is the
 /// [`Contents`], and which restricted client each lease was granted to.
 pub fn restore(space: &mut Space<'_>, revision: impl FnOnce(Revision) -> Revision) {
-    let contents = Contents::of(space);
-    clear(space, Some(&[GRANTEES]));
-    Contents { revision: revision(contents.revision), ..contents }.write_to(space);
-}
-
-fn clear(space: &mut Space<'_>, before: Option<&[u8]>) {
-    let entries: Vec<Bytes> = space.range(&[], before).map(|(entry, _)| Bytes::copy_from_slice(entry)).collect();
-    for entry in entries {
-        space.remove(&entry);
-    }
+    let (contents, mut before) = (Contents::without_keys(space), space.to_map());
+    let before = Space::new(&mut before);
+    space.remove_range(&[], Some(&[GRANTEES]));
+    Contents { revision: revision(contents.revision), ..contents }.write_with(Contents::keys_of(&before), space);
 }
 
 fn signed(count: u64) -> i64 {

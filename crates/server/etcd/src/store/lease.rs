@@ -9,6 +9,7 @@ use crate::number::{LeaseId, Renewal, Seconds};
 use crate::operation::Position;
 use crate::tables::{self, Lease, RENEWALS};
 use crate::{MAX_VISITED, MIN_TTL, USUAL_CHANGES};
+use alloc::borrow::Cow;
 use alloc::vec::Vec;
 use bytes::Bytes;
 use synod_kernel::{ClientId, Digest, Encode};
@@ -86,9 +87,9 @@ impl Store<'_, '_> {
     }
 
     /// The keys of a lease in order, from one on.
-    pub(super) fn keys_of(&self, id: LeaseId, from: &[u8]) -> impl Iterator<Item = &[u8]> {
+    pub(super) fn keys_of(&self, id: LeaseId, from: &[u8]) -> impl Iterator<Item = Cow<'_, [u8]>> {
         let (from, to) = (tables::lease_key(id, from), tables::lease_key(id, &[0xff; crate::MAX_KEY_BYTES + 1]));
-        self.tables.range(&from, &to).map(|(entry, _)| &entry[1 + 8..])
+        self.tables.range(&from, &to).without_prefix(1 + 8).map(|(key, _)| key)
     }
 
     /// Ends a lease and deletes its keys. This is never postponed: it cannot fail, and each key was paid for by a put.
@@ -101,12 +102,15 @@ impl Store<'_, '_> {
         if self.allowance == Allowance::Unordered {
             return;
         }
+        let mut from = Bytes::new();
         for _ in 0..(lease.keys as usize).div_ceil(DELETED_AT_ONCE) {
-            let keys = self.keys_of(id, &[]).map(|key| self.latest(key).expect("a key of a lease exists"));
+            let keys = self.keys_of(id, &from).map(|key| self.latest(&key).expect("a key of a lease exists"));
             let first: Vec<(Position, KeyValue)> = keys.take(DELETED_AT_ONCE).collect();
             for (position, kv) in first {
                 self.tables.remove(&tables::lease_key(id, &kv.key));
                 self.delete(position, &kv);
+                // A state on disk would pass the marks of all deleted keys again.
+                from = kv.key;
             }
         }
     }
@@ -134,7 +138,7 @@ impl Store<'_, '_> {
             return Err(Error::AnswerTooLarge);
         }
         let lease = lease.map(|Lease { ttl, renewal, .. }| LeaseStatus { id, ttl, renewal });
-        let keys = if keys { self.keys_of(id, &[]).map(Bytes::copy_from_slice).collect() } else { Vec::new() };
+        let keys = if keys { self.keys_of(id, &[]).map(|key| key.into_owned().into()).collect() } else { Vec::new() };
         Ok(Answer::LeaseTimeToLive { revision: self.revision(), lease, keys })
     }
 
@@ -146,7 +150,7 @@ impl Store<'_, '_> {
             if more {
                 break;
             }
-            keys.push(Bytes::copy_from_slice(key));
+            keys.push(key.into_owned().into());
         }
         if more && keys.is_empty() {
             return Err(Error::AnswerTooLarge);

@@ -11,9 +11,11 @@ use crate::pages::Page;
 use crate::range::KeyRange;
 use crate::tables::{self, Change, DELETED, KEYS, Replaced, entry};
 use crate::{MAX_KEY_BYTES, MAX_VISITED};
+use alloc::borrow::Cow;
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 use bytes::Bytes;
+use synod_state::map::Entries;
 
 /// Bytes of an encoded range without keys.
 const RANGE_BYTES: usize = 1 + 8 + 4 + 1 + 8 + 1;
@@ -22,14 +24,17 @@ const EVENTS_BYTES: usize = 1 + 8 + 4 + 12;
 
 /// Where a key was written: read only when it is needed, because many keys are only counted.
 pub(super) enum Written<'k> {
-    Latest(&'k Bytes),
+    Latest(Cow<'k, Bytes>),
     Replaced(Position),
 }
+
+/// A key, and where it was written if it has existed.
+pub(super) type Found<'k> = (Cow<'k, [u8]>, Option<Written<'k>>);
 
 impl Written<'_> {
     pub(super) fn position(&self) -> Position {
         match self {
-            Self::Latest(position) => tables::read(position),
+            Self::Latest(position) => tables::read(&**position),
             Self::Replaced(position) => *position,
         }
     }
@@ -69,7 +74,7 @@ impl<'s, 'a> Store<'s, 'a> {
                     Some(_) | None => true,
                 };
             if !fits {
-                next = Some(Bytes::copy_from_slice(key));
+                next = Some(Bytes::copy_from_slice(&key));
                 break;
             }
             visits = left.unwrap_or(0).saturating_sub(ranking);
@@ -106,10 +111,10 @@ impl<'s, 'a> Store<'s, 'a> {
         &'k self,
         range: &'k KeyRange,
         at: Option<Revision>,
-    ) -> Box<dyn Iterator<Item = (&'k [u8], Option<Written<'k>>)> + 'k> {
+    ) -> Box<dyn Iterator<Item = Found<'k>> + 'k> {
         if range.is_one() && at.is_none() {
             let latest = self.tables.get(&entry(KEYS, &[&range.key]));
-            return Box::new(latest.map(|latest| (&range.key[..], Some(Written::Latest(latest)))).into_iter());
+            return Box::new(latest.map(|latest| (range.key[..].into(), Some(Written::Latest(latest)))).into_iter());
         }
         let after_one = [&range.key[..], &[0]].concat();
         let to = if range.is_one() { Some(&after_one[..]) } else { range.end() };
@@ -124,22 +129,18 @@ impl<'s, 'a> Store<'s, 'a> {
                 (existing, _) => existing.is_none(),
             };
             let (key, latest) = if is_deleted { deleted.next() } else { existing.next() }?;
-            let is_latest = !is_deleted && tables::read::<Position>(latest).revision <= at;
-            let replaced = || self.replaced(key, at).map(Written::Replaced);
-            Some((key, if is_latest { Some(Written::Latest(latest)) } else { replaced() }))
+            let is_latest = !is_deleted && tables::read::<Position>(&*latest).revision <= at;
+            let replaced = || self.replaced(&key, at).map(Written::Replaced);
+            let written = if is_latest { Some(Written::Latest(latest)) } else { replaced() };
+            Some((key, written))
         }))
     }
 
     /// The keys of a table from one on and before another, if there is an end, with the positions of their latest
     /// changes.
-    pub(super) fn list<'t>(
-        &'t self,
-        table: u8,
-        from: &[u8],
-        to: Option<&[u8]>,
-    ) -> impl Iterator<Item = (&'t [u8], &'t Bytes)> + use<'t, 's, 'a> {
+    pub(super) fn list(&self, table: u8, from: &[u8], to: Option<&[u8]>) -> Entries<'_> {
         let to = to.map_or_else(|| entry(table + 1, &[]), |to| entry(table, &[to]));
-        self.tables.range(&entry(table, &[from]), &to).map(|(key, latest)| (&key[1..], latest))
+        self.tables.range(&entry(table, &[from]), &to).without_prefix(1)
     }
 
     /// Where a key was written last as of a revision, if that was replaced later.
@@ -147,7 +148,7 @@ impl<'s, 'a> Store<'s, 'a> {
         let entries = Replaced::of(key);
         let latest = entries.at(Position { revision: at, index: u32::MAX });
         let (entry, replaced_at) = self.tables.range(&latest, &entries.end()).next()?;
-        (tables::read::<Revision>(replaced_at) > at).then(|| Replaced::position(entry))
+        (tables::read::<Revision>(replaced_at) > at).then(|| Replaced::position(&entry))
     }
 
     /// What was changed at a position.
@@ -165,7 +166,7 @@ impl<'s, 'a> Store<'s, 'a> {
     pub(super) fn changes_from(&self, from: Position) -> impl Iterator<Item = (Position, Change)> + '_ {
         let from = Position { revision: from.revision.max(Revision::new(0)), ..from };
         let changes = self.tables.range(&tables::change(from), &[tables::CHANGES + 1]);
-        changes.map(|(entry, change)| (tables::changed_at(entry), tables::read(change)))
+        changes.map(|(entry, change)| (tables::changed_at(&entry), tables::read(change)))
     }
 
     pub(super) fn events(&self, request: &EventsRequest) -> Result<Answer, Error> {

@@ -84,9 +84,12 @@ impl Store<'_, '_> {
         self.tables.count_work(count);
         self.check_changes(count)?;
         let prev_kvs = if request.prev_kv { self.show_all(&request.range)? } else { Vec::new() };
+        let mut rest = request.range.clone();
         for _ in 0..count.div_ceil(DELETED_AT_ONCE) {
-            let first: Vec<(Position, KeyValue)> = self.current(&request.range).take(DELETED_AT_ONCE).collect();
+            let first: Vec<(Position, KeyValue)> = self.current(&rest).take(DELETED_AT_ONCE).collect();
             first.iter().for_each(|(position, kv)| self.delete(*position, kv));
+            // A state on disk would pass the marks of all deleted keys again.
+            rest.key = first.last().map_or(rest.key, |(_, kv)| kv.key.clone());
         }
         Ok(DeleteRangeResponse { revision: self.revision(), deleted: count as u64, prev_kvs })
     }

@@ -81,13 +81,13 @@ pub(super) async fn status(gateway: Arc<Gateway>, _: pb::StatusRequest) -> Resul
     })
 }
 
-/// Replicas have no file with holes. This waits until the space of all compacted data is free.
+/// Replicas free space by themselves. This waits until they have.
 pub(super) async fn defragment(
     gateway: Arc<Gateway>,
     _: pb::DefragmentRequest,
 ) -> Result<pb::DefragmentResponse, Status> {
     gateway.must_be_root().await?;
-    gateway.sweep().await?;
+    gateway.defragment().await?;
     Ok(pb::DefragmentResponse { header: None })
 }
 

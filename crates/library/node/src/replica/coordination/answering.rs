@@ -8,6 +8,7 @@ use std::collections::VecDeque;
 use std::io;
 use std::path::Path;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 use synod_driver::{Asker, Role, TrialError};
 use synod_folders::{EvidenceFolder, RecoveringMarker, ReplicaFolder, replica_client_seeds};
@@ -68,6 +69,9 @@ async fn serve(shared: Arc<SharedCoordinator>, mut stream: TlsStream<TcpStream>,
         // States that the asker gives up are freed with this copy, outside the lock. That can take long.
         let kept = asker.states().clone();
         shared.with(|coordinator| coordinator.admit(&mut asker, role));
+        if shared.is_disk_full.load(Ordering::Relaxed) {
+            shared.with(|coordinator| coordinator.release_records(&mut asker));
+        }
         if asker.is_backing_up() && matches!(&question, Question::Chunk { range, .. } if range.from().is_empty()) {
             tracing::info!("sending a backup to the transport key {}", hex::encode(&key[..8]));
         }

@@ -11,8 +11,8 @@ fn of(open_files: usize) -> (usize, usize) {
 #[test]
 fn connections_fit_the_descriptors_there_are() {
     assert_eq!(of(1 << 20), (256, 1024));
-    assert_eq!(of(1024), (224, 448));
-    assert_eq!(of(256), (32, 64));
+    assert_eq!(of(1024), (208, 416));
+    assert_eq!(of(256), (16, 32));
     assert_eq!(of(10), (1, 1), "it is tried, at least");
     for open_files in (256..2048).step_by(64) {
         let (handshakes, clients) = of(open_files);

@@ -6,7 +6,8 @@
 //! asked for are kept, and answered then. So a faulty replica that asks without end costs no more than a correct one
 //! that catches up.
 //!
-//! A checkpoint that a peer fetches is kept for it while it goes on fetching, and for a bounded time.
+//! A checkpoint that a peer fetches is kept for it while it goes on fetching, however long that takes. Only one
+//! is kept for each peer, and a replica whose disk is full gives it up.
 
 mod throttle;
 
@@ -29,8 +30,6 @@ const PEER_BYTES_MIN: usize = 2 << 20;
 /// Status intervals after which a checkpoint is not kept any more for a peer that did not read of it: ten seconds, with
 /// the default interval, because a piece may take eight to get there before the peer asks for the next.
 const IDLE_MAX: u32 = 40;
-/// Status intervals after which it is not kept any more in any case: ten minutes, with the default interval.
-const SERVED_MAX: u32 = 2400;
 /// What an answer costs at least, in bytes.
 const ANSWER_BYTES: usize = 128;
 /// The same for a piece of state, which takes a turn of the service however small it is.
@@ -53,17 +52,8 @@ pub(crate) struct Help {
     reading: BTreeSet<ReplicaId>,
     /// The newest piece that each peer waits for.
     wanted: BTreeMap<ReplicaId, (Seq, KeyRange)>,
-    /// The checkpoint that is kept for each peer.
-    served: BTreeMap<ReplicaId, Served>,
-}
-
-#[derive(Clone, Copy, Debug, Hash)]
-struct Served {
-    seq: Seq,
-    /// Status intervals since a piece of it was read last.
-    idle: u32,
-    /// Status intervals since a piece of it was read first.
-    age: u32,
+    /// The peers for which a checkpoint is kept, each with the status intervals since it has read of that last.
+    served: BTreeMap<ReplicaId, u32>,
 }
 
 impl Help {
@@ -124,11 +114,11 @@ impl Help {
         self.throttle = Throttle::default();
     }
 
-    /// A status interval has passed: keeps no checkpoint for peers that stopped reading it, or take too long.
+    /// A status interval has passed: keeps no checkpoint for peers that stopped reading it.
     fn release_checkpoints(&mut self, out: &mut Out) {
-        self.served.retain(|&peer, served| {
-            (served.idle, served.age) = (served.idle + 1, served.age + 1);
-            let is_kept = served.idle <= IDLE_MAX && served.age <= SERVED_MAX;
+        self.served.retain(|&peer, idle| {
+            *idle += 1;
+            let is_kept = *idle <= IDLE_MAX;
             if !is_kept {
                 out.assign(Task::Release { to: peer });
             }
@@ -195,9 +185,7 @@ impl Replica {
     ) {
         self.help.reading.remove(&to);
         if chunk.is_some() {
-            let fresh = Served { seq, idle: 0, age: 0 };
-            let served = self.help.served.entry(to).or_insert(fresh);
-            *served = if served.seq == seq { Served { idle: 0, ..*served } } else { fresh };
+            self.help.served.insert(to, 0);
         }
         self.help.send_piece(to, seq, &range, chunk, out);
         if self.help.wanted.contains_key(&to) {

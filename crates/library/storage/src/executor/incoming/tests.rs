@@ -22,7 +22,7 @@ fn content(version: u8) -> Snapshot {
 }
 
 fn begin(disk: &MemoryDisk, seq: u64, root: Digest) -> Result<Incoming<MemoryDisk>, CheckpointError> {
-    Incoming::begin(disk, IDENTITY, Seq::new(seq), root, [], PIECE_BYTES)
+    Incoming::begin(disk, IDENTITY, Seq::new(seq), root, (None, MerkleMap::new().seal()), PIECE_BYTES)
 }
 
 /// Fetches missing ranges, the last one first, until nothing is missing or the disk fails. Records the chunks that were
@@ -121,7 +121,7 @@ fn pieces_of_an_older_checkpoint_serve_a_newer_one_and_are_bounded() {
 /// Fetches `new` with the help of `old`. The bytes that came, and those of the questions.
 fn traffic(disk: &MemoryDisk, old: Snapshot, new: &Snapshot) -> (usize, usize) {
     let root = new.root();
-    let mut incoming = Incoming::begin(disk, IDENTITY, Seq::new(5), root, [old], CHUNK_BYTES).unwrap();
+    let mut incoming = Incoming::begin(disk, IDENTITY, Seq::new(5), root, (None, old), CHUNK_BYTES).unwrap();
     let (mut received, mut sent) = (0, 0);
     while let Transfer::Missing(ranges) = incoming.transfer() {
         let range = &ranges[0];
@@ -210,6 +210,8 @@ fn pieces_of_somebody_else_are_not_ours() {
     let mut incoming = begin(&disk, 5, content.root()).unwrap();
     fetch(&mut incoming, &content, &mut Vec::new(), &mut BTreeSet::new()).unwrap();
     let other = Identity { replica: 2, ..IDENTITY };
-    let mut incoming = Incoming::begin(&disk, other, Seq::new(5), content.root(), [], PIECE_BYTES).unwrap();
+    let mut incoming =
+        Incoming::begin(&disk, other, Seq::new(5), content.root(), (None, MerkleMap::new().seal()), PIECE_BYTES)
+            .unwrap();
     assert_eq!(incoming.transfer(), Transfer::Missing(vec![KeyRange::all()]));
 }

@@ -12,7 +12,7 @@ pub(super) fn audit(map: &MerkleMap) {
     let space = Space::new(&mut map);
     let entries: BTreeMap<&[u8], &Bytes> = space.range(&[], None).collect();
     let Some(totals) = entries.get(&[TOTALS][..]) else { return assert!(entries.is_empty()) };
-    let totals: Totals = tables::read(totals);
+    let totals: Totals = tables::read(*totals);
     let sizes = entries.iter().filter(|(key, _)| (KEYS..tables::LEVEL).contains(&key[0]));
     let sizes = sizes.map(|(key, value)| 200 + key.len() + value.len());
     assert_eq!(totals.bytes, sizes.sum::<usize>() as u64, "the bytes are counted");
@@ -28,7 +28,7 @@ pub(super) fn audit(map: &MerkleMap) {
     let changes: BTreeMap<Position, Change> = entries
         .iter()
         .filter(|(key, _)| key[0] == CHANGES)
-        .map(|(key, change)| (tables::changed_at(key), tables::read(change)))
+        .map(|(key, change)| (tables::changed_at(key), tables::read(*change)))
         .collect();
     assert!(referred.iter().all(|position| changes.contains_key(position)), "each position has a change");
     for (position, change) in changes.iter().filter(|(position, _)| **position < totals.swept) {
@@ -54,6 +54,6 @@ pub(super) fn audit(map: &MerkleMap) {
     }
     assert_eq!(table(LEASES).count(), table(tables::RENEWALS).count());
 
-    let Auth { users, roles, .. } = entries.get(&[AUTH][..]).map_or(Auth::EMPTY, |auth| tables::read(auth));
+    let Auth { users, roles, .. } = entries.get(&[AUTH][..]).map_or(Auth::EMPTY, |auth| tables::read(*auth));
     assert_eq!((table(USERS).count(), table(ROLES).count()), (users as usize, roles as usize));
 }

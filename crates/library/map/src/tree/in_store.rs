@@ -1,0 +1,125 @@
+//! How a map gets into a store, and how it is found there again.
+
+use super::MerkleMap;
+use crate::pins::Pins;
+use crate::stored::{Base, Manifest, Pointer, Store, WriteError};
+use crate::trie::Trie;
+use alloc::sync::Arc;
+
+impl MerkleMap {
+    /// The map that a manifest names. Nothing is read yet.
+    #[doc(hidden)]
+    pub fn open(store: Arc<dyn Store>, manifest: Manifest) -> Result<Self, WriteError> {
+        Ok(Self::of_base(Base::open(store, manifest)?))
+    }
+
+    fn of_base(base: Base) -> Self {
+        let size = |count| usize::try_from(count).unwrap_or(usize::MAX / 2);
+        let (len, bytes) = (size(base.manifest.top.map_or(0, |top| top.entries)), size(base.manifest.bytes));
+        let mut map = Self { len, bytes, ..Self::new() };
+        map.replace_base(Arc::new(base), Trie::default());
+        map
+    }
+
+    /// Lets a map in memory move into this store by itself, when it has grown too large.
+    #[doc(hidden)]
+    pub fn overflow_into(&mut self, store: &Arc<dyn Store>) {
+        self.overflow.get_or_insert_with(|| (store.clone(), store.layout().memory_bytes));
+    }
+
+    /// Has this clone keep all its writes in memory, because it will be dropped.
+    #[doc(hidden)]
+    pub fn never_merge(&mut self) {
+        self.overflow.iter_mut().for_each(|(_, limit)| *limit = usize::MAX);
+    }
+
+    /// Frees the entries that the map has read from its store and lent out by reference.
+    #[doc(hidden)]
+    pub fn unpin(&mut self) {
+        self.pins = Pins::default();
+    }
+
+    /// The store that the map is in, or would move into.
+    #[doc(hidden)]
+    pub fn store(&self) -> Option<&Arc<dyn Store>> {
+        self.overflow.as_ref().map(|(store, _)| store)
+    }
+
+    /// Whether the map has moved into its store.
+    #[doc(hidden)]
+    pub fn is_stored(&self) -> bool {
+        self.base.is_some()
+    }
+
+    /// The memory that the map takes, about, without the cache of its store.
+    #[doc(hidden)]
+    pub fn memory_bytes(&self) -> usize {
+        self.layer.memory_bytes()
+    }
+
+    /// What finds the map in its store again, if nothing was written since it was merged.
+    #[doc(hidden)]
+    pub fn manifest(&self) -> Option<Manifest> {
+        self.whole_base().map(|base| base.manifest)
+    }
+
+    /// The bytes of the store that the map keeps in use, and the bytes of its live records among them.
+    #[doc(hidden)]
+    pub fn stored_bytes(&self) -> (u64, u64) {
+        self.base.as_ref().map_or((0, 0), |base| (base.span, base.manifest.record_bytes))
+    }
+
+    /// Writes what is only in memory to the store, if there is a store. The content stays the same.
+    #[doc(hidden)]
+    pub fn merge(&mut self) -> Result<(), WriteError> {
+        let base = match (&self.base, self.store()) {
+            (Some(base), _) => base.clone(),
+            (None, Some(store)) => Arc::new(Base::open(store.clone(), Manifest::default())?),
+            (None, None) => return Ok(()),
+        };
+        self.replace_base(Arc::new(base.merged(&self.layer, self.bytes as u64)?), Trie::default());
+        Ok(())
+    }
+
+    /// Whether all records of the map can be read. This reads all of them.
+    #[doc(hidden)]
+    pub fn is_readable(&self) -> bool {
+        self.base.as_ref().is_none_or(|base| base.is_readable())
+    }
+
+    /// What can still be read of a map that is [merged](Self::merge). This reads all records.
+    #[doc(hidden)]
+    pub fn salvaged(&self) -> Result<Self, WriteError> {
+        self.whole_base().map_or_else(|| Ok(self.clone()), |base| base.salvaged().map(Self::of_base))
+    }
+
+    /// The same map, read through another view of its store.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn read_through(&self, store: Arc<dyn Store>) -> Self {
+        Self { base: self.base.as_ref().map(|base| Arc::new(base.through(store))), ..self.clone() }
+    }
+
+    /// Puts the same content together from another base and layer.
+    pub(crate) fn replace_base(&mut self, base: Arc<Base>, layer: Trie) {
+        self.overflow = Some((base.store.clone(), base.store.layout().layer_bytes));
+        (self.base, self.layer, self.pins) = (Some(base), layer, Pins::default());
+    }
+
+    pub(crate) fn layer(&self) -> &Trie {
+        &self.layer
+    }
+
+    pub(crate) fn base(&self) -> Option<&Arc<Base>> {
+        self.base.as_ref()
+    }
+
+    /// The base, if it is the whole content.
+    pub(crate) fn whole_base(&self) -> Option<&Base> {
+        self.base.as_deref().filter(|_| self.layer.top().is_none())
+    }
+
+    pub(crate) fn base_top(&self) -> Option<Pointer> {
+        self.base.as_ref()?.manifest.top
+    }
+}

@@ -1,0 +1,167 @@
+//! The saver's part for a state that is too large for memory.
+//!
+//! A checkpoint of such a state merges the changes into the records, syncs them, and then saves a manifest. Each
+//! manifest on the disk has a map here, which keeps its records from being removed.
+//!
+//! A state that outgrows half of its budget is copied into records a little at a time, while its checkpoints are saved
+//! as before. Replicas with equal budgets get there at the same batch, so they must not pause for it.
+
+use super::ExecutorError;
+use crate::Disk;
+use crate::checkpoint::{CheckpointError, CheckpointStore};
+use crate::records::{ReadGuard, RecordStore, Uncached, write_error};
+use std::sync::{Arc, Mutex, PoisonError};
+use synod_kernel::Seq;
+use synod_state::map::stored::{Lineage, Store};
+use synod_state::map::{MerkleMap, Snapshot};
+
+/// A state is copied in at most so many parts.
+const PARTS_MAX: usize = 32;
+
+/// The newest checkpoint that is on disk, for the inspector.
+pub(crate) type Shown = Arc<Mutex<Option<(Seq, MerkleMap)>>>;
+
+/// The records of a folder, and the checkpoints in them.
+pub(super) struct OnDisk {
+    pub(super) records: Arc<dyn RecordStore>,
+    pub(super) lineage: Lineage,
+    /// A map for each manifest that may be on the disk.
+    held: Vec<(Seq, Snapshot)>,
+    copying: Option<Copying>,
+    pub(super) shown: Shown,
+}
+
+/// A state in memory that is being copied into records.
+struct Copying {
+    source: Snapshot,
+    /// The entries of the source before the key `reached`.
+    copy: MerkleMap,
+    reached: Vec<u8>,
+}
+
+impl OnDisk {
+    pub(super) fn new(records: Arc<dyn RecordStore>) -> Self {
+        Self { records, lineage: Lineage::default(), held: Vec::new(), copying: None, shown: Shown::default() }
+    }
+
+    pub(super) fn store(&self) -> Arc<dyn Store> {
+        self.records.clone()
+    }
+
+    pub(super) fn guard(&self) -> ReadGuard {
+        ReadGuard::of(Some(self.records.clone()))
+    }
+
+    /// Whether a state is on disk, or should move there.
+    pub(super) fn is_for(&self, map: &MerkleMap) -> bool {
+        map.is_stored() || map.memory_bytes() > self.records.layout().memory_bytes / 2
+    }
+
+    /// Whether a copy has begun. It is finished even if the state shrinks again.
+    pub(super) fn is_copying(&self) -> bool {
+        self.copying.is_some()
+    }
+
+    /// Whether every record of a state can be read from the disk.
+    pub(super) fn is_readable(&self, state: &Snapshot) -> bool {
+        state.map().read_through(Arc::new(Uncached(self.records.clone()))).is_readable()
+    }
+
+    /// The manifest of this state is on the disk, or is about to be.
+    pub(super) fn hold(&mut self, seq: Seq, state: &Snapshot) {
+        self.held.push((seq, state.clone()));
+    }
+
+    /// Has the inspector read this state.
+    pub(super) fn show(&self, seq: Seq, state: &Snapshot) {
+        let uncached = || (seq, state.map().read_through(Arc::new(Uncached(self.records.clone()))));
+        *self.shown.lock().unwrap_or_else(PoisonError::into_inner) = state.map().is_stored().then(uncached);
+    }
+
+    /// The next state does not follow from those before it.
+    pub(super) fn begin_anew(&mut self) {
+        (self.lineage, self.copying) = (Lineage::default(), None);
+    }
+
+    /// Saves a state as records and a manifest, and returns it as it is stored. None if it stays in memory.
+    /// `can_wait` says that saving it in memory costs only its changes.
+    pub(super) fn save<D: Disk>(
+        &mut self,
+        store: &mut CheckpointStore<D>,
+        seq: Seq,
+        state: &Snapshot,
+        can_wait: bool,
+    ) -> Result<Option<Snapshot>, CheckpointError> {
+        let mut map = state.to_map();
+        map.overflow_into(&self.store());
+        self.lineage.forget_before(&map);
+        self.lineage.follow(&mut map);
+        if !self.is_for(&map) || can_wait && !map.is_stored() {
+            return Ok(None);
+        }
+        self.copying = None;
+        let before = map.seal();
+        map.merge().map_err(write_error)?;
+        let merged = map.seal();
+        // Even if the manifest finds no space, the next attempt builds on these records.
+        self.lineage.extend(&before, &merged);
+        self.publish(store, seq, &merged)?;
+        Ok(Some(merged))
+    }
+
+    /// Saves the manifest of a state that is merged, in place of any checkpoint with this number.
+    pub(super) fn publish<D: Disk>(
+        &mut self,
+        store: &mut CheckpointStore<D>,
+        seq: Seq,
+        state: &Snapshot,
+    ) -> Result<(), CheckpointError> {
+        self.records.sync()?;
+        let manifest = state.map().manifest().expect("it is merged").encode();
+        let saved = store.save_manifest(seq.get(), state.root().0, &manifest);
+        match &saved {
+            Ok(()) => self.held.retain(|(held, _)| *held != seq),
+            Err(CheckpointError::Disk(error)) if error.is_for_want_of_room() => return saved,
+            // The old or the new manifest may be there.
+            Err(_) => {}
+        }
+        self.hold(seq, state);
+        saved
+    }
+
+    /// Frees the records that only removed manifests have needed.
+    pub(super) fn release<D: Disk>(&mut self, store: &CheckpointStore<D>) -> Result<(), CheckpointError> {
+        self.held.retain(|(seq, _)| store.has_manifest(seq.get()));
+        Ok(self.records.free()?)
+    }
+
+    /// Copies the next part of a state in memory, of at least `part_bytes`. The next checkpoint after the last part is
+    /// on disk. After an error the copy begins anew.
+    pub(super) fn copy_part(&mut self, seq: Seq, newest: &Snapshot, part_bytes: usize) -> Result<(), ExecutorError> {
+        let begin = || Copying { source: newest.clone(), copy: MerkleMap::new(), reached: Vec::new() };
+        let Copying { source, mut copy, reached } = self.copying.take().unwrap_or_else(begin);
+        copy.overflow_into(&self.store());
+        let (mut entries, end) = (source.map().scan(&reached, None), part_bytes.max(source.map().bytes() / PARTS_MAX));
+        let end = copy.bytes() + end.max(1);
+        while let Some((key, value)) = if copy.bytes() < end { entries.next() } else { None } {
+            copy.insert(&key, &value).expect("a map has held this entry");
+        }
+        copy.merge().map_err(|error| CheckpointError::Disk(write_error(error)))?;
+        match entries.next().map(|(key, _)| key.into_owned()) {
+            Some(reached) => self.copying = Some(Copying { source, copy, reached }),
+            None if copy.root() == source.root() => self.lineage.extend(&source, &copy.seal()),
+            None => return Err(ExecutorError::WrongState { seq, expected: source.root(), found: copy.root() }),
+        }
+        Ok(())
+    }
+}
+
+/// This comes before the maps are dropped, and before the folder is unlocked.
+impl Drop for OnDisk {
+    fn drop(&mut self) {
+        self.records.close();
+    }
+}
+
+#[cfg(test)]
+mod tests;
