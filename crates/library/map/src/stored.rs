@@ -1,6 +1,6 @@
 //! The trie as immutable records, for a map that is larger than memory.
 //!
-//! Such a map is a [`Base`] of records under a *layer*, which is a trie in memory with the changes since then. Merging
+//! Such a map is a *base* of records under a *layer*, which is a trie in memory with the changes since then. Merging
 //! the layer into the base appends the changed records and gives a new base. The records are only another layout of the
 //! same trie, so no digest, proof or result depends on whether or when a map was merged.
 //!
