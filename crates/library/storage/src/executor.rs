@@ -83,6 +83,8 @@ pub struct Executor<M, D: Disk> {
     guard: ReadGuard,
     /// What can still be read of a damaged checkpoint, until another state is durable.
     salvaged: Option<Snapshot>,
+    /// Checkpoints that it still takes until the files of wasteful checkpoints are removed.
+    checkpoints_wanted: u32,
 }
 
 /// The executor and the saver for an opened folder.
@@ -294,6 +296,7 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
         }
         self.durable.insert(seq, state.clone());
         self.salvaged = None;
+        self.count_checkpoint();
         self.trim();
         if purpose == Purpose::Checkpoint {
             self.guard().run(|| {

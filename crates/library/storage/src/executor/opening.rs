@@ -12,6 +12,10 @@ use synod_kernel::Seq;
 use synod_state::map::{MerkleMap, Snapshot};
 use synod_state::{Service, StateMachine};
 
+/// After the last wasteful checkpoint, one checkpoint drops it, one lets other threads drop it, and one removes its
+/// files.
+const CHECKPOINTS_TO_FREE: u32 = 3;
+
 impl<M: StateMachine, D: Disk> Executor<M, D> {
     /// Opens the checkpoints of a folder, which may be empty, and loads them. The newest one becomes the current state,
     /// and stays in memory however large it grows.
@@ -102,6 +106,7 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
             store: on_disk.as_ref().map(OnDisk::store),
             guard: on_disk.as_ref().map(OnDisk::guard).unwrap_or_default(),
             salvaged: None,
+            checkpoints_wanted: 0,
         };
         let (executed, map) = newest.as_ref().map(|(seq, state)| (*seq, state.to_map())).unwrap_or_default();
         executor.return_to(executed, map);
@@ -133,6 +138,16 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
     /// merges tolerate, or far more entries than the state has now.
     #[doc(hidden)]
     pub fn wants_checkpoints(&self) -> bool {
+        self.checkpoints_wanted > 0 || self.has_wasteful_checkpoints()
+    }
+
+    /// A checkpoint is durable. The files of a wasteful checkpoint are removed only by a save after it was dropped.
+    pub(super) fn count_checkpoint(&mut self) {
+        let fewer = self.checkpoints_wanted.saturating_sub(1);
+        self.checkpoints_wanted = if self.has_wasteful_checkpoints() { CHECKPOINTS_TO_FREE } else { fewer };
+    }
+
+    fn has_wasteful_checkpoints(&self) -> bool {
         let Some(layout) = self.store.as_ref().map(|store| store.layout()) else { return false };
         let bytes = self.service.seal().map().bytes() as u64;
         let is_wasteful = |map: &MerkleMap| {
