@@ -207,7 +207,7 @@ impl DiskSpace {
     }
 
     /// Sets [`DiskSpace::wants_checkpoints`].
-    pub(crate) fn want_checkpoints(&self, wants: bool) {
+    pub(crate) fn set_wants_checkpoints(&self, wants: bool) {
         self.wants_checkpoints.store(wants, Ordering::Relaxed);
     }
 

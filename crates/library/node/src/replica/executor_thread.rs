@@ -353,7 +353,7 @@ impl<M: StateMachine, D: Disk + 'static> Worker<M, D> {
         if state.map().is_stored() && self.space.report().is_full {
             self.executor.release_records();
         }
-        self.space.want_checkpoints(self.executor.wants_checkpoints());
+        self.space.set_wants_checkpoints(self.executor.wants_checkpoints());
         let (before, record_bytes) = (self.metrics.state_record_bytes.get(), state.map().stored_bytes().1);
         if before == 0 && record_bytes > 0 {
             tracing::info!("the state is on disk: {} entries in {} MiB of records", state.len(), record_bytes >> 20);

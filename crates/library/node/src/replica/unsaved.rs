@@ -1,7 +1,7 @@
 //! Estimates what checkpoints will have to hold, from the batches that are executed.
 //!
 //! A batch is taken to change as many bytes as it has, or as it adds to the state if that is more. The exact changes
-//! are known only when they are written.
+//! are known only when they are written. In a state on disk, each operation also rewrites the records around its keys.
 
 use crate::disk_space::Demand;
 use std::collections::BTreeMap;
