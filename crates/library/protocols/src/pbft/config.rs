@@ -63,6 +63,11 @@ impl Config {
         outcome.fate == ExecutionOutcome::Executed && !self.replica_clients.contains(&outcome.request.client)
     }
 
+    /// Whether a batch has a request that is not a replica's own.
+    pub(crate) fn has_work(&self, batch: &synod_kernel::Batch) -> bool {
+        batch.requests().iter().any(|request| !self.replica_clients.contains(&request.key().client))
+    }
+
     /// Replaces PBFT's rules by which one view follows another.
     #[must_use]
     pub(crate) fn with_succession(self, succession: &'static dyn Succession) -> Self {

@@ -116,6 +116,23 @@ fn a_batch_that_takes_long_to_execute_does_not_make_its_primary_a_slow_one() {
 }
 
 #[test]
+fn requests_that_keep_the_service_busy_do_not_make_their_primary_a_slow_one() {
+    for (every, view) in [(1, 1), (3, 1), (5, 2)] {
+        let mut load = Load::new();
+        assert_eq!(load.pass(TRIAL, 5), 1);
+        load.pass(MEASURED, 5);
+        for _ in 0..2 * MEASURED / every {
+            // The services are still executing when one of so many intervals ends.
+            (0..4).for_each(|at| load.cluster.node(at).holds = |task| !matches!(task, Task::Recall { .. }));
+            load.pass(1, 1);
+            (0..4).for_each(|at| load.cluster.resume(at));
+            load.pass(every - 1, 1);
+        }
+        assert_eq!(load.view(), view, "busy in one of {every} intervals");
+    }
+}
+
+#[test]
 fn a_primary_cannot_make_a_view_look_idle_by_being_slow_enough() {
     let mut load = Load::new();
     assert_eq!(load.pass_slowly(TRIAL + 3), 1, "by a trial");

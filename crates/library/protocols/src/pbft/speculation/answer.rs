@@ -33,6 +33,13 @@ pub(crate) struct Speculation {
     tasks: VecDeque<(Seq, Purpose)>,
 }
 
+impl Speculation {
+    /// The batch that the service is executing speculatively, if it is.
+    pub(crate) fn pending(&self) -> Option<&Batch> {
+        if let Some((_, Purpose::Accepted(_, _, batch))) = self.tasks.front() { Some(batch) } else { None }
+    }
+}
+
 /// A batch that the service was given speculatively, and has reported.
 #[derive(Clone, Debug, Hash)]
 pub(super) struct Reported {

@@ -53,18 +53,32 @@ impl Tasks {
 impl Replica {
     /// A status interval has passed.
     pub(super) fn note_long_tasks(&mut self) {
-        let (executed, interval) = (self.execution.executed(), self.config.checkpoint_interval());
-        self.excuses.batches.pass(Some(executed.next()).filter(|next| *next <= self.execution.ordered()));
-        let checkpoint = self.slots.low().plus(interval);
-        let is_saving = checkpoint <= executed && self.checkpoints.durable(checkpoint).is_none();
-        self.excuses.checkpoints.pass(is_saving.then_some(checkpoint));
+        let next = self.execution.executed().next();
+        self.excuses.batches.pass(Some(next).filter(|next| *next <= self.execution.ordered()));
+        self.excuses.checkpoints.pass(self.checkpoint_being_saved());
     }
 
-    /// The long task for which the primary is excused now, if there is one. A checkpoint counts only if it keeps a
-    /// primary that is still saving it from proposing.
+    /// The long task for which the primary is excused now, if there is one.
     pub(crate) fn excuse(&self) -> Option<Seq> {
-        let beyond = self.config.window() - self.config.checkpoint_interval();
-        let fills_window = |checkpoint: &Seq| self.execution.ordered() >= checkpoint.plus(beyond);
-        self.excuses.batches.excuse().or(self.excuses.checkpoints.excuse().filter(fills_window))
+        self.excuses.batches.excuse().or(self.excuses.checkpoints.excuse().filter(|it| self.fills_window(*it)))
+    }
+
+    /// Whether clients wait for the service at this moment: for a batch with their requests, or for a checkpoint.
+    pub(super) fn is_service_working(&self) -> bool {
+        let next = Some(self.execution.executed().next()).filter(|next| *next <= self.execution.ordered());
+        let committed = next.and_then(|next| self.batches.get(self.slots.get(next)?.decided()?));
+        committed.iter().chain(self.speculation.pending()).any(|batch| self.config.has_work(batch))
+            || self.checkpoint_being_saved().is_some_and(|checkpoint| self.fills_window(checkpoint))
+    }
+
+    fn checkpoint_being_saved(&self) -> Option<Seq> {
+        let checkpoint = self.slots.low().plus(self.config.checkpoint_interval());
+        (checkpoint <= self.execution.executed() && self.checkpoints.durable(checkpoint).is_none())
+            .then_some(checkpoint)
+    }
+
+    /// A checkpoint counts only if it keeps a primary that is still saving it from proposing.
+    fn fills_window(&self, checkpoint: Seq) -> bool {
+        self.execution.ordered() >= checkpoint.plus(self.config.window() - self.config.checkpoint_interval())
     }
 }

@@ -12,6 +12,10 @@
 //!   well. f primaries can be slow on purpose, so after f views in a row that were left for this it may be the load
 //!   that has changed: the next view is compared with the last of them. While nobody asks for anything, nothing is
 //!   compared: a primary that does nothing in spite of requests is suspected for these.
+//! * **A busy service.** Requests that cost more, such as those for keys that are not in memory, lower what any primary
+//!   can deliver. A backup sees that in its own service, so a view does not count as slow while that service works for
+//!   clients at the end of more than a quarter of the intervals. A primary that uses this has to keep the services that
+//!   busy, and has its trial all the same.
 //!
 //! A status interval has work if clients were answered in it, be it speculatively, or if a request or a batch has
 //! waited. Commits alone do not show that: a faulty primary can make them rare at most replicas, and have its clients
@@ -44,6 +48,10 @@ const DOUBLINGS_IF_ABSENT: u32 = 4;
 /// Requests in the measured intervals, at least, for another view to be compared with this one: fewer come and go by
 /// chance.
 const COMPARABLE: u64 = 16;
+/// Status intervals for which a view does not count as slow, for each one at whose end the service works for clients.
+const GRACE: u32 = 4;
+/// How many of them add up, at most.
+const GRACE_MAX: u32 = 2 * MEASURED;
 
 /// What this view has delivered, and the one before it.
 #[derive(Clone, Debug, Default, Hash)]
@@ -62,6 +70,8 @@ pub(crate) struct Pace {
     before: Option<u64>,
     /// Whether this one delivers too little beside that.
     is_slower: bool,
+    /// For how many more status intervals a busy service explains that.
+    grace: u32,
     /// How many views in a row were left for that.
     left: u16,
     /// How many other views were left that could be measured, since the start or the last favour.
@@ -81,6 +91,11 @@ impl Pace {
     /// This status interval has work, if the condition holds.
     pub(crate) fn note_work_if(&mut self, has_work: bool) {
         self.has_work |= has_work;
+    }
+
+    /// A status interval ends, and the service is working for clients or not.
+    fn note_service(&mut self, is_working: bool) {
+        self.grace = (self.grace.saturating_sub(1) + if is_working { GRACE } else { 0 }).min(GRACE_MAX);
     }
 
     /// What was executed in this interval does not count.
@@ -139,7 +154,7 @@ impl Pace {
         let delivered = self.delivered()?;
         let is_busy = delivered > 0 && self.recent.iter().filter(|(_, had_work)| *had_work).count() >= BUSY;
         let before = self.before.filter(|before| *before >= COMPARABLE);
-        self.is_slower = is_busy && before.is_some_and(|before| 2 * delivered < before);
+        self.is_slower = is_busy && self.grace == 0 && before.is_some_and(|before| 2 * delivered < before);
         self.worked = self.worked.saturating_add(u32::from(is_busy));
         match self.is_slower {
             true => Some(Reason::Slower),
@@ -160,6 +175,7 @@ impl Replica {
     /// come to the same later.
     pub(super) fn compare_primaries(&mut self) -> Option<Reason> {
         let tolerated = self.config.membership().tolerated();
+        self.pace.note_service(self.is_service_working());
         if tolerated == 0 || !self.is_active() || self.peers.is_recovering() || self.excuse().is_some() {
             // What is executed to catch up, or around a long task, says nothing about the primary.
             self.pace.note_nothing();
