@@ -6,14 +6,15 @@
 use crate::bolt::{Bucket, Database};
 use crate::fit::{Impossible, fit};
 use crate::found::{Found, Import, Source, User};
+use crate::keys::Keys;
 use crate::messages::{self, KeyValue};
 use bytes::Bytes;
 use prost::Message;
 use sha2::{Digest, Sha256};
-use std::collections::BTreeMap;
 use std::fs::{File, TryLockError};
 use std::io::{self, BufRead, BufReader, Read, Seek, SeekFrom};
 use std::path::Path;
+use synod_state::map::MerkleMap;
 
 const CHECKSUM_BYTES: u64 = 32;
 /// The length of every database is a multiple of this. etcd tells by the remainder whether a checksum follows.
@@ -51,11 +52,11 @@ pub enum FileError {
     Impossible(#[from] Impossible),
 }
 
-/// Reads a file that no etcd has open. The memory that this takes follows the current keys and not their history.
+/// Reads a file that no etcd has open. The keys go into a clone of the map `empty`.
 ///
 /// # Errors
 /// If the file cannot be read, or is not a whole database of etcd.
-pub fn read_file(path: &Path) -> Result<Import, FileError> {
+pub fn read_file(path: &Path, empty: &MerkleMap) -> Result<Import, FileError> {
     if !path.metadata()?.is_file() {
         return Err(FileError::NotRegular);
     }
@@ -64,14 +65,14 @@ pub fn read_file(path: &Path) -> Result<Import, FileError> {
     if matches!(file.try_lock_shared(), Err(TryLockError::WouldBlock)) {
         return Err(FileError::InUse);
     }
-    read_database(file)
+    read_database(file, empty)
 }
 
 /// The same for the bytes of such a file.
 ///
 /// # Errors
 /// If they are not a whole database of etcd.
-pub fn read_database(mut file: impl Read + Seek) -> Result<Import, FileError> {
+pub fn read_database(mut file: impl Read + Seek, empty: &MerkleMap) -> Result<Import, FileError> {
     let length = file.seek(SeekFrom::End(0))?;
     let (rest, length) = (length % SECTOR_BYTES, length - length % SECTOR_BYTES);
     if length == 0 {
@@ -84,7 +85,8 @@ pub fn read_database(mut file: impl Read + Seek) -> Result<Import, FileError> {
         CHECKSUM_BYTES => verify(&mut file, length).map(|()| Source::Snapshot)?,
         _ => return Err(FileError::CutOff),
     };
-    let (mut database, mut found) = (Database::open(file, length)?, Found { revision: 1, ..Found::default() });
+    let mut database = Database::open(file, length)?;
+    let mut found = Found { revision: 1, keys: Keys::within(empty), ..Found::default() };
     read_meta(&mut database, &mut found)?;
     read_keys(&mut database, &mut found)?;
     read_records(&mut database, &mut found)?;
@@ -120,13 +122,11 @@ fn read_meta(database: &mut Database<impl Read + Seek>, found: &mut Found) -> Re
     })
 }
 
-/// The bucket has every change since the last compaction, in the order of the revisions. The first pass finds each
-/// key's latest change and holds no values, and the second pass takes these changes.
+/// The bucket has every change since the last compaction, in the order of the revisions.
 fn read_keys(database: &mut Database<impl Read + Seek>, found: &mut Found) -> Result<(), FileError> {
     let bucket = database.bucket("key")?.ok_or(FileError::Foreign)?;
-    let (mut latest, mut numbers) = (BTreeMap::new(), 0_u64..);
     database.for_each(&bucket, |(key, value)| {
-        let (number, (revision, kind), kv) = (numbers.next(), place(key)?, decode::<KeyValue>(value)?);
+        let ((revision, kind), kv) = (place(key)?, decode::<KeyValue>(value)?);
         found.revision = found.revision.max(revision);
         match kind {
             // `etcdutl snapshot restore --bump-revision` writes an empty record.
@@ -134,23 +134,11 @@ fn read_keys(database: &mut Database<impl Read + Seek>, found: &mut Found) -> Re
             Change::Put if kv.mod_revision != revision => {
                 return Err(FileError::Damaged("a key is stored under another revision than its own"));
             }
-            Change::Put => drop(latest.insert(kv.key, number)),
-            Change::Deletion => drop(latest.remove(&kv.key)),
+            Change::Put => found.keys.insert(kv),
+            Change::Deletion => found.keys.remove(&kv.key),
         }
         Ok(())
-    })?;
-    let mut wanted: Vec<_> = latest.into_values().collect();
-    wanted.sort_unstable();
-    found.keys.reserve_exact(wanted.len());
-    let (mut wanted, mut numbers) = (wanted.into_iter().peekable(), 0..);
-    database.for_each(&bucket, |(_, value)| {
-        if wanted.next_if_eq(&numbers.next()).is_some() {
-            found.keys.push(decode(value)?);
-        }
-        Ok(())
-    })?;
-    found.keys.sort_unstable_by(|one, other| one.key.cmp(&other.key));
-    Ok(())
+    })
 }
 
 /// Reads leases, users, roles and alarms. etcd makes all these buckets when it first starts.

@@ -1,15 +1,15 @@
 //! Applies the limits of the store to what an etcd has.
 //!
-//! The result keeps everything that [`Contents::write_to`] relies on. What is left out never gives a user more rights.
+//! The result keeps everything that [`Contents::write_with`] relies on. What is left out never gives a user more rights.
 
 use crate::found::{Auth, Found, Import, Item, Source, User};
+use crate::keys::Keys;
 use crate::messages;
 use bytes::Bytes;
 use std::collections::{BTreeMap, BTreeSet};
 use synod_etcd::{
-    Account, Contents, KeyRange, KeyValue, LeaseId, MAX_CHANGES, MAX_KEY_BYTES, MAX_NAME_BYTES, MAX_PASSWORD_BYTES,
+    Account, Contents, KeyRange, LeaseId, MAX_CHANGES, MAX_KEY_BYTES, MAX_NAME_BYTES, MAX_PASSWORD_BYTES,
     MAX_ROLE_PERMISSIONS, MAX_TTL, MAX_USER_ROLES, MAX_USERS, MIN_TTL, Permission, PermissionKind, Revision, Seconds,
-    Version,
 };
 use synod_kernel::request::MAX_REQUEST_BYTES;
 
@@ -75,17 +75,17 @@ pub(crate) fn fit(found: Found, source: Source) -> Result<Import, Impossible> {
         .map(|(name, user)| (name.clone(), losses.account(name, user, &roles)))
         .collect();
     let revision = Revision::new(revision);
-    let contents = Contents { revision, keys, leases, is_auth_enabled: is_enabled, users, roles };
+    let contents = Contents { revision, keys: Vec::new(), leases, is_auth_enabled: is_enabled, users, roles };
     let alarms = alarms.into_iter().map(|kind| match kind {
         1 => "NOSPACE",
         2 => "CORRUPT",
         _ => "UNKNOWN",
     });
-    Ok(Import { contents, losses: losses.0, alarms: alarms.collect(), source })
+    Ok(Import { contents, keys, losses: losses.0, alarms: alarms.collect(), source })
 }
 
 fn check(Found { revision, keys, leases, auth, .. }: &Found) -> Result<(), Impossible> {
-    let is_possible = |kv: &messages::KeyValue| {
+    let is_possible = |kv: messages::KeyValue| {
         (2..=*revision).contains(&kv.mod_revision)
             && (1..=kv.mod_revision).contains(&kv.create_revision)
             && (1..=COUNT_MAX).contains(&kv.version)
@@ -93,9 +93,8 @@ fn check(Found { revision, keys, leases, auth, .. }: &Found) -> Result<(), Impos
     let has_root = auth.users.get(ROOT.as_bytes()).is_some_and(|root| root.roles.iter().any(|role| role == ROOT));
     let rules = [
         ((1..=COUNT_MAX).contains(revision), "the revision is not possible"),
-        (keys.iter().all(|kv| !kv.key.is_empty()), "a key is empty"),
-        (keys.is_sorted_by(|one, next| one.key < next.key), "the keys are out of order"),
-        (keys.iter().all(is_possible), "the revisions or the version of a key are not possible"),
+        (keys.messages().next().is_none_or(|first| !first.key.is_empty()), "a key is empty"),
+        (keys.messages().all(is_possible), "the revisions or the version of a key are not possible"),
         (!leases.contains_key(&0), "a lease has no id"),
         (has_root || !auth.is_enabled, "authentication is enabled, but there is no user root with the role root"),
     ];
@@ -121,27 +120,23 @@ impl Losses {
         fitted.collect()
     }
 
-    fn keys(&mut self, keys: Vec<messages::KeyValue>, leases: &BTreeMap<LeaseId, Seconds>) -> Vec<KeyValue> {
+    fn keys(&mut self, mut keys: Keys, leases: &BTreeMap<LeaseId, Seconds>) -> Keys {
+        std::mem::take(&mut keys.too_long).into_iter().for_each(|key| self.add(Item::Key(key), Limit::KeyBytes));
         let mut room: BTreeMap<_, _> = leases.keys().map(|id| (*id, 0..MAX_CHANGES)).collect();
-        let fitted = keys.into_iter().filter_map(|kv| {
-            let messages::KeyValue { key, create_revision, mod_revision, version, value, lease } = kv;
-            let mut lease = LeaseId::new(lease);
-            let exceeded = (key.len() > MAX_KEY_BYTES)
-                .then_some(Limit::KeyBytes)
-                .or((value.len() > MAX_REQUEST_BYTES).then_some(Limit::ValueBytes))
+        for kv in keys.clone().messages() {
+            let lease = LeaseId::new(kv.lease);
+            let exceeded = (kv.value.len() > MAX_REQUEST_BYTES)
+                .then_some(Limit::ValueBytes)
                 .or_else(|| room.get_mut(&lease)?.next().is_none().then_some(Limit::LeaseKeys));
             if let Some(limit) = exceeded {
-                self.add(Item::Key(key), limit);
-                return None;
+                keys.remove(&kv.key);
+                self.add(Item::Key(kv.key), limit);
+            } else if lease != LeaseId::NONE && !leases.contains_key(&lease) {
+                self.add(Item::Key(kv.key.clone()), Limit::LeaseGone);
+                keys.insert(messages::KeyValue { lease: LeaseId::NONE.get(), ..kv });
             }
-            if lease != LeaseId::NONE && !leases.contains_key(&lease) {
-                self.add(Item::Key(key.clone()), Limit::LeaseGone);
-                lease = LeaseId::NONE;
-            }
-            let [create_revision, mod_revision] = [create_revision, mod_revision].map(Revision::new);
-            Some(KeyValue { key, create_revision, mod_revision, version: Version::new(version), value, lease })
-        });
-        fitted.collect()
+        }
+        keys
     }
 
     /// The users or the roles that have valid names, as many as there is room for. Root comes first.

@@ -1,7 +1,8 @@
 //! What a source has, before and after the limits of the store are applied.
 
 use crate::fit::Loss;
-use crate::messages::{KeyValue, Permission};
+use crate::keys::Keys;
+use crate::messages::Permission;
 use bytes::Bytes;
 use std::collections::{BTreeMap, BTreeSet};
 use synod_etcd::{Contents, LeaseId};
@@ -9,14 +10,23 @@ use synod_etcd::{Contents, LeaseId};
 /// What was taken from an etcd. Its history, its members and its alarms never are.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Import {
-    /// All that keeps the limits of the store. It can be written to a state.
+    /// All that keeps the limits of the store, except for the keys. It can be written to a state together with them.
     pub contents: Contents,
+    /// The keys that keep those limits.
+    pub keys: Keys,
     /// What does not keep them, and is missing from the contents.
     pub losses: Vec<Loss>,
     /// The names of the alarms that are raised in etcd.
     pub alarms: BTreeSet<&'static str>,
     /// Where it was read.
     pub source: Source,
+}
+
+impl Import {
+    /// The contents with all their keys in memory.
+    pub fn into_contents(self) -> Contents {
+        Contents { keys: self.keys.iter().collect(), ..self.contents }
+    }
 }
 
 /// Where an import was read.
@@ -51,7 +61,7 @@ pub enum Item {
 #[derive(Default)]
 pub(crate) struct Found {
     pub(crate) revision: i64,
-    pub(crate) keys: Vec<KeyValue>,
+    pub(crate) keys: Keys,
     /// The seconds for which each lease was granted.
     pub(crate) leases: BTreeMap<i64, i64>,
     pub(crate) auth: Auth,

@@ -10,10 +10,12 @@ mod bolt;
 mod file;
 mod fit;
 mod found;
+mod keys;
 mod messages;
 mod running;
 
 pub use file::{FileError, read_database, read_file};
 pub use fit::{Impossible, Limit, Loss};
 pub use found::{Import, Item, Source};
+pub use keys::Keys;
 pub use running::{Access, Changed, Identity, Login, RunningError, read_running};

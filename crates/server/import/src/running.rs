@@ -9,9 +9,10 @@ pub use connection::{Access, Identity, Login};
 
 use crate::fit::{Impossible, fit};
 use crate::found::{Auth, Found, Import, Source, User};
+use crate::keys::Keys;
 use crate::messages::{
-    AlarmResponse, Empty, Header, KeyValue, LeaseName, LeasesResponse, Name, NamesResponse, RangeRequest,
-    RangeResponse, Role, TimeToLiveResponse,
+    AlarmResponse, Empty, Header, LeaseName, LeasesResponse, Name, NamesResponse, RangeRequest, RangeResponse, Role,
+    TimeToLiveResponse,
 };
 use bytes::Bytes;
 use connection::Connection;
@@ -19,6 +20,7 @@ use futures_util::{StreamExt, TryStreamExt, stream};
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use synod_kernel::Digest;
+use synod_state::map::MerkleMap;
 
 /// Keys in a page, at first and at most.
 const PAGE_KEYS_FIRST: i64 = 16;
@@ -84,19 +86,19 @@ pub enum Changed {
     Users,
 }
 
-/// Reads a running etcd. Each call may take a minute.
+/// Reads a running etcd. Each call may take a minute. The keys go into a clone of the map `empty`.
 ///
 /// Whoever reads has the role `root` if authentication is enabled, and can log in to the result in the same way: a
 /// certificate names the same user, and a password is hashed anew. No other user has a password that works.
 ///
 /// # Errors
 /// If etcd cannot be read to the end, or changes meanwhile.
-pub async fn read_running(access: &Access) -> Result<Import, RunningError> {
+pub async fn read_running(access: &Access, empty: &MerkleMap) -> Result<Import, RunningError> {
     let etcd = Connection::open(access).await?;
     let RangeResponse { header, count, .. } =
         etcd.call("KV/Range", &RangeRequest { count_only: true, ..all() }).await?;
     let (leases, (mut auth, auth_revision)) = (read_leases(&etcd).await?, read_auth(&etcd).await?);
-    let keys = read_keys(&etcd, header.revision, count).await?;
+    let keys = read_keys(&etcd, header.revision, count, Keys::within(empty)).await?;
     let alarms: AlarmResponse = etcd.call("Maintenance/Alarm", &Empty {}).await?;
     // A linearizable read also brings the member up to date, which answers about leases from what it has applied.
     check_revision(&etcd, &header).await?;
@@ -132,8 +134,8 @@ async fn check_revision(etcd: &Connection<'_>, first: &Header) -> Result<(), Run
 }
 
 /// Reads exactly `count` keys, so the pages come to an end.
-async fn read_keys(etcd: &Connection<'_>, revision: i64, count: u64) -> Result<Vec<KeyValue>, RunningError> {
-    let (mut keys, mut request) = (Vec::new(), RangeRequest { limit: PAGE_KEYS_FIRST, revision, ..all() });
+async fn read_keys(etcd: &Connection<'_>, revision: i64, count: u64, mut keys: Keys) -> Result<Keys, RunningError> {
+    let (mut taken, mut request) = (0, RangeRequest { limit: PAGE_KEYS_FIRST, revision, ..all() });
     loop {
         let RangeResponse { header, kvs, more, .. } = match etcd.call("KV/Range", &request).await {
             Err(RunningError::TooLarge) if request.limit > 1 => {
@@ -148,10 +150,14 @@ async fn read_keys(etcd: &Connection<'_>, revision: i64, count: u64) -> Result<V
         let is_small = kvs.iter().map(|kv| kv.value.len()).sum::<usize>() < PAGE_BYTES_USUAL;
         request.limit = if is_small { request.limit * 2 } else { request.limit / 2 }.clamp(1, PAGE_KEYS_MAX);
         let next = kvs.last().map(|last| Bytes::from([&last.key[..], b"\0"].concat()));
-        keys.extend(kvs);
+        if !kvs.is_sorted_by(|one, next| one.key < next.key) || kvs.first().is_some_and(|it| it.key < request.key) {
+            return Err(Impossible("the keys are out of order").into());
+        }
+        taken += kvs.len() as u64;
+        kvs.into_iter().for_each(|kv| keys.insert(kv));
         match next {
-            _ if !more && keys.len() as u64 == count => return Ok(keys),
-            Some(next) if more && (keys.len() as u64) < count && next > request.key => request.key = next,
+            _ if !more && taken == count => return Ok(keys),
+            Some(next) if more && taken < count && next > request.key => request.key = next,
             _ => return Err(Impossible("the pages do not add up to the number of keys").into()),
         }
     }

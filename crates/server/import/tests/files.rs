@@ -77,8 +77,8 @@ fn snapshots_of_all_releases_have_what_etcd_itself_lists() {
     };
     for release in ["3.4", "3.5", "3.6"] {
         let import = read(&fixture(release)).unwrap();
-        assert_eq!((import.source, import.losses, import.alarms.len()), (Source::Snapshot, Vec::new(), 0));
-        let contents = import.contents;
+        assert_eq!((&import.source, import.losses.len(), import.alarms.len()), (&Source::Snapshot, 0, 0));
+        let contents = import.into_contents();
         let keys: String = contents.keys.iter().map(line).collect();
         assert_eq!(format!("revision {}\n{keys}", contents.revision), include_str!("keys.txt"));
         assert_eq!(
@@ -96,7 +96,7 @@ fn snapshots_of_all_releases_have_what_etcd_itself_lists() {
         let login = |password: &str| synod_import::Login { user: "ann".to_owned(), password: password.to_owned() };
         assert!(login("ann's secret").matches(hash.as_bytes()) && !login("another").matches(hash.as_bytes()));
         let without_checksum = read(&database(release)).unwrap();
-        assert_eq!((without_checksum.source, without_checksum.contents), (Source::Database, contents));
+        assert_eq!((without_checksum.source.clone(), without_checksum.into_contents()), (Source::Database, contents));
     }
 }
 
@@ -152,7 +152,7 @@ fn a_compaction_or_a_bump_may_be_all_that_is_left_of_the_revision() {
     for entry in
         [("meta", &b"finishedCompactRev"[..], place), ("meta", b"scheduledCompactRev", place), ("key", place, b"")]
     {
-        let contents = read(&with_entry(entry)).unwrap().contents;
+        let contents = read(&with_entry(entry)).unwrap().into_contents();
         assert_eq!((contents.revision.get(), contents.keys.len()), (77, 0));
     }
 }
@@ -168,10 +168,10 @@ fn alarms_are_named_and_a_newer_format_is_refused() {
 fn a_file_that_etcd_has_locked_is_refused() {
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(file.path(), database("3.4")).unwrap();
-    assert!(read_file(file.path()).is_ok());
+    assert!(read_file(file.path(), &Default::default()).is_ok());
     file.as_file().lock().unwrap();
-    assert!(matches!(read_file(file.path()), Err(FileError::InUse)));
-    assert!(matches!(read_file(tempfile::tempdir().unwrap().path()), Err(FileError::NotRegular)));
+    assert!(matches!(read_file(file.path(), &Default::default()), Err(FileError::InUse)));
+    assert!(matches!(read_file(tempfile::tempdir().unwrap().path(), &Default::default()), Err(FileError::NotRegular)));
 }
 
 #[test]

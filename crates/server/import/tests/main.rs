@@ -18,11 +18,12 @@ mod verdict;
 
 use std::io::Cursor;
 use synod_import::{FileError, Import, read_database};
+use synod_state::map::MerkleMap;
 
 fn fixture(release: &str) -> Vec<u8> {
     std::fs::read(format!("{}/../../../fuzz/corpus/etcd_snapshot/valid-{release}", env!("CARGO_MANIFEST_DIR"))).unwrap()
 }
 
 fn read(file: &[u8]) -> Result<Import, FileError> {
-    read_database(Cursor::new(file))
+    read_database(Cursor::new(file), &MerkleMap::new())
 }

@@ -13,6 +13,8 @@ use synod_kernel::{ClientId, Digest, Encode, Seq};
 use synod_state::map::MerkleMap;
 use synod_state::{Context, Space, StateMachine};
 
+static NO_KEYS: std::sync::LazyLock<MerkleMap> = std::sync::LazyLock::new(MerkleMap::new);
+
 /// The state, and what happens to it just before the second page of keys is read.
 struct Store(Mutex<(MerkleMap, Vec<Operation>)>);
 
@@ -48,7 +50,7 @@ impl Backend for Store {
 }
 
 fn contents() -> Contents {
-    read(&fixture("3.6")).unwrap().contents
+    read(&fixture("3.6")).unwrap().into_contents()
 }
 
 fn login(user: &str) -> Option<Login> {
@@ -66,7 +68,7 @@ async fn import(contents: Contents, login: Option<Login>, meanwhile: &[Operation
     let never = Box::pin(std::future::pending());
     tokio::select! {
         ended = serve_until(endpoints, Arc::new(store), Options::default(), never) => panic!("{ended:?}"),
-        import = read_running(&access) => import,
+        import = read_running(&access, &NO_KEYS) => import,
     }
 }
 
@@ -78,7 +80,7 @@ async fn a_running_etcd_gives_what_its_file_gives_but_for_passwords() {
     let mut expected = contents();
     expected.users.values_mut().for_each(|user| user.password = Some(Bytes::new()));
     expected.users.get_mut("root").unwrap().password = first.contents.users["root"].password.clone();
-    assert_eq!(first.contents, expected);
+    assert_eq!(first.into_contents(), expected);
     // In the result, root can log in as before, and ann cannot log in at all.
     assert!(import(expected.clone(), login("root"), &[]).await.is_ok());
     let ann = Some(Login { user: "ann".to_owned(), password: String::new() });
@@ -131,7 +133,7 @@ async fn a_page_that_is_too_large_is_read_again_in_parts() {
     let (last, value) = (contents.keys[47].clone(), Bytes::from(vec![7; 1_400_000]));
     let large = |number| KeyValue { key: vec![b'z', number].into(), value: value.clone(), ..last.clone() };
     contents.keys.extend((0..50).map(large));
-    assert!(import(contents.clone(), None, &[]).await.unwrap().contents == contents);
+    assert!(import(contents.clone(), None, &[]).await.unwrap().into_contents() == contents);
 }
 
 #[tokio::test]
@@ -145,7 +147,7 @@ async fn options_that_do_not_go_together_are_refused() {
         (Access { endpoint: socket, ..Access::default() }, "does not answer"),
     ];
     for (access, cause) in cases {
-        let refusal = read_running(&access).await.unwrap_err().to_string();
+        let refusal = read_running(&access, &NO_KEYS).await.unwrap_err().to_string();
         assert!(refusal.contains(cause), "{cause}: {refusal}");
     }
 }

@@ -77,11 +77,11 @@ fn run_with(arguments: &Import, empty: &MerkleMap) -> Result<(), Failure> {
     let given = arguments.destination.given(empty)?;
     let login = arguments.user.as_deref().map(login_of).transpose()?;
     let import = match &arguments.file {
-        Some(path) => read_file(path)?,
-        None => read_running(arguments, login.clone())?,
+        Some(path) => read_file(path, empty)?,
+        None => read_running(arguments, login.clone(), empty)?,
     };
     say(describe(&import))?;
-    let synod_import::Import { mut contents, losses, source, .. } = import;
+    let synod_import::Import { mut contents, keys, losses, source, .. } = import;
     if !losses.is_empty() {
         say("\nThese exceed the limits of synod's store:")?;
         losses.iter().try_for_each(|loss| say(line(loss)))?;
@@ -104,7 +104,7 @@ fn run_with(arguments: &Import, empty: &MerkleMap) -> Result<(), Failure> {
         (Source::Running { .. } | Source::Snapshot | Source::Database, None) => {}
     }
     let mut map = empty.clone();
-    let bytes = contents.write_to(&mut Space::new(&mut map));
+    let bytes = contents.write_with(keys.iter(), &mut Space::new(&mut map));
     let (quota, state) = (quota_for(bytes), map.seal());
     say(format_args!("\nThe state takes {}MiB of a quota of {quota}.", bytes.div_ceil(1 << 20)))?;
     let name = StoreName::of(Store::Etcd).at_newest_level();
@@ -116,10 +116,15 @@ fn run_with(arguments: &Import, empty: &MerkleMap) -> Result<(), Failure> {
 }
 
 /// A database is not read from front to back, so a stream has to be copied first.
-fn read_file(path: &Path) -> Result<synod_import::Import, Failure> {
-    let is_database = |head: &[u8]| !matches!(synod_import::read_database(Cursor::new(head)), Err(FileError::Foreign));
+fn read_file(path: &Path, empty: &MerkleMap) -> Result<synod_import::Import, Failure> {
+    let is_database = |head: &[u8]| {
+        !matches!(synod_import::read_database(Cursor::new(head), &MerkleMap::new()), Err(FileError::Foreign))
+    };
     let copy = input::is_stream(path).then(|| input::open_seekable(path, is_database)).transpose()?;
-    let read = copy.as_ref().map_or_else(|| synod_import::read_file(path), synod_import::read_database);
+    let read = match &copy {
+        Some(copy) => synod_import::read_database(copy, empty),
+        None => synod_import::read_file(path, empty),
+    };
     read.map_err(|error| {
         let (file, mut head) = (copy.map_or_else(|| File::open(path), Ok), [0; 16]);
         let packed = file.and_then(|file| file.read_exact_at(&mut head, 0)).ok().and_then(|()| Packed::of(&head));
@@ -134,7 +139,7 @@ fn login_of(user: &str) -> Result<Login, Failure> {
     }
 }
 
-fn read_running(arguments: &Import, login: Option<Login>) -> Result<synod_import::Import, Failure> {
+fn read_running(arguments: &Import, login: Option<Login>, empty: &MerkleMap) -> Result<synod_import::Import, Failure> {
     let Import { endpoint, cacert, cert, key, .. } = arguments;
     let access = Access {
         endpoint: endpoint.clone().expect("there is no file"),
@@ -142,7 +147,9 @@ fn read_running(arguments: &Import, login: Option<Login>) -> Result<synod_import
         identity: cert.clone().zip(key.clone()).map(|(certificate, key)| Identity { certificate, key }),
         login,
     };
-    runtime::block_on(async { synod_import::read_running(&access).await.map_err(|error| running_failure(&error)) })
+    runtime::block_on(async {
+        synod_import::read_running(&access, empty).await.map_err(|error| running_failure(&error))
+    })
 }
 
 /// The usual quota, doubled until the state leaves half of it for history and growth.
@@ -151,9 +158,9 @@ fn quota_for(bytes: u64) -> Quota {
     format!("{gibibytes}GiB").parse().expect("no machine holds a state beyond the largest quota")
 }
 
-fn describe(synod_import::Import { contents, alarms, source, .. }: &synod_import::Import) -> String {
-    let Contents { revision, keys, leases, is_auth_enabled, users, roles } = contents;
-    let counts = [(keys.len(), "key"), (leases.len(), "lease"), (users.len(), "user"), (roles.len(), "role")];
+fn describe(synod_import::Import { contents, keys, alarms, source, .. }: &synod_import::Import) -> String {
+    let Contents { revision, keys: _, leases, is_auth_enabled, users, roles } = contents;
+    let counts = [(keys.count(), "key"), (leases.len(), "lease"), (users.len(), "user"), (roles.len(), "role")];
     let [keys, leases, users, roles] = counts.map(|(count, one)| counted(count as u64, one, &format!("{one}s")));
     let auth = if *is_auth_enabled { "enabled" } else { "disabled" };
     let mut text = format!(

@@ -103,7 +103,10 @@ impl Contents {
     }
 
     /// The same with keys that need not fit into memory, in place of its own.
-    pub(super) fn write_with(self, keys: impl Iterator<Item = KeyValue>, space: &mut Space<'_>) -> u64 {
+    ///
+    /// # Panics
+    /// As [`Contents::write_to`].
+    pub fn write_with(self, keys: impl Iterator<Item = KeyValue>, space: &mut Space<'_>) -> u64 {
         let Self { revision, keys: _, leases, is_auth_enabled: enabled, users, roles } = self;
         assert!(!enabled || users.get(ROOT).is_some_and(|root| root.roles.iter().any(|role| role == ROOT)));
         let mut tables = Tables::open(space);

@@ -7,7 +7,8 @@ use synod_state::map::MerkleMap;
 
 /// The contents and the losses. The store must be able to hold the contents.
 fn fitted(found: Found) -> (Contents, Vec<(Item, Limit)>) {
-    let Import { contents, losses, .. } = fit(Found { revision: 9, ..found }, Source::Snapshot).unwrap();
+    let import = fit(Found { revision: 9, ..found }, Source::Snapshot).unwrap();
+    let (losses, contents) = (import.losses.clone(), import.into_contents());
     let mut map = MerkleMap::new();
     contents.clone().write_to(&mut Space::new(&mut map));
     assert!(Contents::of(&mut Space::new(&mut map)) == contents);
@@ -16,6 +17,12 @@ fn fitted(found: Found) -> (Contents, Vec<(Item, Limit)>) {
 
 fn key(key: impl Into<Bytes>) -> messages::KeyValue {
     messages::KeyValue { key: key.into(), create_revision: 2, mod_revision: 3, version: 2, ..Default::default() }
+}
+
+fn all(messages: impl IntoIterator<Item = messages::KeyValue>) -> Keys {
+    let mut keys = Keys::default();
+    messages.into_iter().for_each(|kv| keys.insert(kv));
+    keys
 }
 
 fn long(bytes: usize) -> Bytes {
@@ -33,8 +40,8 @@ fn permission(kind: i32, key: impl Into<Bytes>, range_end: &'static str) -> mess
 #[test]
 fn keys_and_values_that_are_too_long_are_left_out() {
     let largest = messages::KeyValue { value: long(MAX_REQUEST_BYTES), lease: -5, ..key(long(MAX_KEY_BYTES)) };
-    let too_large = messages::KeyValue { value: long(MAX_REQUEST_BYTES + 1), ..key("b") };
-    let keys = vec![largest, key(long(MAX_KEY_BYTES + 1)), too_large];
+    let too_large = messages::KeyValue { value: long(2 * MAX_REQUEST_BYTES), ..key("b") };
+    let keys = all([largest, key(long(MAX_KEY_BYTES + 1)), too_large]);
     let (contents, losses) = fitted(Found { keys, leases: [(-5, 60)].into(), ..Found::default() });
     assert_eq!(contents.keys.len(), 1);
     assert_eq!(
@@ -46,7 +53,7 @@ fn keys_and_values_that_are_too_long_are_left_out() {
 #[test]
 fn leases_get_possible_times_and_a_key_outlives_a_lease_that_is_gone() {
     let (keys, leases) =
-        (vec![messages::KeyValue { lease: 4, ..key("a") }], [(1, 1), (2, MAX_TTL.get()), (3, i64::MAX)]);
+        (all([messages::KeyValue { lease: 4, ..key("a") }]), [(1, 1), (2, MAX_TTL.get()), (3, i64::MAX)]);
     let (contents, losses) = fitted(Found { keys, leases: leases.into(), ..Found::default() });
     assert_eq!(contents.leases.into_values().collect::<Vec<_>>(), [MIN_TTL, MAX_TTL, MAX_TTL]);
     assert_eq!(contents.keys[0].lease, LeaseId::NONE);
@@ -55,11 +62,11 @@ fn leases_get_possible_times_and_a_key_outlives_a_lease_that_is_gone() {
 
 #[test]
 fn a_lease_keeps_only_as_many_keys_as_its_end_can_delete() {
-    let (mut losses, leased) = (Losses::default(), messages::KeyValue { lease: 1, ..key("a") });
-    let keys = losses.keys(vec![leased; MAX_CHANGES + 1], &[(LeaseId::new(1), MIN_TTL)].into());
+    let (mut losses, leased) = (Losses::default(), |name| messages::KeyValue { lease: 1, ..key(name) });
+    let keys = losses.keys(all(numbered(MAX_CHANGES + 1).map(leased)), &[(LeaseId::new(1), MIN_TTL)].into());
     assert_eq!(
-        (keys.len(), losses.0),
-        (MAX_CHANGES, vec![Loss { item: Item::Key("a".into()), limit: Limit::LeaseKeys }])
+        (keys.count(), losses.0),
+        (MAX_CHANGES, vec![Loss { item: Item::Key(format!("{MAX_CHANGES:07}").into()), limit: Limit::LeaseKeys }])
     );
 }
 
@@ -110,10 +117,9 @@ fn permissions_are_sorted_and_merged_and_never_widened() {
 
 #[test]
 fn what_no_etcd_has_is_refused() {
-    let with = |keys| Found { revision: 9, keys, ..Found::default() };
+    let with = |keys: Vec<_>| Found { revision: 9, keys: all(keys), ..Found::default() };
     let impossible = [
         with(vec![key("")]),
-        with(vec![key("a"), key("a")]),
         with(vec![messages::KeyValue { mod_revision: 10, ..key("a") }]),
         with(vec![messages::KeyValue { create_revision: 4, ..key("a") }]),
         with(vec![messages::KeyValue { version: 0, ..key("a") }]),
