@@ -29,6 +29,8 @@ mod node;
 mod notary;
 #[path = "../../crates/library/protocols/tests/decoders/check.rs"]
 mod protocols;
+#[path = "../../crates/library/storage/tests/decoders/records.rs"]
+mod records;
 #[path = "../../crates/library/replica/tests/decoders/check.rs"]
 mod replica;
 #[path = "../../crates/library/storage/tests/decoders/seals.rs"]
@@ -77,9 +79,12 @@ checks! {
     pbft_record = protocols::pbft::record,
     replica_evidence = replica::evidence,
     state_chunk = state::chunk,
+    state_difference = records::difference,
     state_proof = state::proof,
+    state_record = records::record,
     state_reply_body = state::reply_body,
     state_system = handover::system,
     storage_checkpoint = storage::checkpoint,
     storage_log = storage::log,
+    storage_records = records::files,
 }

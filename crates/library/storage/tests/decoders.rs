@@ -9,17 +9,25 @@ mod edits;
 mod harness;
 #[path = "../../kernel/tests/decoders/mutation.rs"]
 mod mutation;
+#[path = "decoders/records.rs"]
+mod records;
 #[path = "decoders/seals.rs"]
 mod seals;
 #[path = "../../kernel/tests/decoders/verdict.rs"]
 mod verdict;
 
 use edits::{Edit, script};
-use harness::{Decoder, Files};
+use harness::{Decoder, Files, flipped, patched};
 
 const LOG: Decoder = Decoder { target: "storage_log", check: check::log, written: logs, rounds: 40 };
 const CHECKPOINT: Decoder =
     Decoder { target: "storage_checkpoint", check: check::checkpoint, written: checkpoints, rounds: 40 };
+const RECORD_FILES: Decoder =
+    Decoder { target: "storage_records", check: records::files, written: record_files, rounds: 40 };
+const RECORD: Decoder =
+    Decoder { target: "state_record", check: records::record, written: forged_records, rounds: 200 };
+const DIFFERENCE: Decoder =
+    Decoder { target: "state_difference", check: records::difference, written: differences, rounds: 200 };
 
 const BLOCK: u32 = 4096;
 
@@ -99,6 +107,50 @@ fn checkpoints() -> Files {
     ]
 }
 
+/// File 0 is the manifest, and file 1 its parity. The records follow, and then their parity.
+fn record_files() -> Files {
+    vec![
+        named("valid-untouched", Vec::new()),
+        named("valid-sealed", script(0, 0, Edit::Seal)),
+        named("valid-mended", script(2, 20, Edit::Flip(1))),
+        named("valid-cut", script(3, 20, Edit::Cut)),
+        named("torn-manifest-missing", all(&[script(0, 0, Edit::Remove), script(0, 0, Edit::Remove)])),
+        named("malformed-missing", script(2, 0, Edit::Remove)),
+        named("malformed-sealed-manifest", all(&[script(0, 215, Edit::Flip(1)), script(0, 0, Edit::Seal)])),
+    ]
+}
+
+fn forged_records() -> Files {
+    let honest = records::honest_records();
+    vec![named("malformed-cut", honest[..honest.len() - 1].to_vec()), named("valid-records", honest)]
+}
+
+fn differences() -> Files {
+    let [whole, part] = [1 << 20, 60].map(records::honest_difference);
+    vec![
+        named("forged-value", flipped(&whole, whole.len() - 1)),
+        named("forged-trailing", [&part[..], &[0]].concat()),
+        named("malformed-format", patched(&part, 0, &[4])),
+        named("valid-whole", whole),
+        named("valid-part", part),
+    ]
+}
+
+#[test]
+fn edited_records_are_as_saved_or_refused() {
+    RECORD_FILES.test();
+}
+
+#[test]
+fn forged_records_cause_no_panic() {
+    RECORD.test();
+}
+
+#[test]
+fn a_difference_is_right_or_refused() {
+    DIFFERENCE.test();
+}
+
 #[test]
 fn an_edited_log_is_a_prefix_or_refused() {
     LOG.test();
@@ -112,5 +164,5 @@ fn an_edited_checkpoint_is_as_saved_or_refused() {
 #[test]
 #[ignore = "writes the corpora: run it after a change of a format, and look at what has changed"]
 fn write_the_corpora() {
-    [LOG, CHECKPOINT].iter().for_each(Decoder::write);
+    [LOG, CHECKPOINT, RECORD_FILES, RECORD, DIFFERENCE].iter().for_each(Decoder::write);
 }

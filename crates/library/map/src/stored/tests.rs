@@ -348,28 +348,3 @@ fn a_lost_record_fails_its_reads_and_only_its_range_is_fetched() {
     assert_eq!(salvaged.manifest().unwrap().record_bytes, live_bytes(&salvaged));
     assert!(transfer(&content.seal(), &salvaged.seal(), None, 2000) < content.bytes() / 5);
 }
-
-#[test]
-fn forged_records_never_cause_a_panic() {
-    for seed in 0..400 {
-        let (random, mut content) = (&mut Random::new(seed), MerkleMap::new());
-        (0..60).for_each(|_| write_to_all(random, &mut [&mut content]));
-        let store = Records::new(random.below(100), usize::MAX);
-        let mut map = store.holding(&content);
-        for (_, record) in store.state().records.values_mut() {
-            let (mut bytes, at) = (record.to_vec(), random.below(record.len()));
-            bytes[if random.below(2) == 0 { at % 12 } else { at }] ^=
-                u8::from(random.below(10) == 0) << random.below(8);
-            *record = bytes.into();
-        }
-        let mut uses: [&mut dyn FnMut(&mut MerkleMap); 4] = [
-            &mut |map| drop(map.salvaged()),
-            &mut |map| drop((map.iter().count(), map.last_before(&[0x70]), map.seal().chunk(&[1], 200))),
-            &mut |map| (0..10).for_each(|_| write_to_all(random, &mut [map])),
-            &mut |map| drop(map.merge()),
-        ];
-        for work in &mut uses {
-            assert!(catch_unwind(AssertUnwindSafe(|| work(&mut map))).err().is_none_or(|it| it.is::<Unreadable>()));
-        }
-    }
-}
