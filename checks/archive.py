@@ -24,7 +24,7 @@ CLUSTERS = (
     "etcd-restored",
     "etcd-speculative",
     "linear",
-    "registry",
+    "etcd-on-disk",
     "parking",
     "etcd-joint",
 )
@@ -41,7 +41,9 @@ class Writer(Site):
         super().__init__(run)
         self.name, self.destination, self.client = name, destination, "client"
         self.release = minor_version(self.program)
-        self.port = FIRST_PORT + PORTS_OF_RELEASE * self.release + PORTS_OF_CLUSTER * CLUSTERS.index(name)
+        # No release has both of these.
+        position = CLUSTERS.index("etcd-on-disk" if name == "registry" else name)
+        self.port = FIRST_PORT + PORTS_OF_RELEASE * self.release + PORTS_OF_CLUSTER * position
         self.ports = itertools.count(self.port, 2)
         self.replicas = [f"replica-{number}" for number in range(4)]
 
@@ -182,6 +184,25 @@ def development(site: Writer, *options: object) -> None:
     if "etcd" in options:
         write_etcd(site)
         keep_etcd(site)
+    site.write_last()
+
+
+def on_disk(site: Writer) -> None:
+    """A development cluster whose state has outgrown the smallest budget of memory, and has shrunk again."""
+    site.genesis("--service", "etcd", *OFTEN)
+    for replica in site.replicas:
+        with (site.root / replica / "replica.toml").open("a", encoding="utf-8") as settings:
+            settings.write('memory = "16MiB"\n')
+    site.start_all()
+    for number in range(100):
+        site.kv("put", f"small/{number:02}", f"value {number} " * 20)
+        site.kv("put", f"large/{number:02}", "x" * 100_000)
+    for number in range(100):
+        site.kv("del", f"large/{number:02}")
+    write_etcd(site)
+    site.write_keys("key/", 40)
+    keep_etcd(site)
+    require(len(site.files("*/data/records-parity-*")) >= len(site.replicas), "the state has not moved to the disk")
     site.write_last()
 
 
@@ -337,15 +358,17 @@ def parking(site: Writer) -> None:
         ask(site, program, line)
 
 
-def archive(run: Run) -> None:
+def archive(run: Run, commit: str = "") -> None:
     """Writes the archives of a release into the repository: clusters, and the files that their operators have made.
 
     docs/reference/releases.md has to list the program's version, because the folder is named after the commit of the
     release. An archive that exists is never written again. The check needs etcdctl, GNU tar and xz.
+
+    With the commit of a main between two releases, it writes only the clusters with formats that are new since then.
     """
     need_etcdctl()
     minor = minor_version(server_program(run))
-    destination = run.root / ARCHIVES / commit_of(run, f"0.{minor}.0")
+    destination = run.root / ARCHIVES / (commit or commit_of(run, f"0.{minor}.0"))
     destination.mkdir(exist_ok=True)
     writers = {
         "etcd-pbft": (3, lambda site: development(site, "--service", "etcd")),
@@ -353,11 +376,12 @@ def archive(run: Run) -> None:
         "etcd-restored": (5, restored),
         "etcd-speculative": (6, lambda site: development(site, "--service", "etcd", "--protocol", "speculative-pbft")),
         "etcd-joint": (7, joint),
+        "etcd-on-disk": (8, on_disk),
         "linear": (6, lambda site: development(site, "--protocol", "linear-pbft")),
         "registry" if minor < 6 else "parking": (3, registry if minor < 6 else parking),
     }
     for name, (since, write) in writers.items():
-        if minor < since or (destination / f"{name}.tar.xz").exists():
+        if (minor >= since if commit else minor < since) or (destination / f"{name}.tar.xz").exists():
             continue
         say(f"{name}:")
         with Writer(run, name, destination) as writer:

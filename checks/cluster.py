@@ -160,8 +160,8 @@ class Folder:
 class Cluster(Folder):
     """Replicas, and folders for clients. Nothing runs yet."""
 
-    def __init__(self, run, replicas=4, clients=1, service=None, genesis=()):
-        self.synod, self.size, self.base_port = run.program("synod"), replicas, free_ports(3 * replicas)
+    def __init__(self, run, replicas=4, clients=1, service=None, genesis=(), program=None):
+        self.synod, self.size, self.base_port = program or run.program("synod"), replicas, free_ports(3 * replicas)
         super().__init__(run)
         genesis = [self.synod, "genesis", "dev", "--json", "--replicas", replicas, "--clients", clients, *genesis]
         genesis += ["--service", service] if service else []

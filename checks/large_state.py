@@ -23,6 +23,8 @@ FILES_FACTOR_MAX = 3  # Of the keys and values.
 FILES_SLACK = 64 * MIB
 DAMAGE_BYTES = 64 << 10  # What parity mends.
 LOAD_KEYS = 100_000
+RAISED_QUOTA = "64GiB"
+EARLIER_SHARE = 8  # An earlier release writes one of so many keys.
 
 
 def data(cluster: Cluster, replica: int) -> str:
@@ -77,17 +79,20 @@ def until_back(cluster: Cluster, replica: int) -> float:
     return time.monotonic() - began
 
 
-def upgrade(cluster: Cluster, earlier: pathlib.Path, keys: int, value_size: int, budget: int) -> None:
-    """Fills a cluster of an earlier release with a quarter of the keys, and upgrades one replica at a time."""
-    current, cluster.synod = cluster.synod, earlier
+def upgrade(cluster: Cluster, keys: int, value_size: int, budget: int) -> None:
+    """Fills a cluster of an earlier release with so many keys, upgrades one replica at a time, and raises the quota."""
     cluster.start_and_connect()
-    fill(cluster, range(keys // 4), value_size)
-    cluster.synod = current
+    fill(cluster, range(keys), value_size)
+    cluster.synod = cluster.run.program("synod")
     for replica in range(cluster.size):
         cluster.kill_replicas([replica])
         set_budget(cluster, replica, budget)
         cluster.run.report[f"replica {replica} converted after s"] = until_back(cluster, replica)
         require(records(cluster, replica), f"replica {replica} has not moved its state to the disk")
+    change = f"{cluster.path}/change.toml"
+    output(cluster.command("change propose", "--quota", RAISED_QUOTA, "--out", change))
+    output([cluster.synod, "change", "approve", change, "--dir", f"{cluster.path}/cluster/operator"])
+    output(cluster.command("change apply", change, *glob.glob(f"{cluster.path}/*.approval"), "--timeout", "5m"))
 
 
 def speed(cluster: Cluster, keys: int, value_size: int, seconds: int) -> None:
@@ -196,15 +201,18 @@ def large_state(
 ) -> None:
     """Fill replicas far beyond their memory, measure them, and take them through lost disks, damage and a restore.
 
-    The parts are `speed` and `life`. The folder for temporary files needs twelve times the keys and values."""
-    with Cluster(run) as cluster:
+    The parts are `speed` and `life`. The folder for temporary files needs twelve times the keys and values. With an
+    earlier release, the store has etcd's data model, and a quota that is too small for all keys until it is raised."""
+    quota = f"{keys * (value_size + 100) // 2 // MIB}MiB"
+    etcd, program = ("--service", "etcd", "--quota", quota), earlier_program(run, earlier) if earlier else None
+    with Cluster(run, genesis=etcd if earlier else (), program=program) as cluster:
         if earlier:
-            upgrade(cluster, earlier_program(run, earlier), keys, value_size, budget)
+            upgrade(cluster, keys // EARLIER_SHARE, value_size, budget)
         else:
             for replica in range(cluster.size):
                 set_budget(cluster, replica, budget)
             cluster.start_and_connect()
-        fill(cluster, range(keys // 4 if earlier else 0, keys), value_size)
+        fill(cluster, range(keys // EARLIER_SHARE if earlier else 0, keys), value_size)
         if only != "life":
             speed(cluster, keys, value_size, seconds)
         if only != "speed":

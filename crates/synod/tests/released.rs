@@ -346,3 +346,9 @@ fn jointly_governed_cluster_of_d674a682() {
     cluster.verifies("snapshot", "backup.snapshot");
     cluster.verifies("proof", "shop.proof");
 }
+
+#[test]
+fn state_on_disk_of_d6f888e5() {
+    let cluster = opens_whole("d6f888e5/etcd-on-disk");
+    cluster.run("snapshot save --dir client --timeout 1m again.snapshot").expect(0, &[]);
+}
