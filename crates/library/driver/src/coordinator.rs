@@ -155,11 +155,17 @@ impl EpochCoordinator {
         self.handover.hold(states);
     }
 
-    /// The replica has opened its checkpoints. If they are damaged, only what `salvaged` lacks has to be fetched.
+    /// The replica has opened its checkpoints. If they are damaged or a fetch was interrupted, only what `salvaged`
+    /// lacks has to be fetched.
     pub fn reopen(&mut self, states: BTreeMap<Seq, Snapshot>, salvaged: Option<Snapshot>) {
         self.fetched = None;
         self.handover.hold(states);
         self.handover.reopen(salvaged);
+    }
+
+    /// What the disk has so far of a large state that is being fetched. The replica keeps it for its next start.
+    pub fn partly_fetched(&self) -> Option<Snapshot> {
+        self.handover.partly_fetched()
     }
 
     /// The state that was fetched, if the replica still needs it. The replica saves it, and then rests.

@@ -24,7 +24,7 @@ pub(super) struct Fetch {
     complete: Option<(StateName, Option<Snapshot>)>,
     /// How many states were fetched, or found to be here.
     rounds: u32,
-    /// What is left of a damaged state of our own, until a fetch has begun with it.
+    /// What is left of a damaged state or of an interrupted fetch, until a fetch has begun with it.
     salvaged: Option<Snapshot>,
 }
 
@@ -54,6 +54,10 @@ impl Fetch {
 
     pub(super) fn progress(&self) -> (u64, u64) {
         self.target.as_ref().map_or((0, 0), |(_, assembler)| (assembler.len() as u64, assembler.total()))
+    }
+
+    pub(super) fn stored_part(&self) -> Option<Snapshot> {
+        self.target.as_ref()?.1.stored_part()
     }
 
     /// Fetches this state from now on, with what `own` and the last attempt have of it.

@@ -136,7 +136,8 @@ impl Handover {
         self.states.keys().next().copied()
     }
 
-    /// The folder was opened anew, so what was fetched is forgotten. `salvaged` is what is left of a damaged state.
+    /// The folder was opened anew, so what was fetched is forgotten. `salvaged` is what is left of a damaged state, or
+    /// of an interrupted fetch.
     pub fn reopen(&mut self, salvaged: Option<Snapshot>) {
         self.fetch = Fetch::with_salvaged(salvaged);
     }
@@ -224,6 +225,11 @@ impl Handover {
     /// A state that was fetched. The driver makes it durable, and tells [`Handover::hold`].
     pub fn take_fetched(&mut self) -> Option<(Seq, Snapshot)> {
         self.fetch.take_complete()
+    }
+
+    /// What the disk has so far of a large state that is being fetched. A driver keeps it for [`Handover::reopen`].
+    pub fn partly_fetched(&self) -> Option<Snapshot> {
+        self.fetch.stored_part()
     }
 
     /// How many entries of the state that is being fetched are here, and of how many.

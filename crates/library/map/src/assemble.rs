@@ -217,6 +217,11 @@ impl Assembler {
         self.map.seal()
     }
 
+    /// The part of the content that has reached a store by now, as a donor for an assembler in another process.
+    pub fn stored_part(&self) -> Option<Snapshot> {
+        Some(self.map.without_layer()?.seal())
+    }
+
     /// The complete map, which has the expected root.
     pub fn finish(self) -> Result<MerkleMap, AssembleError> {
         if !self.missing.is_empty() {

@@ -17,6 +17,7 @@ mod loading;
 pub(crate) mod on_disk;
 mod opening;
 mod panics;
+mod partial;
 mod renewal;
 mod saver;
 mod serial;

@@ -58,7 +58,7 @@ impl StateOptions {
     pub fn within(budget: u64, window: u64) -> Self {
         let memory_bytes = usize::try_from(budget).unwrap_or(usize::MAX);
         // The executor waits while it merges a layer, so a layer stays small however large the budget is.
-        let layer_bytes = (memory_bytes / 8).min(64 << 20);
+        let layer_bytes = (memory_bytes / 4).min(64 << 20);
         let layout =
             Layout { bucket_bytes: 4096, memory_bytes, layer_bytes, obsolete_percent: 75, slack_bytes: 8 << 20 };
         Self { layout, cache_bytes: memory_bytes / 2, file_bytes: 4 << 20, window }
@@ -131,7 +131,7 @@ fn name_of(start: u64) -> String {
 }
 
 /// Removes a file, if it is there.
-fn remove(disk: &impl Disk, name: &str) -> Result<(), DiskError> {
+pub(crate) fn remove(disk: &impl Disk, name: &str) -> Result<(), DiskError> {
     disk.remove(name).or_else(|error| if error.failure == Failure::NotFound { Ok(()) } else { Err(error) })
 }
 

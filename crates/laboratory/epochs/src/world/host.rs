@@ -174,8 +174,13 @@ impl World {
             Err(error) => return self.on_disk_error(host, &error),
         };
         let chain = self.hosts[host].chain.clone();
+        let mut coordinator = EpochCoordinator::new(chain, self.keys(host), executor.durable_states(), POLICY);
+        if let Some(part) = saver.partly_fetched() {
+            self.count("fetches that go on after a restart");
+            coordinator.reopen(executor.durable_states(), Some(part.clone()));
+        }
         self.hosts[host].process = Some(Process {
-            coordinator: EpochCoordinator::new(chain, self.keys(host), executor.durable_states(), POLICY),
+            coordinator,
             executor: executor.with_chunk_bytes(CHUNK_BYTES),
             saver,
             running: None,
@@ -284,7 +289,10 @@ impl World {
     fn take_fetched(&mut self, host: usize) -> Verdict {
         let is_correct = self.is_correct(host);
         let Some(process) = self.hosts[host].process.as_mut().filter(|it| it.running.is_none()) else { return Ok(()) };
-        let Some((seq, state)) = process.coordinator.take_fetched() else { return Ok(()) };
+        let Some((seq, state)) = process.coordinator.take_fetched() else {
+            let kept = process.coordinator.partly_fetched().map_or(Ok(()), |it| process.saver.keep_partly_fetched(it));
+            return kept.or_else(|error| self.on_disk_error(host, &error));
+        };
         if is_correct {
             self.checker.believes(host, seq, state.root())?;
         }

@@ -100,6 +100,11 @@ impl MerkleMap {
         Self { base: self.base.as_ref().map(|base| Arc::new(base.through(store))), ..self.clone() }
     }
 
+    /// The content as of the last merge.
+    pub(crate) fn without_layer(&self) -> Option<Self> {
+        self.base.as_deref().cloned().map(Self::of_base)
+    }
+
     /// Puts the same content together from another base and layer.
     pub(crate) fn replace_base(&mut self, base: Arc<Base>, layer: Trie) {
         self.overflow = Some((base.store.clone(), base.store.layout().layer_bytes));

@@ -51,7 +51,8 @@ pub(super) struct States {
 impl States {
     /// Tells a coordinator that these are the checkpoints of its replica from now on.
     pub(super) fn show_to(&self, coordinator: &mut EpochCoordinator) {
-        coordinator.reopen(self.executor.durable_states(), self.executor.salvaged().cloned());
+        let donor = self.executor.salvaged().or(self.saver.partly_fetched());
+        coordinator.reopen(self.executor.durable_states(), donor.cloned());
     }
 }
 
@@ -95,6 +96,9 @@ pub(super) fn open_states(folder: &ReplicaFolder) -> Result<States, RunError> {
             return Err(damaged_records(folder));
         }
         tracing::warn!("{}: the state is damaged, and what it lacks is fetched from the others", path.display());
+    }
+    if let Some(part) = saver.partly_fetched() {
+        tracing::info!("an interrupted fetch goes on with the {} entries that are here", part.len());
     }
     for file in saver.repaired() {
         tracing::warn!("{} was damaged, and is repaired from its parity; check the disk", path.join(file).display());

@@ -315,10 +315,16 @@ impl Member {
     /// Serves handover connections until there is something else to do. Returns whether the replica may leave.
     fn wait(&mut self, duty: Duty) -> Result<bool, RunError> {
         let (guard, listener, cluster) = (self.guard()?, self.listener()?, self.folder.cluster());
-        let has_failed = async {
+        let States { saver, .. } = self.states.as_mut().ok_or(RunError::ThreadEnded("executor"))?;
+        // This ends only if the disk fails.
+        let keep_progress = async {
             while guard.check().is_ok() {
                 sleep(GUARD_INTERVAL).await;
+                let part = self.coordinator.with(|coordinator| coordinator.partly_fetched());
+                let kept = part.map_or(Ok(()), |part| saver.keep_partly_fetched(part));
+                kept.map_err(|error| RunError::executor(self.folder.data(), error))?;
             }
+            Ok(false)
         };
         let (identity, metrics) = (TlsIdentity::new(self.folder.transport()), Arc::new(Metrics::default()));
         let (limits, connectivity) = (self.options.limits.clone(), Connectivity::new(&cluster.scope().membership));
@@ -345,7 +351,7 @@ impl Member {
                 () = sleep(LINGER), if duty == Duty::Leave => Ok(true),
                 _ = situations.wait_for(has_changed) => Ok(false),
                 () = shutdown.requested() => Ok(false),
-                () = has_failed => Ok(false),
+                ended = keep_progress => ended,
             }
         })
     }

@@ -2,6 +2,7 @@
 
 use super::loading::{self, States};
 use super::on_disk::OnDisk;
+use super::partial::Partial;
 use super::{CHUNK_BYTES, Executor, ExecutorError, Opened, SERVED_BESIDES, Saver, Speculation};
 use crate::checkpoint::{CheckpointError, CheckpointStore};
 use crate::records::Records;
@@ -51,10 +52,12 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
             let mut store = CheckpointStore::open(disk.clone(), identity)?;
             let mut on_disk =
                 OnDisk::new(Arc::new(Records::open(disk.clone(), options).map_err(CheckpointError::Disk)?));
+            let partial = Partial::open(disk.clone(), &on_disk.records).map_err(CheckpointError::Disk)?;
             let mut states = on_disk.guard().run(|| loading::load(&mut store, &mut on_disk, options.window))??;
             let salvaged = on_disk.guard().run(|| salvage(&on_disk, &mut states))??;
             let mut opened = Self::with_states(&disk, identity, machine.clone(), store, states, Some(on_disk));
             (opened.saver.replaces_damaged, opened.executor.salvaged) = (salvaged.is_some(), salvaged);
+            opened.saver.partial = Some(partial);
             Ok(opened)
         })
     }

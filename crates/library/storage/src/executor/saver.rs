@@ -11,6 +11,7 @@
 
 use super::ExecutorError;
 use super::on_disk::OnDisk;
+use super::partial::Partial;
 use super::renewal::Renewal;
 use crate::checkpoint::{CheckpointError, CheckpointStore};
 use crate::{Disk, Inspector, ReadGuard};
@@ -40,6 +41,8 @@ pub struct Saver<D: Disk> {
     pub(super) repaired: Vec<String>,
     /// Whether the checkpoints in the store are damaged, and are kept only until another state is durable.
     pub(super) replaces_damaged: bool,
+    /// None if every state stays in memory.
+    pub(super) partial: Option<Partial<D>>,
 }
 
 /// After so many of them a full one is tried again, unless the state shrinks earlier: for a moment it uses up all free
@@ -104,6 +107,7 @@ impl<D: Disk> Saver<D> {
         Self {
             on_disk,
             replaces_damaged: false,
+            partial: None,
             store,
             newest,
             crowded: 0,
@@ -196,6 +200,27 @@ impl<D: Disk> Saver<D> {
             Err(_) => self.postpone_renewal(),
             Ok(()) => Ok(()),
         }
+    }
+
+    /// Keeps the part of a large state that was fetched so far, until a whole state is saved. A replica that has a
+    /// state on disk keeps none, because peers send it only differences from that state.
+    ///
+    /// # Errors
+    /// [`ExecutorError::Checkpoint`], which is final. A full disk is none.
+    #[doc(hidden)]
+    pub fn keep_partly_fetched(&mut self, part: Snapshot) -> Result<(), ExecutorError> {
+        let has_state = self.newest.as_ref().is_some_and(|(_, state)| state.map().is_stored());
+        let Some((partial, on_disk)) = self.partial.as_mut().zip(self.on_disk.as_ref()).filter(|_| !has_state) else {
+            return Ok(());
+        };
+        found_no_space(partial.keep(part, &*on_disk.records).map_err(CheckpointError::Disk))?;
+        Ok(())
+    }
+
+    /// That part, also if an earlier process has kept it.
+    #[doc(hidden)]
+    pub fn partly_fetched(&self) -> Option<&Snapshot> {
+        self.partial.as_ref()?.part()
     }
 
     /// Guards whatever reads the saved states.
@@ -294,6 +319,7 @@ impl<D: Disk> Saver<D> {
             self.prune(seq)?;
             self.on_disk.iter().try_for_each(|on_disk| on_disk.records.unmark()).map_err(CheckpointError::Disk)?;
         }
+        self.partial.iter_mut().try_for_each(Partial::forget).map_err(CheckpointError::Disk)?;
         self.prune(keep_from)?;
         drop(retired);
         let lineage = self.on_disk.as_ref().filter(|_| state.map().is_stored()).map(|it| it.lineage.clone());

@@ -11,6 +11,7 @@ use synod_kernel::signature::Author;
 use synod_kernel::{Batch, ClientId, Completion, Digest, Domain, Epoch, Faults, Membership, ReplicaId, Request};
 use synod_kernel::{RequestId, Seq, SessionId, Task};
 use synod_state::map::stored::Layout;
+use synod_state::map::{Assembler, fetch};
 use synod_state::{Context, Space, StateMachine};
 use synod_testkit::disk::MemoryDisk;
 use synod_testkit::symbolic::Referee;
@@ -323,6 +324,34 @@ fn checkpoints_give_space_back_until_none_is_wanted() {
     let wanted = (0..100).take_while(|_| replica.executor.wants_checkpoints() && replica.step([COUNT, 1, 0]).is_ok());
     assert!((1..100).contains(&wanted.count()));
     assert!(bytes() < before * 3 / 4 && bytes() < 3 * live(&replica), "{} of {before}", bytes());
+}
+
+#[test]
+fn a_fetch_outside_the_protocol_goes_on_after_a_power_cut() {
+    let wanted = Replica::filled(&MemoryDisk::new(), usize::MAX).executor.service().seal();
+    // Fetches so many chunks at most, and returns how many it has taken, and the state if it is complete.
+    let fetch = |replica: &mut Replica, chunks_max: usize| {
+        let (mut assembler, empty) = (Assembler::new(wanted.root()), replica.executor.empty_map().seal());
+        replica.saver.partly_fetched().cloned().into_iter().chain([empty]).for_each(|donor| assembler.reuse(donor));
+        let mut chunks = 0;
+        while let Some(keys) = fetch::missing(&assembler).into_iter().next().filter(|_| chunks < chunks_max) {
+            fetch::store(&mut assembler, &keys, wanted.chunk_for(&keys, 2000), None);
+            assembler.stored_part().into_iter().for_each(|part| replica.saver.keep_partly_fetched(part).unwrap());
+            chunks += 1;
+        }
+        (chunks, assembler.finish().ok())
+    };
+    let (all, _) = fetch(&mut Replica::open(&MemoryDisk::new(), 0).unwrap(), usize::MAX);
+    let mut disk = MemoryDisk::new();
+    assert!(fetch(&mut Replica::open(&disk, 0).unwrap(), all * 3 / 4).1.is_none());
+    cut_power(&mut disk, 1);
+    let mut replica = Replica::open(&disk, 0).unwrap();
+    let (rest, state) = fetch(&mut replica, usize::MAX);
+    assert!(rest < all * 3 / 4, "{rest} of {all}");
+    replica.executor.adopt(&mut replica.saver, Seq::new(1), state.unwrap().seal()).unwrap();
+    drop(replica);
+    let replica = Replica::open(&disk, 0).unwrap();
+    assert!(replica.root() == wanted.root() && replica.saver.partly_fetched().is_none());
 }
 
 #[test]
