@@ -23,6 +23,7 @@ P, L = 2**255 - 19, 2**252 + 27742317777372353535851937790883648493
 D, NEUTRAL = -121665 * pow(121666, -1, P) % P, (0, 1, 1, 0)
 PROTOCOLS = {"pbft": 1, "paxos": 2, "byzantine-paxos": 3, "guarded-paxos": 4, "speculative-pbft": 5, "linear-pbft": 6}
 PARAMETERS = ("checkpoint_interval", "window", "pipeline", "batch_bytes", "view_timeout_ms", "status_interval_ms")
+ETCD_ENTRY = "key create_revision mod_revision version value lease"
 QUOTA = rb"/quota-0*[1-9]\d*[MG]iB"
 
 
@@ -109,7 +110,17 @@ def encode_rights(rights: Json) -> bytes:
     for kind in ("read", "write"):
         prefixes = [prefix.encode() if isinstance(prefix, str) else bytes(prefix) for prefix in rights[kind]]
         encoded += struct.pack("<I", len(prefixes)) + b"".join(struct.pack("<I", len(it)) + it for it in prefixes)
-    return encoded + bytes([2 * rights["users"] + 4 * rights["snapshots"]])
+    bits = 2 * rights["users"] + 4 * rights["snapshots"] + 8 * rights.get("logins", False) + 16 * ("budget" in rights)
+    return encoded + bytes([bits]) + (encode_budget(rights["budget"]) if "budget" in rights else b"")
+
+
+def encode_budget(budget: Json) -> bytes:
+    return struct.pack("<QQ", budget["live_bytes"], budget["history_bytes"])
+
+
+def skip_grant(r: Reader) -> None:
+    _, _, _, _, bits = r.blob(), r.take(64), r.many(r.blob, 32), r.many(r.blob, 32), r.number(1, 31)
+    r.take(16 if bits & 16 else 0)
 
 
 def encode(table: Json) -> bytes:
@@ -135,7 +146,11 @@ def encode(table: Json) -> bytes:
     draft += struct.pack("<BHH", 1, rules["faulty_operators"], rules["threshold"])
     draft += records([{"key": key} for key in rules.get("administrators", [])], "key")
     if terms := rules.get("rules"):
-        draft += struct.pack("<B??", 3, terms["joint"], "registry" in terms)
+        if retention := terms.get("retention"):
+            draft += struct.pack("<BBQ", 3, 2, retention["seconds"]) + encode_budget(retention["budget"])
+        else:
+            draft += struct.pack("<B?", 3, terms["joint"])
+        draft += struct.pack("<?", "registry" in terms)
         if "registry" in terms:
             draft += struct.pack("<I", len(terms["registry"]))
             for client in terms["registry"]:
@@ -160,9 +175,9 @@ class Descriptor:
         if r.flag():
             _, self.threshold, _, place = r.take(2), r.number(2), r.many(lambda: r.take(32)), r.number(1, 3)
             if place == 3:
-                _, has_registry = r.flag(), r.flag()
-                if has_registry:
-                    r.many(lambda: (r.blob(), r.take(64), r.many(r.blob, 32), r.many(r.blob, 32), r.number(1, 7)))
+                r.take(24 if r.number(1, 2) == 2 else 0)
+                if r.flag():
+                    r.many(lambda: skip_grant(r))
                 place = r.number(1, 2)
             self.follows = r.take((0, 88, 40)[place])[:64]
             self.digest = digest("synod descriptor v2", r.data[begin : r.at])
@@ -232,6 +247,20 @@ def of_key(key: bytes, entries: list[Json], revision: int) -> Json:
     return {**found, "revision": revision}
 
 
+def authored(key: bytes, a: Reader) -> Json:
+    revision, entries = a.number(8), [entry(a, ETCD_ENTRY)] if a.flag() else []
+    if not (a.flag() and entries):
+        return of_key(key, entries, revision)
+    name, client, _, user = a.blob(), a.take(32), a.take(32), a.blob()
+    by = {"client": name if any(client) else None, "client_key": client.hex(), "by_vote": not any(client)}
+    return {
+        "kind": "authored",
+        "entry": entries[0],
+        "revision": revision,
+        "author": by | {"claimed_user": user or None},
+    }
+
+
 def finding(o: Reader, a: Reader, service: bytes) -> Json:
     """What an operation and its answer say about keys: a claim or a page. Raises if they say nothing."""
     is_etcd = re.fullmatch(rb"etcd(" + QUOTA + rb")?(/level-\d+)?", service)
@@ -248,6 +277,8 @@ def finding(o: Reader, a: Reader, service: bytes) -> Json:
         expected = {"absent": True} if tag == 0 else {"value": o.blob()} if tag == 1 else {"mod_revision": o.number(8)}
         swap = {"key": key, "expected": expected, "value": o.blob(), "swapped": tags[1] == 4, "revision": revision}
         return {"kind": "cas", **swap}
+    if is_etcd and tags == (49, 202):
+        return authored(key, a)
     if tags == (3, 3):
         to, limit, entries, more = o.blob() if o.flag() else None, o.number(4), a.many(lambda: entry(a)), a.flag()
         need(limit == 0 and (entries or not more))
@@ -255,7 +286,7 @@ def finding(o: Reader, a: Reader, service: bytes) -> Json:
     else:
         end, limit, asked, options, newest = o.blob(), o.number(8), o.number(8), o.take(36), a.number(8)
         need(is_etcd and tags == (16, 16) and limit == 0 and not any(options))
-        entries = a.many(lambda: entry(a, "key create_revision mod_revision version value lease"))
+        entries = a.many(lambda: entry(a, ETCD_ENTRY))
         more, _, following = a.flag(), a.number(8), a.blob() if a.flag() else None
         need(not more and (end or following is None))
         to, revision = None if end == b"\0" else end, asked if 0 < asked < 2**63 else newest

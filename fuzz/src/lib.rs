@@ -21,6 +21,8 @@ mod import;
 mod kernel;
 #[path = "../../crates/server/kv/tests/decoders/check.rs"]
 mod kv;
+#[path = "../../crates/server/etcd/tests/decoders/history.rs"]
+mod history;
 #[path = "../../crates/server/etcd/tests/decoders/levels.rs"]
 mod levels;
 #[path = "../../crates/library/node/tests/decoders/check.rs"]
@@ -53,6 +55,7 @@ macro_rules! checks {
 
 checks! {
     etcd_answer = etcd::answer,
+    etcd_history = history::history,
     etcd_level = levels::level,
     etcd_operation = etcd::operation,
     etcd_snapshot = import::snapshot,

@@ -6,7 +6,7 @@ use synod_lab_commands::{attacks, bench, demo, lab, sim, start, status};
 use synod_server::evidence;
 use synod_server::program::{self, quietly};
 use synod_server::proof;
-use synod_server::{alarm, auth, endorse, vote};
+use synod_server::{alarm, audit, auth, endorse, undo, vote};
 use synod_server::{change, client, completion, gateway, genesis, init, join, kv, man, recover, rotate};
 use synod_server::{snapshot, state};
 
@@ -67,6 +67,10 @@ enum Command {
     Auth(auth::AuthCommand),
     #[command(subcommand)]
     Alarm(alarm::AlarmCommand),
+    #[command(subcommand)]
+    Audit(audit::AuditCommand),
+    Undo(undo::Undo),
+    Erase(undo::Erase),
     Kv(kv::Kv),
     #[command(subcommand)]
     Proof(proof::ProofCommand),
@@ -102,6 +106,9 @@ fn main() -> ExitCode {
         Command::Vote(arguments) => quietly(vote::run, &arguments),
         Command::Auth(arguments) => quietly(auth::run, &arguments),
         Command::Alarm(arguments) => quietly(alarm::run, &arguments),
+        Command::Audit(arguments) => quietly(audit::run, &arguments),
+        Command::Undo(arguments) => quietly(undo::run, &arguments),
+        Command::Erase(arguments) => quietly(undo::erase, &arguments),
         Command::Kv(arguments) => quietly(kv::run, &arguments),
         Command::Proof(arguments) => quietly(proof::run, &arguments),
         Command::Gateway(arguments) => gateway::run(&arguments),

@@ -42,7 +42,7 @@ impl Patch {
             Some(("MS", _)) => "--protocol speculative-pbft",
             Some(("ML", _)) => "--protocol linear-pbft",
             Some(("ME", _)) => "--protocol pbft --service etcd",
-            Some(("MC", _)) => EPOCHS,
+            Some(("MC" | "MH", _)) => EPOCHS,
             _ => "--protocol pbft",
         }
     }

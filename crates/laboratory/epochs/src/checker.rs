@@ -57,6 +57,12 @@ pub enum Rule {
     Backups,
     /// After the faults end, every change completes, every request ends, and every departed replica leaves.
     Progress,
+    /// Under a retention, every change is listed with its author until its time has passed, and the log only grows.
+    Attribution,
+    /// An undo needs votes, and gives each key what a model of the whole history says. An erased value is gone.
+    Undo,
+    /// A client stores no more than its budgets allow, and no other client is refused for it.
+    Budgets,
     /// Nothing panics, and what a correct replica writes or sends can be read.
     Assertions,
     /// Each epoch is a run of the specification that is proved, and begins with the state that the link names.

@@ -6,11 +6,14 @@
 //! and some clusters start from the restored state of an earlier one. One operator may be faulty, and so is a client
 //! that carries the files of changes.
 //!
+//! Every other seed first has a thief use a key with all rights against a store with a retention.
+//!
 //! [`run`] simulates one seed, and [`Summary::of`] many. [`Rule`] lists what is checked.
 
 mod campaign;
 mod checker;
 mod dice;
+mod history;
 mod instance;
 mod plan;
 mod service;

@@ -7,7 +7,7 @@ mod descriptors;
 mod government;
 mod past;
 
-pub(crate) use descriptors::approve;
+pub(crate) use descriptors::{approve, sign};
 pub(crate) use government::{Form, Government};
 pub(crate) use past::OLD_LEASE_SECONDS;
 

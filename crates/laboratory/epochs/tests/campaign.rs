@@ -110,6 +110,17 @@ const EXPECTED: &[&str] = &[
     "objections to a key for which the switch would not wait",
     "objections to a key that has left",
     "switches with an exchanged key denied for want of consent",
+    "refusals for a budget",
+    "keys deleted by an expiry",
+    "undos of one client",
+    "undos of all clients",
+    "undos of users",
+    "undos in several steps",
+    "undos beyond the retention",
+    "second undos refused",
+    "conflicts of an undo",
+    "values erased",
+    "histories that have expired",
 ];
 
 #[test]

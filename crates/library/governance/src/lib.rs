@@ -15,6 +15,10 @@
 //! Administrators decide nothing alone. They [`Propose`](SystemOperation::Propose) an [`Action`], which is carried out
 //! when g+1 operators have voted for it. One operator can only [`Suspend`](SystemOperation::Suspend) one client.
 //!
+//! # A retention
+//! With a descriptor of format 5 every change is recorded in the [`audit`] log, and each client has a budget. Earlier
+//! epochs deny its operations as malformed.
+//!
 //! # A change
 //! 1. [`Announce`](SystemOperation::Announce) puts an approved successor into the state. From then on its newcomers may
 //!    fetch the state. A change that was proposed later supersedes it for good.
@@ -28,6 +32,7 @@
 extern crate alloc;
 
 mod agenda;
+pub mod audit;
 mod changes;
 mod operation;
 mod proposals;
@@ -160,8 +165,16 @@ impl Authority {
         let is_known = self.has_registry() || Records::of(map).version() > 0;
         let (sender, mut after) = (request.key().client, Consequences::default());
         let is_replica = self.listed.get(&sender).is_some_and(|client| client.is_replica);
-        let answer = match operation.filter(|operation| self.understands(operation)) {
+        let operation = operation.filter(|operation| self.understands(operation) && self.knows_terms_of(operation));
+        let deed = operation.as_ref().filter(|_| self.is_joint()).and_then(|it| self.deed(map, request, it));
+        let answer = match operation {
             None => Err(Denial::Malformed),
+            Some(_) if deed.as_ref().is_some_and(|deed| deed.is_beyond_budget()) => Err(Denial::BudgetSpent),
+            Some(SystemOperation::Audit(question)) => Ok(self.audit(map, sender, question)),
+            Some(SystemOperation::Report { records, now_ms }) if is_replica => {
+                Ok(self.report(map, (sender, seq), (records, now_ms), &mut after))
+            }
+            Some(SystemOperation::Report { .. }) => Err(Denial::NotAllowed),
             Some(SystemOperation::Expire { now_ms }) if is_replica => Ok(self.expire(map, sender, now_ms)),
             Some(SystemOperation::Expire { .. }) => Err(Denial::NotAllowed),
             Some(_) if is_replica => Err(Denial::NotAllowed),
@@ -192,15 +205,38 @@ impl Authority {
         if !is_known && Records::of(map).version() == 0 {
             return None;
         }
-        Some((answer.unwrap_or_else(SystemAnswer::Denied), after))
+        let answer = answer.unwrap_or_else(SystemAnswer::Denied);
+        deed.into_iter().for_each(|deed| deed.record(map, seq, request, &answer));
+        Some((answer, after))
     }
 
     /// The result of a system operation that is answered without being ordered; none for any other bytes.
     pub fn read(&self, map: &MerkleMap, sender: ClientId, operation: &Bytes) -> Option<Bytes> {
-        let SystemOperation::Agenda { after } = self.is_joint().then(|| SystemOperation::parse(operation))?? else {
-            return None;
-        };
-        Some(self.agenda(map, sender, &after).encoded())
+        match self.is_joint().then(|| SystemOperation::parse(operation))?.filter(|it| self.knows_terms_of(it))? {
+            SystemOperation::Agenda { after } => Some(self.agenda(map, sender, &after).encoded()),
+            SystemOperation::Audit(question) => Some(self.audit(map, sender, question).encoded()),
+            _ => None,
+        }
+    }
+
+    /// False for what releases before 0.8.0 cannot decode, unless the operators have chosen a retention.
+    fn knows_terms_of(&self, operation: &SystemOperation) -> bool {
+        use SystemOperation::{Announce, Audit, Grant, Propose, Register, Report};
+        match operation {
+            _ if self.cluster.contents().retention().is_some() => true,
+            Announce(successor) => {
+                let descriptor = &successor.draft.descriptor;
+                let has_new_rights = descriptor.grants().iter().any(|grant| grant.rights.need_retention());
+                descriptor.retention().is_none() && !has_new_rights || successor.verify(&self.cluster).is_ok()
+            }
+            Register { rights, .. }
+            | Grant { rights, .. }
+            | Propose { action: Action::Register { rights, .. } | Action::Grant { rights, .. }, .. } => {
+                !rights.need_retention()
+            }
+            Report { .. } | Audit(_) => false,
+            _ => true,
+        }
     }
 
     /// False for what releases before 0.7.0 cannot decode, unless the operators have chosen it. Old logs may hold such
@@ -218,6 +254,7 @@ impl Authority {
             Register { rights, .. } | Grant { rights, .. } => !rights.need_joint_governance(),
             Switch { .. } | Revoke { .. } | Clients { .. } => true,
             Propose { .. } | Vote { .. } | Withdraw { .. } | Suspend { .. } | Expire { .. } | Agenda { .. } => false,
+            SystemOperation::Report { .. } | SystemOperation::Audit(_) => false,
         }
     }
 

@@ -1,6 +1,7 @@
 //! The operations by which a cluster is governed, and their answers.
 
 use super::agenda::{read_voted, write_voted};
+use super::audit::{AuditAnswer, AuditQuestion};
 use super::{Action, Item, MAX_CLIENTS, Proposal, Registration, Rights};
 use alloc::boxed::Box;
 use alloc::string::String;
@@ -94,6 +95,15 @@ pub enum SystemOperation {
         /// Where the page before has ended; empty for the first page.
         after: Bytes,
     },
+    /// Under a retention, the client of a replica says that the audit log had so many records at some time.
+    Report {
+        /// The records that the replica has seen.
+        records: u64,
+        /// Milliseconds since 1970 on its clock, read after it has seen them.
+        now_ms: u64,
+    },
+    /// Under a retention, asks about the audit log. It need not be ordered.
+    Audit(AuditQuestion),
 }
 
 /// The result of a [`SystemOperation`].
@@ -124,6 +134,8 @@ pub enum SystemAnswer {
         /// Where the next page begins, if there may be one.
         next: Option<Bytes>,
     },
+    /// Something about the audit log.
+    Audit(AuditAnswer),
 }
 
 /// Why a [`SystemOperation`] has changed nothing.
@@ -173,6 +185,10 @@ pub enum Denial {
     SuspensionUnspent,
     /// The client is not suspended.
     NotSuspended,
+    /// The operator's ballots have used up its budget of history.
+    BudgetSpent,
+    /// The sender is no operator, and may not read all keys.
+    NoAuditor,
 }
 
 impl SystemOperation {
@@ -238,6 +254,8 @@ impl fmt::Display for Denial {
             }
             Self::SuspensionUnspent => "no operator of this name has used its suspension",
             Self::NotSuspended => "this client is not suspended",
+            Self::BudgetSpent => "your votes have used up your budget of history; wait until the oldest have expired",
+            Self::NoAuditor => "the audit log is for operators, and for clients that may read all keys",
         })
     }
 }
@@ -257,6 +275,8 @@ wire!(enum SystemOperation("system operation") {
     9 => Suspend { client },
     10 => Expire { now_ms },
     11 => Agenda { after: bytes("place in the agenda", PLACE_BYTES) },
+    12 => Report { records, now_ms },
+    13 => Audit(question),
 });
 wire!(enum SystemAnswer("answer to a system operation") {
     0 => Done,
@@ -265,6 +285,7 @@ wire!(enum SystemAnswer("answer to a system operation") {
     3 => Pending(proposal),
     4 => Executed { results: with(write_voted, read_voted) },
     5 => Agenda { items: list("items", MAX_CLIENTS), next: optional_bytes("place in the agenda", PLACE_BYTES) },
+    6 => Audit(answer),
 });
 wire!(enum Denial("denial") {
     0 => Malformed,
@@ -289,6 +310,8 @@ wire!(enum Denial("denial") {
     19 => SuspensionSpent,
     20 => SuspensionUnspent,
     21 => NotSuspended,
+    22 => BudgetSpent,
+    23 => NoAuditor,
 });
 
 /// Encodes a successor inside another message.

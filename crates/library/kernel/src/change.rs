@@ -210,6 +210,9 @@ impl Successor {
         if old.rules().is_some() && new.rules().is_none() {
             return Err(ChangeError::EarlierFormat);
         }
+        if old.retention().is_some() && new.retention().is_none() {
+            return Err(ChangeError::EarlierFormat);
+        }
         if new.is_joint() && new.registry().is_none() && (!old.is_joint() || new.dismisses_somebody_of(old)) {
             return Err(ChangeError::NoRegistry);
         }

@@ -7,6 +7,7 @@
 
 mod governance;
 mod replica_keys;
+mod retention;
 mod rights;
 mod rules;
 mod service;
@@ -15,6 +16,7 @@ pub use governance::{
     Draft, Governance, MAX_TEXT_BYTES, Origin, Succession, read_key, read_text, write_key, write_text,
 };
 pub use replica_keys::ReplicaKeys;
+pub use retention::{Budget, MAX_RETENTION_SECONDS, Retention};
 pub use rights::{MAX_PREFIX_BYTES, MAX_PREFIXES, Rights};
 pub use rules::{Grant, Registry, Rules};
 pub use service::{BadServiceName, MAX_SERVICE_NAME, ServiceName};

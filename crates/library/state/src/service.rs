@@ -17,6 +17,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 use bytes::Bytes;
 use core::fmt;
+use synod_governance::audit::{OPERATORS, Recorder};
 use synod_governance::{Access, Allowed, Authority, MAX_VOTED_BYTES, Records, SystemAnswer};
 use synod_kernel::descriptor::{Cluster, ServiceName};
 use synod_kernel::process::{Executed, ExecutionOutcome, Recalled};
@@ -118,6 +119,10 @@ impl<M: StateMachine> Service<M> {
         access.unwrap_or_else(|| Access::Granted(Allowed::default()))
     }
 
+    fn recorder(&self, client: ClientId, request: Digest) -> Option<Recorder> {
+        self.authority.as_ref()?.recorder(&self.map, client, request)
+    }
+
     /// Executes the batch at `seq`. Returns one entry for each request, in order.
     pub fn execute(&mut self, seq: Seq, batch: &Batch) -> Vec<Executed> {
         self.execute_by(seq, batch, &mut |machine, space, context, operation| {
@@ -149,8 +154,8 @@ impl<M: StateMachine> Service<M> {
         migrate: &mut Migration<'_, M>,
     ) -> Vec<Executed> {
         self.writes = self.writes.and(Some(0));
-        let (journal, served, allowed) = Default::default();
-        let mut course = Course { seq, index: 0, spare: ROOM_PER_BATCH, served, journal, allowed, apply };
+        let (journal, served, allowed, recorder) = Default::default();
+        let mut course = Course { seq, index: 0, spare: ROOM_PER_BATCH, served, journal, allowed, recorder, apply };
         let mut outcomes = Vec::with_capacity(batch.requests().len());
         for request in batch.requests() {
             if self.is_closed {
@@ -200,7 +205,9 @@ impl<M: StateMachine> Service<M> {
         let (mut map, mut journal) = (self.map.clone(), Journal::default());
         map.never_merge();
         let context = Context { client, seq, index: 0, room: MAX_RESULT_BYTES - BODY_BYTES - RESULT_BYTES };
-        let mut space = Space::journaled(&mut map, &mut journal).restricted_to(rights).with_privilege(privilege);
+        let mut recorder = self.recorder(client, Digest::ZERO);
+        let space = Space::journaled(&mut map, &mut journal).recorded_by(recorder.as_mut());
+        let mut space = space.restricted_to(rights).with_privilege(privilege);
         space.count_work(u64::MAX);
         let result = apply(&self.machine, &mut space, &context, operation);
         let end = space.end();
@@ -292,7 +299,9 @@ impl<M: StateMachine> Service<M> {
         let (mut answer, after) = authority
             .execute(&mut self.map, request, seq, &mut |map, to| migrate(machine, &mut Space::new(map), to))?;
         if !after.voted.is_empty() {
+            course.recorder = self.recorder(OPERATORS, request.digest());
             answer = SystemAnswer::Executed { results: self.apply_voted(course, request.key().client, &after.voted) };
+            course.recorder.take().into_iter().for_each(|recorder| recorder.finish(&mut self.map, seq, request));
         }
         let result = Resolution::encoded(request, ReplyBody::Executed(Vec::from([answer.encoded()])));
         let floor = sessions::record(&mut self.map, slot.clone(), seq, &result);
@@ -316,10 +325,12 @@ impl<M: StateMachine> Service<M> {
 
     fn run(&mut self, course: &mut Course<'_, '_, M>, request: &Request, slot: Slot) -> Execution {
         let seq = course.seq;
+        course.recorder = self.recorder(request.key().client, request.digest());
         let result = match self.apply(course, request) {
             Some(results) => Resolution::encoded(request, ReplyBody::Executed(results)),
             None => sessions::forgotten(request, seq),
         };
+        course.recorder.take().into_iter().for_each(|recorder| recorder.finish(&mut self.map, seq, request));
         course.spare -= result.len().saturating_sub(ROOM_PER_REQUEST);
         let floor = sessions::record(&mut self.map, slot, seq, &result);
         Execution { seq, result, floor }
@@ -354,9 +365,9 @@ impl<M: StateMachine> Service<M> {
 
     /// Applies one operation. If it has no result, its writes are undone.
     fn answer(&mut self, course: &mut Course<'_, '_, M>, context: &Context, operation: &Bytes) -> Option<Bytes> {
-        let Course { seq, served, journal, allowed, apply, .. } = course;
+        let Course { seq, served, journal, allowed, recorder, apply, .. } = course;
         let space = Space::journaled(&mut self.map, journal).restricted_to(allowed.rights.clone());
-        let space = space.with_privilege(allowed.privilege);
+        let space = space.with_privilege(allowed.privilege).recorded_by(recorder.as_mut());
         let mut space = if served.contains_key(&context.client) { space.for_further_operation() } else { space };
         let work = served.entry(context.client).or_default();
         space.count_work(*work);
@@ -369,10 +380,13 @@ impl<M: StateMachine> Service<M> {
         };
         if is_kept && result.is_some() {
             self.writes = self.writes.map(|writes| writes.wrapping_add(journal.digest(&self.map)));
-            if journal.keep() {
+            let has_written = journal.keep();
+            if has_written {
                 self.written = *seq;
             }
+            recorder.iter_mut().for_each(|recorder| recorder.keep(operation, has_written));
         } else {
+            recorder.iter_mut().for_each(Recorder::discard);
             journal.undo(&mut self.map);
         }
         self.map.unpin();
@@ -393,6 +407,8 @@ struct Course<'c, 'a, M> {
     journal: Journal,
     /// What the current request may ask of the service.
     allowed: Allowed,
+    /// What records the current request, under a retention.
+    recorder: Option<Recorder>,
     apply: &'c mut Apply<'a, M>,
 }
 

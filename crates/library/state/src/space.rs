@@ -11,6 +11,7 @@ use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use bytes::Bytes;
+use synod_governance::audit::{Log, Recorder};
 use synod_governance::{Privilege, Records, Rights, Suspension};
 use synod_kernel::{ClientId, Digest};
 
@@ -39,6 +40,8 @@ pub struct Space<'a> {
     are_rights_checked: bool,
     privilege: Privilege,
     past: Past,
+    /// None without a retention.
+    recorder: Option<&'a mut Recorder>,
 }
 
 /// What the collections of a service have to know of their cluster's past.
@@ -66,6 +69,7 @@ impl<'a> Space<'a> {
             are_rights_checked: false,
             privilege: Privilege::Full,
             past: Past::default(),
+            recorder: None,
         }
     }
 
@@ -145,6 +149,29 @@ impl<'a> Space<'a> {
         self.privilege
     }
 
+    /// The same for an operation whose changes are recorded.
+    pub(crate) fn recorded_by(self, recorder: Option<&'a mut Recorder>) -> Self {
+        Self { recorder, ..self }
+    }
+
+    /// What records the operation under a retention.
+    #[doc(hidden)]
+    pub fn recorder(&self) -> Option<&Recorder> {
+        self.recorder.as_deref()
+    }
+
+    /// The same, for a service that describes its changes.
+    #[doc(hidden)]
+    pub fn recorder_mut(&mut self) -> Option<&mut Recorder> {
+        self.recorder.as_deref_mut()
+    }
+
+    /// The audit log before this request.
+    #[doc(hidden)]
+    pub fn audit_log(&self) -> Log<'_> {
+        Log::of(self.map)
+    }
+
     /// The suspensions of a client under joint governance.
     #[doc(hidden)]
     pub fn suspension(&self, client: ClientId) -> Suspension {
@@ -220,6 +247,7 @@ impl<'a> Space<'a> {
             _ if self.exceeds_rights() => End::Refused,
             (true, _) => End::Aborted,
             (false, Some(_)) => End::Refused,
+            _ if self.has_written() && self.recorder().is_some_and(|it| !it.allows_writes()) => End::Refused,
             (false, None) => End::Complete,
         }
     }
@@ -340,7 +368,7 @@ pub(crate) enum End {
     Complete,
     /// Its result counts, and what it wrote does not.
     Aborted,
-    /// Nothing counts: one of its writes was refused, or its client lacks the right.
+    /// Nothing counts: one of its writes was refused, or its client lacks the right or the budget.
     Refused,
 }
 

@@ -5,6 +5,7 @@ use clap::builder::{PathBufValueParser, TypedValueParser};
 use std::ops::RangeInclusive;
 use std::path::PathBuf;
 use std::time::Duration;
+use synod_kernel::descriptor::MAX_RETENTION_SECONDS;
 
 /// The durations that the command line accepts.
 const DURATIONS: RangeInclusive<Duration> = Duration::from_millis(1)..=Duration::from_secs(24 * 60 * 60);
@@ -23,6 +24,13 @@ pub(crate) fn parse_validity(text: &str) -> Result<Duration, String> {
     let allowed = Duration::from_secs(1)..=Duration::from_secs(366 * 24 * 60 * 60);
     let duration = read(text).filter(|duration| allowed.contains(duration));
     duration.ok_or_else(|| "write a time between one second and one year, like 12h or 30days".to_owned())
+}
+
+/// Reads a retention, in seconds.
+pub(crate) fn parse_retention(text: &str) -> Result<u64, String> {
+    let seconds = read(text).filter(|duration| duration.subsec_nanos() == 0).map(|duration| duration.as_secs());
+    let seconds = seconds.filter(|seconds| (1..=MAX_RETENTION_SECONDS).contains(seconds));
+    seconds.ok_or_else(|| "write a time between one second and ten years, like 12h or 30days".to_owned())
 }
 
 /// Reads whole seconds, `10`, `10s` or `2m`, and checks that they are in the range `allowed`.

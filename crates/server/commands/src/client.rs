@@ -86,6 +86,7 @@ async fn add(path: &Path, rights: &GivenRights, by: &Voter) -> Result<(), Failur
     let keys = keys.ok_or_else(|| unusable(path, "this card has no client; make one with `synod client init`"))?;
     let (rights, client) = (rights.rights()?, connect(&by.administrator).await?);
     check_rights(client.cluster().contents(), &rights)?;
+    warn_of_budgets(&client, &keys.signing.key, &rights).await?;
     let register = Action::Register { name: name.clone(), keys: Box::new(keys.possessions()), rights: rights.clone() };
     let is_same = |it: &Registration| *it.client.as_bytes() == keys.signing.key && it.rights == rights;
     match vote::decide(&client, by, register, None).await {
@@ -106,6 +107,7 @@ async fn grant(name: &str, rights: &GivenRights, by: &Voter) -> Result<(), Failu
     let (rights, client) = (rights.rights()?, connect(&by.administrator).await?);
     check_rights(client.cluster().contents(), &rights)?;
     let found = find(&client, name).await?;
+    warn_of_budgets(&client, found.client.as_bytes(), &rights).await?;
     let action = Action::Grant { client: found.client, rights: rights.clone() };
     if vote::decide(&client, by, action, Some(&found.entry())).await?.is_some() {
         say(format_args!("From now on {} may only:\n{}", label(&found.name), allowed(&rights)))?;
@@ -120,7 +122,19 @@ fn check_rights(descriptor: &Descriptor, rights: &Rights) -> Result<(), Failure>
              and --read '' to save snapshots",
         ));
     }
+    if rights.need_retention() && descriptor.retention().is_none() {
+        return Err(misuse("--logins and budgets need a retention. Without it, every gateway may check logins"));
+    }
     Ok(())
+}
+
+/// Warns if the budgets would exceed the quota once this client has these rights.
+async fn warn_of_budgets(client: &Client, changed: &[u8; 32], rights: &Rights) -> Result<(), Failure> {
+    let cluster = client.cluster();
+    let served = if cluster.contents().retention().is_some() { connection::clients(client).await? } else { Vec::new() };
+    let others = served.iter().filter(|it| it.client.as_bytes() != changed).map(|it| &it.rights);
+    let warning = review::overbooking(cluster.contents(), cluster.service(), others.chain([rights]), 0);
+    warning.map_or(Ok(()), |warning| say(format_args!("Warning: {warning}\n")))
 }
 
 /// Only synod's stores know which keys an operation concerns.

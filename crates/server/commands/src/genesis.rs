@@ -25,7 +25,7 @@ use synod_kernel::{Membership, Protocol};
 use synod_stores::name::{Store, StoreName};
 
 /// The options of `genesis draft` that other commands advise. The defaults stay those of the first release.
-pub(crate) const RECOMMENDED: &str = "--governance joint --protocol speculative-pbft";
+pub(crate) const RECOMMENDED: &str = "--governance joint --retention 7days --protocol speculative-pbft";
 
 /// The default port of replica 0; the other replicas use the ports after it.
 pub const DEFAULT_BASE_PORT: u16 = 7600;

@@ -8,6 +8,7 @@
 
 pub mod alarm;
 pub mod arguments;
+pub mod audit;
 pub mod auth;
 mod ceremony;
 pub mod change;
@@ -34,6 +35,7 @@ pub mod state;
 pub mod status;
 pub mod store;
 mod trust;
+pub mod undo;
 pub mod vote;
 
 use synod_terminal::{failure, interrupts, logging, output, stderr};

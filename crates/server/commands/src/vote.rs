@@ -9,12 +9,14 @@ use crate::failure::{Cause, Failure};
 use crate::genesis::is_etcd;
 use crate::output;
 use crate::session::block_on;
+use crate::undo;
 use bytes::Bytes;
 use clap::Args;
 use std::path::PathBuf;
 use std::time::Duration;
 use synod_client::Client;
 use synod_etcd::Operation;
+use synod_etcd::history::HistoryAnswer;
 use synod_governance::{Action, Denial, Item, Proposal, SystemAnswer, SystemOperation};
 use synod_kernel::Encode;
 use synod_kernel::descriptor::{ClientEntry, Descriptor};
@@ -22,8 +24,9 @@ use words::Agenda;
 
 /// Under joint governance, list what waits for a vote, or vote for a proposal
 ///
-/// The commands `client`, `auth` and `alarm` make proposals. A proposal is carried out as soon as more operators have
-/// voted for it than may be faulty. A number always stands for the same proposal. To oppose a proposal, do not vote.
+/// The commands `client`, `auth`, `alarm`, `undo` and `erase` make proposals. A proposal is carried out as soon as more
+/// operators have voted for it than may be faulty. A number always stands for the same proposal. To oppose a proposal,
+/// do not vote.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
@@ -80,7 +83,7 @@ impl Voter {
 pub fn run(Vote { number, withdraw, json, by }: &Vote) -> Result<(), Failure> {
     block_on(async {
         let client = joint(by.administrator.connect().await?)?;
-        let (items, cluster) = (agenda(&client).await?, client.cluster());
+        let (items, cluster) = (undo::with_clients(&client, agenda(&client).await?).await?, client.cluster());
         let Some(number) = *number else {
             let agenda = Agenda::new(cluster.contents(), &items);
             return if *json { output::print_json(&agenda) } else { say(agenda.to_text()) };
@@ -106,9 +109,13 @@ async fn cast(client: &Client, by: &Voter, proposal: &Proposal, about: Option<&C
         let why = "this program cannot show what the proposal would do, so it does not vote for it";
         return Err(Failure::new(Cause::Failed, why));
     }
+    undo::show_preview(client, &proposal.action).await?;
     let vote = SystemOperation::Vote { proposal: proposal.digest(&cluster), expires_ms: by.expires_ms() };
     let Some(results) = outcome(client, order(client, &vote).await?, about)? else { return Ok(()) };
     say(words::Open::new(cluster.contents(), proposal, about).heading())?;
+    if let Some(answer) = results.first().and_then(HistoryAnswer::parse) {
+        return undo::report(client, answer).await;
+    }
     words::check_results(&results)?;
     say("Yours was the last vote that it needed, so it was carried out.")
 }
@@ -145,9 +152,10 @@ fn outcome(client: &Client, answer: SystemAnswer, about: Option<&ClientEntry>) -
             let vote = format_args!("vote {} --dir FOLDER", proposal.number);
             next("Nothing has changed yet. Another operator who agrees runs:", vote).map(|()| None)
         }
-        SystemAnswer::Denied(_) | SystemAnswer::Clients { .. } | SystemAnswer::Agenda { .. } => {
-            Err(unexpected_answer())
-        }
+        SystemAnswer::Denied(_)
+        | SystemAnswer::Clients { .. }
+        | SystemAnswer::Agenda { .. }
+        | SystemAnswer::Audit(_) => Err(unexpected_answer()),
     }
 }
 

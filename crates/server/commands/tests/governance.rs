@@ -7,7 +7,7 @@ use std::net::TcpStream;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
-fn found(options: &str) -> Site {
+pub(crate) fn found(options: &str) -> Site {
     let mut site = Site::new();
     make_cards(&site);
     site.run("client init --name shop --write shop/ --dir shop");
@@ -51,7 +51,7 @@ impl Drop for Gateway {
     }
 }
 
-fn json(site: &Site, line: &str) -> Value {
+pub(crate) fn json(site: &Site, line: &str) -> Value {
     serde_json::from_str(&site.run(line)).unwrap()
 }
 
@@ -62,7 +62,7 @@ fn names_of_clients(site: &Site) -> Vec<String> {
 }
 
 /// Proposes that erin takes dave's place, and starts her replica. Returns the plan.
-fn propose_replacement(site: &mut Site) -> String {
+pub(crate) fn propose_replacement(site: &mut Site) -> String {
     let plan = site.run("change propose --replace 3=erin/erin.card --remove-operator dave --dir alice --out change");
     site.run("join change --dir erin");
     site.start("erin");

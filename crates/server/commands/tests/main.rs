@@ -4,6 +4,7 @@
 mod carriers;
 mod documents;
 mod governance;
+mod history;
 mod import;
 mod operators;
 mod proofs;

@@ -7,7 +7,7 @@ use synod_kernel::plain;
 use synod_state::Space;
 
 /// What the entries of each table are, by its first byte.
-const TABLES: [&str; 17] = [
+const TABLES: [&str; 21] = [
     "the store's revisions and size",
     "key",
     "deleted key",
@@ -25,6 +25,10 @@ const TABLES: [&str; 17] = [
     "held revision",
     "grantee of a lease",
     "holder of a lease",
+    "owner of a lease",
+    "change of a user or a role",
+    "the last undo",
+    "the erased revisions",
 ];
 
 /// The key of a client that an entry of the space is about, if it names one.

@@ -8,6 +8,7 @@
 //!   byte of an encoding tells them apart.
 //! * A [`Request`] is an operation for somebody: a user, who may do what its roles allow, as far as the rights of
 //!   the client that sends it reach.
+//! * Under a retention the store names authors and undoes changes: see [`history`].
 //! * The [`Level`] of a store says which rules it follows.
 //! * [`EtcdStore`] is the state machine. What one operation may do and return is bounded; a larger range is read in
 //!   pieces, see [`Pieces`].
@@ -23,6 +24,7 @@ mod auth;
 mod check;
 mod clock;
 mod error;
+pub mod history;
 pub mod inspect;
 mod level;
 #[cfg(any(test, feature = "model"))]

@@ -6,6 +6,8 @@
 //!   rights allow, `joint` what joint governance adds, `gateways` what gateways announce, `allowance` how much an
 //!   operation may do, `plain` the operations of [`synod_kv`], `contents` the state without its history, and `import`
 //!   the migration from that store and from a backup.
+//! * Under a retention, `authors` records and charges each change, `settings` keeps the earlier users and roles,
+//!   `history` answers auditors and erases, and `undo` undoes.
 //!
 //! Whatever is refused has changed nothing but that some of what a compaction has left was removed.
 
@@ -13,17 +15,21 @@ mod access;
 mod alarm;
 mod allowance;
 mod auth;
+mod authors;
 mod compact;
 mod contents;
 mod gateways;
 mod hash;
+mod history;
 mod import;
 mod joint;
 mod lease;
 mod plain;
 mod read;
 mod restricted;
+mod settings;
 mod txn;
+mod undo;
 mod write;
 
 pub use alarm::{Alarm, AlarmKind, AlarmRequest};
@@ -35,10 +41,11 @@ pub use import::{import_key_value_store, restore};
 use crate::MAX_COUNTED;
 use crate::answer::{Answer, KeyValue};
 use crate::error::Error;
+use crate::history::HistoryRequest;
 use crate::level::{Level, LevelRequest, Levels};
 use crate::number::Revision;
 use crate::operation::{FIRST_TAG, Operation, Position};
-use crate::request::Request;
+use crate::request::{Caller, Request};
 use crate::tables::Tables;
 use alloc::collections::BTreeSet;
 use allowance::{Allowance, CHANGE};
@@ -57,6 +64,7 @@ pub struct EtcdStore {
     voters: Voters,
     quota: u64,
     levels: Levels,
+    undo_step: usize,
 }
 
 impl EtcdStore {
@@ -69,13 +77,24 @@ impl EtcdStore {
     pub fn new(clocks: impl IntoIterator<Item = ClientId>, votes: usize, quota_bytes: u64) -> Self {
         let clocks: BTreeSet<ClientId> = clocks.into_iter().collect();
         assert!((1..=clocks.len()).contains(&votes), "{votes} votes of {} clocks", clocks.len());
-        Self { voters: Voters { clients: clocks, needed: votes }, quota: quota_bytes, levels: Levels::NONE }
+        Self {
+            voters: Voters { clients: clocks, needed: votes },
+            quota: quota_bytes,
+            levels: Levels::NONE,
+            undo_step: undo::STEP_VISITS,
+        }
     }
 
     /// The same store with these levels. The clocks are the clients of the replicas, which raise the level.
     #[must_use]
     pub fn with_levels(self, levels: Levels) -> Self {
         Self { levels, ..self }
+    }
+
+    /// The same store, whose undo looks at so many keys and changes in one step. The simulator takes small steps.
+    #[must_use]
+    pub fn with_undo_step(self, undo_step: usize) -> Self {
+        Self { undo_step, ..self }
     }
 
     fn answer(
@@ -93,7 +112,9 @@ impl EtcdStore {
         if is_stopped_by_alarm && !operation.is_read_only() {
             store.check_sound()?;
         }
-        Ok(match operation {
+        store.check_budget(&operation)?;
+        let setting = store.setting_of(&operation);
+        let answer = match operation {
             Operation::Range(request) => Answer::Range(store.range(&request)?),
             Operation::HeldRange(request) => Answer::Range(store.held_range(&request)?),
             Operation::Put(request) => {
@@ -136,13 +157,21 @@ impl EtcdStore {
                 let response = store.administer(&request)?;
                 Answer::Auth { revision: store.revision(), response }
             }
-        })
+        };
+        setting.into_iter().for_each(|(action, subject)| store.note_setting(None, action, subject));
+        Ok(answer)
     }
 }
 
 impl StateMachine for EtcdStore {
     fn apply(&self, space: &mut Space<'_>, context: &Context, operation: &Bytes) -> Bytes {
         let rights = space.rights();
+        if let Some(recorder) = space.recorder_mut() {
+            recorder.describe();
+            if let Some(request) = HistoryRequest::parse(operation) {
+                return history::apply(space, context.room, rights.as_deref(), request, self.undo_step);
+            }
+        }
         if let Some(request) = LevelRequest::parse(operation) {
             return self.levels.answer(space, context.client, &self.voters.clients, &request).to_bytes().into();
         }
@@ -170,6 +199,9 @@ impl StateMachine for EtcdStore {
             Ok(request) => request,
             Err(why) => return refused(why),
         };
+        if let (Some(recorder), Some(Caller::User { name, .. })) = (space.recorder_mut(), &caller) {
+            recorder.claim_user(name.clone());
+        }
         let is_read_only = operation.is_read_only();
         let allowance = Allowance::of(level, space.work());
         let mut store = Store::open(space, capacity, self.quota, allowance);
@@ -233,6 +265,8 @@ struct Store<'s, 'a> {
     /// Bytes that keys and values may still take in the answer.
     bytes_left: usize,
     quota: u64,
+    /// Set while the operation deletes the keys of a lease in the name of others.
+    ending: Option<authors::Ending>,
 }
 
 impl<'s, 'a> Store<'s, 'a> {
@@ -245,6 +279,7 @@ impl<'s, 'a> Store<'s, 'a> {
             may_visit_many: false,
             bytes_left: capacity,
             quota,
+            ending: None,
         }
     }
 
@@ -286,7 +321,7 @@ impl<'s, 'a> Store<'s, 'a> {
 
     /// Whether the state may grow.
     fn check_quota(&self) -> Result<(), Error> {
-        if self.tables.totals.bytes < self.quota { Ok(()) } else { Err(Error::NoSpace) }
+        if self.used_bytes() < self.quota { Ok(()) } else { Err(Error::NoSpace) }
     }
 
     fn status(&self) -> Answer {
@@ -295,7 +330,7 @@ impl<'s, 'a> Store<'s, 'a> {
         Answer::Status {
             revision: totals.revision,
             compact_revision: totals.compacted,
-            bytes: totals.bytes,
+            bytes: self.used_bytes(),
             quota: self.quota,
             unswept: u64::try_from(unswept).unwrap_or(0),
         }

@@ -19,6 +19,10 @@
 //! | 14 | a revision, a client, the id of the gateway that holds the revision | that revision |
 //! | 15 | a lease that was granted to a restricted client | [`Grantee`] |
 //! | 16 | a lease that was granted or renewed under joint governance | [`Holder`] |
+//! | 17 | a lease that was granted under a retention | [`Owner`] |
+//! | 18 | the number of a change of a user or a role under a retention | [`Setting`] |
+//! | 19 | | the last undo, and where it goes on |
+//! | 20 | | the revision before which values may be erased |
 //!
 //! The tables from 12 on do not count for the quota.
 //!
@@ -36,9 +40,10 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use bytes::Bytes;
 use core::borrow::Borrow;
+use synod_governance::audit::{Recorder, Salt, read_user, write_user};
 use synod_kernel::plain;
-use synod_kernel::{ClientId, Decode, Digest, Encode, wire};
-use synod_state::map::Entries;
+use synod_kernel::{ClientId, Decode, Digest, Encode, Malformed, Reader, Writer, wire};
+use synod_state::map::{Entries, MAX_VALUE_BYTES};
 use synod_state::{MAX_SPACE_KEY_BYTES, Space};
 
 pub(crate) const TOTALS: u8 = 0;
@@ -58,10 +63,14 @@ pub(crate) const GATEWAYS: u8 = 13;
 pub(crate) const HOLDS: u8 = 14;
 pub(crate) const GRANTEES: u8 = 15;
 pub(crate) const HOLDERS: u8 = 16;
+pub(crate) const OWNERS: u8 = 17;
+pub(crate) const SETTINGS: u8 = 18;
+pub(crate) const UNDO: u8 = 19;
+pub(crate) const ERASED: u8 = 20;
 
 /// The longest key in the space: that of a key of a lease.
 const _: () = assert!(1 + 8 + crate::MAX_KEY_BYTES <= MAX_SPACE_KEY_BYTES);
-const _: () = assert!(synod_kernel::request::MAX_REQUEST_BYTES + 4096 <= synod_state::map::MAX_VALUE_BYTES);
+const _: () = assert!(synod_kernel::request::MAX_REQUEST_BYTES + 4096 <= MAX_VALUE_BYTES);
 
 /// Bytes that an entry takes in memory besides its key and its value, roughly.
 const ENTRY_BYTES: u64 = 200;
@@ -98,6 +107,71 @@ pub(crate) struct Change {
     pub(crate) kv: KeyValue,
     /// Where the key was written before, if it existed.
     pub(crate) previous: Option<Position>,
+    /// None for a change without a retention.
+    pub(crate) author: Option<Author>,
+}
+
+/// Who has made a change.
+#[derive(Clone)]
+pub(crate) struct Author {
+    /// Its client, or the one that had attached the key to a lease that has expired.
+    pub(crate) client: ClientId,
+    pub(crate) user: Option<String>,
+    /// The first record of its request in the audit log.
+    pub(crate) record: u64,
+    /// None for a deletion, and after the value was erased.
+    pub(crate) salt: Option<Salt>,
+    pub(crate) is_expiry: bool,
+    /// Where the key was deleted before, if this change has created it again.
+    pub(crate) deleted_at: Option<Position>,
+    /// The history that the client gets back when the change is swept.
+    pub(crate) charged: u32,
+}
+
+/// The client to which a lease is charged.
+pub(crate) struct Owner {
+    pub(crate) client: ClientId,
+    /// The revision of the store when the lease was granted. An earlier key had another lease with this id.
+    pub(crate) granted: Revision,
+}
+
+/// A change of a user or a role.
+pub(crate) struct Setting {
+    pub(crate) client: ClientId,
+    pub(crate) record: u64,
+    /// The revision of the store at that time.
+    pub(crate) revision: Revision,
+    /// The entry of the space, and what it has held before and after.
+    pub(crate) entry: Bytes,
+    pub(crate) before: Option<Bytes>,
+    pub(crate) after: Option<Bytes>,
+}
+
+/// What a change begins with. Without an author, that is its kind.
+enum Start {
+    Put,
+    Delete,
+    Authored(EventKind, Author),
+}
+
+impl Encode for Change {
+    fn encode(&self, writer: &mut Writer) {
+        let plain = if self.kind == EventKind::Put { Start::Put } else { Start::Delete };
+        self.author.clone().map_or(plain, |author| Start::Authored(self.kind, author)).encode(writer);
+        self.kv.encode(writer);
+        self.previous.encode(writer);
+    }
+}
+
+impl Decode for Change {
+    fn decode(reader: &mut Reader<'_>) -> Result<Self, Malformed> {
+        let (kind, author) = match Start::decode(reader)? {
+            Start::Put => (EventKind::Put, None),
+            Start::Delete => (EventKind::Delete, None),
+            Start::Authored(kind, author) => (kind, Some(author)),
+        };
+        Ok(Self { kind, kv: Decode::decode(reader)?, previous: Decode::decode(reader)?, author })
+    }
 }
 
 /// The record of a lease.
@@ -156,7 +230,17 @@ pub(crate) struct Role {
 }
 
 wire!(struct Totals { revision, compacted, swept, renewal, bytes });
-wire!(struct Change { kind, kv, previous });
+wire!(enum Start("kind of change") { 0 => Put, 1 => Delete, 2 => Authored(kind, author) });
+wire!(struct Author { client, user: with(write_user, read_user), record, salt, is_expiry, deleted_at, charged });
+wire!(struct Owner { client, granted });
+wire!(struct Setting {
+    client,
+    record,
+    revision,
+    entry: bytes("entry", MAX_SPACE_KEY_BYTES),
+    before: optional_bytes("user or role", MAX_VALUE_BYTES),
+    after: optional_bytes("user or role", MAX_VALUE_BYTES),
+});
 wire!(struct Grantee { client, writable });
 wire!(struct Holder { client, turns });
 wire!(struct Auth { enabled, revision, users, roles });
@@ -234,6 +318,10 @@ pub(crate) fn holder(id: LeaseId) -> Vec<u8> {
     entry(HOLDERS, &[&id.get().to_be_bytes()])
 }
 
+pub(crate) fn owner(id: LeaseId) -> Vec<u8> {
+    entry(OWNERS, &[&id.get().to_be_bytes()])
+}
+
 pub(crate) fn lease_key(id: LeaseId, key: &[u8]) -> Vec<u8> {
     entry(LEASE_KEYS, &[&id.get().to_be_bytes(), key])
 }
@@ -267,6 +355,11 @@ impl<'s, 'a> Tables<'s, 'a> {
         self.space
     }
 
+    /// What records the operation under a retention.
+    pub(crate) fn recorder(&mut self) -> Option<&mut Recorder> {
+        self.space.recorder_mut()
+    }
+
     /// Counts work for the client of the operation.
     pub(crate) fn count_work(&mut self, work: usize) {
         self.space.count_work(work as u64);
@@ -293,6 +386,7 @@ impl<'s, 'a> Tables<'s, 'a> {
     }
 }
 
-fn size(key: &[u8], value: &[u8]) -> u64 {
+/// What an entry counts for the quota.
+pub(crate) fn size(key: &[u8], value: &[u8]) -> u64 {
     if key[0] < LEVEL { ENTRY_BYTES + key.len() as u64 + value.len() as u64 } else { 0 }
 }

@@ -4,15 +4,20 @@
 mod check;
 #[path = "../../../library/kernel/tests/decoders/harness.rs"]
 mod harness;
+#[path = "decoders/history.rs"]
+mod history;
 #[path = "decoders/levels.rs"]
 mod levels;
 #[path = "../../../library/kernel/tests/decoders/mutation.rs"]
 mod mutation;
+#[path = "../../../library/state/tests/decoders/notary.rs"]
+mod notary;
 #[path = "../../../library/kernel/tests/decoders/verdict.rs"]
 mod verdict;
 
 use bytes::Bytes;
 use harness::{Decoder, Files, patched, with_damage};
+use synod_etcd::history::{HistoryAnswer, HistoryError, HistoryRequest, Place, Undo};
 use synod_etcd::{
     Alarm, AlarmKind, AlarmRequest, AnnouncedGateway, Announcement, Answer, AuthRequest, AuthResponse, AuthRevision,
     Caller, Compare, CompareResult, CompareTarget, DeleteRangeRequest, DeleteRangeResponse, Error, Event, EventKind,
@@ -27,6 +32,7 @@ const OPERATION: Decoder =
     Decoder { target: "etcd_operation", check: check::operation, written: operations, rounds: 200 };
 const ANSWER: Decoder = Decoder { target: "etcd_answer", check: check::answer, written: answers, rounds: 500 };
 const LEVEL: Decoder = Decoder { target: "etcd_level", check: levels::level, written: raises, rounds: 200 };
+const HISTORY: Decoder = Decoder { target: "etcd_history", check: history::history, written: histories, rounds: 100 };
 
 fn honest<T: Encode>(samples: Vec<(&'static str, T)>) -> Files {
     samples.into_iter().flat_map(|(name, value)| with_damage(name, &value.to_bytes())).collect()
@@ -38,6 +44,22 @@ fn text(text: &'static str) -> Bytes {
 
 fn range() -> KeyRange {
     KeyRange { key: text("a"), range_end: text("b") }
+}
+
+fn histories() -> Files {
+    let (key, to, at) = (text("a"), Revision::new(2), Position::first(Revision::new(4)));
+    let undo = Undo { to, until: None, prefix: key.clone(), client: None, overwrites: false, drops_leases: false };
+    let place = Place::Keys { key: key.clone(), change: Some(at), has_undone: true };
+    let mut files = honest(vec![
+        ("key", HistoryRequest::Key { key: key.clone(), from: Some(at), with_values: true }),
+        ("author", HistoryRequest::Author { key: key.clone() }),
+        ("values", HistoryRequest::Values { positions: vec![at] }),
+        ("preview", HistoryRequest::Preview { undo: undo.clone(), from: Some(place) }),
+        ("undo", HistoryRequest::Undo(undo)),
+        ("erase", HistoryRequest::Erase { key, revision: to }),
+    ]);
+    files.extend(honest(vec![("refused", HistoryAnswer::Refused(HistoryError::NotRetained { oldest: to }))]));
+    files
 }
 
 fn operations() -> Files {
@@ -204,6 +226,11 @@ fn operations_are_refused_or_canonical_and_always_answered() {
 }
 
 #[test]
+fn the_history_changes_only_by_a_vote() {
+    HISTORY.test();
+}
+
+#[test]
 fn answers_are_refused_or_canonical() {
     ANSWER.test();
 }
@@ -211,5 +238,5 @@ fn answers_are_refused_or_canonical() {
 #[test]
 #[ignore = "writes the corpora: run it after a change of a format, and look at what has changed"]
 fn write_the_corpora() {
-    [OPERATION, ANSWER, LEVEL].iter().for_each(Decoder::write);
+    [OPERATION, ANSWER, LEVEL, HISTORY].iter().for_each(Decoder::write);
 }

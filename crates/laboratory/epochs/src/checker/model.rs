@@ -226,7 +226,11 @@ impl Model {
                 return self.switch(plan, Switch { successor, seq }, &consents);
             }
             SystemOperation::Switch { successor, .. } => return self.deny_switch(successor, answer),
-            SystemOperation::Announce(_) | SystemOperation::Clients { .. } | SystemOperation::Agenda { .. } => {
+            SystemOperation::Announce(_)
+            | SystemOperation::Clients { .. }
+            | SystemOperation::Agenda { .. }
+            | SystemOperation::Report { .. }
+            | SystemOperation::Audit(_) => {
                 return Ok(());
             }
             SystemOperation::Register { name, keys, rights } => Action::Register { name, keys, rights },

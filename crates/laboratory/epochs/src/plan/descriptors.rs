@@ -4,8 +4,8 @@ use super::{ADMINISTRATOR, operator_name};
 use super::{Form, GUEST, Government, Member, Owner, PUPPET, Plan, ROGUE, SUSPECT, Shape, TRAITOR, client_id};
 use synod_kernel::change::{Endorsement, Possession, Successor};
 use synod_kernel::descriptor::{
-    ClientEntry, Cluster, Descriptor, Draft, Governance, Grant, OperatorEntry, Registry, ReplicaEntry, Rules,
-    Succession,
+    Budget, ClientEntry, Cluster, Descriptor, Draft, Governance, Grant, OperatorEntry, Registry, ReplicaEntry,
+    Retention, Rules, Succession,
 };
 
 impl Plan {
@@ -84,7 +84,12 @@ impl Plan {
         let registry = government.registry.clone().map(|all| Registry {
             grants: all.into_iter().map(|(client, rights)| Grant { client: self.entry(client), rights }).collect(),
         });
-        (government.form != Form::Early).then_some(Rules { is_joint: government.is_joint(), registry })
+        // No successor drops a retention, so it needs joint governance to the end. Clients never reach its budgets.
+        let stays_joint = self.shapes[epoch..].iter().all(|shape| shape.government.is_joint());
+        let budget = Budget { live_bytes: 1 << 30, history_bytes: 1 << 30 };
+        let has_retention = stays_joint && Some(epoch) >= self.shapes[0].government.position(TRAITOR).map(usize::from);
+        let retention = has_retention.then_some(Retention { seconds: 60, budget });
+        (government.form != Form::Early).then_some(Rules { is_joint: government.is_joint(), registry, retention })
     }
 }
 
@@ -120,7 +125,7 @@ pub(crate) fn approve(before: &Descriptor, draft: Draft) -> Successor {
 }
 
 /// The cluster of a first descriptor.
-pub(super) fn sign(draft: Draft) -> Cluster {
+pub(crate) fn sign(draft: Draft) -> Cluster {
     let (digest, Draft { descriptor, service }) = (draft.digest(), draft);
     let sign = |operator: &OperatorEntry| Some(Owner::of(operator.key).secret().sign(&digest));
     let signatures: Vec<_> = descriptor.operators.iter().map(sign).collect();

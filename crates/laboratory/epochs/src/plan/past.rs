@@ -165,7 +165,8 @@ impl Old {
             governance::clients(&self.cluster, self.service.seal().map()).into_iter().filter(|it| !it.is_replica);
         let grants = served.map(|it| Grant { client: it.entry(), rights: Rights { administer: false, ..it.rights } });
         let governance = descriptor.governance.as_mut().expect("a draft has it");
-        governance.rules = Some(Rules { is_joint: true, registry: Some(Registry { grants: grants.collect() }) });
+        governance.rules =
+            Some(Rules { is_joint: true, retention: None, registry: Some(Registry { grants: grants.collect() }) });
         governance.administrators = voters.iter().map(|voter| ClientId::new(voter.key)).collect();
         descriptor.clients.extend(voters);
         self.change(descriptor);

@@ -224,5 +224,6 @@ fn name_of(denial: Denial) -> &'static str {
         | Denial::SuspensionSpent
         | Denial::SuspensionUnspent
         | Denial::NotSuspended => "denied: by joint governance",
+        Denial::BudgetSpent | Denial::NoAuditor => "denied: under a retention",
     }
 }

@@ -3,6 +3,7 @@
 
 extern crate alloc;
 
+mod audit;
 #[path = "../../../state/src/fixture.rs"]
 #[allow(dead_code, reason = "other crates use the rest")]
 mod fixture;

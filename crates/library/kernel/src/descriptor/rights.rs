@@ -1,5 +1,6 @@
 //! What a client may do.
 
+use super::Budget;
 use crate::{Decode, Encode, Malformed, Reader, Writer};
 use alloc::vec::Vec;
 use bytes::Bytes;
@@ -23,6 +24,10 @@ pub struct Rights {
     pub users: bool,
     /// Under joint governance, it may save snapshots, which hold the whole state.
     pub snapshots: bool,
+    /// Under a retention, it may read the hashes of passwords, as a gateway does that checks logins.
+    pub logins: bool,
+    /// Under a retention, its own budget in place of the descriptor's.
+    pub budget: Option<Budget>,
 }
 
 impl Rights {
@@ -46,25 +51,35 @@ impl Rights {
         self.users || self.snapshots
     }
 
+    /// Whether one of the rights exists only under a retention.
+    pub fn need_retention(&self) -> bool {
+        self.logins || self.budget.is_some()
+    }
+
     /// Whether the prefixes keep their limits, without which the rights cannot be decoded again.
     pub fn are_within_limits(&self) -> bool {
         let fit = |all: &[Bytes]| all.len() <= MAX_PREFIXES && all.iter().all(|it| it.len() <= MAX_PREFIX_BYTES);
-        fit(&self.read) && fit(&self.write)
+        fit(&self.read) && fit(&self.write) && self.budget.is_none_or(Budget::is_within_limits)
     }
 }
 
-/// The bits of the last byte. Releases before 0.7.0 know only the first.
+/// The bits of the last byte. Releases before 0.7.0 know only the first, and those before 0.8.0 the first three.
 const ADMINISTER: u8 = 1;
 const USERS: u8 = 2;
 const SNAPSHOTS: u8 = 4;
+const LOGINS: u8 = 8;
+/// A budget follows.
+const BUDGET: u8 = 16;
 
 impl Encode for Rights {
     fn encode(&self, writer: &mut Writer) {
-        let Self { read, write, administer, users, snapshots } = self;
+        let Self { read, write, administer, users, snapshots, logins, budget } = self;
         write_prefixes(read, writer);
         write_prefixes(write, writer);
-        let bits = [(administer, ADMINISTER), (users, USERS), (snapshots, SNAPSHOTS)];
-        bits.into_iter().filter(|(is_set, _)| **is_set).map(|(_, bit)| bit).sum::<u8>().encode(writer);
+        let bits = [(administer, ADMINISTER), (users, USERS), (snapshots, SNAPSHOTS), (logins, LOGINS)];
+        let bits = bits.into_iter().filter(|(is_set, _)| **is_set).map(|(_, bit)| bit);
+        bits.chain(budget.map(|_| BUDGET)).sum::<u8>().encode(writer);
+        budget.iter().for_each(|budget| budget.encode(writer));
     }
 }
 
@@ -72,11 +87,16 @@ impl Decode for Rights {
     fn decode(reader: &mut Reader<'_>) -> Result<Self, Malformed> {
         let (read, write) = (read_prefixes(reader)?, read_prefixes(reader)?);
         let bits = u8::decode(reader)?;
-        if bits > ADMINISTER | USERS | SNAPSHOTS {
+        if bits > ADMINISTER | USERS | SNAPSHOTS | LOGINS | BUDGET {
             return Err(Malformed::UnknownTag { what: "rights", tag: bits });
         }
         let has = |bit| bits & bit != 0;
-        Ok(Self { read, write, administer: has(ADMINISTER), users: has(USERS), snapshots: has(SNAPSHOTS) })
+        let budget = has(BUDGET).then(|| Budget::decode(reader)).transpose()?;
+        if !budget.is_none_or(Budget::is_within_limits) {
+            return Err(Malformed::Inconsistent("a budget beyond 2^62 bytes"));
+        }
+        let [administer, users, snapshots, logins] = [ADMINISTER, USERS, SNAPSHOTS, LOGINS].map(has);
+        Ok(Self { read, write, administer, users, snapshots, logins, budget })
     }
 }
 

@@ -3,10 +3,10 @@
 //! The format itself is a term, too. A switch to such a descriptor needs the consent of every replica whose keys change
 //! in any way, and nothing that a single administrator has put into the registry can prevent it.
 
-use super::{ClientEntry, Descriptor, DescriptorError, MAX_ENTRIES, MAX_TEXT_BYTES, Rights};
+use super::{ClientEntry, Descriptor, DescriptorError, MAX_ENTRIES, MAX_TEXT_BYTES, Retention, Rights};
 use super::{read_key, read_text, write_key, write_text};
 use crate::ed25519::PublicKey;
-use crate::{ClientId, wire};
+use crate::{ClientId, Decode, Encode, Malformed, Reader, Writer, wire};
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
@@ -18,6 +18,8 @@ pub struct Rules {
     pub is_joint: bool,
     /// None if the registered clients stay as they are.
     pub registry: Option<Registry>,
+    /// None before format 5. It needs joint governance, and no successor can drop it.
+    pub retention: Option<Retention>,
 }
 
 /// The clients that have rights to data when an epoch begins, besides administrators that decide alone.
@@ -39,7 +41,33 @@ pub struct Grant {
     pub rights: Rights,
 }
 
-wire!(struct Rules { is_joint, registry });
+/// What the rules begin with.
+enum Deciders {
+    Individual,
+    Joint,
+    JointWith(Retention),
+}
+
+impl Encode for Rules {
+    fn encode(&self, writer: &mut Writer) {
+        let plain = if self.is_joint { Deciders::Joint } else { Deciders::Individual };
+        self.retention.map_or(plain, Deciders::JointWith).encode(writer);
+        self.registry.encode(writer);
+    }
+}
+
+impl Decode for Rules {
+    fn decode(reader: &mut Reader<'_>) -> Result<Self, Malformed> {
+        let (is_joint, retention) = match Deciders::decode(reader)? {
+            Deciders::Individual => (false, None),
+            Deciders::Joint => (true, None),
+            Deciders::JointWith(retention) => (true, Some(retention)),
+        };
+        Ok(Self { is_joint, registry: Decode::decode(reader)?, retention })
+    }
+}
+
+wire!(enum Deciders("kind of governance") { 0 => Individual, 1 => Joint, 2 => JointWith(retention) });
 wire!(struct Registry { grants: list("clients of a registry", MAX_ENTRIES) });
 wire!(struct Grant { client, rights });
 wire!(
@@ -67,6 +95,12 @@ impl Rules {
             (
                 self.is_joint || !rights().any(Rights::need_joint_governance),
                 "the rights to users and to snapshots need joint governance",
+            ),
+            (self.is_joint || self.retention.is_none(), "a retention needs joint governance"),
+            (self.retention.is_none_or(Retention::is_within_limits), "a retention lasts from a second to ten years"),
+            (
+                self.retention.is_some() || !rights().any(Rights::need_retention),
+                "budgets and the right to logins need a retention",
             ),
             (are_apart(descriptor), "each client of the registry needs a name and two valid keys of its own"),
         ];
@@ -97,6 +131,19 @@ impl Descriptor {
     /// Whether the operators govern jointly.
     pub fn is_joint(&self) -> bool {
         self.rules().is_some_and(|rules| rules.is_joint)
+    }
+
+    /// The term of format 5; none in an earlier format.
+    pub fn retention(&self) -> Option<Retention> {
+        self.rules()?.retention
+    }
+
+    /// The number of its format.
+    pub fn format(&self) -> u32 {
+        self.governance.as_ref().map_or(1, |governance| match &governance.rules {
+            Some(rules) => 4 + u32::from(rules.retention.is_some()),
+            None => 2 + u32::from(governance.origin.is_some()),
+        })
     }
 
     /// The clients with which the epoch begins, if the descriptor names them.

@@ -8,6 +8,7 @@
 mod answering;
 mod asking;
 mod ballots;
+mod reports;
 
 use super::machine::Machine;
 use super::member::Services;
@@ -80,6 +81,7 @@ impl SharedCoordinator {
         });
         tokio::spawn(keep_running(shared.clone(), asking::run));
         tokio::spawn(keep_running(shared.clone(), ballots::run));
+        tokio::spawn(keep_running(shared.clone(), reports::run));
         tokio::spawn(answering::run(shared.clone(), arrived));
         shared
     }

@@ -6,13 +6,14 @@
 use bytes::Bytes;
 use synod_kernel::change::{Chain, Endorsement, Lineage, Link, Possession, Successor};
 use synod_kernel::descriptor::{
-    ClientEntry, Descriptor, Draft, Governance, OperatorEntry, Parameters, ReplicaEntry, Succession,
+    Budget, ClientEntry, Descriptor, Draft, Governance, Grant, OperatorEntry, Parameters, Registry, ReplicaEntry,
+    Retention, Rights, Rules, Succession,
 };
 use synod_kernel::ed25519::{Ed25519Signer, SecretKey};
 use synod_kernel::reply::AnswerCertificate;
 use synod_kernel::{
-    Digest, Encode, Faults, Membership, Protocol, ReplicaId, Reply, Request, RequestId, RequestKey, Seq, SessionId,
-    Signature, View, Writer,
+    ClientId, Digest, Encode, Faults, Membership, Protocol, ReplicaId, Reply, Request, RequestId, RequestKey, Seq,
+    SessionId, Signature, View, Writer,
 };
 use synod_state::{ReplyBody, Resolution};
 
@@ -37,6 +38,23 @@ fn secret_of(key: &[u8; 32]) -> SecretKey {
 pub(crate) fn replica(operator: u16, seed: u8) -> ReplicaEntry {
     let (address, admin) = (format!("r{seed}.example:7600"), "127.0.0.1:7604".to_owned());
     ReplicaEntry { operator, voting_key: public(seed), transport_key: public(100 + seed), address, admin }
+}
+
+/// The seeds of the clients with which the operators vote under a retention. Those of the replicas follow.
+pub(crate) const VOTERS: [u8; 4] = [40, 41, 42, 43];
+
+/// Gives a draft joint governance and a retention, under which the client may do everything.
+pub(crate) fn with_retention(Draft { descriptor, .. }: &mut Draft) {
+    let client = |(name, seed)| ClientEntry { name, key: public(seed), transport_key: public(100 + seed) };
+    let names = descriptor.operators.iter().map(|operator| operator.name.clone());
+    descriptor.clients =
+        names.chain((0..4).map(Descriptor::replica_client_name)).zip(VOTERS[0]..).map(client).collect();
+    let budget = Budget { live_bytes: 1 << 20, history_bytes: 1 << 30 };
+    let rights = Rights { users: true, logins: true, budget: Some(budget), ..Rights::full() };
+    let registry = Some(Registry { grants: vec![Grant { client: client(("shop".into(), CLIENT)), rights }] });
+    let governance = descriptor.governance.get_or_insert(Governance::usual(4, 1));
+    governance.administrators = VOTERS.map(|seed| ClientId::new(public(seed))).into();
+    governance.rules = Some(Rules { is_joint: true, registry, retention: Some(Retention { seconds: 60, budget }) });
 }
 
 /// A cluster in an epoch.

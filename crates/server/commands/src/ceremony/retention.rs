@@ -6,6 +6,7 @@
 use super::text::{fingerprint, label, misuse, say};
 use crate::failure::Failure;
 use synod_governance::Registration;
+use synod_kernel::descriptor::ClientEntry;
 
 /// Clients that are listed one by one as left out, at most. A faulty administrator can register thousands.
 const LISTED_MAX: usize = 50;
@@ -56,9 +57,14 @@ pub(crate) fn fingerprint_of(client: &Registration) -> String {
 /// Whether a client has this name or this fingerprint. What looks like a fingerprint is never taken for a name, or two
 /// clients that are named after each other's fingerprints could not be told apart.
 pub(crate) fn is_called(client: &Registration, name: &str) -> bool {
+    has_name(&client.entry(), name)
+}
+
+/// The same for a client that may be revoked.
+pub(crate) fn has_name(client: &ClientEntry, name: &str) -> bool {
     let is_group = |group: &str| group.len() == 4 && group.bytes().all(|digit| digit.is_ascii_hexdigit());
     let is_fingerprint = name.split('-').count() == 6 && name.split('-').all(is_group);
-    name == if is_fingerprint { fingerprint_of(client) } else { client.name.clone() }
+    name == if is_fingerprint { fingerprint(&[client.key, client.transport_key]) } else { client.name.clone() }
 }
 
 /// Prints a sentence and the clients that it is about; nothing if there are none.

@@ -1,13 +1,15 @@
 //! Describes a descriptor to somebody who is to sign it: its terms, its members, and what speaks against it.
 
 use super::members::{Member, Members};
-use super::text::{fingerprint, label, quoted};
+use super::text::{fingerprint, label, quoted, size};
 use crate::genesis::is_etcd;
 use bytes::Bytes;
 use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
+use std::time::Duration;
 use synod_kernel::descriptor::{
-    ClientEntry, Descriptor, Draft, Grant, OperatorEntry, Parameters, ReplicaEntry, Rights,
+    Budget, ClientEntry, Descriptor, Draft, Grant, OperatorEntry, Parameters, ReplicaEntry, Retention, Rights,
+    ServiceName,
 };
 use synod_kernel::{ClientId, Membership};
 use synod_stores::name::{StoreName, short_name};
@@ -32,6 +34,7 @@ pub(crate) fn main_terms(Draft { descriptor, service }: &Draft) -> Vec<(&'static
         ("approvals needed", format!("{} of {}", descriptor.threshold(), descriptor.operators.len())),
         ("faulty operators", faulty.to_string()),
         ("governance", if descriptor.is_joint() { "joint" } else { "individual" }.to_owned()),
+        ("retention", descriptor.retention().map_or("none".to_owned(), duration)),
     ]
 }
 
@@ -40,12 +43,11 @@ pub(crate) fn other_terms(Draft { descriptor, service }: &Draft) -> Vec<(&'stati
     let Parameters { checkpoint_interval, window, pipeline, batch_bytes, view_timeout_ms, status_interval_ms } =
         descriptor.parameters;
     let level = StoreName::parse(service.as_ref()).map(StoreName::first_level).unwrap_or_default();
-    let format = match &descriptor.governance {
-        None => 1,
-        Some(governance) if governance.rules.is_some() => 4,
-        Some(governance) => 2 + u8::from(governance.origin.is_some()),
-    };
+    let budget =
+        |part: fn(Budget) -> u64| descriptor.retention().map_or("none".to_owned(), |it| exact(part(it.budget)));
     vec![
+        ("live budget", budget(|it| it.live_bytes)),
+        ("history budget", budget(|it| it.history_bytes)),
         ("first level", level.to_string()),
         ("checkpoint interval", checkpoint_interval.to_string()),
         ("window", window.to_string()),
@@ -53,9 +55,46 @@ pub(crate) fn other_terms(Draft { descriptor, service }: &Draft) -> Vec<(&'stati
         ("batch bytes", batch_bytes.to_string()),
         ("view timeout", format!("{view_timeout_ms} ms")),
         ("status interval", format!("{status_interval_ms} ms")),
-        ("descriptor format", format.to_string()),
+        ("descriptor format", descriptor.format().to_string()),
         ("name of the service", service.as_ref().map_or("(none)".to_owned(), ToString::to_string)),
     ]
+}
+
+/// For how long changes are retained.
+pub(crate) fn duration(retention: Retention) -> String {
+    match retention.seconds {
+        seconds if seconds.is_multiple_of(24 * 3600) && seconds > 24 * 3600 => format!("{}days", seconds / 24 / 3600),
+        seconds => humantime::format_duration(Duration::from_secs(seconds)).to_string(),
+    }
+}
+
+/// A number of bytes, which no other number looks like.
+fn exact(bytes: u64) -> String {
+    match bytes {
+        _ if bytes.is_multiple_of(1 << 30) => size(bytes),
+        _ if bytes.is_multiple_of(1 << 20) => format!("{}MiB", bytes >> 20),
+        _ => format!("{bytes}B"),
+    }
+}
+
+/// Warns if the clients with these rights can fill the store together, which has `unowned` bytes that count for
+/// none of their budgets.
+pub(crate) fn overbooking<'a>(
+    descriptor: &Descriptor,
+    service: Option<&ServiceName>,
+    rights: impl Iterator<Item = &'a Rights>,
+    unowned: u64,
+) -> Option<String> {
+    let (retention, quota) = (descriptor.retention()?, StoreName::parse(service)?.quota()?);
+    let budgets = rights.filter(|it| !it.write.is_empty()).map(|it| it.budget.unwrap_or(retention.budget).live_bytes);
+    let sum = budgets.fold(0, u64::saturating_add);
+    let others = Some(format!(" and {} of other keys", size(unowned))).filter(|_| unowned > 0).unwrap_or_default();
+    let sentence = format!(
+        "The clients' live budgets of {}{others} exceed the quota of {quota}. So some clients can fill the store for \
+         the others. Lower a budget with `synod client grant`, or raise the quota.",
+        size(sum)
+    );
+    (sum.saturating_add(unowned) > quota.bytes()).then_some(sentence)
 }
 
 /// What one operator can do alone, in a sentence.
@@ -74,7 +113,7 @@ pub(crate) fn governance(descriptor: &Descriptor) -> String {
 }
 
 /// One phrase for each right but that to administer.
-pub(crate) fn rights(Rights { read, write, administer: _, users, snapshots }: &Rights) -> Vec<String> {
+pub(crate) fn rights(Rights { read, write, administer: _, users, snapshots, logins, budget }: &Rights) -> Vec<String> {
     let keys = |prefix: &Bytes| match &prefix[..] {
         [] => "all keys".to_owned(),
         prefix => format!("keys that begin with {}", quoted(prefix)),
@@ -82,8 +121,15 @@ pub(crate) fn rights(Rights { read, write, administer: _, users, snapshots }: &R
     let verb = |prefix| if read.contains(prefix) { "read and write" } else { "write" };
     let writes = write.iter().map(|prefix| format!("{} {}", verb(prefix), keys(prefix)));
     let reads = read.iter().filter(|prefix| !write.contains(prefix)).map(|prefix| format!("read {}", keys(prefix)));
-    let others = [(users, "change etcd's users and roles"), (snapshots, "save snapshots, which hold all data")];
-    writes.chain(reads).chain(others.into_iter().filter(|(has, _)| **has).map(|(_, it)| it.to_owned())).collect()
+    let others = [
+        (users, "change etcd's users and roles"),
+        (snapshots, "save snapshots, which hold all data"),
+        (logins, "check logins, and so read the hashes of passwords"),
+    ];
+    let others = others.into_iter().filter(|(has, _)| **has).map(|(_, it)| it.to_owned());
+    let budget =
+        budget.map(|it| format!("store {} live and {} of history", exact(it.live_bytes), exact(it.history_bytes)));
+    writes.chain(reads).chain(others).chain(budget).collect()
 }
 
 /// The name and the fingerprint of a client.
@@ -198,7 +244,12 @@ pub(crate) fn paragraph(warnings: &[String]) -> String {
 pub(crate) fn disk(draft: &Draft) -> String {
     let Some(quota) = StoreName::parse(draft.service.as_ref()).and_then(StoreName::quota) else { return String::new() };
     let gibibytes = quota.bytes().saturating_mul(5).div_ceil(1 << 30);
-    format!("With the quota of {quota}, allow {gibibytes} GiB of your replica's disk for the state, besides the log.\n")
+    let history = draft.descriptor.retention().map(|it| it.budget.history_bytes.saturating_mul(3).div_ceil(1 << 30));
+    let history = history.map(|most| format!(" The history of each client that writes can take {most} GiB more."));
+    let sentence = format!("With the quota of {quota}, allow {gibibytes} GiB of your replica's disk for the state");
+    let rights = draft.descriptor.grants().iter().map(|grant| &grant.rights);
+    let warning = overbooking(&draft.descriptor, draft.service.as_ref(), rights, 0).map(|it| format!(" {it}"));
+    format!("{sentence}, besides the log.{}{}\n", history.unwrap_or_default(), warning.unwrap_or_default())
 }
 
 const LOCAL: &str = "localhost";

@@ -75,6 +75,14 @@ pub(crate) fn date(milliseconds: u64) -> String {
     humantime::format_rfc3339_seconds(time).to_string()
 }
 
+/// A number of bytes in the largest unit that leaves a whole number or two digits, rounded up.
+pub(crate) fn size(bytes: u64) -> String {
+    let units = [(30, "GiB"), (20, "MiB"), (10, "KiB")];
+    let fits = |(shift, _): &(u32, &str)| bytes >> shift >= 10 || bytes > 0 && bytes.is_multiple_of(1 << shift);
+    let (shift, unit) = units.into_iter().find(fits).unwrap_or((0, "B"));
+    format!("{}{unit}", bytes.div_ceil(1 << shift))
+}
+
 /// Milliseconds since 1970.
 pub(crate) fn now_ms() -> u64 {
     let elapsed = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();

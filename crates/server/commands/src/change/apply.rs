@@ -102,8 +102,10 @@ async fn survey(folder: &ClientFolder, descriptor: &Descriptor) -> Vec<Result<Bo
 /// Waits until enough replicas answer that understand a change. Others would pass its announcement to their service.
 async fn await_replicas(folder: &ClientFolder, successor: &Descriptor, until: Instant) -> Result<(), Failure> {
     let (descriptor, mut told, mut is_waiting) = (folder.cluster().contents(), BTreeMap::new(), false);
-    let understands = |report: Box<Report>| match successor.rules() {
-        Some(_) if !reads_format_4(&report.version) => Err(format!("it runs {}, and needs 0.7.0", report.version)),
+    let understands = |report: Box<Report>| match release_for(successor) {
+        Some(needed) if !is_at_least(&report.version, needed) => {
+            Err(format!("it runs {}, and needs 0.{needed}.0", report.version))
+        }
         Some(_) | None => Ok(report),
     };
     loop {
@@ -136,30 +138,34 @@ async fn await_replicas(folder: &ClientFolder, successor: &Descriptor, until: In
     }
 }
 
-/// Refuses the first descriptor of format 4 while a replica that stays runs an older release. That replica would
+/// Refuses the first descriptor of format 4 or 5 while a replica that stays runs an older release. That replica would
 /// compute another state from the announcement on, and be a fault besides the one that the change is meant to remove.
 fn check_releases(
     before: &Descriptor,
     after: &Descriptor,
     reports: &[Result<Box<Report>, String>],
 ) -> Result<(), Failure> {
-    if before.rules().is_some() || after.rules().is_none() {
-        return Ok(());
-    }
+    let Some(needed) = release_for(after).filter(|needed| Some(*needed) > release_for(before)) else { return Ok(()) };
     for (position, (report, entry)) in reports.iter().zip(&before.replicas).enumerate() {
         let stays = after.replicas.iter().any(|new| new.address == entry.address);
-        if stays && report.as_ref().is_ok_and(|report| !reads_format_4(&report.version)) {
-            let why =
-                format!("replica {position} runs a release before 0.7.0; upgrade it, or replace it in this change");
+        if stays && report.as_ref().is_ok_and(|report| !is_at_least(&report.version, needed)) {
+            let why = format!(
+                "replica {position} runs a release before 0.{needed}.0; upgrade it, or replace it in this change"
+            );
             return Err(Failure::new(Cause::Unreachable, why));
         }
     }
     Ok(())
 }
 
-fn reads_format_4(version: &str) -> bool {
+/// The second number of the first release that reads a descriptor, from format 4 on.
+fn release_for(descriptor: &Descriptor) -> Option<u64> {
+    descriptor.rules().map(|rules| if rules.retention.is_some() { 8 } else { 7 })
+}
+
+fn is_at_least(version: &str, minor: u64) -> bool {
     let mut numbers = version.split('.').map(|number| number.parse::<u64>().unwrap_or_default());
-    (numbers.next(), numbers.next()) >= (Some(0), Some(7))
+    (numbers.next(), numbers.next()) >= (Some(0), Some(minor))
 }
 
 /// Has requests ordered that change nothing, until the replicas take a checkpoint. Clients wait at the switch while all

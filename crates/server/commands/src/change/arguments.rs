@@ -65,6 +65,9 @@ pub struct Propose {
     /// Keep a client that would be revoked because somebody leaves, or because joint governance begins
     #[arg(long, value_name = "NAME")]
     pub(super) keep: Vec<String>,
+    /// With --retention: let this gateway go on checking logins after the switch
+    #[arg(long, value_name = "NAME", requires = "retention")]
+    pub(super) logins: Vec<String>,
     #[command(flatten)]
     pub(super) terms: Terms,
 }

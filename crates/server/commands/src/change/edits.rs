@@ -94,7 +94,7 @@ impl Edits {
         }
         let mut descriptor = before.clone();
         members.write_into(&mut descriptor)?;
-        self.terms.apply(&mut descriptor, Some(before))?;
+        self.terms.apply(&mut descriptor, Some(before), service.as_ref())?;
         // Only format 4 has the switch wait for a replica that keeps its voting key and gains a client.
         let needs_rules = descriptor.renewed_since(before) != descriptor.awaited_since(before);
         let governance = descriptor.governance.as_mut().expect("the terms were applied");

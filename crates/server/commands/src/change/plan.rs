@@ -140,6 +140,8 @@ impl<'a> Plan<'a> {
     fn warnings_about_governance(&self) -> impl Iterator<Item = String> {
         let (before, after) = (&self.before.descriptor, &self.after.descriptor);
         let (dismisses, adopts) = (after.dismisses_somebody_of(before), after.is_joint() && !before.is_joint());
+        let begins_retention = after.retention().is_some() && before.retention().is_none();
+        let retentions = before.retention().zip(after.retention());
         let warnings = [
             (before.is_joint() && !after.is_joint(), "JOINT GOVERNANCE ENDS, and all suspensions with it."),
             (dismisses && before.is_joint(), "A client that stays is no longer suspended by an operator that leaves."),
@@ -177,6 +179,25 @@ impl<'a> Plan<'a> {
                 after.rules().is_some() && before.rules().is_none(),
                 "This change locks out all programs from before 0.7.0, for good. Upgrade all replicas, gateways and \
                  clients before it is applied.",
+            ),
+            (
+                begins_retention,
+                "A retention locks out all programs from before 0.8.0, for good. Upgrade all replicas, gateways and \
+                 clients before this change is applied.",
+            ),
+            (
+                begins_retention && !after.grants().iter().any(|grant| grant.rights.logins),
+                "No gateway will be allowed to check logins, except with the right to change users. If etcd's \
+                 authentication is enabled, propose the change with --logins NAME for each gateway.",
+            ),
+            (
+                retentions.is_some_and(|(old, new)| new.seconds < old.seconds),
+                "THE RETENTION GETS SHORTER. Older changes are gone at once, and can no longer be undone.",
+            ),
+            (
+                retentions.is_some_and(|(old, new)| old.budget == new.budget)
+                    && self.before.service != self.after.service,
+                "The budgets of the clients stay as they are, whatever the quota is. --live-budget changes the usual one.",
             ),
         ];
         warnings.into_iter().filter(|(applies, _)| *applies).map(|(_, sentence)| sentence.to_owned())

@@ -43,11 +43,12 @@ pub(super) async fn run(options: &Propose) -> Result<(), Failure> {
     };
     let mut successor = edits.successor(cluster, members, succession)?;
     let (choice, mut served) = (Choice { keep: &options.keep, remove: &options.remove_client }, Vec::new());
-    if registry::is_needed(cluster.contents(), &successor.draft.descriptor, choice) {
+    if registry::is_needed(cluster.contents(), &successor.draft.descriptor, choice) || !options.logins.is_empty() {
         let why = "this change has to name the clients that stay, and only an administrator can list them";
         served = registry::served(&folder).await?.ok_or_else(|| unusable(&options.dir, why))?;
         registry::check_suspensions(&folder, &successor.draft.descriptor, &served, choice).await?;
         registry::choose(cluster.contents(), &mut successor.draft.descriptor, served.clone(), choice)?;
+        registry::allow_logins(&mut successor.draft.descriptor, &options.logins)?;
     }
     let cards: Vec<Card> = edits.cards().cloned().collect();
     let plan = Plan::new(&chain, &successor, &cards).map_err(misuse)?;

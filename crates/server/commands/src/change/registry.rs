@@ -98,6 +98,17 @@ pub(super) fn choose(
     Ok(())
 }
 
+/// Gives some of the clients that stay the right to check logins.
+pub(super) fn allow_logins(after: &mut Descriptor, names: &[String]) -> Result<(), Failure> {
+    let rules = after.governance.iter_mut().flat_map(|governance| &mut governance.rules);
+    let mut grants: Vec<_> = rules.flat_map(|rules| &mut rules.registry).flat_map(|it| &mut it.grants).collect();
+    for name in names {
+        let grant = grants.iter_mut().find(|grant| retention::has_name(&grant.client, name));
+        grant.ok_or_else(|| misuse(format_args!("no client that stays is called {name}")))?.rights.logins = true;
+    }
+    Ok(())
+}
+
 /// Whether a client leaves the descriptor, or stands in the way of somebody who enters it.
 fn has_no_place(client: &Registration, before: &Descriptor, after: &Descriptor) -> bool {
     let (entry, keys) = (client.entry(), after.keys());

@@ -9,6 +9,8 @@ use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::path::PathBuf;
 use synod_governance::{MAX_PREFIX_BYTES, MAX_PREFIXES, Rights};
+use synod_kernel::descriptor::Budget;
+use synod_stores::quota::Quota;
 
 /// Make, register, restrict, suspend and revoke clients
 ///
@@ -111,7 +113,7 @@ pub struct NewClient {
 }
 
 /// The options of [`GivenRights`].
-const RIGHTS: [&str; 6] = ["read", "write", "administer", "users", "snapshots", "no_rights"];
+const RIGHTS: [&str; 7] = ["read", "write", "administer", "users", "snapshots", "logins", "no_rights"];
 
 fn given_rights() -> ArgGroup {
     ArgGroup::new("rights").args(RIGHTS).required(true).multiple(true)
@@ -135,8 +137,17 @@ pub struct GivenRights {
     /// Under joint governance: it may save snapshots, which hold all data
     #[arg(long)]
     snapshots: bool,
+    /// Under a retention: it may read the hashes of passwords, as a gateway has to that checks logins
+    #[arg(long)]
+    logins: bool,
+    /// Under a retention: how much it may store, e.g. 512MiB [default: the budget of the descriptor]
+    #[arg(long, value_name = "SIZE", requires = "history_budget")]
+    live_budget: Option<Quota>,
+    /// Under a retention: how much it may overwrite and delete within the retention
+    #[arg(long, value_name = "SIZE", requires = "live_budget")]
+    history_budget: Option<Quota>,
     /// It may do none of these
-    #[arg(long, conflicts_with_all = ["read", "write", "administer", "users", "snapshots"])]
+    #[arg(long, conflicts_with_all = ["read", "write", "administer", "users", "snapshots", "logins", "live_budget"])]
     no_rights: bool,
 }
 
@@ -150,7 +161,17 @@ impl GivenRights {
                 "a client has at most {MAX_PREFIXES} prefixes of {MAX_PREFIX_BYTES} bytes; give fewer or shorter ones"
             )));
         }
-        let Self { administer, users, snapshots, .. } = *self;
-        Ok(Rights { read: Vec::from_iter(read), write: Vec::from_iter(write), administer, users, snapshots })
+        let Self { administer, users, snapshots, logins, .. } = *self;
+        let budget = self.live_budget.zip(self.history_budget);
+        let budget = budget.map(|(live, history)| Budget { live_bytes: live.bytes(), history_bytes: history.bytes() });
+        Ok(Rights {
+            read: Vec::from_iter(read),
+            write: Vec::from_iter(write),
+            administer,
+            users,
+            snapshots,
+            logins,
+            budget,
+        })
     }
 }

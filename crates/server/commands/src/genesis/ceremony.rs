@@ -133,7 +133,7 @@ pub(crate) fn compose(mut cards: Vec<Card>, terms: &Terms, first: Option<&First>
         governance: None,
     };
     members.write_into(&mut descriptor)?;
-    terms.apply(&mut descriptor, None)?;
+    terms.apply(&mut descriptor, None, service.as_ref())?;
     let grants = clients.into_iter().map(first_client).collect::<Result<_, _>>()?;
     let governance = descriptor.governance.as_mut().expect("the terms were applied");
     governance.origin = first.map(First::origin);

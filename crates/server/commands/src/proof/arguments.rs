@@ -37,6 +37,9 @@ pub struct Make {
     /// Prove it as of this revision, which must not be compacted; only with etcd's data model [default: the newest]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(i64).range(1..))]
     pub(super) rev: Option<i64>,
+    /// Also prove which client has written the value of the key; only under a retention
+    #[arg(long, conflicts_with_all = ["prefix", "range", "rev"])]
+    pub(super) author: bool,
     /// The file to write, which must be new or empty, or - for standard output
     #[arg(long, value_name = "FILE")]
     pub(super) out: PathBuf,

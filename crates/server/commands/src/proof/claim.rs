@@ -7,6 +7,7 @@
 
 use bytes::Bytes;
 use synod_client_logic::receipt::Execution;
+use synod_etcd::history::{Authorship, HistoryAnswer, HistoryRequest};
 use synod_etcd::{KeyRange, RangeRequest, RangeResponse};
 use synod_kernel::descriptor::Cluster;
 use synod_kv::{Answer, Expected, KeyValue, Operation};
@@ -17,6 +18,8 @@ use synod_stores::name::Store;
 pub(super) enum Claim {
     /// The key had a value.
     Value { entry: KeyValue, revision: u64 },
+    /// The key had a value that this client had written.
+    Authored { entry: KeyValue, revision: u64, by: Authorship },
     /// The key did not exist.
     Absent { key: Bytes, revision: u64 },
     /// The span had exactly these keys.
@@ -93,6 +96,14 @@ impl Finding {
         let ([(operation, result)], store) = (&execution.steps[..], store(&execution.cluster)?) else { return None };
         if let Ok(operation) = Operation::parse(operation) {
             return Self::plain(operation, Answer::parse(result).ok()?);
+        }
+        if let (Store::Etcd, Some(HistoryRequest::Author { key })) = (store, HistoryRequest::parse(operation)) {
+            let HistoryAnswer::Author { revision, kv, by } = HistoryAnswer::parse(result)? else { return None };
+            let (entry, revision) = (kv.map(crate::kv::entry), revision.get().unsigned_abs());
+            return Some(Self::Whole(match (entry, by) {
+                (Some(entry), Some(by)) => Claim::Authored { entry, revision, by },
+                (entry, _) => of_key(key, entry, revision),
+            }));
         }
         match (store, synod_etcd::Request::parse(operation).ok()?, synod_etcd::Answer::parse(result).ok()?) {
             (

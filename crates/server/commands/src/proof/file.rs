@@ -8,7 +8,7 @@ use std::path::Path;
 use synod_client_logic::receipt::MAX_PROOF_BYTES;
 
 /// Reads a file, but stops where it is too long for a proof.
-pub(super) fn read(path: &Path) -> Result<Bytes, Failure> {
+pub(crate) fn read(path: &Path) -> Result<Bytes, Failure> {
     input::read(path, MAX_PROOF_BYTES).map_err(|failure| misuse(failure.message().unwrap_or_default()))
 }
 

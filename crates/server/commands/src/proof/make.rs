@@ -6,6 +6,7 @@ use super::arguments::{Make, Subject};
 use super::claim::{Claim, Finding, Span};
 use super::file;
 use super::report::ProofReport;
+use crate::audit::auditor::Auditor;
 use crate::ceremony::text::{misuse, next, say};
 use crate::failure::{Cause, Failure};
 use crate::files::advised;
@@ -18,6 +19,7 @@ use std::ffi::OsString;
 use std::os::unix::ffi::OsStrExt;
 use synod_client_logic::receipt::{Proof, ProofError, Proved};
 use synod_client_logic::{Destination, Outcome};
+use synod_etcd::history::{HistoryAnswer, HistoryRequest};
 use synod_etcd::{Answer, Error, KeyRange, RangeRequest, Revision};
 use synod_kernel::Encode;
 use synod_kv::Operation;
@@ -31,18 +33,29 @@ const ATTEMPTS: usize = 4;
 #[derive(Clone)]
 enum Wanted {
     Key(Bytes),
+    Author(Bytes),
     Span(Span),
 }
 
 pub(super) fn run(arguments: &Make) -> Result<(), Failure> {
-    let wanted = Wanted::of(&arguments.subject)?;
+    let wanted = match Wanted::of(&arguments.subject)? {
+        Wanted::Key(key) if arguments.author => Wanted::Author(key),
+        wanted => wanted,
+    };
     let target = file::target(&arguments.out)?;
     let (proved, claim) = session::block_on(async {
         let session = Session::open(&arguments.dir, arguments.timeout).await?;
+        if arguments.author {
+            Auditor::of(session.client.clone())?.check_store()?;
+        }
         for _ in 0..ATTEMPTS {
             if let Some(proved) = read(&session, wanted.clone(), arguments.rev.map(Revision::new)).await? {
                 match Claim::of(proved.executions()) {
                     Claim::Executed => {}
+                    Claim::Value { .. } if arguments.author => {
+                        let why = "the value has no author, because it is older than the retention or than a restore";
+                        return Err(Failure::new(Cause::Failed, why));
+                    }
                     claim => return Ok((proved, claim)),
                 }
             }
@@ -131,6 +144,7 @@ impl Wanted {
     fn operation(&self, store: Store, at: Option<Revision>) -> Result<Bytes, Failure> {
         let least = Bytes::from_static(b"\0");
         let range = match (store, self.clone()) {
+            (_, Self::Author(key)) => return Ok(HistoryRequest::Author { key }.to_bytes().into()),
             (Store::KeyValue, _) if at.is_some() => {
                 return Err(misuse(
                     "--rev needs etcd's data model; the key-value store keeps only its newest revision",
@@ -155,6 +169,9 @@ fn plain(operation: &Operation) -> Result<Bytes, Failure> {
 
 /// The failure for a result that says nothing about keys.
 fn refused(result: &Bytes) -> Failure {
+    if let Some(HistoryAnswer::Refused(why)) = HistoryAnswer::parse(result) {
+        return Failure::new(Cause::Failed, why);
+    }
     let why = match (Answer::parse(result), synod_kv::Answer::parse(result)) {
         (Ok(Answer::Refused(Error::PermissionDenied)), _) => {
             "this client may not read all that it was asked to prove; an administrator can give it the right".to_owned()

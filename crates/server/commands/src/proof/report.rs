@@ -4,6 +4,7 @@
 //! so that none of them can pass for a part of the sentence.
 
 use super::claim::{Claim, Span};
+use crate::ceremony::review;
 use crate::ceremony::text::say;
 use crate::failure::Failure;
 use crate::kv::EntryJson;
@@ -13,6 +14,8 @@ use serde::{Serialize, Serializer};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use synod_client_logic::receipt::{Execution, ProofError, Proved};
+use synod_governance::audit::OPERATORS;
+use synod_kernel::ClientId;
 use synod_kernel::change::{Chain, LineageError};
 use synod_kernel::descriptor::{Cluster, ServiceName};
 use synod_kv::{Expected, KeyValue};
@@ -89,7 +92,9 @@ impl<'a> ProofReport<'a> {
             }
         };
         let limit = match self.claim.0 {
-            Claim::Value { .. } | Claim::Absent { .. } | Claim::Range { .. } => "this is still so",
+            Claim::Value { .. } | Claim::Authored { .. } | Claim::Absent { .. } | Claim::Range { .. } => {
+                "this is still so"
+            }
             Claim::Put { .. } | Claim::Delete { .. } | Claim::Swap { .. } => "the key has not changed since",
             Claim::Executed => "any key had a value or was absent, or that nothing has changed since",
         };
@@ -145,6 +150,17 @@ impl Said<'_> {
             Claim::Value { entry, revision } => {
                 format!("key {} had {} at revision {revision}", quoted(&entry.key), named(&entry.value))
             }
+            Claim::Authored { entry, revision, by } => {
+                let (key, value, written) = (quoted(&entry.key), named(&entry.value), entry.mod_revision.get());
+                let author = match ClientId::new(by.client.key) {
+                    OPERATORS => "a vote of the operators".to_owned(),
+                    _ => format!("the client {},", review::entry(&by.client)),
+                };
+                let user = by.user.as_ref().map(|user| quoted(user.as_bytes()));
+                let user = user.map(|user| format!(" (that client only claims to have acted for the user {user})"));
+                let by = format!("which {author} had written at revision {written}{}", user.unwrap_or_default());
+                format!("key {key} had {value} at revision {revision}, {by}")
+            }
             Claim::Absent { key, revision } => format!("key {} was absent at revision {revision}", quoted(key)),
             Claim::Range { span, entries, revision } => {
                 let keys = if entries.is_empty() { "no keys".to_owned() } else { counted(entries.len(), "key") };
@@ -182,9 +198,9 @@ impl Said<'_> {
     fn data(&self) -> Vec<String> {
         let long = |name: &str, value: &[u8]| (!is_short(value)).then(|| format!("{name} {}", quoted(value)));
         match self.0 {
-            Claim::Value { entry: KeyValue { value, .. }, .. } | Claim::Put { value, .. } => {
-                long("value", value).into_iter().collect()
-            }
+            Claim::Value { entry: KeyValue { value, .. }, .. }
+            | Claim::Authored { entry: KeyValue { value, .. }, .. }
+            | Claim::Put { value, .. } => long("value", value).into_iter().collect(),
             Claim::Swap { expected: Expected::Value(old), value, .. } => {
                 long("value", value).into_iter().chain(long("expected", old)).collect()
             }
@@ -203,6 +219,7 @@ impl Said<'_> {
 #[serde(tag = "kind", rename_all = "lowercase")]
 enum ClaimJson<'a> {
     Value { entry: EntryJson<'a>, revision: u64 },
+    Authored { entry: EntryJson<'a>, revision: u64, author: Value },
     Absent { key: Text<'a>, revision: u64 },
     Range { from: Text<'a>, to: Option<Text<'a>>, entries: Vec<EntryJson<'a>>, revision: u64 },
     Put { key: Text<'a>, value: Text<'a>, revision: u64 },
@@ -215,6 +232,13 @@ impl Serialize for Said<'_> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let claim = match *self.0 {
             Claim::Value { ref entry, revision } => ClaimJson::Value { entry: EntryJson::new(entry), revision },
+            Claim::Authored { ref entry, revision, ref by } => {
+                let (key, by_vote) = (hex::encode(by.client.key), ClientId::new(by.client.key) == OPERATORS);
+                let client = (!by_vote).then_some(&by.client.name);
+                let author =
+                    json!({ "client": client, "client_key": key, "by_vote": by_vote, "claimed_user": by.user });
+                ClaimJson::Authored { entry: EntryJson::new(entry), revision, author }
+            }
             Claim::Absent { ref key, revision } => ClaimJson::Absent { key: Text(key), revision },
             Claim::Range { ref span, ref entries, revision } => {
                 let (from, to) = (Text(&span.from), span.to.as_deref().map(Text));

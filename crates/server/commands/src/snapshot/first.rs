@@ -163,6 +163,7 @@ impl First {
         let quota = StoreName::parse(service.as_ref()).and_then(StoreName::quota);
         let granted = descriptor.grants().iter().flat_map(|grant| [grant.client.key, grant.client.transport_key]);
         let needs_joint = |client: &Registration| client.rights.need_joint_governance();
+        let needs_retention = |client: &Registration| client.rights.need_retention();
         let why = if descriptor.origin() != Some(self.origin()) {
             "the descriptor does not start from this state; get the file from whoever has made the draft"
         } else if *service != self.about.service && self.service(quota).ok().as_ref() != Some(service) {
@@ -171,6 +172,11 @@ impl First {
             "the descriptor has a key of a client of the old cluster; make new keys with `synod init`"
         } else if !descriptor.is_joint() && !descriptor.dev && self.inherited.clients.iter().any(needs_joint) {
             "a client in this state has a right that exists only under joint governance; add --governance joint"
+        } else if descriptor.retention().is_none()
+            && !descriptor.dev
+            && self.inherited.clients.iter().any(needs_retention)
+        {
+            "a client in this state has a budget or the right to logins; add --governance joint and --retention"
         } else {
             return Ok(());
         };

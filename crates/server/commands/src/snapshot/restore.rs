@@ -13,6 +13,7 @@ use clap::Args;
 use std::path::PathBuf;
 use std::time::SystemTime;
 use synod_client::snapshot::FirstState;
+use synod_governance::audit::Log;
 use synod_governance::{self as governance, Records, Registration};
 use synod_kernel::descriptor::{Cluster, Origin};
 use synod_state::map::{MerkleMap, Snapshot};
@@ -72,9 +73,17 @@ fn run_with(
     let restored = restore(cluster, seq, &old, &kept, store, chosen.unwrap_or(number_at(now)));
     let why = "the descriptor names no service, but the state is not that of the key-value store; add --own-service";
     let Restored { seq: first, service, state } = restored.ok_or_else(|| misuse(why))?;
+    let is_undoing = Log::of(old.map()).has_task();
     drop(old);
     say(format_args!("{} is whole. {}", subject(file), summary::proved(cluster, &certificate)))?;
     tell_of("These clients of the old cluster are left out. To keep one, add --keep NAME:", &left_out)?;
+    if cluster.contents().retention().is_some() {
+        let undo = " AN UNDO WAS RUNNING when the backup was made, and it stays unfinished; prefer a later backup.";
+        say(format_args!(
+            "The new cluster begins a history of its own, so no earlier change can be undone there.{}",
+            if is_undoing { undo } else { "" }
+        ))?;
+    }
     let kind = if cluster.contents().dev { "development cluster" } else { "cluster" };
     let source = format!("a backup of {kind} {} after batch {seq}", cluster.scope().domain.cluster);
     let about = FirstState { origin: Origin { seq: first, state: state.root() }, service, source };

@@ -3,8 +3,10 @@
 use crate::ceremony::review;
 use crate::ceremony::text::{date, label};
 use crate::failure::{Cause, Failure};
+use crate::undo;
 use bytes::Bytes;
 use serde::Serialize;
+use synod_etcd::history::HistoryRequest;
 use synod_etcd::{Alarm, AlarmKind, AlarmRequest, Answer, AuthRequest, Error, Operation, Request};
 use synod_governance::{Action, Ballot, Item, Proposal};
 use synod_kernel::descriptor::{ClientEntry, Descriptor, Grant};
@@ -113,6 +115,12 @@ pub(super) fn action(descriptor: &Descriptor, proposal: &Proposal, about: Option
         Action::Revoke { .. } => format!("revoke the client {}", review::entry(about?)),
         Action::Resume { .. } => format!("resume the client {}", review::entry(about?)),
         Action::Renew { operator } => format!("let {} suspend a client again", label(operator)),
+        Action::Execute { operations }
+            if let [only] = &operations[..]
+                && let Some(request) = HistoryRequest::parse(only) =>
+        {
+            undo::phrase(&request, about).filter(|_| descriptor.retention().is_some())?
+        }
         Action::Execute { operations } => {
             let proposer = label(&operator(descriptor, proposal.proposer));
             let phrases = operations.iter().map(|operation| of_etcd(operation, &proposer));

@@ -4,8 +4,10 @@ use super::notary::{CLIENT, Notary, Unsigned, public};
 use super::vectors::{Vectors, governed, named};
 use bytes::Bytes;
 use serde_json::{Value, json};
+use synod_etcd::history::{Authorship, HistoryAnswer, HistoryRequest};
 use synod_etcd::{self as etcd, Caller, KeyRange, RangeRequest, RangeResponse, SortOrder, Version};
 use synod_kernel::Encode;
+use synod_kernel::descriptor::ClientEntry;
 use synod_kernel::plain;
 use synod_kv::{Answer, Expected, Invalid, KeyValue, Operation, Revision};
 use synod_state::{ReplyBody, Resolution};
@@ -192,20 +194,44 @@ impl Read {
     }
 
     fn answered(self, keys: &[&'static str]) -> Step {
-        let kv = |key: &&'static str| etcd::KeyValue {
-            key: (*key).into(),
-            create_revision: etcd::Revision::new(2),
-            mod_revision: etcd::Revision::new(4),
-            version: Version::new(3),
-            value: "blue".into(),
-            lease: etcd::LeaseId::new(77),
-        };
-        let response = RangeResponse { kvs: keys.iter().map(kv).collect(), count: keys.len() as u64, ..self.1 };
+        let kvs = keys.iter().copied().map(kv).collect();
+        let response = RangeResponse { kvs, count: keys.len() as u64, ..self.1 };
         step(&etcd::Operation::Range(self.0), &etcd::Answer::Range(response))
     }
 }
 
+fn kv(key: &'static str) -> etcd::KeyValue {
+    etcd::KeyValue {
+        key: key.into(),
+        create_revision: etcd::Revision::new(2),
+        mod_revision: etcd::Revision::new(4),
+        version: Version::new(3),
+        value: "blue".into(),
+        lease: etcd::LeaseId::new(77),
+    }
+}
+
+fn add_authors(cases: &mut Cases<'_>) {
+    let ask = |key: &'static str, kv, by| {
+        let answer = HistoryAnswer::Author { revision: etcd::Revision::new(9), kv, by };
+        [step(&HistoryRequest::Author { key: key.into() }, &answer)]
+    };
+    for (name, key, user, shown_name) in
+        [("etcd-author", [7; 32], Some("ann"), Some("gateway")), ("etcd-author-vote", [0; 32], None, None)]
+    {
+        let client = ClientEntry { name: shown_name.unwrap_or_default().to_owned(), key, transport_key: [8; 32] };
+        let by = Authorship { client, user: user.map(str::to_owned), time_ms: Some(1) };
+        let (key, by_vote) = (hex::encode(key), shown_name.is_none());
+        let author = json!({ "client": shown_name, "client_key": key, "by_vote": by_vote, "claimed_user": user });
+        let claim = json!({ "kind": "authored", "entry": shown("color"), "revision": 9, "author": author });
+        cases.claims(name, &ask("color", Some(kv("color")), Some(by)), &claim);
+    }
+    cases.claims("etcd-author-unknown", &ask("color", Some(kv("color")), None), &value().1);
+    cases.claims("etcd-author-absent", &ask("size", None, None), &absent().1);
+}
+
 fn add_etcd(cases: &mut Cases<'_>) {
+    add_authors(cases);
     cases.claims("etcd-value", &[Read::of("color", "").answered(&["color"])], &value().1);
     cases.claims("etcd-plain-value", &[value().0], &value().1);
     cases.claims("etcd-negative-revision", &[Read::of("size", "").at(-1).answered(&[])], &absent().1);

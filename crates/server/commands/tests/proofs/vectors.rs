@@ -3,7 +3,7 @@
 //! The expected reports are written down here and in `claims`. They are not computed by the verifier.
 
 use super::claims::{self, absent, value};
-use super::notary::{self, Notary, Unsigned, file, replica};
+use super::notary::{self, Notary, Unsigned, file, replica, with_retention};
 use crate::PROGRAM;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
@@ -167,11 +167,13 @@ impl Vectors {
         let with_rules = |draft: &mut Draft| {
             let rights = Rights { read: vec!["shop/".into(), vec![0xff].into()], ..Rights::default() };
             let grants = vec![Grant { client: draft.descriptor.clients[0].clone(), rights }];
-            let rules = Some(Rules { is_joint: false, registry: Some(Registry { grants }) });
+            let rules = Some(Rules { is_joint: false, retention: None, registry: Some(Registry { grants }) });
             draft.descriptor.governance.get_or_insert(Governance::usual(4, 1)).rules = rules;
         };
         let ruled = self.descriptor("format-4", Notary::new(with_rules));
         self.good("format-4", "format-4", read(&ruled.changed(10, with_rules), 15), &report(1, 15));
+        let retained = self.descriptor("format-5", Notary::new(with_retention));
+        self.good("format-5", "format-5", read(&retained.changed(10, with_retention), 15), &report(1, 15));
 
         let own = self.descriptor("own-first", Notary::new(|draft| draft.service = named("locks/1")));
         let (after, step) = (own.changed(10, |draft| draft.service = None), [value().0]);

@@ -78,7 +78,8 @@ impl Store<'_, '_> {
 
     /// Whether keys and leases may be added.
     pub(super) fn check_space(&self) -> Result<(), Error> {
-        if self.is_raised(AlarmKind::NoSpace) { Err(Error::NoSpace) } else { self.check_quota() }
+        let is_spent = self.tables.space().recorder().is_some_and(|it| !it.may_add() || !it.may_change());
+        if is_spent || self.is_raised(AlarmKind::NoSpace) { Err(Error::NoSpace) } else { self.check_quota() }
     }
 
     fn is_raised(&self, kind: AlarmKind) -> bool {

@@ -65,7 +65,7 @@ impl Store<'_, '_> {
     }
 
     /// Makes a change at a new revision, and returns that.
-    fn change_auth(&mut self, change: impl FnOnce(&mut Auth)) -> AuthRevision {
+    pub(super) fn change_auth(&mut self, change: impl FnOnce(&mut Auth)) -> AuthRevision {
         let mut auth = self.auth();
         auth.revision = AuthRevision::new(auth.revision.get() + 1);
         change(&mut auth);
@@ -74,11 +74,11 @@ impl Store<'_, '_> {
     }
 
     fn save_user(&mut self, name: &str, user: &User) {
-        self.tables.set(&entry(USERS, &[name.as_bytes()]), &user.to_bytes());
+        self.change_setting(&entry(USERS, &[name.as_bytes()]), Some(user.to_bytes()));
     }
 
     fn save_role(&mut self, role: &str, permissions: Vec<Permission>) {
-        self.tables.set(&entry(ROLES, &[role.as_bytes()]), &Role { permissions }.to_bytes());
+        self.change_setting(&entry(ROLES, &[role.as_bytes()]), Some(Role { permissions }.to_bytes()));
     }
 
     fn names(&self, table: u8) -> Vec<String> {
@@ -119,7 +119,7 @@ impl Store<'_, '_> {
     fn delete_user(&mut self, name: &str) -> Result<(), Error> {
         self.spare_root(name)?;
         self.user(name).ok_or(Error::UserNotFound)?;
-        self.tables.remove(&entry(USERS, &[name.as_bytes()]));
+        self.change_setting(&entry(USERS, &[name.as_bytes()]), None);
         self.change_auth(|auth| auth.users -= 1);
         Ok(())
     }
@@ -136,6 +136,9 @@ impl Store<'_, '_> {
         let auth = self.auth();
         if !auth.enabled {
             return Err(Error::AuthNotEnabled);
+        }
+        if self.tables.space().recorder().is_some_and(|recorder| !recorder.may_check_logins()) {
+            return Err(Error::PermissionDenied);
         }
         let hash = self.user(name).and_then(|user| user.password).ok_or(Error::AuthFailed)?;
         Ok(AuthResponse::Password { hash, auth_revision: auth.revision })
@@ -187,7 +190,7 @@ impl Store<'_, '_> {
     fn delete_role(&mut self, role: &str) -> Result<(), Error> {
         self.spare_root(role)?;
         self.role(role).ok_or(Error::RoleNotFound)?;
-        self.tables.remove(&entry(ROLES, &[role.as_bytes()]));
+        self.change_setting(&entry(ROLES, &[role.as_bytes()]), None);
         for name in self.names(USERS) {
             if let Some(mut user) = self.user(&name).filter(|user| user.roles.iter().any(|other| other == role)) {
                 user.roles.retain(|other| other != role);

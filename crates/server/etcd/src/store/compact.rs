@@ -10,6 +10,9 @@
 //! The changes of the oldest revision itself stay, for watches that begin there. But if that revision has deleted or
 //! overwritten much, a sweep goes through it, too. Otherwise a full store whose keys were all deleted would stay full,
 //! and no write could bring the later revision that a further compaction needs.
+//!
+//! Under a retention, a change is gone through only when its time has passed, too. Holds do not count then, or one
+//! client could keep the history of all others from being refunded.
 
 use super::Store;
 use super::allowance::Allowance;
@@ -48,7 +51,8 @@ impl Store<'_, '_> {
     pub(super) fn sweep(&mut self) {
         let least = if self.check_quota().is_ok() { SWEPT } else { SWEPT_BEYOND_QUOTA };
         let most = least + SWEPT_PER_CHANGE * USUAL_CHANGES.min(self.changed as usize);
-        self.sweep_changes(self.tables.totals.compacted, most);
+        self.sweep_changes(self.before_retained(self.tables.totals.compacted), most);
+        self.sweep_settings();
     }
 
     /// Removes much more of it.
@@ -63,7 +67,7 @@ impl Store<'_, '_> {
         let compacted = self.tables.totals.compacted;
         let is_included =
             self.allowance != Allowance::Small && compacted.get() > 0 && self.has_replaced_much(compacted);
-        if is_included { compacted.next() } else { self.oldest_events() }
+        self.before_retained(if is_included { compacted.next() } else { self.oldest_events() })
     }
 
     /// The oldest revision whose changes are all there.
@@ -87,7 +91,9 @@ impl Store<'_, '_> {
         if begin >= Position::first(before) {
             return;
         }
-        let end = Position::first(self.held().filter(|held| *held < before).map_or(before, Revision::next));
+        let end = Position::first(
+            self.held().filter(|held| *held < before && self.floor().is_none()).map_or(before, Revision::next),
+        );
         if begin >= end {
             return;
         }
@@ -97,17 +103,23 @@ impl Store<'_, '_> {
             Some((last, _)) if due.len() == most => Position { index: last.index + 1, ..*last },
             Some(_) | None => end,
         };
-        for (position, Change { kind, kv, previous }) in due {
-            if let Some(previous) = previous {
-                self.tables.remove(&Replaced::of(&kv.key).at(previous));
-                self.tables.remove(&tables::change(previous));
-            }
-            if kind == EventKind::Delete {
-                self.tables.remove(&tables::change(position));
-                let deleted = entry(DELETED, &[&kv.key]);
-                if self.tables.get(&deleted).is_some_and(|latest| tables::read::<Position>(latest) == position) {
-                    self.tables.remove(&deleted);
-                }
+        for (position, change) in due {
+            self.retaining(change.is_recorded(), |store| store.sweep_change(position, change));
+        }
+    }
+
+    /// Removes what a change has replaced, and a deletion itself.
+    fn sweep_change(&mut self, position: Position, Change { kind, kv, previous, author }: Change) {
+        author.iter().for_each(|author| self.charge(author.client, 0, -i64::from(author.charged)));
+        if let Some(previous) = previous {
+            self.tables.remove(&Replaced::of(&kv.key).at(previous));
+            self.tables.remove(&tables::change(previous));
+        }
+        if kind == EventKind::Delete {
+            self.tables.remove(&tables::change(position));
+            let deleted = entry(DELETED, &[&kv.key]);
+            if self.tables.get(&deleted).is_some_and(|latest| tables::read::<Position>(latest) == position) {
+                self.tables.remove(&deleted);
             }
         }
     }

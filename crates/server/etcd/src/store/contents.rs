@@ -121,7 +121,10 @@ impl Contents {
                 *attached.entry(kv.lease).or_default() += 1;
                 tables.set(&tables::lease_key(kv.lease, &kv.key), &[]);
             }
-            tables.set(&tables::change(position), &Change { kind: EventKind::Put, kv, previous: None }.to_bytes());
+            tables.set(
+                &tables::change(position),
+                &Change { kind: EventKind::Put, kv, previous: None, author: None }.to_bytes(),
+            );
         }
         for (id, ttl) in leases {
             let (renewal, keys) = (Renewal::new(tables.totals.renewal.get() + 1), attached.remove(&id).unwrap_or(0));

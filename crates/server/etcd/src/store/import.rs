@@ -3,7 +3,7 @@
 use super::Contents;
 use crate::answer::KeyValue;
 use crate::number::{LeaseId, Revision, Version};
-use crate::tables::GRANTEES;
+use crate::tables::{GRANTEES, OWNERS};
 use synod_state::Space;
 
 /// Replaces the state of [`synod_kv`] in a space by the same keys in etcd's data model, and removes everything else.
@@ -29,6 +29,7 @@ pub fn import_key_value_store(space: &mut Space<'_>) {
 pub fn restore(space: &mut Space<'_>, revision: impl FnOnce(Revision) -> Revision) {
     let (contents, mut before) = (Contents::without_keys(space), space.to_map());
     let before = Space::new(&mut before);
+    space.remove_range(&[OWNERS], None);
     space.remove_range(&[], Some(&[GRANTEES]));
     Contents { revision: revision(contents.revision), ..contents }.write_with(Contents::keys_of(&before), space);
 }

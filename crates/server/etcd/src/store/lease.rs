@@ -30,6 +30,7 @@ impl Store<'_, '_> {
         let ttl = ttl.max(MIN_TTL);
         self.begin(id, Lease { ttl, renewal: Renewal::default(), keys: 0, votes: Vec::new() });
         self.note_holder(id, context.client);
+        self.note_grant(id);
         Ok(Answer::LeaseGrant { revision: self.revision(), id, ttl })
     }
 
@@ -93,7 +94,8 @@ impl Store<'_, '_> {
     }
 
     /// Ends a lease and deletes its keys. This is never postponed: it cannot fail, and each key was paid for by a put.
-    fn end(&mut self, id: LeaseId, lease: &Lease) {
+    fn end(&mut self, id: LeaseId, lease: &Lease, has_expired: bool) {
+        self.note_end(id, has_expired);
         self.tables.remove(&tables::lease(id));
         self.tables.remove(&tables::grantee(id));
         self.tables.remove(&tables::holder(id));
@@ -117,7 +119,7 @@ impl Store<'_, '_> {
 
     pub(super) fn revoke(&mut self, id: LeaseId) -> Result<Answer, Error> {
         let lease = self.lease(id).ok_or(Error::LeaseNotFound)?;
-        self.end(id, &lease);
+        self.end(id, &lease, false);
         Ok(Answer::LeaseRevoke { revision: self.revision() })
     }
 
@@ -185,7 +187,7 @@ impl Store<'_, '_> {
                     Vote::Counted
                 }
                 clock::Vote::Fired => {
-                    self.end(id, &lease);
+                    self.end(id, &lease, true);
                     Vote::Ended
                 }
             }

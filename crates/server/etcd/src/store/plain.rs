@@ -68,6 +68,7 @@ impl Store<'_, '_> {
     fn plain(&mut self, operation: Operation) -> Result<Answer, Failure> {
         if !matches!(operation, Operation::Get { .. } | Operation::Range { .. }) {
             self.check_sound()?;
+            self.check_history()?;
         }
         Ok(match operation {
             Operation::Put { key, value } => Answer::Put { revision: self.plain_put(key, value)? },

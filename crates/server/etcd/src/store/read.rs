@@ -15,7 +15,7 @@ use alloc::borrow::Cow;
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 use bytes::Bytes;
-use synod_state::map::Entries;
+use synod_state::map::{Entries, Entry};
 
 /// Bytes of an encoded range without keys.
 const RANGE_BYTES: usize = 1 + 8 + 4 + 1 + 8 + 1;
@@ -49,6 +49,7 @@ impl<'s, 'a> Store<'s, 'a> {
     pub(super) fn held_range(&mut self, request: &RangeRequest) -> Result<RangeResponse, Error> {
         match self.readable(request.revision) {
             Err(Error::Compacted) if self.tables.totals.swept <= Position::first(request.revision.next()) => {
+                self.check_unerased(request.revision)?;
                 self.range_at(Some(request.revision), request)
             }
             at => self.range_at(at?, request),
@@ -118,22 +119,33 @@ impl<'s, 'a> Store<'s, 'a> {
         }
         let after_one = [&range.key[..], &[0]].concat();
         let to = if range.is_one() { Some(&after_one[..]) } else { range.end() };
-        let list = |table| self.list(table, &range.key, to);
         let Some(at) = at else {
-            return Box::new(list(KEYS).map(|(key, latest)| (key, Some(Written::Latest(latest)))));
+            return Box::new(self.list(KEYS, &range.key, to).map(|(key, latest)| (key, Some(Written::Latest(latest)))));
         };
-        let (mut existing, mut deleted) = (list(KEYS).peekable(), list(DELETED).peekable());
-        Box::new(core::iter::from_fn(move || {
+        Box::new(self.latest_changes(&range.key, to).map(move |((key, latest), is_deleted)| {
+            let written = match tables::read::<Position>(&*latest).revision <= at {
+                true => (!is_deleted).then_some(Written::Latest(latest)),
+                false => self.replaced(&key, at).map(Written::Replaced),
+            };
+            (key, written)
+        }))
+    }
+
+    /// The keys from one on and before another that exist or whose deletion is still known, in order. Each comes with
+    /// the position of its latest change, and whether that has deleted it.
+    pub(super) fn latest_changes<'k>(
+        &'k self,
+        from: &[u8],
+        to: Option<&[u8]>,
+    ) -> impl Iterator<Item = (Entry<'k>, bool)> + use<'k> {
+        let [mut existing, mut deleted] = [KEYS, DELETED].map(|table| self.list(table, from, to).peekable());
+        core::iter::from_fn(move || {
             let is_deleted = match (existing.peek(), deleted.peek()) {
                 (Some((existing, _)), Some((deleted, _))) => deleted < existing,
                 (existing, _) => existing.is_none(),
             };
-            let (key, latest) = if is_deleted { deleted.next() } else { existing.next() }?;
-            let is_latest = !is_deleted && tables::read::<Position>(&*latest).revision <= at;
-            let replaced = || self.replaced(&key, at).map(Written::Replaced);
-            let written = if is_latest { Some(Written::Latest(latest)) } else { replaced() };
-            Some((key, written))
-        }))
+            Some((if is_deleted { deleted.next() } else { existing.next() }?, is_deleted))
+        })
     }
 
     /// The keys of a table from one on and before another, if there is an end, with the positions of their latest
@@ -221,7 +233,7 @@ impl<'s, 'a> Store<'s, 'a> {
     }
 
     /// The event of a change. What the key had before is what it had at the revision before, if that can be read.
-    fn event(&self, Change { kind, kv, previous }: Change, prev_kv: bool) -> Event {
+    fn event(&self, Change { kind, kv, previous, .. }: Change, prev_kv: bool) -> Event {
         let before = Revision::new(kv.mod_revision.get() - 1);
         let is_new = kind == EventKind::Put && kv.create_revision == kv.mod_revision;
         let is_shown = prev_kv && !is_new && before >= self.tables.totals.compacted;

@@ -50,7 +50,7 @@ impl Store<'_, '_> {
         if id != LeaseId::NONE && self.lease(id).is_none() { Err(Error::LeaseNotFound) } else { Ok(()) }
     }
 
-    fn write(
+    pub(super) fn write(
         &mut self,
         key: &Bytes,
         value: Bytes,
@@ -68,14 +68,18 @@ impl Store<'_, '_> {
             (kv.create_revision, Version::new(kv.version.get() + 1))
         });
         let previous = old.map(|(previous, _)| previous);
+        let deleted_at = self.deleted_at(key, previous);
         match previous {
             Some(previous) => self.replace(key, previous, position),
-            None => self.tables.remove(&entry(DELETED, &[key])),
+            None => {
+                let is_history = deleted_at.is_some_and(|deletion| self.change(deletion).is_recorded());
+                self.retaining(is_history, |store| store.tables.remove(&entry(DELETED, &[key])));
+            }
         }
         let mod_revision = position.revision;
         let kv = KeyValue { key: key.clone(), create_revision, mod_revision, version, value, lease };
         self.tables.set(&entry(KEYS, &[key]), &position.to_bytes());
-        self.record(position, &Change { kind: EventKind::Put, kv, previous });
+        self.record(position, Change { kind: EventKind::Put, kv, previous, author: None }, deleted_at);
         Ok(())
     }
 
@@ -122,17 +126,19 @@ impl Store<'_, '_> {
         self.detach(old.lease, key);
         self.replace(key, previous, position);
         self.tables.remove(&entry(KEYS, &[key]));
-        self.tables.set(&entry(DELETED, &[key]), &position.to_bytes());
+        self.retaining(true, |store| store.tables.set(&entry(DELETED, &[key]), &position.to_bytes()));
         let kv = KeyValue { key: key.clone(), mod_revision: position.revision, ..KeyValue::default() };
-        self.record(position, &Change { kind: EventKind::Delete, kv, previous: Some(previous) });
+        self.record(position, Change { kind: EventKind::Delete, kv, previous: Some(previous), author: None }, None);
     }
 
     /// Remembers when something that was written to a key has ceased to be current.
     fn replace(&mut self, key: &[u8], previous: Position, by: Position) {
-        self.tables.set(&Replaced::of(key).at(previous), &by.revision.to_bytes());
+        self.retaining(true, |store| store.tables.set(&Replaced::of(key).at(previous), &by.revision.to_bytes()));
     }
 
-    fn record(&mut self, position: Position, change: &Change) {
-        self.tables.set(&tables::change(position), &change.to_bytes());
+    fn record(&mut self, position: Position, mut change: Change, deleted_at: Option<Position>) {
+        change.author = self.attribute(position, &change, deleted_at);
+        let is_history = change.kind == EventKind::Delete;
+        self.retaining(is_history, |store| store.tables.set(&tables::change(position), &change.to_bytes()));
     }
 }

@@ -4,7 +4,9 @@ use super::{digest, key};
 use crate::FileProblem;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
-use synod_kernel::descriptor::{ClientEntry, Governance, Grant, Origin, Registry, Rights, Rules, Succession};
+use synod_kernel::descriptor::{
+    Budget, ClientEntry, Governance, Grant, Origin, Registry, Retention, Rights, Rules, Succession,
+};
 use synod_kernel::{ClientId, Seq};
 
 #[derive(Deserialize, Serialize)]
@@ -43,7 +45,33 @@ struct SuccessionTable {
 struct RulesTable {
     joint: bool,
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    retention: Option<RetentionTable>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     registry: Option<Vec<GrantTable>>,
+}
+
+#[derive(Deserialize, Serialize)]
+#[serde(deny_unknown_fields)]
+struct RetentionTable {
+    seconds: u64,
+    budget: BudgetTable,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize)]
+#[serde(deny_unknown_fields)]
+struct BudgetTable {
+    live_bytes: u64,
+    history_bytes: u64,
+}
+
+impl BudgetTable {
+    fn of(Budget { live_bytes, history_bytes }: Budget) -> Self {
+        Self { live_bytes, history_bytes }
+    }
+
+    fn read(self) -> Budget {
+        Budget { live_bytes: self.live_bytes, history_bytes: self.history_bytes }
+    }
 }
 
 #[derive(Deserialize, Serialize)]
@@ -63,6 +91,10 @@ pub struct RightsTable {
     write: Vec<Prefix>,
     users: bool,
     snapshots: bool,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    logins: bool,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    budget: Option<BudgetTable>,
 }
 
 /// A string, or a list of numbers if the bytes are no UTF-8.
@@ -74,33 +106,38 @@ enum Prefix {
 }
 
 impl From<&Rights> for RightsTable {
-    fn from(Rights { read, write, administer: _, users, snapshots }: &Rights) -> Self {
+    fn from(Rights { read, write, administer: _, users, snapshots, logins, budget }: &Rights) -> Self {
         let prefix = |it: &Bytes| str::from_utf8(it).map_or(Prefix::Bytes(it.to_vec()), |it| Prefix::Text(it.into()));
         let [read, write] = [read, write].map(|prefixes| prefixes.iter().map(prefix).collect());
-        Self { read, write, users: *users, snapshots: *snapshots }
+        Self { read, write, users: *users, snapshots: *snapshots, logins: *logins, budget: budget.map(BudgetTable::of) }
     }
 }
 
 impl From<RightsTable> for Rights {
-    fn from(RightsTable { read, write, users, snapshots }: RightsTable) -> Self {
+    fn from(RightsTable { read, write, users, snapshots, logins, budget }: RightsTable) -> Self {
         let bytes = |prefix| match prefix {
             Prefix::Text(text) => Bytes::from(text),
             Prefix::Bytes(bytes) => Bytes::from(bytes),
         };
         let [read, write] = [read, write].map(|prefixes| prefixes.into_iter().map(bytes).collect());
-        Self { read, write, administer: false, users, snapshots }
+        Self { read, write, administer: false, users, snapshots, logins, budget: budget.map(BudgetTable::read) }
     }
 }
 
 impl RulesTable {
-    fn of(Rules { is_joint, registry }: Rules) -> Self {
+    fn of(Rules { is_joint, registry, retention }: Rules) -> Self {
         let grant = |Grant { client: ClientEntry { name, key, transport_key }, rights }| GrantTable {
             name,
             key: hex::encode(key),
             transport_key: hex::encode(transport_key),
             rights: RightsTable::from(&rights),
         };
-        Self { joint: is_joint, registry: registry.map(|registry| registry.grants.into_iter().map(grant).collect()) }
+        let retention = retention.map(|it| RetentionTable { seconds: it.seconds, budget: BudgetTable::of(it.budget) });
+        Self {
+            joint: is_joint,
+            retention,
+            registry: registry.map(|registry| registry.grants.into_iter().map(grant).collect()),
+        }
     }
 
     fn read(self) -> Result<Rules, FileProblem> {
@@ -110,14 +147,15 @@ impl RulesTable {
             Ok(Grant { client: ClientEntry { name, key, transport_key }, rights: rights.into() })
         };
         let grants = self.registry.map(|grants| grants.into_iter().map(grant).collect::<Result<_, FileProblem>>());
-        Ok(Rules { is_joint: self.joint, registry: grants.transpose()?.map(|grants| Registry { grants }) })
+        let retention = self.retention.map(|it| Retention { seconds: it.seconds, budget: it.budget.read() });
+        Ok(Rules { is_joint: self.joint, retention, registry: grants.transpose()?.map(|grants| Registry { grants }) })
     }
 }
 
 impl GovernanceTable {
     pub(super) fn format(&self) -> u32 {
         match (&self.rules, &self.origin) {
-            (Some(_), _) => 4,
+            (Some(rules), _) => 4 + u32::from(rules.retention.is_some()),
             (None, Some(_)) => 3,
             (None, None) => 2,
         }

@@ -1,0 +1,73 @@
+//! What the audit log records of governance.
+
+use super::{Event, Recorder, Verdict};
+use crate::{Action, Authority, Proposal, Records, SystemAnswer, SystemOperation};
+use alloc::vec::Vec;
+use bytes::Bytes;
+use synod_kernel::{Request, Seq};
+use synod_map::MerkleMap;
+
+/// A system operation that is recorded if it changes something.
+pub(crate) struct Deed {
+    event: Event,
+    recorder: Recorder,
+    /// The version of the records of governance before it.
+    version: u64,
+}
+
+impl Authority {
+    /// Describes an operation before it is executed. None without a retention, and if the operation is not recorded.
+    pub(crate) fn deed(&self, map: &MerkleMap, request: &Request, operation: &SystemOperation) -> Option<Deed> {
+        let (recorder, records) = (self.recorder(map, request.key().client, request.digest())?, Records::of(map));
+        let find = |digest| records.proposals().find(|proposal| proposal.digest(&self.cluster) == digest);
+        let event = match operation {
+            SystemOperation::Propose { action, .. } => {
+                let open = records.proposals().find(|proposal| proposal.action == *action);
+                vote(open.map_or(records.proposed() + 1, |open| open.number), action.clone())
+            }
+            SystemOperation::Vote { proposal, .. } => {
+                find(*proposal).map(|Proposal { number, action, .. }| vote(number, action))?
+            }
+            SystemOperation::Withdraw { proposal } => Event::Withdraw { proposal: find(*proposal)?.number },
+            SystemOperation::Suspend { client } => Event::Suspend { client: *client },
+            SystemOperation::Announce(successor) => Event::Announce { successor: successor.draft.digest() },
+            SystemOperation::Switch { successor, .. } => Event::Switch { successor: *successor },
+            SystemOperation::Register { .. }
+            | SystemOperation::Grant { .. }
+            | SystemOperation::Revoke { .. }
+            | SystemOperation::Clients { .. }
+            | SystemOperation::Expire { .. }
+            | SystemOperation::Agenda { .. }
+            | SystemOperation::Report { .. }
+            | SystemOperation::Audit(_) => return None,
+        };
+        Some(Deed { event, recorder, version: records.version() })
+    }
+}
+
+fn vote(proposal: u64, action: Action) -> Event {
+    let action = if let Action::Execute { .. } = action { Action::Execute { operations: Vec::new() } } else { action };
+    Event::Vote { proposal, action, verdict: Verdict::Pending }
+}
+
+impl Deed {
+    /// Whether its client has used up its budget. Only ballots can be repeated without end, so only they are refused.
+    pub(crate) fn is_beyond_budget(&self) -> bool {
+        matches!(self.event, Event::Vote { .. } | Event::Withdraw { .. }) && !self.recorder.may_change()
+    }
+
+    /// The operation has ended with this answer.
+    pub(crate) fn record(mut self, map: &mut MerkleMap, seq: Seq, request: &Request, answer: &SystemAnswer) {
+        let is_denied = matches!(answer, SystemAnswer::Denied(_));
+        match &mut self.event {
+            _ if Records::of(map).version() == self.version => return,
+            Event::Vote { verdict, .. } if is_denied => *verdict = Verdict::Denied,
+            Event::Vote { verdict, .. } if *answer == SystemAnswer::Done => *verdict = Verdict::Done,
+            _ if is_denied => return,
+            _ => {}
+        }
+        self.recorder.note(0, None, self.event);
+        self.recorder.keep(&Bytes::new(), false);
+        self.recorder.finish(map, seq, request);
+    }
+}

@@ -1,0 +1,226 @@
+//! What auditors and witnesses ask of the log. Each answer costs a bounded amount of work, and need not be ordered.
+
+use super::{ACCOUNTS, Account, Entry, Log, RECORDS, Record, Seal, key, read};
+use crate::{Authority, Denial, SystemAnswer};
+use alloc::vec::Vec;
+use bytes::Bytes;
+use synod_kernel::{ClientId, Digest, Encode, wire};
+use synod_map::{MAX_KEY_BYTES, MerkleMap};
+
+/// Bytes of a page before its last item, about. Sessions remember a result of that size.
+const PAGE_BYTES: usize = 36 << 10;
+/// Items of a page, at most.
+const ITEMS_MAX: usize = 1000;
+/// Records that one question looks at, at most, and their bytes.
+const VISITED_MAX: usize = 2000;
+const VISITED_BYTES_MAX: usize = 1 << 20;
+
+/// A question about the audit log.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum AuditQuestion {
+    /// Where the log stands. Every client may ask.
+    Status {
+        /// Asks also for the seal that covers exactly so many records.
+        seal: u64,
+        /// Has no effect. In a receipt it shows that the answer is younger than whatever has this digest.
+        after: Digest,
+    },
+    /// The seals that cover fewer records than `before`, the newest first. Every client may ask.
+    Seals {
+        /// The end of the page.
+        before: u64,
+    },
+    /// The retained records with lower numbers than `before` that pass a filter, the newest first.
+    Records {
+        /// The end of the page.
+        before: u64,
+        /// Which entries are wanted.
+        filter: Filter,
+    },
+    /// What is charged to the clients, in the order of their keys. Whoever may not read the log sees only itself.
+    Accounts {
+        /// The last client that is known already.
+        after: Option<ClientId>,
+    },
+}
+
+/// Chooses entries of the log.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Filter {
+    /// Only those that this client has asked for, or has caused.
+    pub client: Option<ClientId>,
+    /// Only the changes of keys with this prefix.
+    pub prefix: Option<Bytes>,
+    /// The first revision.
+    pub from: u64,
+    /// The last revision.
+    pub to: u64,
+}
+
+/// The answer to an [`AuditQuestion`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[allow(clippy::large_enum_variant, reason = "an answer is encoded at once, and never kept")]
+pub enum AuditAnswer {
+    /// Where the log stands.
+    Status(Status),
+    /// As many seals as fit into a result; none if there are no more.
+    Seals(Vec<Seal>),
+    /// Whole records, each of which has an entry that passes the filter.
+    Records {
+        /// Each with its number, and the time of its seal if it has one.
+        records: Vec<Found>,
+        /// The end of the next page, if there may be one.
+        next: Option<u64>,
+    },
+    /// As many accounts as fit into a result; none if there are no more.
+    Accounts(Vec<Account>),
+}
+
+/// A record in an answer.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Found {
+    /// Its number, from 0.
+    pub number: u64,
+    /// The time of its seal, in milliseconds since 1970; none if it is not sealed yet.
+    pub time_ms: Option<u64>,
+    /// The record.
+    pub record: Record,
+}
+
+/// Where the log stands.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Status {
+    /// How many records there ever were.
+    pub records: u64,
+    /// The digest of the last one.
+    pub last: Digest,
+    /// How many of them are no longer retained.
+    pub expired: u64,
+    /// All changes of the service after this revision are retained. None if it has recorded no revision.
+    pub floor: Option<u64>,
+    /// The newest seal.
+    pub newest: Option<Seal>,
+    /// The oldest seal whose records are retained.
+    pub oldest: Option<Seal>,
+    /// The seal that was asked for, if it exists.
+    pub named: Option<Seal>,
+    /// Whether a further report would get something done at once.
+    pub is_busy: bool,
+}
+
+impl Filter {
+    /// Lets everything pass.
+    pub const ALL: Self = Self { client: None, prefix: None, from: 0, to: u64::MAX };
+
+    /// Whether an entry of a record passes.
+    pub fn passes(&self, record: &Record, entry: &Entry) -> bool {
+        self.client.is_none_or(|client| client == record.client || Some(client) == entry.cause)
+            && self.prefix.as_ref().is_none_or(|prefix| entry.event.key().is_some_and(|key| key.starts_with(prefix)))
+            && (self.from..=self.to).contains(&entry.revision)
+    }
+}
+
+impl Status {
+    /// How many records are sealed.
+    pub fn sealed(&self) -> u64 {
+        self.newest.map_or(0, |seal| seal.records)
+    }
+}
+
+wire!(enum AuditQuestion("question about the audit log") {
+    0 => Status { seal, after },
+    1 => Seals { before },
+    2 => Records { before, filter },
+    3 => Accounts { after },
+});
+wire!(struct Filter { client, prefix: optional_bytes("prefix", MAX_KEY_BYTES), from, to });
+wire!(enum AuditAnswer("answer about the audit log") {
+    0 => Status(status),
+    1 => Seals(seals: list("seals", ITEMS_MAX)),
+    2 => Records { records: list("records", ITEMS_MAX), next },
+    3 => Accounts(accounts: list("accounts", ITEMS_MAX)),
+});
+wire!(struct Found { number, time_ms, record });
+wire!(struct Status { records, last, expired, floor, newest, oldest, named, is_busy });
+
+impl Authority {
+    pub(crate) fn audit(&self, map: &MerkleMap, sender: ClientId, question: AuditQuestion) -> SystemAnswer {
+        let (log, may_audit) =
+            (Log::of(map), self.recorder(map, sender, Digest::ZERO).is_some_and(|it| it.may_audit()));
+        SystemAnswer::Audit(match question {
+            AuditQuestion::Status { seal, after: _ } => AuditAnswer::Status(self.status(map, seal)),
+            AuditQuestion::Seals { before } => {
+                let seals = core::iter::successors(log.seal_before(before), |seal| log.seal_before(seal.records));
+                AuditAnswer::Seals(page(seals))
+            }
+            AuditQuestion::Records { before, filter } if may_audit => log.search(before, &filter),
+            AuditQuestion::Records { .. } => return SystemAnswer::Denied(Denial::NoAuditor),
+            AuditQuestion::Accounts { after } if may_audit => {
+                let from = after.map_or_else(Vec::new, |client| [&client.as_bytes()[..], &[0]].concat());
+                AuditAnswer::Accounts(page(log.all(ACCOUNTS, &from)))
+            }
+            AuditQuestion::Accounts { after } => {
+                AuditAnswer::Accounts(log.account(sender).filter(|_| Some(sender) > after).into_iter().collect())
+            }
+        })
+    }
+
+    pub(super) fn status(&self, map: &MerkleMap, seal: u64) -> Status {
+        let (log, head) = (Log::of(map), Log::of(map).head());
+        Status {
+            records: head.records,
+            last: head.digest,
+            expired: head.expired,
+            floor: head.floor,
+            newest: log.seal_before(u64::MAX),
+            oldest: log.seal_of(head.expired),
+            named: log.get(super::SEALS, &seal.to_be_bytes()),
+            is_busy: head.task.is_some() || head.removed < head.expired,
+        }
+    }
+}
+
+/// The first items, as many as fit into a page.
+fn page<T: Encode>(items: impl Iterator<Item = T>) -> Vec<T> {
+    let mut bytes = 0;
+    let fits = |item: &T| {
+        bytes += item.to_bytes().len();
+        bytes <= PAGE_BYTES
+    };
+    items.take_while(fits).collect()
+}
+
+impl Log<'_> {
+    fn search(self, before: u64, filter: &Filter) -> AuditAnswer {
+        let head = self.head();
+        let mut next = self.first_after(filter.to, head.expired..before.min(head.records));
+        let (mut records, mut bytes, mut visited_bytes) = (Vec::new(), 0, 0);
+        for number in (head.expired..next).rev().take(VISITED_MAX) {
+            let encoded = self.0.value(&key(RECORDS, &number.to_be_bytes())).expect("it has not expired");
+            let (length, record) = (encoded.len(), read::<Record>(encoded));
+            if record.revision() < filter.from {
+                return AuditAnswer::Records { records, next: None };
+            }
+            if record.entries.iter().any(|entry| filter.passes(&record, entry)) {
+                records.push(Found { number, time_ms: self.seal_of(number).map(|seal| seal.time_ms), record });
+                bytes += length + 17;
+            }
+            (next, visited_bytes) = (number, visited_bytes + length);
+            if bytes >= PAGE_BYTES || visited_bytes >= VISITED_BYTES_MAX {
+                break;
+            }
+        }
+        AuditAnswer::Records { records, next: Some(next).filter(|next| *next > head.expired) }
+    }
+
+    /// The first of these records that has only changes after a revision, or the end of the range.
+    fn first_after(self, revision: u64, numbers: core::ops::Range<u64>) -> u64 {
+        let (mut low, mut high) = (numbers.start, numbers.end);
+        while low < high && revision < u64::MAX {
+            let middle = low.midpoint(high);
+            let first = self.record(middle).and_then(|record| Some(record.entries.first()?.revision));
+            (low, high) = if first > Some(revision) { (low, middle) } else { (middle + 1, high) };
+        }
+        high
+    }
+}

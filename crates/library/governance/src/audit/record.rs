@@ -1,0 +1,150 @@
+//! The records of the audit log.
+//!
+//! A record has no value of the store, only its salted digest. So the value and its salt can be erased, and nobody can
+//! guess the value from what stays.
+
+use crate::Action;
+use alloc::string::String;
+use alloc::vec::Vec;
+use bytes::Bytes;
+use synod_kernel::descriptor::{read_text, write_text};
+use synod_kernel::{ClientId, Digest, Encode, Malformed, Reader, RequestId, Seq, SessionId, Writer, wire};
+use synod_map::MAX_KEY_BYTES;
+
+/// Bytes of an operation that its record keeps, at most.
+pub const MAX_NOTED_BYTES: usize = 256;
+/// Entries of a record, at most. A request with more has several records.
+const ENTRIES_MAX: usize = 1024;
+
+/// Some or all of what one request has changed.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Record {
+    /// The digest of the record before it; zeros in the first one.
+    pub previous: Digest,
+    /// The batch of the request.
+    pub seq: Seq,
+    /// The client that has signed the request, or the [operators](super::OPERATORS).
+    pub client: ClientId,
+    /// The session of the request.
+    pub session: SessionId,
+    /// Its id in that session.
+    pub id: RequestId,
+    /// The changes, in order; at least one.
+    pub entries: Vec<Entry>,
+}
+
+/// One change.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Entry {
+    /// The revision of the service after the change, as far as the log knows it; otherwise 0.
+    pub revision: u64,
+    /// Set if the end of a lease is not the request's doing: the client that had attached the key, or that was granted the lease.
+    pub cause: Option<ClientId>,
+    /// The user for whom the client claims to have acted. Nothing proves that.
+    pub user: Option<String>,
+    /// What has happened.
+    pub event: Event,
+}
+
+/// What has happened.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[allow(missing_docs, reason = "each variant explains its fields")]
+pub enum Event {
+    /// A key has got a value with this [digest](value_digest) and length, as the change `index` of its revision.
+    Put { key: Bytes, index: u32, digest: Digest, bytes: u64 },
+    /// A key was deleted.
+    Delete { key: Bytes },
+    /// The service has changed something else. The action is a word such as `compact`.
+    Setting { action: String, subject: Bytes },
+    /// An operation of so many bytes has changed the state of a service that describes nothing itself. The record has
+    /// its first [`MAX_NOTED_BYTES`].
+    Call { operation: Bytes, bytes: u64 },
+    /// An operator has voted. The operations of the service are left out of the action, because they can hold the hash
+    /// of a password. What they change has records of its own.
+    Vote { proposal: u64, action: Action, verdict: Verdict },
+    /// An operator has withdrawn its vote.
+    Withdraw { proposal: u64 },
+    /// An operator has suspended a client.
+    Suspend { client: ClientId },
+    /// A change with this digest was announced.
+    Announce { successor: Digest },
+    /// The cluster has switched to it.
+    Switch { successor: Digest },
+}
+
+/// What has come of a vote.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Verdict {
+    /// The proposal needs more votes.
+    Pending,
+    /// It was carried out.
+    Done,
+    /// It had all its votes, and was no longer possible.
+    Denied,
+}
+
+/// Makes the digest of a value useless to whoever lacks it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Salt(pub [u8; 16]);
+
+/// What a record has of a value.
+pub fn value_digest(salt: Salt, value: &[u8]) -> Digest {
+    Digest::of_parts("synod audit value v1", &[&salt.0, value])
+}
+
+/// The digest of an encoded record.
+pub(super) fn digest_of(record: &[u8]) -> Digest {
+    Digest::of("synod audit record v1", record)
+}
+
+impl Record {
+    /// What the next record and a seal name.
+    pub fn digest(&self) -> Digest {
+        digest_of(&self.to_bytes())
+    }
+
+    /// The revision of the service after it.
+    pub(super) fn revision(&self) -> u64 {
+        self.entries.last().map_or(0, |entry| entry.revision)
+    }
+}
+
+impl Event {
+    /// The key of the store that has changed, if one has.
+    pub fn key(&self) -> Option<&Bytes> {
+        if let Self::Put { key, .. } | Self::Delete { key } = self { Some(key) } else { None }
+    }
+}
+
+wire!(struct Record { previous, seq, client, session, id, entries: list("entries", ENTRIES_MAX) });
+wire!(struct Entry { revision, cause, user: with(write_user, read_user), event });
+wire!(enum Event("event") {
+    0 => Put { key: bytes("key", MAX_KEY_BYTES), index, digest, bytes },
+    1 => Delete { key: bytes("key", MAX_KEY_BYTES) },
+    2 => Setting { action: with(write_text, read_text), subject: bytes("subject", 4 * MAX_KEY_BYTES) },
+    3 => Call { operation: bytes("operation", MAX_NOTED_BYTES), bytes },
+    4 => Vote { proposal, action, verdict },
+    5 => Withdraw { proposal },
+    6 => Suspend { client },
+    7 => Announce { successor },
+    8 => Switch { successor },
+});
+wire!(enum Verdict("verdict") { 0 => Pending, 1 => Done, 2 => Denied });
+wire!(struct Salt(salt: with(write_salt, Reader::array)));
+
+fn write_salt(salt: &[u8; 16], writer: &mut Writer) {
+    writer.raw(salt);
+}
+
+/// Writes the name of a user. No user has the empty name.
+pub fn write_user(user: &Option<String>, writer: &mut Writer) {
+    write_text(user.as_deref().unwrap_or_default(), writer);
+}
+
+/// Reads what [`write_user`] has written.
+///
+/// # Errors
+/// If it is no name.
+pub fn read_user(reader: &mut Reader<'_>) -> Result<Option<String>, Malformed> {
+    Ok(Some(read_text(reader)?).filter(|name| !name.is_empty()))
+}

@@ -1,0 +1,40 @@
+//! What descriptors of format 5 add: every change is recorded with its author, and can be undone for some time.
+
+use crate::wire;
+
+/// The longest retention: ten years.
+pub const MAX_RETENTION_SECONDS: u64 = 3653 * 24 * 3600;
+
+/// The term of format 5.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Retention {
+    /// For how long a change is retained, at least.
+    pub seconds: u64,
+    /// The budget of each client whose rights name none.
+    pub budget: Budget,
+}
+
+/// How much one client may store. At either limit that client alone is refused.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Budget {
+    /// Bytes of the current keys that it has written last, and of its leases.
+    pub live_bytes: u64,
+    /// Bytes of its records, and of the values that it has overwritten or deleted, while they are retained.
+    pub history_bytes: u64,
+}
+
+wire!(struct Retention { seconds, budget });
+wire!(struct Budget { live_bytes, history_bytes });
+
+impl Budget {
+    /// Whether the file of a descriptor can hold these numbers.
+    pub(super) fn is_within_limits(self) -> bool {
+        self.live_bytes.max(self.history_bytes) <= 1 << 62
+    }
+}
+
+impl Retention {
+    pub(super) fn is_within_limits(self) -> bool {
+        (1..=MAX_RETENTION_SECONDS).contains(&self.seconds) && self.budget.is_within_limits()
+    }
+}

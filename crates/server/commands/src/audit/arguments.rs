@@ -1,0 +1,112 @@
+//! The arguments of `synod audit`, and their help.
+
+use crate::arguments::parse_duration;
+use crate::trust::Trust;
+use clap::{Args, Subcommand};
+use std::ffi::OsString;
+use std::path::PathBuf;
+use std::time::Duration;
+
+/// Under a retention, see who has changed what, and check that the history was not rewritten
+#[derive(Debug, Subcommand)]
+pub enum AuditCommand {
+    /// List the retained changes of data and of governance with their authors, the newest first
+    ///
+    /// Operators see all keys and no values. A client sees the history of a key that it may read, and everything if it
+    /// may read all keys. The client of a change is proved, and its user is only what that client claims.
+    Log(Log),
+    /// Show how far the history reaches, how much of its budget each client has used, and the last undo
+    Status {
+        /// Report as JSON
+        #[arg(long)]
+        json: bool,
+        /// Who asks.
+        #[command(flatten)]
+        by: Asker,
+    },
+    /// Check that the history extends what it was at the last check; end with code 4 if it does not
+    ///
+    /// The command also compares every retained record and value with its digest, which needs the right to read all
+    /// keys. Any client can check with --seals-only.
+    Witness(Witness),
+    /// Verify offline that two files of a witness prove a rollback or a rewrite; end with code 4 if they do not
+    Verify(Verify),
+}
+
+/// The client that asks about the audit log.
+#[derive(Args, Debug)]
+pub struct Asker {
+    /// The folder of an operator or a client
+    #[arg(long)]
+    pub(super) dir: PathBuf,
+    /// How long to wait for each answer, e.g. 500ms or 30s
+    #[arg(long, value_name = "TIME", default_value = "15s", value_parser = parse_duration)]
+    pub(super) timeout: Duration,
+}
+
+/// The arguments of `synod audit log`.
+#[derive(Args, Debug)]
+#[command(after_help = "\
+Examples:
+  synod audit log --key /registry/namespaces/default --dir alice
+  synod audit log --client gateway --prefix /registry/ --dir alice
+  synod audit log --from 4100 --to 4200 --json --dir alice")]
+pub struct Log {
+    /// Only the changes of this key
+    #[arg(long, conflicts_with = "prefix")]
+    pub(super) key: Option<OsString>,
+    /// Only the changes of the keys that begin with this
+    #[arg(long)]
+    pub(super) prefix: Option<OsString>,
+    /// Only what this client has done, by its name or its fingerprint; it may be revoked
+    #[arg(long, value_name = "NAME")]
+    pub(super) client: Option<String>,
+    /// Only this revision and later ones
+    #[arg(long, value_name = "REVISION")]
+    pub(super) from: Option<u64>,
+    /// Only this revision and earlier ones
+    #[arg(long, value_name = "REVISION")]
+    pub(super) to: Option<u64>,
+    /// Also show the values of the key, which needs the right to read it
+    #[arg(long, requires = "key")]
+    pub(super) values: bool,
+    /// How many changes to show, at most. The table shows the keys of one revision as one change
+    #[arg(long, value_name = "N", default_value_t = 50, value_parser = clap::value_parser!(u32).range(1..=1_000_000))]
+    pub(super) limit: u32,
+    /// Report as JSON
+    #[arg(long)]
+    pub(super) json: bool,
+    #[command(flatten)]
+    pub(super) by: Asker,
+}
+
+/// The arguments of `synod audit witness`.
+#[derive(Args, Debug)]
+#[command(after_help = "\
+Examples:
+  synod audit witness cluster.witness --dir reader")]
+pub struct Witness {
+    /// The file with what the replicas have signed at the last check. Each check that succeeds makes or replaces it
+    #[arg(value_parser = crate::arguments::named_file())]
+    pub(super) file: PathBuf,
+    /// Check only the seals, which is quick and needs no right
+    #[arg(long)]
+    pub(super) seals_only: bool,
+    #[command(flatten)]
+    pub(super) by: Asker,
+}
+
+/// The arguments of `synod audit verify`.
+#[derive(Args, Debug)]
+#[command(after_help = "\
+Examples:
+  synod audit verify cluster.witness cluster.witness.refuted \\
+      --descriptor descriptor.toml")]
+pub struct Verify {
+    /// The file of the last check that has succeeded
+    pub(super) earlier: PathBuf,
+    /// The file that the failed check has written beside it
+    pub(super) later: PathBuf,
+    #[command(flatten)]
+    pub(super) trust: Trust,
+}

@@ -1,0 +1,76 @@
+//! `synod audit status`: how far the history reaches, and what each client has used of its budget.
+
+use super::arguments::Asker;
+use super::auditor::{Auditor, Names};
+use crate::ceremony::text::{date, fingerprint, say, size};
+use crate::ceremony::{connection, review};
+use crate::failure::Failure;
+use crate::{output, undo};
+use serde_json::json;
+use synod_governance::audit::{Account, OPERATORS};
+use synod_kernel::ClientId;
+use synod_kernel::descriptor::Budget;
+
+pub(super) async fn run(by: &Asker, is_json: bool) -> Result<(), Failure> {
+    let auditor = Auditor::connect(&by.dir, by.timeout).await?;
+    let (status, mut accounts) = (auditor.status(0).await?, auditor.accounts().await?);
+    let (served, last) = (connection::clients(&auditor.client).await?, auditor.last_undo().await?);
+    accounts.sort_by_key(|account| std::cmp::Reverse(account.history_bytes.saturating_add(account.live_bytes)));
+    let budget_of = |account: &Account| {
+        let client = served.iter().find(|it| *it.client.as_bytes() == account.client.key && !it.is_replica)?;
+        Some(synod_governance::audit::budget_of(&client.rights, auditor.retention))
+    };
+    let (retained, oldest) = (status.records - status.expired, status.oldest.map(|seal| date(seal.time_ms)));
+    if is_json {
+        let client = |account: &Account| {
+            let (Account { client, live_bytes, history_bytes }, budget) = (account, budget_of(account));
+            let is_client = ClientId::new(client.key) != OPERATORS;
+            json!({
+                "name": is_client.then_some(&client.name),
+                "key": hex::encode(client.key),
+                "live_bytes": live_bytes,
+                "history_bytes": history_bytes,
+                "live_budget": budget.map(|budget| budget.live_bytes),
+                "history_budget": budget.map(|budget| budget.history_bytes),
+            })
+        };
+        return output::print_json(&json!({
+            "retention_seconds": auditor.retention.seconds,
+            "records": status.records,
+            "retained_records": retained,
+            "oldest_revision": status.floor,
+            "oldest_time": oldest,
+            "clients": accounts.iter().map(client).collect::<Vec<_>>(),
+            "undo": last.as_ref().map(undo::progress_json),
+        }));
+    }
+    let since = oldest.map(|time| format!(", since {time}")).unwrap_or_default();
+    let floor = status.floor.map(|floor| format!(" An undo can go back to revision {floor}.")).unwrap_or_default();
+    let retention = review::duration(auditor.retention);
+    say(format_args!("Changes are retained for {retention}. Records in the log: {retained}{since}.{floor}"))?;
+    let names = auditor.names().await?;
+    let rows = accounts.iter().map(|account| row(account, budget_of(account), &names));
+    let heading = ["CLIENT", "FINGERPRINT", "LIVE", "HISTORY"].map(str::to_owned).to_vec();
+    output::print(&format!("\n{}", output::table(&[heading].into_iter().chain(rows).collect::<Vec<_>>())))?;
+    let cluster = auditor.client.cluster();
+    let owned =
+        accounts.iter().filter(|it| budget_of(it).is_some()).fold(0, |sum, it| it.live_bytes.saturating_add(sum));
+    let (rights, unowned) = (served.iter().map(|it| &it.rights), auditor.stored_bytes().await?.saturating_sub(owned));
+    // Other clients see neither the budgets nor the accounts of the others.
+    let is_operator = served.iter().any(|client| client.rights.administer);
+    let warning = review::overbooking(cluster.contents(), cluster.service(), rights, unowned).filter(|_| is_operator);
+    let undo = last.map(|last| undo::progress_text(&last, &names));
+    warning.into_iter().chain(undo).try_for_each(|text| say(format_args!("\n{text}")))
+}
+
+fn row(Account { client, live_bytes, history_bytes }: &Account, budget: Option<Budget>, names: &Names) -> Vec<String> {
+    let cell = |used: u64, most: Option<u64>| match most {
+        Some(most) if used >= most => format!("{} FULL", size(used)),
+        Some(most) => format!("{} {:3}%", size(used), u128::from(used) * 100 / u128::from(most)),
+        None => format!("{}     ", size(used)),
+    };
+    let id = ClientId::new(client.key);
+    let keys = if id == OPERATORS { String::new() } else { fingerprint(&[client.key, client.transport_key]) };
+    let [live, history] = [budget.map(|it| it.live_bytes), budget.map(|it| it.history_bytes)];
+    vec![names.label(id), keys, cell(*live_bytes, live), cell(*history_bytes, history)]
+}

@@ -1,0 +1,139 @@
+//! `synod audit witness` and `verify`: notices a rollback or a rewrite by all replicas together, and proves it.
+//!
+//! The file of a witness is the receipt of a question for the status of the log. The next question names the newest
+//! seal in that file, and the digest of the file, which shows that its answer is the later one. If that answer has
+//! another seal there, or fewer records, the two receipts contradict each other. Otherwise `chain` follows the
+//! digests back from what the new receipt has.
+
+use super::arguments::{Verify, Witness};
+use super::auditor::Auditor;
+use super::chain;
+use crate::ceremony::connection::unexpected_answer;
+use crate::ceremony::text::{date, refused, say};
+use crate::failure::{Cause, Failure};
+use crate::output::typed;
+use crate::proof::file;
+use crate::trust::{tell_if_development, unverified};
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+use synod_client_logic::Destination;
+use synod_client_logic::receipt::{Proof, Proved};
+use synod_folders::durable;
+use synod_governance::audit::{AuditAnswer, AuditQuestion, Status};
+use synod_governance::{SystemAnswer, SystemOperation};
+use synod_kernel::change::Chain;
+use synod_kernel::{Digest, Epoch};
+use tokio::time::{Instant, sleep};
+
+/// How long to wait between two looks at whether the newest records are sealed.
+const PAUSE: Duration = Duration::from_millis(200);
+
+/// What f+1 replicas have signed about their log.
+pub(super) struct Signed {
+    pub(super) status: Status,
+    pub(super) epoch: Epoch,
+    /// The seal that the question has named, and the digest that it comes after.
+    question: (u64, Digest),
+    /// The digest of the file.
+    digest: Digest,
+}
+
+impl Signed {
+    fn of(proved: &Proved) -> Option<Self> {
+        let [execution] = proved.executions() else { return None };
+        let [(operation, result)] = &execution.steps[..] else { return None };
+        let SystemOperation::Audit(AuditQuestion::Status { seal, after }) = SystemOperation::parse(operation)? else {
+            return None;
+        };
+        // In another epoch a service could have given these bytes.
+        let answer = SystemAnswer::parse(result).filter(|_| execution.cluster.contents().retention().is_some())?;
+        let SystemAnswer::Audit(AuditAnswer::Status(status)) = answer else { return None };
+        Some(Self {
+            status,
+            epoch: execution.cluster.epoch(),
+            question: (seal, after),
+            digest: Digest::of("synod witness v1", &proved.proof().to_file()),
+        })
+    }
+
+    fn read(path: &Path, trusted: &Chain) -> Result<Self, Failure> {
+        let proved = Proof::from_file(&file::read(path)?).and_then(|proof| proof.verify(trusted));
+        let signed = Self::of(&proved.map_err(|why| unverified(path, why))?);
+        signed.ok_or_else(|| unverified(path, "this is a proof of something else, and no file of a witness"))
+    }
+
+    /// The question of the next check.
+    fn next_question(&self) -> (u64, Digest) {
+        (self.status.sealed(), self.digest)
+    }
+
+    /// How a later answer contradicts this one, if it does.
+    fn contradiction(&self, later: &Self) -> Option<String> {
+        let (before, after) = (&self.status, &later.status);
+        let (had, has) = (before.records, after.records);
+        match before.newest {
+            _ if later.question != self.next_question() => None,
+            _ if has < had => Some(format!("the history was ROLLED BACK: it had {had} records, and later {has}")),
+            Some(seal) if after.named != Some(seal) => {
+                Some(format!("the history was REWRITTEN: it differs from what was sealed at {}", date(seal.time_ms)))
+            }
+            _ if has == had && after.last != before.last => Some("the last record was REWRITTEN".to_owned()),
+            _ => None,
+        }
+    }
+}
+
+pub(super) fn verify(Verify { earlier, later, trust }: &Verify) -> Result<(), Failure> {
+    let trusted = trust.chain()?;
+    let found = Signed::read(earlier, &trusted)?.contradiction(&Signed::read(later, &trusted)?);
+    let found = found.ok_or_else(|| unverified(later, "it is not proved to be later, or contradicts nothing"))?;
+    tell_if_development(&trusted);
+    let cluster = trusted.current().scope().domain.cluster;
+    say(format_args!("Replicas of cluster {cluster} have signed both files, which prove that {found}."))
+}
+
+pub(super) async fn run(Witness { file, seals_only, by }: &Witness) -> Result<(), Failure> {
+    let auditor = Auditor::connect(&by.dir, by.timeout).await?;
+    let is_there = file.try_exists().map_err(|error| refused(file, &error))?;
+    let earlier = is_there.then(|| Signed::read(file, &auditor.client.chain())).transpose()?;
+    let records = await_seal(&auditor, by.timeout).await?;
+    let (seal, after) = earlier.as_ref().map_or((0, Digest::ZERO), Signed::next_question);
+    let question = SystemOperation::Audit(AuditQuestion::Status { seal, after }).encoded();
+    let asked = auditor.client.call_with_receipt(vec![question], Destination::Primary).await;
+    let why = "too few replicas have answered, so nothing was checked";
+    let proved = asked.ok().and_then(|(_, proved)| proved.ok()).ok_or_else(|| Failure::new(Cause::Unreachable, why))?;
+    let now = Signed::of(&proved).ok_or_else(unexpected_answer)?;
+    let keep = |path: &Path| {
+        durable::replace(path, 0o644, &proved.proof().to_file()[..]).map_err(|error| refused(path, &error))
+    };
+    if let Some(found) = earlier.as_ref().and_then(|earlier| earlier.contradiction(&now)) {
+        let mut refuted = file.clone().into_os_string();
+        refuted.push(".refuted");
+        keep(&PathBuf::from(&refuted))?;
+        let command = format!("synod audit verify {} {} --descriptor descriptor.toml", typed(file), typed(refuted));
+        return Err(Failure::new(Cause::Unverified, format_args!("{found}. Anybody can verify that with `{command}`")));
+    }
+    if now.status.sealed() < records.max(earlier.as_ref().map_or(0, |earlier| earlier.status.records)) {
+        let why = "the replicas do not seal their newest records, so nothing was checked; see `synod status`";
+        return Err(Failure::new(Cause::Unreachable, why));
+    }
+    let depth = chain::check(&auditor, earlier.as_ref(), &now.status, *seals_only).await?;
+    keep(file)?;
+    let until =
+        now.status.newest.map_or("has no seal yet".to_owned(), |it| format!("is sealed until {}", date(it.time_ms)));
+    let verdict = match earlier {
+        Some(_) => "The history extends what it was at the last check",
+        None => "This is the first check, so there is nothing to compare the history with",
+    };
+    say(format_args!("{verdict}. It {until}. {depth} Keep {} for the next check.", typed(file)))
+}
+
+/// Waits for some time until the records that exist now are sealed, so that the check covers them. Returns
+/// how many these are.
+async fn await_seal(auditor: &Auditor, timeout: Duration) -> Result<u64, Failure> {
+    let (records, until) = (auditor.status(0).await?.records, Instant::now() + timeout);
+    while auditor.status(0).await?.sealed() < records && Instant::now() < until {
+        sleep(PAUSE).await;
+    }
+    Ok(records)
+}

@@ -1,0 +1,79 @@
+//! Says what an entry of the audit log means. Keys and claimed names come from clients, so they are quoted.
+
+use super::auditor::Names;
+use crate::ceremony::review;
+use crate::ceremony::text::{label, quoted};
+use crate::output::Text;
+use serde_json::{Value, json};
+use synod_governance::Action;
+use synod_governance::audit::{Event, Verdict};
+
+/// Bytes of an operation that the table shows.
+const SHOWN_BYTES: usize = 40;
+
+/// The event as a phrase. `has_cause` says that a lease has expired.
+pub(super) fn phrase(event: &Event, has_cause: bool, names: &Names) -> String {
+    match event {
+        Event::Put { key, bytes, .. } => format!("put {} ({bytes} bytes)", quoted(key)),
+        Event::Delete { key } => format!("{} {}", deletion(has_cause), quoted(key)),
+        Event::Setting { action, subject } => match str::from_utf8(subject) {
+            Ok("") => label(action),
+            Ok(words) => format!("{} {}", label(action), words.split(' ').map(label).collect::<Vec<_>>().join(" ")),
+            Err(_) => format!("{} {}", label(action), quoted(subject)),
+        },
+        Event::Call { operation, bytes } => {
+            format!("call {} ({bytes} bytes)", quoted(&operation[..operation.len().min(SHOWN_BYTES)]))
+        }
+        Event::Vote { proposal, action, verdict } => {
+            let verdict = match verdict {
+                Verdict::Pending => "",
+                Verdict::Done => ", which decides it",
+                Verdict::Denied => ", which is no longer possible",
+            };
+            format!("vote for proposal {proposal}{verdict}: {}", of_action(action, names))
+        }
+        Event::Withdraw { proposal } => format!("withdraw the vote for proposal {proposal}"),
+        Event::Suspend { client } => format!("suspend {}", names.label(*client)),
+        Event::Announce { successor } => format!("announce the change {successor}"),
+        Event::Switch { successor } => format!("switch to the change {successor}"),
+    }
+}
+
+/// The word for a deletion.
+pub(super) fn deletion(is_expiry: bool) -> &'static str {
+    if is_expiry { "expire" } else { "delete" }
+}
+
+fn of_action(action: &Action, names: &Names) -> String {
+    let allowed = |rights| Some(review::rights(rights).join("; ")).filter(|it| !it.is_empty()).unwrap_or("none".into());
+    match action {
+        Action::Register { name, rights, .. } => {
+            format!("register {} with the rights: {}", label(name), allowed(rights))
+        }
+        Action::Grant { client, rights } => format!("give {} the rights: {}", names.label(*client), allowed(rights)),
+        Action::Revoke { client } => format!("revoke {}", names.label(*client)),
+        Action::Resume { client } => format!("resume {}", names.label(*client)),
+        Action::Renew { operator } => format!("renew the suspension of {}", label(operator)),
+        Action::Execute { .. } => "have the service carry something out".to_owned(),
+    }
+}
+
+/// The fields of the event in JSON.
+pub(super) fn fields(event: &Event, has_cause: bool, names: &Names) -> Value {
+    match event {
+        Event::Put { key, digest, bytes, .. } => {
+            json!({ "kind": "put", "key": Text(key), "bytes": bytes, "digest": hex::encode(digest.0) })
+        }
+        Event::Delete { key } => json!({ "kind": deletion(has_cause), "key": Text(key) }),
+        Event::Setting { action, subject } => json!({ "kind": action, "subject": Text(subject) }),
+        Event::Call { operation, bytes } => json!({ "kind": "call", "operation": Text(operation), "bytes": bytes }),
+        Event::Vote { proposal, action, verdict } => {
+            let (verdict, action) = (format!("{verdict:?}").to_lowercase(), of_action(action, names));
+            json!({ "kind": "vote", "proposal": proposal, "action": action, "verdict": verdict })
+        }
+        Event::Withdraw { proposal } => json!({ "kind": "withdraw", "proposal": proposal }),
+        Event::Suspend { client } => json!({ "kind": "suspend", "subject": hex::encode(client.as_bytes()) }),
+        Event::Announce { successor } => json!({ "kind": "announce", "subject": hex::encode(successor.0) }),
+        Event::Switch { successor } => json!({ "kind": "switch", "subject": hex::encode(successor.0) }),
+    }
+}

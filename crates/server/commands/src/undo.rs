@@ -1,0 +1,196 @@
+//! `synod undo` and `synod erase`: the operators take changes back, or erase a value that has leaked.
+
+mod preview;
+mod words;
+
+pub(crate) use words::{phrase, progress_json, progress_text};
+
+use crate::audit::auditor::Auditor;
+use crate::ceremony::connection::unexpected_answer;
+use crate::ceremony::text::{misuse, say};
+use crate::failure::{Cause, Failure};
+use crate::session::block_on;
+use crate::vote::{self, Voter};
+use bytes::Bytes;
+use clap::Args;
+use preview::Preview;
+use std::ffi::OsString;
+use std::time::Duration;
+use synod_client::Client;
+use synod_etcd::Revision;
+use synod_etcd::history::{self, HistoryAnswer, HistoryRequest, Progress};
+use synod_governance::{Action, Item, MAX_PREFIX_BYTES, MAX_VOTED_BYTES};
+use synod_kernel::Encode;
+use synod_kernel::descriptor::ClientEntry;
+
+/// How long to wait between two looks at an undo that is running.
+const PAUSE: Duration = Duration::from_millis(250);
+
+/// Under a retention, propose to take back the changes after a revision
+///
+/// The command first shows what would change. The undo writes new revisions, so running watches see it. A key that
+/// somebody else has written since stays as it is, and is listed as a conflict.
+#[derive(Args, Debug)]
+#[command(after_help = "\
+Examples:
+  synod undo --to 4100 --client gateway --dry-run --dir alice
+  synod undo --to 4100 --client gateway --dir alice
+  synod undo --to 4100 --prefix /shop/ --dir alice")]
+pub struct Undo {
+    /// The last revision that was good; `synod audit log` shows the revisions
+    #[arg(long, value_name = "REVISION", value_parser = clap::value_parser!(i64).range(1..))]
+    to: i64,
+    /// The last revision to take back [default: the newest; with --client, the newest when the undo begins]
+    #[arg(long, value_name = "REVISION", value_parser = clap::value_parser!(i64).range(1..))]
+    until: Option<i64>,
+    /// Only the changes of the keys that begin with this
+    #[arg(long)]
+    prefix: Option<OsString>,
+    /// Only the changes of this client, by its name or its fingerprint. Without --prefix, also those of users and roles
+    #[arg(long, value_name = "NAME")]
+    client: Option<String>,
+    /// Also reset the keys that somebody else has written since
+    #[arg(long)]
+    overwrite: bool,
+    /// Bring a key back without a lease if its lease has ended; otherwise it stays away
+    #[arg(long)]
+    without_leases: bool,
+    /// Only show what would change, and propose nothing
+    #[arg(long)]
+    dry_run: bool,
+    /// Show all of that as JSON
+    #[arg(long, requires = "dry_run")]
+    json: bool,
+    #[command(flatten)]
+    by: Voter,
+}
+
+/// Under a retention, propose to erase an earlier value of a key; the record of its change stays
+///
+/// Overwrite or delete the key first. The store is compacted up to that later change, and no undo brings the value back.
+#[derive(Args, Debug)]
+#[command(after_help = "\
+Examples:
+  synod erase /shop/password --revision 4150 --dir alice")]
+pub struct Erase {
+    /// The key
+    key: OsString,
+    /// The revision at which the key got the value; `synod audit log --key` shows it
+    #[arg(long, value_name = "REVISION", value_parser = clap::value_parser!(i64).range(1..))]
+    revision: i64,
+    #[command(flatten)]
+    by: Voter,
+}
+
+/// Shows what an undo would do, and proposes it.
+pub fn run(arguments: &Undo) -> Result<(), Failure> {
+    let Undo { to, until, prefix, client, overwrite, without_leases, dry_run, json, by } = arguments;
+    let prefix = Bytes::copy_from_slice(prefix.as_deref().unwrap_or_default().as_encoded_bytes());
+    if prefix.len() > MAX_PREFIX_BYTES {
+        return Err(misuse(format_args!("a prefix has at most {MAX_PREFIX_BYTES} bytes")));
+    }
+    if until.is_some_and(|until| until < *to) {
+        return Err(misuse("--until must not be earlier than --to"));
+    }
+    block_on(async {
+        let auditor = connect(by).await?;
+        let names = auditor.names().await?;
+        let client = client.as_deref().map(|name| names.find(name)).transpose()?;
+        let (to, until) = (Revision::new(*to), until.map(Revision::new));
+        let undo = history::Undo { to, until, prefix, client, overwrites: *overwrite, drops_leases: *without_leases };
+        let preview = Preview::read(&auditor, undo, *json).await?;
+        if *json { preview.print_json() } else { preview.print() }?;
+        if *dry_run || preview.changes_nothing() {
+            return Ok(());
+        }
+        say("")?;
+        let about = client.and_then(|client| names.0.get(&client));
+        propose(&auditor.client, by, &HistoryRequest::Undo(preview.undo), about).await
+    })
+}
+
+/// Proposes to erase a value.
+pub fn erase(Erase { key, revision, by }: &Erase) -> Result<(), Failure> {
+    let key = Bytes::copy_from_slice(key.as_encoded_bytes());
+    let request = HistoryRequest::Erase { key: key.clone(), revision: Revision::new(*revision) };
+    if let Some(excess @ 1..) = request.to_bytes().len().checked_sub(MAX_VOTED_BYTES) {
+        return Err(misuse(format_args!("a proposal can name a key of at most {} bytes", key.len() - excess)));
+    }
+    block_on(async { propose(&connect(by).await?.client, by, &request, None).await })
+}
+
+async fn connect(by: &Voter) -> Result<Auditor, Failure> {
+    let auditor = Auditor::of(by.administrator.connect().await?)?;
+    auditor.check_store().map(|()| auditor)
+}
+
+async fn propose(
+    client: &Client,
+    by: &Voter,
+    request: &HistoryRequest,
+    about: Option<&ClientEntry>,
+) -> Result<(), Failure> {
+    let action = Action::Execute { operations: vec![request.to_bytes().into()] };
+    match vote::decide(client, by, action, about).await? {
+        Some(results) => {
+            report(client, results.first().and_then(HistoryAnswer::parse).ok_or_else(unexpected_answer)?).await
+        }
+        None => Ok(()),
+    }
+}
+
+fn undo_in(action: &Action) -> Option<history::Undo> {
+    let Action::Execute { operations } = action else { return None };
+    if let HistoryRequest::Undo(undo) = HistoryRequest::parse(operations.first()?)? { Some(undo) } else { None }
+}
+
+/// Adds to each proposal of an undo the client whose changes it takes back. Only the store can read such a proposal.
+pub(crate) async fn with_clients(client: &Client, mut items: Vec<Item>) -> Result<Vec<Item>, Failure> {
+    let mut undos = Vec::new();
+    for item in &mut items {
+        if let Item::Proposal { proposal, client: about } = item {
+            undos.extend(undo_in(&proposal.action).and_then(|undo| undo.client).map(|undone| (undone, about)));
+        }
+    }
+    if let Some(auditor) = Auditor::of(client.clone()).ok().filter(|_| !undos.is_empty()) {
+        let names = auditor.names().await?;
+        undos.into_iter().for_each(|(undone, about)| *about = names.0.get(&undone).cloned());
+    }
+    Ok(items)
+}
+
+/// Shows an operator that is about to vote what the proposal would change now, if it is an undo.
+pub(crate) async fn show_preview(client: &Client, action: &Action) -> Result<(), Failure> {
+    let Some(undo) = undo_in(action) else { return Ok(()) };
+    Preview::read(&Auditor::of(client.clone())?, undo, false).await?.print()?;
+    say("")
+}
+
+/// Says what has come of an undo or an erasure that has got its last vote. Waits until an undo has ended.
+pub(crate) async fn report(client: &Client, answer: HistoryAnswer) -> Result<(), Failure> {
+    let auditor = Auditor::of(client.clone())?;
+    let mut progress: Progress = match answer {
+        HistoryAnswer::Progress(Some(progress)) => progress,
+        HistoryAnswer::Erased { compacted } => {
+            return say(format_args!(
+                "The value is erased, and the store is compacted up to revision {compacted}. Earlier snapshots still \
+                 have the value, and so may the replicas' files until they are rewritten."
+            ));
+        }
+        HistoryAnswer::Refused(why) => {
+            return Err(Failure::new(Cause::Failed, format_args!("nothing was done: {why}")));
+        }
+        _ => return Err(unexpected_answer()),
+    };
+    if !progress.is_finished {
+        say("The undo has begun. The replicas finish it even if this command ends; `synod audit status` shows it.")?;
+    }
+    while !progress.is_finished {
+        tokio::time::sleep(PAUSE).await;
+        match auditor.last_undo().await? {
+            Some(last) if (&last.undo, last.begun) == (&progress.undo, progress.begun) => progress = last,
+            Some(_) | None => return say("The undo has ended, and another one has begun since."),
+        }
+    }
+    say(progress_text(&progress, &auditor.names().await?))
+}

@@ -1,0 +1,83 @@
+//! What an undo would change, before anybody votes for it.
+
+use super::words;
+use crate::audit::auditor::Auditor;
+use crate::ceremony::connection::unexpected_answer;
+use crate::ceremony::text::{quoted, say};
+use crate::failure::Failure;
+use crate::output::{self, Text};
+use bytes::Bytes;
+use serde_json::{Map, json};
+use std::collections::BTreeMap;
+use synod_etcd::history::{Effect, HistoryAnswer, HistoryRequest, Planned, Undo};
+
+/// How many keys of each kind the text lists.
+const LISTED: usize = 10;
+
+/// The keys on which an undo has one effect.
+#[derive(Default)]
+struct Group {
+    count: u64,
+    /// The first of them, or all.
+    subjects: Vec<Bytes>,
+}
+
+pub(super) struct Preview {
+    /// The undo. Unless it is for one client, it ends at the revision that this preview has seen first.
+    pub(super) undo: Undo,
+    groups: BTreeMap<Effect, Group>,
+    /// The keys whose later changes are overwritten. They are in one of the other groups, too.
+    overwritten: Group,
+}
+
+impl Preview {
+    pub(super) async fn read(auditor: &Auditor, undo: Undo, lists_all: bool) -> Result<Self, Failure> {
+        let (mut preview, mut from) = (Self { undo, groups: BTreeMap::new(), overwritten: Group::default() }, None);
+        loop {
+            let answer = auditor.ask_store(&HistoryRequest::Preview { undo: preview.undo.clone(), from }).await?;
+            let HistoryAnswer::Preview { revision, planned, next } = answer else { return Err(unexpected_answer()) };
+            preview.undo.until = preview.undo.until.or(preview.undo.client.is_none().then_some(revision));
+            for Planned { subject, effect, overwrites } in planned {
+                let group = preview.groups.entry(effect).or_default();
+                for group in [group].into_iter().chain(overwrites.then_some(&mut preview.overwritten)) {
+                    group.count += 1;
+                    // A copy does not keep its whole page in memory.
+                    let is_listed = lists_all || group.subjects.len() < LISTED;
+                    group.subjects.extend(is_listed.then(|| Bytes::copy_from_slice(&subject)));
+                }
+            }
+            from = next;
+            if from.is_none() {
+                return Ok(preview);
+            }
+        }
+    }
+
+    pub(super) fn changes_nothing(&self) -> bool {
+        self.groups.keys().all(|effect| matches!(effect, Effect::Conflict | Effect::Erased))
+    }
+
+    pub(super) fn print(&self) -> Result<(), Failure> {
+        say(if self.changes_nothing() {
+            "This undo would change nothing."
+        } else {
+            "This undo would do the following."
+        })?;
+        let overwritten = Some(("later changes of others that are OVERWRITTEN", &self.overwritten));
+        let groups = self.groups.iter().map(|(effect, group)| (words::effect(*effect).1, group));
+        for (meaning, Group { count, subjects }) in groups.chain(overwritten.filter(|(_, group)| group.count > 0)) {
+            let listed: String = subjects.iter().map(|subject| format!("    {}\n", quoted(subject))).collect();
+            let more = if *count > LISTED as u64 { "    and more, which --dry-run --json lists\n" } else { "" };
+            output::print(&format!("  {meaning}: {count}\n{listed}{more}"))?;
+        }
+        Ok(())
+    }
+
+    pub(super) fn print_json(&self) -> Result<(), Failure> {
+        let listed = |group: &Group| json!(group.subjects.iter().map(|subject| Text(subject)).collect::<Vec<_>>());
+        let group = |it| (words::effect(it).0.to_owned(), self.groups.get(&it).map_or(json!([]), listed));
+        let mut report: Map<_, _> = Effect::ALL.into_iter().map(group).collect();
+        report.insert("overwritten".to_owned(), listed(&self.overwritten));
+        output::print_json(&report)
+    }
+}

@@ -1,0 +1,70 @@
+//! Says what an undo is to do, and what it has done.
+
+use crate::audit::auditor::Names;
+use crate::ceremony::review;
+use crate::ceremony::text::quoted;
+use crate::output::Text;
+use serde_json::{Map, Value, json};
+use synod_etcd::history::{Effect, HistoryRequest, Progress, Undo};
+use synod_kernel::descriptor::ClientEntry;
+
+/// The key of an effect in JSON, and what it means.
+pub(super) fn effect(effect: Effect) -> (&'static str, &'static str) {
+    match effect {
+        Effect::Restore => ("restored", "keys that get an earlier value back"),
+        Effect::Delete => ("deleted", "keys that are deleted, because they did not exist"),
+        Effect::LeaseEnded => ("lease_ended", "keys that stay away, because their lease has ended"),
+        Effect::Erased => ("erased", "keys that stay as they are, because their earlier value was erased"),
+        Effect::Conflict => ("conflicts", "conflicts, which stay as somebody else has written them since"),
+        Effect::Setting => ("settings", "changes of users and roles that are reversed unless in conflict"),
+    }
+}
+
+/// All that an undo or an erasure does; none for any other request. `about` is the client of an undo, if it is known.
+pub(crate) fn phrase(request: &HistoryRequest, about: Option<&ClientEntry>) -> Option<String> {
+    match request {
+        HistoryRequest::Undo(undo) => Some(format!("undo {}", changes(undo, about))),
+        HistoryRequest::Erase { key, revision } => Some(format!(
+            "erase for good the value that the key {} got at revision {revision}, and compact the store beyond it",
+            quoted(key)
+        )),
+        _ => None,
+    }
+}
+
+fn changes(Undo { to, until, prefix, client, overwrites, drops_leases }: &Undo, about: Option<&ClientEntry>) -> String {
+    let keys =
+        if prefix.is_empty() { "all keys".to_owned() } else { format!("the keys that begin with {}", quoted(prefix)) };
+    let what = match client
+        .map(|key| about.map_or(format!("with the key {}", hex::encode(key.as_bytes())), |it| review::entry(it) + ","))
+    {
+        Some(name) if prefix.is_empty() => format!("what the client {name} has done to keys, users and roles"),
+        Some(name) => format!("what the client {name} has done to {keys}"),
+        None => format!("what ANY client has done to {keys}"),
+    };
+    let until = until.map(|until| format!(" and up to revision {until}")).unwrap_or_default();
+    let conflicts = if *overwrites { "OVERWRITING" } else { "keeping" };
+    let leases = if *drops_leases { "bringing back" } else { "leaving out" };
+    format!("{what} after revision {to}{until}, {conflicts} later changes, and {leases} keys whose lease has ended")
+}
+
+pub(crate) fn progress_text(Progress { undo, counts, is_finished, .. }: &Progress, names: &Names) -> String {
+    let counted = Effect::ALL.into_iter().zip(counts).filter(|(_, count)| **count > 0);
+    let lines: String = counted.map(|(it, count)| format!("\n  {}: {count}", effect(it).1)).collect();
+    let state = if *is_finished { "The last undo has ended" } else { "An undo IS RUNNING" };
+    let lines = if lines.is_empty() { " It has found nothing to change.".to_owned() } else { lines };
+    format!("{state}. It takes back {}.{lines}", changes(undo, undo.client.and_then(|client| names.0.get(&client))))
+}
+
+pub(crate) fn progress_json(Progress { undo, counts, is_finished, .. }: &Progress) -> Value {
+    let counts: Map<_, _> =
+        Effect::ALL.into_iter().zip(counts).map(|(it, n)| (effect(it).0.into(), json!(n))).collect();
+    json!({
+        "to": undo.to.get(),
+        "until": undo.until.map(|until| until.get()),
+        "prefix": Text(&undo.prefix),
+        "client_key": undo.client.map(|client| hex::encode(client.as_bytes())),
+        "finished": is_finished,
+        "counts": counts,
+    })
+}

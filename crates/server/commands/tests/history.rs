@@ -1,0 +1,145 @@
+//! A cluster of real processes with a retention: its authors, an undo, an erasure, and a witness.
+
+use super::governance::{found, json, propose_replacement};
+use super::operators::{NAMES, Site};
+use serde_json::{Value, json};
+use std::fs;
+use std::process::Command;
+use std::time::{Duration, Instant};
+
+const JOINT: &str = "shop/shop.card --governance joint";
+
+/// What a command has printed, as one line.
+fn flowed(text: &str) -> String {
+    text.split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+/// Has two operators run a command, and returns what the second one was told.
+fn decide(site: &Site, line: &str) -> String {
+    site.run(&format!("{line} --dir alice"));
+    flowed(&site.run(&format!("{line} --dir bob")))
+}
+
+fn register(site: &Site, name: &str, rights: &str) {
+    site.run(&format!("client init --name {name} --descriptor shop/descriptor.toml --dir {name}"));
+    decide(site, &format!("client add {name}/{name}.card {rights}"));
+}
+
+/// Some fields of the changes that `audit log` lists.
+fn changes(site: &Site, options: &str, fields: &[&str]) -> Value {
+    let log = json(site, &format!("audit log {options} --json --dir carol"));
+    let row = |change: &Value| fields.iter().map(|field| change[field].clone()).collect::<Value>();
+    log["changes"].as_array().unwrap().iter().map(row).collect()
+}
+
+#[test]
+fn the_writes_of_a_stolen_key_are_attributed_and_undone_and_a_leaked_value_is_erased() {
+    let site = found(&format!("{JOINT} --retention 1day"));
+    for line in ["put shop/hat red --timeout 1m", "put shop/cap blue", "put shop/tie green"] {
+        site.run(&format!("kv --dir shop {line}"));
+    }
+    register(&site, "till", "--write shop/ --live-budget 1MiB --history-budget 1MiB");
+    for line in ["del shop/hat", "put shop/cap stolen", "put shop/tie stolen", "put shop/\x1b[2J stolen"] {
+        site.run(&format!("kv --dir till {line}"));
+    }
+    site.run("kv --dir shop put shop/tie yellow");
+    let of_hat = json!([[5, "till", "delete"], [2, "shop", "put"]]);
+    assert_eq!(changes(&site, "--key shop/hat", &["revision", "client", "kind"]), of_hat);
+    assert_eq!(changes(&site, "--client till --from 6 --to 7", &["key"]), json!([["shop/tie"], ["shop/cap"]]));
+    let table = site.run("audit log --dir dave");
+    assert!(table.contains(r"put `shop/\u{1b}[2J`") && table.contains("which decides it: register till"), "{table}");
+    assert!(site.ends_with(1, "audit log --key shop/hat --values --dir dave").contains("lacks the right"));
+    assert!(site.ends_with(1, "audit log --dir till").contains("for operators"));
+    site.run("proof make shop/cap --author --dir shop --out cap.proof");
+    let proved = json(&site, "proof verify cap.proof --descriptor shop/descriptor.toml --json");
+    assert_eq!(proved["claim"]["author"]["client"], "till");
+
+    fs::write(site.path("large"), "x".repeat(400_000)).unwrap();
+    let flood = || site.command("kv --dir till put shop/large --file large").output();
+    assert!((0..10).any(|_| !flood().unwrap().status.success()), "the budget has no end");
+    assert!(site.run("audit status --dir alice").contains("FULL"));
+    site.run("kv --dir shop put shop/sock grey");
+
+    site.run("client suspend till --dir alice");
+    let preview = json(&site, "undo --to 4 --client till --dry-run --json --dir alice");
+    assert_eq!((&preview["restored"], &preview["conflicts"]), (&json!(["shop/cap", "shop/hat"]), &json!(["shop/tie"])));
+    assert!(site.run("undo --to 4 --client till --dir alice").contains("1 of 2 votes"));
+    site.ends_with(1, "kv --dir shop get shop/hat");
+    assert!(flowed(&site.run("vote 2 --dir bob")).contains("keys that get an earlier value back: 2"));
+    let entries = json(&site, "kv --dir shop --json range shop/ shop0");
+    let values: Vec<_> = entries["entries"].as_array().unwrap().iter().map(|entry| &entry["value"]).collect();
+    assert_eq!(values, ["blue", "red", "grey", "yellow"]);
+    assert_eq!(changes(&site, "--key shop/hat --limit 1", &["by_vote"]), json!([[true]]));
+    assert!(flowed(&site.ends_with(1, "undo --to 99 --dir alice")).contains("has only reached revision"));
+
+    assert!(decide(&site, "erase shop/tie --revision 4").contains("The value is erased"));
+    let history = json(&site, "audit log --key shop/tie --values --to 7 --json --dir shop");
+    assert_eq!((&history["changes"][0]["value"], &history["changes"][1]["erased"]), (&json!("stolen"), &json!(true)));
+    assert!(flowed(&site.ends_with(1, "audit witness seen --dir shop")).contains("nothing was checked"));
+    register(&site, "reader", "--read=");
+    assert!(flowed(&site.run("audit witness seen --dir reader")).contains("values match their digests"));
+}
+
+#[test]
+fn a_cluster_adopts_a_retention_which_outlasts_a_change_ends_by_itself_and_begins_anew_with_a_restore() {
+    let mut site = found(JOINT);
+    site.run("kv --dir shop put shop/hat red --timeout 1m");
+    assert!(flowed(&site.ends_with(78, "audit log --dir alice")).contains("--retention"));
+    site.run("change propose --retention 1day --dir alice --out adopt");
+    site.run(&site.approve("adopt"));
+    site.run("kv --dir shop put shop/hat green");
+    assert!(flowed(&site.ends_with(1, "undo --to 1 --dir alice")).contains("The oldest revision to go back to is 2"));
+    site.ends_with(64, "change propose --governance individual --dir alice --out careless");
+
+    propose_replacement(&mut site);
+    site.run(&site.approve("change"));
+    decide(&site, "undo --to 2");
+    assert_eq!(site.run("kv --dir shop get shop/hat"), "red\n");
+    decide(&site, "client grant shop --write shop/ --snapshots --logins");
+    site.run("snapshot save nightly --dir shop");
+
+    site.run("change propose --retention 1s --dir alice --out shorten");
+    site.run(&site.approve("shorten"));
+    // Each question waits for the cluster to answer it.
+    let deadline = Instant::now() + Duration::from_secs(60);
+    while json(&site, "audit status --json --dir erin")["retained_records"] != 0 {
+        assert!(Instant::now() < deadline, "the history does not expire");
+    }
+    assert!(flowed(&site.ends_with(1, "undo --to 3 --dir erin")).contains("not retained"));
+
+    assert!(
+        flowed(&site.run("snapshot restore nightly --descriptor shop --out first")).contains("a history of its own")
+    );
+    site.run("init --name zoe --address 127.0.0.1:9 --dir zoe");
+    let draft = "genesis draft zoe/zoe.card --from first --governance joint --out new";
+    assert!(flowed(&site.ends_with(78, draft)).contains("--retention"));
+    site.run(&format!("{draft} --retention 1day"));
+}
+
+#[test]
+fn a_witness_proves_that_all_replicas_have_gone_back_together() {
+    let mut site = found(&format!("{JOINT} --retention 1day"));
+    let exchange = |site: &mut Site, script: &str| {
+        NAMES[..4].iter().for_each(|name| site.stop(name));
+        for name in &NAMES[..4] {
+            assert!(Command::new("sh").args(["-c", script]).current_dir(site.path(name)).status().unwrap().success());
+            site.start(name);
+        }
+    };
+    site.run("kv --dir shop put shop/balance 10 --timeout 1m");
+    site.run("audit witness seen --seals-only --dir shop --timeout 1m");
+    exchange(&mut site, "cp -a replica copy");
+    site.run("kv --dir shop put shop/balance 20 --timeout 1m");
+    assert!(
+        flowed(&site.run("audit witness seen --seals-only --dir shop --timeout 1m")).contains("The history extends")
+    );
+
+    exchange(&mut site, "rm -r replica && mv copy replica");
+    assert!(site.ends_with(4, "audit witness seen --seals-only --dir shop --timeout 1m").contains("ROLLED BACK"));
+    site.run("kv --dir shop put shop/balance 30");
+    assert!(site.ends_with(4, "audit witness seen --seals-only --dir shop --timeout 1m").contains("REWRITTEN"));
+    let descriptor = "--descriptor shop/descriptor.toml";
+    assert!(site.run(&format!("audit verify seen seen.refuted {descriptor}")).contains("REWRITTEN"));
+    site.ends_with(4, &format!("audit verify seen.refuted seen {descriptor}"));
+    site.ends_with(4, &format!("audit verify seen seen {descriptor}"));
+}

@@ -1,0 +1,310 @@
+//! What a store under a [retention](synod_kernel::descriptor::Retention) does besides: it names the authors of its
+//! values, undoes changes, and erases values. Without a retention these bytes are no operations.
+
+use crate::MAX_KEY_BYTES;
+use crate::answer::KeyValue;
+use crate::number::Revision;
+use crate::operation::Position;
+use alloc::string::String;
+use alloc::vec::Vec;
+use bytes::Bytes;
+use core::fmt;
+use synod_governance::MAX_PREFIX_BYTES;
+use synod_governance::audit::{Salt, read_user, write_user};
+use synod_kernel::descriptor::ClientEntry;
+use synod_kernel::request::MAX_REQUEST_BYTES;
+use synod_kernel::{ClientId, plain, wire};
+
+/// Items in a question or an answer about the history, at most.
+pub const MAX_HISTORY_ITEMS: usize = 2000;
+/// The least first byte of such a question.
+const FIRST_TAG: u8 = 48;
+
+/// A question about the retained history, or a decision of the operators.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum HistoryRequest {
+    /// The changes of a key, the newest first. For auditors, and for whoever may read the key.
+    Key {
+        /// The key.
+        key: Bytes,
+        /// Where the page before has ended.
+        from: Option<Position>,
+        /// Whether the values are wanted, which needs the right to read the key.
+        with_values: bool,
+    },
+    /// The value of a key with its author. It needs the right to read the key.
+    Author {
+        /// The key.
+        key: Bytes,
+    },
+    /// The values that were written at these positions. It needs the right to read everything.
+    Values {
+        /// The positions.
+        positions: Vec<Position>,
+    },
+    /// A page of what an undo would do now. For auditors.
+    Preview {
+        /// The undo.
+        undo: Undo,
+        /// Where the page before has ended.
+        from: Option<Place>,
+    },
+    /// How far the last undo is. For auditors.
+    Progress,
+    /// Begins an undo. Only by a vote.
+    Undo(Undo),
+    /// Goes on with the undo that is running. The replicas have this applied in the name of the operators.
+    Step,
+    /// Erases a value that was overwritten or deleted, and compacts the store beyond it. Only by a vote.
+    Erase {
+        /// The key.
+        key: Bytes,
+        /// The revision at which it got that value.
+        revision: Revision,
+    },
+}
+
+/// Which changes to undo. Each key gets back what it had before the last run of such changes.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Undo {
+    /// The changes after this revision.
+    pub to: Revision,
+    /// The changes up to this revision; none for all before the undo begins.
+    pub until: Option<Revision>,
+    /// Only those of keys with this prefix.
+    pub prefix: Bytes,
+    /// Only those of this client. Without a prefix, they include its changes of users and roles.
+    pub client: Option<ClientId>,
+    /// Whether a key is reset although another change has come after those. Users and roles never are.
+    pub overwrites: bool,
+    /// Whether a key whose lease has ended comes back without a lease. Otherwise it is absent.
+    pub drops_leases: bool,
+}
+
+/// How far an undo or its preview has come.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Place {
+    /// At a key.
+    Keys {
+        /// The next key to look at.
+        key: Bytes,
+        /// The next change of that key to look at, if its newer ones were looked at.
+        change: Option<Position>,
+        /// Whether one of those newer changes is undone.
+        has_undone: bool,
+    },
+    /// At the changes of users and roles with lower numbers than this.
+    Settings {
+        /// That number.
+        before: u64,
+    },
+}
+
+/// What an undo does with a key, a user or a role.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Effect {
+    /// The key gets its earlier value back.
+    Restore,
+    /// The key is deleted, because it did not exist.
+    Delete,
+    /// The key is absent afterwards, because the lease of its earlier value has ended.
+    LeaseEnded,
+    /// The key stays as it is, because its earlier value was erased.
+    Erased,
+    /// It stays as it is, because another change has come after those that are undone.
+    Conflict,
+    /// One change of a user or a role is reversed.
+    Setting,
+}
+
+/// One line of a preview.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Planned {
+    /// The key, or a phrase such as `user root`.
+    pub subject: Bytes,
+    /// What the undo does with it.
+    pub effect: Effect,
+    /// Whether that overwrites a change which is not among those that are undone.
+    pub overwrites: bool,
+}
+
+/// How far an undo is.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Progress {
+    /// The undo, with the revision up to which it undoes.
+    pub undo: Undo,
+    /// The revision of the store when it began.
+    pub begun: Revision,
+    /// How often it has had each [`Effect`], in their order.
+    pub counts: Vec<u64>,
+    /// Whether it has ended.
+    pub is_finished: bool,
+}
+
+/// Who has made a change.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Authorship {
+    /// The client whose signature was verified. If a lease has expired, the client that had attached the key.
+    pub client: ClientEntry,
+    /// The user for whom that client claims to have acted.
+    pub user: Option<String>,
+    /// A time at which the change had been made, in milliseconds since 1970; none in the first seconds.
+    pub time_ms: Option<u64>,
+}
+
+/// One change of a key.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Revised {
+    /// Its revision.
+    pub revision: Revision,
+    /// Who has made it.
+    pub by: Authorship,
+    /// What it was.
+    pub deed: Deed,
+}
+
+/// What a change has done to its key.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Deed {
+    /// It has written a value.
+    Put {
+        /// The length of the value.
+        bytes: u64,
+        /// The value, if it was asked for.
+        value: Option<Bytes>,
+    },
+    /// It has written a value that was erased since.
+    Erased,
+    /// It has deleted the key.
+    Delete,
+    /// The lease of the key has expired, or was revoked by its owner, which is another client.
+    Expire,
+}
+
+/// A value with what makes its [digest](synod_governance::audit::value_digest).
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Salted {
+    /// The salt.
+    pub salt: Salt,
+    /// The value.
+    pub value: Bytes,
+}
+
+/// The answer to a [`HistoryRequest`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[allow(missing_docs, reason = "each variant explains its fields")]
+pub enum HistoryAnswer {
+    /// Nothing was done.
+    Refused(HistoryError),
+    /// Changes of a key, and where the next page begins.
+    Key { changes: Vec<Revised>, next: Option<Position> },
+    /// What a key has at a revision of the store. It has no author if it is older than the retention or a restore.
+    Author { revision: Revision, kv: Option<KeyValue>, by: Option<Authorship> },
+    /// The first of the values, as many as fit. One that was erased or has expired is none.
+    Values(Vec<Option<Salted>>),
+    /// A page of a preview at a revision of the store, and where the next page begins.
+    Preview { revision: Revision, planned: Vec<Planned>, next: Option<Place> },
+    /// The last undo, if there was one.
+    Progress(Option<Progress>),
+    /// The value is erased, and the store is compacted up to this revision.
+    Erased { compacted: Revision },
+}
+
+/// Why a [`HistoryRequest`] was refused.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[allow(missing_docs, reason = "each has its sentence")]
+pub enum HistoryError {
+    NotAllowed,
+    NotRetained { oldest: Revision },
+    FutureRevision { newest: Revision },
+    UndoRunning,
+    NoSuchValue,
+    CurrentValue,
+    TooLarge,
+}
+
+impl HistoryRequest {
+    /// Decodes untrusted bytes. None if they are no such request.
+    pub fn parse(bytes: &Bytes) -> Option<Self> {
+        (*bytes.first()? >= FIRST_TAG).then(|| plain::decode(bytes.clone()).ok())?
+    }
+}
+
+impl HistoryAnswer {
+    /// Decodes a result. None if it is another kind of answer.
+    pub fn parse(bytes: &Bytes) -> Option<Self> {
+        plain::decode(bytes.clone()).ok()
+    }
+}
+
+impl Effect {
+    /// All of them, in order.
+    pub const ALL: [Self; 6] =
+        [Self::Restore, Self::Delete, Self::LeaseEnded, Self::Erased, Self::Conflict, Self::Setting];
+}
+
+impl fmt::Display for HistoryError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::NotAllowed => f.write_str("this client lacks the right to that"),
+            Self::NotRetained { oldest } => write!(
+                f,
+                "that revision is not retained: its time has passed, or it lies before a restore or before the \
+                 retention began. The oldest revision to go back to is {oldest}"
+            ),
+            Self::FutureRevision { newest } => write!(f, "the store has only reached revision {newest}"),
+            Self::UndoRunning => f.write_str("another undo is running; propose this again when that one has ended"),
+            Self::NoSuchValue => f.write_str("the key got no value at that revision, or that value is gone already"),
+            Self::CurrentValue => f.write_str("the key still has that value; overwrite or delete the key first"),
+            Self::TooLarge => f.write_str("the answer is too large for this batch; try again"),
+        }
+    }
+}
+
+impl core::error::Error for HistoryError {}
+
+wire!(enum HistoryRequest("request about the history") {
+    48 => Key { key: bytes("key", MAX_KEY_BYTES), from, with_values },
+    49 => Author { key: bytes("key", MAX_KEY_BYTES) },
+    50 => Values { positions: list("positions", MAX_HISTORY_ITEMS) },
+    51 => Preview { undo, from },
+    52 => Progress,
+    53 => Undo(undo),
+    54 => Step,
+    55 => Erase { key: bytes("key", MAX_KEY_BYTES), revision },
+});
+wire!(struct Undo { to, until, prefix: bytes("prefix", MAX_PREFIX_BYTES), client, overwrites, drops_leases });
+wire!(enum Place("place of an undo") {
+    0 => Keys { key: bytes("key", MAX_KEY_BYTES), change, has_undone },
+    1 => Settings { before },
+});
+wire!(enum Effect("effect") { 0 => Restore, 1 => Delete, 2 => LeaseEnded, 3 => Erased, 4 => Conflict, 5 => Setting });
+wire!(struct Planned { subject: bytes("subject", MAX_KEY_BYTES), effect, overwrites });
+wire!(struct Progress { undo, begun, counts: list("counts", Effect::ALL.len()), is_finished });
+wire!(struct Authorship { client, user: with(write_user, read_user), time_ms });
+wire!(struct Revised { revision, by, deed });
+wire!(enum Deed("change") {
+    0 => Put { bytes, value: optional_bytes("value", MAX_REQUEST_BYTES) },
+    1 => Erased,
+    2 => Delete,
+    3 => Expire,
+});
+wire!(struct Salted { salt, value: bytes("value", MAX_REQUEST_BYTES) });
+wire!(enum HistoryAnswer("answer about the history") {
+    200 => Refused(why),
+    201 => Key { changes: list("changes", MAX_HISTORY_ITEMS), next },
+    202 => Author { revision, kv, by },
+    203 => Values(values: list("values", MAX_HISTORY_ITEMS)),
+    204 => Preview { revision, planned: list("planned changes", MAX_HISTORY_ITEMS), next },
+    205 => Progress(progress),
+    206 => Erased { compacted },
+});
+wire!(enum HistoryError("refusal") {
+    0 => NotAllowed,
+    1 => NotRetained { oldest },
+    2 => FutureRevision { newest },
+    3 => UndoRunning,
+    4 => NoSuchValue,
+    5 => CurrentValue,
+    6 => TooLarge,
+});

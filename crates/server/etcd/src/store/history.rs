@@ -1,0 +1,197 @@
+//! Answers questions about the retained history, and erases values.
+//!
+//! The changes of a key are linked: each names the put that it has replaced, or the deletion that it has followed. So
+//! the history of one key costs only as much as that key has changed.
+
+use super::Store;
+use super::allowance::{Allowance, VISIT};
+use crate::answer::EventKind;
+use crate::error::Error;
+use crate::history::{Authorship, Deed, HistoryAnswer, HistoryError, HistoryRequest, Revised, Salted};
+use crate::level::Level;
+use crate::number::Revision;
+use crate::operation::Position;
+use crate::range::KeyRange;
+use crate::rights::KeyRights;
+use crate::tables::{self, Author, Change, DELETED, ERASED, KEYS, Replaced, entry};
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+use bytes::Bytes;
+use synod_governance::Rights;
+use synod_governance::audit::OPERATORS;
+use synod_kernel::Encode;
+use synod_kernel::descriptor::ClientEntry;
+use synod_state::Space;
+
+/// Bytes of a page before its last item, about. Sessions remember a result of that size, unless it has a long value.
+pub(super) const PAGE_BYTES: usize = 48 << 10;
+/// Bytes of values that one question reads, about.
+pub(super) const READ_BYTES: usize = 4 << 20;
+/// What a question counts for the client's share of a batch: about as much as it may read.
+const QUESTION_WORK: usize = 10_000 * VISIT;
+
+/// Applies a request under a retention. `rights` is none for a client that may read and write everything. A step
+/// of an undo looks at `step` keys and changes.
+pub(super) fn apply(
+    space: &mut Space<'_>,
+    room: usize,
+    rights: Option<&Rights>,
+    request: HistoryRequest,
+    step: usize,
+) -> Bytes {
+    let (is_voted, may_audit) = space.recorder().map_or((false, false), |it| (it.is_for_operators(), it.may_audit()));
+    let may_read = |key: &Bytes| rights.is_none_or(|it| KeyRights::of(it).may_read(&KeyRange::one(key.clone())));
+    let is_allowed = match &request {
+        HistoryRequest::Key { key, with_values, .. } => may_read(key) || may_audit && !with_values,
+        HistoryRequest::Author { key } => may_read(key),
+        HistoryRequest::Values { .. } => rights.is_none_or(Rights::may_read_all),
+        HistoryRequest::Preview { .. } | HistoryRequest::Progress => may_audit,
+        HistoryRequest::Undo(_) | HistoryRequest::Step | HistoryRequest::Erase { .. } => is_voted,
+    };
+    let is_spent = !is_voted && Allowance::of(Level::NEWEST, space.work()) == Allowance::Spent;
+    // No quota and no alarm stops what the operators have decided.
+    let mut store = Store::open(space, room, u64::MAX, Allowance::Large);
+    let answer = match (is_allowed, is_spent) {
+        (false, _) => Err(HistoryError::NotAllowed),
+        (true, true) => Err(HistoryError::TooLarge),
+        (true, false) => store.answer_history(request, step),
+    };
+    store.tables.count_work(QUESTION_WORK);
+    store.close();
+    let answer = answer.unwrap_or_else(HistoryAnswer::Refused).to_bytes();
+    if answer.len() <= room { answer } else { HistoryAnswer::Refused(HistoryError::TooLarge).to_bytes() }.into()
+}
+
+impl Author {
+    /// Marks a value as erased that is older than the retention.
+    const UNKNOWN: Self = Self {
+        client: OPERATORS,
+        user: None,
+        record: u64::MAX,
+        salt: None,
+        is_expiry: false,
+        deleted_at: None,
+        charged: 0,
+    };
+}
+
+impl Change {
+    /// Whether it was made under the retention.
+    pub(super) fn is_recorded(&self) -> bool {
+        self.author.as_ref().is_some_and(|author| author.record != Author::UNKNOWN.record)
+    }
+
+    /// The change of the same key before it, as far as that is known.
+    pub(super) fn predecessor(&self) -> Option<Position> {
+        self.previous.or(self.author.as_ref()?.deleted_at)
+    }
+}
+
+impl Store<'_, '_> {
+    fn answer_history(&mut self, request: HistoryRequest, step: usize) -> Result<HistoryAnswer, HistoryError> {
+        Ok(match request {
+            HistoryRequest::Key { key, from, with_values } => self.changes_of(&key, from, with_values),
+            HistoryRequest::Author { key } => {
+                let change = self.latest(&key).map(|(position, _)| self.change(position));
+                let by = change.as_ref().and_then(|change| Some(self.authorship(change.author.as_ref()?)));
+                HistoryAnswer::Author { revision: self.revision(), kv: change.map(|change| change.kv), by }
+            }
+            HistoryRequest::Values { positions } => HistoryAnswer::Values(self.values(&positions)),
+            HistoryRequest::Preview { undo, from } => self.preview(&undo, from)?,
+            HistoryRequest::Progress => HistoryAnswer::Progress(self.last_undo().map(|last| last.progress)),
+            HistoryRequest::Undo(undo) => HistoryAnswer::Progress(Some(self.begin_undo(undo, step)?)),
+            HistoryRequest::Step => HistoryAnswer::Progress(self.last_undo().map(|last| self.go_on(last, step))),
+            HistoryRequest::Erase { key, revision } => self.erase(&key, revision)?,
+        })
+    }
+
+    /// The change of a key at a position that anybody may have named.
+    pub(super) fn change_of(&self, key: &[u8], position: Position) -> Option<Change> {
+        self.tables.get(&tables::change(position)).map(tables::read::<Change>).filter(|change| change.kv.key == key)
+    }
+
+    fn authorship(&self, Author { client, user, record, .. }: &Author) -> Authorship {
+        let (log, key) = (self.tables.space().audit_log(), *client.as_bytes());
+        let unnamed = || ClientEntry { name: String::new(), key, transport_key: [0; 32] };
+        let client = log.account(*client).map_or_else(unnamed, |account| account.client);
+        Authorship { client, user: user.clone(), time_ms: log.seal_of(*record).map(|seal| seal.time_ms) }
+    }
+
+    fn changes_of(&self, key: &[u8], from: Option<Position>, with_values: bool) -> HistoryAnswer {
+        let latest = || [KEYS, DELETED].into_iter().find_map(|table| self.tables.get(&entry(table, &[key])));
+        let (mut next, mut changes) = (from.or_else(|| latest().map(tables::read)), Vec::new());
+        let (mut bytes, mut read_bytes) = (0, 0);
+        while let Some(position) = next.take_if(|_| bytes < PAGE_BYTES && read_bytes < READ_BYTES) {
+            let Some(change) = self.change_of(key, position) else { break };
+            let Some(author) = change.author.as_ref().filter(|_| change.is_recorded()) else { break };
+            let value = &change.kv.value;
+            let deed = match (change.kind, author.salt) {
+                (EventKind::Delete, _) if author.is_expiry => Deed::Expire,
+                (EventKind::Delete, _) => Deed::Delete,
+                (EventKind::Put, None) => Deed::Erased,
+                (EventKind::Put, Some(_)) => {
+                    Deed::Put { bytes: value.len() as u64, value: with_values.then(|| value.clone()) }
+                }
+            };
+            let revised = Revised { revision: position.revision, by: self.authorship(author), deed };
+            (bytes, read_bytes) = (bytes + revised.to_bytes().len(), read_bytes + value.len());
+            changes.push(revised);
+            next = change.predecessor();
+        }
+        HistoryAnswer::Key { changes, next }
+    }
+
+    fn values(&self, positions: &[Position]) -> Vec<Option<Salted>> {
+        let (mut values, mut bytes) = (Vec::new(), 0);
+        for position in positions {
+            let change = self.tables.get(&tables::change(*position)).map(tables::read::<Change>);
+            bytes += 21 + change.as_ref().map_or(0, |change| change.kv.value.len());
+            let salted = change.and_then(|it| Some(Salted { salt: it.author?.salt?, value: it.kv.value }));
+            values.push(salted);
+            if bytes >= PAGE_BYTES {
+                break;
+            }
+        }
+        values
+    }
+
+    /// Erases a value and its salt. The revisions at which it could be read are compacted, so that no read and no watch
+    /// shows an empty value in its place.
+    fn erase(&mut self, key: &Bytes, revision: Revision) -> Result<HistoryAnswer, HistoryError> {
+        if self.last_undo().is_some_and(|last| !last.progress.is_finished) {
+            return Err(HistoryError::UndoRunning);
+        }
+        if self.latest(key).is_some_and(|(position, _)| position.revision == revision) {
+            return Err(HistoryError::CurrentValue);
+        }
+        let entries = Replaced::of(key);
+        let [last, first] = [u32::MAX, 0].map(|index| entries.at(Position { revision, index }));
+        let found = self.tables.range(&last, &[&first[..], &[0]].concat()).next();
+        let (position, replaced_at) = found
+            .map(|(entry, by)| (Replaced::position(&entry), tables::read::<Revision>(by)))
+            .ok_or(HistoryError::NoSuchValue)?;
+        let mut change = self.change(position);
+        match &mut change.author {
+            Some(author) => drop(author.salt.take().ok_or(HistoryError::NoSuchValue)?),
+            None => change.author = Some(Author::UNKNOWN),
+        }
+        change.kv.value = Bytes::new();
+        let is_history = self.changes_from(Position::first(replaced_at)).next().is_some_and(|(_, it)| it.is_recorded());
+        self.retaining(is_history, |store| store.tables.set(&tables::change(position), &change.to_bytes()));
+        let compacted = self.tables.totals.compacted.max(replaced_at);
+        self.tables.totals.compacted = compacted;
+        self.tables.set(&[ERASED], &self.erased_before().max(replaced_at).to_bytes());
+        self.note_setting(None, "erase", [format!("{revision} ").as_bytes(), key].concat());
+        Ok(HistoryAnswer::Erased { compacted })
+    }
+
+    fn erased_before(&self) -> Revision {
+        self.tables.get(&[ERASED]).map(tables::read).unwrap_or_default()
+    }
+
+    /// Refuses a compacted revision at which a key may have had a value that was erased.
+    pub(super) fn check_unerased(&self, revision: Revision) -> Result<(), Error> {
+        if revision < self.erased_before() && self.floor().is_some() { Err(Error::Compacted) } else { Ok(()) }
+    }
+}

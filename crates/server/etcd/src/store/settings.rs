@@ -1,0 +1,124 @@
+//! Under a retention, keeps what users and roles were before each change, so that a client's changes can be undone.
+
+use super::Store;
+use super::auth::ROOT;
+use crate::auth::AuthRequest;
+use crate::history::{Effect, Planned, Undo};
+use crate::number::AuthRevision;
+use crate::tables::{self, SETTINGS, Setting, USERS, User, entry};
+use alloc::vec::Vec;
+use bytes::Bytes;
+use synod_kernel::Encode;
+
+/// Changes whose time has passed that one operation removes, at most.
+const SWEPT: usize = 4;
+/// Bytes that such a change takes besides its encoding, about.
+const SETTING_BYTES: usize = 200;
+
+/// The action and the subject with which a request is recorded; none if it changes nothing.
+pub(super) fn describe(request: &AuthRequest) -> Option<(&'static str, Vec<u8>)> {
+    let pair = |one: &str, other: &[u8]| [one.as_bytes(), b" ", other].concat();
+    Some(match request {
+        AuthRequest::Enable => ("enable-auth", Vec::new()),
+        AuthRequest::Disable => ("disable-auth", Vec::new()),
+        AuthRequest::UserAdd { name, .. } => ("add-user", name.clone().into()),
+        AuthRequest::UserDelete { name } => ("delete-user", name.clone().into()),
+        AuthRequest::UserChangePassword { name, .. } => ("change-password", name.clone().into()),
+        AuthRequest::UserGrantRole { name, role } => ("grant-role", pair(name, role.as_bytes())),
+        AuthRequest::UserRevokeRole { name, role } => ("revoke-role", pair(name, role.as_bytes())),
+        AuthRequest::RoleAdd { role } => ("add-role", role.clone().into()),
+        AuthRequest::RoleDelete { role } => ("delete-role", role.clone().into()),
+        AuthRequest::RoleGrantPermission { role, permission } => {
+            ("grant-permission", permitted(role, &permission.range.key))
+        }
+        AuthRequest::RoleRevokePermission { role, range } => ("revoke-permission", permitted(role, &range.key)),
+        AuthRequest::Status
+        | AuthRequest::UserGet { .. }
+        | AuthRequest::UserList
+        | AuthRequest::RoleGet { .. }
+        | AuthRequest::RoleList
+        | AuthRequest::UserPassword { .. } => return None,
+    })
+}
+
+/// A role and the first key of a permission, which a request to revoke it can name at any length.
+fn permitted(role: &str, key: &[u8]) -> Vec<u8> {
+    [role.as_bytes(), b" ", &key[..key.len().min(crate::MAX_KEY_BYTES)]].concat()
+}
+
+fn place(number: u64) -> Vec<u8> {
+    entry(SETTINGS, &[&number.to_be_bytes()])
+}
+
+fn cost(encoded: &[u8]) -> i64 {
+    i64::try_from(SETTING_BYTES + encoded.len()).expect("a user and a role are bounded")
+}
+
+impl Store<'_, '_> {
+    /// Writes or removes the entry of a user or a role.
+    pub(super) fn change_setting(&mut self, entry: &[u8], after: Option<Vec<u8>>) {
+        if let Some((client, record)) = self.tables.recorder().map(|recorder| (recorder.client(), recorder.number())) {
+            let (before, after) = (self.tables.get(entry).map(|it| it.into_owned()), after.clone().map(Bytes::from));
+            let (revision, entry) = (self.revision(), Bytes::copy_from_slice(entry));
+            let setting = Setting { client, record, revision, entry, before, after }.to_bytes();
+            let number = self.setting_before(u64::MAX).map_or(0, |(last, _)| last + 1);
+            self.tables.set(&place(number), &setting);
+            self.charge(client, 0, cost(&setting));
+        }
+        match after {
+            Some(value) => self.tables.set(entry, &value),
+            None => self.tables.remove(entry),
+        }
+    }
+
+    /// The last change with a lower number than this, and its number.
+    pub(super) fn setting_before(&self, number: u64) -> Option<(u64, Setting)> {
+        let (key, setting) = self.tables.space().last(&[SETTINGS], &place(number))?;
+        Some((u64::from_be_bytes(*key.last_chunk()?), tables::read(setting)))
+    }
+
+    /// Removes some changes whose time has passed.
+    pub(super) fn sweep_settings(&mut self) {
+        let Some(expired) = self.tables.recorder().map(|recorder| recorder.expired()) else { return };
+        let oldest = self.tables.range(&[SETTINGS], &[SETTINGS + 1]).take(SWEPT);
+        let oldest = oldest.map(|(key, value)| (key.into_owned(), cost(&value), tables::read::<Setting>(value)));
+        for (key, cost, setting) in oldest.take_while(|(.., setting)| setting.record < expired).collect::<Vec<_>>() {
+            self.tables.remove(&key);
+            self.charge(setting.client, 0, -cost);
+        }
+    }
+
+    /// The line of a preview for a change, if an undo reverses it.
+    pub(super) fn plan_setting(undo: &Undo, setting: &Setting) -> Option<Planned> {
+        let kind: &[u8] = if setting.entry[0] == USERS { b"user " } else { b"role " };
+        let subject = [kind, &setting.entry[1..]].concat().into();
+        let is_undone = Some(setting.client) == undo.client && undo.until.is_none_or(|last| setting.revision <= last);
+        is_undone.then_some(Planned { subject, effect: Effect::Setting, overwrites: false })
+    }
+
+    /// Reverses a change, unless somebody else has changed the same entry since, or nobody could administer afterwards.
+    /// Nothing is overwritten, because the later change may have replaced a password that a thief knows.
+    pub(super) fn reverse_setting(&mut self, Setting { entry, before, after, .. }: Setting) -> Effect {
+        let (current, is_user) = (self.tables.get(&entry).map(|it| it.into_owned()), entry[0] == USERS);
+        let renewed = |value: &Bytes, since| match is_user {
+            true => User { since, ..tables::read(value) }.to_bytes(),
+            false => value.to_vec(),
+        };
+        let [is, was] = [&current, &after].map(|it| it.as_ref().map(|value| renewed(value, AuthRevision::default())));
+        let is_root = |value: &Bytes| tables::read::<User>(value).roles.iter().any(|role| role == ROOT);
+        let needs_root = is_user && entry[1..] == *ROOT.as_bytes() && self.auth().enabled;
+        let count = if is_user { self.auth().users } else { self.auth().roles };
+        let has_no_room = current.is_none() && count as usize >= crate::MAX_USERS;
+        if is != was || has_no_room || needs_root && !before.as_ref().is_some_and(is_root) {
+            return Effect::Conflict;
+        }
+        // Whoever has logged in meanwhile has to do so again.
+        let since = self.change_auth(|auth| {
+            let count = if is_user { &mut auth.users } else { &mut auth.roles };
+            *count = *count + u32::from(before.is_some()) - u32::from(current.is_some());
+        });
+        self.note_setting(None, if is_user { "restore-user" } else { "restore-role" }, entry[1..].to_vec());
+        self.change_setting(&entry, before.map(|value| renewed(&value, since)));
+        Effect::Setting
+    }
+}
