@@ -264,20 +264,16 @@ def joint(site: Writer) -> None:
     The last epoch has no checkpoint, so its votes are replayed from the log.
     """
 
-    def decide(*words: object) -> None:
-        for operator in ("alice", "bob"):
-            site.synod(operator, *words)
-
     site.synod("client", "client", "init", "--name", "app", "--write", "", "--users", "--snapshots")
     site.client = "alice/client"
     site.found("client/app.card", "--governance", "joint", *OFTEN)
     site.keep_descriptor()
     site.synod("client", "join", "first-descriptor.toml")
     site.synod("shop", "client", "init", "--name", "shop", "--descriptor", "first-descriptor.toml")
-    decide("client", "add", "shop/shop.card", "--write", "shop/")
+    site.decide("client", "add", "shop/shop.card", "--write", "shop/")
     site.kv("put", "shop/order-1", "tea", client="shop")
     site.synod("carol", "client", "suspend", "shop")
-    decide("client", "resume", "shop")
+    site.decide("client", "resume", "shop")
     site.change("--replace", f"3={site.init('erin')}", "--remove-operator", "dave", *SELDOM, newcomers=["erin"])
     site.settle(len(FOUNDERS))
     site.expect_retirement("dave")
@@ -287,8 +283,8 @@ def joint(site: Writer) -> None:
     site.synod(site.client, "snapshot", "save", "backup.snapshot")
     site.keep_verdict("snapshot", "backup.snapshot")
     write_etcd(site, alarms=())
-    decide("alarm", "raise", "nospace")
-    decide("alarm", "disarm")
+    site.decide("alarm", "raise", "nospace")
+    site.decide("alarm", "disarm")
     site.synod("erin", "client", "suspend", "shop")
     site.synod("erin", "client", "revoke", "shop", "--valid-for", "1year")
     site.synod(site.client, "proof", "make", "--prefix", "shop/", "--out", "shop.proof")

@@ -204,7 +204,12 @@ def control_plane(run: Run, faults: tuple[Fault, ...], mebibytes: int) -> tuple[
 
 
 def kubernetes(
-    run: Run, only: str | None = None, mebibytes: int = 16, quick: bool = False, write: bool = False
+    run: Run,
+    only: str | None = None,
+    mebibytes: int = 16,
+    quick: bool = False,
+    retention: bool = False,
+    write: bool = False,
 ) -> None:
     """Run Kubernetes' control plane and its storage tests on a cluster in which one replica lies.
 
@@ -225,7 +230,7 @@ def kubernetes(
     if "control-plane" in parts:
         rows["Kubernetes"] = control_plane(run, QUICK_FAULTS if quick else FAULTS, mebibytes)
     if tests:
-        rows["Kubernetes' storage tests"] = kubernetes_storage.storage_tests(run, tests)
+        rows["Kubernetes' storage tests"] = kubernetes_storage.storage_tests(run, tests, retention)
     if write and not run.failures:
         for program, (version, outcome) in rows.items():
             write_program(run, program, version, outcome)

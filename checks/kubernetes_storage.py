@@ -11,9 +11,10 @@ import select
 import socket
 import time
 
-from cluster import Bad, Cluster, Folder, say
+from cluster import START_MAX, Bad, Cluster, Folder, free_ports, page, say, wait_for
 from etcd_suites import go, need, target
 from manual import Run
+from operated import Site
 
 MODULE = "k8s.io/apiserver"
 PACKAGE = f"{MODULE}/pkg/storage/etcd3"
@@ -35,9 +36,9 @@ def install(run: Run) -> pathlib.Path:
 class Tests(Folder):
     """Runs tests, and gives them the clusters that they ask for."""
 
-    def __init__(self, run: Run, program: pathlib.Path) -> None:
+    def __init__(self, run: Run, program: pathlib.Path, has_retention: bool) -> None:
         super().__init__(run)
-        self.program = program
+        self.program, self.has_retention = program, has_retention
         self.served: set[str] = set()  # The tests that have asked for a cluster.
         self.listener = socket.create_server(f"{self.path}/stores", family=socket.AF_UNIX)
         self.stores: dict[socket.socket, contextlib.ExitStack] = {}
@@ -73,13 +74,32 @@ class Tests(Folder):
             connection = stack.enter_context(self.listener.accept()[0])
             with connection.makefile() as lines:
                 options = lines.readline().split()
-            cluster = stack.enter_context(Cluster(self.run, service="etcd"))
-            cluster.lies = LIES
-            cluster.start_and_connect()
-            connection.sendall(f"http://{cluster.start_gateway(*options)}\n".encode())
-            stack.callback(cluster.check)
-            stack.callback(lambda: self.run.failures.extend(cluster.panics()))
+            start = self.start_with_retention if self.has_retention else self.start_cluster
+            connection.sendall(f"http://{start(stack, options)}\n".encode())
             self.stores[connection] = stack.pop_all()
+
+    def start_cluster(self, stack: contextlib.ExitStack, options: list[str]) -> str:
+        """Starts a development cluster and a gateway with these options, and returns the gateway's address."""
+        cluster = stack.enter_context(Cluster(self.run, service="etcd"))
+        cluster.lies = LIES
+        cluster.start_and_connect()
+        stack.callback(cluster.check)
+        stack.callback(lambda: self.run.failures.extend(cluster.panics()))
+        return str(cluster.start_gateway(*options))
+
+    def start_with_retention(self, stack: contextlib.ExitStack, options: list[str]) -> str:
+        """The same for a cluster of four operators."""
+        site, address = stack.enter_context(Site(self.run)), f"127.0.0.1:{free_ports(1)}"
+        site.found_jointly("--retention", "7days")
+        site.kill(["dave"])
+        site.spawn("dave", site.command("dave/replica", "start", "--lie", LIES[3]), cwd=site.root)
+        site.spawn("gateway", site.command("gateway", "gateway", "--listen", address, *options), cwd=site.root)
+        wait_for(
+            lambda: '"health":"true"' in (page(address, "/health") or ""), START_MAX, "the gateway was not healthy"
+        )
+        stack.callback(site.check)
+        stack.callback(site.expect_no_panic)
+        return address
 
 
 def short_limit(said: str) -> str | None:
@@ -101,12 +121,12 @@ def try_test(tests: Tests, test: str, repeated: list[str]) -> bool:
     return False
 
 
-def storage_tests(run: Run, program: pathlib.Path) -> tuple[str, str]:
+def storage_tests(run: Run, program: pathlib.Path, has_retention: bool) -> tuple[str, str]:
     """Runs all tests. Returns their version, and what the table of programs may say if none has failed."""
     version = go(run.root / "checks/kubernetes", "list", "-m", "-f", "{{.Version}}", MODULE)
     begun = time.monotonic()
     repeated: list[str] = []
-    with Tests(run, program) as tests, tests.listener:
+    with Tests(run, program, has_retention) as tests, tests.listener:
         names = tests.names()
         failed = [test for test in names if not try_test(tests, test, repeated)]
         run.failures += [f"storage: {test}" for test in failed]

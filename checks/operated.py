@@ -136,6 +136,17 @@ class Site(Folder):
         self.operators = list(FOUNDERS)
         self.settle(len(FOUNDERS))
 
+    def found_jointly(self, *terms: object) -> None:
+        """Founds a jointly governed cluster whose first client, in the folder `gateway`, may write all keys."""
+        self.synod("gateway", "client", "init", "--name", "gateway", "--write", "")
+        self.found("gateway/gateway.card", "--governance", "joint", *terms)
+        self.synod("gateway", "join", f"{self.client}/descriptor.toml")
+
+    def decide(self, *words: object) -> str:
+        """Has two operators run a command that needs their votes, and returns what the second one was told."""
+        self.synod("alice", *words)
+        return self.synod("bob", *words)
+
     def start(self, name: str, folder: str | None = None, program: pathlib.Path | None = None) -> None:
         """Starts a member's replica, or the replica in another folder."""
         command = self.command(folder or f"{name}/replica", "start", "--until-stdin-closes", program=program)
