@@ -80,7 +80,7 @@ async fn download_from(site: &Site, scripts: &[Script]) -> Download {
     let mut connections = BTreeMap::new();
     for (position, &script) in (0..).zip(scripts) {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let (address, tls) = (listener.local_addr().unwrap(), identity.handover_server(directory.clone()));
+        let (address, tls) = (listener.local_addr().unwrap(), identity.handover_server(directory.clone()).raw());
         tokio::spawn(async move {
             let mut stream = TlsAcceptor::from(tls).accept(listener.accept().await.unwrap().0).await.unwrap();
             while let Ok(Question::Chunk { range, .. }) = receive(&mut stream, 1 << 20).await {

@@ -13,10 +13,10 @@ use super::queue::Closing;
 use super::roster::{Denied, Roster};
 use super::socket;
 use super::strangers::{Admission, Strangers};
-use super::tls::{HANDOVER_ALPN, proved_key};
+use super::tls::{HANDOVER_ALPN, Listening, proved_key};
 use crate::metrics::Metrics;
 use rustix::io::Errno;
-use rustls::{CertificateError, Error as TlsError, ServerConfig};
+use rustls::{CertificateError, Error as TlsError};
 use std::future::Future;
 use std::io;
 use std::net::SocketAddr;
@@ -114,7 +114,7 @@ type Handshake = Result<Option<(TlsStream<TcpStream>, Address)>, HandshakeError>
 #[derive(Clone)]
 pub struct HandoverListener {
     /// The TLS configuration for them.
-    pub tls: Arc<ServerConfig>,
+    pub tls: Listening,
     /// Takes each with the key that it has proved. A connection is dropped if too many wait.
     pub connections: mpsc::Sender<(TlsStream<TcpStream>, [u8; 32])>,
     /// Whether no protocol runs, so that all other connections are dropped without a verdict on their keys.
@@ -125,7 +125,7 @@ pub struct HandoverListener {
 #[derive(Clone)]
 pub struct Acceptor<K> {
     /// Our TLS configuration.
-    pub tls: Arc<ServerConfig>,
+    pub tls: Listening,
     /// The keys of peers that may connect.
     pub directory: Arc<PeerDirectory>,
     /// Takes questions about epochs.
@@ -238,7 +238,7 @@ impl<K: Sink> Acceptor<K> {
         if !is_handover && self.handover.as_ref().is_some_and(|handover| handover.is_alone) {
             return Ok(None);
         }
-        let tls = handover.map_or(&self.tls, |handover| &handover.tls).clone();
+        let tls = handover.map_or(&self.tls, |handover| &handover.tls).answering(&begun.client_hello());
         let stream = begun.into_stream(tls).await.map_err(HandshakeError::from_io)?;
         let key = proved_key(stream.get_ref().1.peer_certificates()).ok_or(HandshakeError::UnknownKey)?;
         match handover {

@@ -10,6 +10,7 @@
 mod accept;
 mod addresses;
 mod bucket;
+mod certificate;
 mod connection;
 mod connectivity;
 mod dial;
@@ -41,7 +42,7 @@ pub use peers::PeerDirectory;
 pub use queue::{Closing, SendQueue, Weight};
 pub use roster::Roster;
 pub use socket::{adopt as adopt_socket, prepare as prepare_socket};
-pub use tls::{TlsIdentity, proved_key};
+pub use tls::{Listening, TlsIdentity, proved_key};
 
 #[cfg(test)]
 mod tests;

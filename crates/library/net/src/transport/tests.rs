@@ -35,6 +35,28 @@ async fn a_peer_is_the_key_it_proves() {
 }
 
 #[tokio::test]
+async fn a_certificate_counts_for_its_key_if_the_peer_holds_that_key() {
+    let mut site = site(Limits::default()).await;
+    let [client, stranger] = [site.key_of_client(), Zeroizing::new([9; 32])].map(|key| TlsIdentity::new(&key));
+    let replica = site.made.cluster.contents().replicas[0].transport_key;
+    for (holder, shown, is_accepted) in
+        [(&stranger, &stranger, false), (&stranger, &client, false), (&client, &client, true)]
+    {
+        let (tls, socket) = (holder.ordinary_client(shown, replica), TcpStream::connect(&site.address).await.unwrap());
+        let mut stream = TlsConnector::from(tls).connect("any.example".try_into().unwrap(), socket).await.unwrap();
+        if is_accepted {
+            send(&mut stream, &frame(b"from a client")).await;
+            assert_eq!(
+                site.next().await.0,
+                Address::Client(ClientId::new(site.made.cluster.contents().clients[0].key))
+            );
+        } else {
+            assert!(is_cut_off(&mut stream).await);
+        }
+    }
+}
+
+#[tokio::test]
 async fn unknown_keys_are_refused_and_counted() {
     let site = site(Limits::default()).await;
     // Nobody can connect with the replica's own key, and a voting key is not a transport key.

@@ -1,10 +1,12 @@
-//! Mutual TLS 1.3 with raw Ed25519 public keys (RFC 7250) instead of certificates.
+//! Mutual TLS 1.3 with raw Ed25519 public keys (RFC 7250). For libraries that lack those, a listener also takes
+//! and shows the same keys in [certificates](super::certificate).
 //!
 //! A peer is identified only by the key that it has proved to hold: there are no names, authorities, dates, tickets or
 //! session resumption. The listening side accepts any key in its directory; the dialling side accepts exactly the key
 //! of the replica that it dialled. The key exchange combines X25519 and ML-KEM, so that a future quantum computer
 //! cannot decrypt recorded traffic.
 
+use super::certificate::{key_in, self_signed, subject_public_key_info};
 use super::peers::PeerDirectory;
 use crate::SecretSeed;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
@@ -14,8 +16,10 @@ use rustls::pki_types::{
     CertificateDer, PrivateKeyDer, PrivatePkcs8KeyDer, ServerName, SubjectPublicKeyInfoDer, UnixTime,
 };
 use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
-use rustls::server::{AlwaysResolvesServerRawPublicKeys, NoServerSessionStorage};
-use rustls::sign::CertifiedKey;
+use rustls::server::{
+    AlwaysResolvesServerRawPublicKeys, CertificateType, ClientHello, NoServerSessionStorage, ResolvesServerCert,
+};
+use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use rustls::{
     CertificateError, ClientConfig, DigitallySignedStruct, DistinguishedName, Error, PeerIncompatible, ServerConfig,
     SignatureScheme,
@@ -27,8 +31,6 @@ use zeroize::Zeroizing;
 const ALPN: &[u8] = b"synod/1";
 /// The name of the protocol by which anybody asks a replica about epochs.
 pub(super) const HANDOVER_ALPN: &[u8] = b"synod-handover/1";
-/// The DER prefix of an Ed25519 public key in a SubjectPublicKeyInfo. [RFC 8410 §4]
-const PUBLIC_PREFIX: [u8; 12] = [0x30, 0x2a, 0x30, 0x05, 0x06, 0x03, 0x2b, 0x65, 0x70, 0x03, 0x21, 0x00];
 /// The DER prefix of an Ed25519 seed in PKCS #8. [RFC 8410 §7]
 const PRIVATE_PREFIX: [u8; 16] =
     [0x30, 0x2e, 0x02, 0x01, 0x00, 0x30, 0x05, 0x06, 0x03, 0x2b, 0x65, 0x70, 0x04, 0x22, 0x04, 0x20];
@@ -38,6 +40,26 @@ const PRIVATE_PREFIX: [u8; 16] =
 pub struct TlsIdentity {
     key: Arc<CertifiedKey>,
     provider: Arc<CryptoProvider>,
+}
+
+/// The configurations of a listener. Both accept the same keys.
+#[derive(Clone, Debug)]
+pub struct Listening {
+    raw: Arc<ServerConfig>,
+    certified: Arc<ServerConfig>,
+}
+
+impl Listening {
+    /// The configuration for a peer that has begun so.
+    pub fn answering(&self, hello: &ClientHello<'_>) -> Arc<ServerConfig> {
+        let has_raw_keys = hello.server_cert_types().is_some_and(|it| it.contains(&CertificateType::RawPublicKey));
+        if has_raw_keys { self.raw.clone() } else { self.certified.clone() }
+    }
+
+    /// The configuration for synod's own programs.
+    pub fn raw(&self) -> Arc<ServerConfig> {
+        self.raw.clone()
+    }
 }
 
 fn provider() -> CryptoProvider {
@@ -51,16 +73,10 @@ fn provider() -> CryptoProvider {
     }
 }
 
-/// Encodes a public key as TLS sends it.
-fn subject_public_key_info(key: &[u8; 32]) -> Vec<u8> {
-    [&PUBLIC_PREFIX[..], key].concat()
-}
-
 /// The public key that a peer has proved to hold, taken from what TLS calls its certificates.
 pub fn proved_key(certificates: Option<&[CertificateDer<'_>]>) -> Option<[u8; 32]> {
     let [certificate] = certificates? else { return None };
-    let key = certificate.as_ref().strip_prefix(&PUBLIC_PREFIX)?;
-    key.try_into().ok()
+    key_in(certificate)
 }
 
 impl TlsIdentity {
@@ -76,15 +92,13 @@ impl TlsIdentity {
     }
 
     /// The configuration for listening: accepts every key in `directory`.
-    pub fn server(&self, directory: Arc<PeerDirectory>) -> Arc<ServerConfig> {
-        self.listening(Accepted::Directory(directory))
+    pub fn server(&self, directory: Arc<PeerDirectory>) -> Listening {
+        self.listening(Accepted::Directory(directory), ALPN)
     }
 
     /// The configuration for listening to questions about epochs: accepts every key with a role in `directory`.
-    pub fn handover_server(&self, directory: Arc<PeerDirectory>) -> Arc<ServerConfig> {
-        let mut config = Arc::unwrap_or_clone(self.listening(Accepted::Handover(directory)));
-        config.alpn_protocols = vec![HANDOVER_ALPN.to_vec()];
-        Arc::new(config)
+    pub fn handover_server(&self, directory: Arc<PeerDirectory>) -> Listening {
+        self.listening(Accepted::Handover(directory), HANDOVER_ALPN)
     }
 
     /// The configuration for asking about epochs. It accepts any key, because the replica may have rotated its own; the
@@ -95,19 +109,30 @@ impl TlsIdentity {
 
     /// The configuration for listening to unknown peers: accepts every key that the peer proves to hold.
     pub fn server_for_strangers(&self) -> Arc<ServerConfig> {
-        self.listening(Accepted::Anyone)
+        self.listening(Accepted::Anyone, ALPN).raw
     }
 
-    fn listening(&self, accepted: Accepted) -> Arc<ServerConfig> {
-        let pinned = Arc::new(Pinned { accepted, provider: self.provider.clone() });
-        let builder = ServerConfig::builder_with_provider(self.provider.clone());
-        let builder = builder.with_protocol_versions(&[&rustls::version::TLS13]).expect("the provider speaks TLS 1.3");
-        let resolver = Arc::new(AlwaysResolvesServerRawPublicKeys::new(self.key.clone()));
-        let mut config = builder.with_client_cert_verifier(pinned).with_cert_resolver(resolver);
-        config.alpn_protocols = vec![ALPN.to_vec()];
-        config.send_tls13_tickets = 0;
-        config.session_storage = Arc::new(NoServerSessionStorage {});
-        Arc::new(config)
+    fn listening(&self, accepted: Accepted, protocol: &[u8]) -> Listening {
+        let config = |provider: Arc<CryptoProvider>, resolver: Arc<dyn ResolvesServerCert>| {
+            let is_raw = resolver.only_raw_public_keys();
+            let pinned = Arc::new(Pinned { accepted: accepted.clone(), is_raw, provider: provider.clone() });
+            let builder = ServerConfig::builder_with_provider(provider);
+            let builder =
+                builder.with_protocol_versions(&[&rustls::version::TLS13]).expect("the provider speaks TLS 1.3");
+            let mut config = builder.with_client_cert_verifier(pinned).with_cert_resolver(resolver);
+            config.alpn_protocols = vec![protocol.to_vec()];
+            config.send_tls13_tickets = 0;
+            config.session_storage = Arc::new(NoServerSessionStorage {});
+            Arc::new(config)
+        };
+        // OpenSSL has ML-KEM only since 3.5. Nobody else can take it from a peer that offers it first.
+        let mut lenient = provider();
+        lenient.kx_groups.push(aws_lc_rs::kx_group::X25519);
+        let certified = CertifiedKey::new(vec![self_signed(&self.key)], self.key.key.clone());
+        Listening {
+            raw: config(self.provider.clone(), Arc::new(AlwaysResolvesServerRawPublicKeys::new(self.key.clone()))),
+            certified: config(Arc::new(lenient), Arc::new(SingleCertAndKey::from(certified))),
+        }
     }
 
     /// The configuration for dialling: accepts only the key `expected`.
@@ -115,8 +140,19 @@ impl TlsIdentity {
         self.dialling(Accepted::Exactly(expected), ALPN)
     }
 
+    /// The configuration of a library without raw keys and without ML-KEM, which shows the certificate of `shown`.
+    #[cfg(test)]
+    pub(super) fn ordinary_client(&self, shown: &Self, expected: [u8; 32]) -> Arc<ClientConfig> {
+        let provider = Arc::new(CryptoProvider { kx_groups: vec![aws_lc_rs::kx_group::X25519], ..provider() });
+        let pinned =
+            Arc::new(Pinned { accepted: Accepted::Exactly(expected), is_raw: false, provider: provider.clone() });
+        let builder = ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions().unwrap();
+        let own = SingleCertAndKey::from(CertifiedKey::new(vec![self_signed(&shown.key)], self.key.key.clone()));
+        Arc::new(builder.dangerous().with_custom_certificate_verifier(pinned).with_client_cert_resolver(Arc::new(own)))
+    }
+
     fn dialling(&self, accepted: Accepted, protocol: &[u8]) -> Arc<ClientConfig> {
-        let pinned = Arc::new(Pinned { accepted, provider: self.provider.clone() });
+        let pinned = Arc::new(Pinned { accepted, is_raw: true, provider: self.provider.clone() });
         let builder = ClientConfig::builder_with_provider(self.provider.clone());
         let builder = builder.with_protocol_versions(&[&rustls::version::TLS13]).expect("the provider speaks TLS 1.3");
         let resolver = Arc::new(AlwaysResolvesClientRawPublicKeys::new(self.key.clone()));
@@ -129,7 +165,7 @@ impl TlsIdentity {
     }
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 enum Accepted {
     Anyone,
     Directory(Arc<PeerDirectory>),
@@ -141,6 +177,8 @@ enum Accepted {
 #[derive(Debug)]
 struct Pinned {
     accepted: Accepted,
+    /// Whether the peer has to show a raw key, and no certificate.
+    is_raw: bool,
     provider: Arc<CryptoProvider>,
 }
 
@@ -164,7 +202,8 @@ impl Pinned {
         certificate: &CertificateDer<'_>,
         signed: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        let key = SubjectPublicKeyInfoDer::from(certificate.as_ref());
+        let key = key_in(certificate).ok_or(Error::InvalidCertificate(CertificateError::BadEncoding))?;
+        let key = SubjectPublicKeyInfoDer::from(subject_public_key_info(&key));
         let algorithms = &self.provider.signature_verification_algorithms;
         verify_tls13_signature_with_raw_key(message, &key, signed, algorithms)
     }
@@ -209,7 +248,7 @@ impl ServerCertVerifier for Pinned {
     }
 
     fn requires_raw_public_keys(&self) -> bool {
-        true
+        self.is_raw
     }
 }
 
@@ -250,6 +289,6 @@ impl ClientCertVerifier for Pinned {
     }
 
     fn requires_raw_public_keys(&self) -> bool {
-        true
+        self.is_raw
     }
 }
