@@ -1,0 +1,209 @@
+// Package client calls a synod cluster, and believes only what enough replicas vouch for.
+//
+// [Open] makes a [Client], which carries the raw operations of any service. [Client.Store] has the operations of the
+// key-value store, and [Client.Service] wraps those of a service on synod's library.
+//
+// A call repeats its request until it has a result or its context ends, and the replicas execute it at most once. Its
+// error is an [*Error], whose [Outcome] says whether it is safe to call again.
+package client
+
+import (
+	"context"
+	"crypto/ed25519"
+	"crypto/tls"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+)
+
+// A Client is connected to all replicas of a cluster. It is safe for concurrent use.
+type Client struct {
+	key         ed25519.PrivateKey
+	identity    publicKey
+	cluster     digest
+	certificate tls.Certificate
+
+	lifetime  context.Context
+	stop      context.CancelFunc
+	workers   sync.WaitGroup
+	admission chan struct{} // Its holder may check the session and take the next id.
+	readSlots chan struct{}
+	resolved  signal // A call has ended, so the window may have moved.
+
+	mutex     sync.Mutex // It guards what follows, and the state of all peers, calls and reads.
+	epoch     *epoch
+	session   *session
+	calls     map[requestName]*call
+	reads     map[uint64]*read
+	lastQuery uint64
+}
+
+// Open reads a client folder and verifies its descriptor. It connects in the background, so it succeeds even if no
+// replica runs.
+func Open(folder string) (*Client, error) {
+	path := filepath.Join(folder, "descriptor.toml")
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return nil, err
+	}
+	trusted, err := parseChain(string(text))
+	if err != nil {
+		return nil, fmt.Errorf("%s is not a valid descriptor: %w", path, err)
+	}
+	key, err := readKey(filepath.Join(folder, "client.key"))
+	if err != nil {
+		return nil, err
+	}
+	transportKey, err := readKey(filepath.Join(folder, "transport.key"))
+	if err != nil {
+		return nil, err
+	}
+	return start(trusted, key, transportKey)
+}
+
+func readKey(path string) (ed25519.PrivateKey, error) {
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return nil, err
+	}
+	var digits []byte
+	for line := range strings.Lines(string(text)) {
+		if line = strings.TrimSpace(line); !strings.HasPrefix(line, "#") {
+			digits = append(digits, line...)
+		}
+	}
+	seed := make([]byte, ed25519.SeedSize)
+	if err := parseHexadecimal(seed, digits); err != nil {
+		return nil, fmt.Errorf("%s is not a key file: %w", path, err)
+	}
+	return ed25519.NewKeyFromSeed(seed), nil
+}
+
+func publicHalf(key ed25519.PrivateKey) publicKey { return publicKey(key.Public().(ed25519.PublicKey)) }
+
+func start(trusted *chain, key, transportKey ed25519.PrivateKey) (*Client, error) {
+	identity := publicHalf(key)
+	for _, entry := range trusted.Clients {
+		if entry.Key == identity && entry.TransportKey != publicHalf(transportKey) {
+			return nil, fmt.Errorf("transport.key is not the key that the descriptor has for the client %q", entry.Name)
+		}
+	}
+	certificate, err := selfSigned(transportKey)
+	if err != nil {
+		return nil, err
+	}
+	c := &Client{
+		key:         key,
+		identity:    identity,
+		cluster:     trusted.cluster,
+		certificate: certificate,
+		admission:   make(chan struct{}, 1),
+		readSlots:   make(chan struct{}, maxReads),
+		resolved:    newSignal(),
+		session:     &session{number: uint64(time.Now().UnixMicro())*4096 + rand.Uint64N(4096)},
+		calls:       map[requestName]*call{},
+		reads:       map[uint64]*read{},
+		lastQuery:   rand.Uint64(),
+	}
+	c.lifetime, c.stop = context.WithCancel(context.Background())
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
+	c.enter(trusted)
+	return c, nil
+}
+
+// Close ends all calls and connections. It always returns nil.
+func (c *Client) Close() error {
+	c.stop()
+	c.workers.Wait()
+	return nil
+}
+
+// Epoch returns the newest epoch that the client has verified.
+func (c *Client) Epoch() uint64 { return c.newest().Epoch }
+
+// ServiceName returns the name of the service in that epoch. It is empty for the plain key-value store.
+func (c *Client) ServiceName() string { return c.newest().Service }
+
+func (c *Client) newest() *chain {
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
+	return c.epoch.chain
+}
+
+func (c *Client) spawn(work func()) {
+	c.workers.Add(1)
+	go func() {
+		defer c.workers.Done()
+		work()
+	}()
+}
+
+// interruption returns why a call has to end, or nil. It adds what is known about replicas that are out of reach.
+func (c *Client) interruption(ctx context.Context) error {
+	if c.lifetime.Err() != nil {
+		return ErrClosed
+	}
+	if ctx.Err() == nil {
+		return nil
+	}
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
+	err := ctx.Err()
+	for _, p := range c.epoch.peers {
+		if p.trouble != nil {
+			err = fmt.Errorf("%w; replica %d: %v", err, p.number, p.trouble)
+		}
+	}
+	return err
+}
+
+// acquire takes a place in a semaphore.
+func (c *Client) acquire(ctx context.Context, semaphore chan struct{}) error {
+	if err := c.interruption(ctx); err != nil {
+		return err
+	}
+	select {
+	case semaphore <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+	case <-c.lifetime.Done():
+	}
+	return c.interruption(ctx)
+}
+
+// wait blocks until the signal is raised or the timer fires, and tells whether it was the timer.
+func (c *Client) wait(ctx context.Context, wake signal, timer <-chan time.Time) (bool, error) {
+	select {
+	case <-wake:
+		return false, nil
+	case <-timer:
+		return true, nil
+	case <-ctx.Done():
+	case <-c.lifetime.Done():
+	}
+	return false, c.interruption(ctx)
+}
+
+// A signal wakes one goroutine, and stays raised until that goroutine looks.
+type signal chan struct{}
+
+func newSignal() signal { return make(signal, 1) }
+
+func (s signal) raise() {
+	select {
+	case s <- struct{}{}:
+	default:
+	}
+}
+
+// largest returns the number with this rank, counted from 1. It reorders the numbers.
+func largest(numbers []uint64, rank int) uint64 {
+	slices.Sort(numbers)
+	return numbers[len(numbers)-rank]
+}

@@ -1,0 +1,255 @@
+package client
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+)
+
+// A cluster has real replicas, which end with the test.
+type cluster struct {
+	t        *testing.T
+	program  string
+	folder   string
+	basePort int
+	replicas []*exec.Cmd
+}
+
+// freePorts returns the first of some free ports, below those that the system gives to outgoing connections.
+func freePorts(count int) int {
+	for {
+		base, free := 20_000+rand.IntN(10_000), 0
+		for port := base; port < base+count; port++ {
+			if listener, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", port)); err == nil {
+				listener.Close()
+				free++
+			}
+		}
+		if free == count {
+			return base
+		}
+	}
+}
+
+// newCluster starts the replicas. The one with the number liar, if there is one, lies in its replies.
+func newCluster(t *testing.T, replicas, liar int, options string) *cluster {
+	program := os.Getenv("SYNOD")
+	if program == "" {
+		t.Skip("set SYNOD to the path of the program synod to test against real replicas")
+	}
+	c := &cluster{t: t, program: must(filepath.Abs(must(exec.LookPath(program)))), folder: t.TempDir()}
+	c.basePort = freePorts(2*replicas + 2)
+	c.run("genesis dev --dir . --replicas %d --base-port %d %s", replicas, c.basePort, options)
+	for number := range replicas {
+		if folder := fmt.Sprint("replica-", number); number == liar {
+			c.start(folder, "--lie", "lying-replies")
+		} else {
+			c.start(folder)
+		}
+	}
+	return c
+}
+
+func (c *cluster) run(format string, values ...any) {
+	c.t.Helper()
+	arguments := strings.Fields(fmt.Sprintf(format, values...))
+	command := exec.CommandContext(within(c.t, time.Minute), c.program, arguments...)
+	command.Dir = c.folder
+	if output, err := command.CombinedOutput(); err != nil {
+		c.t.Fatalf("%v: %v\n%s", command.Args, err, output)
+	}
+}
+
+func (c *cluster) start(folder string, options ...string) {
+	arguments := append([]string{"start", "--dir", folder, "--until-stdin-closes"}, options...)
+	command := exec.Command(c.program, arguments...)
+	var log bytes.Buffer
+	command.Dir, command.Stderr = c.folder, &log
+	input := must(command.StdinPipe())
+	if err := command.Start(); err != nil {
+		c.t.Fatal(err)
+	}
+	c.replicas = append(c.replicas, command)
+	c.t.Cleanup(func() {
+		input.Close()
+		command.Process.Kill()
+		command.Wait()
+		if c.t.Failed() {
+			c.t.Logf("the log of %s ends with:\n%s", folder, log.Bytes()[max(0, log.Len()-2000):])
+		}
+	})
+}
+
+func (c *cluster) open(folder string) *Client {
+	opened := must(Open(filepath.Join(c.folder, folder)))
+	c.t.Cleanup(func() { opened.Close() })
+	return opened
+}
+
+// only returns the one file that matches a pattern.
+func (c *cluster) only(pattern string) string {
+	matches := must(filepath.Glob(filepath.Join(c.folder, pattern)))
+	if len(matches) != 1 {
+		c.t.Fatalf("%s matches %v", pattern, matches)
+	}
+	return must(filepath.Rel(c.folder, matches[0]))
+}
+
+func expect(t *testing.T, what string, got, want any) {
+	t.Helper()
+	if fmt.Sprint(got) != fmt.Sprint(want) {
+		t.Fatalf("%s: got %v, want %v", what, got, want)
+	}
+}
+
+func TestStore(t *testing.T) {
+	for _, test := range []struct {
+		options        string
+		replicas, liar int
+	}{
+		{"--protocol pbft", 4, 1},
+		{"--service etcd", 4, 0},
+		{"--protocol speculative-pbft", 4, 3},
+		{"--protocol paxos", 3, -1},
+		{"--faults 0", 1, -1},
+	} {
+		t.Run(test.options, func(t *testing.T) {
+			c := newCluster(t, test.replicas, test.liar, test.options).open("client")
+			store, ctx := c.Store(), within(t, 40*time.Second)
+			key, red, blue := []byte("color"), []byte("red"), []byte("blue")
+			revision, err := store.Put(ctx, key, red)
+			expect(t, "put", []any{revision, err}, []any{2, nil})
+			entry, revision, err := store.Get(ctx, key)
+			expect(t, "get", []any{*must(entry, err), revision}, []any{Entry{key, red, 2, 2, 1}, 2})
+			for _, step := range []struct {
+				expected Expectation
+				swapped  bool
+			}{
+				{ExpectAbsent(), false}, {ExpectValue(blue), false},
+				{ExpectValue(red), true}, {ExpectRevision(3), true},
+			} {
+				swap := must(store.CompareAndSwap(ctx, key, step.expected, blue))
+				expect(t, "swap", []bool{swap.Swapped, swap.Current == nil}, []bool{step.swapped, step.swapped})
+			}
+			existed, revision, err := store.Delete(ctx, key)
+			expect(t, "delete", []any{existed, revision, err}, []any{true, 5, nil})
+			_, err = store.Put(ctx, nil, red)
+			expect(t, "an empty key fails", errors.Is(err, Failed) && errors.Is(err, ErrEmptyKey), true)
+
+			large := bytes.Repeat([]byte("x"), 600_000)
+			for _, name := range []string{"a", "b", "c"} {
+				must(store.Put(ctx, []byte(name), large))
+			}
+			page := must(store.Range(ctx, nil, []byte("c"), 1))
+			expect(t, "page", []any{len(page.Entries), page.Next}, []any{1, []byte("a\x00")})
+			keys := ""
+			for entry, err := range store.All(ctx, nil, nil) {
+				expect(t, "a large value", bytes.Equal(must(entry, err).Value, large), true)
+				keys += string(entry.Key)
+			}
+			expect(t, "all keys", keys, "abc")
+			ordered := must(c.Call(ctx, keyOperation(tagGet, []byte("a"))))
+			expect(t, "a large ordered result", bytes.Contains(ordered, large), true)
+			unordered := must(c.readUnordered(ctx, keyOperation(tagGet, key)))
+			expect(t, "a read needs no ordering", unordered != nil, test.options != "--protocol paxos")
+			must(c.Read(ctx, keyOperation(tagDelete, []byte("a"))))
+			entry, _, err = store.Get(ctx, []byte("a"))
+			expect(t, "a read that writes is ordered", []any{entry, err}, []any{nil, nil})
+		})
+	}
+}
+
+// underLoad has callers write and read until disturb returns, and checks that each write was executed exactly once.
+func underLoad(t *testing.T, callers int, clients []*Client, disturb func()) {
+	ctx := within(t, 50*time.Second)
+	disturbing, stop := context.WithCancel(ctx)
+	var begun, ended sync.WaitGroup
+	defer ended.Wait()
+	defer stop()
+	for caller := range callers {
+		begun.Add(1)
+		ended.Add(1)
+		go func() {
+			defer ended.Done()
+			hasBegun := sync.OnceFunc(begun.Done)
+			defer hasBegun()
+			store, key := clients[caller%len(clients)].Store(), []byte(strconv.Itoa(caller))
+			for count, last := uint64(1), false; !last; count++ {
+				last = disturbing.Err() != nil
+				_, putErr := store.Put(ctx, key, key)
+				entry, _, err := store.Get(ctx, key)
+				if putErr != nil || err != nil || entry == nil || entry.Version != count {
+					t.Errorf("write %d of caller %d: %v, %v, %+v", count, caller, putErr, err, entry)
+					return
+				}
+				hasBegun()
+			}
+		}()
+	}
+	begun.Wait()
+	disturb()
+}
+
+func TestConcurrentCallersBesideALiar(t *testing.T) {
+	c := newCluster(t, 4, 2, "")
+	underLoad(t, 200, []*Client{c.open("client"), c.open("client")}, func() {})
+}
+
+func TestAKilledPrimary(t *testing.T) {
+	c := newCluster(t, 4, -1, "")
+	underLoad(t, 8, []*Client{c.open("client")}, func() { c.replicas[0].Process.Kill() })
+}
+
+func TestAnEvictedSession(t *testing.T) {
+	c := newCluster(t, 4, -1, "")
+	ctx, key, first := within(t, 40*time.Second), []byte("key"), c.open("client")
+	must(first.Store().Put(ctx, key, nil))
+	for range 64 {
+		other := c.open("client")
+		must(other.Store().Put(ctx, key, nil))
+		other.Close()
+	}
+	evicted := first.session
+	evicted.heard = time.Time{}
+	expect(t, "revision", must(first.Store().Put(ctx, key, nil)), 67)
+	expect(t, "the session is over", evicted.over, true)
+}
+
+func TestChangesAreFollowed(t *testing.T) {
+	c := newCluster(t, 4, 1, "")
+	if err := os.CopyFS(filepath.Join(c.folder, "asleep"), os.DirFS(filepath.Join(c.folder, "client"))); err != nil {
+		t.Fatal(err)
+	}
+	apply := func(name string) {
+		c.run("change approve %s/change.toml --dir operator", name)
+		c.run("change apply %s/change.toml %s --dir client", name, c.only(name+"/*.approval"))
+	}
+	running := c.open("client")
+	underLoad(t, 2, []*Client{running}, func() {
+		for _, name := range []string{"rotation", "replacement"} {
+			os.Mkdir(filepath.Join(c.folder, name), 0o700)
+		}
+		c.run("rotate --dir replica-0")
+		c.run("change propose --rotate %s --dir client --out rotation/change.toml", c.only("replica-0/*.card"))
+		apply("rotation")
+		c.run("init --name erin --address 127.0.0.1:%d --dir erin", c.basePort+8)
+		c.run("change propose --replace 3=erin/erin.card --threshold 1 --dir client --out replacement/change.toml")
+		c.run("join replacement/change.toml --dir erin --name %x", running.cluster)
+		c.start("erin/replica")
+		apply("replacement")
+	})
+	asleep := c.open("asleep")
+	must(asleep.Store().Put(within(t, 20*time.Second), []byte("awake"), nil))
+	expect(t, "epochs", []uint64{running.Epoch(), asleep.Epoch(), c.open("client").Epoch()}, []uint64{2, 2, 2})
+}

@@ -1,0 +1,47 @@
+package client
+
+import "errors"
+
+// An Outcome says what became of an operation that gave no result. Test for one with errors.Is.
+type Outcome int
+
+const (
+	// Unknown means that the operation may have taken effect, or may still do so.
+	Unknown Outcome = iota
+	// NotExecuted means that the operation was not executed and never will be, so it is safe to call again.
+	NotExecuted
+	// Failed means that the service has refused the operation, which changed nothing.
+	Failed
+	// ResultLost means that the operation was executed, but its result is forgotten or cannot be decoded.
+	ResultLost
+)
+
+func (o Outcome) Error() string {
+	switch o {
+	case NotExecuted:
+		return "the operation was not executed"
+	case Failed:
+		return "the operation failed and changed nothing"
+	case ResultLost:
+		return "the operation was executed, but its result is lost"
+	}
+	return "the outcome of the operation is unknown"
+}
+
+// Error is the type of every error that a call or a read returns.
+type Error struct {
+	Outcome Outcome
+	Cause   error
+}
+
+func (e *Error) Error() string { return e.Outcome.Error() + ": " + e.Cause.Error() }
+
+// Unwrap lets errors.Is and errors.As find both the outcome and the cause.
+func (e *Error) Unwrap() []error { return []error{e.Outcome, e.Cause} }
+
+var (
+	// ErrClosed is the cause if the client is closed before or during a call.
+	ErrClosed = errors.New("the client is closed")
+	// ErrLimit is the cause if a request is beyond its limits.
+	ErrLimit = errors.New("a request has 1 to 1,024 operations, with at most 1.5 MiB together")
+)
