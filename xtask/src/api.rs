@@ -14,8 +14,8 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::{env, fs};
 
-/// The sets of features. Each includes those before it.
-const FEATURES: [&str; 3] = ["minimal", "testing", "command"];
+/// The sets of features. An export is recorded with the last one that it needs.
+const FEATURES: [&str; 4] = ["minimal", "testing", "gateway", "command"];
 /// The version of rustdoc's JSON that this module reads. Other toolchains may describe the same crate in other words.
 pub(crate) const FORMAT: u64 = 57;
 /// What stands between a line of the record and the release in which it is unstable.

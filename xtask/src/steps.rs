@@ -54,6 +54,7 @@ const ETCD_CLIENT: Tool = Tool {
     missing: "it needs python3, and etcdctl or npm; on Debian, etcdctl is in the package etcd-client",
 };
 const CURL: Tool = Tool { probe: "python3 --version && curl --version", missing: "python3 or curl is not installed" };
+const GO: Tool = Tool { probe: "go version", missing: "Go is not installed; https://go.dev has it" };
 const RUSTDOC: Tool = Tool {
     probe: "echo | \"$CARGO_MANIFEST_DIR/rustdoc-json\" - -o - | grep -q '\"format_version\":57[,}]'",
     missing: "this rustdoc writes another format of JSON than that of Rust 1.95",
@@ -119,6 +120,15 @@ pub(crate) fn all(runner: Runner) -> Vec<Step> {
                 format!("{NPM} run check"),
                 BUILD_SYNOD.to_owned(),
                 format!("SYNOD=\"$(realpath {SYNOD})\" {NPM} test"),
+            ],
+        ),
+        step(
+            "go",
+            Some(GO),
+            [
+                "test -z \"$(gofmt -l clients/go)\" && go -C clients/go vet ./...".to_owned(),
+                BUILD_SYNOD.to_owned(),
+                format!("SYNOD=\"$(realpath {SYNOD})\" go -C clients/go test -count=1 ./..."),
             ],
         ),
         in_background(campaign()),

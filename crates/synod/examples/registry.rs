@@ -3,20 +3,25 @@
 //! ```text
 //! registry new try                          # four replicas, and the clients admin, ann and bob
 //! registry replica try/replica-0            # and 1, 2 and 3, each in a terminal of its own
-//! registry admit try/admin ann
+//! registry admit try/admin ann              # and `registry appoint try/admin KEY` for another administrator
 //! registry register try/ann shop KEY 60     # the name expires after 60 seconds
 //! registry follow try/bob 0                 # prints every change after that number
 //! registry prove try/bob shop shop.proof    # and `registry verify shop.proof try/bob/descriptor.toml`
+//! registry gateway try/ann 127.0.0.1:7680   # JSON over HTTP; see /openapi.json there
 //! registry mine try/ann                     # after `synod change` has switched the cluster to registry/2
 //! ```
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::{error::Error, fs, time::Duration};
-use synod::{Caller, Client, Context, Events, Map, Receipt, Replica, Service, Space, Timer, Timers, Upgrade};
+use synod::{
+    Caller, Client, Context, Events, Gateway, GatewayError, Item, Map, Receipt, Replica, Service, Space, Timer, Timers,
+    Upgrade,
+};
 
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 enum Order {
-    /// The client `admin` lets the client with this name register names.
+    /// The administrator lets the client with this name register names.
     Admit(String),
     /// Takes a free name, or gives one's own name another key and lifetime.
     Register {
@@ -25,9 +30,11 @@ enum Order {
         seconds: u64,
     },
     Lookup(String),
+    /// The administrator passes its office on.
+    Appoint(Caller),
 }
 
-#[derive(Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 enum Answer {
     Done,
     Key(Option<String>),
@@ -39,6 +46,8 @@ enum Answer {
 /// A name has got a key, or has lost it.
 type Change = (String, Option<String>);
 
+/// The client `admin`, from its first order on. Its key stays the same in a restore, and its name may not.
+const ADMINISTRATOR: Item<Caller> = Item::new("administrator");
 const MEMBERS: Map<String, ()> = Map::new("members");
 /// The owner and the key of each name.
 const NAMES: Map<String, (Caller, String)> = Map::new("names");
@@ -53,8 +62,13 @@ impl Service for Registry {
     type Answer = Answer;
 
     fn apply(&self, space: &mut Space<'_>, context: &Context, order: Order) -> Answer {
+        let is_administrator = ADMINISTRATOR.get(space).map_or(context.name() == "admin", |it| it == context.caller());
         match order {
-            Order::Admit(client) if context.name() == "admin" => MEMBERS.insert(space, &client, &()),
+            Order::Admit(client) if is_administrator => {
+                ADMINISTRATOR.set(space, &context.caller());
+                MEMBERS.insert(space, &client, &());
+            }
+            Order::Appoint(successor) if is_administrator => ADMINISTRATOR.set(space, &successor),
             Order::Register { name, key, seconds } if MEMBERS.contains(space, context.name()) => {
                 if NAMES.get(space, &name).is_some_and(|(owner, _)| owner != context.caller()) {
                     return Answer::Taken;
@@ -64,7 +78,7 @@ impl Service for Registry {
                 CHANGES.emit(space, &(name, Some(key)));
             }
             Order::Lookup(name) => return Answer::Key(NAMES.get(space, &name).map(|(_, key)| key)),
-            Order::Admit(_) | Order::Register { .. } => return Answer::Forbidden,
+            Order::Admit(_) | Order::Appoint(_) | Order::Register { .. } => return Answer::Forbidden,
         }
         Answer::Done
     }
@@ -80,7 +94,7 @@ impl Service for Registry {
 /// The second version can also list the names of a client. It needs an index for that, which its migration builds.
 struct Indexed;
 
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 enum Request {
     Order(Order),
     Mine,
@@ -113,11 +127,13 @@ impl Service for Indexed {
         Registry.on_timer(space, timer);
     }
 
+    fn metrics(&self, space: &Space<'_>) -> Vec<(&'static str, f64)> {
+        vec![("changes", CHANGES.last(space) as f64)]
+    }
+
     fn upgrade(&self) -> Option<Upgrade> {
         Some(Upgrade::new(Registry, |space| {
-            for (name, (owner, _)) in NAMES.iter(space).collect::<Vec<_>>() {
-                OWNED.insert(space, &(owner, name), &());
-            }
+            NAMES.for_each(space, |space, name, (owner, _)| OWNED.insert(space, &(owner, name), &()));
         }))
     }
 }
@@ -130,6 +146,14 @@ async fn main() -> Result<(), Box<dyn Error>> {
         // This runs the first version until the cluster switches.
         ["replica", dir] => Replica::open(dir)?.run(Indexed)?,
         ["mine", dir] => println!("{:?}", Client::<Indexed>::connect(dir).await?.read_only(Request::Mine).await?),
+        ["gateway", dir, address] => {
+            match Gateway::<Indexed>::new(dir).listen(address).events(&CHANGES).serve().await {
+                Err(GatewayError::Client(synod::Error::OtherService { .. })) => {
+                    Gateway::<Registry>::new(dir).listen(address).events(&CHANGES).serve().await?
+                }
+                ended => ended?,
+            }
+        }
         ["verify", file, descriptor] => {
             let receipt = Receipt::from_bytes(fs::read(file)?);
             match receipt.verify::<Indexed>(descriptor) {
@@ -159,6 +183,7 @@ async fn ask<S: Service<Answer = Answer>>(
 ) -> Result<(), Box<dyn Error>> {
     let answer = match (command, arguments) {
         ("admit", &[name]) => client.call(wrap(Order::Admit(name.into()))).await?,
+        ("appoint", &[caller]) => client.call(wrap(Order::Appoint(caller.parse()?))).await?,
         ("register", &[name, key, seconds]) => {
             client.call(wrap(Order::Register { name: name.into(), key: key.into(), seconds: seconds.parse()? })).await?
         }
@@ -187,12 +212,16 @@ mod tests {
         Order::Register { name: name.into(), key: "key".into(), seconds }
     }
 
-    fn any(random: &mut Random<'_>) -> Request {
-        match (random.client(), random.below(4)) {
-            ("admin", _) => Request::Order(Order::Admit(random.pick(&["ann", "bob"]).into())),
-            (_, 0) => Request::Mine,
-            _ => Request::Order(register(random.pick(&["shop", "blog"]), random.pick(&[0, 1, 86_400]))),
+    fn any_order(random: &mut Random<'_>) -> Order {
+        match random.client() {
+            "admin" => Order::Admit(random.pick(&["ann", "bob"]).into()),
+            _ if random.below(9) == 0 => Order::Appoint(random.caller("bob")),
+            _ => register(random.pick(&["shop", "blog"]), random.pick(&[0, 1, 86_400])),
         }
+    }
+
+    fn any(random: &mut Random<'_>) -> Request {
+        if random.below(4) == 0 { Request::Mine } else { Request::Order(any_order(random)) }
     }
 
     fn every_name_expires_and_is_indexed(space: &Space<'_>) {
@@ -211,6 +240,52 @@ mod tests {
     }
 
     #[test]
+    fn the_upgrade_indexes_every_name_whatever_one_replica_does() {
+        let simulation = Simulation::of(|| Indexed, any).upgrading_from(|| Registry, any_order).seeds(4);
+        simulation
+            .clients(&["admin", "ann", "bob"])
+            .always(every_name_expires_and_is_indexed)
+            .byzantine("equivocate")
+            .run();
+    }
+
+    /// The second version with a migration that builds no index.
+    struct Careless;
+
+    impl Service for Careless {
+        const NAME: &'static str = Indexed::NAME;
+        type Operation = Request;
+        type Answer = Answer;
+
+        fn apply(&self, space: &mut Space<'_>, context: &Context, request: Request) -> Answer {
+            Indexed.apply(space, context, request)
+        }
+
+        fn on_timer(&self, space: &mut Space<'_>, timer: &Timer) {
+            Indexed.on_timer(space, timer);
+        }
+
+        fn upgrade(&self) -> Option<Upgrade> {
+            Some(Upgrade::new(Registry, |_| ()))
+        }
+    }
+
+    #[test]
+    #[should_panic = "OWNED.contains"]
+    fn a_simulated_upgrade_finds_a_migration_that_forgets_the_index() {
+        let simulation = Simulation::of(|| Careless, any).upgrading_from(|| Registry, any_order);
+        simulation.clients(&["admin", "ann", "bob"]).always(every_name_expires_and_is_indexed).run();
+    }
+
+    #[test]
+    fn the_office_goes_with_a_key_and_not_with_a_name() {
+        let mut registry = Single::new(Registry);
+        assert_eq!(registry.call("admin", Order::Appoint(registry.caller("ann"))), Ok(Answer::Done));
+        assert_eq!(registry.call("admin", Order::Admit("bob".into())), Ok(Answer::Forbidden));
+        assert_eq!(registry.call("ann", Order::Admit("bob".into())), Ok(Answer::Done));
+    }
+
+    #[test]
     fn the_second_version_takes_over_names_and_timers() {
         let mut first = Single::new(Registry);
         assert_eq!(first.call("ann", register("shop", 60)), Ok(Answer::Forbidden));
@@ -224,7 +299,8 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_subscriber_hears_of_an_expiry_although_a_replica_lies() -> Result<(), Box<dyn Error>> {
+    async fn a_subscriber_hears_of_an_expiry_and_the_cluster_switches_although_a_replica_lies()
+    -> Result<(), Box<dyn Error>> {
         let mut cluster = Cluster::start(4, || Registry);
         let (admin, ann) = (cluster.client_named("admin").await, cluster.client_named("ann").await);
         cluster.corrupt(1, "lying-replies");
@@ -233,6 +309,10 @@ mod tests {
         ann.call(register("shop", 1)).await?;
         assert_eq!(changes.next().await?, (1, ("shop".into(), Some("key".into()))));
         assert_eq!(changes.next().await?, (2, ("shop".into(), None)));
+
+        ann.call(register("blog", 600)).await?;
+        let cluster = cluster.switch(|| Indexed).await;
+        assert_eq!(cluster.client_named("ann").await.call(Request::Mine).await?, Answer::Names(vec!["blog".into()]));
         Ok(())
     }
 }

@@ -15,8 +15,10 @@
 //! could not be decoded again is not stored: the operation panics.
 
 mod key;
+mod page;
 
 pub use key::{Key, OwnedKey, TupleKey};
+pub use page::Page;
 
 use crate::service::{NOT_DECODABLE, decode, encode, encode_checked};
 use bytes::Bytes;
@@ -25,10 +27,12 @@ use serde::de::DeserializeOwned;
 use std::borrow::{Borrow, Cow};
 use std::marker::PhantomData;
 use std::ops::{Bound, RangeBounds};
+use std::panic::Location;
 use synod_state::{Space, map};
 
 /// Between the name of a collection and a key. No name contains it, so no collection has keys of another.
 pub(crate) const SEPARATOR: u8 = 0;
+const ANOTHER_TYPE: &str = "holds something of another type; did the service change without a new name?";
 
 /// An ordered map. Iteration is in the order of the keys.
 #[derive(Debug)]
@@ -60,11 +64,12 @@ impl<K: Key, V: Serialize + DeserializeOwned> Map<K, V> {
     }
 
     /// The value of a key.
+    #[track_caller]
     pub fn get<Q: Key + ?Sized>(&self, space: &Space<'_>, key: &Q) -> Option<V>
     where
         K: Borrow<Q>,
     {
-        space.value(&self.name.of(key)).map(|value| self.name.read(&value))
+        Some(self.name.read(&space.value(&self.name.of(key))?))
     }
 
     /// Whether there is a value.
@@ -76,6 +81,7 @@ impl<K: Key, V: Serialize + DeserializeOwned> Map<K, V> {
     }
 
     /// Sets the value of a key.
+    #[track_caller]
     pub fn insert<Q: Key + ?Sized>(&self, space: &mut Space<'_>, key: &Q, value: &V)
     where
         K: Borrow<Q>,
@@ -84,11 +90,12 @@ impl<K: Key, V: Serialize + DeserializeOwned> Map<K, V> {
     }
 
     /// Removes a key, and returns the value it had.
+    #[track_caller]
     pub fn remove<Q: Key + ?Sized>(&self, space: &mut Space<'_>, key: &Q) -> Option<V>
     where
         K: Borrow<Q>,
     {
-        space.remove(&self.name.of(key)).map(|value| self.name.read(&value))
+        Some(self.name.read(&space.remove(&self.name.of(key))?))
     }
 
     /// Removes all entries, whatever their types. A migration does this with a map that its version no longer has.
@@ -97,6 +104,7 @@ impl<K: Key, V: Serialize + DeserializeOwned> Map<K, V> {
     }
 
     /// All entries, in the order of their keys; `rev` gives the opposite order. To stop early costs nothing.
+    #[track_caller]
     pub fn iter<'s>(&self, space: &'s Space<'_>) -> impl DoubleEndedIterator<Item = (K, V)> + use<'s, '_, K, V>
     where
         K: OwnedKey,
@@ -105,6 +113,7 @@ impl<K: Key, V: Serialize + DeserializeOwned> Map<K, V> {
     }
 
     /// The entries from a key on, like [`Map::iter`].
+    #[track_caller]
     pub fn iter_from<'s, Q: Key + ?Sized>(
         &self,
         space: &'s Space<'_>,
@@ -117,6 +126,7 @@ impl<K: Key, V: Serialize + DeserializeOwned> Map<K, V> {
     }
 
     /// The entries in a range of keys, such as `10..20` or `..=last`, like [`Map::iter`].
+    #[track_caller]
     pub fn range<'s, R: RangeBounds<K>>(
         &self,
         space: &'s Space<'_>,
@@ -140,6 +150,7 @@ impl<K: Key, V: Serialize + DeserializeOwned> Map<K, V> {
     }
 
     /// The entries whose keys are tuples with this first part, like [`Map::iter`].
+    #[track_caller]
     pub fn under<'s, Q: Key + ?Sized>(
         &self,
         space: &'s Space<'_>,
@@ -155,6 +166,7 @@ impl<K: Key, V: Serialize + DeserializeOwned> Map<K, V> {
         self.between(space, from, to)
     }
 
+    #[track_caller]
     fn between<'s>(
         &self,
         space: &'s Space<'_>,
@@ -164,9 +176,10 @@ impl<K: Key, V: Serialize + DeserializeOwned> Map<K, V> {
     where
         K: OwnedKey,
     {
-        let (name, skip) = (self.name, self.name.prefix().len());
+        let (name, skip, begun) = (self.name, self.name.prefix().len(), Location::caller());
         let entries = Entries { ahead: space.scan(&from, Some(&to)), space, from, to, taken: None };
-        entries.map(move |(key, value)| (name.read_key(&key[skip..]), name.read(&value)))
+        entries
+            .map(move |(key, value)| K::read(&key[skip..]).zip(decode(&value)).unwrap_or_else(|| name.fail_in(begun)))
     }
 }
 
@@ -208,11 +221,13 @@ impl<V: Serialize + DeserializeOwned> Item<V> {
     }
 
     /// The value, if it was set.
+    #[track_caller]
     pub fn get(&self, space: &Space<'_>) -> Option<V> {
-        space.value(&self.name.prefix()).map(|value| self.name.read(&value))
+        Some(self.name.read(&space.value(&self.name.prefix())?))
     }
 
     /// Sets the value.
+    #[track_caller]
     pub fn set(&self, space: &mut Space<'_>, value: &V) {
         space.set(&self.name.prefix(), &self.name.written(space, value));
     }
@@ -225,6 +240,7 @@ impl Counter {
     }
 
     /// The number.
+    #[track_caller]
     pub fn get(&self, space: &Space<'_>) -> u64 {
         self.0.get(space).unwrap_or(0)
     }
@@ -233,6 +249,7 @@ impl Counter {
     ///
     /// # Panics
     /// Beyond [`u64::MAX`].
+    #[track_caller]
     pub fn add(&self, space: &mut Space<'_>, more: u64) -> u64 {
         let sum = self.get(space).checked_add(more).expect("the sum fits into 64 bits");
         self.0.set(space, &sum);
@@ -240,6 +257,7 @@ impl Counter {
     }
 
     /// Adds one, and returns the sum: 1, 2, 3 and so on, each once.
+    #[track_caller]
     pub fn next(&self, space: &mut Space<'_>) -> u64 {
         self.add(space, 1)
     }
@@ -285,21 +303,28 @@ impl Name {
         bytes
     }
 
+    #[track_caller]
     pub(crate) fn written<V: Serialize + DeserializeOwned>(self, space: &Space<'_>, value: &V) -> Bytes {
         let encoded = if space.past().stores_any_value { encode(value).ok() } else { encode_checked(value) };
-        encoded.unwrap_or_else(|| panic!("a value of `{}` {NOT_DECODABLE}", self.0))
+        let Some(encoded) = encoded else { panic!("a value of `{}` {NOT_DECODABLE}", self.0) };
+        encoded
     }
 
+    #[track_caller]
     pub(crate) fn read_key<K: OwnedKey>(self, bytes: &[u8]) -> K {
-        K::read(bytes).unwrap_or_else(|| self.is_of_another_type())
+        let Some(key) = K::read(bytes) else { panic!("`{}` {ANOTHER_TYPE}", self.0) };
+        key
     }
 
+    #[track_caller]
     pub(crate) fn read<V: DeserializeOwned>(self, bytes: &[u8]) -> V {
-        decode(bytes).unwrap_or_else(|| self.is_of_another_type())
+        let Some(value) = decode(bytes) else { panic!("`{}` {ANOTHER_TYPE}", self.0) };
+        value
     }
 
-    fn is_of_another_type(self) -> ! {
-        panic!("`{}` holds something of another type; did the service change without a new name?", self.0)
+    /// Fails in an iterator, which has no caller in the service any more.
+    pub(crate) fn fail_in(self, begun: &Location<'_>) -> ! {
+        panic!("`{}`, which is read at {begun}, {ANOTHER_TYPE}", self.0)
     }
 }
 

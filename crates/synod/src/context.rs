@@ -1,7 +1,9 @@
 //! Who asks a service for an operation.
 
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use std::cell::Cell;
 use std::fmt;
+use std::str::FromStr;
 use std::sync::Arc;
 use synod_kernel::{ClientId, Seq};
 
@@ -15,8 +17,55 @@ pub struct Context {
 
 /// The id of a client, which is its public key. A service can store it, use it as a key, and put it into operations
 /// and answers. It is never given to another client.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+///
+/// As text it has 64 hexadecimal digits, which `{:#}` prints and `parse` reads. `{}` prints the first eight.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Caller(pub(crate) [u8; 32]);
+
+/// Why a text is no [`Caller`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("a caller has 64 hexadecimal digits; `synod client list --json` shows them as the `key` of each client")]
+#[non_exhaustive]
+pub struct ParseCallerError;
+
+/// How serde sees a caller, except in the JSON of the gateway.
+#[derive(Serialize, Deserialize)]
+#[serde(rename = "Caller")]
+struct Encoded([u8; 32]);
+
+thread_local! {
+    /// Set while the gateway reads or writes JSON. It does not go by the format, because a service may have stored JSON
+    /// with callers in it, and has to replay with the same bytes.
+    pub(crate) static AS_TEXT: Cell<bool> = const { Cell::new(false) };
+}
+
+impl Serialize for Caller {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        if AS_TEXT.get() {
+            serializer.collect_str(&format_args!("{self:#}"))
+        } else {
+            Encoded(self.0).serialize(serializer)
+        }
+    }
+}
+
+impl<'de> Deserialize<'de> for Caller {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        match AS_TEXT.get() {
+            true => String::deserialize(deserializer)?.parse().map_err(serde::de::Error::custom),
+            false => Encoded::deserialize(deserializer).map(|Encoded(key)| Self(key)),
+        }
+    }
+}
+
+impl FromStr for Caller {
+    type Err = ParseCallerError;
+
+    fn from_str(text: &str) -> Result<Self, ParseCallerError> {
+        let mut key = [0; 32];
+        hex::decode_to_slice(text, &mut key).map(|()| Self(key)).or(Err(ParseCallerError))
+    }
+}
 
 impl Context {
     pub(crate) fn named(context: &synod_state::Context, name: Arc<str>) -> Self {
@@ -60,9 +109,8 @@ impl From<ClientId> for Caller {
 }
 
 impl fmt::Display for Caller {
-    /// The first eight hexadecimal digits of the key.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        ClientId::new(self.0).fmt(f)
+        if f.alternate() { f.write_str(&hex::encode(self.0)) } else { ClientId::new(self.0).fmt(f) }
     }
 }
 

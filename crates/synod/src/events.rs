@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use std::collections::VecDeque;
 use std::fmt;
 use std::marker::PhantomData;
+use std::panic::Location;
 use std::time::Duration;
 use synod_kernel::Seq;
 use synod_state::Space;
@@ -97,7 +98,13 @@ impl<E: Serialize + DeserializeOwned> Events<E> {
         Self { kept: events, ..self }
     }
 
+    #[cfg(feature = "gateway")]
+    pub(crate) fn name(&self) -> &'static str {
+        self.name.as_str()
+    }
+
     /// Appends an event, and returns its number.
+    #[track_caller]
     pub fn emit(&self, space: &mut Space<'_>, event: &E) -> u64 {
         let event = self.name.written(space, event);
         Stream(self.name.as_str()).emit(space, &event, self.kept)
@@ -110,9 +117,12 @@ impl<E: Serialize + DeserializeOwned> Events<E> {
     }
 
     /// The events after a number that the stream still keeps, with their numbers.
+    #[track_caller]
     pub fn after<'s>(&self, space: &'s Space<'_>, number: u64) -> impl Iterator<Item = (u64, E)> + use<'s, '_, E> {
-        let name = self.name;
-        Stream(name.as_str()).after(space, number).map(move |(number, event)| (number, name.read(event)))
+        let (name, begun) = (self.name, Location::caller());
+        Stream(name.as_str())
+            .after(space, number)
+            .map(move |(number, event)| (number, decode(event).unwrap_or_else(|| name.fail_in(begun))))
     }
 }
 

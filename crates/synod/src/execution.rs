@@ -5,13 +5,14 @@ use crate::context::Context;
 use crate::events::Page;
 use crate::request::{self, Envelope, Envelopes, Request};
 use crate::service::{self, Failure, Service, encode};
-use crate::timers::{self, MAX_TIMERS, STEP, Timer, Totals};
+use crate::timers::{self, MAX_TIMERS, STEP, Timer, Totals, remaining};
 use crate::versions::Migrations;
 use bytes::Bytes;
 use serde::Serialize;
 use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use synod_kernel::ClientId;
 use synod_kernel::change::Chain;
@@ -34,6 +35,8 @@ pub(crate) struct Setting {
     pub(crate) migrations: Migrations,
     /// The clock of the replica. There is none in tests, where a timer that fails is a panic.
     pub(crate) clock: Option<Arc<RunningClock>>,
+    /// Whether [`Service::metrics`] has panicked.
+    metrics_have_failed: Arc<AtomicBool>,
 }
 
 impl Setting {
@@ -60,6 +63,7 @@ impl Setting {
             past: Past::default(),
             migrations: Migrations::default(),
             clock: None,
+            metrics_have_failed: Arc::default(),
         }
     }
 }
@@ -189,7 +193,22 @@ impl<S: Service> StateMachine for Machine<S> {
 
     fn answer_locally(&self, question: &Bytes) -> Option<Bytes> {
         let name = || self.service.implementation().chars().take(MAX_IMPLEMENTATION_CHARS).collect::<String>().into();
-        (question == WHICH_IMPLEMENTATION).then(name)
+        let time_left = || remaining::answer(self.setting.clock.as_ref()?, question);
+        (question == WHICH_IMPLEMENTATION).then(name).or_else(time_left)
+    }
+
+    fn measure(&self, space: &Space<'_>) -> Vec<(&'static str, f64)> {
+        if self.setting.metrics_have_failed.load(Ordering::Relaxed) {
+            return Vec::new();
+        }
+        catch_unwind(AssertUnwindSafe(|| self.service.metrics(space))).unwrap_or_else(|panic| {
+            if !space.is_whole() {
+                resume_unwind(panic);
+            }
+            tracing::error!("the service has panicked in `metrics`, so its numbers stand still until a restart");
+            self.setting.metrics_have_failed.store(true, Ordering::Relaxed);
+            Vec::new()
+        })
     }
 
     fn migrate(&self, space: &mut Space<'_>, successor: Option<&ServiceName>) -> bool {

@@ -5,11 +5,13 @@
 //!
 //! # Modules
 //!
-//! * [`testing`]: simulated and real clusters for tests, whose replicas crash and lie. It needs the feature `testing`.
+//! * `testing`: simulated and real clusters for tests, whose replicas crash and lie. It needs the feature `testing`, so
+//!   `cargo doc --open --features synod/testing` shows it.
 //! * [`cluster`]: descriptors and folders, for clusters that [`create_cluster`] does not make.
 //! * [`machine`]: replicas of a state machine that encodes its operations itself.
 //!
-//! The default feature `command` builds the command `synod`. The modules that release 0.2.0 had besides these, such as
+//! The feature `gateway` adds `Gateway`, which serves a service as JSON over HTTP. The default feature `command` builds
+//! the command `synod`. The modules that release 0.2.0 had besides these, such as
 //! `kernel` and `node`, keep working, but are not documented and gain nothing.
 
 // The guide shows a test as it stands in a program.
@@ -22,6 +24,8 @@ mod context;
 mod error;
 mod events;
 mod execution;
+#[cfg(feature = "gateway")]
+mod gateway;
 mod receipt;
 mod replica;
 mod request;
@@ -33,16 +37,19 @@ mod versions;
 
 pub use bytes::Bytes;
 pub use client::{CallError, Client, ReplicaReport};
-pub use collections::{Counter, Item, Key, Map, OwnedKey, TupleKey};
-pub use context::{Caller, Context};
+pub use collections::{Counter, Item, Key, Map, OwnedKey, Page, TupleKey};
+pub use context::{Caller, Context, ParseCallerError};
 pub use error::Error;
 pub use events::{Events, FollowError, Follower};
+#[cfg(feature = "gateway")]
+pub use gateway::{Gateway, GatewayError};
 pub use receipt::{Proved, Receipt, ReceiptError};
 pub use replica::{Replica, create_cluster, create_cluster_with_clients};
 pub use service::{Failure, Service};
 pub use synod_folders::genesis::DevCluster;
 pub use synod_replica::run_state_machine;
 pub use synod_state::Space;
+pub use timers::remaining::Remaining;
 pub use timers::{Timer, Timers};
 pub use versions::Upgrade;
 

@@ -81,9 +81,17 @@ pub trait Service: Send + Sync + 'static {
 
     /// The version before this one, and how its state becomes that of this version. By default there is none.
     ///
-    /// This version inherits no method from that one, so repeat `on_timer`, `may_follow` and `may_grow`.
+    /// This version inherits no method from that one, so repeat `on_timer`, `may_follow`, `may_grow` and `metrics`.
     fn upgrade(&self) -> Option<Upgrade> {
         None
+    }
+
+    /// Numbers about the state, which each replica shows among its metrics as `synod_service_gauge{name="..."}`. This
+    /// is called after each batch, so it should read a few [counters](crate::Counter), and not go through a map. If it
+    /// panics, it is not called again until the replica restarts. By default there are none.
+    fn metrics(&self, space: &Space<'_>) -> Vec<(&'static str, f64)> {
+        let _ = space;
+        Vec::new()
     }
 
     /// The name of this implementation, if the replicas of a cluster run several implementations of the service, so

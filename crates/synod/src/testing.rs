@@ -22,6 +22,8 @@ mod model;
 mod simulation;
 mod single;
 mod subject;
+mod switch;
+mod upgrading;
 
 pub use cluster::Cluster;
 pub use simulation::Simulation;

@@ -1,11 +1,13 @@
 //! Timers of a service, which the [clocks](synod_state::clock) of the replicas fire as they end etcd's leases.
 
 pub(crate) mod lost;
+pub(crate) mod remaining;
 
 use crate::collections::{Item, Key, Map, Name, OwnedKey};
 use crate::request::Envelope;
 use crate::service::{Failure, decode};
 use bytes::Bytes;
+use remaining::Remaining;
 use serde::{Deserialize, Serialize};
 use std::borrow::Borrow;
 use std::marker::PhantomData;
@@ -135,7 +137,18 @@ impl<K: Key> Timers<K> {
         IDS.contains(space, &self.name.of(key))
     }
 
+    /// How long the timer of a key still runs, as far as the state knows; none if it is not set.
+    pub fn remaining<Q: Key + ?Sized>(&self, space: &Space<'_>, key: &Q) -> Option<Remaining>
+    where
+        K: Borrow<Q>,
+    {
+        let timer = IDS.get(space, &self.name.of(key))?;
+        let Running { renewal, milliseconds, .. } = RUNNING.get(space, &timer)?;
+        Some(Remaining { at_most_ms: milliseconds, timer, renewal })
+    }
+
     /// The key of a timer that has fired, if it is one of this collection.
+    #[track_caller]
     pub fn key(&self, timer: &Timer) -> Option<K>
     where
         K: OwnedKey,

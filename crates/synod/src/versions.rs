@@ -174,7 +174,8 @@ impl Services for Program {
         let (position, migrations) =
             self.position(name).zip(self.migrations_from(name)).expect("this program can run it");
         self.running.store(position, Ordering::Relaxed);
-        let mut setting = Setting { migrations, ..Setting::of(folder.chain()) };
+        let mut setting = Setting::of(folder.chain());
+        setting.migrations = migrations;
         if !setting.voters.clients.is_empty() {
             setting.clock = Some(RunningClock::start(&OfService, folder, options)?);
         }

@@ -2,6 +2,7 @@
 
 mod diverging;
 mod lost_timers;
+mod metrics;
 mod versions;
 
 use crate::support::{Ended, synod, text};

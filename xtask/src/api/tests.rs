@@ -27,7 +27,7 @@ fn a_re_export_is_followed_into_its_crate_and_filed_under_its_feature() {
     });
     let lines = exports::lines(&[("synod".to_owned(), synod), ("inner".to_owned(), inner)].into()).unwrap();
     let expected = BTreeSet::from(["synod::start function(u16) -> internal Socket".to_owned()]);
-    assert_eq!(lines, [BTreeSet::new(), expected, BTreeSet::new()]);
+    assert_eq!(lines, [BTreeSet::new(), expected, BTreeSet::new(), BTreeSet::new()]);
 }
 
 #[test]

@@ -44,6 +44,12 @@ pub struct RuleLabel {
     rule: String,
 }
 
+/// A number that a service of somebody's own computes.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
+pub struct NameLabel {
+    name: &'static str,
+}
+
 /// The counters of one peer, looked up once.
 #[derive(Clone, Debug)]
 pub struct PeerCounters {
@@ -198,6 +204,8 @@ metrics! {
     state_entries: Gauge = Gauge::default(),
     /// Bytes of their keys and values.
     state_bytes: Gauge = Gauge::default(),
+    /// A number that a service on the library computes from its state.
+    service_gauge: Family<NameLabel, Gauge<f64, AtomicU64>> = Family::default(),
     /// Bytes of the live records of a state on disk; 0 while the state is in memory.
     state_record_bytes: Gauge = Gauge::default(),
     /// The epoch in which this replica takes part. All counters begin at 0 in each epoch.
@@ -300,6 +308,13 @@ impl Metrics {
         for (purpose, count) in known::SYNCS.into_iter().zip([log, log_upkeep, checkpoints]) {
             let shown = self.syncs.get_or_create_owned(&SyncLabel { purpose });
             shown.inc_by(count.saturating_sub(shown.get()));
+        }
+    }
+
+    /// Shows the numbers of a service, except for those whose names would have to be escaped.
+    pub fn show_service(&self, numbers: &[(&'static str, f64)]) {
+        for &(name, number) in numbers.iter().filter(|(name, _)| !name.contains(['"', '\\', '\n'])) {
+            self.service_gauge.get_or_create(&NameLabel { name }).set(number);
         }
     }
 

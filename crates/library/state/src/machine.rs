@@ -3,6 +3,7 @@
 use crate::space::Space;
 use alloc::boxed::Box;
 use alloc::string::String;
+use alloc::vec::Vec;
 use bytes::Bytes;
 use synod_kernel::descriptor::ServiceName;
 use synod_kernel::{ClientId, Seq};
@@ -84,6 +85,13 @@ pub trait StateMachine: Send + Sync + 'static {
         let _ = space;
         Ok(())
     }
+
+    /// Numbers about a state, with their names, for the metrics of a replica. This is asked after each batch.
+    #[doc(hidden)]
+    fn measure(&self, space: &Space<'_>) -> Vec<(&'static str, f64)> {
+        let _ = space;
+        Vec::new()
+    }
 }
 
 /// For code that is compiled once for all services.
@@ -110,6 +118,10 @@ impl StateMachine for Box<dyn StateMachine> {
 
     fn check_state(&self, space: &Space<'_>) -> Result<(), String> {
         (**self).check_state(space)
+    }
+
+    fn measure(&self, space: &Space<'_>) -> Vec<(&'static str, f64)> {
+        (**self).measure(space)
     }
 }
 

@@ -102,3 +102,38 @@ fn a_cluster_of_an_earlier_release_goes_on_storing_values_that_cannot_be_decoded
     Item::new("audit").set(&mut space, &Untagged::Number(1));
     assert_eq!(map.len(), 1);
 }
+
+#[test]
+fn pages_and_a_visit_cover_a_map_once_while_its_entries_are_removed() {
+    let mut map = MerkleMap::new();
+    let mut space = Space::new(&mut map);
+    (0..250).for_each(|number| NUMBERS.insert(&mut space, &number, &String::new()));
+    let first = NUMBERS.page(&space, None, 249);
+    assert_eq!((first.entries.len(), first.next), (249, Some(249)));
+    assert_eq!(NUMBERS.page(&space, first.next.as_ref(), 0), Page { entries: vec![(249, String::new())], next: None });
+    let mut visited = Vec::new();
+    NUMBERS.for_each(&mut space, |space, number, _| {
+        NUMBERS.remove(space, &number);
+        visited.push(number);
+    });
+    assert!(visited.into_iter().eq(0..250) && NUMBERS.iter(&space).next().is_none());
+}
+
+#[test]
+fn an_iterator_over_another_type_names_the_line_of_the_service() {
+    let mut map = MerkleMap::new();
+    let mut space = Space::new(&mut map);
+    WORDS.insert(&mut space, "a", &300);
+    let read = std::panic::AssertUnwindSafe(|| Map::<String, bool>::new("words").iter(&space).count());
+    let message = std::panic::catch_unwind(read).unwrap_err().downcast::<String>().unwrap();
+    assert!(message.contains(file!()), "{message}");
+}
+
+#[test]
+fn a_caller_is_parsed_from_all_its_digits_and_keeps_its_encodings() {
+    let caller = crate::Caller([7; 32]);
+    assert_eq!(format!("{caller:#}").parse(), Ok(caller));
+    assert!(caller.to_string().parse::<crate::Caller>().is_err());
+    assert_eq!(encode(&caller).unwrap(), [7; 32][..]);
+    assert_eq!(serde_json::to_value(caller).unwrap(), serde_json::json!(vec![7; 32]));
+}

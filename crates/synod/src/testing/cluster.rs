@@ -1,15 +1,16 @@
 //! A real cluster on this machine, for tests.
 
+use super::switch;
 use crate::replica::create;
-use crate::service::Service;
+use crate::service::{self, Service};
 use crate::versions::Program;
 use crate::{Client, Error};
-use std::fmt;
 use std::marker::PhantomData;
 use std::path::Path;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::thread::{self, JoinHandle};
+use std::{fmt, mem};
 use synod_client_logic::Outcome;
 use synod_folders::ReplicaFolder;
 use synod_folders::genesis::{DevCluster, DevOptions, new_seed};
@@ -54,10 +55,11 @@ pub struct Cluster<S> {
     service: PhantomData<fn() -> S>,
     made: DevCluster,
     replicas: Vec<Option<Running>>,
-    folder: TempDir,
+    folder: Rc<TempDir>,
 }
 
 struct Running {
+    role: Role,
     handle: ShutdownHandle,
     thread: JoinHandle<Result<(), RunError>>,
 }
@@ -77,7 +79,7 @@ impl<S: Service> Cluster<S> {
     /// # Panics
     /// If the system refuses what the cluster needs.
     pub fn start_with(protocol: Protocol, replicas: u16, service: impl Fn() -> S + 'static) -> Self {
-        let folder = tempfile::tempdir().expect("the system gives no temporary folder");
+        let folder = Rc::new(tempfile::tempdir().expect("the system gives no temporary folder"));
         let options = DevOptions::on_free_ports(protocol.into(), replicas, protocol.most_faults(replicas));
         let options = options.unwrap_or_else(|error| panic!("{error}")).expect("no free ports in a row were found");
         let made = create::<S>(&folder.path().join("cluster"), &options, &[]).unwrap_or_else(|error| panic!("{error}"));
@@ -156,6 +158,25 @@ impl<S: Service> Cluster<S> {
         self.restart(replica);
     }
 
+    /// Switches the cluster to a version that [upgrades](Service::upgrade) this one, as its operators would. The
+    /// running replicas restart with the new program, and those that have lied go on lying. Clients of this version
+    /// then fail.
+    ///
+    /// # Panics
+    /// If the switch has not taken place after a minute, for instance because the migration fails its trial.
+    pub async fn switch<T: Service>(mut self, next: impl Fn() -> T + 'static) -> Cluster<T> {
+        self.programs.fill(program(next));
+        for replica in (0..).take(self.replicas.len()) {
+            if let Some(role) = self.replicas[usize::from(replica)].as_ref().map(|running| running.role.clone()) {
+                self.crash(replica);
+                self.replicas[usize::from(replica)] = Some(self.launch(replica, role));
+            }
+        }
+        switch::order(&self.made, self.client().await.inner(), service::name::<T>()).await;
+        let (programs, replicas) = (mem::take(&mut self.programs), mem::take(&mut self.replicas));
+        Cluster { programs, service: PhantomData, made: self.made.clone(), replicas, folder: self.folder.clone() }
+    }
+
     /// Replaces a replica by one that has its keys and its disk, and carries out an attack: `"equivocate"`,
     /// `"lying-replies"`, or any other that `synod attacks` lists.
     ///
@@ -174,9 +195,10 @@ impl<S: Service> Cluster<S> {
         let program = Arc::new(self.programs[usize::from(replica)]());
         let options = ReplicaOptions::new(folder.cluster().contents().protocol.number());
         let (handle, shutdown) = shutdown();
-        let run = move || run_services_as(&folder, &role, &[], program, options, shutdown);
+        let played = role.clone();
+        let run = move || run_services_as(&folder, &played, &[], program, options, shutdown);
         let thread = thread::Builder::new().name(format!("replica {replica}")).spawn(run);
-        Running { handle, thread: thread.unwrap_or_else(|error| panic!("{}", Error::Thread(error))) }
+        Running { role, handle, thread: thread.unwrap_or_else(|error| panic!("{}", Error::Thread(error))) }
     }
 }
 

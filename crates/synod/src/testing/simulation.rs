@@ -2,6 +2,7 @@
 
 use super::model::{NOT_DETERMINISTIC, Record};
 use super::subject::{Random, Subject};
+use super::upgrading::Earlier;
 use crate::service::Service;
 use std::collections::BTreeMap;
 use std::fmt::Debug;
@@ -105,6 +106,18 @@ impl<S: Service<Operation: Debug>> Simulation<S> {
     pub fn compare_with<T: Service>(mut self, other: impl Fn() -> T + Send + Sync + 'static) -> Self {
         assert_eq!(T::NAME, S::NAME, "implementations of one service have one NAME");
         self.subject.add_implementation(other);
+        self
+    }
+
+    /// Each cluster begins with an earlier version and with operations of that version, and is
+    /// [upgraded](Service::upgrade) in the middle of its run, whatever goes wrong at that moment. Operations of the
+    /// wrong version fail as in a real cluster. The [invariant](Simulation::always) is checked from the switch on.
+    pub fn upgrading_from<P: Service<Operation: Debug>>(
+        mut self,
+        previous: impl Fn() -> P + Send + Sync + 'static,
+        operation: impl Fn(&mut Random<'_>) -> P::Operation + Send + Sync + 'static,
+    ) -> Self {
+        self.subject.earlier = Some(Earlier::new(previous, operation));
         self
     }
 

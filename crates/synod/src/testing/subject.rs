@@ -1,6 +1,7 @@
 //! A service, its operations and its invariant, as simulated clusters take them.
 
 use super::model::{Checker, Compared, Described, Record, SECOND, Shortened};
+use super::upgrading::{self, Earlier};
 use crate::Caller;
 use crate::collections::readable_bytes;
 use crate::execution::{Machine, Setting};
@@ -55,13 +56,15 @@ impl<'a> Random<'a> {
 type Draw<S> = dyn Fn(&mut Random<'_>) -> <S as Service>::Operation + Send + Sync;
 type Invariant = dyn Fn(&Space<'_>) + Send + Sync;
 /// Makes an instance of an implementation, and gives its name.
-type Make = dyn Fn(Setting) -> (String, Box<dyn StateMachine>) + Send + Sync;
+type Make = dyn Fn(Setting, Option<&Earlier>) -> (String, Box<dyn StateMachine>) + Send + Sync;
 
 /// What all runs of a simulation share.
 pub(super) struct Subject<S: Service> {
     /// The service, and then its other implementations.
     implementations: Vec<Box<Make>>,
     operation: Box<Draw<S>>,
+    /// The version with which a run begins, if it has a switch.
+    pub(super) earlier: Option<Earlier>,
     pub(super) invariant: Option<Arc<Invariant>>,
     pub(super) show_answer: Option<fn(&S::Answer) -> String>,
     /// The names of the clients; none if each seed has its own number of clients.
@@ -80,15 +83,23 @@ pub(super) struct Run<S: Service> {
 impl<S: Service<Operation: Debug>> Subject<S> {
     pub(super) fn new(operation: impl Fn(&mut Random<'_>) -> S::Operation + Send + Sync + 'static) -> Self {
         let (implementations, names) = (Vec::new(), Vec::new());
-        Self { implementations, operation: Box::new(operation), invariant: None, show_answer: None, names }
+        Self {
+            implementations,
+            operation: Box::new(operation),
+            earlier: None,
+            invariant: None,
+            show_answer: None,
+            names,
+        }
     }
 
     pub(super) fn add_implementation<T: Service>(&mut self, service: impl Fn() -> T + Send + Sync + 'static) {
-        self.implementations.push(Box::new(move |setting| {
+        self.implementations.push(Box::new(move |setting, earlier| {
             let service = Arc::new(service());
             let name =
                 Some(service.implementation()).filter(|name| !name.is_empty()).unwrap_or(std::any::type_name::<T>());
-            (name.to_owned(), Box::new(Machine { service, setting }))
+            let (name, machine) = (name.to_owned(), Machine { service, setting });
+            (name, if let Some(earlier) = earlier { earlier.before(machine) } else { Box::new(machine) })
         }));
     }
 
@@ -102,7 +113,7 @@ impl<S: Service<Operation: Debug>> Subject<S> {
 
 impl<S: Service<Operation: Debug>> ServiceUnderTest for Run<S> {
     fn machine(&self) -> Box<dyn StateMachine> {
-        self.subject.implementations[0](self.setting.clone()).1
+        self.subject.implementations[0](self.setting.clone(), self.subject.earlier.as_ref()).1
     }
 
     fn model(&self) -> Box<dyn Model> {
@@ -110,13 +121,24 @@ impl<S: Service<Operation: Debug>> ServiceUnderTest for Run<S> {
         let alone = Alone::new(Box::new(Compared { own: self.machine(), service, record: self.record.clone() }));
         let alone = match self.subject.invariant.clone() {
             None => alone,
-            Some(invariant) => alone.with_invariant(move |space| invariant(space)),
+            Some(invariant) if self.subject.earlier.is_none() => alone.with_invariant(move |space| invariant(space)),
+            Some(invariant) => alone.with_invariant(move |space| {
+                if upgrading::has_switched(space) {
+                    invariant(space);
+                }
+            }),
         };
         Box::new(Checker::new(alone, self.record.clone(), self.setting.voters.clone()))
     }
 
-    fn operation(&self, client: usize, _: u64, choose: &mut dyn Chooser) -> Bytes {
-        let operation = (self.subject.operation)(&mut Random { choose, names: &self.names, client });
+    fn operation(&self, client: usize, number: u64, choose: &mut dyn Chooser) -> Bytes {
+        let (mut random, middle) = (Random { choose, names: &self.names, client }, self.options.load.requests / 2);
+        match &self.subject.earlier {
+            Some(earlier) if number < middle => return (earlier.operation)(&mut random),
+            Some(_) if number == middle => return upgrading::switch(),
+            Some(_) | None => {}
+        }
+        let operation = (self.subject.operation)(&mut random);
         encode_checked(&operation).unwrap_or_else(|| panic!("the operation {operation:?} {NOT_DECODABLE}"))
     }
 
@@ -131,14 +153,21 @@ impl<S: Service<Operation: Debug>> ServiceUnderTest for Run<S> {
             (Some(operation), _) => format!("{operation:?}"),
             (None, Some(Envelope::Timers { .. })) => "which timers are set?".to_owned(),
             (None, Some(Envelope::Expired { id, .. })) => format!("timer {id} has expired"),
-            (None, Some(_) | None) => format!("{operation:?}"),
+            (None, Some(_) | None) => {
+                let earlier = self.subject.earlier.as_ref().and_then(|earlier| earlier.describe(operation));
+                earlier.unwrap_or_else(|| format!("{operation:?}"))
+            }
         }
     }
 }
 
 impl<S: Service<Operation: Debug>> Described for Run<S> {
     fn instances(&self) -> Vec<(String, Box<dyn StateMachine>)> {
-        self.subject.implementations.iter().map(|make| make(self.setting.clone())).collect()
+        self.subject
+            .implementations
+            .iter()
+            .map(|make| make(self.setting.clone(), self.subject.earlier.as_ref()))
+            .collect()
     }
 
     fn operation(&self, context: &Context, operation: &Bytes) -> String {

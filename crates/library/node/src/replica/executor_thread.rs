@@ -240,6 +240,7 @@ struct Worker<M, D: Disk> {
 impl<M: StateMachine, D: Disk + 'static> Worker<M, D> {
     fn run(mut self, given: &mpsc::Receiver<Work>) -> Returned {
         check_state(self.executor.service(), &self.path)?;
+        self.metrics.service_gauge.clear();
         self.measure();
         loop {
             let work = match self.answering.idle_for() {
@@ -361,6 +362,8 @@ impl<M: StateMachine, D: Disk + 'static> Worker<M, D> {
         self.metrics.state_record_bytes.set(record_bytes.cast_signed());
         self.metrics.state_entries.set(gauge(state.len()));
         self.metrics.state_bytes.set(gauge(state.map().bytes()));
+        let machine = self.executor.service().machine();
+        self.metrics.show_service(&machine.measure(&synod_state::Space::new(&mut state.to_map())));
         let (entries, total) = self.executor.fetched();
         self.metrics.transfer_entries_fetched.set(entries.cast_signed());
         self.metrics.transfer_entries.set(total.cast_signed());

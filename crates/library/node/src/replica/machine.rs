@@ -32,6 +32,10 @@ impl StateMachine for Machine {
     fn check_state(&self, space: &Space<'_>) -> Result<(), String> {
         self.0.check_state(space)
     }
+
+    fn measure(&self, space: &Space<'_>) -> Vec<(&'static str, f64)> {
+        self.0.measure(space)
+    }
 }
 
 impl Machine {

@@ -1,0 +1,52 @@
+//! A map in bounded parts: for answers, and for migrations of a large state.
+
+use super::{Map, OwnedKey};
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use synod_state::Space;
+
+/// Entries that [`Map::for_each`] has in memory at a time, at most.
+const AT_ONCE: usize = 100;
+
+/// Some entries of a map, in order, for an answer.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "gateway", derive(schemars::JsonSchema), schemars(rename = "Page_of_{K}_and_{V}"))]
+pub struct Page<K, V> {
+    /// The entries.
+    pub entries: Vec<(K, V)>,
+    /// The key at which the next page begins; none after the last page.
+    pub next: Option<K>,
+}
+
+impl<K, V> Page<K, V> {
+    /// At most so many of these entries, and at least one if there is any.
+    pub fn of(mut entries: impl Iterator<Item = (K, V)>, limit: usize) -> Self {
+        Self { entries: entries.by_ref().take(limit.max(1)).collect(), next: entries.next().map(|(key, _)| key) }
+    }
+}
+
+impl<K: OwnedKey, V: Serialize + DeserializeOwned> Map<K, V> {
+    /// The page that begins at a cursor, which is the `next` of the page before; without one, the first page.
+    #[track_caller]
+    pub fn page(&self, space: &Space<'_>, cursor: Option<&K>, limit: usize) -> Page<K, V> {
+        let from = cursor.map_or_else(|| self.name.prefix(), |key| self.name.of(key));
+        Page::of(self.between(space, from, self.name.end()), limit)
+    }
+
+    /// Calls `visit` with each entry in order, and lets it write. So a migration needs little memory for a large map.
+    ///
+    /// The entries are read a hundred at a time. `visit` may therefore change or remove the entry that it is given, and
+    /// write to other collections, but should leave the other entries of this map alone.
+    #[track_caller]
+    pub fn for_each(&self, space: &mut Space<'_>, mut visit: impl FnMut(&mut Space<'_>, K, V)) {
+        let mut cursor = None;
+        loop {
+            let Page { entries, next } = self.page(space, cursor.as_ref(), AT_ONCE);
+            entries.into_iter().for_each(|(key, value)| visit(space, key, value));
+            cursor = next;
+            if cursor.is_none() {
+                return;
+            }
+        }
+    }
+}

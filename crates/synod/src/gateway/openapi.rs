@@ -1,0 +1,81 @@
+//! Describes the routes in OpenAPI 3.1, with the schemas of the service's types.
+
+use super::reply::NoAnswer;
+use super::routes::{Answered, Asked, KEY_BYTES_MAX, TimeLeft};
+use super::streams::Offered;
+use crate::{Remaining, Service};
+use schemars::generate::SchemaSettings;
+use schemars::transform::RecursiveTransform;
+use schemars::{JsonSchema, Schema};
+use serde_json::{Map, Value, json};
+
+/// The statuses of a request that has no answer. The first two exist only for a call.
+const STATUSES: [(&str, &str); 9] = [
+    ("202", "The outcome is unknown: the operation may have been executed, or may still be."),
+    ("409", "The key of idempotency was used for another operation."),
+    ("400", "The request is malformed. Nothing was executed."),
+    ("403", "The request is not permitted. Nothing was executed."),
+    ("408", "The body has not arrived in time. Nothing was executed."),
+    ("410", "The operation was executed, but its answer is not available."),
+    ("413", "The request is too large. Nothing was executed."),
+    ("422", "The operation has failed, and has changed nothing."),
+    ("503", "Nothing was executed, and nothing will be. Try again."),
+];
+
+pub(super) fn describe<S: Service<Operation: JsonSchema, Answer: JsonSchema>>(streams: &[Offered<S>]) -> Value {
+    let settings = SchemaSettings::draft2020_12().with(|it| it.definitions_path = "/components/schemas".into());
+    let mut schemas = settings.with_transform(RecursiveTransform(for_generators)).into_generator();
+    let content = |schema: &Schema| json!({ "application/json": { "schema": schema } });
+    let no_answer = content(&schemas.subschema_for::<NoAnswer>());
+    let responses = |answer: Value, statuses: &[(&str, &str)]| -> Map<_, _> {
+        let response =
+            |&(status, text): &(&str, &str)| (status.into(), json!({ "description": text, "content": no_answer }));
+        let answer = ("200".to_owned(), json!({ "description": "The answer.", "content": answer }));
+        statuses.iter().map(response).chain([answer]).collect()
+    };
+    let key = json!({
+        "name": "Idempotency-Key", "in": "header", "schema": { "type": "string", "maxLength": KEY_BYTES_MAX },
+        "description": "Calls with the same key are executed at most once within a day, and get the same reply.",
+    });
+    let call = [schemas.subschema_for::<Asked<S::Operation>>(), schemas.subschema_for::<Answered<S::Answer>>()];
+    let timer = [schemas.subschema_for::<Remaining>(), schemas.subschema_for::<TimeLeft>()];
+    let mut paths = Map::new();
+    for (name, summary, [asked, answered], may_write) in [
+        ("call", "Executes an operation.", &call, true),
+        ("call-with-receipt", "Executes an operation, and returns a receipt with its answer.", &call, true),
+        ("read", "Executes an operation that changes nothing, and refuses any other.", &call, false),
+        ("time-left", "Asks the replicas' clocks how long a timer still runs.", &timer, false),
+    ] {
+        let post = json!({
+            "operationId": name.replace('-', "_"), "summary": summary, "parameters": Vec::from_iter(may_write.then_some(&key)),
+            "requestBody": { "required": true, "content": content(asked) },
+            "responses": responses(content(answered), &STATUSES[if may_write { 0 } else { 2 }..]),
+        });
+        paths.insert(format!("/v1/{name}"), json!({ "post": post }));
+    }
+    for stream in streams {
+        let events = json!({ "schema": { "type": "string" }, "x-event-schema": (stream.schema)(&mut schemas) });
+        let after = json!({ "name": "after", "in": "query", "schema": { "type": "integer", "minimum": 0 } });
+        let get = json!({
+            "operationId": format!("follow_{}", stream.name), "parameters": [after],
+            "summary": "Sends the events after a number as server-sent events, and goes on sending.",
+            "responses": responses(json!({ "text/event-stream": events }), &STATUSES[2..]),
+        });
+        paths.insert(stream.path(), json!({ "get": get }));
+    }
+    let (title, version) = S::NAME.rsplit_once('/').unwrap_or((S::NAME, "1"));
+    json!({
+        "openapi": "3.1.0", "info": { "title": title, "version": version }, "paths": paths,
+        "components": { "schemas": schemas.take_definitions(true) },
+    })
+}
+
+/// Gives each variant of an enum its name as a title, after which generators name their classes.
+fn for_generators(schema: &mut Schema) {
+    for variant in schema.get_mut("oneOf").and_then(Value::as_array_mut).into_iter().flatten() {
+        let name = variant["required"].as_array().and_then(|required| required.first()).cloned();
+        if let (Some(name), Some(variant)) = (name, variant.as_object_mut()) {
+            variant.entry("title").or_insert(name);
+        }
+    }
+}

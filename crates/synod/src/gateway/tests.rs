@@ -1,0 +1,212 @@
+use super::*;
+use crate::testing::Cluster;
+use crate::{Caller, Context, Counter, Receipt, Remaining, Space, Timers};
+use base64::prelude::{BASE64_STANDARD, Engine};
+use serde::Deserialize;
+use serde_json::{Value, json};
+use std::time::Duration;
+use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
+use tokio::net::UnixStream;
+use tokio::task::JoinHandle;
+
+const TOTAL: Counter = Counter::new("total");
+const ADDED: Events<u64> = Events::new("added").keeping(3);
+const TIMERS: Timers<u8> = Timers::new("timers");
+
+struct Tally;
+
+#[derive(Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+enum Order {
+    Add { number: u64, note: Option<String> },
+    Total,
+    IsMe(Caller),
+    Wait(u64),
+}
+
+#[derive(Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+enum Answer {
+    Total(u64),
+    Me(Caller, bool),
+    Waiting(Option<Remaining>),
+}
+
+impl Service for Tally {
+    const NAME: &'static str = "tally/1";
+    type Operation = Order;
+    type Answer = Answer;
+
+    fn apply(&self, space: &mut Space<'_>, context: &Context, order: Order) -> Answer {
+        match order {
+            Order::Add { number, .. } => {
+                ADDED.emit(space, &number);
+                Answer::Total(TOTAL.add(space, number))
+            }
+            Order::Total => Answer::Total(TOTAL.get(space)),
+            Order::IsMe(caller) => Answer::Me(context.caller(), caller == context.caller()),
+            Order::Wait(seconds) => {
+                TIMERS.set(space, &0, Duration::from_secs(seconds));
+                Answer::Waiting(TIMERS.remaining(space, &0))
+            }
+        }
+    }
+}
+
+/// A gateway on a Unix socket in its client's folder.
+struct Served {
+    socket: PathBuf,
+    task: JoinHandle<Result<(), GatewayError>>,
+}
+
+impl Served {
+    async fn start(cluster: &Cluster<Tally>) -> Self {
+        let socket = cluster.client_folder().with_file_name("socket");
+        let gateway = Gateway::<Tally>::new(cluster.client_folder()).events(&ADDED);
+        let task = tokio::spawn(gateway.listen(&format!("unix:{}", socket.display())).serve());
+        while UnixStream::connect(&socket).await.is_err() {
+            assert!(!task.is_finished(), "{:?}", task.await);
+            tokio::task::yield_now().await;
+        }
+        Self { socket, task }
+    }
+
+    async fn send(&self, head: &str, body: &[u8]) -> BufReader<UnixStream> {
+        let (mut socket, (line, headers)) =
+            (UnixStream::connect(&self.socket).await.unwrap(), head.split_once('\n').unzip());
+        let (line, headers) = (line.unwrap_or(head), headers.map(|it| format!("{it}\r\n")).unwrap_or_default());
+        let head = format!("{line} HTTP/1.0\r\n{headers}Content-Length: {}\r\n\r\n", body.len());
+        // The gateway may refuse a body before all of it is sent.
+        let _ = socket.write_all(&[head.as_bytes(), body].concat()).await;
+        BufReader::new(socket)
+    }
+
+    async fn ask(&self, head: &str, body: impl AsRef<[u8]>) -> (u16, Value) {
+        let mut text = Vec::new();
+        let _ = self.send(head, body.as_ref()).await.read_to_end(&mut text).await;
+        let text = String::from_utf8(text).unwrap();
+        (text[9..12].parse().unwrap(), serde_json::from_str(text.split_once("\r\n\r\n").unwrap().1).unwrap())
+    }
+}
+
+fn add(number: u64) -> String {
+    json!({ "operation": { "Add": { "number": number } } }).to_string()
+}
+
+fn total(total: u64) -> (u16, Value) {
+    (200, json!({ "answer": { "Total": total } }))
+}
+
+const READ_TOTAL: &str = r#"{"operation": "Total"}"#;
+
+#[tokio::test]
+async fn calls_reads_receipts_timers_and_events_are_right_although_a_replica_lies() {
+    let mut cluster = Cluster::start(4, || Tally);
+    cluster.corrupt(1, "lying-replies");
+    let served = Served::start(&cluster).await;
+    assert_eq!(served.ask("POST /v1/call", add(2)).await, total(2));
+    assert_eq!(served.ask("POST /v1/read", add(2)).await.0, 422);
+    assert_eq!(served.ask("POST /v1/read", format!("\u{feff}{READ_TOTAL}")).await, total(2));
+    let me = format!("{:#}", cluster.client().await.caller());
+    let asked = json!({ "operation": { "IsMe": me } }).to_string();
+    assert_eq!(served.ask("POST /v1/read", asked).await.1["answer"]["Me"], json!([me, true]));
+
+    let receipt = served.ask("POST /v1/call-with-receipt", add(3)).await.1["receipt"].take();
+    let receipt = Receipt::from_bytes(BASE64_STANDARD.decode(receipt.as_str().unwrap()).unwrap());
+    assert_eq!(
+        receipt.verify::<Tally>(cluster.client_folder().join("descriptor.toml")).unwrap().answer,
+        Answer::Total(5)
+    );
+
+    let waiting = served.ask("POST /v1/call", r#"{"operation": {"Wait": 9000}}"#).await.1["answer"]["Waiting"].take();
+    let mut left = 9_000_000;
+    while left == 9_000_000 {
+        left = served.ask("POST /v1/time-left", waiting.to_string()).await.1["milliseconds"].as_u64().unwrap();
+    }
+    assert!((8_900_000..9_000_000).contains(&left), "{left}");
+
+    let mut resumed = served.send("GET /v1/events/added?after=0\nLast-Event-ID: 1", b"").await.lines();
+    for number in [4, 5] {
+        served.ask("POST /v1/call", add(number)).await;
+    }
+    let mut late = served.send("GET /v1/events/added", b"").await.lines();
+    for (lines, expected) in
+        [(&mut resumed, "id: 2 data: 3 id: 3 data: 4"), (&mut late, "id: 1 event: missed id: 2 data: 3")]
+    {
+        let mut seen = Vec::new();
+        while seen.len() < 4 {
+            let line = lines.next_line().await.unwrap().unwrap();
+            let is_wanted = ["id:", "event:", "data:"].iter().any(|it| line.starts_with(it)) && !line.contains('"');
+            seen.extend(is_wanted.then_some(line));
+        }
+        assert_eq!(seen.join(" "), expected);
+    }
+    assert_eq!(served.ask("GET /v1/events/added?after=9", "").await.0, 400);
+    let description = served.ask("GET /openapi.json", "").await.1;
+    assert_eq!(description["components"]["schemas"]["Caller"]["type"], "string");
+}
+
+#[tokio::test]
+async fn a_call_with_a_key_is_executed_once_across_lost_connections_and_restarts() {
+    let (cluster, keyed) = (Cluster::start(4, || Tally), "POST /v1/call\nIdempotency-Key: first");
+    let served = Served::start(&cluster).await;
+    drop(served.send(keyed, add(1).as_bytes()).await);
+    assert_eq!(tokio::join!(served.ask(keyed, add(1)), served.ask(keyed, add(1))), (total(1), total(1)));
+    served.task.abort();
+    assert!(served.task.await.unwrap_err().is_cancelled());
+
+    let served = Served::start(&cluster).await;
+    assert_eq!(served.ask(keyed, add(1)).await, total(1));
+    assert_eq!(served.ask(keyed, add(2)).await.0, 409);
+    assert_eq!(served.ask("POST /v1/call\nIdempotency-Key: second", add(1)).await, total(2));
+}
+
+#[tokio::test]
+async fn bad_requests_are_refused_with_their_field_and_change_nothing() {
+    let cluster = Cluster::start(4, || Tally);
+    let served = Served::start(&cluster).await;
+    let noted = |bytes| json!({ "operation": { "Add": { "number": 1, "note": "x".repeat(bytes) } } }).to_string();
+    let utf16: Vec<u8> = READ_TOTAL.encode_utf16().flat_map(u16::to_le_bytes).collect();
+    let cases: [(Vec<u8>, u16, &str, &str); 10] = [
+        (b"".into(), 400, ".", "EOF"),
+        (br#"{"operation": "Subtract"}"#.into(), 400, "operation", "unknown variant `Subtract`"),
+        (br#"{"operation": {"Add": {"number": -1}}}"#.into(), 400, "operation.Add.number", "expected u64"),
+        (br#"{"operation": {"Add": {"number": 1, "nite": ""}}}"#.into(), 400, "operation.nite", "no such field"),
+        (br#"{"operation": {"IsMe": "ann"}}"#.into(), 400, "operation.IsMe", "64 hexadecimal digits"),
+        (format!("{} 1", add(1)).into(), 400, ".", "trailing"),
+        (format!(r#"{{"operation": {}"#, "[".repeat(100_000)).into(), 400, "operation", "expected"),
+        (utf16, 400, ".", "UTF-8"),
+        (noted(2 << 20).into(), 413, "operation", "an encoded operation has at most"),
+        (noted(9 << 20).into(), 413, "operation", "a body has at most"),
+    ];
+    for (body, status, field, cause) in cases {
+        let (found, reply) = served.ask("POST /v1/call", body).await;
+        assert_eq!(
+            (found, &reply["field"], &reply["outcome"]),
+            (status, &json!(field), &json!("not_executed")),
+            "{reply}"
+        );
+        assert!(reply["cause"].as_str().unwrap().contains(cause), "{reply}");
+    }
+    assert_eq!(served.ask("POST /v1/call\nOrigin: https://other.example", add(1)).await.0, 403);
+    assert_eq!(served.ask("GET /v1/call", "").await.0, 404);
+    assert_eq!(served.ask("POST /v1/read", READ_TOTAL).await, total(0));
+    let shared = Gateway::<Tally>::new(cluster.client_folder()).listen("0.0.0.0:0").serve().await;
+    assert!(shared.unwrap_err().to_string().contains("shared_as"));
+}
+
+#[test]
+fn a_name_that_was_made_to_resolve_to_the_gateway_is_refused() {
+    let is_served = |name: &'static str, value: &str| {
+        let headers = [(hyper::header::HeaderName::from_static(name), value.parse().unwrap())].into_iter().collect();
+        guard::refusal(&headers, Some(&["gateway.example".to_owned()])).is_none()
+    };
+    assert!(["localhost:1", "127.0.0.1:1", "[::1]:1", "GATEWAY.example"].iter().all(|host| is_served("host", host)));
+    assert!(!["other.example:1", "localhost.other.example", ""].iter().any(|host| is_served("host", host)));
+    assert!(is_served("sec-fetch-site", "none") && !is_served("sec-fetch-site", "same-site"));
+}
+
+#[test]
+fn an_unknown_outcome_is_no_failure() {
+    let reply = reply::Reply::of_call(&crate::CallError::Unknown);
+    assert!(reply.status == 202 && reply.may_have_effect());
+    assert_eq!(serde_json::from_slice::<Value>(&reply.body).unwrap()["outcome"], "unknown");
+}
