@@ -134,6 +134,24 @@ async fn a_watch_that_cannot_be_served_is_cancelled() {
     assert!(empty.canceled && empty.cancel_reason == "mvcc: watcher range is empty", "{empty:?}");
 }
 
+#[tokio::test]
+async fn a_compacted_revision_is_not_served_from_what_another_watch_has_seen() {
+    let gateway = Served::start().await;
+    let mut first = Watching::start(&gateway).await;
+    first.create(prefix("a", "")).await;
+    for value in ["1", "2", "3"] {
+        gateway.put("a", value).await;
+        first.next().await;
+    }
+    let compact = pb::CompactionRequest { revision: 4, physical: false };
+    gateway.call::<pb::CompactionResponse>("KV/Compact", compact).await.unwrap();
+
+    let mut second = Watching::start(&gateway).await;
+    second.create(pb::WatchCreateRequest { start_revision: 2, ..prefix("a", "") }).await;
+    let compacted = second.next().await;
+    assert!(compacted.canceled && compacted.compact_revision == 4, "{compacted:?}");
+}
+
 /// More is written than the gateway keeps, while the client takes nothing.
 #[tokio::test]
 async fn a_slow_client_misses_nothing() {

@@ -82,6 +82,9 @@ struct Watch {
     wanted: Wanted,
     /// The client has all events before this revision.
     next: Revision,
+    /// Whether it begins in the past and has had no batch yet. The feed's batches may be older than a compaction, so
+    /// only the store can say whether those events may still be shown.
+    needs_store: bool,
     without: Vec<EventKind>,
     fragment: bool,
     progress_notify: bool,
@@ -235,6 +238,7 @@ impl Watches {
         let watch = Watch {
             wanted,
             next,
+            needs_store: next <= head.revision,
             without: without.collect(),
             fragment: request.fragment,
             progress_notify: request.progress_notify,
@@ -253,8 +257,9 @@ impl Watches {
         }
         let mut behind = Vec::new();
         for id in self.watches.keys().copied().collect::<Vec<i64>>() {
-            while let Some(Watch { next, wanted, .. }) = self.watches.get(&id).filter(|watch| watch.next < head.next) {
-                let Some(batch) = self.gateway.feed.batch(*next, wanted) else {
+            while let Some(watch) = self.watches.get(&id).filter(|watch| watch.next < head.next) {
+                let Some(batch) = self.gateway.feed.batch(watch.next, &watch.wanted).filter(|_| !watch.needs_store)
+                else {
                     behind.push(id);
                     break;
                 };
@@ -373,7 +378,7 @@ impl Watches {
         let Some(watch) = self.watches.get_mut(&watch_id) else { return Ok(()) };
         let mut events = batch.events_of(&watch.wanted.range, watch.next);
         events.retain(|event| !watch.without.contains(&event.kind));
-        watch.next = batch.next;
+        (watch.next, watch.needs_store) = (batch.next, false);
         if events.is_empty() {
             return Ok(());
         }
