@@ -30,6 +30,7 @@ CLUSTERS = (
 )
 OFTEN = ("--checkpoint-interval", 16, "--window", 32)
 SELDOM = ("--checkpoint-interval", 128, "--window", 256)
+LONGEST = ("--retention", "3650days")
 CENTURY = 100 * 365 * 86_400
 LEASE_SECONDS = CENTURY // 10
 
@@ -258,15 +259,27 @@ def changed(site: Writer) -> None:
     site.write_last()
 
 
+def write_history(site: Writer) -> None:
+    """Has a leaked value undone and erased, and keeps the history of its key and the file of a witness."""
+    site.kv("put", "password", "unknown")
+    revision = json.loads(site.kv("--json", "put", "password", "leaked"))["revision"]
+    site.decide("undo", "--to", revision - 1, "--client", "app")
+    site.decide("erase", "password", "--revision", revision)
+    site.synod(site.client, "audit", "witness", "cluster.witness", "--timeout", "60s")
+    log = site.synod(site.client, "audit", "log", "--key", "password", "--values", "--json")
+    site.keep("expected-audit.json", json.loads(log))
+
+
 def joint(site: Writer) -> None:
     """A jointly governed cluster that has replaced an operator, with a suspended client and an open proposal.
 
-    The last epoch has no checkpoint, so its votes are replayed from the log.
+    The last epoch has no checkpoint, so its votes are replayed from the log. From 0.8.0 on it has a retention,
+    an undo, an erasure and a witness.
     """
 
     site.synod("client", "client", "init", "--name", "app", "--write", "", "--users", "--snapshots")
     site.client = "alice/client"
-    site.found("client/app.card", "--governance", "joint", *OFTEN)
+    site.found("client/app.card", "--governance", "joint", *OFTEN, *(LONGEST if site.release >= 8 else ()))
     site.keep_descriptor()
     site.synod("client", "join", "first-descriptor.toml")
     site.synod("shop", "client", "init", "--name", "shop", "--descriptor", "first-descriptor.toml")
@@ -283,6 +296,8 @@ def joint(site: Writer) -> None:
     site.synod(site.client, "snapshot", "save", "backup.snapshot")
     site.keep_verdict("snapshot", "backup.snapshot")
     write_etcd(site, alarms=())
+    if site.release >= 8:
+        write_history(site)
     site.decide("alarm", "raise", "nospace")
     site.decide("alarm", "disarm")
     site.synod("erin", "client", "suspend", "shop")

@@ -88,11 +88,9 @@ class Tests(Folder):
         return str(cluster.start_gateway(*options))
 
     def start_with_retention(self, stack: contextlib.ExitStack, options: list[str]) -> str:
-        """The same for a cluster of four operators."""
+        """The same for a cluster of four operators, whose replicas refuse to lie."""
         site, address = stack.enter_context(Site(self.run)), f"127.0.0.1:{free_ports(1)}"
         site.found_jointly("--retention", "7days")
-        site.kill(["dave"])
-        site.spawn("dave", site.command("dave/replica", "start", "--lie", LIES[3]), cwd=site.root)
         site.spawn("gateway", site.command("gateway", "gateway", "--listen", address, *options), cwd=site.root)
         wait_for(
             lambda: '"health":"true"' in (page(address, "/health") or ""), START_MAX, "the gateway was not healthy"

@@ -3,6 +3,7 @@
 //! ```text
 //! registry new try                          # four replicas, and the clients admin, ann and bob
 //! registry replica try/replica-0            # and 1, 2 and 3, each in a terminal of its own
+//! registry liar try/replica-3               # in place of that replica, one that gives wrong answers
 //! registry admit try/admin ann              # and `registry appoint try/admin KEY` for another administrator
 //! registry register try/ann shop KEY 60     # the name expires after 60 seconds
 //! registry follow try/bob 0                 # prints every change after that number
@@ -145,6 +146,7 @@ async fn main() -> Result<(), Box<dyn Error>> {
         ["new", dir] => drop(synod::create_cluster_with_clients::<Registry>(dir, 4, &["admin", "ann", "bob"])?),
         // This runs the first version until the cluster switches.
         ["replica", dir] => Replica::open(dir)?.run(Indexed)?,
+        ["liar", dir] => Replica::open(dir)?.lying("lying-replies").run(Indexed)?,
         ["mine", dir] => println!("{:?}", Client::<Indexed>::connect(dir).await?.read_only(Request::Mine).await?),
         ["gateway", dir, address] => {
             match Gateway::<Indexed>::new(dir).listen(address).events(&CHANGES).serve().await {

@@ -159,7 +159,7 @@ impl<S: Service> Client<S> {
             timeout(self.call_timeout, bundler.call(operation.clone())).await.map_err(|_| CallError::Unknown)?;
         let outcome = match outcome {
             Err(synod_client::CallError::Submit(SubmitError::Busy { .. })) => return self.call_alone(operation).await,
-            outcome => outcome.map_err(not_executed)?,
+            outcome => outcome.map_err(unanswered)?,
         };
         match answer(outcome.request(), outcome.index()) {
             // It has changed nothing. The answers of a request share one size limit, so this one may fit in a request
@@ -198,7 +198,7 @@ impl<S: Service> Client<S> {
         loop {
             match send().await {
                 Err(synod_client::CallError::Submit(SubmitError::Busy { .. })) => sleep(LOOK).await,
-                outcome => return outcome.map_err(not_executed),
+                outcome => return outcome.map_err(unanswered),
             }
             if begun.elapsed() >= self.call_timeout {
                 return Err(crowded());
@@ -289,7 +289,7 @@ fn answer<T: DeserializeOwned>(outcome: &Outcome, position: usize) -> Result<T, 
         Outcome::Committed { results, .. } => decode(results.get(position)),
         Outcome::Rejected(refusal) => Err(refused(*refusal)),
         Outcome::Unavailable => Err(not_executed(
-            "no replica of this cluster answers at the addresses in its descriptor, or this client is not registered",
+            "too few replicas answer at the addresses in the cluster's descriptor, or this client is not registered",
         )),
         Outcome::Unknown => Err(CallError::Unknown),
     }
@@ -306,6 +306,11 @@ fn encode_plain<S: Service>(operation: &S::Operation) -> Result<Bytes, CallError
 
 fn not_executed(why: impl fmt::Display) -> CallError {
     CallError::NotExecuted(why.to_string())
+}
+
+/// A client that has ended may have sent the operation before.
+fn unanswered(error: synod_client::CallError) -> CallError {
+    if let synod_client::CallError::Ended = error { CallError::Unknown } else { not_executed(error) }
 }
 
 fn refused(refusal: Refusal) -> CallError {

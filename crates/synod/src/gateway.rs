@@ -125,7 +125,7 @@ impl<S: Service<Operation: JsonSchema + Send + Sync, Answer: JsonSchema + Send>>
         tracing::info!("the gateway of `{}` listens on {address}", S::NAME);
         let hosts = matches!(listener, Listener::Tcp(_)).then_some(hosts);
         let routes = Arc::new(Routes::new(client, journal.clone(), hosts, streams));
-        let answer = move |request, hang_up| routes.clone().answer(request, hang_up);
+        let answer = move |request| routes.clone().answer(request);
         tokio::join!(listener.serve(answer), journal.expire());
         Ok(())
     }

@@ -11,6 +11,8 @@ use synod_folders::ReplicaFolder;
 use synod_folders::ReplicaSettings;
 use synod_folders::genesis::{self, DevCluster, DevOptions};
 use synod_kernel::descriptor::Cluster;
+#[cfg(feature = "testing")]
+use synod_liars::{Role, run_services_as};
 use synod_node::signals::end_on_signals;
 use synod_node::{ReplicaOptions, Services, Shutdown, shutdown};
 use synod_replica::{Stance, run_services};
@@ -24,6 +26,9 @@ const FIRST_PORT: u16 = 7600;
 /// Everything but the service comes from its folder: its keys, the other replicas, the protocol and the limits.
 pub struct Replica {
     folder: ReplicaFolder,
+    /// The attack that it carries out.
+    #[cfg(feature = "testing")]
+    role: Option<Role>,
 }
 
 impl Replica {
@@ -32,7 +37,28 @@ impl Replica {
     /// # Errors
     /// If a file in it is missing, damaged, readable by others, or does not belong there.
     pub fn open(dir: impl AsRef<Path>) -> Result<Self, Error> {
-        Ok(Self { folder: ReplicaFolder::open(dir.as_ref())? })
+        Ok(Self {
+            folder: ReplicaFolder::open(dir.as_ref())?,
+            #[cfg(feature = "testing")]
+            role: None,
+        })
+    }
+
+    /// Has the replica carry out an attack, to try callers against: `"lying-replies"`, or any other that
+    /// `synod attacks` lists. It needs the feature `testing`.
+    ///
+    /// # Panics
+    /// If there is no such attack on the cluster's protocol, or if this is no development cluster.
+    #[cfg(feature = "testing")]
+    #[must_use]
+    pub fn lying(self, attack: &str) -> Self {
+        let (role, descriptor) = (Role::of(attack), self.folder.cluster().contents());
+        assert!(descriptor.dev, "only a replica of a development cluster may lie");
+        assert!(
+            role.suits(descriptor.protocol.into()),
+            "there is no attack `{attack}` here; `synod attacks` lists them"
+        );
+        Self { role: Some(role), ..self }
     }
 
     /// Runs the replica until the process is told to end, by Ctrl-C, SIGTERM or SIGHUP, and blocks this thread. A
@@ -78,6 +104,10 @@ impl Replica {
             expect_service::<S>(cluster)?;
         }
         let options = ReplicaOptions::new(cluster.contents().protocol.number());
+        #[cfg(feature = "testing")]
+        if let Some(role) = &self.role {
+            return Ok(run_services_as(&self.folder, role, &[], Arc::new(program), options, shutdown)?);
+        }
         Ok(run_services(&self.folder, Stance::Guarding, Arc::new(program), options, shutdown)?)
     }
 }

@@ -162,6 +162,9 @@ async fn suspend(name: &str, by: &Administrator) -> Result<(), Failure> {
     order(&client, &SystemOperation::Suspend { client: found.client }).await?;
     let (name, dir) = (label(&found.name), typed(&by.dir));
     say(format_args!("{name} is suspended: it has no rights, and its leases do not expire."))?;
+    if client.cluster().contents().retention().is_some() {
+        next("To see what it has done, before an undo, run:", format_args!("audit log --client {name} --dir {dir}"))?;
+    }
     next("To propose that it is removed for good, run:", format_args!("client revoke {name} --dir {dir}"))?;
     next("To propose that it gets its rights back, run:", format_args!("client resume {name} --dir {dir}"))
 }

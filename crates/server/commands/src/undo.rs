@@ -14,11 +14,12 @@ use crate::vote::{self, Voter};
 use bytes::Bytes;
 use clap::Args;
 use preview::Preview;
+use std::cmp::Ordering;
 use std::ffi::OsString;
 use std::time::Duration;
 use synod_client::Client;
 use synod_etcd::Revision;
-use synod_etcd::history::{self, HistoryAnswer, HistoryRequest, Progress};
+use synod_etcd::history::{self, Deed, HistoryAnswer, HistoryError, HistoryRequest, Progress};
 use synod_governance::{Action, Item, MAX_PREFIX_BYTES, MAX_VOTED_BYTES};
 use synod_kernel::Encode;
 use synod_kernel::descriptor::ClientEntry;
@@ -67,7 +68,8 @@ pub struct Undo {
 
 /// Under a retention, propose to erase an earlier value of a key; the record of its change stays
 ///
-/// Overwrite or delete the key first. The store is compacted up to that later change, and no undo brings the value back.
+/// Overwrite or delete the key first. The store is compacted up to that later change, and no undo brings the value
+/// back.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
@@ -116,7 +118,34 @@ pub fn erase(Erase { key, revision, by }: &Erase) -> Result<(), Failure> {
     if let Some(excess @ 1..) = request.to_bytes().len().checked_sub(MAX_VOTED_BYTES) {
         return Err(misuse(format_args!("a proposal can name a key of at most {} bytes", key.len() - excess)));
     }
-    block_on(async { propose(&connect(by).await?.client, by, &request, None).await })
+    block_on(async {
+        let auditor = connect(by).await?;
+        check_erasable(&auditor, &key, Revision::new(*revision)).await?;
+        propose(&auditor.client, by, &request, None).await
+    })
+}
+
+/// Refuses an erasure that cannot succeed. The history does not show the values that are older than the retention.
+async fn check_erasable(auditor: &Auditor, key: &Bytes, revision: Revision) -> Result<(), Failure> {
+    let (mut from, mut is_newest) = (None, true);
+    let refuse = |why: HistoryError| Err(Failure::new(Cause::Failed, why));
+    loop {
+        let answer = auditor.ask_store(&HistoryRequest::Key { key: key.clone(), from, with_values: false }).await?;
+        let HistoryAnswer::Key { changes, next } = answer else { return Err(unexpected_answer()) };
+        for change in changes {
+            match (change.revision.cmp(&revision), change.deed) {
+                (Ordering::Greater, _) => is_newest = false,
+                (Ordering::Equal, Deed::Put { .. }) if is_newest => return refuse(HistoryError::CurrentValue),
+                (Ordering::Equal, Deed::Put { .. }) => return Ok(()),
+                (Ordering::Equal | Ordering::Less, _) => return refuse(HistoryError::NoSuchValue),
+            }
+        }
+        from = next;
+        if from.is_none() {
+            let is_older = auditor.status(0).await?.floor.is_none_or(|floor| revision.get().unsigned_abs() <= floor);
+            return if is_older { Ok(()) } else { refuse(HistoryError::NoSuchValue) };
+        }
+    }
 }
 
 async fn connect(by: &Voter) -> Result<Auditor, Failure> {

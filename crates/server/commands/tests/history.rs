@@ -72,10 +72,14 @@ fn the_writes_of_a_stolen_key_are_attributed_and_undone_and_a_leaked_value_is_er
     assert_eq!(changes(&site, "--key shop/hat --limit 1", &["by_vote"]), json!([[true]]));
     assert!(flowed(&site.ends_with(1, "undo --to 99 --dir alice")).contains("has only reached revision"));
 
+    for (line, why) in [("shop/tie --revision 9", "still has that value"), ("shop/hat --revision 5", "got no value")] {
+        assert!(flowed(&site.ends_with(1, &format!("erase {line} --dir alice"))).contains(why));
+    }
     assert!(decide(&site, "erase shop/tie --revision 4").contains("The value is erased"));
     let history = json(&site, "audit log --key shop/tie --values --to 7 --json --dir shop");
     assert_eq!((&history["changes"][0]["value"], &history["changes"][1]["erased"]), (&json!("stolen"), &json!(true)));
     assert!(flowed(&site.ends_with(1, "audit witness seen --dir shop")).contains("nothing was checked"));
+    site.ends_with(78, "audit witness cap.proof --seals-only --dir shop");
     register(&site, "reader", "--read=");
     assert!(flowed(&site.run("audit witness seen --dir reader")).contains("values match their digests"));
 }

@@ -120,7 +120,7 @@ pub enum Effect {
 /// One line of a preview.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Planned {
-    /// The key, or a phrase such as `user root`.
+    /// The key, or a word such as `restore-user:root`.
     pub subject: Bytes,
     /// What the undo does with it.
     pub effect: Effect,
@@ -246,7 +246,10 @@ impl Effect {
 impl fmt::Display for HistoryError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::NotAllowed => f.write_str("this client lacks the right to that"),
+            Self::NotAllowed => f.write_str(
+                "this client lacks the right to that; values and their authors need the right to read their keys, \
+                 and an undo needs the operators",
+            ),
             Self::NotRetained { oldest } => write!(
                 f,
                 "that revision is not retained: its time has passed, or it lies before a restore or before the \

@@ -1,11 +1,11 @@
 //! Executes a call at most once for each key of idempotency, also across restarts.
 //!
-//! Each key has a file, which is made and synced before the operation is sent. Making it fails if it exists, so even two
-//! gateways with one folder cannot both send the operation. The reply is appended afterwards. A file without a whole
-//! reply stands for an unknown outcome, and is never a reason to send the operation again.
+//! Each key has a file, which is made and synced before the operation is sent. Making it fails if it exists, so even
+//! two gateways with one folder cannot both send the operation. The reply is appended afterwards. A file without a
+//! whole reply stands for an unknown outcome, and is never a reason to send the operation again.
 //!
 //! ```text
-//! file = the digest of the operation, then: status u16, body, and the digest of these two
+//! file = the digest of the request's body, then: status u16, body, and the digest of these two
 //! ```
 
 use super::reply::Reply;
@@ -56,7 +56,7 @@ impl Journal {
 
     /// Awaits `call` unless this key was used before, and otherwise repeats the reply.
     pub(super) async fn once(&self, key: &[u8], operation: Digest, call: impl Future<Output = Reply>) -> Reply {
-        let path = self.0.folder.join(hex::encode(Digest::of("synod key of idempotency v1", key).0));
+        let path = self.path(key);
         let _turn = self.turn(&path).lock_owned().await;
         let (shared, claimed) = (self.0.clone(), path.clone());
         let mut file = match blocking(move || shared.claim(&claimed, operation)).await {
@@ -83,6 +83,16 @@ impl Journal {
             );
         }
         reply
+    }
+
+    /// Whether a call with this key may have been begun.
+    pub(super) fn knows(&self, key: &[u8]) -> bool {
+        let path = self.path(key);
+        self.turn(&path).try_lock().is_err() || path.try_exists().unwrap_or(true)
+    }
+
+    fn path(&self, key: &[u8]) -> PathBuf {
+        self.0.folder.join(hex::encode(Digest::of("synod key of idempotency v1", key).0))
     }
 
     fn turn(&self, path: &Path) -> Arc<tokio::sync::Mutex<()>> {

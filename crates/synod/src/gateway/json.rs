@@ -8,6 +8,7 @@ use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::borrow::Cow;
+use synod_kernel::Digest;
 
 /// While this lives, callers are text on this thread.
 struct CallersAsText;
@@ -38,6 +39,15 @@ pub(super) fn read<T: DeserializeOwned>(body: &[u8]) -> Result<T, Reply> {
     let value = value.map_err(|error| refuse(error.path().to_string(), &error.inner().to_string()))?;
     json.end().map_err(|error| refuse(".".to_owned(), &error.to_string()))?;
     unknown.map_or(Ok(value), |field| Err(refuse(field, "there is no such field")))
+}
+
+/// The digest of a body, whatever its spaces and the order of its fields.
+pub(super) fn digest(body: &[u8]) -> Digest {
+    let canonical = serde_json::from_slice(body).ok().map(|mut value: serde_json::Value| {
+        value.sort_all_objects();
+        value.to_string()
+    });
+    Digest::of("synod idempotent call v1", canonical.as_ref().map_or(body, String::as_bytes))
 }
 
 /// The value as one line.

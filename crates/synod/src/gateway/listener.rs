@@ -10,25 +10,22 @@ use std::convert::Infallible;
 use std::fs::{self, Permissions};
 use std::io;
 use std::os::unix::fs::{FileTypeExt, PermissionsExt};
-use std::sync::Arc;
+use std::pin::Pin;
+use std::task::{Context, Poll};
 use std::time::Duration;
-use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::{TcpListener, UnixListener, UnixStream};
-use tokio::sync::Notify;
 use tokio::task::JoinSet;
-use tokio::time::sleep;
+use tokio::time::{Sleep, sleep};
 
 /// Connections at a time, at most. Further ones wait in the system's queue.
 const CONNECTIONS_MAX: usize = 512;
-/// How long a connection may take for the head of its next request.
+/// How long a connection may take for the head of its next request, or leave a response unread.
 const IDLE_MAX: Duration = Duration::from_secs(60);
-/// Bytes of such a head, at most, and of a response that wait for a caller that does not read.
+/// Bytes of such a head, at most, and of events that wait for a follower.
 const BUFFER_BYTES: usize = 64 << 10;
 /// How long to wait after the system has failed to accept a connection.
 const PAUSE: Duration = Duration::from_millis(100);
-
-/// Closes a connection when it is notified.
-pub(super) type HangUp = Arc<Notify>;
 
 pub(super) enum Listener {
     Tcp(TcpListener),
@@ -38,6 +35,37 @@ pub(super) enum Listener {
 trait Socket: AsyncRead + AsyncWrite + Send + Unpin {}
 
 impl<T: AsyncRead + AsyncWrite + Send + Unpin> Socket for T {}
+
+/// A socket whose writes fail when they have made no progress for too long.
+struct Impatient {
+    socket: Box<dyn Socket>,
+    stalled: Option<Pin<Box<Sleep>>>,
+}
+
+impl AsyncRead for Impatient {
+    fn poll_read(mut self: Pin<&mut Self>, context: &mut Context<'_>, to: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.socket).poll_read(context, to)
+    }
+}
+
+impl AsyncWrite for Impatient {
+    fn poll_write(mut self: Pin<&mut Self>, context: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
+        if let Poll::Ready(written) = Pin::new(&mut self.socket).poll_write(context, bytes) {
+            self.stalled = None;
+            return Poll::Ready(written);
+        }
+        let stalled = self.stalled.get_or_insert_with(|| Box::pin(sleep(IDLE_MAX)));
+        stalled.as_mut().poll(context).map(|()| Err(io::ErrorKind::TimedOut.into()))
+    }
+
+    fn poll_flush(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.socket).poll_flush(context)
+    }
+
+    fn poll_shutdown(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.socket).poll_shutdown(context)
+    }
+}
 
 impl Listener {
     pub(super) async fn bind(address: &str, may_be_shared: bool) -> io::Result<Self> {
@@ -71,7 +99,7 @@ impl Listener {
     }
 
     /// Never returns. Dropping the future closes all connections.
-    pub(super) async fn serve<F>(self, answer: impl Fn(Request<Incoming>, HangUp) -> F + Clone + Send + 'static)
+    pub(super) async fn serve<F>(self, answer: impl Fn(Request<Incoming>) -> F + Clone + Send + 'static)
     where
         F: Future<Output = Response<Body>> + Send + 'static,
     {
@@ -85,21 +113,17 @@ impl Listener {
                 sleep(PAUSE).await;
                 continue;
             };
-            let (answer, hang_up) = (answer.clone(), HangUp::default());
-            let told = hang_up.clone();
+            let answer = answer.clone();
             let service = service_fn(move |request| {
-                let answered = answer(request, hang_up.clone());
+                let answered = answer(request);
                 async move { Ok::<_, Infallible>(answered.await) }
             });
             let mut http = http1::Builder::new();
             http.timer(TokioTimer::new()).header_read_timeout(IDLE_MAX).max_buf_size(BUFFER_BYTES);
-            let served = http.serve_connection(TokioIo::new(socket), service);
-            connections.spawn(async move {
-                tokio::select! {
-                    _ = served => {}
-                    () = told.notified() => {}
-                }
-            });
+            connections.spawn(http.serve_connection(TokioIo::new(Impatient { socket, stalled: None }), service));
         }
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -5,7 +5,6 @@ use super::routes::{Answered, Asked, KEY_BYTES_MAX, TimeLeft};
 use super::streams::Offered;
 use crate::{Remaining, Service};
 use schemars::generate::SchemaSettings;
-use schemars::transform::RecursiveTransform;
 use schemars::{JsonSchema, Schema};
 use serde_json::{Map, Value, json};
 
@@ -24,7 +23,7 @@ const STATUSES: [(&str, &str); 9] = [
 
 pub(super) fn describe<S: Service<Operation: JsonSchema, Answer: JsonSchema>>(streams: &[Offered<S>]) -> Value {
     let settings = SchemaSettings::draft2020_12().with(|it| it.definitions_path = "/components/schemas".into());
-    let mut schemas = settings.with_transform(RecursiveTransform(for_generators)).into_generator();
+    let mut schemas = settings.into_generator();
     let content = |schema: &Schema| json!({ "application/json": { "schema": schema } });
     let no_answer = content(&schemas.subschema_for::<NoAnswer>());
     let responses = |answer: Value, statuses: &[(&str, &str)]| -> Map<_, _> {
@@ -66,16 +65,30 @@ pub(super) fn describe<S: Service<Operation: JsonSchema, Answer: JsonSchema>>(st
     let (title, version) = S::NAME.rsplit_once('/').unwrap_or((S::NAME, "1"));
     json!({
         "openapi": "3.1.0", "info": { "title": title, "version": version }, "paths": paths,
-        "components": { "schemas": schemas.take_definitions(true) },
+        "components": { "schemas": with_named_variants(schemas.take_definitions(true)) },
     })
 }
 
-/// Gives each variant of an enum its name as a title, after which generators name their classes.
-fn for_generators(schema: &mut Schema) {
-    for variant in schema.get_mut("oneOf").and_then(Value::as_array_mut).into_iter().flatten() {
-        let name = variant["required"].as_array().and_then(|required| required.first()).cloned();
-        if let (Some(name), Some(variant)) = (name, variant.as_object_mut()) {
-            variant.entry("title").or_insert(name);
+/// Gives each variant of an enum that has data a schema of its own, such as `OrderRegister`, and its named fields
+/// another, such as `OrderRegisterFields`. Generators name their classes after these, and fail on nameless ones.
+fn with_named_variants(mut schemas: Map<String, Value>) -> Map<String, Value> {
+    let mut named = schemas.clone();
+    let mut name = |schema: &mut Value, name: String| {
+        if !named.contains_key(&name) {
+            let reference = json!({ "$ref": format!("#/components/schemas/{name}") });
+            named.insert(name, std::mem::replace(schema, reference));
+        }
+    };
+    for (parent, schema) in &mut schemas {
+        for variant in schema.get_mut("oneOf").and_then(Value::as_array_mut).into_iter().flatten() {
+            let Some(tag) = variant["required"][0].as_str().map(str::to_owned) else { continue };
+            let data = variant.get_mut("properties").and_then(|properties| properties.get_mut(&tag));
+            if let Some(fields) = data.filter(|data| data.get("properties").is_some()) {
+                name(fields, format!("{parent}{tag}Fields"));
+            }
+            name(variant, format!("{parent}{tag}"));
         }
     }
+    named.extend(schemas);
+    named
 }

@@ -1,22 +1,20 @@
 //! Turns requests into calls of the client.
 
 use super::idempotency::Journal;
-use super::listener::HangUp;
 use super::reply::{Body, Reply};
 use super::streams::{self, Offered};
 use super::{guard, json, openapi};
 use crate::service::{NOT_DECODABLE, encode_checked};
 use crate::{Client, Remaining, Service};
 use base64::prelude::{BASE64_STANDARD, Engine};
-use http_body_util::{BodyExt, Limited};
+use bytes::Bytes;
+use http_body_util::{BodyExt, LengthLimitError, Limited};
 use hyper::body::{Body as _, Incoming};
 use hyper::{Method, Request, Response, StatusCode};
 use schemars::JsonSchema;
-use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use std::time::Duration;
-use synod_kernel::Digest;
 use synod_kernel::request::MAX_REQUEST_BYTES;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::timeout;
@@ -77,14 +75,14 @@ impl<S: Service<Operation: JsonSchema + Send + Sync, Answer: JsonSchema + Send>>
         Self { client, journal, hosts, streams, description, bodies, followers }
     }
 
-    pub(super) async fn answer(self: Arc<Self>, request: Request<Incoming>, hang_up: HangUp) -> Response<Body> {
+    pub(super) async fn answer(self: Arc<Self>, request: Request<Incoming>) -> Response<Body> {
         if let Some(why) = guard::refusal(request.headers(), self.hosts.as_deref()) {
             return Reply::refusal(StatusCode::FORBIDDEN, why).into();
         }
         let stream = self.streams.iter().find(|stream| stream.path() == request.uri().path());
         let replied = match (request.method(), request.uri().path(), stream) {
             (&Method::GET, _, Some(stream)) => {
-                let followed = stream.follow(&self.client, request.into_parts().0, &self.followers, hang_up).await;
+                let followed = stream.follow(&self.client, request.into_parts().0, &self.followers).await;
                 return followed.unwrap_or_else(Response::from);
             }
             (&Method::GET, "/openapi.json", _) => Ok(self.description.clone()),
@@ -98,30 +96,27 @@ impl<S: Service<Operation: JsonSchema + Send + Sync, Answer: JsonSchema + Send>>
     }
 
     /// The body, and its share of the memory for bodies.
-    async fn body<T: DeserializeOwned>(&self, body: Incoming) -> Result<(T, OwnedSemaphorePermit), Reply> {
+    async fn body(&self, body: Incoming) -> Result<(Bytes, OwnedSemaphorePermit), Reply> {
         let too_large = || refuse_as_large(&format!("a body has at most {BODY_BYTES_MAX} bytes"));
         let bytes = body.size_hint().exact().map_or(Some(BODY_BYTES_MAX), |bytes| usize::try_from(bytes).ok());
         let bytes = bytes.filter(|bytes| *bytes <= BODY_BYTES_MAX).ok_or_else(too_large)?;
         let share = u32::try_from(bytes.max(BODIES_BYTES_MAX >> 12)).expect("a body is bounded");
         let busy = |_| Reply::refusal(StatusCode::SERVICE_UNAVAILABLE, "too many calls are under way");
         let permit = self.bodies.clone().try_acquire_many_owned(share).map_err(busy)?;
-        let body = match timeout(BODY_MAX, Limited::new(body, BODY_BYTES_MAX).collect()).await {
-            Ok(Ok(body)) => body.to_bytes(),
-            Ok(Err(error)) if error.is::<http_body_util::LengthLimitError>() => return Err(too_large()),
-            Ok(Err(_)) | Err(_) => return Err(Reply::refusal(StatusCode::REQUEST_TIMEOUT, "the body has not arrived")),
-        };
-        Ok((json::read(&body)?, permit))
+        match timeout(BODY_MAX, Limited::new(body, BODY_BYTES_MAX).collect()).await {
+            Ok(Ok(body)) => Ok((body.to_bytes(), permit)),
+            Ok(Err(error)) if error.is::<LengthLimitError>() => Err(too_large()),
+            Ok(Err(_)) | Err(_) => Err(Reply::refusal(StatusCode::REQUEST_TIMEOUT, "the body has not arrived")),
+        }
     }
 
-    /// The operation in a body, its digest, and its share of the memory.
-    async fn operation(&self, body: Incoming) -> Result<(S::Operation, Digest, OwnedSemaphorePermit), Reply> {
-        let (Asked { operation }, permit) = self.body::<Asked<S::Operation>>(body).await?;
+    fn operation(body: &[u8]) -> Result<S::Operation, Reply> {
+        let Asked { operation } = json::read(body)?;
         let unfit = || Reply::refusal(StatusCode::UNPROCESSABLE_ENTITY, &format!("the operation {NOT_DECODABLE}"));
-        let encoded = encode_checked(&operation).ok_or_else(unfit)?;
-        if encoded.len() > OPERATION_BYTES_MAX {
+        if encode_checked(&operation).ok_or_else(unfit)?.len() > OPERATION_BYTES_MAX {
             return Err(refuse_as_large(&format!("an encoded operation has at most {OPERATION_BYTES_MAX} bytes")));
         }
-        Ok((operation, Digest::of_parts("synod idempotent call v1", &[S::NAME.as_bytes(), &[0], &encoded]), permit))
+        Ok(operation)
     }
 
     async fn call(self: Arc<Self>, request: Request<Incoming>, with_receipt: bool) -> Result<Reply, Reply> {
@@ -130,17 +125,27 @@ impl<S: Service<Operation: JsonSchema + Send + Sync, Answer: JsonSchema + Send>>
             let cause = format!("a key of idempotency has 1 to {KEY_BYTES_MAX} bytes");
             return Err(Reply::refusal_at(StatusCode::BAD_REQUEST, Some("Idempotency-Key".to_owned()), &cause));
         }
-        let (operation, digest, permit) = self.operation(request.into_body()).await?;
-        let Some(key) = key else { return Ok(self.execute(operation, with_receipt).await) };
-        // The call goes on if its connection is lost, so that a repetition finds the answer.
+        let (body, permit) = match self.body(request.into_body()).await {
+            Err(_) if key.as_ref().is_some_and(|key| self.journal.knows(key)) => {
+                return Err(Reply::unknown(
+                    "a call with this key was begun, and this repetition was not read; repeat it",
+                ));
+            }
+            body => body?,
+        };
+        let Some(key) = key else { return self.execute(&body, with_receipt).await };
+        // The call goes on if its connection is lost, so that a repetition finds the answer. The key is looked up
+        // before the operation is decoded, because the gateway may have another version of the service by now.
         let call = tokio::spawn(async move {
             let _permit = permit;
-            self.journal.once(&key, digest, self.execute(operation, with_receipt)).await
+            let execute = async { self.execute(&body, with_receipt).await.unwrap_or_else(|refusal| refusal) };
+            self.journal.once(&key, json::digest(&body), execute).await
         });
         call.await.map_err(|_| Reply::unknown("the gateway has failed during the call"))
     }
 
-    async fn execute(&self, operation: S::Operation, with_receipt: bool) -> Reply {
+    async fn execute(&self, body: &[u8], with_receipt: bool) -> Result<Reply, Reply> {
+        let operation = Self::operation(body)?;
         let answered = match with_receipt {
             true => self.client.call_with_receipt(operation).await.map(|(answer, receipt)| Answered {
                 answer,
@@ -148,17 +153,18 @@ impl<S: Service<Operation: JsonSchema + Send + Sync, Answer: JsonSchema + Send>>
             }),
             false => self.client.call(operation).await.map(|answer| Answered { answer, receipt: None }),
         };
-        answered.map_or_else(|error| Reply::of_call(&error), |answered| Reply::answer(&answered))
+        Ok(Reply::answer(&answered.map_err(|error| Reply::of_call(&error))?))
     }
 
     async fn read(&self, request: Request<Incoming>) -> Result<Reply, Reply> {
-        let (operation, _, _permit) = self.operation(request.into_body()).await?;
+        let (body, _permit) = self.body(request.into_body()).await?;
+        let operation = Self::operation(&body)?;
         let answer = self.client.read_only(operation).await.map_err(|error| Reply::of_read(&error))?;
         Ok(Reply::answer(&Answered { answer, receipt: None }))
     }
 
     async fn time_left(&self, request: Request<Incoming>) -> Result<Reply, Reply> {
-        let (remaining, _permit) = self.body::<Remaining>(request.into_body()).await?;
+        let remaining: Remaining = json::read(&self.body(request.into_body()).await?.0)?;
         let milliseconds = self.client.time_left(&remaining).await.as_millis().try_into().unwrap_or(u64::MAX);
         Ok(Reply::answer(&TimeLeft { milliseconds }))
     }

@@ -1,7 +1,6 @@
 //! Sends the events of a service as server-sent events, whose ids are the numbers from which a follower resumes.
 
 use super::json;
-use super::listener::HangUp;
 use super::reply::{self, Body, Reply};
 use crate::events::Page;
 use crate::request::Envelope;
@@ -24,8 +23,6 @@ use tokio::time::{sleep, timeout};
 
 /// Followers at a time, at most, so that connections are left for calls.
 pub(super) const FOLLOWERS_MAX: usize = 128;
-/// How long a follower may leave an event unread before it loses its connection. It can resume.
-const UNREAD_MAX: Duration = Duration::from_secs(60);
 /// After so long without an event a comment is sent, which shows both sides that the connection lives.
 const QUIET_MAX: Duration = Duration::from_secs(15);
 /// How long to wait before the replicas are asked again.
@@ -41,7 +38,6 @@ pub(super) struct Offered<S> {
 /// Where the events of one follower go.
 struct Outlet {
     sender: mpsc::Sender<Bytes>,
-    hang_up: HangUp,
     _place: OwnedSemaphorePermit,
 }
 
@@ -80,7 +76,6 @@ impl<S: Service> Offered<S> {
         client: &Client<S>,
         request: Parts,
         places: &Arc<Semaphore>,
-        hang_up: HangUp,
     ) -> Result<Response<Body>, Reply> {
         let refuse = |cause: &str| Reply::refusal_at(StatusCode::BAD_REQUEST, Some("after".to_owned()), cause);
         let resumed = request.headers.get("last-event-id").map(|id| id.to_str().ok());
@@ -94,7 +89,7 @@ impl<S: Service> Offered<S> {
             return Err(refuse(&FollowError::Ahead { last }.to_string()));
         }
         let (sender, receiver) = mpsc::channel(1);
-        (self.begin)(client, self.name, after, Outlet { sender, hang_up, _place: place });
+        (self.begin)(client, self.name, after, Outlet { sender, _place: place });
         Ok(reply::response("text/event-stream", Sent(receiver).boxed()))
     }
 }
@@ -123,10 +118,8 @@ async fn send<S: Service, E: Serialize + DeserializeOwned>(mut follower: Followe
                 (":\n\n".to_owned(), false)
             }
         };
-        match timeout(UNREAD_MAX, outlet.sender.send(text.into())).await {
-            Ok(Ok(())) if !is_last => {}
-            Ok(_) => return,
-            Err(_) => return outlet.hang_up.notify_one(),
+        if outlet.sender.send(text.into()).await.is_err() || is_last {
+            return;
         }
     }
 }

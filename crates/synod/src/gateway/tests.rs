@@ -1,3 +1,5 @@
+#![allow(clippy::unwrap_used)]
+
 use super::*;
 use crate::testing::Cluster;
 use crate::{Caller, Context, Counter, Receipt, Remaining, Space, Timers};
@@ -142,6 +144,7 @@ async fn calls_reads_receipts_timers_and_events_are_right_although_a_replica_lie
     assert_eq!(served.ask("GET /v1/events/added?after=9", "").await.0, 400);
     let description = served.ask("GET /openapi.json", "").await.1;
     assert_eq!(description["components"]["schemas"]["Caller"]["type"], "string");
+    assert_eq!(description["components"]["schemas"]["OrderAddFields"]["required"], json!(["number"]));
 }
 
 #[tokio::test]
@@ -155,7 +158,9 @@ async fn a_call_with_a_key_is_executed_once_across_lost_connections_and_restarts
 
     let served = Served::start(&cluster).await;
     assert_eq!(served.ask(keyed, add(1)).await, total(1));
+    assert_eq!(served.ask(keyed, format!(" {} ", add(1))).await, total(1));
     assert_eq!(served.ask(keyed, add(2)).await.0, 409);
+    assert_eq!(served.ask(keyed, " ".repeat(9 << 20)).await.1["outcome"], "unknown");
     assert_eq!(served.ask("POST /v1/call\nIdempotency-Key: second", add(1)).await, total(2));
 }
 
@@ -200,7 +205,9 @@ fn a_name_that_was_made_to_resolve_to_the_gateway_is_refused() {
         guard::refusal(&headers, Some(&["gateway.example".to_owned()])).is_none()
     };
     assert!(["localhost:1", "127.0.0.1:1", "[::1]:1", "GATEWAY.example"].iter().all(|host| is_served("host", host)));
-    assert!(!["other.example:1", "localhost.other.example", ""].iter().any(|host| is_served("host", host)));
+    assert!(
+        !["other.example:1", "localhost.other.example", "0.0.0.0:1", ""].iter().any(|host| is_served("host", host))
+    );
     assert!(is_served("sec-fetch-site", "none") && !is_served("sec-fetch-site", "same-site"));
 }
 

@@ -146,7 +146,8 @@ impl TlsIdentity {
         let provider = Arc::new(CryptoProvider { kx_groups: vec![aws_lc_rs::kx_group::X25519], ..provider() });
         let pinned =
             Arc::new(Pinned { accepted: Accepted::Exactly(expected), is_raw: false, provider: provider.clone() });
-        let builder = ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions().unwrap();
+        let builder = ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions();
+        let builder = builder.expect("the provider speaks TLS 1.3");
         let own = SingleCertAndKey::from(CertifiedKey::new(vec![self_signed(&shown.key)], self.key.key.clone()));
         Arc::new(builder.dangerous().with_custom_certificate_verifier(pinned).with_client_cert_resolver(Arc::new(own)))
     }

@@ -131,6 +131,9 @@ impl Auditor {
 impl Names {
     /// The client with this name or this fingerprint.
     pub(crate) fn find(&self, name: &str) -> Result<ClientId, Failure> {
+        if name == "(operators)" {
+            return Ok(OPERATORS);
+        }
         let found: Vec<_> = self.0.iter().filter(|(id, entry)| **id != OPERATORS && has_name(entry, name)).collect();
         match found[..] {
             [(id, _)] => Ok(*id),

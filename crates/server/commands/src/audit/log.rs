@@ -5,7 +5,7 @@ use super::auditor::{Auditor, Names};
 use super::words;
 use crate::ceremony::connection::unexpected_answer;
 use crate::ceremony::text::{date, label, misuse, quoted, say};
-use crate::failure::Failure;
+use crate::failure::{Cause, Failure};
 use crate::output::{self, Text};
 use bytes::Bytes;
 use serde_json::{Value, json};
@@ -68,7 +68,10 @@ impl Listing {
     async fn read_log(&mut self, auditor: &Auditor, filter: &Filter) -> Result<(), Failure> {
         let mut next = Some(u64::MAX);
         while let Some(before) = next.filter(|_| !self.has_more) {
-            let page = auditor.ask(AuditQuestion::Records { before, filter: filter.clone() }).await?;
+            let page = auditor.try_ask(AuditQuestion::Records { before, filter: filter.clone() }).await?;
+            let refuse =
+                |why| Failure::new(Cause::Failed, format_args!("{why}; others can ask for one key with --key"));
+            let page = page.map_err(refuse)?;
             let AuditAnswer::Records { records, next: rest } = page else { return Err(unexpected_answer()) };
             for found in &records {
                 let entries = found.record.entries.iter().rev();

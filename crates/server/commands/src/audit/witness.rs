@@ -86,7 +86,8 @@ impl Signed {
 pub(super) fn verify(Verify { earlier, later, trust }: &Verify) -> Result<(), Failure> {
     let trusted = trust.chain()?;
     let found = Signed::read(earlier, &trusted)?.contradiction(&Signed::read(later, &trusted)?);
-    let found = found.ok_or_else(|| unverified(later, "it is not proved to be later, or contradicts nothing"))?;
+    let found = found
+        .ok_or_else(|| unverified(later, "this is not the answer that a failed check with the first file has got"))?;
     tell_if_development(&trusted);
     let cluster = trusted.current().scope().domain.cluster;
     say(format_args!("Replicas of cluster {cluster} have signed both files, which prove that {found}."))
@@ -95,7 +96,10 @@ pub(super) fn verify(Verify { earlier, later, trust }: &Verify) -> Result<(), Fa
 pub(super) async fn run(Witness { file, seals_only, by }: &Witness) -> Result<(), Failure> {
     let auditor = Auditor::connect(&by.dir, by.timeout).await?;
     let is_there = file.try_exists().map_err(|error| refused(file, &error))?;
-    let earlier = is_there.then(|| Signed::read(file, &auditor.client.chain())).transpose()?;
+    let earlier = is_there.then(|| Signed::read(file, &auditor.client.chain())).transpose().map_err(|failure| {
+        let why = failure.message().unwrap_or_default();
+        Failure::new(Cause::Configuration, format_args!("{why}. Nothing was checked; a first check needs a new file"))
+    })?;
     let records = await_seal(&auditor, by.timeout).await?;
     let (seal, after) = earlier.as_ref().map_or((0, Digest::ZERO), Signed::next_question);
     let question = SystemOperation::Audit(AuditQuestion::Status { seal, after }).encoded();

@@ -54,7 +54,7 @@ fn of_action(action: &Action, names: &Names) -> String {
         Action::Revoke { client } => format!("revoke {}", names.label(*client)),
         Action::Resume { client } => format!("resume {}", names.label(*client)),
         Action::Renew { operator } => format!("renew the suspension of {}", label(operator)),
-        Action::Execute { .. } => "have the service carry something out".to_owned(),
+        Action::Execute { .. } => "an order to the store, whose changes are listed as those of (operators)".to_owned(),
     }
 }
 

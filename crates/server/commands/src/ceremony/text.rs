@@ -58,9 +58,11 @@ pub(crate) fn label(text: &str) -> String {
     if !text.is_empty() && text.bytes().all(is_plain) { text.to_owned() } else { quoted(text.as_bytes()) }
 }
 
-/// Any bytes as one word between backticks, so that they can neither end the quotation nor begin a line.
+/// Any bytes as one word between backticks, so that they can neither end the quotation nor begin a line. A
+/// backslash is doubled, so that no text looks like an escape.
 pub(crate) fn quoted(bytes: &[u8]) -> String {
-    let text = output::escaped(bytes, Layout::Cell);
+    let pieces: Vec<String> = bytes.split(|byte| *byte == b'\\').map(|it| output::escaped(it, Layout::Cell)).collect();
+    let text = pieces.join("\\\\");
     let escape = |letter: char| match letter {
         ' ' | '`' => format!("\\x{:02x}", u32::from(letter)),
         _ if letter.is_whitespace() => letter.escape_unicode().to_string(),

@@ -140,7 +140,7 @@ pub struct GivenRights {
     /// Under a retention: it may read the hashes of passwords, as a gateway has to that checks logins
     #[arg(long)]
     logins: bool,
-    /// Under a retention: how much it may store, e.g. 512MiB [default: the budget of the descriptor]
+    /// Under a retention: how much it may store, e.g. 512MiB. Give both budgets or none [default: the descriptor's]
     #[arg(long, value_name = "SIZE", requires = "history_budget")]
     live_budget: Option<Quota>,
     /// Under a retention: how much it may overwrite and delete within the retention

@@ -16,7 +16,7 @@ pub(super) fn effect(effect: Effect) -> (&'static str, &'static str) {
         Effect::LeaseEnded => ("lease_ended", "keys that stay away, because their lease has ended"),
         Effect::Erased => ("erased", "keys that stay as they are, because their earlier value was erased"),
         Effect::Conflict => ("conflicts", "conflicts, which stay as somebody else has written them since"),
-        Effect::Setting => ("settings", "changes of users and roles that are reversed unless in conflict"),
+        Effect::Setting => ("settings", "changes of users and roles that are reversed, unless changed since"),
     }
 }
 
@@ -50,10 +50,15 @@ fn changes(Undo { to, until, prefix, client, overwrites, drops_leases }: &Undo, 
 
 pub(crate) fn progress_text(Progress { undo, counts, is_finished, .. }: &Progress, names: &Names) -> String {
     let counted = Effect::ALL.into_iter().zip(counts).filter(|(_, count)| **count > 0);
-    let lines: String = counted.map(|(it, count)| format!("\n  {}: {count}", effect(it).1)).collect();
+    let meaning =
+        |it| if it == Effect::Setting { "changes of users and roles that are reversed" } else { effect(it).1 };
+    let lines: String = counted.map(|(it, count)| format!("\n  {}: {count}", meaning(it))).collect();
     let state = if *is_finished { "The last undo has ended" } else { "An undo IS RUNNING" };
     let lines = if lines.is_empty() { " It has found nothing to change.".to_owned() } else { lines };
-    format!("{state}. It takes back {}.{lines}", changes(undo, undo.client.and_then(|client| names.0.get(&client))))
+    format!(
+        "{state}. Its task: to take back {}.{lines}",
+        changes(undo, undo.client.and_then(|client| names.0.get(&client)))
+    )
 }
 
 pub(crate) fn progress_json(Progress { undo, counts, is_finished, .. }: &Progress) -> Value {

@@ -46,6 +46,16 @@ fn permitted(role: &str, key: &[u8]) -> Vec<u8> {
     [role.as_bytes(), b" ", &key[..key.len().min(crate::MAX_KEY_BYTES)]].concat()
 }
 
+/// The word for taking back a change of a user or a role.
+fn reversal(entry: &[u8], has_existed: bool) -> &'static str {
+    match (entry[0] == USERS, has_existed) {
+        (true, true) => "restore-user",
+        (true, false) => "delete-user",
+        (false, true) => "restore-role",
+        (false, false) => "delete-role",
+    }
+}
+
 fn place(number: u64) -> Vec<u8> {
     entry(SETTINGS, &[&number.to_be_bytes()])
 }
@@ -90,8 +100,8 @@ impl Store<'_, '_> {
 
     /// The line of a preview for a change, if an undo reverses it.
     pub(super) fn plan_setting(undo: &Undo, setting: &Setting) -> Option<Planned> {
-        let kind: &[u8] = if setting.entry[0] == USERS { b"user " } else { b"role " };
-        let subject = [kind, &setting.entry[1..]].concat().into();
+        let subject = [reversal(&setting.entry, setting.before.is_some()).as_bytes(), b":", &setting.entry[1..]];
+        let subject = subject.concat().into();
         let is_undone = Some(setting.client) == undo.client && undo.until.is_none_or(|last| setting.revision <= last);
         is_undone.then_some(Planned { subject, effect: Effect::Setting, overwrites: false })
     }
@@ -117,7 +127,7 @@ impl Store<'_, '_> {
             let count = if is_user { &mut auth.users } else { &mut auth.roles };
             *count = *count + u32::from(before.is_some()) - u32::from(current.is_some());
         });
-        self.note_setting(None, if is_user { "restore-user" } else { "restore-role" }, entry[1..].to_vec());
+        self.note_setting(None, reversal(&entry, before.is_some()), entry[1..].to_vec());
         self.change_setting(&entry, before.map(|value| renewed(&value, since)));
         Effect::Setting
     }
