@@ -179,8 +179,8 @@ def size(run: Run, keys: int, rounds: int, budget: int) -> None:
     need_etcdctl()
     with Site(run) as site:
 
-        def suspicions() -> int:
-            return sum(site.said(name).count("view change: suspecting") for name in FOUNDERS)
+        def suspicions() -> set[str]:
+            return {line for name in FOUNDERS for line in site.said(name).splitlines() if "change: suspecting" in line}
 
         def restart() -> None:
             site.kill(FOUNDERS)
@@ -207,7 +207,8 @@ def size(run: Run, keys: int, rounds: int, budget: int) -> None:
             rows.append(row | {"charged MiB": account(site, "gateway")["history_bytes"] // MIB})
             say(str(rows[-1]))
         revision, before = delete_all(site, keys), suspicions()
-        run.report["undone after s"], run.report["suspicions"] = undo(site, revision, keys), suspicions() - before
+        run.report["undone after s"] = undo(site, revision, keys)
+        run.report["suspicions"] = sorted(suspicions() - before)
         say(str(run.report))
         revision, change = delete_all(site, keys), site.propose("--retention", "8days")
         site.approve(change)

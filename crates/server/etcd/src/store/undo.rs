@@ -23,7 +23,7 @@ use synod_kernel::{Encode, wire};
 
 /// Keys and changes that a page of a preview looks at, at most, and that a step does.
 const PREVIEW_VISITS: usize = MAX_HISTORY_ITEMS;
-pub(super) const STEP_VISITS: usize = 15_000;
+pub(super) const STEP_VISITS: usize = 5000;
 
 /// The last undo.
 pub(super) struct Running {
