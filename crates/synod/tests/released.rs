@@ -327,9 +327,8 @@ fn linear_pbft_of_d674a682() {
     opens_whole("d674a682/linear");
 }
 
-#[test]
-fn jointly_governed_cluster_of_d674a682() {
-    let cluster = opens_whole("d674a682/etcd-joint");
+fn joint_goes_on(commit: &str) -> Released {
+    let cluster = opens_whole(&format!("{commit}/etcd-joint"));
     cluster.reports("client list --json --dir alice", "expected-clients.json");
     let (agenda, released) =
         (cluster.run("vote --json --dir bob").expect(0, &[]).json(), cluster.read("expected-agenda.json"));
@@ -340,15 +339,59 @@ fn jointly_governed_cluster_of_d674a682() {
         assert!(includes(&agenda[key], &released[key]), "{agenda:#}");
     }
     cluster.kv("shop", &["get", "shop/order-1"]).expect(1, &[]);
-    cluster.run("client resume shop --dir alice").expect(0, &[]);
-    cluster.run("vote 6 --dir carol").expect(0, &[]);
+    for operator in ["alice", "carol"] {
+        cluster.run(&format!("client resume shop --dir {operator}")).expect(0, &[]);
+    }
     assert_eq!(cluster.kv("shop", &["get", "--raw", "shop/order-1"]).expect(0, &[]).output, "tea");
     cluster.verifies("snapshot", "backup.snapshot");
     cluster.verifies("proof", "shop.proof");
+    cluster
+}
+
+#[test]
+fn jointly_governed_cluster_of_d674a682() {
+    joint_goes_on("d674a682");
 }
 
 #[test]
 fn state_on_disk_of_d6f888e5() {
     let cluster = opens_whole("d6f888e5/etcd-on-disk");
     cluster.run("snapshot save --dir client --timeout 1m again.snapshot").expect(0, &[]);
+}
+
+#[test]
+fn etcd_with_a_liar_of_bde20156() {
+    evidence_is_kept("bde20156");
+}
+
+#[test]
+fn changed_cluster_of_bde20156() {
+    changed_goes_on_and_its_files_verify("bde20156");
+}
+
+#[test]
+fn restored_cluster_of_bde20156() {
+    restored_goes_on("bde20156");
+}
+
+#[test]
+fn speculative_pbft_of_bde20156() {
+    opens_whole("bde20156/etcd-speculative");
+}
+
+#[test]
+fn linear_pbft_of_bde20156() {
+    opens_whole("bde20156/linear");
+}
+
+#[test]
+fn state_on_disk_of_bde20156() {
+    opens_whole("bde20156/etcd-on-disk");
+}
+
+#[test]
+fn cluster_with_a_retention_of_bde20156() {
+    let cluster = joint_goes_on("bde20156");
+    cluster.reports("audit log --key password --values --json --dir client", "expected-audit.json");
+    cluster.run("audit witness cluster.witness --dir client --timeout 1m").expect(0, &[]);
 }

@@ -116,3 +116,13 @@ async fn a_service_of_d674a682() {
 fn the_receipt_and_the_snapshot_of_a_service_of_d674a682_verify() {
     files_of_parking_verify("d674a682");
 }
+
+#[tokio::test]
+async fn a_service_of_bde20156() {
+    parking_goes_on("bde20156").await;
+}
+
+#[test]
+fn the_receipt_and_the_snapshot_of_a_service_of_bde20156_verify() {
+    files_of_parking_verify("bde20156");
+}
