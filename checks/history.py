@@ -223,7 +223,8 @@ def history(
     """Steal the key of Kubernetes' gateway and undo the harm, and measure what a retention costs.
 
     The part `theft` follows docs/operating/history.md, and needs Kubernetes' programs in PATH. The part `rate` compares
-    puts with and without a retention. The part `size` writes all keys once in each round, deletes them, and undoes that."""
+    puts with and without a retention. The part `size` writes all keys once in each round, deletes them, and undoes
+    that."""
     if only not in (None, *PARTS):
         raise CannotTry(f"there is no part {only}; there are {', '.join(PARTS)}")
     if only in (None, "theft"):

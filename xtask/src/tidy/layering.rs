@@ -87,7 +87,7 @@ const LAYERS: [(&str, &[&str], &[&str]); 39] = [
         ],
         ANY,
     ),
-    ("synod-import", &["synod-kernel", "synod-etcd"], &["synod-state", "synod-gateway", "synod-testkit"]),
+    ("synod-import", &["synod-kernel", "synod-state", "synod-etcd"], &["synod-gateway", "synod-testkit"]),
     // Brings protocols, attacks and services together with the simulator, which knows none of them.
     (
         "synod-clusters",

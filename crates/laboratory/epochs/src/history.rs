@@ -1,7 +1,7 @@
 //! A thief with a key that has all rights does its worst to a store with a retention, and the operators undo it.
 //!
-//! One replica lies about the time, correct reports are held back, and one operator tries to undo alone. These rules are
-//! decided at execution, so the run has one real service and no protocol. The runs with changes have a retention, too.
+//! One replica lies about the time, correct reports are held back, and one operator tries to undo alone. These rules
+//! are decided at execution, so the run has one real service and no protocol. Some runs with changes have a retention.
 
 mod model;
 mod parties;

@@ -1,6 +1,6 @@
 //! Applies the limits of the store to what an etcd has.
 //!
-//! The result keeps everything that [`Contents::write_with`] relies on. What is left out never gives a user more rights.
+//! The result keeps everything that [`Contents::write_with`] relies on. What is left out gives no user more rights.
 
 use crate::found::{Auth, Found, Import, Item, Source, User};
 use crate::keys::Keys;

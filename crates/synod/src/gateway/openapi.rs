@@ -46,7 +46,8 @@ pub(super) fn describe<S: Service<Operation: JsonSchema, Answer: JsonSchema>>(st
         ("time-left", "Asks the replicas' clocks how long a timer still runs.", &timer, false),
     ] {
         let post = json!({
-            "operationId": name.replace('-', "_"), "summary": summary, "parameters": Vec::from_iter(may_write.then_some(&key)),
+            "operationId": name.replace('-', "_"), "summary": summary,
+            "parameters": Vec::from_iter(may_write.then_some(&key)),
             "requestBody": { "required": true, "content": content(asked) },
             "responses": responses(content(answered), &STATUSES[if may_write { 0 } else { 2 }..]),
         });

@@ -1,3 +1,4 @@
+//! A gateway on a real cluster, asked over HTTP.
 #![allow(clippy::unwrap_used)]
 
 use super::*;

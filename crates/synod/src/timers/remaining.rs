@@ -40,8 +40,8 @@ pub(crate) fn answer(clock: &RunningClock, question: &[u8]) -> Option<Bytes> {
 }
 
 impl<S: Service> Client<S> {
-    /// The time that a timer has left by the replicas' clocks. It lies between the answers of two correct replicas, or is
-    /// [`Remaining::at_most`] if too few answer within a second.
+    /// The time that a timer has left by the replicas' clocks. It lies between the answers of two correct replicas, or
+    /// is [`Remaining::at_most`] if too few answer within a second.
     pub async fn time_left(&self, remaining: &Remaining) -> Duration {
         let (cluster, at_most) = (self.inner().cluster(), remaining.at_most());
         let question = [QUESTION, &encode(&(remaining.timer, remaining.renewal)).expect("numbers can be encoded")];

@@ -38,7 +38,7 @@ pub struct Record {
 pub struct Entry {
     /// The revision of the service after the change, as far as the log knows it; otherwise 0.
     pub revision: u64,
-    /// Set if the end of a lease is not the request's doing: the client that had attached the key, or that was granted the lease.
+    /// Set if the end of a lease is not the request's doing: who had attached the key, or owned the lease.
     pub cause: Option<ClientId>,
     /// The user for whom the client claims to have acted. Nothing proves that.
     pub user: Option<String>,

@@ -32,7 +32,7 @@ pub(super) fn key_in(shown: &CertificateDer<'_>) -> Option<[u8; 32]> {
     raw(shown).or_else(|| raw(&ParsedCertificate::try_from(shown).ok()?.subject_public_key_info()))
 }
 
-/// The certificate of a raw key, signed with that key. No other text that a transport key signs begins as this one does.
+/// The certificate of a raw key, signed with that key. Nothing else that a transport key signs begins like it.
 pub(super) fn self_signed(raw: &CertifiedKey) -> CertificateDer<'static> {
     let signed = sequence(&[VERSION_AND_SERIAL, ED25519, NAME, VALIDITY, NAME, &raw.cert[0]]);
     let signer = raw.key.choose_scheme(&[SignatureScheme::ED25519]).expect("a transport key is an Ed25519 key");

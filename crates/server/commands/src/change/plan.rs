@@ -197,7 +197,7 @@ impl<'a> Plan<'a> {
             (
                 retentions.is_some_and(|(old, new)| old.budget == new.budget)
                     && self.before.service != self.after.service,
-                "The budgets of the clients stay as they are, whatever the quota is. --live-budget changes the usual one.",
+                "The clients' budgets stay as they are, whatever the quota is. --live-budget changes the usual one.",
             ),
         ];
         warnings.into_iter().filter(|(applies, _)| *applies).map(|(_, sentence)| sentence.to_owned())

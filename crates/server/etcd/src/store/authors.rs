@@ -15,7 +15,7 @@ use bytes::Bytes;
 use synod_governance::audit::{Charge, Event, value_digest};
 use synod_kernel::{ClientId, Encode};
 
-/// Bytes that the entries of a change take besides its key, its value and its user: a little more than the quota counts.
+/// Bytes that the entries of a change take besides its key, its value and its user, roughly.
 const CHANGE_BYTES: usize = 640;
 /// The same for the entry of a key in its lease, and for a lease.
 const ATTACHED_BYTES: usize = 210;

@@ -1,3 +1,4 @@
+//! Whatever is left of the file of a key, its call is not executed again.
 #![allow(clippy::unwrap_used)]
 
 use super::*;

@@ -1,3 +1,4 @@
+//! No caller holds a connection for ever.
 #![allow(clippy::unwrap_used)]
 
 use super::*;
