@@ -14,6 +14,8 @@ mod etcd;
 mod frames;
 #[path = "../../crates/library/state/tests/decoders/handover.rs"]
 mod handover;
+#[path = "../../crates/server/etcd/tests/decoders/history.rs"]
+mod history;
 #[path = "../../crates/server/import/tests/decoders/check.rs"]
 mod import;
 #[path = "../../crates/library/kernel/tests/decoders/check.rs"]
@@ -21,8 +23,6 @@ mod import;
 mod kernel;
 #[path = "../../crates/server/kv/tests/decoders/check.rs"]
 mod kv;
-#[path = "../../crates/server/etcd/tests/decoders/history.rs"]
-mod history;
 #[path = "../../crates/server/etcd/tests/decoders/levels.rs"]
 mod levels;
 #[path = "../../crates/library/node/tests/decoders/check.rs"]
