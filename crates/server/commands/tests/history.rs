@@ -130,6 +130,8 @@ fn a_witness_proves_that_all_replicas_have_gone_back_together() {
             site.start(name);
         }
     };
+    // A folder that has written before would notice by itself that the cluster has fallen behind.
+    assert!(Command::new("cp").args(["-a", "shop", "unaware"]).current_dir(site.path("")).status().unwrap().success());
     site.run("kv --dir shop put shop/balance 10 --timeout 1m");
     site.run("audit witness seen --seals-only --dir shop --timeout 1m");
     exchange(&mut site, "cp -a replica copy");
@@ -140,7 +142,7 @@ fn a_witness_proves_that_all_replicas_have_gone_back_together() {
 
     exchange(&mut site, "rm -r replica && mv copy replica");
     assert!(site.ends_with(4, "audit witness seen --seals-only --dir shop --timeout 1m").contains("ROLLED BACK"));
-    site.run("kv --dir shop put shop/balance 30");
+    site.run("kv --dir unaware put shop/balance 30");
     assert!(site.ends_with(4, "audit witness seen --seals-only --dir shop --timeout 1m").contains("REWRITTEN"));
     let descriptor = "--descriptor shop/descriptor.toml";
     assert!(site.run(&format!("audit verify seen seen.refuted {descriptor}")).contains("REWRITTEN"));

@@ -42,6 +42,7 @@ fn every_series_is_there_before_anything_happens() {
     metrics.begin([0, 2].map(ReplicaId::new).into_iter(), &["Accuse", "LeaveView"]);
     let stages = [Stage::Verify, Stage::Order, Stage::Log, Stage::Execute, Stage::Save, Stage::Send, Stage::Reply];
     stages.into_iter().for_each(|stage| drop(metrics.stage(stage)));
+    metrics.show_service(&[("orders", 0.0)]);
     let page = metrics.render();
     for name in NAMES {
         let has_series = |line: &str| {
