@@ -66,6 +66,8 @@ enum Task {
     Campaign,
     /// Lint the laboratory's page, check its types, and test it in Chromium.
     Page,
+    /// Export the course with the simulator as WebAssembly, to target/course/index.html.
+    Course,
     /// Build the documentation; warnings are errors.
     Doc,
     /// Compare what the crate `synod` exports with its record.
@@ -130,6 +132,7 @@ fn run(task: Task) -> io::Result<bool> {
         Task::Prove { options } => steps::run_one(&root, &steps::prove(&options), &mut io::stdout()),
         Task::Campaign => one("campaign", Runner::Cargo),
         Task::Page => one("page", Runner::Cargo),
+        Task::Course => steps::run_one(&root, &steps::course(), &mut io::stdout()),
         Task::Doc => one("doc", Runner::Cargo),
         Task::Api(options) => api::run(&root, &options, &mut io::stdout()),
         Task::Deny => one("deny", Runner::Cargo),

@@ -63,6 +63,23 @@ const BROWSER: Tool = Tool {
     probe: "npm --version && test -x \"${CHROMIUM:-/usr/bin/chromium}\"",
     missing: "npm or Chromium is not installed; on Debian, `apt-get install npm chromium` installs both",
 };
+/// A line that needs a Rust for WebAssembly. `WASM_RUST` may name the folder with the programs of such a Rust.
+macro_rules! with_wasm_rust {
+    ($line:literal) => {
+        concat!("export PATH=\"${WASM_RUST:+$WASM_RUST:}$PATH\"; ", $line)
+    };
+}
+const WASM: Tool = Tool {
+    probe: with_wasm_rust!("test -d \"$(rustc --print target-libdir --target wasm32-unknown-unknown)\""),
+    missing: "Rust cannot build WebAssembly; `rustup target add wasm32-unknown-unknown` installs what it needs",
+};
+const WASM_AND_BROWSER: Tool = Tool {
+    probe: with_wasm_rust!(
+        "test -d \"$(rustc --print target-libdir --target wasm32-unknown-unknown)\" && npm --version && \
+         test -x \"${CHROMIUM:-/usr/bin/chromium}\""
+    ),
+    missing: "it needs what the step `page` needs, and `rustup target add wasm32-unknown-unknown`",
+};
 const CARGO_DENY: Tool = Tool {
     probe: "cargo deny --version",
     missing: "cargo-deny is not installed; `cargo install --locked cargo-deny` installs it",
@@ -89,6 +106,15 @@ const NPM: &str = "npm --prefix crates/laboratory/web/page";
 /// with other features.
 const BUILD_SYNOD: &str = "cargo test -q --locked --workspace --no-run --test all";
 const SYNOD: &str = "\"${CARGO_TARGET_DIR:-target}/debug/synod\"";
+
+/// Builds the simulator for browsers. Its folder is its own, because the compiler may be another.
+const BUILD_WASM: &str = with_wasm_rust!(
+    "cargo build --locked --package synod-wasm --profile wasm --target wasm32-unknown-unknown \
+     --target-dir \"${CARGO_TARGET_DIR:-target}/course\""
+);
+/// The arguments with which `synod` exports the course with that simulator.
+const EXPORT_COURSE: &str = "lab export --out \"${CARGO_TARGET_DIR:-target}/course/index.html\" \
+    --simulator \"${CARGO_TARGET_DIR:-target}/course/wasm32-unknown-unknown/wasm/synod_wasm.wasm\"";
 
 /// The steps in the order in which CI takes them: the cheapest and the most often wrong first.
 pub(crate) fn all(runner: Runner) -> Vec<Step> {
@@ -133,6 +159,7 @@ pub(crate) fn all(runner: Runner) -> Vec<Step> {
         ),
         in_background(campaign()),
         in_background(step("lessons", None, [format!("{SYNOD} lab lessons --check")])),
+        in_background(test_of_course()),
         in_background(step("doc", None, ["RUSTDOCFLAGS='-D warnings' cargo doc --workspace --no-deps --locked"])),
         in_background(step("api", Some(RUSTDOC), ["cargo xtask api"])),
         // These three mostly wait. They do not call cargo, which the background has locked.
@@ -149,6 +176,18 @@ fn step<T: Into<String>>(name: &'static str, needs: Option<Tool>, lines: impl In
 /// For a step that only computes, and has no deadline that a lack of processor time could make it miss.
 fn in_background(step: Step) -> Step {
     Step { is_in_background: true, ..step }
+}
+
+/// Exports the course with the simulator, and plays it in Chromium. The step `page` has installed the tools.
+fn test_of_course() -> Step {
+    let course = "COURSE=\"$(realpath \"${CARGO_TARGET_DIR:-target}/course/index.html\")\"";
+    let test = format!("SYNOD=\"$(realpath {SYNOD})\" {course} {NPM} run test-exported");
+    step("course", Some(WASM_AND_BROWSER), [BUILD_WASM.to_owned(), format!("{SYNOD} {EXPORT_COURSE}"), test])
+}
+
+/// Writes the course as one file in which visitors can attack the clusters.
+pub(crate) fn course() -> Step {
+    step("course", Some(WASM), [BUILD_WASM.to_owned(), format!("cargo run --release --locked -- {EXPORT_COURSE}")])
 }
 
 /// Proves the specification. With another solver among the options, the prover itself says if that is missing.

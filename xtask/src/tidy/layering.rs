@@ -7,13 +7,15 @@ use toml::{Table, Value};
 
 use super::{Complaint, Files};
 
+/// The crate that exports functions to a browser, which the workspace's lint against `unsafe` would forbid.
+const WASM: &str = "synod-wasm";
 /// Any crate of ours.
 const ANY: &[&str] = &["*"];
 /// What tests of protocols and attacks may use besides.
 const WORLD: &[&str] = &["synod-testkit", "synod-sim", "synod-state", "synod-kv", "synod-storage"];
 
 /// From the bottom up: a crate, the crates of ours that it may use, and those that its tests may use besides.
-const LAYERS: [(&str, &[&str], &[&str]); 39] = [
+const LAYERS: [(&str, &[&str], &[&str]); 40] = [
     ("synod-kernel", &[], ANY),
     ("synod-disk", &[], &[]),
     ("synod-testkit", &["synod-kernel", "synod-disk"], &[]),
@@ -141,7 +143,8 @@ const LAYERS: [(&str, &[&str], &[&str]); 39] = [
         &["synod-epochs"],
     ),
     ("synod-lessons", &["synod-sim", "synod-lab"], &["synod-kernel"]),
-    ("synod-web", &["synod-kernel", "synod-protocols", "synod-lab", "synod-lessons"], &[]),
+    (WASM, &["synod-lab"], &[]),
+    ("synod-web", &["synod-kernel", "synod-lab", "synod-lessons"], &[]),
     // What commands share: exit codes, output, logs, signals.
     ("synod-terminal", &["synod-folders", "synod-node"], &[]),
     (
@@ -258,7 +261,7 @@ fn workspace(manifest: &Table, text: &str) -> Vec<String> {
 fn package(manifest: &Table) -> Vec<String> {
     let mut complaints = Vec::new();
     let name = manifest["package"]["name"].as_str().unwrap_or_default();
-    if manifest.get("lints").and_then(|lints| lints.get("workspace")) != Some(&Value::Boolean(true)) {
+    if manifest.get("lints").and_then(|lints| lints.get("workspace")) != Some(&Value::Boolean(true)) && name != WASM {
         complaints.push("add `[lints]` with `workspace = true`".to_owned());
     }
     let Some((_, uses, tests_use)) = LAYERS.iter().find(|(layer, ..)| *layer == name) else {

@@ -22,6 +22,7 @@ use synod_kernel::process::{Message, Process, Proof, Question, Record, Shown, St
 use synod_kernel::{Digest, Membership, ReplicaId, Seq, Signer};
 use synod_sim::checkers::{Acceptance, Account, Prerequisite, Validator};
 use synod_sim::options::{Faults, MILLISECOND, Options, Speed};
+use synod_sim::transcript::Meaning;
 use synod_sim::{Agent, Backend, Booted, EngineError, Model, Scenario, Setting, Timing};
 use synod_state::StateMachine;
 use synod_testkit::adversary::ClientAdversary;
@@ -228,6 +229,10 @@ impl<S: Subject> Scenario for Cluster<S> {
 
     fn describe_message(&self, message: &Message<S::Process>) -> String {
         S::describe(message)
+    }
+
+    fn meaning(&self, message: &Message<S::Process>) -> Meaning {
+        S::meaning(message)
     }
 
     fn describe_timer(&self, timer: <S::Process as Process>::Timer) -> String {

@@ -9,6 +9,7 @@
 
 pub mod attack;
 mod cluster;
+mod meanings;
 pub mod names;
 pub mod protocol;
 pub mod service;

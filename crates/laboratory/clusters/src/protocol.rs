@@ -7,6 +7,7 @@ use std::sync::Arc;
 use synod_kernel::process::{Binding, Message, Process, Proof, Question, Record, Shown, Status};
 use synod_kernel::{Digest, Membership, ReplicaId, Seq, Signer};
 use synod_sim::checkers::{Acceptance, Account, Prerequisite};
+use synod_sim::transcript::Meaning;
 use synod_sim::{Count, Setting};
 
 pub use synod_kernel::Protocol;
@@ -145,6 +146,9 @@ pub(crate) trait Subject {
 
     /// A message in the words of the protocol's paper.
     fn describe(message: &Message<Self::Process>) -> String;
+
+    /// What a message means, for pictures.
+    fn meaning(message: &Message<Self::Process>) -> Meaning;
 
     /// A timer as text: what takes too long, or what is due.
     fn describe_timer(timer: <Self::Process as Process>::Timer) -> String;

@@ -60,9 +60,11 @@ fn campaign<S: Series>(plan: &Plan<S>) -> Result<Summary, Failure> {
     let progress = Progress::new(plan);
     let (folder, mut failure) = (plan.failures.as_deref().map(Folder::new), None);
     let mut kept: Option<(u64, PathBuf)> = None;
+    let mut fingerprint = None;
     let (begun, used) = (Instant::now(), processor_time());
     let hear = |trial: &Trial, summary: &Summary| {
         progress.hear(summary);
+        fingerprint = Some(trial.report.fingerprint);
         if trial.broken().is_some()
             && let Some(folder) = &folder
         {
@@ -87,6 +89,9 @@ fn campaign<S: Series>(plan: &Plan<S>) -> Result<Summary, Failure> {
     summary.seconds = begun.elapsed().as_secs_f64();
     summary.processor_seconds = processor_time().saturating_sub(used).as_secs_f64();
     summary.interrupted = interrupted.load(Ordering::Relaxed);
+    if let Some(fingerprint) = fingerprint.filter(|_| plan.series.len() == Some(1) && plan.form != report::Form::Json) {
+        output::print(&format!("The fingerprint of this run is {fingerprint:016x}."))?;
+    }
     report::tell(&summary, plan.form)?;
     if let Some(failure) = failure {
         return Err(failure);

@@ -1,16 +1,23 @@
 //! Records runs for pictures, within a budget, because whoever asks for a picture chooses the run.
 
+mod run;
+mod seed;
+
+pub use run::Run;
+
 use crate::setup::{Setup, Stage};
 use crate::trace::{Trace, rules};
 use std::ops::ControlFlow;
 use std::time::{Duration, Instant};
 use synod_sim::run::drive;
 use synod_sim::transcript::Recorder;
-pub use synod_sim::transcript::{Arrow, Broken, Recording, Standing, Step};
+pub use synod_sim::transcript::{Act, Arrow, Broken, Meaning, Needs, Phase, Recording, Said, Standing, Step};
 use synod_sim::world::World;
 use synod_sim::{Scenario, Violation, panics};
 use synod_testkit::chooser::{Fit, Replaying};
 
+/// What a simulator for browsers contains, to tell which release's page it works with.
+pub const MARK: &str = concat!("the simulator of synod ", env!("CARGO_PKG_VERSION"), ";");
 /// Replicas in a picture, at most, and clients.
 pub const LANES_MAX: usize = 13;
 /// Steps and messages in a picture, at most.
@@ -18,7 +25,7 @@ pub const SIZE_MAX: usize = 60_000;
 
 /// How long a recording may take.
 #[derive(Clone, Copy, Debug)]
-pub struct Budget(Instant);
+pub struct Budget(Option<Instant>);
 
 /// Why a run gets no picture.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -39,8 +46,11 @@ pub enum TooLong {
 impl Budget {
     /// A budget that begins now.
     pub fn of(time: Duration) -> Self {
-        Self(Instant::now() + time)
+        Self(Some(Instant::now() + time))
     }
+
+    /// A budget that limits only the size, for a caller that has no clock and is ended from outside.
+    pub const WITHOUT_CLOCK: Self = Self(None);
 
     pub(crate) fn admit(self, setup: &Setup) -> Result<(), TooLong> {
         let (replicas, load) = (usize::from(setup.options.membership.size()), &setup.options.load);
@@ -50,7 +60,7 @@ impl Budget {
     pub(crate) fn check(self, recorder: &Recorder) -> Result<(), TooLong> {
         match () {
             () if recorder.size() > SIZE_MAX => Err(TooLong::Size),
-            () if Instant::now() > self.0 => Err(TooLong::Time),
+            () if self.0.is_some_and(|end| Instant::now() > end) => Err(TooLong::Time),
             () => Ok(()),
         }
     }
@@ -63,9 +73,15 @@ impl Trace {
     /// # Errors
     /// If the run is too large.
     pub fn picture(&self, budget: Budget) -> Result<(Recording, bool), TooLong> {
+        let (recording, outcome) = self.beginning(budget)?;
+        Ok((recording, outcome?))
+    }
+
+    /// The same, but a run that is too large also yields its beginning.
+    fn beginning(&self, budget: Budget) -> Result<(Recording, Result<bool, TooLong>), TooLong> {
         budget.admit(&self.setup)?;
         panics::watch();
-        self.setup.meet(&self.setup.subject(), Replay { trace: self, budget })
+        Ok(self.setup.meet(&self.setup.subject(), Replay { trace: self, budget }))
     }
 }
 
@@ -75,12 +91,12 @@ struct Replay<'a> {
 }
 
 impl Stage for Replay<'_> {
-    type Outcome = Result<(Recording, bool), TooLong>;
+    type Outcome = (Recording, Result<bool, TooLong>);
 
     fn play<S: Scenario>(self, scenario: S, setup: &Setup) -> Self::Outcome {
         let (choose, expected) = (&mut Replaying::new(&self.trace.choices, Fit::Near), rules(setup, self.trace.rule()));
         let Ok(mut world) = panics::caught(|| World::new(scenario, setup.options.clone(), expected, choose)) else {
-            return Ok((Recording::default(), false));
+            return (Recording::default(), Ok(false));
         };
         let (mut recorder, mut within) = (Recorder::new(&mut world), Ok(()));
         let mut look = |world: &mut World<S>| {
@@ -89,7 +105,6 @@ impl Stage for Replay<'_> {
             if within.is_ok() { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
         };
         let ended = panics::caught(|| drive(&mut world, choose, &mut look));
-        within?;
         // A replica that has panicked may panic again when it is looked at.
         drop(panics::caught(|| {
             recorder.look(&mut world);
@@ -98,6 +113,6 @@ impl Stage for Replay<'_> {
         if let Err(Violation { rule, sentence }) = ended {
             recorder.add_violation(rule, &sentence);
         }
-        Ok((recorder.finish(), world.transcript().fingerprint() == self.trace.fingerprint))
+        (recorder.finish(), within.map(|()| world.transcript().fingerprint() == self.trace.fingerprint))
     }
 }

@@ -29,7 +29,7 @@ pub struct Part {
 }
 
 /// All of them, in the order in which one learns them.
-pub const PARTS: [Part; 3] = [
+pub const PARTS: [Part; 5] = [
     Part {
         id: "normal-case",
         title: "PBFT, the normal case: three phases until a request is executed",
@@ -83,6 +83,42 @@ pub const PARTS: [Part; 3] = [
         broken: "early-checkpoint",
         question: "What if a replica trusts the first state that it is sent?",
         command: "lesson one-state",
+    },
+    Part {
+        id: "collector",
+        title: "The collector: all votes go through the primary",
+        text: [
+            "In PBFT every replica sends its votes to every other replica, so the number of messages grows with the \
+             square of the number of replicas. With a collector, the backups send their votes to the primary alone. \
+             The primary sends each complete quorum of signed votes to all, as one certificate.",
+            "Every replica checks the signatures in a certificate, so the collector cannot invent a vote. It can only \
+             withhold votes, and then the backups ask for them directly. Four replicas need 15 messages instead of \
+             24, and the client waits for seven message delays instead of five.",
+        ],
+        script: "linear-pbft/normal_case.txt",
+        source: script::COLLECTOR,
+        without: "the signed votes in what the collector sends",
+        broken: "bare-commit",
+        question: "What if the votes are left out, and all four replicas have to vote?",
+        command: "find --design bare-commit --quorum 4",
+    },
+    Part {
+        id: "answers-when-prepared",
+        title: "Answers when prepared: the client counts the second vote itself",
+        text: [
+            "A replica that has prepared a request sends COMMIT, and waits for the COMMITs of the others before it \
+             answers. Instead it can execute the request on a copy of its state, and answer at the same time as it \
+             sends COMMIT. That saves one message delay, and works while a replica is down.",
+            "2f+1 such answers prove what 2f+1 COMMITs prove: f+1 correct replicas have prepared the request, so \
+             every view change hears of it. With f+1 answers, only one correct replica might have prepared it, and a \
+             view change can miss that replica.",
+        ],
+        script: "speculative-pbft/answers_when_prepared.txt",
+        source: script::ANSWERS_WHEN_PREPARED,
+        without: "the PREPAREs before the answers",
+        broken: "quorum-answers",
+        question: "What if one replica acts on its own prepared request?",
+        command: "lesson no-commit",
     },
 ];
 

@@ -178,6 +178,3 @@ impl World for Speculation {
         None
     }
 }
-
-#[cfg(test)]
-mod tests;

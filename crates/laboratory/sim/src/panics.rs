@@ -21,6 +21,10 @@ thread_local! {
 /// Calling it again changes nothing.
 pub fn watch() {
     static WATCH: Once = Once::new();
+    // A panic that cannot be caught has to be reported.
+    if cfg!(panic = "abort") {
+        return;
+    }
     WATCH.call_once(|| {
         let report = panic::take_hook();
         panic::set_hook(Box::new(move |info| {

@@ -6,6 +6,7 @@
 use crate::agent::Agent;
 use crate::checkers::{Acceptance, Account, Model, Prerequisite, Validator};
 use crate::options::Options;
+use crate::transcript::{Meaning, Phase};
 use bytes::Bytes;
 use std::fmt;
 use std::sync::Arc;
@@ -228,6 +229,11 @@ pub trait Scenario {
             Message::Vow(vow) => format!("{vow:?}"),
             Message::Hint(hint) => format!("{hint:?}"),
         }
+    }
+
+    /// What a message means, for pictures.
+    fn meaning(&self, message: &Message<Self::Process>) -> Meaning {
+        Meaning::new(Phase::Other, self.describe_message(message))
     }
 
     /// A timer as text: what has taken too long, or what is due.

@@ -4,14 +4,16 @@
 //! not pay for text. The number of events kept is bounded; the fingerprint covers the whole run and decides whether two
 //! runs were the same.
 
+mod meaning;
 mod narrator;
 mod recorder;
 mod recording;
 mod tell;
 
+pub use meaning::{Meaning, Needs, Phase, Stage, Vote};
 pub use narrator::{BROKEN, Detail, Narrator};
 pub use recorder::{Recorder, first_name};
-pub use recording::{Arrow, Broken, Recording, Standing, Step};
+pub use recording::{Act, Arrow, Broken, Recording, Said, Standing, Step};
 pub use tell::in_words;
 pub(crate) use tell::{applied, terse};
 

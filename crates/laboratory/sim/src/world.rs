@@ -37,7 +37,7 @@ mod wire;
 pub use action::Action;
 pub use queries::Question;
 pub use stepping::{Condition, Outage};
-pub(crate) use watching::Sighting;
+pub(crate) use watching::{LIES, Sighting, TRIES};
 
 use crate::agent::{Agent, agent_id};
 use crate::checkers::{

@@ -1,10 +1,11 @@
 //! What the page offers: the course, the protocols with their attacks, and the examples.
 
+use crate::attacks;
 use serde_json::{Value, json};
 use synod_kernel::Protocol;
-use synod_lab::Attack;
 use synod_lab::script::EXAMPLES;
-use synod_lessons::{CHAPTERS, Chapter, Unit, lesson, part};
+use synod_lessons::pictures::storyboard;
+use synod_lessons::{CHAPTERS, Chapter, FOR_RAFT, GLOSSARY, Unit, lesson, part};
 
 pub(crate) fn catalogue() -> Value {
     let chapter = |Chapter { title, introduction, units }: &Chapter| {
@@ -13,6 +14,8 @@ pub(crate) fn catalogue() -> Value {
     };
     json!({
         "chapters": CHAPTERS.iter().map(chapter).collect::<Value>(),
+        "for_raft": FOR_RAFT.iter().map(|it| with_terms(json!(it), "")).collect::<Value>(),
+        "glossary": *GLOSSARY,
         "protocols": Protocol::ALL.map(protocol),
         "examples": EXAMPLES.map(|(id, title, _)| json!({ "id": id, "title": title })),
     })
@@ -21,23 +24,37 @@ pub(crate) fn catalogue() -> Value {
 fn describe(unit: &Unit) -> Value {
     let mut all = json!(unit);
     if let Some(part) = part(&unit.id) {
-        (all["title"], all["text"], all["has_run"]) = (json!(part.title), json!(part.text), json!(true));
+        (all["title"], all["text"]) = (json!(part.title), json!(part.text));
     } else if let Ok(lesson) = lesson(&unit.id) {
         (all["title"], all["text"]) = (json!(lesson.title), json!(lesson.text));
-        all["has_run"] = json!(lesson.design.expected != synod_lessons::Verdict::Safe);
         all["repair"] = json!(lesson.repair.map(|it| json!({ "what": it.what, "verdict": it.design.expected })));
     }
-    all
+    with_terms(all, storyboard(&unit.id).unwrap_or_default())
+}
+
+/// Adds the positions in the glossary of the terms that a description and its picture use, and that their meanings use.
+fn with_terms(mut description: Value, picture: &str) -> Value {
+    let keys = ["title", "text", "question", "right", "wrong"];
+    let mut text = keys.map(|key| description[key].to_string()).concat();
+    text.extend(
+        description["repair"]["what"].as_str().into_iter().chain(picture.lines().filter(|it| it.starts_with(' '))),
+    );
+    let mut terms = Vec::new();
+    for (position, term) in GLOSSARY.iter().enumerate().rev() {
+        if term.occurs_in(&text) {
+            terms.insert(0, position);
+            text += &format!(" {}", term.meaning);
+        }
+    }
+    description["terms"] = json!(terms);
+    description
 }
 
 fn protocol(protocol: Protocol) -> Value {
-    let mut attacks = Attack::against(protocol);
-    attacks.extend(Attack::beyond(protocol).into_iter().filter(|attack| !Attack::against(protocol).contains(attack)));
-    let attacks = attacks.into_iter().filter_map(Attack::description);
     json!({
         "name": protocol.name(),
         "replicas": protocol.usual_replicas(),
         "survives_lies": protocol.survives_lies(),
-        "attacks": attacks.map(|it| json!({ "name": it.name, "tells": it.tells })).collect::<Value>(),
+        "attacks": attacks::groups(protocol),
     })
 }

@@ -1,20 +1,19 @@
 //! The laboratory in a browser.
 //!
-//! The page is one HTML file, put together from the modules in `page/src`. It draws *runs*, which it either asks this
-//! crate's server for, or finds in itself if it was exported. The simulator runs here, never in the browser.
+//! The page is one HTML file, put together from the modules in `page/src`. It draws *runs*. It finds them in itself,
+//! asks this crate's server for them, or has them made by the simulator that an exported course may contain.
 //!
-//! * `run` makes a run from a script, a trace or a lesson.
-//! * `catalogue` lists what there is to choose from.
+//! * `catalogue` lists what there is to choose from, and `attacks` sorts the attacks for it.
 //! * `page` puts the file together, and `server` offers it on loopback.
 
+mod attacks;
 mod catalogue;
 mod page;
-mod run;
 mod server;
 
-pub use page::{export_course, export_run};
-pub use run::Run;
+pub use page::{Simulator, export_course, export_run, simulate};
 pub use server::{Server, Source};
+pub use synod_lab::picture::Run;
 
 #[cfg(test)]
 mod tests;

@@ -1,17 +1,28 @@
 //! Puts the page together as one file, which works from a server and from a disk alike.
 //!
 //! Browsers load no modules from a disk, so the modules are joined in the order of their dependencies, without their
-//! imports. The content security policy admits that one script and the one style sheet by their digests, and nothing
-//! else. Data is JSON in an element that is never executed.
+//! imports. The content security policy admits that one script and the one style sheet by their digests, the
+//! simulator's worker, and nothing else. Data is JSON in an element that is never executed.
 
 use crate::catalogue::catalogue;
-use crate::run::Run;
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use serde_json::{Map, Value, json};
 use sha2::{Digest, Sha256};
+use std::time::Duration;
+use synod_lab::picture::{Budget, MARK, Run};
 use synod_lab::script::EXAMPLES;
-use synod_lessons::CHAPTERS;
+use synod_lessons::pictures::picture;
+use synod_lessons::{CHAPTERS, lesson, part};
+
+/// How long one script or trace may be simulated.
+const TIME_MAX: Duration = Duration::from_secs(20);
+
+/// The name of the run that the page opens on. The page contains it, so that it moves at once.
+pub(crate) const OPENING: &str = "opening";
+/// With these times a request takes less than a millisecond, and a view change less than half a second.
+const OPENING_SCRIPT: &str = "cluster pbft, replicas = 4, status interval in ms = 250
+c0 put x = 1\nwait 250 ms\nc0 put x = 2\nwait 250 ms\nc0 put x = 3\nwait 250 ms";
 
 macro_rules! modules {
     ($($name:literal),*) => { [$(include_str!(concat!("../page/src/", $name, ".js"))),*] };
@@ -19,17 +30,27 @@ macro_rules! modules {
 
 const MODULES: &[&str] = &modules![
     "dom",
+    "simulator",
     "source",
-    "words",
+    "states",
+    "captions",
+    "verdict",
     "model",
+    "text",
+    "layout",
     "diagram",
+    "ring",
+    "legend",
     "why",
-    "replicas",
     "attack",
     "export",
+    "playback",
     "viewer",
     "glossary",
+    "hall",
     "course",
+    "lesson",
+    "live",
     "play",
     "compare",
     "cluster-trust",
@@ -40,45 +61,88 @@ const MODULES: &[&str] = &modules![
     "cluster",
     "app"
 ];
-const STYLE: &str = concat!(include_str!("../page/src/style.css"), include_str!("../page/src/cluster.css"));
+const STYLE: &str = concat!(
+    include_str!("../page/src/pictures.css"),
+    include_str!("../page/src/style.css"),
+    include_str!("../page/src/viewer.css"),
+    include_str!("../page/src/cluster.css")
+);
+
+/// The simulator as a module of WebAssembly, which the crate `synod-wasm` is built into.
+#[derive(Clone, Debug)]
+pub struct Simulator(Vec<u8>);
+
+impl Simulator {
+    /// Bytes of a module, at most.
+    pub const BYTES_MAX: u64 = 64 << 20;
+
+    /// Takes the contents of a module's file.
+    ///
+    /// # Errors
+    /// If they are not the simulator of this release, as a sentence.
+    pub fn new(module: Vec<u8>) -> Result<Self, &'static str> {
+        if !module.starts_with(b"\0asm") {
+            return Err("this is not a module of WebAssembly");
+        }
+        let is_ours = module.windows(MARK.len()).any(|bytes| bytes == MARK.as_bytes());
+        if is_ours { Ok(Self(module)) } else { Err("this module is not the simulator of this release of synod") }
+    }
+}
 
 /// The page with this data, of the type `Embedded` in `page/src/types.ts`.
-pub(crate) fn page(data: &Value) -> String {
-    let lines = MODULES.iter().flat_map(|module| module.lines()).filter(|line| !line.starts_with("import "));
+pub(crate) fn page(data: &Value, simulator: Option<&Simulator>) -> String {
+    let mut is_import = false;
+    let lines = MODULES.iter().flat_map(|module| module.lines()).filter(|line| {
+        let is_left_out = is_import || line.starts_with("import ");
+        is_import = is_left_out && !line.ends_with(';');
+        !is_left_out
+    });
     let script = lines.map(|line| line.strip_prefix("export ").unwrap_or(line)).collect::<Vec<_>>().join("\n");
     let [of_script, of_style] = [&script, STYLE].map(|text| BASE64_STANDARD.encode(Sha256::digest(text)));
     // Outside of strings JSON has no such character, and in a string it could end the element.
     let data = data.to_string().replace('<', "\\u003c");
+    let simulator = simulator.map(|it| BASE64_STANDARD.encode(&it.0)).unwrap_or_default();
     format!(
         "<!doctype html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n\
-         <meta http-equiv=\"Content-Security-Policy\" content=\"default-src 'none'; script-src 'sha256-{of_script}'; \
+         <meta http-equiv=\"Content-Security-Policy\" content=\"default-src 'none'; worker-src blob:; \
+         script-src 'sha256-{of_script}' 'wasm-unsafe-eval'; \
          style-src 'sha256-{of_style}'; connect-src 'self'; img-src data:; base-uri 'none'; form-action 'none'\">\n\
          <meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n\
          <link rel=\"icon\" href=\"data:,\">\n<title>synod</title>\n<style>{STYLE}</style>\n</head>\n<body>\n\
          <noscript>This page needs JavaScript.</noscript>\n\
          <script id=\"data\" type=\"application/json\">{data}</script>\n\
-         <script type=\"module\">{script}</script>\n</body>\n</html>\n"
+         <script type=\"module\" async>{script}</script>\n\
+         <script id=\"simulator\" type=\"application/wasm\">{simulator}</script>\n</body>\n</html>\n"
     )
 }
 
 /// A page that shows one run, and needs no server.
 pub fn export_run(run: &Run) -> String {
-    page(&json!({ "run": run }))
+    page(&json!({ "run": run }), None)
 }
 
-/// A page with the whole course and the examples, which needs no server.
-pub fn export_course() -> String {
+/// A page with the whole course and the examples, which needs no server. With a simulator, its runs can be changed.
+pub fn export_course(simulator: Option<&Simulator>) -> String {
     let lessons = CHAPTERS.iter().flat_map(|chapter| &chapter.units).map(|unit| format!("lesson/{}", unit.id));
-    let names = lessons.chain(EXAMPLES.iter().map(|(id, ..)| format!("example/{id}")));
+    let names = lessons.chain(EXAMPLES.iter().map(|(id, ..)| format!("example/{id}"))).chain([OPENING.to_owned()]);
     let runs: Map<String, Value> = names.filter_map(|name| Some((name.clone(), json!(named_run(&name)?)))).collect();
-    page(&json!({ "catalogue": catalogue(), "runs": runs }))
+    page(&json!({ "catalogue": catalogue(), "runs": runs, "has_simulator": simulator.is_some() }), simulator)
+}
+
+/// Runs a script, a trace or a seed.
+///
+/// # Errors
+/// What is wrong with the text, as a sentence.
+pub fn simulate(text: &str) -> Result<Run, String> {
+    Run::of_text(text, Budget::of(TIME_MAX))
 }
 
 /// The run with a name such as `lesson/no-commit` or `example/pbft/two_liars`.
 pub(crate) fn named_run(name: &str) -> Option<Run> {
-    match name.split_once('/')? {
-        ("lesson", id) => Run::of_lesson(id),
-        ("example", id) => Run::of_text(EXAMPLES.iter().find(|(known, ..)| *known == id)?.2).ok(),
+    match name.split_once('/').unwrap_or((name, "")) {
+        (OPENING, "") => simulate(OPENING_SCRIPT).ok(),
+        ("lesson", id) => part(id).map_or_else(|| picture(lesson(id).ok()?), |part| simulate(part.source).ok()),
+        ("example", id) => simulate(EXAMPLES.iter().find(|(known, ..)| *known == id)?.2).ok(),
         _ => None,
     }
 }

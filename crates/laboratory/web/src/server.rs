@@ -4,8 +4,7 @@
 //! host, which defeats DNS rebinding, and must not come from a page of another origin.
 
 use crate::catalogue::catalogue;
-use crate::page::{named_run, page};
-use crate::run::Run;
+use crate::page::{OPENING, named_run, page, simulate};
 use http_body_util::{BodyExt, Limited};
 use hyper::body::Incoming;
 use hyper::header::{HOST, HeaderMap, ORIGIN};
@@ -73,7 +72,9 @@ impl Server {
     pub async fn bind(port: u16, source: Option<Arc<dyn Source>>) -> io::Result<Self> {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, port)).await?;
         let port = listener.local_addr()?.port();
-        let page = page(&json!({ "catalogue": catalogue(), "is_served": true, "has_cluster": source.is_some() }));
+        let (runs, has_cluster) = (json!({ OPENING: named_run(OPENING) }), source.is_some());
+        let data = json!({ "catalogue": catalogue(), "runs": runs, "is_served": true, "has_cluster": has_cluster });
+        let page = page(&data, None);
         let hosts = ["127.0.0.1", "localhost"].map(|host| format!("{host}:{port}"));
         let site = Site { hosts, page, source, turns: Arc::new(Semaphore::new(RUNS_MAX)), named: Mutex::default() };
         Ok(Self { listener, site: Arc::new(site) })
@@ -138,7 +139,7 @@ impl Site {
 
     fn work(&self, method: &Method, path: &str, body: &str) -> Answer {
         let found = match (method, path, path.strip_prefix("/run/")) {
-            (&Method::POST, "/run", _) => match Run::of_text(body) {
+            (&Method::POST, "/run", _) => match simulate(body) {
                 Ok(run) => Some(json!(run).to_string()),
                 Err(why) => return refusal(422, &why),
             },

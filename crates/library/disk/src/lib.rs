@@ -7,8 +7,11 @@
 //!
 //! The trait does no buffering, no retrying and no checking of contents.
 
+// In a browser the simulator has only its own disks.
+#[cfg(unix)]
 mod real;
 
+#[cfg(unix)]
 pub use real::{RealDisk, RealFile, RealLock, Relief, SyncCounter};
 
 use std::fmt;

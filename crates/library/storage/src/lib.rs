@@ -24,4 +24,5 @@ pub use identity::Identity;
 pub use inspection::{Damage, Inspected, Inspector};
 pub use records::{RECORDS_PREFIX, ReadGuard, StateOptions, UNREADABLE_RECORD, scratch_map};
 pub use synod_disk::{Disk, DiskError, DiskFile, Failure, Operation};
+#[cfg(unix)]
 pub use synod_disk::{RealDisk, RealFile, RealLock, Relief, SyncCounter};

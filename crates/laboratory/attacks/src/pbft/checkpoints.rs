@@ -32,7 +32,7 @@ pub struct FalseCheckpoints;
 fn wrong(seq: Seq, choose: &mut dyn Chooser) -> Digest {
     let variant = choose.choose("which lie", 4);
     let content = if variant == 0 { choose.choose("lie", 256) } else { 0 };
-    Digest::of("synod false checkpoint", &[&seq.get().to_le_bytes()[..], &content.to_le_bytes()].concat())
+    Digest::of("synod false checkpoint", &[&seq.get().to_le_bytes()[..], &(content as u64).to_le_bytes()].concat())
 }
 
 impl Adversary<Replica> for FalseCheckpoints {

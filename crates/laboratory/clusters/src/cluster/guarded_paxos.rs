@@ -2,6 +2,7 @@
 //! much, but not everything.
 
 use super::paxos::{Paxos, prerequisite};
+use crate::meanings;
 use crate::protocol::Subject;
 use crate::setup::Sizes;
 use crate::words;
@@ -11,6 +12,7 @@ use synod_kernel::{Certificate, Membership, Seq, Signer};
 use synod_protocols::guard::{self, Fact, Guarded, Hint, Rule, Stance, Voted};
 use synod_protocols::paxos::{Config, Replica, Timer, Vow};
 use synod_sim::checkers::{Account, Prerequisite};
+use synod_sim::transcript::Meaning;
 use synod_sim::{Count, Setting};
 
 const CHOSEN: u8 = 3;
@@ -105,6 +107,10 @@ impl Subject for GuardedPaxos {
 
     fn describe(message: &Message<Self::Process>) -> String {
         words::guard::message(message)
+    }
+
+    fn meaning(message: &Message<Self::Process>) -> Meaning {
+        meanings::guard::meaning(message)
     }
 
     fn describe_timer(timer: Timer) -> String {

@@ -1,6 +1,7 @@
 //! Paxos as it is tested, within its promises: replicas crash, restart and are slow, and none is Byzantine.
 
 use super::weight::{DECISION, NAME, of_requests};
+use crate::meanings;
 use crate::protocol::Subject;
 use crate::setup::Sizes;
 use crate::words;
@@ -9,6 +10,7 @@ use synod_kernel::process::{Message, Proof, Record, Shown};
 use synod_kernel::{Membership, Seq, Signer};
 use synod_protocols::paxos::{Accepted, Config, Fact, Replica, Rule, Timer, Vow, proofs};
 use synod_sim::checkers::{Acceptance, Account, Prerequisite};
+use synod_sim::transcript::Meaning;
 use synod_sim::{Count, Setting};
 
 /// Bytes of a ballot, a sequence number and a digest, with the keys under which they are kept.
@@ -132,6 +134,10 @@ impl Subject for Paxos {
 
     fn describe(message: &Message<Replica>) -> String {
         words::paxos::message(message)
+    }
+
+    fn meaning(message: &Message<Replica>) -> Meaning {
+        meanings::paxos::meaning(message)
     }
 
     fn describe_timer(timer: Timer) -> String {

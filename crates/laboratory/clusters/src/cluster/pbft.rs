@@ -4,6 +4,7 @@ mod holdings;
 mod views;
 mod weight;
 
+use crate::meanings;
 use crate::protocol::Subject;
 use crate::setup::Sizes;
 use crate::words;
@@ -13,6 +14,7 @@ use synod_kernel::{Digest, Membership, Protocol, ReplicaId, Seq, Signer};
 use synod_protocols::byzantine_paxos;
 use synod_protocols::pbft::{Config, Fact, Hint, Inquiry, Replica, Rule, Timer, Vow, promises, proofs};
 use synod_sim::checkers::{Acceptance, Account, Prerequisite};
+use synod_sim::transcript::Meaning;
 use synod_sim::{Count, Setting};
 
 /// The protocols with replicas of PBFT.
@@ -181,6 +183,10 @@ impl Subject for Pbft {
 
     fn describe(message: &Message<Replica>) -> String {
         words::pbft::message(message)
+    }
+
+    fn meaning(message: &Message<Replica>) -> Meaning {
+        meanings::pbft::meaning(message)
     }
 
     fn describe_timer(timer: Timer) -> String {

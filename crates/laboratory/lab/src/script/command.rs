@@ -66,6 +66,8 @@ pub(super) enum Command {
     Hold(Selector),
     /// Nothing is held any more.
     Release,
+    /// The link between two participants is cut, or with `false` mended.
+    Link([Location; 2], bool),
     /// Timers fire at these replicas or clients.
     Fire(String, Vec<Location>),
     /// Replicas go down.
@@ -85,7 +87,7 @@ pub(super) enum Command {
 }
 
 /// Every command by name, and its syntax.
-const COMMANDS: [(&str, &str); 16] = [
+const COMMANDS: [(&str, &str); 18] = [
     ("run", "run, or run for 5 events"),
     ("lie", "lie r1"),
     ("wait", "wait 100 ms, or up to a day"),
@@ -93,6 +95,8 @@ const COMMANDS: [(&str, &str); 16] = [
     ("drop", "drop Commit r0>r1"),
     ("hold", "hold Commit r0>r1"),
     ("release", "release"),
+    ("cut", "cut r0 r1"),
+    ("mend", "mend r0 r1"),
     ("fire", "fire Status r1 r2"),
     ("crash", "crash r1 r2"),
     ("power-cut", "power-cut r1 r2"),
@@ -146,6 +150,10 @@ impl Command {
             "deliver" => selector().map(Self::Deliver),
             "drop" => selector().map(Self::Drop),
             "hold" => selector().map(Self::Hold),
+            "cut" | "mend" => match locations(rest, setup)?[..] {
+                [one, other] if one != other => Ok(Self::Link([one.min(other), one.max(other)], name == "cut")),
+                _ => Err(usage),
+            },
             "crash" => replicas(rest, setup).map(|who| Self::TakeDown(Outage::Process, who)),
             "power-cut" => replicas(rest, setup).map(|who| Self::TakeDown(Outage::Power, who)),
             "lose-state" => replicas(rest, setup).map(Self::LoseState),

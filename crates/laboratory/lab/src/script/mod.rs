@@ -39,6 +39,10 @@ pub const NORMAL_CASE: &str = include_str!("../../scripts/pbft/normal_case.txt")
 pub const VIEW_CHANGE: &str = include_str!("../../scripts/pbft/prepared_batch_survives.txt");
 /// Checkpoints of PBFT, and a replica that fetches one.
 pub const CHECKPOINT: &str = include_str!("../../scripts/pbft/checkpoint_and_catch_up.txt");
+/// Linear PBFT, whose primary collects the votes.
+pub const COLLECTOR: &str = include_str!("../../scripts/linear-pbft/normal_case.txt");
+/// A client that believes answers when prepared.
+pub const ANSWERS_WHEN_PREPARED: &str = include_str!("../../scripts/speculative-pbft/answers_when_prepared.txt");
 
 /// A script of this crate, by its path without the ending.
 macro_rules! example {
@@ -48,7 +52,7 @@ macro_rules! example {
 }
 
 /// Scripts that are worth looking at: the name, the title and the text of each.
-pub const EXAMPLES: [(&str, &str, &str); 18] = [
+pub const EXAMPLES: [(&str, &str, &str); 20] = [
     example!("pbft/normal_case", "PBFT: the normal case"),
     example!("pbft/equivocating_primary", "PBFT: the primary proposes two batches"),
     example!("pbft/silent_primary", "PBFT: the primary is silent"),
@@ -60,9 +64,11 @@ pub const EXAMPLES: [(&str, &str, &str); 18] = [
     example!("pbft/views_on_request", "PBFT: a liar asks for a new view"),
     example!("speculative-pbft/normal_case", "Speculation: an answer after one round"),
     example!("speculative-pbft/believed_batch_survives", "Speculation: a view change keeps what was believed"),
+    example!("speculative-pbft/answers_when_prepared", "Speculation: answers when prepared"),
     example!("speculative-pbft/old_certificate", "Speculation: Zyzzyva's first fork fails"),
     example!("speculative-pbft/longest_log", "Speculation: Zyzzyva's second fork fails"),
     example!("linear-pbft/normal_case", "Linear PBFT: the primary collects the votes"),
+    example!("paxos/silent_acceptor", "Paxos: an acceptor does not answer"),
     example!("paxos/two_values", "Paxos: the attack on safety"),
     example!("guarded-paxos/two_values", "Guarded Paxos: the attack on safety"),
     example!("paxos/climb", "Paxos: the attack on liveness"),

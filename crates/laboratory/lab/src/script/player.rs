@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use synod_clusters::store::Store;
 use synod_kernel::process::Status;
 use synod_kernel::{ReplicaId, Seq};
-use synod_sim::transcript::{Detail, Location, Narrator, Recorder, Recording, first_name, in_words};
+use synod_sim::transcript::{Act, Detail, Location, Narrator, Recorder, Recording, first_name, in_words};
 use synod_sim::world::{Action, Condition, Outage, World};
 use synod_sim::{Rule, Scenario, Violation, panics};
 use synod_testkit::chooser::Chooser;
@@ -45,6 +45,7 @@ impl Stage for Scenes {
             detail: Detail::Summary,
             told: 0,
             held: Vec::new(),
+            cut: BTreeSet::new(),
             broken: BTreeSet::new(),
             seen: BTreeSet::new(),
             is_checked: false,
@@ -89,6 +90,8 @@ struct Player<S: Scenario> {
     told: u64,
     /// What is held, and the line that said so.
     held: Vec<(usize, Selector)>,
+    /// The links that lose every message, each with its lower end first.
+    cut: BTreeSet<[Location; 2]>,
     /// Rules whose violation was printed.
     broken: BTreeSet<Rule>,
     /// Everything that was ever in flight, to notice commands about something that never existed.
@@ -123,6 +126,12 @@ impl<S: Scenario> Player<S> {
             Command::Drop(selector) => self.drop_all(&selector)?,
             Command::Hold(selector) => self.held.push((line, selector)),
             Command::Release => self.release()?,
+            Command::Link(ends @ [one, other], is_cut) => {
+                let verb = if is_cut { "CUTS" } else { "MENDS" };
+                self.say(Location::World, &format!("{verb:<9} the link between {one} and {other}"));
+                self.cut.retain(|link| *link != ends);
+                self.cut.extend(is_cut.then_some(ends));
+            }
             Command::Fire(timer, locations) => locations.into_iter().try_for_each(|at| self.fire(&timer, at))?,
             Command::TakeDown(outage, who) => self.take_down(outage, &who),
             Command::LoseState(who) => {
@@ -259,12 +268,14 @@ impl<S: Scenario> Player<S> {
     fn begin_recording(&mut self, line: usize, command: &Command) -> Result<(), Problem> {
         let Some((recorder, budget)) = &mut self.recorder else { return Ok(()) };
         recorder.cause = Some((line, 0));
-        match command {
-            Command::Hold(selector) => recorder.say(self.world.now(), "HOLD", &selector.text),
-            Command::Release => recorder.say(self.world.now(), "RELEASE", ""),
-            Command::CheckEnd => recorder.say(self.world.now(), "JUDGE", ""),
-            _ => {}
-        }
+        let act = match command {
+            Command::Hold(selector) => Some(selector.holds()),
+            Command::Release => Some(Act::Releases),
+            Command::Link(ends, is_cut) => Some(Act::Link { ends: ends.map(|end| end.to_string()), is_cut: *is_cut }),
+            Command::CheckEnd => Some(Act::Judges),
+            _ => None,
+        };
+        act.into_iter().for_each(|act| recorder.say(self.world.now(), act));
         Ok(budget.check(recorder)?)
     }
 
@@ -291,8 +302,21 @@ impl<S: Scenario> Player<S> {
         self.of_code.say(self.world.now(), location, what);
     }
 
-    /// Passes new events and violations to the narrators.
+    /// Takes note of what has happened, and loses the messages that are on a cut link.
     fn listen(&mut self) {
+        self.tell_news();
+        let (clients, mut is_lost) = (self.world.setting().clients.clone(), false);
+        let is_cut = |Subject { from, to, .. }| self.cut.contains(&[from.min(to), from.max(to)]);
+        while !self.cut.is_empty() && self.world.take(|_, it| Subject::of(it, &clients).is_some_and(is_cut)).is_some() {
+            is_lost = true;
+        }
+        if is_lost {
+            self.tell_news();
+        }
+    }
+
+    /// Passes new events and violations to the recorder or the narrators.
+    fn tell_news(&mut self) {
         if let Some((recorder, _)) = &mut self.recorder {
             return recorder.look(&mut self.world);
         }

@@ -5,7 +5,7 @@ use crate::names::nearest;
 use std::fmt;
 use synod_kernel::process::{Message, Process};
 use synod_kernel::{Address, ClientId, ReplicaId};
-use synod_sim::transcript::{Location, first_name};
+use synod_sim::transcript::{Act, Location, first_name};
 use synod_sim::world::Action;
 
 /// The name of a pending write of a log.
@@ -137,6 +137,12 @@ impl Selector {
             && is(self.from, subject.from)
             && is(self.to, subject.to)
             && (is(self.end, subject.from) || is(self.end, subject.to))
+    }
+
+    /// The act of holding such messages back.
+    pub(super) fn holds(&self) -> Act {
+        let [from, to, end] = [self.from, self.to, self.end].map(|place| place.map(|place| place.to_string()));
+        Act::Holds { message: self.kind.clone(), from, to, end }
     }
 
     /// The replicas and clients that are named.

@@ -5,6 +5,7 @@
 
 use super::{Design, Everybody, Heard, PRIMARY, Size, Step, VALUES, Value, Who};
 use std::fmt;
+use synod_sim::transcript::{Meaning, Needs, Phase};
 
 /// Replicas that wait for the leader's announcement.
 #[derive(Clone, Copy, Debug)]
@@ -61,6 +62,16 @@ impl Announcements {
 impl Design for Announcements {
     type Local = Local;
     type Word = Word;
+
+    fn meaning(word: &Word) -> Meaning {
+        match word {
+            Word::Propose(value) => Meaning::new(Phase::Propose, "propose").of(value),
+            Word::Vote(value) => {
+                Meaning::new(Phase::Commit, "vote").of(value).votes("votes", format!("for {value}"), Needs::Strong)
+            }
+            Word::Chosen(value, _) => Meaning::new(Phase::Commit, "chosen:").of(value),
+        }
+    }
 
     fn cast(&self) -> Vec<(Who, Local)> {
         self.size.all().map(|who| (who, Local::default())).collect()

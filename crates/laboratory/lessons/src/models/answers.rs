@@ -5,6 +5,7 @@
 
 use super::{CLIENT, Design, Everybody, Heard, Said, Size, Step, Who};
 use std::fmt;
+use synod_sim::transcript::{Meaning, Needs, Phase};
 
 /// The client accepts `quorum` equal answers.
 #[derive(Clone, Copy, Debug)]
@@ -49,6 +50,14 @@ impl fmt::Display for Word {
     }
 }
 
+impl Answer {
+    pub(super) fn meaning(self) -> Meaning {
+        let result = if self == Self::True { "right" } else { "wrong" };
+        let subject = format!("with the {result} result");
+        Meaning::new(Phase::Reply, format!("{result} answer")).votes("equal answers", subject, Needs::Strong)
+    }
+}
+
 /// What a client and replicas do that differ only in their messages: `ask` is the request, `answer` the answer of a
 /// correct replica, and `enough` finds the answers for which a result is accepted.
 pub(super) fn request_and_answers<'a, D: Design<Local = Local>>(
@@ -89,6 +98,13 @@ pub(super) fn is_answered(honest: Everybody<'_, Local>) -> bool {
 impl Design for Answers {
     type Local = Local;
     type Word = Word;
+
+    fn meaning(word: &Word) -> Meaning {
+        match word {
+            Word::Ask => Meaning::new(Phase::Request, "request"),
+            Word::Answer(answer) => answer.meaning(),
+        }
+    }
 
     fn cast(&self) -> Vec<(Who, Local)> {
         [CLIENT].into_iter().chain(self.0.all()).map(|who| (who, Local::Idle)).collect()

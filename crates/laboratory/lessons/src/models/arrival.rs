@@ -4,6 +4,7 @@
 
 use super::{Design, Everybody, Heard, Size, Step, Value, Who};
 use std::fmt;
+use synod_sim::transcript::{Meaning, Phase};
 
 /// Replicas that execute requests as they arrive.
 #[derive(Clone, Copy, Debug)]
@@ -25,6 +26,10 @@ impl fmt::Display for Request {
 impl Design for Arrival {
     type Local = First;
     type Word = Request;
+
+    fn meaning(word: &Request) -> Meaning {
+        Meaning::new(Phase::Request, "request").of(word.0)
+    }
 
     fn cast(&self) -> Vec<(Who, First)> {
         [Who::Client(1), Who::Client(2)].into_iter().chain(self.0.all()).map(|who| (who, None)).collect()

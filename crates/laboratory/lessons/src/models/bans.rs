@@ -6,6 +6,7 @@
 use super::{Design, Everybody, Heard, PRIMARY, Size, Step, Who};
 use std::collections::BTreeSet;
 use std::fmt;
+use synod_sim::transcript::{Meaning, Phase};
 
 /// The first replica wants to lead.
 #[derive(Clone, Copy, Debug)]
@@ -93,6 +94,14 @@ impl Bans {
 impl Design for Bans {
     type Local = Local;
     type Word = Word;
+
+    fn meaning(word: &Word) -> Meaning {
+        match *word {
+            Word::Prepare(ballot) => Meaning::new(Phase::View, format!("begin ballot {ballot}")).in_view(ballot),
+            Word::Promise(ballot) => Meaning::new(Phase::View, format!("promise {ballot}")).in_view(ballot),
+            Word::Refuse(ballot) => Meaning::new(Phase::Other, format!("refuse ballot {ballot}")),
+        }
+    }
 
     fn cast(&self) -> Vec<(Who, Local)> {
         self.size.all().map(|who| (who, Local::default())).collect()

@@ -5,6 +5,7 @@
 
 use super::{Design, Everybody, Heard, Size, Step, Who};
 use std::fmt;
+use synod_sim::transcript::{Meaning, Needs, Phase};
 
 /// `quorum` announcements make a checkpoint stable.
 #[derive(Clone, Copy, Debug)]
@@ -36,6 +37,10 @@ impl fmt::Display for Announcement {
 impl Design for Checkpoint {
     type Local = Local;
     type Word = Announcement;
+
+    fn meaning(_: &Announcement) -> Meaning {
+        Meaning::new(Phase::State, "CHECKPOINT").votes("CHECKPOINTs", "for this state", Needs::Strong)
+    }
 
     fn cast(&self) -> Vec<(Who, Local)> {
         self.0.all().map(|who| (who, Local::Log)).collect()

@@ -10,6 +10,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Debug, Display};
 use std::hash::Hash;
+use synod_sim::transcript::{Meaning, Phase};
 
 /// A participant, numbered from 1.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -189,6 +190,11 @@ pub trait Design {
     type Local: Clone + Debug + Eq + Hash;
     /// A message.
     type Word: Clone + Debug + Display + Ord + Hash;
+
+    /// What a message means, for pictures.
+    fn meaning(word: &Self::Word) -> Meaning {
+        Meaning::new(Phase::Other, word.to_string())
+    }
 
     /// All participants and their first states.
     fn cast(&self) -> Vec<(Who, Self::Local)>;

@@ -5,6 +5,7 @@
 
 use super::{Design, Everybody, Heard, PRIMARY, Size, Step, VALUES, Value, Who};
 use std::fmt;
+use synod_sim::transcript::{Meaning, Needs, Phase};
 
 /// PREPARE by the primary, and COMMIT by all.
 #[derive(Clone, Copy, Debug)]
@@ -39,6 +40,15 @@ impl fmt::Display for Word {
 impl Design for Lecture {
     type Local = Local;
     type Word = Word;
+
+    fn meaning(word: &Word) -> Meaning {
+        match word {
+            Word::Prepare(value) => Meaning::new(Phase::Propose, "PREPARE").of(value),
+            Word::Commit(value) => {
+                Meaning::new(Phase::Commit, "COMMIT").of(value).votes("COMMITs", format!("for {value}"), Needs::Strong)
+            }
+        }
+    }
 
     fn cast(&self) -> Vec<(Who, Local)> {
         self.0.all().map(|who| (who, Local { committed: 0, executed: None })).collect()

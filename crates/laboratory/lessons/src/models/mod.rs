@@ -35,7 +35,10 @@ pub mod votes;
 
 pub use design::{Design, Everybody, Heard, Lie, Said, Size, Step, Value, Who};
 pub use reports::Report;
+pub(crate) use reports::reporting;
 
+/// What a participant does in a step that breaks the rules.
+pub(crate) const LIES: &str = "lies";
 /// The client of a model that has one.
 const CLIENT: Who = Who::Client(1);
 /// The first primary, or leader.

@@ -7,6 +7,7 @@ use super::answers::{Answer, Local, deceived, is_answered, request_and_answers};
 use super::{CLIENT, Design, Everybody, Heard, Said, Size, Step, Who};
 use std::collections::BTreeMap;
 use std::fmt;
+use synod_sim::transcript::{Meaning, Phase};
 
 /// The client accepts `quorum` equal answers with different names.
 #[derive(Clone, Copy, Debug)]
@@ -62,6 +63,13 @@ impl Names {
 impl Design for Names {
     type Local = Local;
     type Word = Word;
+
+    fn meaning(word: &Word) -> Meaning {
+        match word {
+            Word::Ask => Meaning::new(Phase::Request, "request"),
+            Word::Answer(name, answer) => Meaning { vote: None, ..answer.meaning().with(format!("“I am {name}”")) },
+        }
+    }
 
     fn cast(&self) -> Vec<(Who, Local)> {
         [CLIENT].into_iter().chain(self.size.all()).map(|who| (who, Local::Idle)).collect()

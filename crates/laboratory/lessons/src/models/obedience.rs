@@ -5,6 +5,7 @@
 
 use super::{Design, Everybody, Heard, PRIMARY, Size, Step, VALUES, Value, Who};
 use std::fmt;
+use synod_sim::transcript::{Meaning, Phase};
 
 /// Replicas that execute whatever the primary says.
 #[derive(Clone, Copy, Debug)]
@@ -24,6 +25,10 @@ impl Design for Obedience {
     /// The request that was executed first.
     type Local = Option<Value>;
     type Word = Order;
+
+    fn meaning(word: &Order) -> Meaning {
+        Meaning::new(Phase::Propose, word.to_string()).about(word.0)
+    }
 
     fn cast(&self) -> Vec<(Who, Option<Value>)> {
         self.0.all().map(|who| (who, None)).collect()

@@ -7,6 +7,7 @@
 
 use super::{CLIENT, Design, Everybody, Heard, Size, Step, Value, Who};
 use std::fmt;
+use synod_sim::transcript::{Meaning, Needs, Phase};
 
 /// Replicas that store one value.
 #[derive(Clone, Copy, Debug)]
@@ -152,6 +153,24 @@ impl Register {
 impl Design for Register {
     type Local = Local;
     type Word = Word;
+
+    fn meaning(word: &Word) -> Meaning {
+        match word {
+            Word::Write(value) => Meaning::new(Phase::Request, "write").of(value),
+            Word::Stored(value) => Meaning::new(Phase::Reply, "stored").of(value).votes(
+                "acknowledgements",
+                format!("of {value}"),
+                Needs::Strong,
+            ),
+            Word::Written => Meaning::new(Phase::Other, "tells c1"),
+            Word::Read => Meaning::new(Phase::Request, "read"),
+            Word::Has(value) => {
+                let answer = Meaning::new(Phase::Reply, word.to_string());
+                let value = value.map(|value| value.to_string());
+                Meaning { value, ..answer.votes("equal answers", format!("“{word}”"), Needs::Strong) }
+            }
+        }
+    }
 
     fn cast(&self) -> Vec<(Who, Local)> {
         let clients = [(WRITER, Local::Writer { begun: 0, stored: 0 }), (READER, Local::Reader(None))];

@@ -4,6 +4,7 @@
 //! the value of the latest round among them.
 
 use super::{Heard, Said, Value, Who};
+use synod_sim::transcript::Meaning;
 
 /// The value that a replica accepted or prepared last, and the round in which it did: a ballot, or a view.
 pub type Report = Option<(u8, Value)>;
@@ -55,6 +56,14 @@ pub(super) fn pretext<W: Ord>(
     let all: Vec<&Said<W>> = heard.iter().chain(&mine).collect();
     let quorums = Heard::new(&all).quorums(quorum, |said| report(&said.word).is_some());
     quorums.iter().map(|messages| shown(messages, &report)).find(|because| allow(because, quorum, value))
+}
+
+/// The meaning of a message with a report of what its sender has `done`.
+pub(crate) fn reporting(meaning: Meaning, done: &str, report: Report) -> Meaning {
+    match report {
+        None => meaning.with(format!("{done}: nothing")),
+        Some((_, value)) => meaning.with(format!("{done}: {value}")).about(value),
+    }
 }
 
 fn latest(reports: impl Iterator<Item = Report>) -> Option<u8> {

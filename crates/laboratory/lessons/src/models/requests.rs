@@ -5,6 +5,7 @@
 
 use super::{CLIENT, Design, Everybody, Heard, PRIMARY, Said, Size, Step, VALUES, Value, Who};
 use std::fmt;
+use synod_sim::transcript::{Meaning, Phase};
 
 /// Replicas that execute the first request of one client.
 #[derive(Clone, Copy, Debug)]
@@ -49,6 +50,14 @@ impl Design for Requests {
     /// The request that a replica executed, or that the client has sent.
     type Local = Option<Value>;
     type Word = Word;
+
+    fn meaning(word: &Word) -> Meaning {
+        match word {
+            Word::Request(value) => Meaning::new(Phase::Request, "request 1 is").of(value),
+            Word::First => Meaning::new(Phase::Propose, "request 1 is next"),
+            Word::Digest(value) => Meaning::new(Phase::Propose, "next is").of(value),
+        }
+    }
 
     fn cast(&self) -> Vec<(Who, Option<Value>)> {
         [CLIENT].into_iter().chain(self.size.all()).map(|who| (who, None)).collect()

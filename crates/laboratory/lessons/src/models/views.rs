@@ -8,6 +8,7 @@
 use super::reports::{self, Report};
 use super::{Design, Everybody, Heard, Size, Step, Value, Who};
 use std::fmt;
+use synod_sim::transcript::{Meaning, Needs, Phase};
 
 /// Replicas that agree on the request for one sequence number.
 #[derive(Clone, Copy, Debug)]
@@ -90,6 +91,22 @@ impl fmt::Display for Word {
     }
 }
 
+/// The meaning of a message about a value in a view.
+pub(crate) fn in_view(phase: Phase, name: &str, view: u8, value: Value) -> Meaning {
+    Meaning::new(phase, name).of(value).with(format!("view {view}")).in_view(view)
+}
+
+/// The meaning of a vote, with its name in the singular and in the plural.
+pub(crate) fn vote(phase: Phase, [one, many]: [&'static str; 2], view: u8, value: Value) -> Meaning {
+    in_view(phase, one, view, value).votes(many, format!("for {value} in view {view}"), Needs::Strong)
+}
+
+/// The meaning of a VIEW-CHANGE, without what it reports.
+pub(crate) fn view_change(view: u8) -> Meaning {
+    let meaning = Meaning::new(Phase::View, "VIEW-CHANGE").in_view(view);
+    meaning.votes("VIEW-CHANGEs", format!("to view {view}"), Needs::Strong)
+}
+
 impl Word {
     /// What a VIEW-CHANGE to this view reports.
     fn report(&self, view: u8) -> Option<Report> {
@@ -169,6 +186,15 @@ impl Views {
 impl Design for Views {
     type Local = Local;
     type Word = Word;
+
+    fn meaning(word: &Word) -> Meaning {
+        match *word {
+            Word::PrePrepare(view, value, _) => in_view(Phase::Propose, "PRE-PREPARE", view, value),
+            Word::Prepare(view, value) => vote(Phase::Prepare, ["PREPARE", "PREPAREs"], view, value),
+            Word::Commit(view, value) => vote(Phase::Commit, ["COMMIT", "COMMITs"], view, value),
+            Word::ViewChange(view, report) => reports::reporting(view_change(view), "prepared", report),
+        }
+    }
 
     fn cast(&self) -> Vec<(Who, Local)> {
         self.size.all().map(|who| (who, Local::default())).collect()

@@ -5,6 +5,7 @@
 
 use super::{Design, Everybody, Heard, Size, Step, VALUES, Value, Who};
 use std::fmt;
+use synod_sim::transcript::{Meaning, Needs, Phase};
 
 /// `quorum` votes decide.
 #[derive(Clone, Copy, Debug)]
@@ -26,6 +27,10 @@ impl fmt::Display for Vote {
 impl Design for Votes {
     type Local = Choice;
     type Word = Vote;
+
+    fn meaning(word: &Vote) -> Meaning {
+        Meaning::new(Phase::Commit, "vote for").of(word.0).votes("votes", format!("for {}", word.0), Needs::Strong)
+    }
 
     fn cast(&self) -> Vec<(Who, Choice)> {
         [Who::Client(1), Who::Client(2)].into_iter().chain(self.0.all()).map(|who| (who, None)).collect()

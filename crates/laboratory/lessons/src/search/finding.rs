@@ -8,6 +8,7 @@ use std::fmt;
 use std::ops::ControlFlow;
 use synod_sim::explore::Progress;
 use synod_sim::explore::walk::{End, Walked, World, walk};
+use synod_sim::transcript::Meaning;
 
 /// The verdict on a design.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize)]
@@ -62,6 +63,9 @@ pub struct Counterexample {
     pub stuck_after: Option<usize>,
     /// What is wrong in the end.
     pub sentence: String,
+    /// What each message of the events means.
+    #[serde(skip)]
+    pub meanings: BTreeMap<String, Meaning>,
 }
 
 /// A participant.
@@ -141,11 +145,16 @@ fn counterexample<D: Design>(
     sentence: String,
 ) -> Counterexample {
     let cast: Vec<Who> = model.design.cast().into_iter().map(|(who, _)| who).collect();
-    let events = path.iter().map(|(state, how)| model.describe(state, *how, |who, step| event(&cast, who, step)));
-    let events = events.collect();
+    let mut meanings = BTreeMap::new();
+    let mut describe = |who, step: &Step<'_, D>| {
+        let words = step.heard.iter().map(|said| &said.word).chain(&step.says);
+        meanings.extend(words.map(|word| (word.to_string(), D::meaning(word))));
+        event(&cast, who, step)
+    };
+    let events = path.iter().map(|(state, how)| model.describe(state, *how, &mut describe)).collect();
     let cast =
         cast.iter().map(|who| Participant { name: who.to_string(), lies: model.faulty.contains(*who) }).collect();
-    Counterexample { cast, events, stuck_after, sentence }
+    Counterexample { cast, events, stuck_after, sentence, meanings }
 }
 
 fn event<D: Design>(cast: &[Who], who: Who, step: &Step<'_, D>) -> Event {

@@ -2,9 +2,10 @@
 
 use super::rule::ViewChange;
 use super::{Move, Speculation, State};
-use crate::models::{Value, Who};
+use crate::models::{LIES, Value, Who, reporting, views};
 use crate::search::{Counterexample, Event, Messages, Participant};
 use std::collections::{BTreeMap, BTreeSet};
+use synod_sim::transcript::{Meaning, Phase};
 
 /// The clients come before the replicas in the cast.
 const CLIENTS: usize = 2;
@@ -42,7 +43,30 @@ impl Speculation {
         let clients = [Who::Client(1), Who::Client(2)].map(|who| Participant { name: who.to_string(), lies: false });
         let replica = |(at, who): (usize, Who)| Participant { name: who.to_string(), lies: at < self.liars() };
         let cast = clients.into_iter().chain(self.size.all().enumerate().map(replica)).collect();
-        Counterexample { cast, events, stuck_after: None, sentence }
+        Counterexample { cast, events, stuck_after: None, sentence, meanings: self.meanings() }
+    }
+
+    /// What every message of the model means.
+    fn meanings(&self) -> BTreeMap<String, Meaning> {
+        let all = (0..self.views).flat_map(|view| self.all_values().map(move |value| (view, value)));
+        let mut meanings = BTreeMap::new();
+        for (view, value) in all.clone() {
+            meanings.extend([
+                (proposal(view, value), views::in_view(Phase::Propose, "PRE-PREPARE", view, value)),
+                (vote(view, value), views::vote(Phase::Prepare, ["accept", "acceptances"], view, value)),
+                (commit(view, value), views::vote(Phase::Commit, ["COMMIT", "COMMITs"], view, value)),
+            ]);
+        }
+        let reports = || all.clone().map(Some).chain([None]);
+        for (accepted, prepared) in reports().flat_map(|accepted| reports().map(move |prepared| (accepted, prepared))) {
+            let (done, report) = if prepared.is_some() { ("certificate", prepared) } else { ("accepted", accepted) };
+            let detail =
+                report.map_or("accepted: nothing".to_owned(), |(view, it)| format!("{done}: {it} in view {view}"));
+            let meaning = |view| reporting(views::view_change(view), done, report).with(&detail);
+            let report = ViewChange { accepted, prepared };
+            meanings.extend((1..self.views).map(|view| (view_change(view, report), meaning(view))));
+        }
+        meanings
     }
 
     /// The reports and proposals for the values that the rest of the run accepts in the view that has just begun.
@@ -57,7 +81,7 @@ impl Speculation {
             for (replica, report) in self.proof(begun, value).unwrap_or_default() {
                 let word = view_change(begun.view, report);
                 if told.insert((replica, word.clone())) {
-                    let does = if replica < self.liars() { "lies" } else { "times out" }.to_owned();
+                    let does = if replica < self.liars() { LIES } else { "times out" }.to_owned();
                     events.push(Event { who: CLIENTS + replica, heard: Vec::new(), does, says: vec![word.clone()] });
                 }
                 heard.entry(word).or_default().push(replica);

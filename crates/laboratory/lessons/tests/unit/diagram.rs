@@ -6,7 +6,7 @@ use synod_lessons::{Counterexample, Event, Messages, Participant};
 fn counterexample(events: Vec<Event>, stuck_after: Option<usize>) -> Counterexample {
     let role = |name: &str, lies| Participant { name: name.to_owned(), lies };
     let cast = vec![role("c0", false), role("r0", false), role("r1", false), role("r2", true)];
-    Counterexample { cast, events, stuck_after, sentence: String::new() }
+    Counterexample { cast, events, stuck_after, sentence: String::new(), meanings: Default::default() }
 }
 
 fn event(who: usize, heard: Vec<(&str, Vec<usize>)>, does: &str, says: &[&str]) -> Event {
@@ -56,7 +56,8 @@ fn every_liar_is_named_and_no_line_is_wider_than_asked_for() {
     let cast = (1..=8).map(|number| role(&format!("r{number}"), number > 4)).collect();
     let events =
         vec![event(7, vec![("a word that is repeated", vec![0, 1, 2, 3])], "does something about it", &["so"])];
-    let counterexample = Counterexample { cast, events, stuck_after: None, sentence: String::new() };
+    let counterexample =
+        Counterexample { cast, events, stuck_after: None, sentence: String::new(), meanings: Default::default() };
     for columns in [80, 100, 118] {
         let text = plain(&counterexample, columns);
         assert!(text.lines().all(|line| line.chars().count() <= columns), "{text}");

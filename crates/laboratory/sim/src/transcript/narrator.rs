@@ -231,11 +231,7 @@ impl Narrator {
     /// What the service of a replica did.
     fn done(&self, completion: &Completion) -> (&'static str, String) {
         match completion {
-            Completion::Executed { seq, outcomes } => {
-                let all: Vec<String> = outcomes.iter().map(|outcome| self.outcome(outcome)).collect();
-                let all = if all.is_empty() { "nothing".to_owned() } else { all.join("; ") };
-                ("executes", format!("{seq}: {all}"))
-            }
+            Completion::Executed { seq, outcomes } => ("executes", format!("{seq}: {}", self.outcomes(outcomes))),
             Completion::Recalled { request, outcome } => {
                 let outcome = match outcome {
                     Recalled::Executed(Executed { seq, .. }) => format!("was executed in batch {seq}"),
@@ -256,6 +252,12 @@ impl Narrator {
             Completion::Installed { seq, state } => ("installs", format!("state {state} of checkpoint {seq}")),
             Completion::RolledBack { to } => ("returns", format!("to the state after batch {to}")),
         }
+    }
+
+    /// What the requests of an executed batch have asked for.
+    pub(super) fn outcomes(&self, outcomes: &[Executed]) -> String {
+        let all: Vec<String> = outcomes.iter().map(|outcome| self.outcome(outcome)).collect();
+        if all.is_empty() { "nothing".to_owned() } else { all.join("; ") }
     }
 
     fn outcome(&self, Executed { request, fate, .. }: &Executed) -> String {

@@ -3,15 +3,18 @@
 //! A message is an arrow from when its arrival is planned until that action is performed, or disappears. A message of a
 //! corrupted replica is a lie unless its honest core would have sent the same message to the same receiver.
 
+mod acts;
+mod messages;
+
 use super::narrator::batches;
-use super::{Arrow, Broken, Entry, Event, Location, Narrator, Recording, Route, Standing, Step, terse};
+use super::{Act, Arrow, Broken, Entry, Event, Location, Narrator, Recording, Route, Standing, Step};
 use crate::checkers::Rule;
 use crate::scenario::Scenario;
 use crate::world::{Action, Condition, Sighting, World};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Debug;
-use synod_kernel::process::{Message, Target};
-use synod_kernel::{Address, ClientId, Digest, Effect, ReplicaId, Reply};
+use synod_kernel::process::Target;
+use synod_kernel::{Address, ClientId, Digest, Effect, ReplicaId, Seq};
 
 /// Characters of the text of a request or a step, at most.
 const TEXT_CHARACTERS_MAX: usize = 400;
@@ -32,8 +35,12 @@ pub struct Recorder {
     results: Vec<Digest>,
     /// The same for the histories of speculative answers.
     histories: Vec<Digest>,
-    /// All that liars would have sent if they were honest: sender, receiver, text.
-    honest: BTreeSet<(usize, usize, String)>,
+    /// The position of each message in the recording, by its kind and its text.
+    messages: BTreeMap<(String, String), usize>,
+    /// The batch that a service has worked on last.
+    batch: Option<(Seq, Digest)>,
+    /// All that liars would have sent if they were honest: sender, receiver, message.
+    honest: BTreeSet<(usize, usize, usize)>,
     broken: BTreeSet<Rule>,
     /// Becomes the [`Step::cause`] of further steps.
     pub cause: Option<(usize, usize)>,
@@ -66,6 +73,8 @@ impl Recorder {
             in_flight: BTreeMap::new(),
             results: Vec::new(),
             histories: Vec::new(),
+            messages: BTreeMap::new(),
+            batch: None,
             honest: BTreeSet::new(),
             broken: BTreeSet::new(),
             cause: None,
@@ -88,9 +97,8 @@ impl Recorder {
     }
 
     /// Adds a step that no participant takes.
-    pub fn say(&mut self, at: u64, verb: &str, rest: &str) {
-        let does = vec![(verb.to_owned(), rest.to_owned())];
-        self.recording.steps.push(Step { at, does, cause: self.cause, ..Step::default() });
+    pub fn say(&mut self, at: u64, act: Act) {
+        self.recording.steps.push(Step { at, acts: vec![act], cause: self.cause, ..Step::default() });
     }
 
     /// Notes that a rule was broken in the last step. Slowness is no broken promise.
@@ -103,6 +111,7 @@ impl Recorder {
                 rule: rule.to_string(),
                 is_stuck: rule == Rule::Liveness,
                 sentence,
+                witnesses: Vec::new(),
             });
         }
     }
@@ -119,17 +128,22 @@ impl Recorder {
                     self.in_flight.extend(arrow.map(|arrow| (new, arrow)));
                 }
                 Sighting::Decided(at, message) => {
-                    let text = self.message(at, &message, world).1;
+                    let message = self.message(at, &message, world);
                     let step = self.step(Some(self.of(at)), first, world.now());
                     let decides = &mut self.recording.steps[step].decides;
-                    decides.extend(Some(text).filter(|text| !decides.contains(text)));
+                    decides.extend(Some(message).filter(|message| !decides.contains(message)));
+                }
+                Sighting::Works(seq, batch) => self.batch = Some((seq, batch)),
+                Sighting::Accepted(client, seq) => {
+                    let step = self.step(Some(client), first, world.now());
+                    self.recording.steps[step].acts.push(Act::Accepts { seq: seq.get() });
                 }
                 Sighting::Owed(at, effects) => {
                     owed.extend(effects.iter().flat_map(|effect| self.owed(at, effect, world)))
                 }
             }
         }
-        self.honest.extend(owed.iter().map(|arrow| (arrow.from, arrow.to, arrow.text.clone())));
+        self.honest.extend(owed.iter().map(|arrow| (arrow.from, arrow.to, arrow.message)));
         let (first_arrow, mut last_sent) = (self.recording.arrows.len(), None);
         for entry in world.transcript().since(self.told) {
             self.hear(entry, first, arrived, &mut last_sent, world);
@@ -179,17 +193,17 @@ impl Recorder {
         Some(arrow)
     }
 
-    /// `last_sent` is the kind and the text of the message that the transcript has named last.
+    /// `last_sent` is the message that the transcript has named last.
     fn hear<S: Scenario>(
         &mut self,
         entry: &Entry<S::Process>,
         first: usize,
         arrived: Option<usize>,
-        last_sent: &mut Option<(String, String)>,
+        last_sent: &mut Option<usize>,
         world: &World<S>,
     ) {
         self.narrator.remember(entry, world.scenario());
-        let does = match (&entry.event, entry.location) {
+        let act = match (&entry.event, entry.location) {
             (Event::Sent(_, message), Location::Replica(at)) => {
                 *last_sent = Some(self.message(at, message, world));
                 None
@@ -198,34 +212,25 @@ impl Recorder {
                 let is_arrival = |arrow: &usize| to.is_some_and(|to| self.of(to) == self.recording.arrows[*arrow].to);
                 if let Some(arrow) = arrived.filter(is_arrival) {
                     self.recording.arrows[arrow].is_lost = true;
-                } else if let Some(((from, to), (kind, text))) = from.zip(to).zip(last_sent.clone()) {
+                } else if let Some(((from, to), message)) = from.zip(to).zip(*last_sent) {
                     let (from, to) = (self.of(from), self.of(to));
                     let sent = self.step(Some(from), first, entry.at);
-                    self.recording.arrows.push(Arrow {
-                        from,
-                        to,
-                        sent,
-                        ended: Some(sent),
-                        is_lost: true,
-                        kind,
-                        text,
-                        truth: None,
-                    });
+                    let arrow = Arrow { from, to, sent, ended: Some(sent), is_lost: true, message, truth: None };
+                    self.recording.arrows.push(arrow);
                 } else {
-                    self.say(entry.at, "LOST", &format!("{}: {why}", Route { from, to }));
+                    let text = format!("a message from {} is lost: {why}", Route { from, to });
+                    self.say(entry.at, Act::Other { text });
                 }
                 None
             }
-            (
-                Event::Received(..) | Event::Asked(..) | Event::Submitted(..) | Event::Synced(_) | Event::Compacted(_),
-                _,
-            ) => None,
-            (event, _) => Some(self.narrator.line(event, world.scenario())),
+            (event, _) => self.act(event, world.scenario()),
         };
-        if does.is_some() || !entry.rules.is_empty() {
-            let does = does.map(|(verb, rest)| (verb, self.narrator.named(&cut(terse(&rest)), None)));
+        if act.is_some() || !entry.rules.is_empty() {
             let step = self.step(self.lane(entry.location), first, entry.at);
-            self.recording.steps[step].does.extend(does);
+            let acts = &mut self.recording.steps[step].acts;
+            // The transcript also tells in words that a client has accepted a result.
+            let is_known = matches!(entry.event, Event::Learned(..)) && matches!(acts[..], [.., Act::Accepts { .. }]);
+            acts.extend(act.filter(|_| !is_known));
             self.recording.steps[step].rules.extend(entry.rules.iter().map(first_name));
         }
     }
@@ -249,51 +254,22 @@ impl Recorder {
     }
 
     fn arrow<S: Scenario>(&mut self, action: &Action<S::Process>, world: &World<S>) -> Option<Arrow> {
-        let (from, to, (kind, text)) = match action {
+        let (from, to, message) = match action {
             Action::Deliver { from, to, message } => {
                 (self.of(*from), self.of(*to), self.message(*from, message, world))
             }
             Action::Reply { from, to, reply } => (self.of(*from), *to, self.reply(reply)),
             Action::Request { from, to, request } => {
-                let operations: Vec<String> = request.operations().map(|it| world.scenario().describe(&it)).collect();
-                let text = format!("{}: {}", self.narrator.request(request), operations.join("; "));
-                (self.address(*from)?, self.of(*to), ("Request".to_owned(), self.narrator.named(&cut(text), None)))
+                (self.address(*from)?, self.of(*to), self.request(request, world.scenario()))
             }
             _ => return None,
         };
-        Some(Arrow { from, to, kind, text, ..Arrow::default() })
-    }
-
-    /// The kind and the text of a message.
-    fn message<S: Scenario>(
-        &mut self,
-        from: ReplicaId,
-        message: &Message<S::Process>,
-        world: &World<S>,
-    ) -> (String, String) {
-        let kind = match message {
-            Message::Vow(vow) => first_name(vow),
-            Message::Hint(hint) => first_name(hint),
-        };
-        (kind, self.narrator.named(&terse(&world.scenario().describe_message(message)), Some(from)))
-    }
-
-    fn reply(&mut self, reply: &Reply) -> (String, String) {
-        let answer = reply.answer();
-        let result = format!("REPLY {:?}: result {}", answer.request, number_in(&mut self.results, answer.result));
-        let text = match reply.history().map(|history| number_in(&mut self.histories, history)) {
-            Some(history) => {
-                let kind = if reply.kind() == synod_kernel::AnswerKind::Prepared { "PREPARED" } else { "SPECULATIVE" };
-                format!("{kind} {result} after history {history} in view {}", reply.view())
-            }
-            None => result,
-        };
-        ("Reply".to_owned(), self.narrator.named(&text, None))
+        Some(Arrow { from, to, message, ..Arrow::default() })
     }
 
     /// The arrows that an effect of a liar's honest core stands for.
     fn owed<S: Scenario>(&mut self, at: ReplicaId, effect: &Effect<S::Process>, world: &World<S>) -> Vec<Arrow> {
-        let (receivers, (kind, text)): (Vec<usize>, _) = match effect {
+        let (receivers, message): (Vec<usize>, _) = match effect {
             Effect::Send { to, message } => {
                 let receives = |id: &ReplicaId| *to == Target::One(*id) || (*to == Target::Others && *id != at);
                 let members = world.setting().options.membership.replicas();
@@ -304,25 +280,25 @@ impl Recorder {
             }
             _ => return Vec::new(),
         };
-        let arrow = |to| Arrow { from: self.of(at), to, kind: kind.clone(), text: text.clone(), ..Arrow::default() };
+        let arrow = |to| Arrow { from: self.of(at), to, message, ..Arrow::default() };
         receivers.into_iter().map(arrow).collect()
     }
 
     /// Compares the arrows from `first_arrow` on with what their senders owed.
     fn compare<S: Scenario>(&mut self, first_arrow: usize, owed: &[Arrow], first: usize, world: &World<S>) {
         let liars: Vec<usize> = world.setting().options.corrupt.iter().map(|id| self.of(*id)).collect();
-        let is_like = |one: &Arrow, other: &Arrow| (one.from, one.to, &one.kind) == (other.from, other.to, &other.kind);
-        for arrow in &mut self.recording.arrows[first_arrow..] {
-            let is_honest =
-                arrow.kind == "Request" || self.honest.contains(&(arrow.from, arrow.to, arrow.text.clone()));
-            let truth = owed.iter().filter(|it| is_like(it, arrow)).map(|it| it.text.clone()).collect();
+        let Recording { arrows, messages, .. } = &mut self.recording;
+        let way = |arrow: &Arrow| (arrow.from, arrow.to, &messages[arrow.message].kind);
+        for arrow in &mut arrows[first_arrow..] {
+            let is_honest = messages[arrow.message].kind == messages::REQUEST
+                || self.honest.contains(&(arrow.from, arrow.to, arrow.message));
+            let truth = owed.iter().filter(|it| way(it) == way(arrow)).map(|it| it.message).collect();
             arrow.truth = Some(truth).filter(|_| liars.contains(&arrow.from) && !is_honest);
         }
-        for missing in owed {
-            if !self.recording.arrows[first_arrow..].iter().any(|arrow| is_like(arrow, missing)) {
-                let step = self.step(Some(missing.from), first, world.now());
-                self.recording.steps[step].withholds.push((missing.to, missing.text.clone()));
-            }
+        let is_missing = |owed: &&Arrow| !arrows[first_arrow..].iter().any(|arrow| way(arrow) == way(owed));
+        for missing in owed.iter().filter(is_missing).collect::<Vec<_>>() {
+            let step = self.step(Some(missing.from), first, world.now());
+            self.recording.steps[step].withholds.push((missing.to, missing.message));
         }
     }
 
@@ -346,11 +322,4 @@ impl Recorder {
             },
         }
     }
-}
-
-/// The position of a digest among those seen so far, from 1 on. A new digest is added.
-fn number_in(seen: &mut Vec<Digest>, digest: Digest) -> usize {
-    let known = seen.iter().position(|other| *other == digest);
-    seen.extend(known.is_none().then_some(digest));
-    known.map_or(seen.len(), |known| known + 1)
 }

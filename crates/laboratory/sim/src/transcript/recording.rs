@@ -1,8 +1,9 @@
 //! A run as data for a picture: a lane for each participant, the steps on the lanes, and the messages between them.
 
+use super::Meaning;
 use serde::Serialize;
 
-/// A run. Lanes, steps and arrows refer to each other by their positions.
+/// A run. Lanes, steps, messages and arrows refer to each other by their positions.
 #[derive(Clone, Debug, Default, Serialize)]
 pub struct Recording {
     /// The names of the participants, as in `c0` and `r2`.
@@ -11,10 +12,14 @@ pub struct Recording {
     pub liars: Vec<usize>,
     /// The steps, one after the other.
     pub steps: Vec<Step>,
-    /// The messages, in the order in which they were sent.
+    /// The different messages.
+    pub messages: Vec<Said>,
+    /// The ways of the messages, in the order in which they were sent.
     pub arrows: Vec<Arrow>,
     /// The promises that the run breaks.
     pub broken: Vec<Broken>,
+    /// If an author has arranged the run in rows: the first step of each row, with its caption.
+    pub captions: Vec<(usize, String)>,
 }
 
 /// What one participant does at once.
@@ -24,20 +29,57 @@ pub struct Step {
     pub lane: Option<usize>,
     /// When, in microseconds.
     pub at: u64,
-    /// What it does besides receiving and sending, as a verb and the rest.
-    pub does: Vec<(String, String)>,
+    /// What it does besides receiving and sending.
+    pub acts: Vec<Act>,
     /// The rules of the protocol that it applies, by their names.
     pub rules: Vec<String>,
-    /// The votes that it decides to cast. They leave in this step or a later one.
-    pub decides: Vec<String>,
-    /// Its own earlier votes that it counts in this step. Only the models of lessons say so.
-    pub counts: Vec<String>,
+    /// The messages that it decides to send. They leave in this step or a later one.
+    pub decides: Vec<usize>,
+    /// Its own earlier messages that it counts in this step. Only the models of lessons say so.
+    pub counts: Vec<usize>,
     /// What a liar would have sent if it were honest, and does not: each receiver with the message.
-    pub withholds: Vec<(usize, String)>,
+    pub withholds: Vec<(usize, usize)>,
     /// How the participant stands afterwards.
     pub standing: Standing,
     /// The line of the script that causes the step, and how many events that line has caused by then.
     pub cause: Option<(usize, usize)>,
+}
+
+/// Something that is done in a step, besides receiving and sending.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[serde(tag = "kind", rename_all = "lowercase")]
+#[allow(missing_docs, reason = "the sentence of each variant explains its fields")]
+pub enum Act {
+    /// A replica executes the batch `value`, which contains these operations.
+    Executes { seq: u64, value: String, operations: String },
+    /// A replica executes the batch `value` on a copy of its state.
+    Tries { seq: u64, value: String },
+    /// A client accepts a result.
+    Accepts { seq: u64 },
+    /// A replica saves a checkpoint.
+    Saves { seq: u64 },
+    /// A replica installs the state of a checkpoint.
+    Installs { seq: u64 },
+    /// A replica goes down.
+    Crashes,
+    /// A replica starts; `is_first` at the beginning of the run.
+    Starts { is_first: bool },
+    /// The adversary takes a replica over.
+    Lies,
+    /// The network holds back the messages that a script names in this way.
+    Holds { message: Option<String>, from: Option<String>, to: Option<String>, end: Option<String> },
+    /// The network releases all that it has held.
+    Releases,
+    /// The link between two lanes is cut, or mended.
+    Link { ends: [String; 2], is_cut: bool },
+    /// The checkers judge whether everything is finished.
+    Judges,
+    /// A participant of a lesson's model comes to a conclusion, perhaps about a value.
+    Concludes { text: String, value: Option<String> },
+    /// Work in the background, such as a timer or a lookup.
+    Routine { text: String },
+    /// Anything else, such as a fault of a disk.
+    Other { text: String },
 }
 
 /// How a participant stands.
@@ -55,25 +97,35 @@ pub struct Standing {
     pub timers: Vec<String>,
 }
 
-/// A message.
+/// A message, whoever sends it.
+#[derive(Clone, Debug, Default, Serialize)]
+pub struct Said {
+    /// Its kind, as scripts name it.
+    pub kind: String,
+    /// All that it says, in the words of the protocol's paper.
+    pub text: String,
+    /// What it means.
+    #[serde(flatten)]
+    pub meaning: Meaning,
+}
+
+/// The way of a message from its sender to one receiver.
 #[derive(Clone, Debug, Default, Serialize)]
 pub struct Arrow {
     /// The lane of the sender.
     pub from: usize,
     /// The lane of the receiver.
     pub to: usize,
-    /// The step in which it is sent. That is the receiver's step if the sender's is not known.
+    /// The step in which it is sent.
     pub sent: usize,
     /// The step in which it arrives or is lost; none if it is still on its way.
     pub ended: Option<usize>,
     /// Whether it never arrives.
     pub is_lost: bool,
-    /// Its kind, as scripts name it.
-    pub kind: String,
-    /// What it says, in the words of the protocol's paper.
-    pub text: String,
+    /// The message.
+    pub message: usize,
     /// If it is a lie: what an honest sender would have sent of this kind instead, which may be nothing.
-    pub truth: Option<Vec<String>>,
+    pub truth: Option<Vec<usize>>,
 }
 
 /// A promise that is broken.
@@ -87,4 +139,6 @@ pub struct Broken {
     pub is_stuck: bool,
     /// How it is broken.
     pub sentence: String,
+    /// The steps that show it, if an author has named them.
+    pub witnesses: Vec<usize>,
 }

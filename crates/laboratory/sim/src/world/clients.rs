@@ -424,6 +424,7 @@ impl<S: Scenario> World<S> {
             AnswerKind::Speculative => "answered by all replicas",
             AnswerKind::Prepared => "prepared by a strong quorum",
         };
+        self.sight(|_| super::Sighting::Accepted(client, seq));
         self.note(location, Event::Learned(ticket.get(), format!("{key:?} is {how} at {seq}")));
         self.observe(Observation::Believed(certificate.clone()))?;
         let belief = Belief { submission, key, seq, results: results.to_vec() };

@@ -1,7 +1,7 @@
 //! The services of the replicas: each performs its tasks one after the other, and saves states meanwhile. The checkers
 //! learn what honest services did before their replicas do.
 
-use super::{Action, Checkers, World};
+use super::{Action, Checkers, Sighting, TRIES, World};
 use crate::checkers::{Model, Novelty, Violation, liars};
 use crate::counters::{Count, Counters};
 use crate::draw::between;
@@ -52,9 +52,12 @@ impl<S: Scenario> World<S> {
             Err(error) => return self.broken(at, error, choose),
         };
         self.go_on(at, choose);
+        if let Task::Execute { seq, batch } | Task::Speculate { seq, batch, .. } = &task {
+            self.sight(|_| Sighting::Works(*seq, batch.digest()));
+        }
         if let (Task::Speculate { seq, .. }, Some(completion)) = (&task, &completion) {
             // It binds nobody, and no read sees it. The checkers learn of it when a client believes an answer.
-            self.note(Location::Replica(at), Event::World("TRIES", format!("batch {seq} on a copy of its state")));
+            self.note(Location::Replica(at), Event::World(TRIES, format!("batch {seq} on a copy of its state")));
             return self.step(at, Input::Done(completion.clone()), choose);
         }
         let batch = if let Task::Execute { batch, .. } = &task { Some(batch) } else { None };

@@ -96,7 +96,7 @@ impl<S: Scenario> World<S> {
         self.setting.options.corrupt.push(at);
         // The specification has one set of faulty replicas for the whole run.
         self.checkers.specification = None;
-        self.note(Location::Replica(at), Event::World("LIES", "from now on".to_owned()));
+        self.note(Location::Replica(at), Event::World(super::LIES, "from now on".to_owned()));
         Ok(true)
     }
 

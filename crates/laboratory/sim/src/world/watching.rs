@@ -5,7 +5,12 @@ use crate::panics;
 use crate::scenario::Scenario;
 use std::collections::BTreeMap;
 use synod_kernel::process::{Message, Process};
-use synod_kernel::{Effect, Input, Outbox, ReplicaId};
+use synod_kernel::{Digest, Effect, Input, Outbox, ReplicaId, Seq};
+
+/// The event in which a replica executes a batch on a copy of its state.
+pub(crate) const TRIES: &str = "TRIES";
+/// The event in which the adversary takes a replica over.
+pub(crate) const LIES: &str = "LIES";
 
 /// Something that only a recorder is told.
 pub(crate) enum Sighting<P: Process> {
@@ -15,6 +20,10 @@ pub(crate) enum Sighting<P: Process> {
     Postponed((u64, u64)),
     /// An honest replica has decided to say this. It leaves when the log is durable.
     Decided(ReplicaId, Message<P>),
+    /// A service executes or tries this batch.
+    Works(Seq, Digest),
+    /// The client with this number has accepted the result of a request in this batch.
+    Accepted(usize, Seq),
     /// What a corrupted replica would have done with its input, if it were honest.
     Owed(ReplicaId, Vec<Effect<P>>),
 }

@@ -2,15 +2,19 @@
 
 import { clusterScreen } from "./cluster.js";
 import { compareScreen } from "./compare.js";
-import { courseScreen, lessonScreen } from "./course.js";
+import { courseScreen } from "./course.js";
 import { complaint, html, refill } from "./dom.js";
+import { isInHall, leaveHall, turnSlide } from "./hall.js";
+import { lessonScreen } from "./lesson.js";
+import { liveScreen } from "./live.js";
 import { playScreen } from "./play.js";
 import { embedded, place } from "./source.js";
-import { Viewer } from "./viewer.js";
+import { Viewer, shownViewers } from "./viewer.js";
 /** @import { Place } from "./types.ts" */
 
 const SCREENS = [
   ...(embedded.has_cluster ? [["cluster", "Cluster"]] : []),
+  ["live", "Simulation"],
   ["course", "Course"],
   ["play", "Play"],
   ["compare", "Guard on and off"],
@@ -22,6 +26,7 @@ async function screenAt(where) {
   if (run) return [new Viewer(run).element];
   if (!catalogue) throw new Error("this file has neither a run nor a course");
   if (name === "cluster" && embedded.has_cluster) return clusterScreen();
+  if (name === "live") return liveScreen(catalogue, where.parameters);
   if (name === "course") return courseScreen(catalogue);
   if (name === "lesson") return lessonScreen(catalogue, id, where.parameters);
   if (name === "play") return playScreen(catalogue, where);
@@ -43,20 +48,29 @@ async function navigate() {
   const screen = await screenAt(where).catch((error) => [complaint(error)]);
   // The visitor may have gone on meanwhile.
   if (number !== navigations) return;
+  document.body.classList.toggle("hall", isInHall());
   refill(content, ...screen).removeAttribute("aria-busy");
   if (!where.parameters.has("line")) scrollTo(0, 0);
   document.title = [content.querySelector("h1")?.textContent, "synod"].filter(Boolean).join(" · ");
 }
 
-// The keys step through the run without a click into it.
+/** @type {Record<string, number>} The keys that step through a run, with how far each goes. */
+const KEYS = { ArrowRight: 1, ArrowLeft: -1, End: Infinity, Home: -Infinity };
+/** @type {Record<string, number>} A presenter's remote control sends one of these pairs. */
+const HALL_KEYS = { ...KEYS, PageDown: 1, PageUp: -1, ArrowDown: 1, ArrowUp: -1 };
+
 addEventListener("keydown", (event) => {
-  const isElsewhere = event.target instanceof Element && !event.target.closest(".viewer, input, select, textarea");
-  if (isElsewhere && /^(ArrowLeft|ArrowRight|Home|End)$/.test(event.key)) {
-    content
-      .querySelector(".viewer")
-      ?.dispatchEvent(new KeyboardEvent("keydown", { key: event.key, shiftKey: event.shiftKey, altKey: event.altKey }));
-  }
+  const isTyping = event.target instanceof Element && event.target.closest("input, select, textarea, .menu");
+  if (isTyping || event.altKey || event.ctrlKey || event.metaKey) return;
+  if (event.key === "Escape") return leaveHall();
+  const [direction, viewers] = [(isInHall() ? HALL_KEYS : KEYS)[event.key], shownViewers()];
+  if (!direction || (viewers.length === 0 && !isInHall())) return;
+  event.preventDefault();
+  const hasMoved = viewers.map((viewer) => viewer.stepBy(direction)).includes(true);
+  if (!hasMoved && isInHall() && Number.isFinite(direction)) turnSlide(direction);
 });
+// A browser keeps the Escape key to itself when it leaves the full screen.
+addEventListener("fullscreenchange", () => document.fullscreenElement ?? leaveHall());
 addEventListener("hashchange", () => void navigate());
 document.body.prepend(menu, content);
 void navigate();

@@ -1,58 +1,98 @@
 // Lets the visitor interfere at a step. That makes a new script: the old one up to the step, and then the interference.
 
-import { button, html, select } from "./dom.js";
-import { isLiar } from "./model.js";
+import { inWords } from "./captions.js";
+import { button, html, refill } from "./dom.js";
 import { embedded, goToRun } from "./source.js";
-import { inWords, phaseOf } from "./words.js";
-/** @import { Model, Scene } from "./types.ts" */
+/** @import { Model, Row, Scene } from "./types.ts" */
+
+/** @typedef {(label: string, command: string) => HTMLElement} Offer */
 
 /** So many messages in flight are offered. */
 const FLYING_SHOWN = 24;
 /** Liveness is promised only once the network is timely, and after several faulty primaries have been replaced. */
-const JUDGE = "release\nwait 20000 ms\njudge";
+const JUDGE = "wait 20000 ms\njudge";
+
+/** A field that offers the attacks on a protocol in groups, and says what the chosen attack does. */
+export class AttackChoice {
+  /**
+   * @param {string | null} protocol
+   * @param {string[]} wanted The first of these that the protocol has is chosen.
+   */
+  constructor(protocol, wanted) {
+    const groups = embedded.catalogue?.protocols.find(({ name }) => name === protocol)?.attacks ?? [];
+    const all = groups.flatMap(({ attacks }) => attacks);
+    const chosen = wanted.find((name) => all.some((attack) => attack.name === name));
+    const options = groups.map(({ title, attacks }) =>
+      html(
+        "optgroup",
+        { label: title },
+        ...attacks.map(({ name, title }) => html("option", { value: name, selected: name === chosen }, title)),
+      ),
+    );
+    const sentence = html("p", { class: "faint" });
+    const describe = () =>
+      refill(sentence, html("code", {}, this.name), `: ${all.find(({ name }) => name === this.name)?.tells}`);
+    this.field = html("select", { change: describe }, ...options);
+    this.element = html("div", { class: "attack" }, html("label", {}, "Attack ", this.field), sentence);
+    describe();
+  }
+
+  get name() {
+    return this.field.value;
+  }
+}
 
 /**
- * The lines of the script that lead up to a step, and no further.
- * @param {string} script
- * @param {Scene} scene
+ * The last step that a script can end with after a row: it cannot end in the middle of what one event causes.
+ * @param {Model} model
+ * @param {Row} row
  */
-function scriptUpTo(script, { step: { cause } }) {
-  const lines = script.split("\n");
-  const [line, events] = cause ?? [lines.findIndex((text) => /^\s*cluster /.test(text)) + 1, 0];
+function lastSceneOf({ scenes }, { end }) {
+  return scenes.findLast(({ step }) => String(step.cause) === String(end.step.cause)) ?? end;
+}
+
+/**
+ * The lines of a run's script up to a row and no further, and then these commands.
+ * @param {Model} model
+ * @param {Row} row
+ * @param {string[]} commands
+ * @param {string} [attack] What the first liar is to do, if one of the commands makes it.
+ */
+export function branched({ run }, { end }, commands, attack) {
+  const lines = (run.script ?? "").split("\n");
+  const cluster = lines.findIndex((text) => /^\s*cluster /.test(text));
+  const [line, events] = end.step.cause ?? [cluster + 1, 0];
   const last =
     events > 0 ? `${lines[line - 1].replace(/\s+for \d+ events$/, "")} for ${events} events` : lines[line - 1];
-  return [...lines.slice(0, line - 1), last];
+  const past = [...lines.slice(0, line - 1), last];
+  const makesLiar = (/** @type {string} */ text) => /^\s*lie |^\s*cluster .*liars = /.test(text);
+  // An attack without a liar is refused.
+  if (!past.some(makesLiar)) {
+    past[cluster] = past[cluster].replace(/, *attack = [\w-]+/, "");
+    if (commands.some(makesLiar)) past[cluster] += `, attack = ${attack}`;
+  }
+  return [...past, ...commands];
 }
 
 /**
  * @param {Model} model
- * @param {Scene} shown
+ * @param {Row} row
  */
-export function attackPanel(model, shown) {
+export function attackPanel(model, row) {
   const { run } = model;
-  // A script cannot end in the middle of a command that takes several steps.
-  const scene = model.scenes.findLast(({ step }) => String(step.cause) === String(shown.step.cause)) ?? shown;
-  const attacks = embedded.catalogue?.protocols.find((protocol) => protocol.name === run.protocol)?.attacks ?? [];
-  const attack = select(
-    attacks.map(({ name }) => [name, name]),
-    attacks.some(({ name }) => name === "equivocate") ? "equivocate" : "two-values",
-  );
-  /** @type {(label: string, command: string) => HTMLElement} */
+  const scene = lastSceneOf(model, row);
+  const attack = new AttackChoice(run.protocol, ["equivocate", "two-values"]);
+  /** @type {Offer} */
   const offer = (label, command) => {
     const branch = () => {
-      const lines = scriptUpTo(run.script ?? "", scene);
-      const needsAttack = command.startsWith("lie") && run.attack === null;
-      const begun = lines.map((line) =>
-        needsAttack && /^\s*cluster /.test(line) ? `${line}, attack = ${attack.value}` : line,
-      );
-      // An attack without a liar is refused.
-      const hasLiar = [...begun, command].some((line) => /^\s*lie |^\s*cluster .*liars = /.test(line));
-      const kept = hasLiar ? begun : begun.map((line) => line.replace(/^(\s*cluster .*), attack = [\w-]+/, "$1"));
-      void goToRun([...kept, command, "run"].join("\n"), { line: String(kept.length + 1), tab: "attack" });
+      const lines = branched(model, row, [command], attack.name);
+      void goToRun([...lines, "run"].join("\n"), { line: String(lines.length), tab: "attack" });
     };
     return button(label, branch, { title: command, "data-command": command });
   };
-  const number = model.scenes.slice(0, scene.number + 1).filter(({ sent }) => sent[0]?.kind === "Request").length + 1;
+  const requests = model.flights.filter(({ said, leaves }) => said.phase === "request" && leaves <= row.number);
+  const hasLiar = scene.states.some(({ standing }) => standing.lies);
+  const mending = scene.cuts.map((link) => `mend ${link}`);
   return [
     html(
       "p",
@@ -62,14 +102,14 @@ export function attackPanel(model, shown) {
     html(
       "p",
       {},
-      offer("Send a request", `c0 put x = ${number}`),
+      offer("Send a request", `c0 put x = ${new Set(requests.map(({ said }) => said)).size + 1}`),
       offer("Wait 1 s", "wait 1000 ms"),
-      scene.held.length > 0 && offer("Release all", "release"),
-      offer("Judge", JUDGE),
+      scene.isHolding && offer("Release all", "release"),
+      offer("Judge", [...mending, "release", JUDGE].join("\n")),
     ),
     html("h4", {}, "Participants"),
-    run.attack === null ? html("label", {}, "A liar's attack ", attack) : html("p", { class: "faint" }, run.attack),
     participants(model, scene, offer),
+    hasLiar ? html("p", { class: "faint" }, `The liars' attack: ${run.attack}`) : attack.element,
     html("h4", {}, "Messages on their way"),
     messagesInFlight(model, scene, offer),
   ];
@@ -78,20 +118,19 @@ export function attackPanel(model, shown) {
 /**
  * @param {Model} model
  * @param {Scene} scene
- * @param {(label: string, command: string) => HTMLElement} offer
+ * @param {Offer} offer
  */
-function messagesInFlight({ run }, { number }, offer) {
-  const flying = run.arrows.filter(
-    ({ sent, ended, text }) => sent <= number && (ended ?? Infinity) > number && phaseOf(text) !== "routine",
+function messagesInFlight({ run, flights }, { number }, offer) {
+  const flying = flights.filter(
+    ({ sent, ended, fate }) => sent <= number && (ended ?? Infinity) > number && fate !== "withheld",
   );
-  const rows = flying.slice(0, FLYING_SHOWN).map(({ from, to, kind, text }) => {
-    const which = `${kind} ${run.lanes[from]}>${run.lanes[to]}`;
-    const verbs = ["deliver", "hold", "drop"].map((verb) => offer(verb, `${verb} ${which}`));
+  const rows = flying.slice(0, FLYING_SHOWN).map(({ from, to, said }) => {
+    const which = `${said.kind} ${run.lanes[from]}>${run.lanes[to]}`;
     return html(
       "tr",
       {},
-      html("td", { title: text }, `${run.lanes[from]} → ${run.lanes[to]} ${text.split(/:? /, 2).join(" ")}`),
-      html("td", {}, ...verbs),
+      html("td", { title: said.text }, `${run.lanes[from]} → ${run.lanes[to]} ${said.label}`),
+      html("td", {}, ...["deliver", "hold", "drop"].map((verb) => offer(verb, `${verb} ${which}`))),
     );
   });
   return rows.length > 0
@@ -102,18 +141,17 @@ function messagesInFlight({ run }, { number }, offer) {
 /**
  * @param {Model} model
  * @param {Scene} scene
- * @param {(label: string, command: string) => HTMLElement} offer
+ * @param {Offer} offer
  */
-function participants({ run }, scene, offer) {
+function participants({ run }, { states }, offer) {
   const rows = run.lanes.map((name, lane) => {
-    const standing = scene.latest[lane]?.standing;
-    const isCorrect = name.startsWith("r") && !isLiar(run, scene, lane);
-    const timers = (standing?.timers ?? []).filter((timer) => timer !== "Deadline");
+    const { lies, is_down, timers } = states[lane].standing;
+    const isCorrect = name.startsWith("r") && !lies;
     const offers = [
-      isCorrect && (standing?.is_down ? offer("start", `start ${name}`) : offer("crash", `crash ${name}`)),
-      !scene.held.includes(name) && offer("cut off", `hold ${name}`),
-      isCorrect && !standing?.is_down && offer("lie", `lie ${name}`),
-      ...timers.map((timer) => offer(`fire ${inWords(timer)} timer`, `fire ${timer} ${name}`)),
+      isCorrect && (is_down ? offer("start", `start ${name}`) : offer("crash", `crash ${name}`)),
+      offer("cut off", `hold ${name}`),
+      isCorrect && !is_down && offer("lie", `lie ${name}`),
+      ...timers.map((timer) => timer !== "Deadline" && offer(`fire ${inWords(timer)} timer`, `fire ${timer} ${name}`)),
     ];
     return html("tr", {}, html("th", {}, name), html("td", {}, ...offers));
   });

@@ -28,8 +28,7 @@ export async function compareScreen(name = "safety") {
   ].map(async ([protocol, title]) => {
     const viewer = new Viewer(await namedRun(`example/${protocol}/${comparison.script}`), {
       prefix: `${protocol}-`,
-      isCompact: true,
-      startsAtEnd: true,
+      kind: "side",
     });
     return html("div", {}, html("h2", {}, title), viewer.element);
   });
@@ -37,19 +36,18 @@ export async function compareScreen(name = "safety") {
     html(
       "a",
       { class: `action ${it === comparison ? "primary" : ""}`, href: `#/compare/${it.name}` },
-      it.name.toUpperCase(),
+      `The attack on ${it.name}`,
     ),
   );
   return [
-    html("h1", {}, `The attack on the ${name} of Paxos`),
-    html("p", { class: "prose" }, comparison.text),
+    html("div", { class: "title" }, html("h1", {}, "Paxos with a guard and without"), html("p", {}, ...links)),
+    html("p", {}, comparison.text),
+    html("div", { class: "sides" }, ...(await Promise.all(sides))),
     html(
       "p",
       { class: "prose faint" },
       "Paxos is made for crashes, and needs only 2f+1 replicas. The guard is a layer around it that stops these two attacks. It does not stop every attack: no protocol can with three replicas and one liar, as the course shows.",
     ),
-    html("p", {}, ...links),
-    html("div", { class: "sides" }, ...(await Promise.all(sides))),
     glossary(),
   ];
 }

@@ -1,56 +1,18 @@
-// Draws a run as a space-time diagram: a lane for each participant, a row for each step, and time flowing down.
+// Draws a run as a space-time diagram: a lane for each participant, a box for what it does, and time flowing down.
 // Only the rows that are asked for are drawn, so a long run costs no more than a short one.
 
 import { svg } from "./dom.js";
-import { isComplete, isLiar } from "./model.js";
-import { briefly, phaseOf } from "./words.js";
-/** @import { Arrow, Model, Scene } from "./types.ts" */
+import { NUMBER_WIDTH, PADDING, deedOf, heightOf, paragraph } from "./layout.js";
+import { colourOf, roleOf } from "./model.js";
+/** @import { Layout, Paragraph, Strip } from "./layout.js" */
+/** @import { Box, Flight, Point, Scene } from "./types.ts" */
 
-export const ROW = 28;
-/** The space before the band of the first lane, for the numbers of the steps. */
-const NUMBERS = 38;
-/** The space between the last lane and the sentences, for the count of votes. */
-const BADGE = 76;
-/** The width of a letter in a sentence, about. */
-const LETTER = 6.7;
-
-/** Which steps have rows, and where the lanes are. */
-export class Layout {
-  /**
-   * @param {Model} model
-   * @param {boolean} showsRoutine
-   * @param {number} width
-   */
-  constructor(model, showsRoutine, width) {
-    this.model = model;
-    this.width = width;
-    this.rows = model.scenes.filter((scene) => showsRoutine || !scene.isRoutine);
-    this.rowOf = new Map(this.rows.map((scene, row) => [scene.number, row]));
-    const isShown = (/** @type {Arrow} */ arrow) =>
-      (showsRoutine || phaseOf(arrow.text) !== "routine") &&
-      this.rowOf.has(arrow.sent) &&
-      this.rowOf.has(arrow.ended ?? arrow.sent);
-    this.arrows = model.run.arrows.filter(isShown);
-    const lanes = model.run.lanes.length;
-    const room = width < 520 ? width - NUMBERS - BADGE : width * 0.34;
-    this.gap = Math.max(22, Math.min(70, room / lanes));
-    this.textFrom = NUMBERS + this.gap * lanes + BADGE - 12;
-  }
-
-  /** @param {number} lane */
-  x(lane) {
-    return NUMBERS + this.gap * (lane + 0.5);
-  }
-
-  /** @param {number} step */
-  y(step) {
-    return ((this.rowOf.get(step) ?? 0) + 1) * ROW;
-  }
-
-  get height() {
-    return (this.rows.length + 2) * ROW;
-  }
-}
+export const NAMES_HEIGHT = 44;
+/** The height of a reminder below a name. */
+export const REMINDER_HEIGHT = 24;
+/** A message that does not arrive ends so many pixels before its receiver, and so many above the next row. */
+const SHORT = { x: 16, y: 16 };
+const FATE_WORDS = { arrives: "", lost: "lost", delayed: "slow", withheld: "never sent" };
 
 /**
  * The names of the lanes, as they stand at a step.
@@ -59,154 +21,235 @@ export class Layout {
  */
 export function laneNames(layout, scene) {
   const { run } = layout.model;
-  const names = run.lanes.flatMap((name, lane) => {
-    const lies = isLiar(run, scene, lane);
-    const kind = lies ? "lies" : scene.latest[lane]?.standing.is_down ? "down" : name.startsWith("c") ? "client" : "";
-    const x = layout.x(lane);
-    return [
-      svg("text", { x, y: 17, class: `name ${kind}` }, name),
-      svg("text", { x, y: 31, class: `role ${kind}` }, kind),
-    ];
+  const names = run.lanes.map((name, lane) => {
+    const [x, role, width] = [layout.x(lane), roleOf(run, scene, lane), Math.min(layout.boxWidth, 84)];
+    return svg(
+      "g",
+      { class: `participant ${role}` },
+      svg("rect", { x: x - width / 2, y: 2, width, height: NAMES_HEIGHT - 4, rx: role === "client" ? 4 : 20 }),
+      svg("text", { x, y: 21, class: "name" }, name),
+      svg("text", { x, y: 35, class: "role" }, role),
+    );
   });
   return svg("g", {}, ...names);
 }
 
 /**
- * The rows from `first` up to `end`. What comes after the step `cursor` is faint.
+ * What the witnesses of the verdict have concluded before a row, below their names. Their boxes may be out of view.
+ * @param {Layout} layout
+ * @param {number} row
+ */
+export function reminders(layout, row) {
+  const { model, boxWidth } = layout;
+  const scenes = (model.verdict?.witnesses ?? []).map((step) => model.scenes[step]).filter((it) => it.row < row);
+  return scenes.flatMap(({ step: { lane, acts } }) => {
+    const [text, colour] = acts.flatMap((act) => deedOf(model, act))[0];
+    const reminder = paragraph(text, boxWidth - 2 * PADDING, 13, `deed bold ${colour}`);
+    return drawParagraphs([reminder], [layout.x(lane ?? 0), NAMES_HEIGHT], boxWidth);
+  });
+}
+
+/**
+ * The rows from `first` up to `end`. What comes after the row `cursor` is faint.
  * @param {Layout} layout
  * @param {[first: number, end: number]} window
  * @param {number} cursor
  */
 export function drawRows(layout, [first, end], cursor) {
-  const scenes = layout.rows.slice(first, end);
-  const [top, bottom] = [first * ROW, (end + 1) * ROW];
-  const arrows = layout.arrows.filter(
-    (arrow) => layout.y(arrow.sent) <= bottom && layout.y(arrow.ended ?? arrow.sent) >= top,
-  );
+  const strips = layout.strips.slice(first, end);
+  const flights = layout.model.flights.filter(({ leaves, arrives }) => leaves < end && arrives >= first);
+  const named = new Set();
+  const arrows = flights.map((flight) => {
+    // The word for a fate stands once in a gap.
+    const key = `${flight.leaves} ${flight.fate}`;
+    const isNamed = !named.has(key);
+    named.add(key);
+    return drawArrow(layout, flight, flight.leaves > cursor, isNamed);
+  });
   return svg(
     "g",
     {},
-    ...scenes.map((scene) => background(layout, scene, cursor)),
-    ...arrows.map((arrow) => drawArrow(layout, arrow, cursor)),
-    ...scenes.map((scene) => foreground(layout, scene, cursor)),
+    ...strips.map((strip) => background(layout, strip, cursor)),
+    ...arrows,
+    ...strips.map((strip) => foreground(layout, strip, cursor)),
+    end >= layout.strips.length && banner(layout, cursor),
   );
 }
 
 /**
- * The lanes in a row, on the bands of their views.
+ * Lines of text below each other. Paragraphs of the style `deed` stand on a coloured ground of this width.
+ * @param {Paragraph[]} paragraphs
+ * @param {Point} point
+ * @param {number} width
+ */
+export function drawParagraphs(paragraphs, [x, y], width = 0) {
+  return paragraphs.map(({ lines, size, style, height }) => {
+    const [top, isDeed] = [y, style.startsWith("deed")];
+    y += height;
+    const baseline = (/** @type {number} */ line) => rounded(top + (isDeed ? 2 : 0) + size * (0.98 + 1.28 * line));
+    return svg(
+      "g",
+      { class: style, "font-size": size },
+      isDeed && svg("rect", { x: x - width / 2, y: top + 0.5, width, height: rounded(height - 2), rx: 4 }),
+      ...lines.map((line, at) => svg("text", { x: rounded(x), y: baseline(at) }, `${line} `)),
+    );
+  });
+}
+
+/** @param {number} number */
+export function rounded(number) {
+  return Math.round(number * 10) / 10;
+}
+
+/**
+ * The ground of a row, and the lanes through it.
  * @param {Layout} layout
- * @param {Scene} scene
+ * @param {Strip} strip
  * @param {number} cursor
  */
-function background(layout, scene, cursor) {
-  const { run } = layout.model;
-  const [y, gap] = [layout.y(scene.number) - ROW / 2, layout.gap];
-  const before = layout.rows[(layout.rowOf.get(scene.number) ?? 0) - 1];
-  const lanes = run.lanes.flatMap((name, lane) => {
-    const [x, view] = [layout.x(lane), scene.views[lane]];
-    const isCut = scene.held.includes(name);
-    const style = scene.latest[lane]?.standing.is_down ? "down" : isLiar(run, scene, lane) ? "lies" : "";
-    return [
-      view > 0 && svg("rect", { x: x - gap / 2, y, width: gap, height: ROW, class: `band band-${view % 2}` }),
-      view !== (before?.views[lane] ?? 0) && svg("text", { x: x + 8, y: y + 9, class: "view" }, `v${view % 1000}`),
-      svg("path", { d: `M${x} ${y}v${ROW}`, class: `lane ${style}` }),
-      isCut && svg("path", { d: `M${x - gap / 2 + 3} ${y}v${ROW}M${x + gap / 2 - 3} ${y}v${ROW}`, class: "wall" }),
-    ];
+function background(layout, { row, top, next }, cursor) {
+  const { verdict, run } = layout.model;
+  const isBroken = verdict?.row === row.number && verdict.kind !== "safe" && row.number <= cursor;
+  const style = `row ${isBroken ? "broken" : ""} ${row.number === cursor ? "current" : ""}`;
+  const lanes = run.lanes.map((_, lane) => {
+    const d = `M${rounded(layout.x(lane))} ${rounded(top - 10)}V${rounded(next - 10)}`;
+    return svg("path", { d, class: `lane ${roleOf(run, row.end, lane)}` });
   });
-  const isBroken = run.broken.some((broken) => broken.step === scene.number);
-  const style = `row ${scene.number === cursor ? "current" : ""} ${isBroken ? "broken" : ""}`;
-  return svg("g", {}, svg("rect", { x: 0, y, width: layout.width, height: ROW, class: style }), ...lanes);
+  const ground = { y: rounded(top - 8), width: layout.width, height: rounded(next - top), rx: 6 };
+  return svg("g", { "data-row": row.number }, svg("rect", { ...ground, class: style }), ...lanes);
+}
+
+/**
+ * The boxes of a row, its number and its caption.
+ * @param {Layout} layout
+ * @param {Strip} strip
+ * @param {number} cursor
+ */
+function foreground(layout, strip, cursor) {
+  const { row, caption, captionTop } = strip;
+  const x = layout.captionLeft - NUMBER_WIDTH / 2;
+  const card = { y: rounded(captionTop - 2), width: layout.width, height: rounded(heightOf(caption) + 5), rx: 6 };
+  const contents = svg(
+    "g",
+    { class: row.number > cursor ? "future" : "" },
+    ...row.boxes.map((box) => drawBox(layout, strip, box)),
+    caption.length > 0 && svg("text", { x, y: rounded(captionTop + 15), class: "number" }, String(row.number + 1)),
+    ...drawParagraphs(caption, [layout.captionLeft, captionTop]),
+  );
+  return svg("g", { "data-row": row.number }, layout.isStacked && svg("rect", { ...card, class: "card" }), contents);
 }
 
 /**
  * @param {Layout} layout
- * @param {Arrow} arrow
- * @param {number} cursor
+ * @param {Strip} strip
+ * @param {Box} box
  */
-function drawArrow(layout, arrow, cursor) {
-  const { ended, sent } = arrow;
-  // A message whose sending is no step of its own comes from just above.
-  const isAside = layout.model.run.steps[sent].lane !== arrow.from;
-  const [x0, y0] = [layout.x(arrow.from), layout.y(sent) - (isAside ? ROW * 0.6 : 0)];
-  const [dx, dy] = [
-    layout.x(arrow.to) - x0,
-    (ended === null || (ended === sent && !isAside) ? y0 + ROW : layout.y(ended)) - y0,
-  ];
-  const length = Math.hypot(dx, dy);
-  const part = arrow.is_lost || ended === null ? 1 - 18 / Math.max(30, Math.abs(dx)) : 1 - 7 / length;
-  const at = `translate(${x0 + dx * part} ${y0 + dy * part})`;
-  const tip = arrow.is_lost
-    ? svg("path", { d: "M-5 -5l10 10M5 -5l-10 10", transform: at, class: "cross" })
-    : svg("path", {
-        d: "M0 0l-9 -4v8z",
-        transform: `${at} rotate(${(Math.atan2(dy, dx) * 180) / Math.PI})`,
-        class: "head",
-      });
-  const time = sent > cursor ? "future" : ended === null || ended > cursor ? "flying" : "";
-  const focus = sent === cursor || ended === cursor ? "focus" : "";
-  const line = `M${x0} ${y0}l${dx * part} ${dy * part}`;
+function drawBox(layout, { top, boxHeight, contents }, box) {
+  const [x, width, paragraphs] = [layout.x(box.lane), layout.boxWidth, contents.get(box) ?? []];
+  const isWitness = box.scenes.some(({ number }) => layout.model.verdict?.witnesses.includes(number));
+  const isLying = box.sent.some(({ truth }) => truth);
+  const style = `box ${isWitness ? "witness" : ""} ${isLying ? "lying" : ""}`;
+  // A participant that only receives gets a bar for its arrows to end on.
+  const height = paragraphs.length > 0 ? rounded(boxHeight) : 6;
+  const tag = { x: rounded(x + width / 2 - 27), y: rounded(top - 9), width: 28, height: 14, rx: 7 };
   return svg(
     "g",
-    { class: `arrow ${arrow.truth ? "lie" : phaseOf(arrow.text)} ${time} ${focus}` },
-    svg("title", {}, arrow.truth ? `A lie: ${arrow.text}` : arrow.text),
-    svg("path", { d: line, class: "line" }),
-    arrow.truth && svg("path", { d: line, class: "core" }),
-    tip,
+    { class: style, "data-step": box.scenes[box.scenes.length - 1].number },
+    svg("rect", { x: rounded(x - width / 2), y: rounded(top), width, height, rx: 6, class: "frame" }),
+    ...drawParagraphs(paragraphs, [x, top + (boxHeight - heightOf(paragraphs)) / 2], width - PADDING),
+    isLying && svg("g", { class: "tag" }, svg("rect", tag), svg("text", { x: tag.x + 14, y: tag.y + 11 }, "lie")),
   );
 }
 
 /**
- * The number of a step, its mark on the lane, its count of votes, and its sentence.
  * @param {Layout} layout
- * @param {Scene} scene
  * @param {number} cursor
  */
-function foreground(layout, scene, cursor) {
-  const [y, { lane, does }] = [layout.y(scene.number), scene.step];
-  const tally = scene.tallies.find(isComplete) ?? scene.tallies[0];
-  const isDecision = does.some(([verb]) => /^(executes|learns|accepts the|installs)/.test(verb));
-  const marks = [];
-  if (lane !== null) {
-    const x = layout.x(lane);
-    const shape = isDecision
-      ? "m-6 -6h12v12h-12z"
-      : tally && isComplete(tally)
-        ? "m0 -8l8 8l-8 8l-8 -8z"
-        : "m-4 0a4 4 0 1 0 8 0a4 4 0 1 0 -8 0";
-    marks.push(svg("path", { d: `M${x} ${y}${shape}`, class: `mark ${scene.phase}` }));
-  }
-  if (tally) {
-    const x = layout.textFrom - 62;
-    const count = tally.need === null ? `by ${tally.signers.length}` : `${tally.signers.length} of ${tally.need}`;
-    const style = `count ${isComplete(tally) ? "complete" : ""}`;
-    marks.push(
+function banner({ banner: { top, paragraphs }, width, strips, model }, cursor) {
+  const ground = { y: rounded(top), width, height: rounded(heightOf(paragraphs) + 18), rx: 8 };
+  return (
+    paragraphs.length > 0 &&
+    svg(
+      "g",
+      { class: `banner ${model.verdict?.kind} ${cursor < strips.length - 1 ? "future" : ""}` },
+      svg("rect", ground),
+      ...drawParagraphs(paragraphs, [14, top + 11]),
+    )
+  );
+}
+
+/**
+ * The four points of the curve across a gap. With a steepness of 1 its head points down at one box.
+ * @param {Point} from
+ * @param {Point} to
+ * @param {number} steepness
+ * @param {number} sag How far it hangs down, from -0.5 to 0.5.
+ * @returns {Point[]}
+ */
+function curve([x0, y0], [x1, y1], steepness, sag) {
+  const [dx, dy] = [x1 - x0, y1 - y0];
+  return [
+    [x0, y0],
+    [x0 + dx * 0.2, y0 + dy * (0.42 + 0.5 * sag)],
+    [x1 - dx * 0.06, y1 - dy * (0.5 * steepness - 0.3 * sag)],
+    [x1, y1],
+  ];
+}
+
+/**
+ * The first part of a curve, by de Casteljau's construction.
+ * @param {Point[]} points
+ * @param {number} part
+ * @returns {Point[]}
+ */
+function beginningOf(points, part) {
+  /** @type {(from: Point, at: number) => Point} */
+  const towards = ([x, y], at) => [x + (points[at + 1][0] - x) * part, y + (points[at + 1][1] - y) * part];
+  return points.length === 1 ? points : [points[0], ...beginningOf(points.slice(0, -1).map(towards), part)];
+}
+
+/**
+ * @param {Layout} layout
+ * @param {Flight} flight
+ * @param {boolean} isFuture
+ * @param {boolean} isNamed
+ */
+function drawArrow(layout, flight, isFuture, isNamed) {
+  const { said, truth, fate, leaves, arrives } = flight;
+  const { start, end, gutter, sag } = layout.way(flight);
+  const [first, last] = [layout.strips[leaves], layout.strips[arrives - 1]];
+  const below = first.top + first.boxHeight;
+  const side = flight.to < flight.from ? -1 : 1;
+  const points =
+    fate === "arrives"
+      ? curve([gutter || start, last.bottom], [end, last.next - 1], 1, sag)
+      : curve([start, last.bottom], [end - side * SHORT.x, last.next - SHORT.y], 0.2, sag);
+  const text = (/** @type {Point[]} */ some) => some.flat().map(rounded).join(" ");
+  const detour = gutter ? `C${text(curve([start, first.bottom], [gutter, first.next - 8], 1, sag).slice(1))}` : "";
+  const d = `M${text([[start, below]])}V${rounded(first.bottom)}${detour}L${text([points[0]])}C${text(points.slice(1))}`;
+  const [[x0, y0], [x, y]] = [beginningOf(points, 0.94)[3], points[3]];
+  const at = `translate(${text([[x, y]])})`;
+  const turned = `${at} rotate(${rounded((Math.atan2(y - y0, x - x0) * 180) / Math.PI)})`;
+  const [middleX, middleY] = beginningOf(points, 0.62)[3].map(rounded);
+  const colour = colourOf(layout.model, said);
+  return svg(
+    "g",
+    { class: `arrow ${truth ? "lie" : colour} ${fate} ${isFuture ? "future" : ""}` },
+    svg("title", {}, truth ? `A lie: ${said.text}` : said.text),
+    svg("path", { d, class: "line" }),
+    fate === "lost"
+      ? svg("path", { d: "M-5 -5l10 10M5 -5l-10 10", transform: at, class: "cross" })
+      : svg("path", { d: "M1 0l-10 -4.5v9z", transform: turned, class: "head" }),
+    truth &&
+      said.value !== null &&
       svg(
         "g",
-        { class: style },
-        svg("rect", { x, y: y - 10, width: 54, height: 20, rx: 10 }),
-        svg("text", { x: x + 27, y: y + 4 }, count),
+        { class: `badge ${colour}` },
+        svg("circle", { cx: middleX, cy: middleY, r: 9 }),
+        svg("text", { x: middleX, y: middleY + 4 }, said.value.slice(0, 2)),
       ),
-    );
-  }
-  const room = Math.floor((layout.width - layout.textFrom - 12) / LETTER);
-  const broken = layout.model.run.broken.find((broken) => broken.step === scene.number);
-  const lie = scene.lie && (scene.lie.from === lane ? "LIE: " : "LIED TO: ");
-  const flag = broken ? (broken.is_stuck ? "STUCK: " : "VIOLATED: ") : (lie ?? "");
-  const truth = scene.lie?.truth?.length ? ` (truth: ${scene.lie.truth.join("; ")})` : "";
-  const [whole, letters] = [briefly(scene.summary + truth), room - flag.length - 2];
-  const text = whole.length > letters ? `${whole.slice(0, Math.max(0, letters - 1))}…` : whole;
-  return svg(
-    "g",
-    { class: scene.number > cursor ? "future" : "" },
-    svg("text", { x: 30, y: y + 4, class: "number" }, String((layout.rowOf.get(scene.number) ?? 0) + 1)),
-    ...marks,
-    room > 16 &&
-      svg(
-        "text",
-        { x: layout.textFrom, y: y + 4, class: "sentence" },
-        svg("title", {}, scene.text),
-        svg("tspan", { class: "flag" }, flag),
-        text,
-      ),
+    isNamed &&
+      fate !== "arrives" &&
+      svg("text", { x: rounded(x - side * 38), y: rounded(y + 11), class: "fate" }, FATE_WORDS[fate]),
   );
 }

@@ -1,252 +1,214 @@
-// Derives from a run what each step means: its sentence, the votes that it counts, and the logs of the replicas.
+// Arranges a run in rows: steps that happen side by side, such as the votes of all backups, share one row.
 
-import { listed } from "./dom.js";
-import { collectedIn, inWords, phaseOf, roundOf, viewOf, voteOf } from "./words.js";
-/** @import { Arrow, Model, Run, Scene, Slot, Step, Tally, Vote } from "./types.ts" */
+import { Narrator } from "./captions.js";
+import { Follower, isComplete } from "./states.js";
+import { verdictOf } from "./verdict.js";
+/** @import { Act, Box, Flight, Model, Row, Run, Said, Scene } from "./types.ts" */
+
+/** Steps that are more microseconds apart are not side by side. */
+const ROW_MICROSECONDS = 2000;
+/** So many colours stand for values. */
+const VALUE_COLOURS = 6;
 
 /**
  * @param {Run} run
+ * @param {boolean} showsRoutine
  * @returns {Model}
  */
-export function modelOf(run) {
-  const scenes = run.steps.map(emptyScene);
-  for (const arrow of run.arrows) {
-    if (run.steps[arrow.sent].lane === arrow.from) scenes[arrow.sent].sent.push(arrow);
-    if (arrow.ended !== null) scenes[arrow.ended][arrow.is_lost ? "lost" : "heard"].push(arrow);
+export function modelOf(run, showsRoutine) {
+  /** @type {Scene[]} */
+  const scenes = run.steps.map((step, number) => {
+    return { number, step, heard: [], sent: [], tallies: [], states: [], cuts: [], isHolding: false, row: 0 };
+  });
+  const flights = flightsOf(run).filter(({ said }) => showsRoutine || said.phase !== "routine");
+  for (const flight of flights) {
+    scenes[flight.sent].sent.push(flight);
+    if (flight.fate === "arrives") scenes[flight.ended ?? 0].heard.push(flight);
   }
-  /** @type {Model} */
-  const model = { run, scenes, certificates: [] };
-  /** @type {Map<string, Tally>} */
-  const tallies = new Map();
+  const follower = new Follower(run);
   for (const scene of scenes) {
-    carryOver(run, scene, scenes[scene.number - 1]);
-    if (run.protocol === null) countNamed(model, scene);
-    else countVotes(model, scene, tallies);
-    const texts = [...[...scene.sent, ...scene.heard, ...scene.lost].map((arrow) => arrow.text), ...scene.step.decides];
-    scene.phase = texts.map(phaseOf).find((phase) => phase !== "routine") ?? "other";
-    scene.isRoutine = isRoutine(scene, texts);
-    scene.lie = [...scene.sent, ...scene.heard].find((arrow) => arrow.truth !== null);
-    scene.text = sentenceOf(run, scene);
-    const acts = (run.protocol === null ? scene.step.decides : scene.sent).length > 0;
-    const step = { ...scene.step, rules: [] };
-    // A liar in a lesson takes no steps, so its lies have no rows of their own.
-    const heard = run.protocol === null ? scene.heard.filter((arrow) => arrow.truth) : [];
-    scene.summary = acts ? sentenceOf(run, { ...scene, step, heard }) : scene.text;
+    follower.follow(scene);
+    followNetwork(scene, scenes[scene.number - 1]);
   }
-  for (const { step } of run.broken) if (scenes[step]) scenes[step].isRoutine = false;
-  return model;
-}
-
-/**
- * @param {Step} step
- * @param {number} number
- * @returns {Scene}
- */
-function emptyScene(step, number) {
-  const lists = { heard: [], sent: [], lost: [], tallies: [], latest: [], views: [], held: [] };
-  return { number, step, phase: "other", isRoutine: false, text: "", summary: "", lie: undefined, ...lists };
+  const rows = rowsOf(run, scenes);
+  for (const flight of flights) {
+    flight.leaves = scenes[flight.sent].row;
+    flight.arrives = flight.fate === "arrives" ? scenes[flight.ended ?? 0].row : flight.leaves + 1;
+  }
+  // What a liar sends in place of a message says enough about that message.
+  for (const box of rows.flatMap(({ boxes }) => boxes)) box.sent = box.sent.filter((it) => !isReplaced(it, box));
+  const narrator = new Narrator(run);
+  for (const row of rows) {
+    Object.assign(row, run.protocol === null ? { caption: run.captions[row.number][1] } : narrator.tell(row));
+  }
+  const certificates = scenes.flatMap((scene) => scene.tallies.filter(isComplete));
+  const coloursValues = run.protocol === null || doValuesCompete(run);
+  const drawn = rows.flatMap(({ boxes }) => boxes.flatMap(({ sent }) => sent));
+  return { run, scenes, rows, flights: drawn, certificates, verdict: verdictOf(run, scenes, rows), coloursValues };
 }
 
 /**
  * @param {Run} run
+ * @returns {Flight[]}
+ */
+function flightsOf({ arrows, steps, messages }) {
+  const rows = { leaves: 0, arrives: 0 };
+  const sent = arrows.map(({ from, to, sent, ended, is_lost, message, truth }) => {
+    /** @type {Flight["fate"]} */
+    const fate = is_lost ? "lost" : ended === null ? "delayed" : "arrives";
+    return { from, to, sent, ended, fate, said: messages[message], truth: truth?.map((it) => messages[it]) ?? null };
+  });
+  const withheld = steps.flatMap(({ lane, withholds }, sent) =>
+    withholds.map(([to, message]) => {
+      const fate = /** @type {const} */ ("withheld");
+      return { from: lane ?? 0, to, sent, ended: null, fate, said: messages[message], truth: null };
+    }),
+  );
+  return [...sent, ...withheld].map((flight) => Object.assign(flight, rows));
+}
+
+/**
  * @param {Scene} scene
  * @param {Scene | undefined} before
  */
-function carryOver(run, scene, before) {
-  const { lane, standing, decides, does } = scene.step;
-  scene.latest = [...(before?.latest ?? run.lanes.map(() => undefined))];
-  scene.views = [...(before?.views ?? run.lanes.map(() => 0))];
-  scene.held = before?.held ?? [];
-  if (lane !== null) {
-    scene.latest[lane] = scene.step;
-    const named = [...decides, ...scene.sent.map((arrow) => arrow.text)].map((text) => viewOf(text) ?? 0);
-    scene.views[lane] = standing.status?.[1] ?? Math.max(scene.views[lane], ...named);
-  }
-  for (const [verb, rest] of does) {
-    if (verb === "HOLD") scene.held = [...scene.held, rest];
-    if (verb === "RELEASE") scene.held = [];
+function followNetwork(scene, before) {
+  [scene.cuts, scene.isHolding] = [before?.cuts ?? [], before?.isHolding ?? false];
+  for (const act of scene.step.acts) {
+    if (act.kind === "holds" || act.kind === "releases") scene.isHolding = act.kind === "holds";
+    if (act.kind !== "link") continue;
+    const link = linkName(...act.ends);
+    scene.cuts = [...scene.cuts.filter((other) => other !== link), ...(act.is_cut ? [link] : [])];
   }
 }
 
 /**
- * Counts the votes that a replica or a client hears and casts, unless a rule says that it ignores them.
- * @param {Model} model
- * @param {Scene} scene
- * @param {Map<string, Tally>} tallies
+ * @param {string} one
+ * @param {string} other
  */
-function countVotes({ run, certificates }, scene, tallies) {
-  const { lane, rules, decides, standing } = scene.step;
-  if (lane === null) return;
-  // What a faulty leader of Paxos collects is all that its protocol has of a decision.
-  const isLyingLeader = standing.lies && scene.heard.some((arrow) => voteOf(arrow.text)?.kind === "accepted");
-  if (standing.lies && !isLyingLeader) return;
-  for (const [name, tally] of standing.is_down ? tallies : []) {
-    if (tally.lane === lane && !isComplete(tally)) tallies.delete(name);
-  }
-  const heard = rules.some((rule) => rule.startsWith("Ignore")) ? [] : scene.heard;
-  const cast = isLyingLeader ? heard : scene.sent.filter((arrow) => arrow.kind !== "Reply");
-  const own = [...decides, ...cast.map((arrow) => arrow.text)];
-  const collected = heard.flatMap(({ text }) => collectedIn(text));
-  const all = [
-    ...heard,
-    ...collected.map(({ signer, text }) => ({ from: run.lanes.indexOf(signer), text })),
-    ...own.map((text) => ({ from: lane, text })),
-  ];
-  const replicas = run.lanes.filter((name) => name.startsWith("r")).length;
-  for (const { from, text } of all) {
-    const vote = voteOf(text);
-    if (!vote) continue;
-    const before = tallies.get(`${lane} ${vote.key}`);
-    if (before && (isComplete(before) || before.signers.some(([signer]) => signer === from))) continue;
-    /** @type {Tally} */
-    const tally = {
-      vote,
-      lane,
-      step: scene.number,
-      signers: [...(before?.signers ?? []), [from, scene.number]],
-      need: vote.kind === "SPECULATIVE" ? replicas : vote.isWeak ? run.weak : run.quorum,
-    };
-    tallies.set(`${lane} ${vote.key}`, tally);
-    // An acceptor of Paxos votes, and collects nothing.
-    if (/^(accepted|promise)$/.test(vote.kind) && from === lane && !before && !isComplete(tally)) continue;
-    scene.tallies = [...scene.tallies.filter((other) => other !== before), tally];
-    if (isComplete(tally)) certificates.push(tally);
-  }
+export function linkName(one, other) {
+  return [one, other].sort().join(" ");
 }
 
-/**
- * In the model of a lesson, a step that acts on the messages of several participants is a certificate.
- * @param {Model} model
- * @param {Scene} scene
- */
-function countNamed({ certificates }, { number, step: { lane, counts }, heard, tallies }) {
-  if (lane === null) return;
-  const lanes = [...new Set([...heard.map((arrow) => arrow.from), ...counts.map(() => lane)])].sort();
-  if (lanes.length < 2) return;
-  const key = [...new Set([...counts, ...heard.map((arrow) => arrow.text)])].join("; ");
-  const vote = { kind: "", key, value: [...new Set(key.match(/\b[A-Z]\b/g))].join(), seq: null, isWeak: false };
-  tallies.push({ vote, lane, step: number, signers: lanes.map((signer) => [signer, number]), need: null });
-  certificates.push(...tallies);
-}
-
-/** @param {Tally} tally */
-export function isComplete({ signers, need }) {
-  return need === null || signers.length >= need;
-}
-
-/**
- * Whether a step is only the background of a running cluster: its start, its status reports, and its lookups.
- * @param {Scene} scene
- * @param {string[]} texts
- */
-function isRoutine({ step: { does, rules, withholds } }, texts) {
-  const isUsual = (/** @type {[string, string]} */ [verb, rest]) =>
-    verb === "looks up" ||
-    (verb === "STARTS" && rest === "with an empty disk") ||
-    (verb === "timer" && /^status|^clients that/.test(rest));
-  const all = [...texts, ...withholds.map(([, text]) => text)];
-  return (
-    does.every(isUsual) &&
-    rules.every((rule) => rule.startsWith("Ignore")) &&
-    all.every((text) => phaseOf(text) === "routine")
-  );
-}
-
-/**
- * The messages, each once, with all who are at its other end.
- * @param {Run} run
- * @param {[lane: number, text: string][]} messages
- * @param {string} joint
- */
-function grouped(run, messages, joint) {
-  const ends = Map.groupBy(messages, ([, text]) => text);
-  return [...ends]
-    .map(([text, all]) => `${text} ${joint} ${listed([...new Set(all.map(([lane]) => run.lanes[lane]))])}`)
-    .join("; ");
+/** @param {Act} act */
+function isWorthTelling(act) {
+  return act.kind !== "routine" && act.kind !== "judges" && !(act.kind === "starts" && act.is_first);
 }
 
 /**
  * @param {Run} run
+ * @param {Scene[]} scenes
+ */
+function rowsOf(run, scenes) {
+  /** @type {Row[]} */
+  const rows = [];
+  const begin = (/** @type {Scene} */ end) =>
+    rows.push({ number: rows.length, scenes: [], end, boxes: [], caption: "", note: "" });
+  for (const scene of scenes) {
+    const { heard, sent, tallies, step } = scene;
+    const isModel = run.protocol === null;
+    if (isModel || heard.length + sent.length + tallies.length > 0 || step.acts.some(isWorthTelling)) {
+      const last = rows.at(-1);
+      if (!last || (isModel ? run.captions[rows.length]?.[0] === scene.number : comesAfter(scene, last))) begin(scene);
+      join(rows[rows.length - 1], scene);
+    }
+    scene.row = Math.max(0, rows.length - 1);
+  }
+  // Even a run in which nothing happens has a row to stand in.
+  const last = scenes.at(-1);
+  if (!last) throw new Error("this run has ended before its first step");
+  if (rows.length === 0) begin(last);
+  return rows;
+}
+
+/**
+ * Whether a step cannot stand beside the steps of a row.
+ * @param {Scene} scene
+ * @param {Row} row
+ */
+function comesAfter({ heard, step }, { scenes: [first], end, boxes }) {
+  if (heard.some(({ sent }) => sent >= first.number) || step.at - first.step.at > ROW_MICROSECONDS) return true;
+  // The next command of a script begins a row of its own, unless it cuts in while messages are on their way.
+  const isOver = boxes.some((box) => box.heard.length > 0) && !boxes.some((box) => box.sent.some(isArriving));
+  return isOver && step.cause?.[0] !== end.step.cause?.[0];
+}
+
+/**
+ * @param {Flight} flight
+ * @param {Box} box
+ */
+function isReplaced({ fate, to, said }, { sent }) {
+  return fate === "withheld" && sent.some((it) => it.truth && it.to === to && it.said.kind === said.kind);
+}
+
+/** @param {Flight} flight */
+function isArriving({ fate }) {
+  return fate === "arrives";
+}
+
+/**
+ * @param {Row} row
  * @param {Scene} scene
  */
-function sentenceOf(run, { step, heard, sent, lost }) {
-  const of = (/** @type {Arrow[]} */ arrows, /** @type {"from" | "to"} */ end) =>
-    grouped(
-      run,
-      arrows.map((arrow) => [arrow[end], arrow.text]),
-      end,
-    );
-  /** @type {Record<string, string>} */
-  const verbs = {
-    HOLD: "the network holds back",
-    RELEASE: "the network releases all that it has held",
-    JUDGE: "the checkers judge the run",
-    timer: "timer:",
-  };
-  const isModel = run.protocol === null;
-  const isAlone = step.does.length + sent.length === 1;
-  const does = step.does.filter(([verb, rest]) => isAlone || (verb !== "looks up" && !rest.startsWith("status")));
-  const parts = [
-    heard.length > 0 && `gets ${of(heard, "from")}`,
-    ...does.map(([verb, rest]) => `${Object.hasOwn(verbs, verb) ? verbs[verb] : verb.toLowerCase()} ${rest}`.trim()),
-    isModel
-      ? step.decides.length > 0 && `says ${step.decides.join("; ")}`
-      : sent.length > 0 && `sends ${of(sent, "to")}`,
-    lost.length > 0 && `lost: ${of(lost, "to")}`,
-    step.withholds.length > 0 && `withholds ${grouped(run, step.withholds, "from")}`,
-  ];
-  const rules = [...new Set(step.rules)].map(inWords).join(", ");
-  const said = parts.filter(Boolean).join(", ");
-  return [step.lane !== null && run.lanes[step.lane], said, rules && `→ ${rules}`].filter(Boolean).join(" ");
-}
-
-/**
- * The log of each lane after a step, by sequence numbers.
- * @param {Model} model
- * @param {number} cursor
- */
-export function logsAt({ run, scenes }, cursor) {
-  const logs = run.lanes.map(() => /** @type {Map<number, Slot>} */ (new Map()));
-  const rounds = new Map(run.arrows.flatMap(({ text }) => roundOf(text) ?? []).map((it) => [it.name, it.batches]));
-  /** A vote for a round is a vote for each of its batches. */
-  const batchesOf = (/** @type {Vote | null} */ vote) =>
-    vote?.seq ? (rounds.get(vote.value) ?? [{ value: vote.value, seq: vote.seq }]) : [];
-  for (const { step, tallies, heard, sent } of scenes.slice(0, cursor + 1)) {
-    if (step.lane === null) continue;
-    const log = logs[step.lane];
-    const set = (/** @type {number} */ seq, /** @type {Partial<Slot>} */ change) => {
-      const slot = log.get(seq) ?? { value: "", stage: "", request: "" };
-      const isSettled = slot.stage === "executed" || (slot.stage === "committed" && change.stage !== "executed");
-      log.set(seq, isSettled ? slot : { ...slot, ...change });
-    };
-    for (const { text } of step.rules.includes("Accept") ? [...heard, ...sent] : []) {
-      const [, value, seq] = /^OFFER (\S+) as number (\d+)/.exec(text) ?? [];
-      if (seq) set(Number(seq), { value, stage: "accepted" });
-    }
-    for (const vote of step.decides.map(voteOf)) {
-      const stage = vote?.kind === "PREPARE" ? "proposed" : vote?.kind === "COMMIT" ? "prepared" : "accepted";
-      for (const { seq, value } of batchesOf(vote)) set(seq, { value, stage });
-    }
-    for (const { vote } of tallies.filter(isComplete)) {
-      for (const { seq, value } of vote.kind === "PREPARE" ? [] : batchesOf(vote))
-        set(seq, { value, stage: "committed" });
-    }
-    const told =
-      step.rules.some((rule) => rule.startsWith("Learn")) && /^\w+ (\S+) as number (\d+)/.exec(heard[0]?.text ?? "");
-    if (told) set(Number(told[2]), { value: told[1], stage: "committed" });
-    for (const [verb, rest] of step.does) {
-      if (verb === "executes") set(parseInt(rest), { stage: "executed", request: rest.replace(/^\d+: /, "") });
-    }
+function join(row, scene) {
+  const { lane, acts, rules } = scene.step;
+  row.scenes.push(scene);
+  row.end = scene;
+  if (lane === null) return;
+  /** @type {Box | undefined} */
+  let box = row.boxes.find((it) => it.lane === lane);
+  if (!box) {
+    box = { lane, row: row.number, scenes: [], heard: [], sent: [], tallies: [], acts: [], rules: [] };
+    row.boxes = [...row.boxes, box].sort((one, other) => one.lane - other.lane);
   }
-  return logs;
+  box.scenes.push(scene);
+  box.heard.push(...scene.heard);
+  box.sent.push(...scene.sent);
+  box.acts.push(...acts.filter(isWorthTelling));
+  box.rules.push(...rules);
+  const isOutdated = (/** @type {Box["tallies"][0]} */ { vote }) =>
+    scene.tallies.some((it) => it.vote.name === vote.name && it.vote.subject === vote.subject);
+  box.tallies = [...box.tallies.filter((tally) => !isOutdated(tally)), ...scene.tallies];
 }
 
 /**
- * Whether a lane is faulty at a step.
+ * Whether two batches are proposed for one sequence number.
+ * @param {Run} run
+ */
+function doValuesCompete({ messages }) {
+  const entries = messages.filter(({ phase }) => phase === "propose").flatMap((said) => said.entries);
+  const last = new Map(entries);
+  return entries.some(([seq, value]) => last.get(seq) !== value);
+}
+
+/**
+ * The class that gives a value its colour.
+ * @param {string | null} value
+ */
+export function valueColour(value) {
+  return value && /^[A-Z]/.test(value) ? `value-${(value.charCodeAt(0) - 65) % VALUE_COLOURS}` : "plain";
+}
+
+/**
+ * The class that gives a message its colour.
+ * @param {Model} model
+ * @param {Said} said
+ */
+export function colourOf({ coloursValues }, { value, phase }) {
+  return coloursValues ? valueColour(value) : phase;
+}
+
+/**
+ * The word that stands under the name of a participant.
  * @param {Run} run
  * @param {Scene} scene
  * @param {number} lane
  */
-export function isLiar(run, scene, lane) {
-  return run.liars.includes(lane) || (scene.latest[lane]?.standing.lies ?? false);
+export function roleOf({ lanes, protocol }, { states }, lane) {
+  const { standing } = states[lane];
+  if (standing.lies) return "faulty";
+  if (standing.is_down) return "down";
+  if (lanes[lane].startsWith("c")) return "client";
+  if (protocol === null || protocol.endsWith("paxos")) return "correct";
+  const first = lanes.indexOf("r0");
+  return states[lane].view % (lanes.length - first) === lane - first ? "primary" : "backup";
 }

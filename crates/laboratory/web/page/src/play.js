@@ -1,8 +1,9 @@
 // Free play: the visitor chooses a cluster and an attack, opens an example or a file, or writes a script.
 
+import { AttackChoice } from "./attack.js";
 import { button, complaint, html, refill, select } from "./dom.js";
 import { glossary } from "./glossary.js";
-import { ask, embedded, goToRun, namedRun, textIn } from "./source.js";
+import { NO_SIMULATOR, canSimulate, goToRun, namedRun, simulate, textIn } from "./source.js";
 import { Viewer } from "./viewer.js";
 /** @import { Catalogue, Place, Run } from "./types.ts" */
 
@@ -14,8 +15,9 @@ export async function playScreen(catalogue, { path, parameters }) {
   const text = await textIn(parameters);
   const example = path.slice(1).join("/") || "pbft/normal_case";
   /** @type {Run | HTMLElement} */
-  const run = await (text === null ? namedRun(`example/${example}`) : ask("run", text)).catch(complaint);
-  const script = run instanceof Element ? (text ?? "") : (run.script ?? "");
+  const run = await (text === null ? namedRun(`example/${example}`) : simulate(text)).catch(complaint);
+  const script =
+    run instanceof Element ? (text ?? "") : (run.script ?? (run.fingerprint && text?.startsWith("seed") ? text : ""));
   const examples = select(
     [["", "choose…"], ...catalogue.examples.map(({ id, title }) => /** @type {[string, string]} */ ([id, title]))],
     text === null ? example : "",
@@ -33,8 +35,8 @@ export async function playScreen(catalogue, { path, parameters }) {
         .text()
         .then(open),
   });
-  const tools = embedded.is_served && [
-    clusterForm(catalogue, script),
+  const tools = canSimulate() && [
+    html("details", {}, html("summary", {}, "Another cluster"), clusterForm(catalogue, script)),
     html(
       "details",
       { open: run instanceof Element },
@@ -54,9 +56,7 @@ export async function playScreen(catalogue, { path, parameters }) {
       html("label", {}, "Example ", examples),
       tools && html("label", {}, "Script or trace ", file),
     ),
-    ...(tools || [
-      html("p", { class: "faint" }, "To change these runs and to play the attacker, run `synod lab serve`."),
-    ]),
+    tools ? html("div", { class: "tools" }, ...tools) : html("p", { class: "faint" }, `Note: ${NO_SIMULATOR}.`),
     trouble,
     run instanceof Element ? run : new Viewer(run).element,
     glossary(),
@@ -86,26 +86,19 @@ function clusterForm({ protocols }, script) {
     number(Number(option("replicas") ?? chosen().replicas), 1),
     number(Number(option("faults") ?? 1), 0),
   ];
-  const [liars, attack] = [number(option("liars")?.split(" ").length ?? 0, 0), select([], "")];
-  const description = html("span", { class: "faint" });
-  const describe = () => {
-    const tells = chosen().attacks.find(({ name }) => name === attack.value)?.tells;
-    description.textContent = liars.valueAsNumber > 0 ? (tells ?? "") : "";
-  };
-  for (const field of [liars, attack]) field.addEventListener("input", describe);
+  const liars = number(option("liars")?.split(" ").length ?? 0, 0);
+  const seed = html("input", { type: "number", min: 0, value: 1 });
+  const offered = html("div");
+  let attack = new AttackChoice(chosen().name, [option("attack") ?? "equivocate"]);
   const offerAttacks = () => {
-    const wanted = attack.value || (option("attack") ?? "equivocate");
-    refill(
-      attack,
-      ...chosen().attacks.map(({ name, tells }) =>
-        html("option", { value: name, title: tells, selected: name === wanted }, name),
-      ),
-    );
+    attack = new AttackChoice(chosen().name, [attack.name, "equivocate", "two-values"]);
+    // Without a liar there is no attack to choose.
+    refill(offered, liars.valueAsNumber > 0 && attack.element);
     guard.disabled = protocol.value !== "paxos";
-    describe();
   };
   offerAttacks();
   guard.addEventListener("change", offerAttacks);
+  liars.addEventListener("input", offerAttacks);
   protocol.addEventListener("change", () => {
     replicas.value = String(chosen().replicas);
     offerAttacks();
@@ -115,7 +108,7 @@ function clusterForm({ protocols }, script) {
     const cluster = `cluster ${chosen().name}, replicas = ${replicas.value}, faults = ${faults.value}`;
     const lines = names
       ? [
-          `${cluster}, clients = 2, liars = ${names}, attack = ${attack.value}`,
+          `${cluster}, clients = 2, liars = ${names}, attack = ${attack.name}`,
           "c0 put x = 1",
           "c1 put x = 2",
           "run",
@@ -124,6 +117,10 @@ function clusterForm({ protocols }, script) {
       : [cluster, "run", "c0 put x = 1", "run"];
     void goToRun(lines.join("\n"));
   };
+  const startSeed = () => {
+    const name = liars.valueAsNumber > 0 ? attack.name : "none";
+    void goToRun(`seed ${seed.value}, protocol = ${chosen().name}, attack = ${name}`);
+  };
   /** @type {[string, HTMLElement][]} */
   const fields = [
     ["Protocol", protocol],
@@ -131,13 +128,18 @@ function clusterForm({ protocols }, script) {
     ["n", replicas],
     ["f", faults],
     ["Liars", liars],
-    ["Attack", attack],
   ];
   return html(
     "div",
-    { class: "form" },
-    ...fields.map(([label, field]) => html("label", {}, `${label} `, field)),
-    button("Start", start, { class: "primary" }),
-    description,
+    {},
+    html("div", { class: "form" }, ...fields.map(([label, field]) => html("label", {}, `${label} `, field))),
+    offered,
+    html(
+      "div",
+      { class: "form" },
+      button("Start", start, { class: "primary" }),
+      html("label", {}, "Or let chance decide the faults, in a cluster of the usual size. Seed ", seed),
+      button("Run this seed", startSeed),
+    ),
   );
 }

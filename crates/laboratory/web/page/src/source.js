@@ -1,5 +1,6 @@
 // Where runs come from, and how the state of the page stands in its address.
 
+import { simulateHere } from "./simulator.js";
 /** @import { Embedded, Place, Run } from "./types.ts" */
 
 /** @type {Embedded} */
@@ -9,13 +10,28 @@ export const embedded = JSON.parse(document.getElementById("data")?.textContent 
 const PLAIN_LENGTH_MAX = 1500;
 const TEXT_BYTES_MAX = 8 << 20;
 
+export const NO_SIMULATOR = "this copy of the page has no simulator; run `synod lab serve` to change its runs";
+
+export function canSimulate() {
+  return Boolean(embedded.is_served || embedded.has_simulator);
+}
+
+/**
+ * Runs a script, a trace or a seed.
+ * @param {string} text
+ * @returns {Promise<Run>}
+ */
+export async function simulate(text) {
+  return embedded.has_simulator ? simulateHere(text) : ask("run", text);
+}
+
 /**
  * Asks synod's server, and returns its answer.
  * @param {string} path
  * @param {string} [body]
  */
 export async function ask(path, body) {
-  if (!embedded.is_served) throw new Error("this copy of the page has no simulator; run `synod lab serve` for that");
+  if (!embedded.is_served) throw new Error(NO_SIMULATOR);
   const response = await fetch(path, body === undefined ? {} : { method: "POST", body }).catch(() => {
     throw new Error("synod does not answer; start the command again");
   });
@@ -38,14 +54,25 @@ export function place() {
 }
 
 /**
+ * The present address with other parameters. Null removes a parameter.
+ * @param {Record<string, string | null>} changes
+ */
+export function addressWith(changes) {
+  const { path, parameters } = place();
+  for (const [name, value] of Object.entries(changes)) {
+    if (value === null) parameters.delete(name);
+    else parameters.set(name, value);
+  }
+  return `#/${path.join("/")}?${parameters}`;
+}
+
+/**
  * Changes a parameter in the address, without drawing the screen anew.
  * @param {string} name
  * @param {string} value
  */
 export function remember(name, value) {
-  const { path, parameters } = place();
-  parameters.set(name, value);
-  history.replaceState(null, "", `#/${path.join("/")}?${parameters}`);
+  history.replaceState(null, "", addressWith({ [name]: value }));
 }
 
 /**

@@ -1,5 +1,40 @@
 // What the Rust side gives the page, and what the page derives from that. The Rust types document the fields.
 
+export type Phase = "request" | "propose" | "prepare" | "commit" | "reply" | "view" | "state" | "other" | "routine";
+
+export interface Vote {
+  name: string;
+  subject: string;
+  needs: "weak" | "strong" | "all";
+  signers: number[];
+}
+
+export interface Said {
+  kind: string;
+  text: string;
+  phase: Phase;
+  label: string;
+  detail: string | null;
+  deed: string | null;
+  purpose: string | null;
+  value: string | null;
+  view: number | null;
+  entries: [seq: number, value: string][];
+  stage: "accepted" | "prepared" | null;
+  vote: Vote | null;
+}
+
+export type Act =
+  | { kind: "executes"; seq: number; value: string; operations: string }
+  | { kind: "tries"; seq: number; value: string }
+  | { kind: "accepts" | "saves" | "installs"; seq: number }
+  | { kind: "crashes" | "lies" | "releases" | "judges" }
+  | { kind: "starts"; is_first: boolean }
+  | { kind: "holds"; message: string | null; from: string | null; to: string | null; end: string | null }
+  | { kind: "link"; ends: [string, string]; is_cut: boolean }
+  | { kind: "concludes"; text: string; value: string | null }
+  | { kind: "routine" | "other"; text: string };
+
 export interface Standing {
   lies: boolean;
   is_down: boolean;
@@ -11,11 +46,11 @@ export interface Standing {
 export interface Step {
   lane: number | null;
   at: number;
-  does: [verb: string, rest: string][];
+  acts: Act[];
   rules: string[];
-  decides: string[];
-  counts: string[];
-  withholds: [receiver: number, text: string][];
+  decides: number[];
+  counts: number[];
+  withholds: [receiver: number, message: number][];
   standing: Standing;
   cause: [line: number, events: number] | null;
 }
@@ -26,9 +61,8 @@ export interface Arrow {
   sent: number;
   ended: number | null;
   is_lost: boolean;
-  kind: string;
-  text: string;
-  truth: string[] | null;
+  message: number;
+  truth: number[] | null;
 }
 
 export interface Run {
@@ -40,101 +74,164 @@ export interface Run {
   rules: Record<string, string>;
   script: string | null;
   remark: string | null;
+  fingerprint: string | null;
   lanes: string[];
   liars: number[];
   steps: Step[];
+  messages: Said[];
   arrows: Arrow[];
-  broken: { step: number; rule: string; is_stuck: boolean; sentence: string }[];
+  broken: { step: number; rule: string; is_stuck: boolean; sentence: string; witnesses: number[] }[];
+  captions: [step: number, text: string][];
 }
 
 export interface Lesson {
   id: string;
   title: string;
   text: [string, string];
-  is_essential: boolean;
-  has_run: boolean;
+  example: string | null;
   question: string;
   right: string;
   wrong: string[];
   repair?: { what: string; verdict: string } | null;
+  /** Positions in the glossary. */
+  terms: number[];
+}
+
+export interface AttackGroup {
+  title: string;
+  attacks: { name: string; title: string; tells: string }[];
 }
 
 export interface Catalogue {
   chapters: { title: string; introduction: string; lessons: Lesson[] }[];
-  protocols: { name: string; replicas: number; survives_lies: boolean; attacks: { name: string; tells: string }[] }[];
+  for_raft: { id: string; title: string; text: string; terms: number[] }[];
+  glossary: { name: string; meaning: string }[];
+  protocols: { name: string; replicas: number; survives_lies: boolean; attacks: AttackGroup[] }[];
   examples: { id: string; title: string }[];
 }
 
 /** The data in the page's own file. */
 export interface Embedded {
   catalogue?: Catalogue;
-  /** The runs of an exported course, by their names. */
+  /** The runs that need no simulation, by their names. */
   runs?: Record<string, Run>;
   /** The one run of an exported run. */
   run?: Run;
   is_served?: boolean;
+  has_simulator?: boolean;
   has_cluster?: boolean;
 }
 
-export type Phase = "request" | "propose" | "prepare" | "commit" | "reply" | "view" | "state" | "other" | "routine";
-
-/** A message that counts towards a quorum. Equal keys count together. */
-export interface Vote {
-  kind: string;
-  key: string;
-  value: string;
-  seq: number | null;
-  isWeak: boolean;
-}
-
-/** The votes of one kind that a participant has at some step. */
+/** The equal votes that a participant has at some step. */
 export interface Tally {
+  /** One of the votes. */
+  said: Said;
   vote: Vote;
   lane: number;
   step: number;
   /** Each signer, with the step in which its vote was counted. */
   signers: [lane: number, step: number][];
-  /** Null in the models of lessons, whose steps say what they count, and not what they wait for. */
-  need: number | null;
+  need: number;
+}
+
+/** A place in a replica's log. */
+export interface Slot {
+  seq: number;
+  value: string;
+  stage: "accepted" | "prepared" | "executed";
+}
+
+/** How a participant stands after a step. */
+export interface State {
+  standing: Standing;
+  view: number;
+  /** The newest places of its log. */
+  log: Slot[];
+  /** The last batch that it has executed, or that a state which it has installed covers. */
+  executed: number;
+  /** The votes that it has counted last. */
+  tally: Tally | undefined;
+}
+
+/** A message as it is drawn. A message that a liar withholds is one too. */
+export interface Flight {
+  from: number;
+  to: number;
+  said: Said;
+  /** What a correct sender would have said, if the message is a lie. */
+  truth: Said[] | null;
+  fate: "arrives" | "lost" | "delayed" | "withheld";
+  sent: number;
+  ended: number | null;
+  /** The row that it leaves. */
+  leaves: number;
+  /** The row that it arrives in, or else the row after that which it leaves. */
+  arrives: number;
 }
 
 /** A step, with all that follows from the steps before it. */
 export interface Scene {
   number: number;
   step: Step;
-  heard: Arrow[];
-  sent: Arrow[];
-  lost: Arrow[];
+  heard: Flight[];
+  sent: Flight[];
   tallies: Tally[];
-  phase: Phase;
-  isRoutine: boolean;
-  /** All that happens, in a sentence. */
-  text: string;
-  /** What the participant does; what it gets is told only if it does nothing. */
-  summary: string;
-  /** The lie that is sent or heard, if there is one. */
-  lie: Arrow | undefined;
-  /** For each lane, its last step up to here. */
-  latest: (Step | undefined)[];
-  /** For each lane, its view or ballot. */
-  views: number[];
-  /** What the network holds back, as the script has said it. */
-  held: string[];
+  /** By lanes. */
+  states: State[];
+  /** The links that are cut, as in `r0 r1`. */
+  cuts: string[];
+  /** Whether the network holds messages back. */
+  isHolding: boolean;
+  /** The row that shows the step, or the last row before it. */
+  row: number;
+}
+
+/** All that one participant does in a row. */
+export interface Box {
+  lane: number;
+  row: number;
+  scenes: Scene[];
+  heard: Flight[];
+  sent: Flight[];
+  tallies: Tally[];
+  acts: Act[];
+  rules: string[];
+}
+
+/** Steps that happen side by side: none of them receives a message that another one sends. */
+export interface Row {
+  number: number;
+  scenes: Scene[];
+  /** The last of the scenes. */
+  end: Scene;
+  boxes: Box[];
+  caption: string;
+  /** What the kinds of messages are for that appear here for the first time. */
+  note: string;
+}
+
+export interface Verdict {
+  kind: "safe" | "violated" | "stuck";
+  sentence: string;
+  row: number;
+  /** The steps that show what is wrong. */
+  witnesses: number[];
 }
 
 export interface Model {
   run: Run;
   scenes: Scene[];
+  rows: Row[];
+  flights: Flight[];
   /** The tallies that have reached their quorum. */
   certificates: Tally[];
+  /** None if nothing is wrong, and the run has not been judged. */
+  verdict: Verdict | undefined;
+  /** Whether colours stand for values, because values compete. Otherwise they stand for phases. */
+  coloursValues: boolean;
 }
 
-/** A place in a replica's log. */
-export interface Slot {
-  value: string;
-  stage: string;
-  request: string;
-}
+export type Point = [x: number, y: number];
 
 /** The address of a screen: the parts of its path, and its parameters. */
 export interface Place {

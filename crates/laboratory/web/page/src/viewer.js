@@ -1,310 +1,346 @@
-// Shows a run: the verdict, the controls, the diagram, and beside it what explains the current step.
+// Shows a run: its verdict, the controls, the ring or the diagram, and what explains the current step.
 
 import { attackPanel } from "./attack.js";
-import { Layout, ROW, drawRows, laneNames } from "./diagram.js";
+import { NAMES_HEIGHT, REMINDER_HEIGHT, drawRows, laneNames, reminders } from "./diagram.js";
 import { button, html, listed, refill, svg } from "./dom.js";
-import { savePage, savePicture } from "./export.js";
-import { isComplete, isLiar, modelOf } from "./model.js";
-import { replicaTable } from "./replicas.js";
-import { embedded, place, remember } from "./source.js";
+import { saveAnimation, savePage, savePicture } from "./export.js";
+import { hallButton, isInHall } from "./hall.js";
+import { Layout } from "./layout.js";
+import { legendOf } from "./legend.js";
+import { modelOf } from "./model.js";
+import { Playback } from "./playback.js";
+import { Ring } from "./ring.js";
+import { canSimulate, place, remember } from "./source.js";
+import { replicasOf } from "./states.js";
+import { VERDICT_WORDS } from "./verdict.js";
 import { why } from "./why.js";
-import { PHASE_NAMES, withLaneNames } from "./words.js";
-/** @import { Run, Scene } from "./types.ts" */
+/** @import { Run } from "./types.ts" */
+
+/**
+ * @typedef {object} Live What makes a run a running cluster.
+ * @property {(target: number | string, element: Element) => void} pick Is told the lane or the link that is clicked.
+ * @property {() => void} moved Is called when the next row is reached.
+ */
+
+/** In the lecture hall a lane has this width, and the window this height, before both are magnified. */
+const HALL = { lane: 150, height: 520 };
+
+/** @type {WeakMap<Element, Viewer>} */
+const viewers = new WeakMap();
+
+/** The viewers that are on the screen. */
+export function shownViewers() {
+  return [...document.querySelectorAll(".viewer")].flatMap((element) => viewers.get(element) ?? []);
+}
 
 /** A run on the screen. Its state stands in the address, under parameters that begin with `prefix`. */
 export class Viewer {
   /**
+   * A `lesson` shows its whole picture at first, and a `side` of a comparison begins at its outcome.
    * @param {Run} run
-   * @param {{ prefix?: string, isCompact?: boolean, startsAtEnd?: boolean }} options
+   * @param {{ kind?: "play" | "lesson" | "side", prefix?: string, live?: Live }} options
    */
-  constructor(run, { prefix = "", isCompact = false, startsAtEnd = false } = {}) {
+  constructor(run, { kind = "play", prefix = "", live } = {}) {
     const { parameters } = place();
-    this.model = modelOf(run);
+    this.kind = live ? "running" : kind;
     this.prefix = prefix;
+    this.live = live;
     this.tab = parameters.get("tab") === "attack" ? "attack" : "why";
-    this.showsRoutine =
-      parameters.get(`${prefix}routine`) === "true" || this.model.scenes.every((scene) => scene.isRoutine);
-    this.layout = new Layout(this.model, this.showsRoutine, 800);
-    this.cursor = this.firstCursor(parameters, startsAtEnd);
+    this.view = parameters.get(`${prefix}view`) ?? (live ? "ring" : "diagram");
+    this.showsRoutine = parameters.get(`${prefix}routine`) === "true";
+    this.model = this.modelOf(run);
+    /** @type {Layout | undefined} It is made when the diagram is first shown. */
+    this.layout = undefined;
+    this.zoom = 1;
+    this.ring = new Ring(this.model, live?.pick);
+    const rows = () => this.model.rows.length;
+    this.playback = new Playback(rows, () => this.showFrame(), Boolean(live));
+    /** The row that all parts show, and the step in it that the panel explains. */
+    this.shown = -1;
+    this.step = this.firstStep(parameters);
+    /** Whether no step is chosen yet. */
+    this.isOverview = kind === "lesson" && !isInHall() && !parameters.has("step");
+    this.playback.row = this.model.scenes[this.step].row;
+
     this.verdict = html("div", { class: "verdict", role: "status" });
-    this.caption = html("p", { class: "caption", "aria-live": "polite" });
-    this.slider = html("input", {
-      type: "range",
-      min: 0,
-      "aria-label": "Step",
-      input: () => this.goToRow(this.slider.valueAsNumber),
-    });
-    this.names = svg("svg", { class: "diagram names", height: 38, "aria-hidden": "true" });
-    this.picture = svg("svg", { class: "diagram rows", role: "img", "aria-label": "The run as a space-time diagram" });
-    this.sheet = html("div", { class: "sheet", click: (event) => this.click(event) }, this.picture);
-    this.scroller = html("div", { class: "scroller", tabindex: 0, scroll: () => this.draw() }, this.sheet);
+    this.caption = html("div", { class: "narration", "aria-live": live ? "off" : "polite" });
+    const input = () => this.go(this.slider.valueAsNumber);
+    this.slider = html("input", { type: "range", min: 0, "aria-label": "Step", class: "steps", input });
+    this.names = svg("svg", { class: "picture names", "aria-hidden": "true" });
+    this.picture = svg("svg", { class: "picture rows", role: "img", "aria-label": "The run as a space-time diagram" });
+    this.marker = html("div", { class: "marker" });
+    this.sheet = html("div", { class: "sheet", click: (event) => this.click(event) }, this.marker, this.picture);
+    this.scroller = html("div", { class: "scroller", scroll: () => this.draw() }, this.sheet);
     this.side = html("aside");
-    const main = html(
-      "div",
-      { class: "stage" },
-      this.controls(),
-      this.caption,
-      this.names,
-      this.scroller,
-      this.footer(),
+    this.legend = html("div", { class: "legend" });
+    this.views = ["ring", "diagram"].map((view) =>
+      button(view === "ring" ? "Ring" : "Diagram", () => this.choose(view), { class: "tab", "data-view": view }),
     );
-    const keydown = (/** @type {Event} */ event) => this.press(/** @type {KeyboardEvent} */ (event));
-    this.element = html(
-      "section",
-      { class: `viewer ${isCompact ? "compact" : ""}`, keydown },
-      this.verdict,
-      main,
-      this.side,
-    );
+    const logs = run.protocol !== null && this.ring.logs;
+    const head = html("div", { class: "head" }, this.controls(), html("div", { class: "lanes" }, this.names));
+    const moment = html("div", { class: "moment" }, this.ring.element, html("div", {}, this.caption, logs));
+    const stage = html("div", { class: "stage" }, head, this.scroller, moment, this.legend);
+    this.element = html("section", { class: `viewer ${this.kind}` }, this.verdict, stage, this.side);
+    viewers.set(this.element, this);
+    this.showView();
     new ResizeObserver(() => this.arrange()).observe(this.scroller);
   }
 
-  /**
-   * @param {URLSearchParams} parameters
-   * @param {boolean} startsAtEnd
-   */
-  firstCursor(parameters, startsAtEnd) {
-    const [{ scenes, run }, { rows }] = [this.model, this.layout];
+  /** @param {Run} run */
+  modelOf(run) {
+    const model = modelOf(run, this.showsRoutine);
+    // The colours of a running cluster must not change with what is yet to come.
+    return this.live ? { ...model, coloursValues: false } : model;
+  }
+
+  /** @param {URLSearchParams} parameters */
+  firstStep(parameters) {
+    const { scenes, rows, verdict } = this.model;
     const [step, line] = [parameters.get(`${this.prefix}step`), Number(parameters.get("line"))];
+    const last = rows[rows.length - 1];
+    if (step === "last") return last.end.number;
     if (step !== null && /^\d+$/.test(step) && scenes[Number(step)]) return Number(step);
-    if (line > 0)
-      return (rows.find(({ step: { cause } }) => cause && cause[0] >= line) ?? rows[rows.length - 1]).number;
+    if (line > 0) return (rows.find(({ end }) => (end.step.cause?.[0] ?? 0) >= line) ?? last).end.number;
+    if (this.kind !== "side") return rows[0].end.number;
     // The step that decides the outcome: the violation, or the moment at which the liar is caught.
-    const caught = rows.find(({ step }) => step.standing.accuses.length > 0);
-    return startsAtEnd ? (worstOf(run)?.step ?? (caught ?? rows[rows.length - 1]).number) : rows[0].number;
+    const caught = rows.find(({ end }) => end.states.some(({ standing }) => standing.accuses.length > 0));
+    return (verdict && verdict.kind !== "safe" ? rows[verdict.row] : (caught ?? last)).end.number;
   }
 
-  get scene() {
-    return this.model.scenes[this.cursor];
-  }
-
-  /** The row of the current step, or the last one before it. */
   get row() {
-    return (
-      this.layout.rowOf.get(this.cursor) ??
-      Math.max(
-        0,
-        this.layout.rows.findLastIndex((scene) => scene.number < this.cursor),
-      )
-    );
+    return this.model.rows[this.playback.row];
   }
 
   controls() {
+    const { toggle, speed } = this.playback;
+    toggle.addEventListener("click", () => this.leaveOverview());
     return html(
       "div",
       { class: "controls" },
-      button("« Phase", () => this.goByPhase(-1), { title: "Back by a phase (Shift and left arrow)" }),
-      button("‹ Back", () => this.goToRow(this.row - 1), { title: "Back by a step (left arrow)" }),
-      button("Next ›", () => this.goToRow(this.row + 1), { title: "On by a step (right arrow)", class: "primary" }),
-      button("Phase »", () => this.goByPhase(1), { title: "On by a phase (Shift and right arrow)" }),
+      toggle,
+      button("‹ Back", () => this.stepBy(-1), { title: "Back by a step (left arrow)" }),
+      button("Next ›", () => this.stepBy(1), { title: "On by a step (right arrow)", class: "primary" }),
       this.slider,
+      ...(this.kind === "side"
+        ? []
+        : [html("label", {}, "Speed ", speed), html("span", { class: "tabs" }, ...this.views), hallButton()]),
     );
   }
 
-  footer() {
-    const phases = new Set(this.model.scenes.map((scene) => scene.phase));
-    const keys = Object.entries(PHASE_NAMES).filter(
-      ([phase]) => phase !== "other" && [...phases].some((used) => used === phase),
-    );
-    /** @type {(phase: string, name: string) => string} */
-    const nameOf = (phase, name) =>
-      this.model.run.arrows.some(({ text }) => text.startsWith(`${phase.toUpperCase()} `) && /^(prep|comm)/.test(phase))
-        ? `${name} (${phase.toUpperCase()})`
-        : name;
+  /**
+   * Goes on with another run of the same participants, at the same row.
+   * @param {Run} run
+   */
+  replace(run) {
+    this.model = this.modelOf(run);
+    this.ring.replace(this.model);
+    this.playback.row = Math.min(this.playback.row, this.model.rows.length - 1);
+    this.layout = undefined;
+    this.showView();
+  }
+
+  /** @param {string} view */
+  choose(view) {
+    this.view = view;
+    remember(`${this.prefix}view`, view);
+    this.showView();
+  }
+
+  showView() {
+    const { model, showsRoutine } = this;
+    this.element.classList.toggle("of-ring", this.view === "ring");
+    for (const tab of this.views) tab.setAttribute("aria-pressed", String(tab.dataset.view === this.view));
+    this.slider.max = String(model.rows.length - 1);
     const change = () => {
-      this.showsRoutine = !this.showsRoutine || this.model.scenes.every((scene) => scene.isRoutine);
+      this.showsRoutine = !showsRoutine;
       remember(`${this.prefix}routine`, String(this.showsRoutine));
-      this.arrange();
+      const { step } = this;
+      this.replace(model.run);
+      this.goToStep(step);
     };
-    return html(
-      "div",
-      { class: "legend" },
-      ...keys.map(([phase, name]) => html("span", { class: `key ${phase}` }, nameOf(phase, name))),
-      html("span", { class: "key lie" }, "lie"),
-      html("span", {}, "◆ quorum"),
-      html("span", {}, "■ decision"),
-      html("span", {}, "✕ lost"),
-      this.model.run.protocol !== null &&
-        html("label", {}, html("input", { type: "checkbox", checked: this.showsRoutine, change }), "routine messages"),
-      button("Save as SVG", () => savePicture(this.model, this.showsRoutine)),
-      button("Save as HTML", () => savePage(this.model)),
+    refill(
+      this.legend,
+      ...legendOf(model, this.view === "ring"),
+      model.run.protocol !== null &&
+        html("label", {}, html("input", { type: "checkbox", checked: showsRoutine, change }), "status reports"),
+      this.view === "ring"
+        ? button("Save as animation", () => saveAnimation(model))
+        : button("Save as SVG", () => savePicture(model)),
+      button("Save as HTML", () => savePage(model)),
     );
+    this.arrange();
   }
 
   /** Lays the diagram out for the width that it has now. */
   arrange() {
-    this.layout = new Layout(
-      this.model,
-      this.showsRoutine,
-      Math.max(this.scroller.clientWidth, 22 * this.model.run.lanes.length + 130),
-    );
-    this.sheet.style.height = `${this.layout.height}px`;
-    this.slider.max = String(this.layout.rows.length - 1);
-    this.show();
-  }
-
-  /** @param {number} step */
-  go(step) {
-    this.cursor = step;
-    remember(`${this.prefix}step`, String(step));
-    this.show();
-  }
-
-  /** @param {number} row */
-  goToRow(row) {
-    this.go(this.layout.rows[Math.max(0, Math.min(this.layout.rows.length - 1, row))].number);
+    const { clientWidth } = this.scroller;
+    if (clientWidth > 0) {
+      const fitting = Math.min(clientWidth / (HALL.lane * this.model.run.lanes.length), innerHeight / HALL.height);
+      this.zoom = isInHall() ? Math.max(1, fitting) : 1;
+      this.layout = new Layout(this.model, clientWidth / this.zoom, !isInHall());
+      this.sheet.style.height = `${this.layout.height * this.zoom}px`;
+      this.place(this.names, 0, NAMES_HEIGHT + (isInHall() ? REMINDER_HEIGHT : 0));
+    }
+    this.showRow();
+    if (this.view === "ring") this.ring.show(this.playback.row, this.playback.part);
   }
 
   /**
-   * Goes to where the next kind of message is first sent.
-   * @param {1 | -1} direction
+   * Lets an element show a part of the diagram.
+   * @param {SVGElement} element
+   * @param {number} top
+   * @param {number} height
    */
-  goByPhase(direction) {
-    const senders = this.layout.rows.filter((scene) => scene.sent.length > 0 || scene.step.counts.length > 0);
-    // A change of the leader has several rounds.
-    const kinds = senders.map(({ phase, sent }) => (phase === "view" ? sent[0]?.text.split(" ")[0] : phase));
-    const starts = senders.filter((_, at) => kinds[at] !== kinds[at - 1]).map((scene) => scene.number);
-    const next =
-      direction > 0 ? starts.find((step) => step > this.cursor) : starts.findLast((step) => step < this.cursor);
-    if (next === undefined) this.goToRow(direction * Infinity);
-    else this.go(next);
+  place(element, top, height) {
+    const width = this.layout?.width ?? 0;
+    const pixels = (/** @type {number} */ length) => `${length * this.zoom}px`;
+    Object.assign(element.style, { top: pixels(top), width: pixels(width), height: pixels(height) });
+    element.setAttribute("viewBox", `0 ${top} ${width} ${height}`);
   }
 
-  /** @param {KeyboardEvent} event */
-  press(event) {
-    if (
-      event.altKey ||
-      event.ctrlKey ||
-      event.metaKey ||
-      (event.target instanceof Element && event.target.matches("input, select, textarea"))
-    )
-      return;
-    const direction = event.key === "ArrowRight" ? 1 : -1;
-    if (event.key === "Home" || event.key === "End") this.goToRow(event.key === "End" ? Infinity : 0);
-    else if (event.key !== "ArrowRight" && event.key !== "ArrowLeft") return;
-    else if (event.shiftKey) this.goByPhase(direction);
-    else this.goToRow(this.row + direction);
-    event.preventDefault();
-    event.stopPropagation();
+  leaveOverview() {
+    if (!this.isOverview) return;
+    this.isOverview = false;
+    this.shown = -1;
+  }
+
+  /**
+   * Returns whether there is a step in that direction.
+   * @param {number} direction
+   */
+  stepBy(direction) {
+    const row = this.isOverview ? 0 : this.playback.row + direction;
+    this.go(row);
+    return row === this.playback.row;
+  }
+
+  /** @param {number} row */
+  go(row) {
+    this.leaveOverview();
+    this.playback.pause();
+    this.playback.jump(row);
+    if (!this.live) remember(`${this.prefix}step`, String(this.step));
+  }
+
+  /** @param {number} step */
+  goToStep(step) {
+    [this.step, this.shown] = [step, -1];
+    this.go(this.model.scenes[step].row);
   }
 
   /** @param {Event} event */
   click(event) {
-    const y = /** @type {MouseEvent} */ (event).clientY - this.sheet.getBoundingClientRect().top;
-    this.goToRow(Math.round(y / ROW) - 1);
+    const target = /** @type {Element} */ (event.target);
+    const [step, row] = ["data-step", "data-row"].map((name) => target.closest(`[${name}]`)?.getAttribute(name));
+    if (step) this.goToStep(Number(step));
+    else if (row) this.go(Number(row));
   }
 
-  /** Shows the current step everywhere. */
-  show() {
-    const [{ scroller, scene }, y] = [this, (this.row + 1) * ROW];
-    if (y < scroller.scrollTop + ROW || y > scroller.scrollTop + scroller.clientHeight - 2 * ROW) {
-      scroller.scrollTop = y - scroller.clientHeight * 0.6;
+  showFrame() {
+    const { row, part } = this.playback;
+    if (row !== this.shown) {
+      this.showRow();
+      if (this.kind === "lesson" && !isInHall()) this.reveal();
+      this.live?.moved();
     }
-    this.slider.value = String(this.row);
-    refill(this.caption, html("strong", {}, `Step ${this.row + 1} of ${this.layout.rows.length}. `), scene.text);
-    refill(this.names, laneNames(this.layout, scene));
-    this.showVerdict(scene);
-    this.showSide(scene);
+    if (this.view === "ring") this.ring.show(row, part);
+  }
+
+  /** Scrolls the whole page to the current step, for a picture that has no scroll bar of its own. */
+  reveal() {
+    if (this.view !== "ring") this.marker.scrollIntoView({ block: "nearest" });
+  }
+
+  /** Shows the current row everywhere but in the ring. */
+  showRow() {
+    const { row, model, scroller, layout, zoom } = this;
+    const { verdict, rows, scenes } = model;
+    this.shown = row.number;
+    if (scenes[this.step]?.row !== row.number) this.step = row.end.number;
+    this.slider.value = String(row.number);
+    refill(
+      this.caption,
+      html("span", { class: "faint" }, this.live ? "" : `Step ${row.number + 1} of ${rows.length}`),
+      html("p", {}, row.caption),
+      row.note && html("p", { class: "faint purpose" }, row.note),
+      verdict?.row === row.number &&
+        html("p", { class: `outcome ${verdict.kind}` }, `${VERDICT_WORDS[verdict.kind]}: ${verdict.sentence}`),
+    );
+    this.showVerdict();
+    if (this.kind === "play" || this.kind === "lesson") this.showSide();
+    if (!layout || this.view === "ring") return;
+    const { top, next } = layout.strips[row.number];
+    const [from, to] = [(top - 10) * zoom, (row === rows.at(-1) ? layout.height : next) * zoom];
+    Object.assign(this.marker.style, { top: `${from}px`, height: `${to - from}px` });
+    if (from < scroller.scrollTop || to > scroller.scrollTop + scroller.clientHeight) {
+      scroller.scrollTop = Math.min(from, to - scroller.clientHeight * (isInHall() ? 1 : 0.85));
+    }
+    refill(this.names, laneNames(layout, row.end), ...(isInHall() ? reminders(layout, row.number) : []));
     this.draw();
   }
 
+  /** Draws the rows that are in view. */
   draw() {
-    const { scrollTop, clientHeight } = this.scroller;
-    const first = Math.max(0, Math.floor(scrollTop / ROW) - 6);
-    const [top, height, width] = [
-      first * ROW,
-      Math.min(clientHeight + 14 * ROW, this.layout.height - first * ROW),
-      this.layout.width,
-    ];
-    Object.assign(this.picture.style, { top: `${top}px`, width: `${width}px`, height: `${height}px` });
-    this.picture.setAttribute("viewBox", `0 ${top} ${width} ${height}`);
-    refill(this.picture, drawRows(this.layout, [first, first + Math.ceil(height / ROW)], this.cursor));
-  }
-
-  /** @param {Scene} scene */
-  showVerdict(scene) {
-    const { run } = this.model;
-    const worst = worstOf(run);
-    const liars = run.lanes.filter((_, lane) => isLiar(run, scene, lane));
-    const replicas = run.lanes.filter((name) => name.startsWith("r")).length;
-    const who = liars.length > 0 ? `${listed(liars)} ${liars.length > 1 ? "are" : "is"} faulty` : "nobody lies";
-    const beyond = liars.filter((name) => name.startsWith("r")).length > run.faults ? ", which is more than f" : "";
-    const facts = `${run.protocol ?? "model"}, n = ${replicas}, f = ${run.faults}, quorums of ${run.quorum}; ${who}${beyond}`;
-    const word = worst?.is_stuck ? "Stuck" : "Violated";
-    this.verdict.className = `verdict ${worst ? word.toLowerCase() : "safe"}`;
-    refill(
-      this.verdict,
-      html("strong", {}, worst ? `✗ ${word}: ` : "✓ Safe: "),
-      worst ? `${withLaneNames(worst.sentence)}. ` : "the checkers find no broken promise in this run. ",
-      worst && worst.step !== this.cursor && button("Go there", () => this.go(worst.step)),
-      html("span", { class: "facts" }, facts),
+    const { layout, zoom, scroller } = this;
+    if (!layout) return;
+    const [top, bottom] = [scroller.scrollTop / zoom - 300, (scroller.scrollTop + scroller.clientHeight) / zoom + 300];
+    const first = Math.max(
+      0,
+      layout.strips.findLastIndex((strip) => strip.top < top),
     );
+    const end = layout.strips.findLastIndex((strip) => strip.top < bottom) + 1;
+    this.place(this.picture, Math.max(0, top), Math.min(bottom, layout.height) - Math.max(0, top));
+    this.names.style.marginLeft = `${-scroller.scrollLeft}px`;
+    refill(this.picture, drawRows(layout, [first, end], this.isOverview ? Infinity : this.playback.row));
   }
 
-  /** @param {Scene} scene */
-  showSide(scene) {
-    const { run } = this.model;
-    const canAttack = Boolean(embedded.is_served) && run.script !== null;
+  showVerdict() {
+    const { run, verdict } = this.model;
+    const liars = run.lanes.filter((_, lane) => this.row.end.states[lane].standing.lies);
+    const who = liars.length > 0 ? `${listed(liars)} ${liars.length > 1 ? "are" : "is"} faulty` : "Nobody lies";
+    const beyond = liars.filter((name) => name.startsWith("r")).length > run.faults ? ", which is more than f" : "";
+    const size = `n = ${replicasOf(run).length}, f = ${run.faults}, quorums of ${run.quorum}`;
+    const fingerprint = run.fingerprint ? ` The fingerprint of this run is ${run.fingerprint}.` : "";
+    const facts = `${run.protocol ?? "A small model"}: ${size}. ${who}${beyond}.${fingerprint} ${(run.protocol && run.remark) ?? ""}`;
+    const isReached = verdict !== undefined && verdict.row <= this.row.number;
+    const broken = verdict?.kind !== "safe" && (isReached || !this.live) ? verdict : undefined;
+    const outcome = broken
+      ? [html("strong", {}, `${VERDICT_WORDS[broken.kind]} at step ${broken.row + 1}: `), `${broken.sentence} `]
+      : [html("strong", {}, "✓ Safe: "), `No promise is broken ${this.live ? "so far" : "in this run"}. `];
+    const isAway = broken && broken.row !== this.row.number && !this.live;
+    // A lesson's picture has the verdict where it happens.
+    const told = this.kind === "lesson" ? [] : [...outcome, isAway && button("Go there", () => this.go(broken.row))];
+    const text = html("div", {}, ...told, html("span", { class: "facts" }, facts));
+    this.verdict.className = `verdict ${this.kind === "lesson" ? "" : (broken?.kind ?? "safe")}`;
+    // Screen readers announce every change.
+    if (text.textContent !== this.verdict.textContent) refill(this.verdict, text);
+  }
+
+  showSide() {
+    const { model, row } = this;
+    const canAttack = canSimulate() && model.run.script !== null;
     const tab = (/** @type {string} */ name, /** @type {string} */ label) => {
       const choose = () => {
         this.tab = name;
         remember("tab", name);
-        this.showSide(this.scene);
+        this.showSide();
       };
       return button(label, choose, { "aria-pressed": String(this.tab === name), class: "tab" });
     };
-    const isAttack = canAttack && this.tab === "attack";
-    const [note, next] = [
-      noteAt(run, scene),
-      this.layout.rows.find((it) => it.number > this.cursor && it.tallies.some(isComplete)),
-    ];
-    const explanation = [
-      note && html("p", { class: "note" }, note),
-      ...why(this.model, scene, (step) => this.go(step)),
-      next &&
-        html(
-          "p",
-          {},
-          button("Next certificate ›", () => this.go(next.number)),
-        ),
-    ];
-    const focused = this.side.contains(document.activeElement);
+    const panel = this.isOverview
+      ? [html("p", {}, "Click a box in the picture to see which votes it rests on.")]
+      : canAttack && this.tab === "attack"
+        ? attackPanel(model, row)
+        : why(model, row, this.step, (step) => this.goToStep(step));
     refill(
       this.side,
-      replicaTable(this.model, scene),
       html("div", { class: "tabs" }, tab("why", "Why?"), canAttack && tab("attack", "Play the attacker")),
       html(
         "div",
         { class: "panel" },
-        ...(isAttack ? attackPanel(this.model, scene) : explanation),
-        run.remark && html("p", { class: "faint" }, run.remark),
+        ...panel,
+        model.run.protocol === null && html("p", { class: "faint" }, model.run.remark),
       ),
     );
-    if (focused) this.scroller.focus({ preventScroll: true });
   }
-}
-
-/**
- * The last comment of the script before the command that causes a step.
- * @param {Run} run
- * @param {Scene} scene
- */
-function noteAt({ script }, { step: { cause } }) {
-  const before = (script ?? "")
-    .split("\n")
-    .slice(0, cause?.[0] ?? 1)
-    .join("\n");
-  return before
-    .match(/(^#.*\n?)+/gm)
-    ?.at(-1)
-    ?.replace(/^# ?/gm, "")
-    .replaceAll("\n", " ");
-}
-
-/**
- * The broken promise that says most.
- * @param {Run} run
- */
-function worstOf({ broken }) {
-  return broken.find(({ rule }) => rule === "Agreement") ?? broken.find(({ is_stuck }) => !is_stuck) ?? broken[0];
 }

@@ -1,66 +1,66 @@
 // Explains a step: the rules that it applies, the certificate that it rests on, and why that certificate is enough.
 
+import { inWords } from "./captions.js";
 import { button, html, listed } from "./dom.js";
-import { isComplete, isLiar } from "./model.js";
-import { inWords, voteOf } from "./words.js";
-/** @import { Arrow, Model, Scene, Tally } from "./types.ts" */
+import { isComplete, replicasOf } from "./states.js";
+/** @import { Box, Flight, Model, Row, Tally } from "./types.ts" */
 
 /**
  * @param {Model} model
- * @param {Scene} scene
+ * @param {Row} row
+ * @param {number} step The participant of this step is explained.
  * @param {(step: number) => void} go
  */
-export function why(model, scene, go) {
-  const lies = [...scene.heard, ...scene.sent].filter((arrow) => arrow.truth);
-  const [behind, tallies] = [
-    certificateBehind(model, scene),
-    scene.tallies.toSorted((one, other) => Number(isComplete(other)) - Number(isComplete(one))),
-  ];
-  const parts = [
-    ...[...Map.groupBy(lies, (arrow) => arrow.text).values()].map((same) => explainLie(model, same)),
-    ...[...new Set(scene.step.rules)].map((rule) => explainRule(model, rule)),
-    ...(behind && !tallies.some(isComplete) ? [behind] : tallies.slice(0, 1)).map((tally) =>
-      explainTally(model, scene, tally, go),
+export function why(model, row, step, go) {
+  const { run, verdict } = model;
+  const box = row.boxes.find(({ lane }) => lane === run.steps[step].lane) ?? row.boxes[0];
+  const choice = (/** @type {Box} */ it) =>
+    button(run.lanes[it.lane], () => go(it.scenes[it.scenes.length - 1].number), {
+      class: "chip",
+      "aria-pressed": String(it === box),
+    });
+  const flights = box ? [...box.heard, ...box.sent] : [];
+  const lies = flights.filter(({ truth }) => truth);
+  const tally = box?.tallies.findLast(isComplete) ?? box?.tallies[0];
+  const texts = [...new Set(box?.sent.filter(({ fate }) => fate !== "withheld").map(({ said }) => `“${said.text}”`))];
+  const [note, isJudged] = [noteAt(model, row), verdict?.row === row.number && run.protocol !== null];
+  return [
+    note && html("p", { class: "comment" }, note),
+    row.boxes.length > 0 && html("p", {}, "Explain ", ...row.boxes.map(choice)),
+    ...[...Map.groupBy(lies, ({ said }) => said).values()].map((same) => explainLie(model, same)),
+    tally && explainTally(model, tally, go),
+    ...[...new Set(box?.rules)].map((rule) => explainRule(model, rule)),
+    texts.length > 0 && html("p", { class: "faint" }, `In full, ${run.lanes[box.lane]} sends ${listed(texts)}.`),
+    ...(isJudged ? run.broken : []).map(({ rule, sentence }) =>
+      html("p", { class: "faint" }, `The checker of the rule ${rule} says: ${sentence}`),
     ),
   ];
-  const told = !behind && toldToExecute(model, scene);
-  if (told) {
-    const sentence = `${model.run.lanes[told.heard[0].from]} has said “${told.heard[0].text}”. `;
-    parts.push(
-      html(
-        "p",
-        {},
-        sentence,
-        button("Go there", () => go(told.number)),
-      ),
-    );
-    parts.push(...told.step.rules.map((rule) => explainRule(model, rule)));
-  }
-  const nothing = html(
-    "p",
-    { class: "faint" },
-    "No certificate or rule belongs to this step. A diamond in the diagram marks a step that completes a certificate.",
-  );
-  return parts.length > 0 ? parts : [nothing];
+}
+
+/**
+ * The last comment of the script before the command that causes a row.
+ * @param {Model} model
+ * @param {Row} row
+ */
+function noteAt({ run }, { end }) {
+  const before = (run.script ?? "").split("\n").slice(0, end.step.cause?.[0] ?? 1);
+  const comments = before.join("\n").match(/(^#.*\n?)+/gm);
+  return comments?.at(-1)?.replace(/^# ?/gm, "").replaceAll("\n", " ");
 }
 
 /**
  * @param {Model} model
- * @param {Arrow[]} same
+ * @param {Flight[]} same
  */
 function explainLie({ run }, same) {
-  const [{ from, text, truth }, to] = [same[0], listed(same.map((arrow) => run.lanes[arrow.to]))];
+  const [{ from, said, truth }, to] = [same[0], listed(same.map((flight) => run.lanes[flight.to]))];
   const instead = truth?.length
-    ? `A correct replica would have said “${truth.join("; ")}”.`
+    ? `A correct replica would have said “${truth.map(({ text }) => text).join("; ")}”.`
     : run.protocol === null
       ? "A faulty participant may say whatever it can sign, and something else to each receiver."
       : "A correct replica would have said nothing of this kind.";
-  return html(
-    "p",
-    { class: "lie-note" },
-    html("strong", {}, "A lie. "),
-    `${run.lanes[from]} tells ${to} “${text}”. ${instead}`,
-  );
+  const sentence = `${run.lanes[from]} tells ${to} “${said.text}”. ${instead}`;
+  return html("p", { class: "lie-note" }, html("strong", {}, "A lie. "), sentence);
 }
 
 /**
@@ -75,123 +75,67 @@ function explainRule({ run }, rule) {
 }
 
 /**
- * The earlier step in which a replica was told the decision that it executes now.
  * @param {Model} model
- * @param {Scene} scene
+ * @param {number} lane
  */
-function toldToExecute({ scenes }, { number, step }) {
-  const seq = parseInt(step.does.find(([verb]) => verb === "executes")?.[1] ?? "");
-  return scenes.findLast(
-    (it) =>
-      it.number < number &&
-      it.step.lane === step.lane &&
-      it.step.rules.some((rule) => rule.startsWith("Learn")) &&
-      it.heard[0]?.text.includes(` as number ${seq} `),
-  );
-}
-
-/**
- * The earlier certificate that lets a replica execute, reply, or send its next vote.
- * @param {Model} model
- * @param {Scene} scene
- */
-function certificateBehind({ certificates }, { number, step, sent }) {
-  const own = certificates.filter((tally) => tally.lane === step.lane && tally.step <= number);
-  const decisions = own.filter(({ vote }) => vote.kind === "COMMIT" || vote.kind === "accepted");
-  const executed = step.does.find(([verb]) => verb === "executes");
-  if (executed) {
-    // The votes for a round name its last batch.
-    const seq = parseInt(executed[1]);
-    return decisions.findLast(({ vote }) => vote.seq === seq) ?? decisions.find((it) => it.step === number);
-  }
-  const commit = sent.map((arrow) => voteOf(arrow.text)).find((vote) => vote?.kind === "COMMIT");
-  if (commit) return own.find(({ vote }) => vote.key === commit.key.replace("COMMIT", "PREPARE"));
-  return sent.some((arrow) => arrow.kind === "NewView")
-    ? own.findLast(({ vote }) => vote.kind === "VIEW-CHANGE")
-    : undefined;
+function isEverFaulty({ scenes }, lane) {
+  return scenes[scenes.length - 1].states[lane].standing.lies;
 }
 
 /**
  * @param {Model} model
- * @param {Scene} scene
  * @param {Tally} tally
  * @param {(step: number) => void} go
  */
-function explainTally(model, scene, tally, go) {
+function explainTally(model, tally, go) {
   const { run } = model;
   const { vote, signers, need, lane } = tally;
-  const count =
-    need === null
-      ? `acts on the messages of ${signers.length}`
-      : `has ${signers.length} of the ${need} messages that it needs`;
   const chips = signers.map(([signer, step]) => {
-    const lies = isLiar(run, scene, signer);
+    const lies = isEverFaulty(model, signer);
     const label = run.lanes[signer] + (signer === lane ? " itself" : lies ? " (faulty)" : "");
-    return button(label, () => go(step), {
-      class: `chip ${lies ? "lies" : ""}`,
-      title: "Go to where this message is counted",
-    });
+    return button(label, () => go(step), { class: `chip ${lies ? "lies" : ""}`, title: "Go to where this is counted" });
   });
+  const count = `${run.lanes[lane]} has ${signers.length} ${vote.name} ${vote.subject}, and needs ${need}.`;
   return html(
     "div",
     { class: "certificate" },
-    html(
-      "p",
-      {},
-      html("strong", {}, isComplete(tally) ? "Certificate. " : "Not enough yet. "),
-      `${run.lanes[lane]} ${count}: “${vote.key}”.`,
-    ),
+    html("p", {}, html("strong", {}, isComplete(tally) ? "Enough. " : "Not enough yet. "), count),
     html("p", {}, ...chips),
-    isComplete(tally) && whyEnough(model, scene, tally),
+    isComplete(tally) && whyEnough(model, tally),
   );
 }
 
 /**
  * @param {Model} model
- * @param {Scene} scene
  * @param {Tally} tally
  */
-function whyEnough(model, scene, tally) {
+function whyEnough(model, tally) {
   const { run } = model;
-  const replicas = [...run.lanes.keys()].filter((lane) => run.lanes[lane].startsWith("r"));
-  const lies = (/** @type {number} */ lane) => isLiar(run, model.scenes.at(-1) ?? scene, lane);
+  const replicas = replicasOf(run);
+  const lies = (/** @type {number} */ lane) => isEverFaulty(model, lane);
   const correct = (/** @type {number[]} */ lanes) => lanes.filter((lane) => !lies(lane)).map((lane) => run.lanes[lane]);
-  if (tally.vote.kind === "SPECULATIVE") {
+  if (tally.vote.needs === "all") {
     const sentence = `Nobody has voted, so only the answers of all replicas are enough. Then any ${run.quorum} view-change messages include ${run.weak} true reports of this batch.`;
     return html("p", {}, sentence);
   }
   const own = tally.signers.map(([lane]) => lane);
-  const other = tally.vote.isWeak || own.length < run.quorum ? undefined : partnerOf(model, tally);
+  const other = tally.vote.needs === "weak" ? undefined : partnerOf(model, tally);
   if (!other) {
-    const names = correct(own);
-    const shared = 2 * own.length - replicas.length;
+    const [names, shared] = [correct(own), 2 * own.length - replicas.length];
     const general =
-      !tally.vote.isWeak && shared > 0
+      tally.vote.needs === "strong" && shared > 0
         ? ` Any other ${own.length} of the ${replicas.length} replicas share at least ${shared} with them.`
         : "";
-    return html(
-      "p",
-      {},
-      names.length > 0
-        ? `Among them, ${listed(names)} ${names.length > 1 ? "are" : "is"} correct.${general}`
-        : "All of them are faulty.",
-    );
+    const sentence = `Among them, ${listed(names)} ${names.length > 1 ? "are" : "is"} correct.${general}`;
+    return html("p", {}, names.length > 0 ? sentence : "All of them are faulty.");
   }
   const theirs = other.signers.map(([lane]) => lane);
   const shared = replicas.filter((lane) => own.includes(lane) && theirs.includes(lane));
-  const row = (/** @type {string} */ label, /** @type {number[]} */ lanes) =>
-    html(
-      "tr",
-      {},
-      html("th", {}, label),
-      ...replicas.map((lane) =>
-        html(
-          "td",
-          { class: shared.includes(lane) ? "shared" : "" },
-          lanes.includes(lane) ? (lies(lane) ? "✗" : "●") : "",
-        ),
-      ),
-    );
+  /** @type {(lanes: number[], lane: number) => HTMLElement} */
+  const cell = (lanes, lane) =>
+    html("td", { class: shared.includes(lane) ? "shared" : "" }, lanes.includes(lane) ? (lies(lane) ? "✗" : "●") : "");
+  /** @type {(label: string, lanes: number[]) => HTMLElement} */
+  const row = (label, lanes) => html("tr", {}, html("th", {}, label), ...replicas.map((lane) => cell(lanes, lane)));
   const names = correct(shared);
   const conclusion =
     names.length > 0
@@ -199,17 +143,12 @@ function whyEnough(model, scene, tally) {
       : shared.length > 0
         ? `They share only ${listed(shared.map((lane) => run.lanes[lane]))}, and no correct replica. So nothing keeps them from contradicting each other.`
         : "They share no replica. So nothing keeps them from contradicting each other.";
+  const head = html("tr", {}, html("th"), ...replicas.map((lane) => html("th", {}, run.lanes[lane])));
   return html(
     "div",
     {},
-    html("p", {}, `Compare the quorum that ${run.lanes[other.lane]} has for “${other.vote.key}”:`),
-    html(
-      "table",
-      { class: "quorums" },
-      html("tr", {}, html("th"), ...replicas.map((lane) => html("th", {}, run.lanes[lane]))),
-      row("this", own),
-      row("other", theirs),
-    ),
+    html("p", {}, `Compare the ${other.vote.name} that ${run.lanes[other.lane]} has, ${other.vote.subject}:`),
+    html("table", { class: "quorums" }, head, row("this", own), row("other", theirs)),
     html("p", {}, conclusion),
   );
 }
@@ -224,46 +163,38 @@ function sharedMeans({ run }, one, other) {
   if (changesLeader(one) || changesLeader(other)) {
     return "A correct replica reports truthfully. The new leader learns of a decision only if this replica has a certificate for it.";
   }
-  if (one.vote.value === other.vote.value) {
+  if (one.said.phase === "reply" || one.said.value === null) return "";
+  if (one.said.value === other.said.value) {
     // The design of a lesson may lack this rule.
     const rule = "A correct replica votes once in a view, so no quorum of this view can vote for another value.";
     return run.protocol === null ? "" : rule;
   }
-  const [first, second] = [one, other].map(({ vote }) => / in (?:view |ballot )?([\d.]+)/.exec(vote.key)?.[1]);
-  if (first === undefined || second === undefined) return "";
-  return first === second
+  return one.said.view === other.said.view
     ? "That does not help here, because this design lets a correct replica vote for both values."
     : "That excludes two values in one view or ballot. In a later one a correct replica votes again, so the change of leader has to protect the earlier decision.";
 }
 
 /** @param {Tally} tally */
-function changesLeader({ vote }) {
-  return /^(VIEW-CHANGE|promise)/.test(vote.key);
+function changesLeader({ said }) {
+  return said.phase === "view" && said.entries.length === 0;
 }
 
 /**
- * The other quorum in the run that teaches most: one for a conflicting value, or one that changes the leader later.
+ * The other quorum in the run that teaches most: one for a conflicting value, or one that changes the leader.
  * @param {Model} model
  * @param {Tally} tally
  */
-function partnerOf({ run, certificates }, tally) {
-  const signers = (/** @type {Tally} */ it) =>
-    it.signers
-      .map(([lane]) => lane)
-      .sort()
-      .join();
-  const others = certificates.filter((it) => it !== tally && !it.vote.isWeak && it.signers.length >= run.quorum);
-  const sameSlot = others.filter(({ vote }) => vote.kind === tally.vote.kind && vote.seq === tally.vote.seq);
-  const conflicting = sameSlot.filter(({ vote }) => vote.value !== tally.vote.value);
-  const decides = (/** @type {Tally} */ it) =>
-    run.steps[it.step].does.some(([verb]) => /^(executes|learns)/.test(verb));
-  // In a lesson, the step that breaks agreement is compared with the decision that it contradicts.
-  const contradicted = run.protocol === null && decides(tally) ? conflicting.find(decides) : undefined;
+function partnerOf({ certificates }, tally) {
+  const signers = (/** @type {Tally} */ it) => String(it.signers.map(([lane]) => lane).sort());
+  const seqOf = (/** @type {Tally} */ it) => it.said.entries.at(-1)?.[0];
+  const others = certificates.filter((it) => it !== tally && it.vote.needs === "strong");
+  const votes = others.filter((it) => !changesLeader(it));
+  if (changesLeader(tally)) return votes.findLast((it) => it.step < tally.step);
+  const rivals = votes.filter((it) => it.vote.name === tally.vote.name && seqOf(it) === seqOf(tally));
   return (
-    contradicted ??
-    (changesLeader(tally) ? others.findLast((it) => it.step < tally.step && !changesLeader(it)) : undefined) ??
-    (run.protocol === null ? (conflicting.find((it) => it.step > tally.step) ?? conflicting.at(-1)) : conflicting[0]) ??
+    rivals.findLast((it) => it.said.value !== tally.said.value) ??
     others.find((it) => it.step > tally.step && changesLeader(it)) ??
-    sameSlot.find((it) => signers(it) !== signers(tally))
+    rivals.find((it) => it.vote.subject === tally.vote.subject && signers(it) !== signers(tally)) ??
+    (tally.said.phase === "reply" ? votes.findLast((it) => it.step < tally.step) : undefined)
   );
 }

@@ -1,5 +1,6 @@
 // Starts what the tests of the page need: Chromium, and the program that the variable SYNOD names.
 
+import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { chromium } from "playwright-core";
 
@@ -30,4 +31,42 @@ export async function serve() {
 export async function save(page, label, path) {
   const [download] = await Promise.all([page.waitForEvent("download"), page.getByText(label).click()]);
   await download.saveAs(path);
+}
+
+/** Opens an address. The test fails if the page throws, or if its content security policy has to step in. */
+export async function visit(browser, t, url, options = {}) {
+  const page = await browser.newPage(options);
+  const errors = [];
+  page.setDefaultTimeout(Number(process.env.TT ?? 60_000));
+  page.on("pageerror", (error) => errors.push(error.message));
+  page.on("console", (message) => /Content Security Policy/.test(message.text()) && errors.push(message.text()));
+  t.after(() => page.close().then(() => assert.deepEqual(errors, [])));
+  await page.goto(url);
+  return page;
+}
+
+/** Waits until the element has this text. */
+export function sees(page, selector, text) {
+  return page.locator(selector).filter({ hasText: text }).first().waitFor({ state: "attached" });
+}
+
+/** Steps on until the caption has this text. A running cluster may have to grow first. */
+export async function stepTo(page, text) {
+  const caption = page.locator(".narration");
+  await caption.locator("p").first().waitFor({ state: "attached" });
+  for (let steps = 0; !text.test((await caption.textContent()).replaceAll("\u00a0", " ")); steps++) {
+    assert.ok(steps < 100, `no step says ${text}`);
+    await page.waitForFunction(() =>
+      document.querySelector(".steps").matches(`:not([max="${document.querySelector(".steps").value}"])`),
+    );
+    await page.getByText("Next ›").click();
+  }
+}
+
+/** Clicks a replica of the running cluster and an entry of its menu, and waits until the caption tells of that. */
+export async function interfere(page, replica, entry, told) {
+  await page.getByLabel(`Interfere with ${replica}`).click();
+  await page.locator(".menu").getByText(entry).click();
+  await page.locator(".running:not([aria-busy])").waitFor();
+  await stepTo(page, told);
 }

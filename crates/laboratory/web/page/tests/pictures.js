@@ -9,15 +9,30 @@ const PICTURES = {
   "three-replicas": "lesson/shared-liars?answer=none",
   "no-commit": "lesson/no-commit?answer=none",
 };
+/** The run of the README's animation: a request, a primary that lies, and the view change that replaces it. */
+const ANIMATED = [
+  "cluster pbft, attack = equivocate, status interval in ms = 250",
+  "c0 put x = 1",
+  "run",
+  "lie r0",
+  "c0 put x = 2",
+  "wait 240 ms",
+];
 
 const [browser, server] = await Promise.all([launch(), serve()]);
 try {
-  for (const [name, screen] of Object.entries(PICTURES)) {
+  const draw = async (name, screen, button) => {
     const page = await browser.newPage();
     await page.goto(`${server.url}#/${screen}`);
     const file = new URL(`../../../../../docs/learning/pictures/${name}.svg`, import.meta.url);
-    await save(page, "Save as SVG", fileURLToPath(file));
-  }
+    await save(page, button, fileURLToPath(file));
+  };
+  for (const [name, screen] of Object.entries(PICTURES)) await draw(name, screen, "Save as SVG");
+  await draw(
+    "animation",
+    `play?view=ring&${new URLSearchParams({ script: ANIMATED.join("\n") })}`,
+    "Save as animation",
+  );
 } finally {
   server.stop();
   await browser.close();

@@ -4,7 +4,7 @@
 //! refuse where the protocol says to promise or to accept is the same as to send nothing, which every replica may do.
 
 use super::{Local, Paxos, Word};
-use crate::models::{Design, Heard, Lie, Said, Step, Who};
+use crate::models::{Design, Heard, LIES, Lie, Said, Step, Who};
 
 /// How an acceptor lies.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -65,7 +65,7 @@ impl Lie<Paxos> for AcceptorLie {
     fn next<'a>(&self, design: &Paxos, _: Who, now: &Local, heard: Heard<'a, Word>) -> Vec<Step<'a, Paxos>> {
         let lies = heard.iter().flat_map(|said| {
             let answers = self.answers(design, now, said).into_iter();
-            answers.map(move |(becomes, word)| Step::new("lies", becomes).on([said]).sends([word]))
+            answers.map(move |(becomes, word)| Step::new(LIES, becomes).on([said]).sends([word]))
         });
         lies.filter(|step| design.is_genuine(&step.says[0], heard)).collect()
     }

@@ -1,10 +1,8 @@
 //! The sound rule keeps what a client has believed, and each change of it loses something.
 
-use super::{Rule, Speculation};
-use crate::lessons::Search;
-use crate::models::Size;
-use crate::search::Verdict;
 use std::ops::ControlFlow;
+use synod_lessons::speculation::{Rule, Speculation};
+use synod_lessons::{Search, Size, Verdict};
 
 const SOUND: Speculation =
     Speculation { size: Size::new(4, 1), views: 3, values: 2, answers: 4, rule: Rule::HighestView };

@@ -1,0 +1,211 @@
+// The running cluster that the page opens on. It is the run of a script, which grows while the visitor watches.
+// A click ends the script at the present moment and adds a command, so the past stays as it was.
+
+import { AttackChoice, branched } from "./attack.js";
+import { button, complaint, html, refill, select } from "./dom.js";
+import { linkName, roleOf } from "./model.js";
+import { wantsStillness } from "./playback.js";
+import { NO_SIMULATOR, addressWith, canSimulate, goToRun, namedRun, simulate } from "./source.js";
+import { replicasOf } from "./states.js";
+import { Viewer } from "./viewer.js";
+/** @import { Catalogue, Run } from "./types.ts" */
+
+/** After so many requests the cluster starts afresh, because every change repeats the run from its start. */
+const REQUESTS_MAX = 40;
+/** The script grows when no more rows than these are left. */
+const ROWS_AHEAD = 8;
+const PAUSE = "wait 250 ms";
+const PATIENCE = "wait 1000 ms";
+/** A cluster that has not answered after so many times of patience is left alone until the visitor helps it. */
+const PATIENCE_MAX = 3;
+
+/**
+ * @param {Catalogue} catalogue
+ * @param {URLSearchParams} parameters
+ */
+export async function liveScreen({ protocols, for_raft }, parameters) {
+  const protocol = protocols.find(({ name }) => name === parameters.get("protocol")) ?? protocols[0];
+  const sizes = protocol.survives_lies ? ["4", "7"] : ["3", "5", "7"];
+  const size = sizes.find((it) => it === parameters.get("replicas")) ?? sizes[0];
+  const opening = await namedRun("opening");
+  const script = opening.script?.replace(
+    /^cluster [\w-]+, replicas = \d+/,
+    `cluster ${protocol.name}, replicas = ${size}`,
+  );
+  const cluster = new LiveCluster(script === opening.script ? opening : await simulate(script ?? ""));
+  /** @type {(name: string, values: string[], chosen: string) => HTMLElement} */
+  const choice = (name, values, chosen) => {
+    const field = select(
+      values.map((value) => [value, value]),
+      chosen,
+    );
+    field.addEventListener("change", () => (location.hash = addressWith({ [name]: field.value })));
+    return html("label", {}, `${name[0].toUpperCase()}${name.slice(1)} `, field);
+  };
+  const names = protocols.map(({ name }) => name);
+  const invitation = canSimulate()
+    ? "Click a replica to crash it or to make it lie. Click a link to cut it."
+    : "This copy has no simulator, so it repeats one run.";
+  const tools = [
+    choice("protocol", names, protocol.name),
+    choice("replicas", sizes, size),
+    button("Start afresh", () => cluster.startAfresh()),
+    button("Study this run", () => void goToRun(cluster.script, { step: String(cluster.viewer.step) })),
+  ];
+  const path = `#/lesson/${for_raft[0].id}?path=raft`;
+  return [
+    html("div", { class: "title" }, html("h1", {}, "A cluster that survives lies"), html("p", {}, invitation)),
+    cluster.trouble,
+    cluster.viewer.element,
+    html(
+      "div",
+      { class: "form" },
+      html("a", { class: "action primary", href: path }, "Why does it work? From Raft to PBFT in twenty minutes"),
+      ...(canSimulate() ? tools : []),
+    ),
+  ];
+}
+
+/** @param {Run["steps"][0]} step */
+function isAnswer({ acts }) {
+  return acts.some(({ kind }) => kind === "accepts");
+}
+
+class LiveCluster {
+  /** @param {Run} opening */
+  constructor(opening) {
+    this.opening = opening;
+    this.trouble = html("div");
+    /** How many runs were asked for. Only the last one counts. */
+    this.asked = 0;
+    this.isWaiting = false;
+    const pick = (/** @type {number | string} */ target, /** @type {Element} */ element) => this.pick(target, element);
+    this.viewer = new Viewer(opening, { live: { pick, moved: () => this.grow() } });
+    this.menu = html("div", { popover: "auto", class: "menu", toggle: () => this.hold() });
+    this.viewer.element.append(this.menu);
+    /** Whether a click has changed the script, and its run is not there yet. */
+    this.isChanging = false;
+    if (wantsStillness()) return;
+    this.viewer.playback.beat = 0;
+    // The playback ends at the first frame in which it is not on the screen.
+    new ResizeObserver((_, observer) => {
+      observer.disconnect();
+      this.viewer.playback.play();
+    }).observe(this.viewer.element);
+  }
+
+  get script() {
+    return this.viewer.model.run.script ?? "";
+  }
+
+  /** Time stands still while the visitor chooses, and until the choice is simulated. */
+  hold() {
+    this.viewer.playback.isHeld = this.isChanging || this.menu.matches(":popover-open");
+    if (this.isChanging) this.viewer.element.setAttribute("aria-busy", "true");
+    else this.viewer.element.removeAttribute("aria-busy");
+  }
+
+  startAfresh() {
+    [this.asked, this.isWaiting, this.isChanging] = [this.asked + 1, false, false];
+    this.hold();
+    refill(this.trouble);
+    this.viewer.playback.row = 0;
+    this.viewer.replace(this.opening);
+  }
+
+  /** Adds requests or time to the script if its end is near, or if its last request is unanswered. */
+  grow() {
+    const { model, playback } = this.viewer;
+    const left = model.rows.length - 1 - playback.row;
+    if (this.isWaiting) return;
+    const lines = this.script.split("\n");
+    const requests = lines.filter((line) => line.startsWith("c0 ")).length;
+    const answers = model.run.steps.filter(isAnswer).length;
+    if (requests >= REQUESTS_MAX || !canSimulate()) {
+      if (left === 0 && playback.isPlaying) this.startAfresh();
+    } else if (answers >= requests) {
+      if (left <= ROWS_AHEAD) void this.run([...lines, `c0 put x = ${requests + 1}`, PAUSE]);
+    } else if (lines.slice(-PATIENCE_MAX).some((line) => line !== PATIENCE)) {
+      void this.run([...lines, PATIENCE]);
+    } else if (
+      !this.trouble.firstChild &&
+      model.rows.slice(playback.row).every(({ scenes }) => !scenes.some(({ step }) => isAnswer(step)))
+    ) {
+      const help = "As things stand, the client never gets its answer. The cluster waits for your help.";
+      refill(this.trouble, html("p", { class: "notice", role: "status" }, help));
+    }
+  }
+
+  /** @param {string[]} lines */
+  async run(lines) {
+    const number = ++this.asked;
+    this.isWaiting = true;
+    const run = await simulate(lines.join("\n")).catch(complaint);
+    if (number !== this.asked) return;
+    [this.isWaiting, this.isChanging] = [false, false];
+    this.hold();
+    refill(this.trouble, run instanceof Element && run);
+    if (run instanceof Element || !this.viewer.element.isConnected) return;
+    this.viewer.replace(run);
+    this.grow();
+  }
+
+  /**
+   * @param {string[]} commands
+   * @param {string} [attack]
+   */
+  interfere(commands, attack) {
+    const { model, row, playback } = this.viewer;
+    this.isChanging = true;
+    this.hold();
+    this.menu.hidePopover();
+    playback.rewindBeat();
+    void this.run([...branched(model, row, commands, attack), PAUSE]);
+  }
+
+  /**
+   * @param {number | string} target A lane, or the name of a link.
+   * @param {Element} element
+   */
+  pick(target, element) {
+    if (this.isChanging) return;
+    const { cuts } = this.viewer.row.end;
+    if (typeof target === "string" && canSimulate()) {
+      return this.interfere([`${cuts.includes(target) ? "mend" : "cut"} ${target}`]);
+    }
+    this.viewer.playback.rewindBeat();
+    this.viewer.showFrame();
+    refill(this.menu, ...(canSimulate() ? this.offersFor(Number(target)) : [complaint(NO_SIMULATOR)]));
+    this.menu.showPopover();
+    this.hold();
+    const [at, own] = [element.getBoundingClientRect(), this.menu.getBoundingClientRect()];
+    const within = (/** @type {number} */ wanted, /** @type {number} */ most) =>
+      Math.max(8, Math.min(wanted, most - 8));
+    const [left, top] = [within(at.right, innerWidth - own.width), within(at.top, innerHeight - own.height)];
+    Object.assign(this.menu.style, { left: `${left}px`, top: `${top}px` });
+    this.menu.querySelector("button")?.focus();
+  }
+
+  /** @param {number} lane */
+  offersFor(lane) {
+    const [{ run }, scene] = [this.viewer.model, this.viewer.row.end];
+    const [name, { lies, is_down }] = [run.lanes[lane], scene.states[lane].standing];
+    const links = run.lanes.filter((other) => other !== name).map((other) => linkName(name, other));
+    const cut = links.filter((link) => scene.cuts.includes(link));
+    /** @type {(label: string, commands: string[]) => HTMLElement} */
+    const offer = (label, commands) => button(label, () => this.interfere(commands, attack.name), { class: "choice" });
+    const leads =
+      roleOf(run, scene, lane) === "primary" || scene.states[lane].view % replicasOf(run).length === lane - 1;
+    const attack = new AttackChoice(run.protocol, leads ? ["equivocate", "two-values"] : ["lying-replies"]);
+    const hasLiar = scene.states.some(({ standing }) => standing.lies);
+    const verb = (/** @type {string} */ word) => (/** @type {string} */ link) => `${word} ${link}`;
+    return [
+      html("h2", {}, `Replica ${name}`),
+      !lies && (is_down ? offer("Start it again", [`start ${name}`]) : offer("Crash it", [`crash ${name}`])),
+      cut.length < links.length && offer("Cut it off", links.filter((link) => !cut.includes(link)).map(verb("cut"))),
+      cut.length > 0 && offer("Mend its links", cut.map(verb("mend"))),
+      !lies && !is_down && offer(hasLiar ? "Make it lie too" : "Make it lie", [`lie ${name}`]),
+      hasLiar ? html("p", { class: "faint" }, `The liars' attack: ${run.attack}`) : !is_down && attack.element,
+    ];
+  }
+}

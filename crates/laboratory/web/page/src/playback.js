@@ -1,0 +1,84 @@
+// Moves through the rows of a run in real time, at the speed that the visitor sets.
+
+import { button, html } from "./dom.js";
+import { FIRST_ARRIVAL } from "./ring.js";
+
+/** How long the way from one row to the next takes at the usual speed. */
+const BEAT_MILLISECONDS = 1800;
+/** The part of a beat at which a picture stands still: its messages are halfway. */
+const STILL = FIRST_ARRIVAL * 0.7;
+/** A longer time between two frames means that the page was not visible. */
+const FRAME_MILLISECONDS_MAX = 250;
+
+export function wantsStillness() {
+  return matchMedia("(prefers-reduced-motion: reduce)").matches;
+}
+
+export class Playback {
+  /**
+   * @param {() => number} rows How many rows there are now.
+   * @param {() => void} changed Is called for every frame, and after every jump.
+   * @param {boolean} isEndless Whether more rows may come, so that the last row does not end the playback.
+   */
+  constructor(rows, changed, isEndless) {
+    this.rows = rows;
+    this.changed = changed;
+    this.isEndless = isEndless;
+    this.row = 0;
+    /** How much of the beat after the row has passed. */
+    this.beat = STILL;
+    this.isPlaying = false;
+    /** Whether time stands still although the playback is on, as while a menu is open. */
+    this.isHeld = false;
+    this.frame = 0;
+    this.toggle = button("▶ Play", () => (this.isPlaying ? this.pause() : this.play()), { class: "toggle" });
+    this.speed = html("input", { type: "range", min: -2, max: 3, step: 0.25, value: 0, class: "speed" });
+  }
+
+  /** The part of the beat that is to be shown. With reduced motion, the picture changes only from row to row. */
+  get part() {
+    return wantsStillness() ? STILL : this.beat;
+  }
+
+  play() {
+    if (this.row === this.rows() - 1 && !this.isEndless) [this.row, this.beat] = [0, 0];
+    this.isPlaying = true;
+    this.toggle.textContent = "❚❚ Pause";
+    let before = performance.now();
+    const tick = () => {
+      // The visitor has left the screen.
+      if (!this.toggle.isConnected) return this.pause();
+      this.frame = requestAnimationFrame(tick);
+      const now = performance.now();
+      if (!this.isHeld) this.advance(Math.min(now - before, FRAME_MILLISECONDS_MAX));
+      before = now;
+    };
+    cancelAnimationFrame(this.frame);
+    this.frame = requestAnimationFrame(tick);
+  }
+
+  pause() {
+    cancelAnimationFrame(this.frame);
+    this.isPlaying = false;
+    this.toggle.textContent = "▶ Play";
+  }
+
+  /** @param {number} milliseconds */
+  advance(milliseconds) {
+    this.beat = Math.min(1, this.beat + (milliseconds * 2 ** this.speed.valueAsNumber) / BEAT_MILLISECONDS);
+    if (this.beat === 1 && this.row < this.rows() - 1) [this.row, this.beat] = [this.row + 1, 0];
+    else if (this.beat === 1 && !this.isEndless) this.pause();
+    this.changed();
+  }
+
+  /** @param {number} row */
+  jump(row) {
+    [this.row, this.beat] = [Math.max(0, Math.min(this.rows() - 1, row)), STILL];
+    this.changed();
+  }
+
+  /** Goes back to before the first message of this beat has arrived. */
+  rewindBeat() {
+    this.beat = Math.min(this.beat, STILL);
+  }
+}

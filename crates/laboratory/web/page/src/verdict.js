@@ -1,0 +1,61 @@
+// Finds what a run comes to, and the place at which that can be seen.
+
+import { unbroken } from "./captions.js";
+/** @import { Row, Run, Scene, Verdict } from "./types.ts" */
+
+export const VERDICT_WORDS = { safe: "✓ Safe", violated: "✗ Violated", stuck: "✗ Stuck" };
+
+/** @type {Record<string, string>} What it means that a checker reports a rule. The panel “Why?” has its own words. */
+const BROKEN_RULES = {
+  Liveness: "The network is timely, and yet a request stays unanswered or a replica stays behind.",
+  Results: "A client or a replica has a result that the service should never have given.",
+  AcknowledgedWrites: "A client believes an answer that the correct replicas do not stand by.",
+  UniqueCertificates: "Two quorums have voted for different batches at the same position.",
+};
+
+/**
+ * @param {Run} run
+ * @param {Scene[]} scenes
+ * @param {Row[]} rows
+ * @returns {Verdict | undefined}
+ */
+export function verdictOf(run, scenes, rows) {
+  const worst = run.broken.find(({ is_stuck }) => !is_stuck) ?? run.broken[0];
+  if (!worst) {
+    const isJudged = run.steps.slice(rows[rows.length - 1].end.number).some(isJudging);
+    const sentence = "Every request is answered, and all correct replicas agree.";
+    return isJudged ? { kind: "safe", sentence, row: rows.length - 1, witnesses: [] } : undefined;
+  }
+  const { rule, is_stuck, step, witnesses } = worst;
+  const sentence = (run.protocol && BROKEN_RULES[rule]) || worst.sentence;
+  const kind = is_stuck ? "stuck" : "violated";
+  return forkOf(run, scenes) ?? { kind, sentence, row: scenes[step]?.row ?? 0, witnesses };
+}
+
+/** @param {Run["steps"][0]} step */
+function isJudging({ acts }) {
+  return acts.some(({ kind }) => kind === "judges");
+}
+
+/**
+ * The first two correct replicas that execute different batches with one sequence number.
+ * @param {Run} run
+ * @param {Scene[]} scenes
+ * @returns {Verdict | undefined}
+ */
+function forkOf({ lanes }, scenes) {
+  /** @type {Map<number, { value: string, told: string, number: number }>} */
+  const firsts = new Map();
+  for (const { step, number, row } of scenes) {
+    for (const act of step.standing.lies ? [] : step.acts) {
+      if (act.kind !== "executes") continue;
+      const told = `${lanes[step.lane ?? 0]} has executed ${act.value} (${unbroken(act.operations)})`;
+      const first = firsts.get(act.seq) ?? { value: act.value, told, number };
+      firsts.set(act.seq, first);
+      if (first.value === act.value) continue;
+      const sentence = `Two correct replicas disagree on number ${act.seq}: ${first.told}, and ${told}.`;
+      return { kind: "violated", sentence, row, witnesses: [first.number, number] };
+    }
+  }
+  return undefined;
+}

@@ -1,0 +1,111 @@
+// Checks the geometry of every lesson's picture, of the other screens, and of the lecture hall.
+
+import assert from "node:assert/strict";
+import { after, test } from "node:test";
+import { launch, sees, serve, visit } from "./browser.js";
+import { coincidingArrows, cutOffTexts, isCurrentStepInView } from "./geometry.js";
+
+const [browser, server] = await Promise.all([launch(), serve()]);
+after(async () => {
+  server.stop();
+  await browser.close();
+});
+
+const SIZES = [
+  { width: 1920, height: 1080 },
+  { width: 1280, height: 720 },
+  { width: 400, height: 800 },
+];
+const open = (t, name, viewport) => visit(browser, t, `${server.url}#/${name}`, { viewport, reducedMotion: "reduce" });
+
+/** Goes to another screen of the same page, and waits until its viewers have drawn themselves. */
+async function goTo(page, name) {
+  const old = await page.locator("main > *").first().elementHandle();
+  await page.evaluate((hash) => (location.hash = hash), `#/${name}`);
+  await page.waitForFunction((element) => !element.isConnected, old);
+  await page.locator(".rows .row, .of-ring .participant, .chapters").first().waitFor({ state: "attached" });
+}
+
+const lessonsOf = async (page) =>
+  JSON.parse(await page.locator("#data").textContent()).catalogue.chapters.flatMap(({ lessons }) => lessons);
+
+for (const size of SIZES) {
+  test(`at ${size.width} pixels every lesson has its verdict, no arrows that coincide and no text cut off`, async (t) => {
+    const page = await open(t, "course", size);
+    const wrong = [];
+    for (const { id, repair } of await lessonsOf(page)) {
+      await goTo(page, `lesson/${id}?answer=none`);
+      await sees(page, ".banner", repair ? /Violated|Stuck/ : "Safe");
+      const found = [...(await page.evaluate(coincidingArrows)), ...(await page.evaluate(cutOffTexts))];
+      wrong.push(...found.map((what) => `${id}: ${what}`));
+    }
+    assert.deepEqual(wrong, []);
+  });
+
+  test(`at ${size.width} pixels the other screens cut off no text`, async (t) => {
+    const page = await open(t, "lesson/collector", size);
+    for (const name of [
+      "course",
+      "play",
+      "play/pbft/two_liars",
+      "compare",
+      "compare/liveness",
+      "live",
+      "live?replicas=7",
+    ]) {
+      await goTo(page, name);
+      for (let steps = 0; steps < 6; steps++) {
+        assert.deepEqual(await page.evaluate(cutOffTexts), [], name);
+        await page.keyboard.press("ArrowRight");
+      }
+    }
+  });
+
+  test(`at ${size.width} pixels the current step stays in view`, async (t) => {
+    const page = await open(t, "course", size);
+    for (const name of ["lesson/view-change?answer=none", "play/pbft/silent_primary"]) {
+      await goTo(page, name);
+      for (const key of [...Array(12).fill("ArrowRight"), "Home", "End", "ArrowLeft"]) {
+        await page.keyboard.press(key);
+        assert.ok(
+          await page.evaluate(isCurrentStepInView),
+          `${name}: ${await page.locator(".narration").textContent()}`,
+        );
+      }
+    }
+  });
+}
+
+test("in the lecture hall two keys lead through the whole course, and everything fits in large letters", async (t) => {
+  const page = await open(t, "lesson/all-answers", { width: 1920, height: 1080 });
+  const lessons = await lessonsOf(page);
+  await page.getByText("Lecture hall").click();
+  await page.locator(".slide").waitFor();
+  const turn = async (key) => {
+    const before = page.url();
+    await page.keyboard.press(key);
+    await page.waitForURL((url) => url.href !== before);
+    await page.waitForFunction(() => document.querySelector("main:not([aria-busy]) :is(.slide, .row.current)"));
+    await page.evaluate(() => new Promise((resolve) => requestAnimationFrame(() => setTimeout(resolve))));
+  };
+  const wrong = [];
+  while (!page.url().includes(lessons.at(-1).id) || !page.url().includes("conclusion")) {
+    await turn("PageDown");
+    const size = await page
+      .locator(".narration p, .slide")
+      .first()
+      .evaluate((it) => parseFloat(getComputedStyle(it).fontSize));
+    const isInView = !page.url().includes("picture") || (await page.evaluate(isCurrentStepInView));
+    const found = [
+      ...(await page.evaluate(cutOffTexts)),
+      size < 28 && `letters of ${size}`,
+      !isInView && "not in view",
+    ];
+    wrong.push(...found.filter(Boolean).map((what) => `${page.url()}: ${what}`));
+  }
+  assert.deepEqual(wrong, []);
+  await turn("PageUp");
+  await sees(page, ".outcome", "Safe");
+  await page.keyboard.press("Escape");
+  await page.locator("nav").waitFor();
+});
