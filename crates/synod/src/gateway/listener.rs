@@ -14,12 +14,14 @@ use std::pin::Pin;
 use std::task::{Context, Poll};
 use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
-use tokio::net::{TcpListener, UnixListener, UnixStream};
+use tokio::net::{TcpListener, UnixListener, UnixSocket, UnixStream};
 use tokio::task::JoinSet;
 use tokio::time::{Sleep, sleep};
 
 /// Connections at a time, at most. Further ones wait in the system's queue.
 const CONNECTIONS_MAX: usize = 512;
+/// Connections to a Unix socket that wait in that queue, at most.
+const BACKLOG: u32 = 1024;
 /// How long a connection may take for the head of its next request, or leave a response unread.
 const IDLE_MAX: Duration = Duration::from_secs(60);
 /// Bytes of such a head, at most, and of events that wait for a follower.
@@ -76,8 +78,11 @@ impl Listener {
             {
                 fs::remove_file(path)?;
             }
-            let listener = UnixListener::bind(path)?;
-            return fs::set_permissions(path, Permissions::from_mode(0o600)).map(|()| Self::Unix(listener));
+            // Nobody can connect before the socket listens, and by then only its owner may.
+            let socket = UnixSocket::new_stream()?;
+            socket.bind(path)?;
+            fs::set_permissions(path, Permissions::from_mode(0o600))?;
+            return socket.listen(BACKLOG).map(Self::Unix);
         }
         let addresses: Vec<_> = tokio::net::lookup_host(address).await?.collect();
         if !may_be_shared && addresses.iter().any(|address| !address.ip().is_loopback()) {
