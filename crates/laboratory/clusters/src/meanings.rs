@@ -1,5 +1,5 @@
-//! What the messages of all protocols mean, for pictures: their labels, what they vote for, and what a teacher would say
-//! of them. [`words`](crate::words) has the full text of each message.
+//! What the messages of all protocols mean, for pictures: their labels, what they vote for, and what a teacher would
+//! say of them. [`words`](crate::words) has the full text of each message.
 
 pub(crate) mod guard;
 pub(crate) mod paxos;

@@ -51,7 +51,6 @@ pub struct Term {
     /// The word, as the glossary lists it.
     pub name: String,
     /// The forms in which texts use it. Each also stands for its plural.
-    #[serde(skip_serializing)]
     pub forms: Vec<String>,
     /// What it means.
     pub meaning: String,

@@ -3,7 +3,7 @@
 //! The files `pictures/*.txt` have a *storyboard* for each lesson. It puts the steps of the counterexample into rows,
 //! and says what each row shows. A storyboard cannot change the run: [`draw`] refuses one that leaves a step out,
 //! reorders the steps of a participant, lets a message arrive before it is sent, or puts words into the mouth of a
-//! correct participant.
+//! correct participant. Captions and remarks are the author's own, and nothing checks them.
 //!
 //! ```text
 //! = all-answers
@@ -23,7 +23,8 @@
 //! | `c0 gets WORD < r0 r1` | a message arrives that no step acts on |
 //! | `r0 learns WORD < r0 r1` | the same for the votes of a quorum, which prove that their value is chosen |
 //! | `r1 misses WORD < r0` | a message that was sent does not arrive in time |
-//! | `c0 shows TEXT` | what the participant concludes in this row |
+//! | `c0 shows TEXT` | what the participant concludes; it may name a value only if a message about it arrives |
+//! | `r0 notes TEXT` | a remark in the participant's box, such as what it fails to check |
 
 mod stage;
 mod storyboard;

@@ -1,6 +1,7 @@
 //! What the page offers: the course, the protocols with their attacks, and the examples.
 
 use crate::attacks;
+use crate::page::named_run;
 use serde_json::{Value, json};
 use synod_kernel::Protocol;
 use synod_lab::script::EXAMPLES;
@@ -9,7 +10,9 @@ use synod_lessons::{CHAPTERS, Chapter, FOR_RAFT, GLOSSARY, Unit, lesson, part};
 
 pub(crate) fn catalogue() -> Value {
     let chapter = |Chapter { title, introduction, units }: &Chapter| {
-        let lessons: Value = units.iter().map(describe).collect();
+        // The first lesson begins with the introduction.
+        let before = |number: usize| if number == 0 { introduction.as_str() } else { "" };
+        let lessons: Value = units.iter().enumerate().map(|(number, unit)| describe(unit, before(number))).collect();
         json!({ "title": title, "introduction": introduction, "lessons": lessons })
     };
     json!({
@@ -21,7 +24,7 @@ pub(crate) fn catalogue() -> Value {
     })
 }
 
-fn describe(unit: &Unit) -> Value {
+fn describe(unit: &Unit, introduction: &str) -> Value {
     let mut all = json!(unit);
     if let Some(part) = part(&unit.id) {
         (all["title"], all["text"]) = (json!(part.title), json!(part.text));
@@ -29,16 +32,24 @@ fn describe(unit: &Unit) -> Value {
         (all["title"], all["text"]) = (json!(lesson.title), json!(lesson.text));
         all["repair"] = json!(lesson.repair.map(|it| json!({ "what": it.what, "verdict": it.design.expected })));
     }
-    with_terms(all, storyboard(&unit.id).unwrap_or_default())
+    with_terms(all, &format!("{introduction} {}", words_of_picture(unit)))
 }
 
-/// Adds the positions in the glossary of the terms that a description and its picture use, and that their meanings use.
-fn with_terms(mut description: Value, picture: &str) -> Value {
-    let keys = ["title", "text", "question", "right", "wrong"];
-    let mut text = keys.map(|key| description[key].to_string()).concat();
-    text.extend(
-        description["repair"]["what"].as_str().into_iter().chain(picture.lines().filter(|it| it.starts_with(' '))),
-    );
+/// The storyboard of a lesson, or what a picture says of the messages of its simulated run.
+fn words_of_picture(unit: &Unit) -> String {
+    storyboard(&unit.id).map(str::to_owned).unwrap_or_else(|| {
+        let name = unit.example.as_ref().map_or_else(|| format!("lesson/{}", unit.id), |id| format!("example/{id}"));
+        let run = json!(named_run(&name));
+        let messages = run["messages"].as_array().into_iter().flatten();
+        messages.flat_map(|said| ["label", "deed", "purpose"].map(|key| said[key].to_string())).collect()
+    })
+}
+
+/// Adds the positions in the glossary of the terms that a description and a further text use, and that their meanings
+/// use.
+fn with_terms(mut description: Value, more: &str) -> Value {
+    let parts = ["title", "text", "question", "right", "wrong"].map(|key| description[key].to_string());
+    let mut text = format!("{} {} {more}", parts.concat(), description["repair"]["what"]);
     let mut terms = Vec::new();
     for (position, term) in GLOSSARY.iter().enumerate().rev() {
         if term.occurs_in(&text) {

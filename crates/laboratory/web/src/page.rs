@@ -18,10 +18,8 @@ use synod_lessons::{CHAPTERS, lesson, part};
 /// How long one script or trace may be simulated.
 const TIME_MAX: Duration = Duration::from_secs(20);
 
-/// The name of the run that the page opens on. The page contains it, so that it moves at once.
-pub(crate) const OPENING: &str = "opening";
-/// With these times a request takes less than a millisecond, and a view change less than half a second.
-const OPENING_SCRIPT: &str = "cluster pbft, replicas = 4, status interval in ms = 250
+/// The run that the page opens on. The page contains it, so that it moves at once.
+const OPENING: &str = "cluster pbft, replicas = 4, status interval in ms = 250
 c0 put x = 1\nwait 250 ms\nc0 put x = 2\nwait 250 ms\nc0 put x = 3\nwait 250 ms";
 
 macro_rules! modules {
@@ -89,8 +87,12 @@ impl Simulator {
     }
 }
 
-/// The page with this data, of the type `Embedded` in `page/src/types.ts`.
-pub(crate) fn page(data: &Value, simulator: Option<&Simulator>) -> String {
+/// The page with this data, of the type `Embedded` in `page/src/types.ts`. Further runs and the simulator come after
+/// the script, so that the page moves before they are loaded.
+pub(crate) fn page(mut data: Value, runs: &Map<String, Value>, simulator: Option<&Simulator>) -> String {
+    if data["run"].is_null() {
+        (data["catalogue"], data["opening"]) = (catalogue(), json!(simulate(OPENING).ok()));
+    }
     let mut is_import = false;
     let lines = MODULES.iter().flat_map(|module| module.lines()).filter(|line| {
         let is_left_out = is_import || line.starts_with("import ");
@@ -100,7 +102,7 @@ pub(crate) fn page(data: &Value, simulator: Option<&Simulator>) -> String {
     let script = lines.map(|line| line.strip_prefix("export ").unwrap_or(line)).collect::<Vec<_>>().join("\n");
     let [of_script, of_style] = [&script, STYLE].map(|text| BASE64_STANDARD.encode(Sha256::digest(text)));
     // Outside of strings JSON has no such character, and in a string it could end the element.
-    let data = data.to_string().replace('<', "\\u003c");
+    let [data, runs] = [data, json!(runs)].map(|value| value.to_string().replace('<', "\\u003c"));
     let simulator = simulator.map(|it| BASE64_STANDARD.encode(&it.0)).unwrap_or_default();
     format!(
         "<!doctype html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n\
@@ -112,21 +114,22 @@ pub(crate) fn page(data: &Value, simulator: Option<&Simulator>) -> String {
          <noscript>This page needs JavaScript.</noscript>\n\
          <script id=\"data\" type=\"application/json\">{data}</script>\n\
          <script type=\"module\" async>{script}</script>\n\
+         <script id=\"runs\" type=\"application/json\">{runs}</script>\n\
          <script id=\"simulator\" type=\"application/wasm\">{simulator}</script>\n</body>\n</html>\n"
     )
 }
 
 /// A page that shows one run, and needs no server.
 pub fn export_run(run: &Run) -> String {
-    page(&json!({ "run": run }), None)
+    page(json!({ "run": run }), &Map::new(), None)
 }
 
 /// A page with the whole course and the examples, which needs no server. With a simulator, its runs can be changed.
 pub fn export_course(simulator: Option<&Simulator>) -> String {
     let lessons = CHAPTERS.iter().flat_map(|chapter| &chapter.units).map(|unit| format!("lesson/{}", unit.id));
-    let names = lessons.chain(EXAMPLES.iter().map(|(id, ..)| format!("example/{id}"))).chain([OPENING.to_owned()]);
+    let names = lessons.chain(EXAMPLES.iter().map(|(id, ..)| format!("example/{id}")));
     let runs: Map<String, Value> = names.filter_map(|name| Some((name.clone(), json!(named_run(&name)?)))).collect();
-    page(&json!({ "catalogue": catalogue(), "runs": runs, "has_simulator": simulator.is_some() }), simulator)
+    page(json!({ "has_simulator": simulator.is_some() }), &runs, simulator)
 }
 
 /// Runs a script, a trace or a seed.
@@ -139,8 +142,7 @@ pub fn simulate(text: &str) -> Result<Run, String> {
 
 /// The run with a name such as `lesson/no-commit` or `example/pbft/two_liars`.
 pub(crate) fn named_run(name: &str) -> Option<Run> {
-    match name.split_once('/').unwrap_or((name, "")) {
-        (OPENING, "") => simulate(OPENING_SCRIPT).ok(),
+    match name.split_once('/')? {
         ("lesson", id) => part(id).map_or_else(|| picture(lesson(id).ok()?), |part| simulate(part.source).ok()),
         ("example", id) => simulate(EXAMPLES.iter().find(|(known, ..)| *known == id)?.2).ok(),
         _ => None,

@@ -3,8 +3,7 @@
 //! Any site that the user visits can make that browser send requests here. So a request has to name this server as its
 //! host, which defeats DNS rebinding, and must not come from a page of another origin.
 
-use crate::catalogue::catalogue;
-use crate::page::{OPENING, named_run, page, simulate};
+use crate::page::{named_run, page, simulate};
 use http_body_util::{BodyExt, Limited};
 use hyper::body::Incoming;
 use hyper::header::{HOST, HeaderMap, ORIGIN};
@@ -12,7 +11,7 @@ use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper::{Method, Request, Response};
 use hyper_util::rt::{TokioIo, TokioTimer};
-use serde_json::{Value, json};
+use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::io;
@@ -72,9 +71,7 @@ impl Server {
     pub async fn bind(port: u16, source: Option<Arc<dyn Source>>) -> io::Result<Self> {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, port)).await?;
         let port = listener.local_addr()?.port();
-        let (runs, has_cluster) = (json!({ OPENING: named_run(OPENING) }), source.is_some());
-        let data = json!({ "catalogue": catalogue(), "runs": runs, "is_served": true, "has_cluster": has_cluster });
-        let page = page(&data, None);
+        let page = page(json!({ "is_served": true, "has_cluster": source.is_some() }), &Map::new(), None);
         let hosts = ["127.0.0.1", "localhost"].map(|host| format!("{host}:{port}"));
         let site = Site { hosts, page, source, turns: Arc::new(Semaphore::new(RUNS_MAX)), named: Mutex::default() };
         Ok(Self { listener, site: Arc::new(site) })

@@ -97,7 +97,7 @@ fn what_is_wrong_or_too_large_is_named() {
 #[test]
 fn no_text_of_a_run_ends_the_element_that_holds_it() {
     let page = export_run(&simulate("# </script><script>alert(1)</script><!--\ncluster pbft").unwrap());
-    assert_eq!((page.matches("</script>").count(), page.matches("<!--").count()), (3, 0));
+    assert_eq!((page.matches("</script>").count(), page.matches("<!--").count()), (4, 0));
 }
 
 #[tokio::test]
@@ -157,7 +157,10 @@ fn a_lesson_names_the_terms_of_its_text_and_of_their_meanings() {
     let catalogue = catalogue::catalogue();
     let lesson = &catalogue["chapters"][0]["lessons"][0];
     let name = |term: &Value| catalogue["glossary"][usize::try_from(term.as_u64().unwrap()).unwrap()]["name"].clone();
-    assert_eq!(list(lesson, "terms").iter().map(name).collect::<Vec<_>>(), ["replica", "faulty, correct", "n and f"]);
+    assert_eq!(
+        list(lesson, "terms").iter().map(name).collect::<Vec<_>>(),
+        ["replica", "faulty, correct", "n and f", "quorum"]
+    );
 }
 
 #[test]

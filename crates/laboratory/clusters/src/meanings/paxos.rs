@@ -33,9 +33,7 @@ pub(super) fn hint(hint: &Hint) -> Meaning {
         Hint::Prepare(ballot) => prepare(*ballot),
         Hint::Accept { ballot, seq, value } => propose(&Accepted { ballot: *ballot, seq: *seq, value: value.digest() }),
         Hint::Chosen(it) | Hint::Learned { chosen: it, .. } => chosen(&it.accepted, it.acceptors.iter().copied()),
-        Hint::Progress(_) | Hint::AskLatest { .. } | Hint::Latest { .. } => routine(),
-        Hint::Learn { after } => Meaning::new(Phase::Other, "catch-up request")
-            .told(format!("ask what was chosen after number {after}"), "A replica that lags behind asks another."),
+        Hint::Progress(_) | Hint::Learn { .. } | Hint::AskLatest { .. } | Hint::Latest { .. } => routine(),
         Hint::FetchValue(accepted) => fetch_batch(accepted.value),
         Hint::Value(value) => Meaning::new(Phase::Other, "batch").of(value.digest()),
         Hint::FetchChunk { seq, .. } => fetch_state(*seq),

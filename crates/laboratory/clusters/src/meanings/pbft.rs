@@ -143,8 +143,10 @@ fn new_view(signed: &Signed<NewView>) -> Meaning {
         "The next primary signs NEW-VIEW, with the reports in it. So all can check that it keeps what was prepared.",
     );
     // It is also the primary's PREPARE for each batch that it keeps.
-    let last =
-        proposals().last().map(|vote| prepare(Phase::View, "", vote).signed_by([signed.signer()])).unwrap_or_default();
+    let last = proposals()
+        .next_back()
+        .map(|vote| prepare(Phase::View, "", vote).signed_by([signed.signer()]))
+        .unwrap_or_default();
     let entries = proposals().map(|it| (it.seq.get(), it.digest.to_string())).collect();
     let meaning = reporting(meaning, "keeps", proposals().map(|it| it.digest));
     Meaning { entries, stage: Some(Stage::Accepted), vote: last.vote, ..meaning }

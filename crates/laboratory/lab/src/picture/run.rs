@@ -1,7 +1,7 @@
 //! Makes what the laboratory's page draws from a script, a trace or a seed.
 
-use super::{Budget, Recording, seed};
-use crate::{Script, Setup, Trace};
+use super::{Broken, Budget, Recording, seed};
+use crate::{Outcome, Rule, Script, Setup, Trace};
 use serde::Serialize;
 use std::collections::BTreeMap;
 use synod_kernel::Protocol;
@@ -68,8 +68,25 @@ impl Run {
 
     /// Nobody can shorten a seed, so the beginning of a long run is drawn.
     fn of_seed(trace: &Trace, budget: Budget) -> Result<Self, String> {
-        let (recording, outcome) = trace.beginning(budget).map_err(|error| error.to_string())?;
-        let remark = outcome.is_err().then_some("This run is too long for a picture, which shows its beginning.");
+        let (mut recording, is_same) = trace.beginning(budget).map_err(|error| error.to_string())?;
+        if is_same == Ok(false) {
+            return Err("this seed has given two different runs, which is a defect of synod".to_owned());
+        }
+        if let Outcome::Breaks(rule) = trace.expected
+            && is_same.is_err()
+            && recording.broken.is_empty()
+        {
+            let sentence = format!("The rule {rule} is broken later in this run, after the end of the picture.");
+            let (step, is_stuck) = (recording.steps.len().saturating_sub(1), rule == Rule::Liveness);
+            recording.broken.push(Broken {
+                step,
+                rule: format!("{rule}, later"),
+                is_stuck,
+                sentence,
+                witnesses: Vec::new(),
+            });
+        }
+        let remark = is_same.is_err().then_some("This run is too long for a picture, which shows its beginning.");
         let fingerprint = Some(format!("{:016x}", trace.fingerprint));
         Ok(Self { remark, fingerprint, ..Self::of_setup(&trace.setup, recording) })
     }

@@ -52,7 +52,7 @@ macro_rules! example {
 }
 
 /// Scripts that are worth looking at: the name, the title and the text of each.
-pub const EXAMPLES: [(&str, &str, &str); 20] = [
+pub const EXAMPLES: [(&str, &str, &str); 21] = [
     example!("pbft/normal_case", "PBFT: the normal case"),
     example!("pbft/equivocating_primary", "PBFT: the primary proposes two batches"),
     example!("pbft/silent_primary", "PBFT: the primary is silent"),
@@ -68,7 +68,8 @@ pub const EXAMPLES: [(&str, &str, &str); 20] = [
     example!("speculative-pbft/old_certificate", "Speculation: Zyzzyva's first fork fails"),
     example!("speculative-pbft/longest_log", "Speculation: Zyzzyva's second fork fails"),
     example!("linear-pbft/normal_case", "Linear PBFT: the primary collects the votes"),
-    example!("paxos/silent_acceptor", "Paxos: an acceptor does not answer"),
+    example!("paxos/silent_acceptor", "Paxos: an acceptor does not promise"),
+    example!("paxos/acceptor_falls_silent", "Paxos: an acceptor does not accept"),
     example!("paxos/two_values", "Paxos: the attack on safety"),
     example!("guarded-paxos/two_values", "Guarded Paxos: the attack on safety"),
     example!("paxos/climb", "Paxos: the attack on liveness"),

@@ -76,7 +76,15 @@ impl Stage<'_> {
                 self.step(self.row, who).acts = vec![Act::Concludes { text, value }];
             }
             Verb::Misses => others.iter().try_for_each(|from| self.delay(*from, who, word))?,
-            Verb::Shows => self.conclude(who, word),
+            Verb::Shows => {
+                let named: Vec<&str> = word.split(' ').filter(|it| matches!(it.as_bytes(), [b'A'..=b'Z'])).collect();
+                let mut heard = self.values.get(&(self.row, who)).into_iter().flatten();
+                if !named.is_empty() && !heard.any(|value| named.contains(&value.as_str())) {
+                    return Err(format!("nothing that arrives bears out “{word}”"));
+                }
+                self.conclude(who, word);
+            }
+            Verb::Notes => self.step(self.row, who).acts.insert(0, Act::Other { text: word.to_owned() }),
         }
         Ok(())
     }
@@ -186,7 +194,8 @@ impl Stage<'_> {
             arrow.sent = position((arrow.sent, arrow.from));
             arrow.ended = arrow.ended.map(|row| position((row, arrow.to)));
         }
-        let last = |lane: &usize| steps.iter().rposition(|((_, other), step)| other == lane && !step.acts.is_empty());
+        let concludes = |step: &Step| matches!(step.acts[..], [.., Act::Concludes { .. }]);
+        let last = |lane: &usize| steps.iter().rposition(|((_, other), step)| other == lane && concludes(step));
         let witnesses: Option<Vec<usize>> = board.witnesses.iter().map(last).collect();
         let is_stuck = run.stuck_after.is_some();
         let broken = Broken {

@@ -30,6 +30,7 @@ pub(super) enum Verb {
     Learns,
     Misses,
     Shows,
+    Notes,
 }
 
 pub(super) fn parse<'a>(text: &'a str, run: &Counterexample) -> Result<Storyboard<'a>, String> {
@@ -76,6 +77,7 @@ fn directions<'a>(text: &'a str, run: &Counterexample) -> Result<Vec<Direction<'
         "learns" => Verb::Learns,
         "misses" => Verb::Misses,
         "shows" => Verb::Shows,
+        "notes" => Verb::Notes,
         _ => return Err(format!("`{verb}` is no verb of a direction")),
     };
     let (word, others) = rest.split_once(['<', '>']).unwrap_or((rest, ""));

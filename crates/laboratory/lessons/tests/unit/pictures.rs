@@ -23,6 +23,7 @@ fn a_storyboard_that_departs_from_the_run_is_refused() {
         ("r2 gets read < c1", "r2 gets read < c0", "c0 is correct"),
         ("r1 misses write", "r0 misses write", "arrives after all"),
         ("c0 shows A is written", "c0 learns A is stored < r0", "no quorum"),
+        ("shows A is written", "shows B is written", "bears out"),
         ("! c0 c1", "! r0", "concludes nothing"),
         ("\n4;", "\n7;", "no step 7"),
     ];

@@ -63,6 +63,10 @@ addEventListener("keydown", (event) => {
   const isTyping = event.target instanceof Element && event.target.closest("input, select, textarea, .menu");
   if (isTyping || event.altKey || event.ctrlKey || event.metaKey) return;
   if (event.key === "Escape") return leaveHall();
+  if (event.key === " " && isInHall()) {
+    event.preventDefault();
+    return shownViewers().forEach(({ playback }) => playback.toggle.click());
+  }
   const [direction, viewers] = [(isInHall() ? HALL_KEYS : KEYS)[event.key], shownViewers()];
   if (!direction || (viewers.length === 0 && !isInHall())) return;
   event.preventDefault();

@@ -107,11 +107,11 @@ export function attackPanel(model, row) {
       scene.isHolding && offer("Release all", "release"),
       offer("Judge", [...mending, "release", JUDGE].join("\n")),
     ),
+    html("h4", {}, "Messages on their way"),
+    messagesInFlight(model, scene, offer),
     html("h4", {}, "Participants"),
     participants(model, scene, offer),
     hasLiar ? html("p", { class: "faint" }, `The liars' attack: ${run.attack}`) : attack.element,
-    html("h4", {}, "Messages on their way"),
-    messagesInFlight(model, scene, offer),
   ];
 }
 

@@ -6,6 +6,12 @@ import { countOf, isComplete, replicasOf } from "./states.js";
 
 /** A pause of so many microseconds is told. */
 const PAUSE_MICROSECONDS = 5000;
+/** A longer caption leaves out what matters least. The boxes of its row still show everything. */
+const CAPTION_LETTERS = 170;
+/** How much a clause matters. */
+const [MINOR, USUAL, MAJOR] = [0, 1, 2];
+
+/** @typedef {[weight: number, text: string]} Clause It begins with a verb in the plural. */
 
 /**
  * The name of a rule, a timer or a kind of message in words: “accept pre-prepare” for `AcceptPrePrepare`.
@@ -63,22 +69,32 @@ export class Narrator {
     this.at = end.step.at;
     const flights = boxes.flatMap((box) => box.sent);
     const network = scenes.filter(({ step }) => step.lane === null).flatMap(({ step }) => step.acts);
-    const told = [...this.ofNetwork(network), ...this.sentences(boxes, (box) => this.clauses(box))];
-    const sentences = [
+    const clauses = new Map(boxes.map((box) => [box, this.clauses(box)]));
+    const versions = [MINOR, USUAL, MAJOR].map((least) => [
+      ...this.ofNetwork(network),
+      ...this.sentences(boxes, (box) =>
+        (clauses.get(box) ?? []).filter(([weight]) => weight >= least).map(([, it]) => it),
+      ),
+    ]);
+    const fits = (/** @type {string[]} */ sentences) => sentences.join(" ").length <= CAPTION_LETTERS;
+    const some = versions.filter((version) => version.length > 0);
+    const told = some.find(fits) ?? some.at(-1) ?? this.sentences(boxes, receipts);
+    const all = [
       pause >= PAUSE_MICROSECONDS && scenes.length > 0 && `${Math.round(pause / 1000)} ms pass.`,
-      ...(told.length > 0 ? told : this.sentences(boxes, receipts)),
+      ...told,
       ...boxes.flatMap(({ lane, acts }) =>
         acts.map((act) => act.kind === "other" && `${this.run.lanes[lane]}: ${act.text}.`),
       ),
       this.ofLosses(flights),
-    ];
+    ].filter((sentence) => sentence !== false);
+    const sentences = all.filter((_, at) => fits(all.slice(0, at)));
     // A protocol for crashes believes a single answer.
     const isMeant = (/** @type {Flight} */ { said, fate }) =>
       fate !== "withheld" && (said.vote?.needs !== "weak" || this.run.weak > 1);
     const purposes = new Set(flights.filter(isMeant).map(({ said }) => said.purpose));
     const news = [...purposes].filter((purpose) => !this.explained.has(purpose));
-    for (const purpose of news) this.explained.add(purpose);
-    return { caption: sentences.filter(Boolean).join(" ") || "Nothing happens.", note: news.join(" ") };
+    for (const purpose of news.slice(0, 2)) this.explained.add(purpose);
+    return { caption: sentences.join(" ") || "Nothing happens.", note: news.slice(0, 2).join(" ") };
   }
 
   /**
@@ -100,8 +116,9 @@ export class Narrator {
   }
 
   /**
-   * What a participant does, in clauses that begin with a verb in the plural.
+   * What a participant does.
    * @param {Box} box
+   * @returns {Clause[]}
    */
   clauses(box) {
     const { lane, tallies, acts, rules, sent, scenes } = box;
@@ -114,22 +131,30 @@ export class Narrator {
     const leaving = sent.filter(({ fate }) => fate !== "withheld");
     // A lie shows beside the true messages of its kind.
     const isOfLie = (/** @type {Flight} */ { said }) => leaving.some((it) => it.truth && it.said.kind === said.kind);
-    const clauses = [
+    const major = [
       isAccusing && `have proof that ${this.run.lanes[accuses[accuses.length - 1]]} is faulty`,
       ...acts.map((act) =>
         act.kind === "executes" && executed.length > 1 ? `execute ${listed(executed)}` : clauseOf(act),
       ),
-      rules.includes("StableCheckpoint") && "discard the log before the checkpoint",
+    ];
+    const clauses = [
+      ...weighted(MAJOR, major),
+      ...weighted(USUAL, [rules.includes("StableCheckpoint") && "discard the log before the checkpoint"]),
       ...this.ofMessages(
         lane,
         leaving.filter((flight) => !isOfLie(flight)),
       ),
-      ...this.ofLies(leaving.filter(isOfLie)),
-      withheld.length > 0 && `withhold ${labels} from ${this.names(withheld.map(({ to }) => to))}`,
-    ].filter((clause) => clause !== false);
-    if (clauses.length > 0) return [...new Set([...quorumsOf(box), ...clauses])];
+      ...weighted(MAJOR, this.ofLies(leaving.filter(isOfLie))),
+      ...weighted(MINOR, [
+        withheld.length > 0 && `withhold ${labels} from ${this.names(withheld.map(({ to }) => to))}`,
+      ]),
+    ];
+    if (clauses.length > 0) return [...weighted(MINOR, quorumsOf(box)), ...clauses];
     const waiting = tallies.filter((tally) => !isComplete(tally)).slice(-1);
-    return waiting.map((tally) => `have only ${countOf(tally)} ${tally.vote.name}`);
+    return weighted(
+      MINOR,
+      waiting.map((tally) => `have only ${countOf(tally)} ${tally.vote.name}`),
+    );
   }
 
   /**
@@ -141,8 +166,9 @@ export class Narrator {
       const isOld = this.sent[lane].has(said);
       this.sent[lane].add(said);
       const deed = isOld ? `repeat “${said.label}”` : (said.deed ?? `send “${said.label}”`);
-      if (said.phase !== "request") return { deed, value: isOld ? null : said.value };
-      return { deed: this.ofRequest(lane, all, isOld), value: null };
+      const weight = isOld || said.phase === "reply" || said.phase === "other" ? MINOR : USUAL;
+      if (said.phase !== "request") return { deed, value: isOld ? null : said.value, weight };
+      return { deed: this.ofRequest(lane, all, isOld), value: null, weight };
     });
     // One clause names all values for which the same is done.
     const alike = Map.groupBy(told, ({ deed, value }) =>
@@ -151,9 +177,10 @@ export class Narrator {
         .map((word) => (word === value ? "*" : word))
         .join(" "),
     );
-    return [...alike].map(([pattern, all]) =>
-      all[0].value ? pattern.replace("*", listed(all.map(({ value }) => value ?? ""))) : pattern,
-    );
+    return [...alike].flatMap(([pattern, all]) => {
+      const values = listed(all.flatMap(({ value }) => value ?? []));
+      return weighted(all[0].weight, [values ? pattern.replace("*", values) : pattern]);
+    });
   }
 
   /**
@@ -188,12 +215,12 @@ export class Narrator {
       return all.length > 0 && `${what} ${isCut ? "cut" : "mended"}.`;
     };
     const others = acts.map((act) => {
-      if (act.kind === "releases") return "The network stops holding messages back.";
+      if (act.kind === "releases") return "The network works again.";
       if (act.kind === "other") return `The simulator: ${act.text}.`;
       if (act.kind !== "holds") return false;
-      const ends = [act.from && ` from ${act.from}`, act.to && ` to ${act.to}`, act.end && ` to and from ${act.end}`];
+      const ends = [act.from && ` from ${act.from}`, act.to && ` to ${act.to}`, act.end && ` to or from ${act.end}`];
       const kind = act.message ? inWords(act.message).toUpperCase() : "message";
-      return `From now on the network holds back every ${kind}${ends.filter(Boolean).join("")}.`;
+      return `From now on no ${kind}${ends.filter(Boolean).join("")} gets through.`;
     });
     return [links(true), links(false), ...others].filter((sentence) => sentence !== false);
   }
@@ -211,6 +238,15 @@ export class Narrator {
   names(lanes) {
     return listed([...new Set(lanes)].map((lane) => this.run.lanes[lane]));
   }
+}
+
+/**
+ * @param {number} weight
+ * @param {(string | false)[]} texts
+ * @returns {Clause[]}
+ */
+function weighted(weight, texts) {
+  return [...new Set(texts)].flatMap((text) => (text ? [[weight, text]] : []));
 }
 
 /** @param {Box} box */

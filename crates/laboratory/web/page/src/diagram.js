@@ -26,7 +26,7 @@ export function laneNames(layout, scene) {
     return svg(
       "g",
       { class: `participant ${role}` },
-      svg("rect", { x: x - width / 2, y: 2, width, height: NAMES_HEIGHT - 4, rx: role === "client" ? 4 : 20 }),
+      svg("rect", { x: x - width / 2, y: 2, width, height: NAMES_HEIGHT - 4, rx: name.startsWith("c") ? 4 : 20 }),
       svg("text", { x, y: 21, class: "name" }, name),
       svg("text", { x, y: 35, class: "role" }, role),
     );
@@ -42,10 +42,14 @@ export function laneNames(layout, scene) {
 export function reminders(layout, row) {
   const { model, boxWidth } = layout;
   const scenes = (model.verdict?.witnesses ?? []).map((step) => model.scenes[step]).filter((it) => it.row < row);
-  return scenes.flatMap(({ step: { lane, acts } }) => {
+  return scenes.map(({ step: { lane, acts } }) => {
     const [text, colour] = acts.flatMap((act) => deedOf(model, act))[0];
     const reminder = paragraph(text, boxWidth - 2 * PADDING, 13, `deed bold ${colour}`);
-    return drawParagraphs([reminder], [layout.x(lane ?? 0), NAMES_HEIGHT], boxWidth);
+    return svg(
+      "g",
+      { class: "reminder" },
+      ...drawParagraphs([reminder], [layout.x(lane ?? 0), NAMES_HEIGHT], boxWidth),
+    );
   });
 }
 
@@ -70,7 +74,8 @@ export function drawRows(layout, [first, end], cursor) {
     "g",
     {},
     ...strips.map((strip) => background(layout, strip, cursor)),
-    ...arrows,
+    ...arrows.map(([line]) => line),
+    ...arrows.map(([, words]) => words),
     ...strips.map((strip) => foreground(layout, strip, cursor)),
     end >= layout.strips.length && banner(layout, cursor),
   );
@@ -209,6 +214,7 @@ function beginningOf(points, part) {
 }
 
 /**
+ * An arrow, and the words on it, which no other arrow may cover.
  * @param {Layout} layout
  * @param {Flight} flight
  * @param {boolean} isFuture
@@ -232,14 +238,19 @@ function drawArrow(layout, flight, isFuture, isNamed) {
   const turned = `${at} rotate(${rounded((Math.atan2(y - y0, x - x0) * 180) / Math.PI)})`;
   const [middleX, middleY] = beginningOf(points, 0.62)[3].map(rounded);
   const colour = colourOf(layout.model, said);
-  return svg(
+  const style = `${truth ? "lie" : colour} ${fate} ${isFuture ? "future" : ""}`;
+  const line = svg(
     "g",
-    { class: `arrow ${truth ? "lie" : colour} ${fate} ${isFuture ? "future" : ""}` },
+    { class: `arrow ${style}` },
     svg("title", {}, truth ? `A lie: ${said.text}` : said.text),
     svg("path", { d, class: "line" }),
     fate === "lost"
       ? svg("path", { d: "M-5 -5l10 10M5 -5l-10 10", transform: at, class: "cross" })
       : svg("path", { d: "M1 0l-10 -4.5v9z", transform: turned, class: "head" }),
+  );
+  const words = svg(
+    "g",
+    { class: `arrow-words ${style}` },
     truth &&
       said.value !== null &&
       svg(
@@ -248,8 +259,9 @@ function drawArrow(layout, flight, isFuture, isNamed) {
         svg("circle", { cx: middleX, cy: middleY, r: 9 }),
         svg("text", { x: middleX, y: middleY + 4 }, said.value.slice(0, 2)),
       ),
-    isNamed &&
-      fate !== "arrives" &&
-      svg("text", { x: rounded(x - side * 38), y: rounded(y + 11), class: "fate" }, FATE_WORDS[fate]),
+    isNamed && fate !== "arrives" && svg("text", { x: middleX, y: middleY + 4, class: "fate" }, FATE_WORDS[fate]),
+    arrives > leaves + 2 &&
+      svg("text", { x: rounded(gutter), y: rounded(last.top - 18), class: "fate" }, FATE_WORDS.delayed),
   );
+  return [line, words];
 }

@@ -17,7 +17,7 @@ import {
 
 const PICTURE_WIDTH = 1000;
 /** An animation has the first rows of a run, each for so many seconds. */
-const ANIMATION = { rows: 40, seconds: 2 };
+const ANIMATION = { rows: 40, seconds: 1.5 };
 
 /**
  * @param {string} name
@@ -39,7 +39,8 @@ function download(name, type, text) {
  * @param {string} moreStyle
  */
 function saveDrawing(name, size, contents, moreStyle = "") {
-  const attributes = { ...size, viewBox: `0 0 ${size.width} ${size.height}`, class: "picture" };
+  // An animation takes the width that it is given.
+  const attributes = { ...(moreStyle ? {} : size), viewBox: `0 0 ${size.width} ${size.height}`, class: "picture" };
   const picture = svg("svg", attributes, svg("rect", { ...size, class: "paper" }), ...contents);
   // The page's policy admits no second style sheet, so this one is added to the text.
   const style = (document.querySelector("style")?.textContent ?? "").split("/* The page. */")[0] + moreStyle;

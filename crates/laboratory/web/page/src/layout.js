@@ -161,7 +161,11 @@ export class Layout {
       const font = { size: this.laneWidth < LANE_WIDTH.beside ? size - 2 : size, isBold: style.includes("bold") };
       return paragraph(text, width, fittingSize(text, width, font, 7), style);
     };
-    const counts = tallies.filter(({ need }) => need > 1).slice(-2);
+    // Beside a complete quorum, stray votes only confuse.
+    const counts = (tallies.some(isComplete) ? tallies.filter(isComplete) : tallies)
+      .filter(({ need }) => need > 1)
+      .slice(-2);
+    const remarks = acts.flatMap((act) => (act.kind === "other" && model.run.protocol === null ? [act.text] : []));
     const deeds = acts.flatMap((act) => deedOf(model, act)).slice(-ITEMS_MAX);
     const named = sent.map((flight) => ({ ...flight, label: labelOf(flight) }));
     // In a lesson, a message may play no part but for its sender.
@@ -172,9 +176,10 @@ export class Layout {
       ...counts.map((tally) => {
         const { signers, need, said } = tally;
         const dots = need > 5 || width < 100 ? "" : `${"●".repeat(signers.length).padEnd(need, "○").slice(0, need)} `;
-        const style = `count ${colourOf(model, said)} ${isComplete(tally) ? "bold" : ""}`;
+        const style = `count ${model.coloursValues && said.phase === "view" ? "plain" : colourOf(model, said)} ${isComplete(tally) ? "bold" : ""}`;
         return fitted(`${dots}${countOf(tally)}`, 12, style);
       }),
+      ...remarks.map((text) => fitted(text, 12, "remark")),
       ...deeds.map(([text, colour]) => fitted(text, 13, `deed bold ${colour}`)),
       ...messages.slice(0, ITEMS_MAX).flatMap((same, at) => {
         const { said, label } = same[0];

@@ -32,6 +32,9 @@ export function legendOf({ run, flights, coloursValues }, isRing) {
   return [
     ...(coloursValues ? values.map((value) => key(valueColour(value), `about ${value}`)) : keys(PHASE_NAMES)),
     ...keys({ lie: "lie", ...(isRing ? {} : FATE_NAMES) }),
+    !isRing &&
+      run.protocol === null &&
+      html("span", {}, "“2 of 3”: a replica has 2 votes, perhaps its own among them, and needs 3"),
     used.has("lost") && html("span", {}, "✕ lost"),
     ...stages.map((stage) => html("span", { class: `stage-key ${stage}` }, stage)),
   ];

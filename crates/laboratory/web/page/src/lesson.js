@@ -3,7 +3,7 @@
 import { button, complaint, html, refill } from "./dom.js";
 import { definitions, glossary } from "./glossary.js";
 import { hallButton, isInHall } from "./hall.js";
-import { namedRun, remember } from "./source.js";
+import { embedded, namedRun, remember } from "./source.js";
 import { Viewer } from "./viewer.js";
 /** @import { Catalogue, Lesson } from "./types.ts" */
 
@@ -98,7 +98,7 @@ function pageOf({ stop, after, news, query }, parameters, picture) {
     html("p", { class: "faint where" }, stop.where),
     html("h1", {}, stop.title),
     opening,
-    html("p", { class: "prose" }, lesson.text[0]),
+    html("p", { class: "prose" }, ...linked(lesson.text[0])),
     question,
     rest,
     glossary(stop.terms),
@@ -125,18 +125,31 @@ async function slideOf({ stop, before, after, news, query }, name, picture) {
     "div",
     { class: "turns" },
     link("prev", "‹ back", at > 0 ? stop : before, names[at - 1] ?? "conclusion"),
-    link("next", "next ›", at + 1 < names.length ? stop : after, names[at + 1] ?? "first"),
+    link("next", "next ›", at + 1 < names.length ? stop : after, names[at + 1] ?? "first") ??
+      html("a", { rel: "next", href: "#/live?hall=1" }, "next ›"),
   );
   if (names[at] === "picture") return [html("h1", {}, title), await picture(), links];
   const choices = html("ol", { type: "A" }, ...choicesOf(lesson).map((choice) => html("li", {}, choice)));
   const contents = {
     introduction: [html("p", {}, introduction)],
     words: [definitions(news)],
-    question: [html("p", {}, lesson.text[0]), html("h2", {}, lesson.question), choices],
+    question: [html("p", {}, ...linked(lesson.text[0])), html("h2", {}, lesson.question), choices],
     conclusion: [html("h2", {}, lesson.right), ...conclusionOf(lesson).filter((it) => it && it.tagName !== "H2")],
   };
   const content = contents[/** @type {keyof typeof contents} */ (names[at])];
   return [html("h1", {}, title), html("div", { class: `slide ${names[at]}` }, ...content), links];
+}
+
+/**
+ * A text in which the names of lessons, which stand in backticks for the terminal, become links.
+ * @param {string} text
+ */
+function linked(text) {
+  const all = embedded.catalogue?.chapters.flatMap(({ lessons }) => lessons) ?? [];
+  return text.split("`").map((part, at) => {
+    const title = at % 2 === 1 && all.find(({ id }) => id === part)?.title;
+    return title ? html("a", { href: `#/lesson/${part}`, title }, "another lesson") : part;
+  });
 }
 
 /**
@@ -172,8 +185,9 @@ function conclusionOf({ text, repair, example }) {
   const what = repair?.what.replace(/\.$/, "");
   return [
     html("h2", {}, "What it shows"),
-    html("p", {}, text[1]),
+    html("p", {}, ...linked(text[1])),
     example !== null && html("p", {}, "A search of all states of a model of this design finds nothing wrong."),
-    repair && html("p", {}, html("strong", {}, "The repair: "), `${what}. ${outcomes[repair.verdict] ?? ""}`),
+    repair &&
+      html("p", {}, html("strong", {}, "The repair: "), ...linked(`${what}. ${outcomes[repair.verdict] ?? ""}`)),
   ];
 }

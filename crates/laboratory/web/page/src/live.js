@@ -3,10 +3,9 @@
 
 import { AttackChoice, branched } from "./attack.js";
 import { button, complaint, html, refill, select } from "./dom.js";
-import { linkName, roleOf } from "./model.js";
+import { leads, linkName } from "./model.js";
 import { wantsStillness } from "./playback.js";
-import { NO_SIMULATOR, addressWith, canSimulate, goToRun, namedRun, simulate } from "./source.js";
-import { replicasOf } from "./states.js";
+import { NO_SIMULATOR, addressWith, canSimulate, embedded, goToRun, simulate } from "./source.js";
 import { Viewer } from "./viewer.js";
 /** @import { Catalogue, Run } from "./types.ts" */
 
@@ -19,6 +18,9 @@ const PATIENCE = "wait 1000 ms";
 /** A cluster that has not answered after so many times of patience is left alone until the visitor helps it. */
 const PATIENCE_MAX = 3;
 
+/** @type {LiveCluster | undefined} It goes on when the visitor enters the lecture hall, or comes back. */
+let latestCluster;
+
 /**
  * @param {Catalogue} catalogue
  * @param {URLSearchParams} parameters
@@ -27,12 +29,17 @@ export async function liveScreen({ protocols, for_raft }, parameters) {
   const protocol = protocols.find(({ name }) => name === parameters.get("protocol")) ?? protocols[0];
   const sizes = protocol.survives_lies ? ["4", "7"] : ["3", "5", "7"];
   const size = sizes.find((it) => it === parameters.get("replicas")) ?? sizes[0];
-  const opening = await namedRun("opening");
-  const script = opening.script?.replace(
+  const { opening } = embedded;
+  if (!opening?.script) throw new Error("this file has no running cluster");
+  const script = opening.script.replace(
     /^cluster [\w-]+, replicas = \d+/,
     `cluster ${protocol.name}, replicas = ${size}`,
   );
-  const cluster = new LiveCluster(script === opening.script ? opening : await simulate(script ?? ""));
+  const isKnown = latestCluster?.opening.script === script;
+  const cluster =
+    (isKnown && latestCluster) || new LiveCluster(script === opening.script ? opening : await simulate(script));
+  latestCluster = cluster;
+  cluster.resume();
   /** @type {(name: string, values: string[], chosen: string) => HTMLElement} */
   const choice = (name, values, chosen) => {
     const field = select(
@@ -54,7 +61,12 @@ export async function liveScreen({ protocols, for_raft }, parameters) {
   ];
   const path = `#/lesson/${for_raft[0].id}?path=raft`;
   return [
-    html("div", { class: "title" }, html("h1", {}, "A cluster that survives lies"), html("p", {}, invitation)),
+    html(
+      "div",
+      { class: "title" },
+      html("h1", {}, `A cluster that survives ${protocol.survives_lies ? "lies" : "crashes"}`),
+      html("p", {}, invitation),
+    ),
     cluster.trouble,
     cluster.viewer.element,
     html(
@@ -80,13 +92,17 @@ class LiveCluster {
     this.asked = 0;
     this.isWaiting = false;
     const pick = (/** @type {number | string} */ target, /** @type {Element} */ element) => this.pick(target, element);
-    this.viewer = new Viewer(opening, { live: { pick, moved: () => this.grow() } });
+    this.viewer = new Viewer(opening, { live: { pick, moved: () => this.moved() } });
     this.menu = html("div", { popover: "auto", class: "menu", toggle: () => this.hold() });
     this.viewer.element.append(this.menu);
     /** Whether a click has changed the script, and its run is not there yet. */
     this.isChanging = false;
-    if (wantsStillness()) return;
     this.viewer.playback.beat = 0;
+  }
+
+  /** Lets time pass once the cluster is on the screen, unless it is there already. */
+  resume() {
+    if (wantsStillness() || this.viewer.element.isConnected) return;
     // The playback ends at the first frame in which it is not on the screen.
     new ResizeObserver((_, observer) => {
       observer.disconnect();
@@ -113,6 +129,13 @@ class LiveCluster {
     this.viewer.replace(this.opening);
   }
 
+  moved() {
+    const { model, playback } = this.viewer;
+    // A violation is worth a look.
+    if (model.verdict?.row === playback.row && playback.isPlaying) playback.pause();
+    this.grow();
+  }
+
   /** Adds requests or time to the script if its end is near, or if its last request is unanswered. */
   grow() {
     const { model, playback } = this.viewer;
@@ -136,8 +159,11 @@ class LiveCluster {
     }
   }
 
-  /** @param {string[]} lines */
-  async run(lines) {
+  /**
+   * @param {string[]} lines
+   * @param {number} line The cluster goes on to this line, if it is not there yet.
+   */
+  async run(lines, line = 0) {
     const number = ++this.asked;
     this.isWaiting = true;
     const run = await simulate(lines.join("\n")).catch(complaint);
@@ -145,8 +171,12 @@ class LiveCluster {
     [this.isWaiting, this.isChanging] = [false, false];
     this.hold();
     refill(this.trouble, run instanceof Element && run);
-    if (run instanceof Element || !this.viewer.element.isConnected) return;
-    this.viewer.replace(run);
+    if (run instanceof Element) return;
+    const { viewer } = this;
+    viewer.replace(run);
+    // Otherwise the next click would end the script before the command of this click.
+    const row = viewer.model.scenes.find(({ step }) => step.cause?.[0] === line)?.row ?? 0;
+    if (row > viewer.playback.row) viewer.playback.jump(row);
     this.grow();
   }
 
@@ -160,7 +190,8 @@ class LiveCluster {
     this.hold();
     this.menu.hidePopover();
     playback.rewindBeat();
-    void this.run([...branched(model, row, commands, attack), PAUSE]);
+    const lines = branched(model, row, commands, attack);
+    void this.run([...lines, PAUSE], lines.length);
   }
 
   /**
@@ -194,9 +225,8 @@ class LiveCluster {
     const cut = links.filter((link) => scene.cuts.includes(link));
     /** @type {(label: string, commands: string[]) => HTMLElement} */
     const offer = (label, commands) => button(label, () => this.interfere(commands, attack.name), { class: "choice" });
-    const leads =
-      roleOf(run, scene, lane) === "primary" || scene.states[lane].view % replicasOf(run).length === lane - 1;
-    const attack = new AttackChoice(run.protocol, leads ? ["equivocate", "two-values"] : ["lying-replies"]);
+    const wanted = leads(run, scene, lane) ? ["split-offers", "equivocate", "two-values"] : ["lying-replies"];
+    const attack = new AttackChoice(run.protocol, wanted);
     const hasLiar = scene.states.some(({ standing }) => standing.lies);
     const verb = (/** @type {string} */ word) => (/** @type {string} */ link) => `${word} ${link}`;
     return [
@@ -206,6 +236,10 @@ class LiveCluster {
       cut.length > 0 && offer("Mend its links", cut.map(verb("mend"))),
       !lies && !is_down && offer(hasLiar ? "Make it lie too" : "Make it lie", [`lie ${name}`]),
       hasLiar ? html("p", { class: "faint" }, `The liars' attack: ${run.attack}`) : !is_down && attack.element,
+      !lies &&
+        !is_down &&
+        !leads(run, scene, lane) &&
+        html("p", { class: "faint" }, "Some attacks show only once the liar leads."),
     ];
   }
 }

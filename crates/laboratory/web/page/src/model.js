@@ -203,12 +203,27 @@ export function colourOf({ coloursValues }, { value, phase }) {
  * @param {Scene} scene
  * @param {number} lane
  */
-export function roleOf({ lanes, protocol }, { states }, lane) {
-  const { standing } = states[lane];
+export function roleOf(run, scene, lane) {
+  const { standing } = scene.states[lane];
   if (standing.lies) return "faulty";
   if (standing.is_down) return "down";
-  if (lanes[lane].startsWith("c")) return "client";
-  if (protocol === null || protocol.endsWith("paxos")) return "correct";
+  if (run.lanes[lane].startsWith("c")) return "client";
+  if (leads(run, scene, lane)) return leaderWord(run);
+  return run.protocol === null || leaderWord(run) === "leader" ? "correct" : "backup";
+}
+
+/** @param {Run} run */
+export function leaderWord({ protocol }) {
+  return protocol?.endsWith("paxos") && protocol !== "byzantine-paxos" ? "leader" : "primary";
+}
+
+/**
+ * Whether the view or the ballot that a simulated replica is in is its own.
+ * @param {Run} run
+ * @param {Scene} scene
+ * @param {number} lane
+ */
+export function leads({ lanes, protocol }, { states }, lane) {
   const first = lanes.indexOf("r0");
-  return states[lane].view % (lanes.length - first) === lane - first ? "primary" : "backup";
+  return protocol !== null && states[lane].view % (lanes.length - first) === lane - first;
 }

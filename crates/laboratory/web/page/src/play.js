@@ -25,8 +25,8 @@ export async function playScreen(catalogue, { path, parameters }) {
   examples.addEventListener("change", () => (location.hash = `#/play/${examples.value}`));
   const editor = html("textarea", { rows: 10, spellcheck: "false", "aria-label": "Script" }, script);
   const trouble = html("div");
-  const open = (/** @type {string} */ chosen) =>
-    void goToRun(chosen).catch((error) => refill(trouble, complaint(error)));
+  const open = (/** @type {string} */ chosen, more = {}) =>
+    void goToRun(chosen, more).catch((error) => refill(trouble, complaint(error)));
   const file = html("input", {
     type: "file",
     change: () =>
@@ -39,13 +39,13 @@ export async function playScreen(catalogue, { path, parameters }) {
     html("details", {}, html("summary", {}, "Another cluster"), clusterForm(catalogue, script)),
     html(
       "details",
-      { open: run instanceof Element },
+      { open: run instanceof Element || parameters.has("editor") },
       html("summary", {}, "The script of this run"),
       editor,
       html(
         "p",
         {},
-        button("Run this script", () => open(editor.value)),
+        button("Run this script", () => open(editor.value, { editor: "open" })),
       ),
     ),
   ];

@@ -4,7 +4,7 @@ import { labelOf } from "./captions.js";
 import { rounded } from "./diagram.js";
 import { refill, svg } from "./dom.js";
 import { deedOf } from "./layout.js";
-import { colourOf, linkName, roleOf, valueColour } from "./model.js";
+import { colourOf, leaderWord, leads, linkName, roleOf, valueColour } from "./model.js";
 import { countOf, isComplete, replicasOf } from "./states.js";
 import { widthOf } from "./text.js";
 /** @import { Flight, Model, Point, Run, Scene, Tally } from "./types.ts" */
@@ -60,8 +60,10 @@ function linksOf(run) {
   return replicas.flatMap((one, at) =>
     replicas.slice(at + 1).map((other) => {
       const name = linkName(run.lanes[one], run.lanes[other]);
-      // A little off the middle, where the longest links cross.
-      return { name, d: `M${places[one]}L${places[other]}`, mark: between(places[one], places[other], 0.4) };
+      const edge = radiusOf(run) / Math.hypot(places[one][0] - places[other][0], places[one][1] - places[other][1]);
+      const [from, to] = [edge, 1 - edge].map((part) => between(places[one], places[other], part));
+      // The mark is a little off the middle, where the longest links cross.
+      return { name, d: `M${from}L${to}`, mark: between(places[one], places[other], 0.4) };
     }),
   );
 }
@@ -97,21 +99,29 @@ export function drawLinks(run, { cuts }) {
 export function drawParticipant(model, scene, lane) {
   const { run, rows } = model;
   const [[x, y], radius, role] = [placesOf(run)[lane], radiusOf(run), roleOf(run, scene, lane)];
-  const { tally, view } = scene.states[lane];
+  const { view, standing } = scene.states[lane];
   const box = rows[scene.row].boxes.find((it) => it.lane === lane);
+  const tally = box?.tallies.findLast((it) => isComplete(it) && it.step <= scene.number) ?? scene.states[lane].tally;
   const isOver = scene === rows[scene.row].end;
   const [deed] = isOver ? (box?.acts.flatMap((act) => deedOf(model, act)).slice(-1) ?? []) : [];
-  const sent = isOver ? box?.sent.find(({ fate }) => fate !== "withheld") : undefined;
+  const leaving = (isOver && box?.sent.filter(({ fate }) => fate !== "withheld")) || [];
+  const sent = leaving.find(({ said }) => leaving.some((it) => it.truth && it.said.kind === said.kind)) ?? leaving[0];
+  const isLie = leaving.some(({ truth }) => truth);
+  // A liar may send one kind of message with several values.
+  const rivals = leaving.filter(({ said }) => isLie && said.kind === sent.said.kind && said.value !== sent.said.value);
+  const label = sent && [labelOf(sent), ...new Set(rivals.map(({ said }) => said.value))].slice(0, 3).join(" and ");
   const isCounting = tally && tally.need > 1 && (!isComplete(tally) || model.scenes[tally.step].row === scene.row);
   /** @type {(string[] | false | undefined)[]} */
   const tags = [
     isCounting && [`${countOf(tally)} ${tally.vote.name}`, `count ${colourOf(model, tally.said)}`],
-    deed
-      ? [deed[0], `deed ${deed[1]}`]
-      : sent && [labelOf(sent), `deed ${sent.truth ? "lie" : colourOf(model, sent.said)}`],
+    deed ? [deed[0], `deed ${deed[1]}`] : sent && [label, `deed ${isLie ? "lie" : colourOf(model, sent.said)}`],
   ];
   const isClient = run.lanes[lane].startsWith("c");
-  // The words stand outside the ring, where no message passes.
+  const isExposed = scene.states.some((other) => other.standing.accuses.includes(lane));
+  const period = view > 0 && `${leaderWord(run) === "leader" ? "ballot" : "view"} ${view}`;
+  const more = standing.lies && leads(run, scene, lane) ? leaderWord(run) : period;
+  const words = [isExposed ? "exposed" : role, ...(more ? [more] : [])];
+  // The tags stand outside the ring, where no message passes.
   const side = y < RING.y - 1 && !isClient ? -1 : 1;
   const outwards = isClient || replicasOf(run).length <= 4 ? 0 : (x - RING.x) * 0.2;
   return svg(
@@ -119,9 +129,8 @@ export function drawParticipant(model, scene, lane) {
     { class: `participant ${role}`, transform: `translate(${x} ${y})` },
     svg("rect", { x: -radius, y: -radius, width: 2 * radius, height: 2 * radius, rx: isClient ? 10 : radius }),
     isCounting && drawQuorum(model, tally, radius + (isClient ? 18 : 6)),
-    svg("text", { y: view > 0 ? -8 : 1, class: "name" }, run.lanes[lane]),
-    svg("text", { y: view > 0 ? 7 : 17, class: "role" }, role),
-    view > 0 && svg("text", { y: 21, class: "role" }, `${run.protocol?.endsWith("paxos") ? "ballot" : "view"} ${view}`),
+    svg("text", { y: words.length > 1 ? -8 : 1, class: "name" }, run.lanes[lane]),
+    ...words.map((word, at) => svg("text", { y: words.length > 1 ? 7 + 14 * at : 17, class: "role" }, word)),
     ...tags
       .filter((tag) => tag !== false && tag !== undefined)
       .map(([text, style], at) => drawTag(text, style, x, outwards, side * (radius + (isClient ? 34 : 23) + 22 * at))),
@@ -176,7 +185,7 @@ export function tripsAfter({ run, flights, rows }, row) {
     // Messages keep to the right, and further messages on the same way keep further to the right.
     const taken = lanesTaken.get(`${flight.from} ${flight.to}`) ?? 0;
     lanesTaken.set(`${flight.from} ${flight.to}`, taken + 1);
-    const aside = (9 + 12 * (taken % 3)) / length;
+    const aside = (11 + 21 * (taken % 3)) / length;
     const [dx, dy, edge] = [(y0 - y1) * aside, (x1 - x0) * aside, radius / length];
     const at = (/** @type {number} */ part) =>
       between([x0 + dx, y0 + dy], [x1 + dx, y1 + dy], edge + part * (1 - 2 * edge));
@@ -202,11 +211,13 @@ function arrivalOf(step, steps) {
  * @param {Flight} flight
  */
 export function drawMessage(model, { said, truth, fate }) {
+  const colour = !truth ? colourOf(model, said) : said.value === null ? "lie" : valueColour(said.value);
   const signs = { request: "?", reply: "✓", view: "V", state: "S", propose: "", prepare: "", commit: "" };
-  const sign = said.value?.slice(0, 2) ?? { ...signs, other: "!", routine: "" }[said.phase];
+  const sign =
+    (said.phase === "view" ? null : said.value?.slice(0, 2)) ?? { ...signs, other: "!", routine: "" }[said.phase];
   return svg(
     "g",
-    { class: `message ${truth ? "lie" : colourOf(model, said)} ${fate}` },
+    { class: `message ${colour} ${truth ? "false" : ""} ${fate}` },
     svg("circle", { r: said.phase === "routine" ? 5 : 11 }),
     svg("text", { y: 4.5 }, truth && said.value === null ? "✗" : sign),
     fate === "lost" && svg("path", { d: "M-10 -10l20 20m0 -20l-20 20", class: "scissors" }),
@@ -247,7 +258,13 @@ export function drawLogs(run, { states }) {
     return svg("g", { class: style }, svg("text", { x: 20, y: y + 20, class: "name" }, run.lanes[lane]), ...cells);
   });
   const heads = numbers.map((number, column) => svg("text", { x: x(column), y: 15, class: "number" }, String(number)));
-  return svg("g", {}, svg("text", { x: 20, y: 15, class: "number" }, "log"), ...heads, ...rows);
+  const correct = replicas.map((lane) => states[lane]).filter(({ standing }) => !standing.lies);
+  const forks = numbers.map((number, column) => {
+    const slots = correct.flatMap(({ log }) => log.filter(({ seq, stage }) => seq === number && stage === "executed"));
+    const frame = { x: x(column) - 21, y: 2, width: 42, height: logsHeight(run) - 6, rx: 6, class: "fork" };
+    return new Set(slots.map(({ value }) => value)).size > 1 && svg("rect", frame);
+  });
+  return svg("g", {}, ...forks, svg("text", { x: 20, y: 15, class: "number" }, "log"), ...heads, ...rows);
 }
 
 /** The ring on the screen. It changes only what has changed since the last frame. */

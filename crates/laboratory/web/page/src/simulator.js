@@ -5,8 +5,8 @@
 /** How long one script or trace may be simulated. */
 const SIMULATION_MILLISECONDS_MAX = 20_000;
 
-/** The module comes last in the file, so that the page moves while it is still being loaded. */
-const isLoaded = new Promise((resolve) => {
+/** The module and most runs come last in the file, so that the page moves while they are still being loaded. */
+export const isLoaded = new Promise((resolve) => {
   if (document.readyState === "loading") addEventListener("DOMContentLoaded", resolve);
   else resolve(undefined);
 });

@@ -1,10 +1,13 @@
 // Where runs come from, and how the state of the page stands in its address.
 
-import { simulateHere } from "./simulator.js";
+import { isLoaded, simulateHere } from "./simulator.js";
 /** @import { Embedded, Place, Run } from "./types.ts" */
 
 /** @type {Embedded} */
 export const embedded = JSON.parse(document.getElementById("data")?.textContent ?? "{}");
+
+/** @type {Map<string, Run> | undefined} The runs of an exported course, by their names. */
+let exportedRuns;
 
 /** Longer scripts and traces are compressed in an address. */
 const PLAIN_LENGTH_MAX = 1500;
@@ -44,7 +47,12 @@ export async function ask(path, body) {
  * @returns {Promise<Run>}
  */
 export async function namedRun(name) {
-  return embedded.runs && Object.hasOwn(embedded.runs, name) ? embedded.runs[name] : ask(`run/${encodeURI(name)}`);
+  if (embedded.is_served) return ask(`run/${encodeURI(name)}`);
+  await isLoaded;
+  exportedRuns ??= new Map(Object.entries(JSON.parse(document.getElementById("runs")?.textContent ?? "{}")));
+  const run = exportedRuns.get(name);
+  if (!run) throw new Error("there is no such run");
+  return run;
 }
 
 /** @returns {Place} */

@@ -24,6 +24,19 @@ export function countOf({ signers, need }) {
   return `${Math.min(signers.length, need)} of ${need}`;
 }
 
+/**
+ * The later tally, unless it has fewer votes for the same place, and the participant's own vote is not among them.
+ * @param {Tally | undefined} earlier
+ * @param {Tally} later
+ */
+function leadingOf(earlier, later) {
+  const place = (/** @type {Tally} */ { said }) => `${said.entries.at(-1)?.[0]} ${said.view}`;
+  const isForeign = later.said.entries.length > 0 && later.signers.every(([signer]) => signer !== later.lane);
+  return earlier && isForeign && place(earlier) === place(later) && earlier.signers.length > later.signers.length
+    ? earlier
+    : later;
+}
+
 /** Fills in the tallies and the states of the scenes of a run, one scene after the other. */
 export class Follower {
   /** @param {Run} run */
@@ -52,8 +65,13 @@ export class Follower {
       if (standing.is_down || this.run.protocol === null) this.tallies[lane].clear();
       if (!standing.lies || this.run.protocol === null) this.count(scene, lane, own);
       const view = standing.status?.[1] ?? Math.max(before.view, ...own.map((said) => said.view ?? 0));
-      const tally = standing.is_down || standing.lies ? undefined : (scene.tallies.at(-1) ?? before.tally);
-      this.states = this.states.with(lane, { standing, view, tally, ...this.logAfter(scene, before, own) });
+      const tally = standing.is_down || standing.lies ? undefined : scene.tallies.reduce(leadingOf, before.tally);
+      this.states = this.states.with(lane, {
+        standing,
+        view,
+        tally,
+        ...this.logAfter(scene, before, standing.lies ? [] : own),
+      });
     }
     scene.states = this.states;
   }

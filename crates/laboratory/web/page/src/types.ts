@@ -113,8 +113,8 @@ export interface Catalogue {
 /** The data in the page's own file. */
 export interface Embedded {
   catalogue?: Catalogue;
-  /** The runs that need no simulation, by their names. */
-  runs?: Record<string, Run>;
+  /** The run that the page opens on. */
+  opening?: Run;
   /** The one run of an exported run. */
   run?: Run;
   is_served?: boolean;
@@ -149,7 +149,7 @@ export interface State {
   log: Slot[];
   /** The last batch that it has executed, or that a state which it has installed covers. */
   executed: number;
-  /** The votes that it has counted last. */
+  /** The votes that it is counting. */
   tally: Tally | undefined;
 }
 

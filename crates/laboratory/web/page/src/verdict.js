@@ -49,7 +49,7 @@ function forkOf({ lanes }, scenes) {
   for (const { step, number, row } of scenes) {
     for (const act of step.standing.lies ? [] : step.acts) {
       if (act.kind !== "executes") continue;
-      const told = `${lanes[step.lane ?? 0]} has executed ${act.value} (${unbroken(act.operations)})`;
+      const told = `${lanes[step.lane ?? 0]} has executed ${act.value} (${unbroken(act.operations.replaceAll(" (again, to no effect)", " once more"))})`;
       const first = firsts.get(act.seq) ?? { value: act.value, told, number };
       firsts.set(act.seq, first);
       if (first.value === act.value) continue;

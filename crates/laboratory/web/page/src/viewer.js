@@ -102,9 +102,10 @@ export class Viewer {
     if (step !== null && /^\d+$/.test(step) && scenes[Number(step)]) return Number(step);
     if (line > 0) return (rows.find(({ end }) => (end.step.cause?.[0] ?? 0) >= line) ?? last).end.number;
     if (this.kind !== "side") return rows[0].end.number;
-    // The step that decides the outcome: the violation, or the moment at which the liar is caught.
+    // The step that decides the outcome: the violation, the moment at which the liar is caught, or the first answer.
     const caught = rows.find(({ end }) => end.states.some(({ standing }) => standing.accuses.length > 0));
-    return (verdict && verdict.kind !== "safe" ? rows[verdict.row] : (caught ?? last)).end.number;
+    const answered = rows.find(({ boxes }) => boxes.some(({ acts }) => acts.some(({ kind }) => kind === "accepts")));
+    return (verdict && verdict.kind !== "safe" ? rows[verdict.row] : (caught ?? answered ?? last)).end.number;
   }
 
   get row() {
@@ -166,7 +167,7 @@ export class Viewer {
       this.view === "ring"
         ? button("Save as animation", () => saveAnimation(model))
         : button("Save as SVG", () => savePicture(model)),
-      button("Save as HTML", () => savePage(model)),
+      !this.live && button("Save as HTML", () => savePage(model)),
     );
     this.arrange();
   }
@@ -258,11 +259,13 @@ export class Viewer {
     this.shown = row.number;
     if (scenes[this.step]?.row !== row.number) this.step = row.end.number;
     this.slider.value = String(row.number);
+    // The verdict on a simulated run tells what matters in its row.
+    const isViolation = verdict?.row === row.number && verdict.kind === "violated" && model.run.protocol !== null;
     refill(
       this.caption,
       html("span", { class: "faint" }, this.live ? "" : `Step ${row.number + 1} of ${rows.length}`),
-      html("p", {}, row.caption),
-      row.note && html("p", { class: "faint purpose" }, row.note),
+      !isViolation && html("p", {}, row.caption),
+      !isViolation && row.note && html("p", { class: "faint purpose" }, row.note),
       verdict?.row === row.number &&
         html("p", { class: `outcome ${verdict.kind}` }, `${VERDICT_WORDS[verdict.kind]}: ${verdict.sentence}`),
     );
@@ -304,9 +307,12 @@ export class Viewer {
     const facts = `${run.protocol ?? "A small model"}: ${size}. ${who}${beyond}.${fingerprint} ${(run.protocol && run.remark) ?? ""}`;
     const isReached = verdict !== undefined && verdict.row <= this.row.number;
     const broken = verdict?.kind !== "safe" && (isReached || !this.live) ? verdict : undefined;
+    const safe = this.live
+      ? "No promise is broken so far."
+      : (verdict?.sentence ?? "No promise is broken in this run.");
     const outcome = broken
       ? [html("strong", {}, `${VERDICT_WORDS[broken.kind]} at step ${broken.row + 1}: `), `${broken.sentence} `]
-      : [html("strong", {}, "✓ Safe: "), `No promise is broken ${this.live ? "so far" : "in this run"}. `];
+      : [html("strong", {}, "✓ Safe: "), `${safe} `];
     const isAway = broken && broken.row !== this.row.number && !this.live;
     // A lesson's picture has the verdict where it happens.
     const told = this.kind === "lesson" ? [] : [...outcome, isAway && button("Go there", () => this.go(broken.row))];

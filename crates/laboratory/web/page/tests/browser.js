@@ -37,7 +37,7 @@ export async function save(page, label, path) {
 export async function visit(browser, t, url, options = {}) {
   const page = await browser.newPage(options);
   const errors = [];
-  page.setDefaultTimeout(Number(process.env.TT ?? 60_000));
+  page.setDefaultTimeout(60_000);
   page.on("pageerror", (error) => errors.push(error.message));
   page.on("console", (message) => /Content Security Policy/.test(message.text()) && errors.push(message.text()));
   t.after(() => page.close().then(() => assert.deepEqual(errors, [])));

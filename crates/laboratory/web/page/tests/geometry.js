@@ -6,9 +6,15 @@ export function coincidingArrows() {
     const line = arrow.querySelector(".line");
     const [length, count] = [line.getTotalLength(), Math.ceil(line.getTotalLength() / 3)];
     const points = Array.from({ length: count + 1 }, (_, at) => line.getPointAtLength((length * at) / count));
-    return { name: arrow.querySelector("title").textContent, points, box: line.getBBox() };
+    return {
+      name: arrow.querySelector("title").textContent,
+      points,
+      picture: arrow.closest("svg"),
+      box: line.getBBox(),
+    };
   });
-  const areApart = ({ box: one }, { box: other }) => one.y + one.height < other.y || other.y + other.height < one.y;
+  const areApart = ({ box: one, picture }, { box: other, picture: elsewhere }) =>
+    picture !== elsewhere || one.y + one.height < other.y || other.y + other.height < one.y;
   const isOn = (point, { points }) => points.some(({ x, y }) => Math.hypot(x - point.x, y - point.y) < 2.5);
   const runsAlong = (one, other) => one.points.filter((point) => isOn(point, other)).length > one.points.length / 2;
   return arrows.flatMap((one) =>
@@ -33,7 +39,7 @@ export function cutOffTexts() {
     const around = text.closest(".rows")
       ? { left, right, top: -Infinity, bottom: Infinity }
       : rectangle(text.closest("svg"));
-    const frame = !text.closest(".tag") && text.closest(".box")?.querySelector(".frame");
+    const frame = !text.closest(".tag") && text.closest(".box, .reminder")?.querySelector("rect");
     return !isWithin(rectangle(text), around) || (frame && !isWithin(rectangle(text), rectangle(frame)));
   });
   const captions = [...document.querySelectorAll(".rows .caption, .rows .note, .rows .finding")];

@@ -29,6 +29,50 @@ async function goTo(page, name) {
 const lessonsOf = async (page) =>
   JSON.parse(await page.locator("#data").textContent()).catalogue.chapters.flatMap(({ lessons }) => lessons);
 
+test("the checks notice an arrow on another arrow, and a text that leaves its box", async (t) => {
+  const page = await open(t, "lesson/all-answers?answer=none", SIZES[1]);
+  await page.locator(".box").first().waitFor();
+  await page.evaluate(() => {
+    const arrow = document.querySelector(".arrow");
+    arrow.after(arrow.cloneNode(true));
+    document.querySelector(".box text").textContent = "a text that is far too long for its box";
+  });
+  assert.equal((await page.evaluate(coincidingArrows)).length, 2);
+  assert.deepEqual(await page.evaluate(cutOffTexts), ["a text that is far too long for its box"]);
+});
+
+test("no picture uses a term before a lesson has explained it, in the whole course and on the short path", async (t) => {
+  const page = await open(t, "course", SIZES[1]);
+  const { glossary, for_raft } = JSON.parse(await page.locator("#data").textContent()).catalogue;
+  const [lessons, unexplained] = [await lessonsOf(page), []];
+  const short = for_raft.map(({ id, terms }) => ({
+    id,
+    terms: [...terms, ...lessons.find((it) => it.id === id).terms],
+  }));
+  const wordsOf = new Map();
+  for (const { id } of lessons) {
+    await goTo(page, `lesson/${id}?answer=none`);
+    wordsOf.set(
+      id,
+      (await page.locator(".rows text").allTextContents())
+        .join("")
+        .replace(/- /g, "-")
+        .split(/[^\w+-]/),
+    );
+  }
+  for (const path of [lessons, short]) {
+    for (const [at, { id }] of path.entries()) {
+      const known = path.slice(0, at + 1).flatMap(({ terms }) => terms);
+      const isUsed = ({ forms }) =>
+        forms.some((form) => wordsOf.get(id).some((word) => [form, `${form}s`].includes(word)));
+      unexplained.push(
+        ...glossary.filter((it, term) => !known.includes(term) && isUsed(it)).map((it) => `${id}: ${it.name}`),
+      );
+    }
+  }
+  assert.deepEqual(unexplained, []);
+});
+
 for (const size of SIZES) {
   test(`at ${size.width} pixels every lesson has its verdict, no arrows that coincide and no text cut off`, async (t) => {
     const page = await open(t, "course", size);
@@ -37,6 +81,7 @@ for (const size of SIZES) {
       await goTo(page, `lesson/${id}?answer=none`);
       await sees(page, ".banner", repair ? /Violated|Stuck/ : "Safe");
       const found = [...(await page.evaluate(coincidingArrows)), ...(await page.evaluate(cutOffTexts))];
+      assert.ok((await page.locator(".arrow").count()) > 1, id);
       wrong.push(...found.map((what) => `${id}: ${what}`));
     }
     assert.deepEqual(wrong, []);
@@ -55,7 +100,7 @@ for (const size of SIZES) {
     ]) {
       await goTo(page, name);
       for (let steps = 0; steps < 6; steps++) {
-        assert.deepEqual(await page.evaluate(cutOffTexts), [], name);
+        assert.deepEqual([...(await page.evaluate(cutOffTexts)), ...(await page.evaluate(coincidingArrows))], [], name);
         await page.keyboard.press("ArrowRight");
       }
     }

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import { interfere, launch, sees, serve, stepTo, visit } from "./browser.js";
+import { cutOffTexts } from "./geometry.js";
 
 const [browser, server] = await Promise.all([launch(), serve()]);
 after(async () => {
@@ -14,9 +15,13 @@ const still = (t, query = "") => visit(browser, t, `${server.url}#/live?${query}
 
 test("the page opens on a cluster in which messages travel and logs grow", async (t) => {
   const page = await visit(browser, t, server.url);
-  const message = await page.locator(".message").first().elementHandle();
-  const before = await message.getAttribute("transform");
-  await page.waitForFunction(([it, old]) => it.getAttribute("transform") !== old || !it.isConnected, [message, before]);
+  // One element of a message is seen in two places.
+  await page.waitForFunction(() => {
+    const message = document.querySelector(".message");
+    const [before, now] = [message?.seenAt, message?.getAttribute("transform")];
+    if (message) message.seenAt = now;
+    return before !== undefined && before !== now;
+  });
   await page.locator(".speed").fill("3");
   // The run in the page has three requests, so the fourth shows that the run grows.
   await sees(page, ".slot.executed", "D");
@@ -53,11 +58,14 @@ test("a lying primary is exposed and replaced, and two liars make a fork", async
   await interfere(page, "r1", "Make it lie too", /r1 becomes faulty/);
   await stepTo(page, /Two correct replicas disagree/);
   await sees(page, ".verdict", /Violated.*more than f/);
+  assert.deepEqual(await page.locator(".said.count").allTextContents(), ["3 of 3 COMMITs", "3 of 3 COMMITs"]);
+  assert.equal(await page.locator(".fork").count(), 1);
+  assert.deepEqual(await page.evaluate(cutOffTexts), []);
 });
 
 test("a click cuts a link, and without a quorum the cluster waits until it is helped", async (t) => {
   const page = await still(t);
-  await page.locator('[data-link="r0 r2"]').click({ position: { x: 70, y: 70 } });
+  await page.locator('[data-link="r0 r2"]').click({ position: { x: 60, y: 60 } });
   await stepTo(page, /The link between r0 and r2 is cut/);
   assert.equal(await page.locator(".wire.cut").count(), 1);
   await interfere(page, "r2", "Cut it off", /links are cut/);
@@ -66,6 +74,21 @@ test("a click cuts a link, and without a quorum the cluster waits until it is he
   await page.getByText("▶ Play").click();
   await sees(page, ".notice", "waits for your help");
   await interfere(page, "r2", "Mend its links", /accepts the result/);
+});
+
+test("a second click keeps the first, and so does the lecture hall", async (t) => {
+  const page = await still(t);
+  await stepTo(page, /accepts the result/);
+  for (const replica of ["r2", "r3"]) {
+    await page.getByLabel(`Interfere with ${replica}`).click();
+    await page.locator(".menu").getByText("Crash it").click();
+    await sees(page, ".ring .down", replica);
+  }
+  await page.getByText("Lecture hall").click();
+  await page.locator(".hall").waitFor();
+  assert.equal(await page.locator(".ring .down").count(), 2);
+  await page.keyboard.press(" ");
+  await sees(page, ".toggle", "Pause");
 });
 
 test("every protocol runs with seven replicas", async (t) => {

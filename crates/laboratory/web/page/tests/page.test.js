@@ -111,7 +111,7 @@ test("a fork of Paxos is between two correct replicas, whose quorums share only 
   const page = await open(t, screen("play/paxos/two_values"));
   await sees(page, ".verdict", /r1 has executed A \(put\sx\s=\s1\), and r2 has executed B \(put\sx\s=\s2\)/);
   await page.getByText("Go there").click();
-  await sees(page, ".narration", /r2 has 2 votes, executes B/);
+  await sees(page, ".narration", "Two correct replicas disagree");
   await page.locator(".box.witness").last().click();
   await sees(page, ".certificate", "They share only r0, and no correct replica");
 });

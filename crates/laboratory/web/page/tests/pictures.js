@@ -4,7 +4,7 @@ import { fileURLToPath } from "node:url";
 import { launch, save, serve } from "./browser.js";
 
 const PICTURES = {
-  fork: "play/pbft/two_liars",
+  fork: "lesson/claimed-reports?answer=none",
   "normal-case": "play/pbft/normal_case",
   "three-replicas": "lesson/shared-liars?answer=none",
   "no-commit": "lesson/no-commit?answer=none",
