@@ -10,7 +10,7 @@ mod speculation;
 mod trust;
 mod views;
 
-use crate::models::{Design, Lie, Size, Who};
+use crate::models::{Lie, Pictured, Size, Who};
 use crate::parts::PARTS;
 use crate::search::{Faulty, Finding, Verdict, explore};
 use std::ops::ControlFlow;
@@ -109,31 +109,31 @@ const fn repaired(what: &'static str, design: Experiment) -> Option<Repair> {
 
 impl Search<'_> {
     /// Nobody is faulty.
-    pub fn correct<D: Design>(&mut self, design: &D) -> Finding {
+    pub fn correct<D: Pictured>(&mut self, design: &D) -> Finding {
         self.explore(design, Faulty::Arbitrary(Vec::new()))
     }
 
     /// The first f replicas are faulty, among them the first primary.
-    pub fn first_faulty<D: Design>(&mut self, design: &D, size: Size) -> Finding {
+    pub fn first_faulty<D: Pictured>(&mut self, design: &D, size: Size) -> Finding {
         self.explore(design, Faulty::Arbitrary(size.all().take(size.liars.into()).collect()))
     }
 
     /// The last f replicas are faulty.
-    pub fn last_faulty<D: Design>(&mut self, design: &D, size: Size) -> Finding {
+    pub fn last_faulty<D: Pictured>(&mut self, design: &D, size: Size) -> Finding {
         self.explore(design, Faulty::Arbitrary(size.all().skip((size.servers - size.liars).into()).collect()))
     }
 
     /// This participant is faulty.
-    pub fn faulty<D: Design>(&mut self, design: &D, who: Who) -> Finding {
+    pub fn faulty<D: Pictured>(&mut self, design: &D, who: Who) -> Finding {
         self.explore(design, Faulty::Arbitrary(vec![who]))
     }
 
     /// This participant tells one kind of lie.
-    pub fn lying<D: Design>(&mut self, design: &D, who: Who, lie: &dyn Lie<D>) -> Finding {
+    pub fn lying<D: Pictured>(&mut self, design: &D, who: Who, lie: &dyn Lie<D>) -> Finding {
         self.explore(design, Faulty::Lying(who, lie))
     }
 
-    fn explore<D: Design>(&mut self, design: &D, faulty: Faulty<'_, D>) -> Finding {
+    fn explore<D: Pictured>(&mut self, design: &D, faulty: Faulty<'_, D>) -> Finding {
         explore(design, faulty, self.states_max, &mut *self.watch)
     }
 }

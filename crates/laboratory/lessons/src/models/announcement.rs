@@ -3,7 +3,7 @@
 //! Replicas that trust the announcement can be told of a value without votes, and each of another one. An announcement
 //! that carries the signed votes cannot lie.
 
-use super::{Design, Everybody, Heard, PRIMARY, Size, Step, VALUES, Value, Who};
+use super::{Design, Everybody, Heard, PRIMARY, Pictured, Size, Step, VALUES, Value, Who};
 use std::fmt;
 use synod_sim::transcript::{Meaning, Needs, Phase};
 
@@ -63,16 +63,6 @@ impl Design for Announcements {
     type Local = Local;
     type Word = Word;
 
-    fn meaning(word: &Word) -> Meaning {
-        match word {
-            Word::Propose(value) => Meaning::new(Phase::Propose, "propose").of(value),
-            Word::Vote(value) => {
-                Meaning::new(Phase::Commit, "vote").of(value).votes("votes", format!("for {value}"), Needs::Strong)
-            }
-            Word::Chosen(value, _) => Meaning::new(Phase::Commit, "chosen:").of(value),
-        }
-    }
-
     fn cast(&self) -> Vec<(Who, Local)> {
         self.size.all().map(|who| (who, Local::default())).collect()
     }
@@ -120,5 +110,17 @@ impl Design for Announcements {
 
     fn wrong(&self, honest: Everybody<'_, Local>, _: Heard<'_, Word>) -> Option<String> {
         super::disagreement(honest.iter().map(|(who, now)| (*who, now.learned)))
+    }
+}
+
+impl Pictured for Announcements {
+    fn meaning(word: &Word) -> Meaning {
+        match word {
+            Word::Propose(value) => Meaning::new(Phase::Propose, "propose").of(value),
+            Word::Vote(value) => {
+                Meaning::new(Phase::Commit, "vote").of(value).votes("votes", format!("for {value}"), Needs::Strong)
+            }
+            Word::Chosen(value, _) => Meaning::new(Phase::Commit, "chosen:").of(value),
+        }
     }
 }

@@ -3,7 +3,7 @@
 //! If it waits for all of them, one replica that sends nothing blocks it. If it accepts f equal answers, all of them
 //! may be lies. Among f+1 equal answers one is from a correct replica, and n-f replicas always answer.
 
-use super::{CLIENT, Design, Everybody, Heard, Said, Size, Step, Who};
+use super::{CLIENT, Design, Everybody, Heard, Pictured, Said, Size, Step, Who};
 use std::fmt;
 use synod_sim::transcript::{Meaning, Needs, Phase};
 
@@ -99,13 +99,6 @@ impl Design for Answers {
     type Local = Local;
     type Word = Word;
 
-    fn meaning(word: &Word) -> Meaning {
-        match word {
-            Word::Ask => Meaning::new(Phase::Request, "request"),
-            Word::Answer(answer) => answer.meaning(),
-        }
-    }
-
     fn cast(&self) -> Vec<(Who, Local)> {
         [CLIENT].into_iter().chain(self.0.all()).map(|who| (who, Local::Idle)).collect()
     }
@@ -125,5 +118,14 @@ impl Design for Answers {
 
     fn is_done(&self, honest: Everybody<'_, Local>, _: Heard<'_, Word>) -> bool {
         is_answered(honest)
+    }
+}
+
+impl Pictured for Answers {
+    fn meaning(word: &Word) -> Meaning {
+        match word {
+            Word::Ask => Meaning::new(Phase::Request, "request"),
+            Word::Answer(answer) => answer.meaning(),
+        }
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! Nobody is faulty, and the replicas differ all the same: somebody has to choose the order.
 
-use super::{Design, Everybody, Heard, Size, Step, Value, Who};
+use super::{Design, Everybody, Heard, Pictured, Size, Step, Value, Who};
 use std::fmt;
 use synod_sim::transcript::{Meaning, Phase};
 
@@ -26,10 +26,6 @@ impl fmt::Display for Request {
 impl Design for Arrival {
     type Local = First;
     type Word = Request;
-
-    fn meaning(word: &Request) -> Meaning {
-        Meaning::new(Phase::Request, "request").of(word.0)
-    }
 
     fn cast(&self) -> Vec<(Who, First)> {
         [Who::Client(1), Who::Client(2)].into_iter().chain(self.0.all()).map(|who| (who, None)).collect()
@@ -55,5 +51,11 @@ impl Design for Arrival {
     fn wrong(&self, honest: Everybody<'_, First>, _: Heard<'_, Request>) -> Option<String> {
         let servers = honest.iter().filter(|(who, _)| matches!(who, Who::Server(_)));
         super::disagreement(servers.map(|(who, first)| (*who, **first)))
+    }
+}
+
+impl Pictured for Arrival {
+    fn meaning(word: &Request) -> Meaning {
+        Meaning::new(Phase::Request, "request").of(word.0)
     }
 }

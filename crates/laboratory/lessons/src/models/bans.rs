@@ -3,7 +3,7 @@
 //! An acceptor that refuses again and again seems to be faulty. But a correct one has to refuse when it has promised a
 //! higher ballot, and a faulty replica can ask for one. Then correct acceptors are banned, and no majority is left.
 
-use super::{Design, Everybody, Heard, PRIMARY, Size, Step, Who};
+use super::{Design, Everybody, Heard, PRIMARY, Pictured, Size, Step, Who};
 use std::collections::BTreeSet;
 use std::fmt;
 use synod_sim::transcript::{Meaning, Phase};
@@ -95,14 +95,6 @@ impl Design for Bans {
     type Local = Local;
     type Word = Word;
 
-    fn meaning(word: &Word) -> Meaning {
-        match *word {
-            Word::Prepare(ballot) => Meaning::new(Phase::View, format!("begin ballot {ballot}")).in_view(ballot),
-            Word::Promise(ballot) => Meaning::new(Phase::View, format!("promise {ballot}")).in_view(ballot),
-            Word::Refuse(ballot) => Meaning::new(Phase::Other, format!("refuse ballot {ballot}")),
-        }
-    }
-
     fn cast(&self) -> Vec<(Who, Local)> {
         self.size.all().map(|who| (who, Local::default())).collect()
     }
@@ -138,5 +130,15 @@ impl Design for Bans {
 
     fn is_done(&self, honest: Everybody<'_, Local>, _: Heard<'_, Word>) -> bool {
         honest.iter().any(|(_, now)| now.leads)
+    }
+}
+
+impl Pictured for Bans {
+    fn meaning(word: &Word) -> Meaning {
+        match *word {
+            Word::Prepare(ballot) => Meaning::new(Phase::View, format!("begin ballot {ballot}")).in_view(ballot),
+            Word::Promise(ballot) => Meaning::new(Phase::View, format!("promise {ballot}")).in_view(ballot),
+            Word::Refuse(ballot) => Meaning::new(Phase::Other, format!("refuse ballot {ballot}")),
+        }
     }
 }

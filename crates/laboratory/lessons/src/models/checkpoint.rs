@@ -3,7 +3,7 @@
 //! Among f+1 equal announcements one is from a correct replica, so the state is right. But f of them may be lies, and
 //! then only one correct replica has that state after all others have discarded the log.
 
-use super::{Design, Everybody, Heard, Size, Step, Who};
+use super::{Design, Everybody, Heard, Pictured, Size, Step, Who};
 use std::fmt;
 use synod_sim::transcript::{Meaning, Needs, Phase};
 
@@ -38,10 +38,6 @@ impl Design for Checkpoint {
     type Local = Local;
     type Word = Announcement;
 
-    fn meaning(_: &Announcement) -> Meaning {
-        Meaning::new(Phase::State, "CHECKPOINT").votes("CHECKPOINTs", "for this state", Needs::Strong)
-    }
-
     fn cast(&self) -> Vec<(Who, Local)> {
         self.0.all().map(|who| (who, Local::Log)).collect()
     }
@@ -71,5 +67,11 @@ impl Design for Checkpoint {
             let holders = holders.join(", ");
             format!("only {holders} still has the operation: {liars} of {servers} disks may fail, and then it is lost")
         })
+    }
+}
+
+impl Pictured for Checkpoint {
+    fn meaning(_: &Announcement) -> Meaning {
+        Meaning::new(Phase::State, "CHECKPOINT").votes("CHECKPOINTs", "for this state", Needs::Strong)
     }
 }

@@ -191,11 +191,6 @@ pub trait Design {
     /// A message.
     type Word: Clone + Debug + Display + Ord + Hash;
 
-    /// What a message means, for pictures.
-    fn meaning(word: &Self::Word) -> Meaning {
-        Meaning::new(Phase::Other, word.to_string())
-    }
-
     /// All participants and their first states.
     fn cast(&self) -> Vec<(Who, Self::Local)>;
 
@@ -217,6 +212,14 @@ pub trait Design {
     /// participants. By default a design promises none.
     fn is_done(&self, _honest: Everybody<'_, Self::Local>, _said: Heard<'_, Self::Word>) -> bool {
         true
+    }
+}
+
+/// A design whose runs can be drawn. It is apart from [`Design`], which the crate `synod` exports.
+pub trait Pictured: Design {
+    /// What a message means. By default it is labelled with its text.
+    fn meaning(word: &Self::Word) -> Meaning {
+        Meaning::new(Phase::Other, word.to_string())
     }
 }
 

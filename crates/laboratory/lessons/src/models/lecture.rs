@@ -3,7 +3,7 @@
 //! Nothing makes a replica vote for one request only, so two requests of the primary can be committed with one sequence
 //! number.
 
-use super::{Design, Everybody, Heard, PRIMARY, Size, Step, VALUES, Value, Who};
+use super::{Design, Everybody, Heard, PRIMARY, Pictured, Size, Step, VALUES, Value, Who};
 use std::fmt;
 use synod_sim::transcript::{Meaning, Needs, Phase};
 
@@ -41,15 +41,6 @@ impl Design for Lecture {
     type Local = Local;
     type Word = Word;
 
-    fn meaning(word: &Word) -> Meaning {
-        match word {
-            Word::Prepare(value) => Meaning::new(Phase::Propose, "PREPARE").of(value),
-            Word::Commit(value) => {
-                Meaning::new(Phase::Commit, "COMMIT").of(value).votes("COMMITs", format!("for {value}"), Needs::Strong)
-            }
-        }
-    }
-
     fn cast(&self) -> Vec<(Who, Local)> {
         self.0.all().map(|who| (who, Local { committed: 0, executed: None })).collect()
     }
@@ -78,5 +69,16 @@ impl Design for Lecture {
 
     fn wrong(&self, honest: Everybody<'_, Local>, _: Heard<'_, Word>) -> Option<String> {
         super::disagreement(honest.iter().map(|(who, now)| (*who, now.executed)))
+    }
+}
+
+impl Pictured for Lecture {
+    fn meaning(word: &Word) -> Meaning {
+        match word {
+            Word::Prepare(value) => Meaning::new(Phase::Propose, "PREPARE").of(value),
+            Word::Commit(value) => {
+                Meaning::new(Phase::Commit, "COMMIT").of(value).votes("COMMITs", format!("for {value}"), Needs::Strong)
+            }
+        }
     }
 }

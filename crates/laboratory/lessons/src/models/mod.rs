@@ -33,7 +33,7 @@ pub mod transfer;
 pub mod views;
 pub mod votes;
 
-pub use design::{Design, Everybody, Heard, Lie, Said, Size, Step, Value, Who};
+pub use design::{Design, Everybody, Heard, Lie, Pictured, Said, Size, Step, Value, Who};
 pub use reports::Report;
 pub(crate) use reports::reporting;
 

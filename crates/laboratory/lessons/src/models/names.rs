@@ -4,7 +4,7 @@
 //! on their way does the same. Signatures make `quorum` answers the answers of `quorum` replicas.
 
 use super::answers::{Answer, Local, deceived, is_answered, request_and_answers};
-use super::{CLIENT, Design, Everybody, Heard, Said, Size, Step, Who};
+use super::{CLIENT, Design, Everybody, Heard, Pictured, Said, Size, Step, Who};
 use std::collections::BTreeMap;
 use std::fmt;
 use synod_sim::transcript::{Meaning, Phase};
@@ -64,13 +64,6 @@ impl Design for Names {
     type Local = Local;
     type Word = Word;
 
-    fn meaning(word: &Word) -> Meaning {
-        match word {
-            Word::Ask => Meaning::new(Phase::Request, "request"),
-            Word::Answer(name, answer) => Meaning { vote: None, ..answer.meaning().with(format!("“I am {name}”")) },
-        }
-    }
-
     fn cast(&self) -> Vec<(Who, Local)> {
         [CLIENT].into_iter().chain(self.size.all()).map(|who| (who, Local::Idle)).collect()
     }
@@ -90,5 +83,14 @@ impl Design for Names {
 
     fn is_done(&self, honest: Everybody<'_, Local>, _: Heard<'_, Word>) -> bool {
         is_answered(honest)
+    }
+}
+
+impl Pictured for Names {
+    fn meaning(word: &Word) -> Meaning {
+        match word {
+            Word::Ask => Meaning::new(Phase::Request, "request"),
+            Word::Answer(name, answer) => Meaning { vote: None, ..answer.meaning().with(format!("“I am {name}”")) },
+        }
     }
 }

@@ -3,7 +3,7 @@
 //! A correct primary tells all replicas the same. A faulty one tells each something else, and the replicas do not
 //! compare.
 
-use super::{Design, Everybody, Heard, PRIMARY, Size, Step, VALUES, Value, Who};
+use super::{Design, Everybody, Heard, PRIMARY, Pictured, Size, Step, VALUES, Value, Who};
 use std::fmt;
 use synod_sim::transcript::{Meaning, Phase};
 
@@ -26,10 +26,6 @@ impl Design for Obedience {
     type Local = Option<Value>;
     type Word = Order;
 
-    fn meaning(word: &Order) -> Meaning {
-        Meaning::new(Phase::Propose, word.to_string()).about(word.0)
-    }
-
     fn cast(&self) -> Vec<(Who, Option<Value>)> {
         self.0.all().map(|who| (who, None)).collect()
     }
@@ -51,5 +47,11 @@ impl Design for Obedience {
 
     fn wrong(&self, honest: Everybody<'_, Option<Value>>, _: Heard<'_, Order>) -> Option<String> {
         super::disagreement(honest.iter().map(|(who, first)| (*who, **first)))
+    }
+}
+
+impl Pictured for Obedience {
+    fn meaning(word: &Order) -> Meaning {
+        Meaning::new(Phase::Propose, word.to_string()).about(word.0)
     }
 }

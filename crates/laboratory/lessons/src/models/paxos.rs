@@ -7,7 +7,7 @@
 pub mod lies;
 
 use super::reports::{self, Report};
-use super::{Design, Everybody, Heard, Said, Size, Step, Value, Who};
+use super::{Design, Everybody, Heard, Pictured, Said, Size, Step, Value, Who};
 use std::fmt;
 use synod_sim::transcript::{Meaning, Needs, Phase};
 
@@ -299,35 +299,6 @@ impl Design for Paxos {
     type Local = Local;
     type Word = Word;
 
-    fn meaning(word: &Word) -> Meaning {
-        let of = |phase, name, ballot: u8, value| {
-            Meaning::new(phase, name).of(value).with(format!("ballot {ballot}")).in_view(ballot)
-        };
-        match *word {
-            Word::Prepare(ballot) => Meaning::new(Phase::View, format!("begin ballot {ballot}")).in_view(ballot),
-            Word::Promise(ballot, report) => {
-                let promise = Meaning::new(Phase::View, format!("promise {ballot}")).in_view(ballot);
-                reports::reporting(promise, "accepted", report).votes(
-                    "promises",
-                    format!("for ballot {ballot}"),
-                    Needs::Strong,
-                )
-            }
-            Word::Propose(ballot, value, _) => of(Phase::Propose, "propose", ballot, value),
-            Word::Reasons(ballot, _) => Meaning::new(Phase::View, "promises").in_view(ballot),
-            Word::Echo(ballot, value) => of(Phase::Prepare, "echo", ballot, value).votes(
-                "echoes",
-                format!("of {value} in ballot {ballot}"),
-                Needs::Strong,
-            ),
-            Word::Accept(ballot, value) => of(Phase::Commit, "accept", ballot, value).votes(
-                "votes",
-                format!("for {value} in ballot {ballot}"),
-                Needs::Strong,
-            ),
-        }
-    }
-
     fn cast(&self) -> Vec<(Who, Local)> {
         self.size.all().map(|who| (who, Local::default())).collect()
     }
@@ -394,5 +365,36 @@ impl Design for Paxos {
         self.wanted.is_none_or(|ballot| {
             self.values().any(|value| said.quorum(&Word::Accept(ballot, value), self.size.quorum).is_some())
         })
+    }
+}
+
+impl Pictured for Paxos {
+    fn meaning(word: &Word) -> Meaning {
+        let of = |phase, name, ballot: u8, value| {
+            Meaning::new(phase, name).of(value).with(format!("ballot {ballot}")).in_view(ballot)
+        };
+        match *word {
+            Word::Prepare(ballot) => Meaning::new(Phase::View, format!("begin ballot {ballot}")).in_view(ballot),
+            Word::Promise(ballot, report) => {
+                let promise = Meaning::new(Phase::View, format!("promise {ballot}")).in_view(ballot);
+                reports::reporting(promise, "accepted", report).votes(
+                    "promises",
+                    format!("for ballot {ballot}"),
+                    Needs::Strong,
+                )
+            }
+            Word::Propose(ballot, value, _) => of(Phase::Propose, "propose", ballot, value),
+            Word::Reasons(ballot, _) => Meaning::new(Phase::View, "promises").in_view(ballot),
+            Word::Echo(ballot, value) => of(Phase::Prepare, "echo", ballot, value).votes(
+                "echoes",
+                format!("of {value} in ballot {ballot}"),
+                Needs::Strong,
+            ),
+            Word::Accept(ballot, value) => of(Phase::Commit, "accept", ballot, value).votes(
+                "votes",
+                format!("for {value} in ballot {ballot}"),
+                Needs::Strong,
+            ),
+        }
     }
 }

@@ -5,7 +5,7 @@
 //! arrived last, and two writes overtake each other, the replicas differ for ever, and a reader cannot tell which value
 //! is right. That ends when writes are numbered.
 
-use super::{CLIENT, Design, Everybody, Heard, Size, Step, Value, Who};
+use super::{CLIENT, Design, Everybody, Heard, Pictured, Size, Step, Value, Who};
 use std::fmt;
 use synod_sim::transcript::{Meaning, Needs, Phase};
 
@@ -154,24 +154,6 @@ impl Design for Register {
     type Local = Local;
     type Word = Word;
 
-    fn meaning(word: &Word) -> Meaning {
-        match word {
-            Word::Write(value) => Meaning::new(Phase::Request, "write").of(value),
-            Word::Stored(value) => Meaning::new(Phase::Reply, "stored").of(value).votes(
-                "acknowledgements",
-                format!("of {value}"),
-                Needs::Strong,
-            ),
-            Word::Written => Meaning::new(Phase::Other, "tells c1"),
-            Word::Read => Meaning::new(Phase::Request, "read"),
-            Word::Has(value) => {
-                let answer = Meaning::new(Phase::Reply, word.to_string());
-                let value = value.map(|value| value.to_string());
-                Meaning { value, ..answer.votes("equal answers", format!("“{word}”"), Needs::Strong) }
-            }
-        }
-    }
-
     fn cast(&self) -> Vec<(Who, Local)> {
         let clients = [(WRITER, Local::Writer { begun: 0, stored: 0 }), (READER, Local::Reader(None))];
         let servers = self.size.all().map(|who| (who, Local::Server { came: 0, has: None }));
@@ -205,5 +187,25 @@ impl Design for Register {
 
     fn is_done(&self, honest: Everybody<'_, Local>, _: Heard<'_, Word>) -> bool {
         honest.iter().any(|(_, now)| matches!(now, Local::Reader(Some(_))))
+    }
+}
+
+impl Pictured for Register {
+    fn meaning(word: &Word) -> Meaning {
+        match word {
+            Word::Write(value) => Meaning::new(Phase::Request, "write").of(value),
+            Word::Stored(value) => Meaning::new(Phase::Reply, "stored").of(value).votes(
+                "acknowledgements",
+                format!("of {value}"),
+                Needs::Strong,
+            ),
+            Word::Written => Meaning::new(Phase::Other, "tells c1"),
+            Word::Read => Meaning::new(Phase::Request, "read"),
+            Word::Has(value) => {
+                let answer = Meaning::new(Phase::Reply, word.to_string());
+                let value = value.map(|value| value.to_string());
+                Meaning { value, ..answer.votes("equal answers", format!("“{word}”"), Needs::Strong) }
+            }
+        }
     }
 }

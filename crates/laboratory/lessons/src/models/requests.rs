@@ -3,7 +3,7 @@
 //! If the primary names the request by its number, a faulty client sends different requests with one number, and each
 //! replica executes the one that it has. If the primary names it by its digest, there is only one such request.
 
-use super::{CLIENT, Design, Everybody, Heard, PRIMARY, Said, Size, Step, VALUES, Value, Who};
+use super::{CLIENT, Design, Everybody, Heard, PRIMARY, Pictured, Said, Size, Step, VALUES, Value, Who};
 use std::fmt;
 use synod_sim::transcript::{Meaning, Phase};
 
@@ -51,14 +51,6 @@ impl Design for Requests {
     type Local = Option<Value>;
     type Word = Word;
 
-    fn meaning(word: &Word) -> Meaning {
-        match word {
-            Word::Request(value) => Meaning::new(Phase::Request, "request 1 is").of(value),
-            Word::First => Meaning::new(Phase::Propose, "request 1 is next"),
-            Word::Digest(value) => Meaning::new(Phase::Propose, "next is").of(value),
-        }
-    }
-
     fn cast(&self) -> Vec<(Who, Option<Value>)> {
         [CLIENT].into_iter().chain(self.size.all()).map(|who| (who, None)).collect()
     }
@@ -96,5 +88,15 @@ impl Design for Requests {
     fn wrong(&self, honest: Everybody<'_, Option<Value>>, _: Heard<'_, Word>) -> Option<String> {
         let servers = honest.iter().filter(|(who, _)| *who != CLIENT);
         super::disagreement(servers.map(|(who, done)| (*who, **done)))
+    }
+}
+
+impl Pictured for Requests {
+    fn meaning(word: &Word) -> Meaning {
+        match word {
+            Word::Request(value) => Meaning::new(Phase::Request, "request 1 is").of(value),
+            Word::First => Meaning::new(Phase::Propose, "request 1 is next"),
+            Word::Digest(value) => Meaning::new(Phase::Propose, "next is").of(value),
+        }
     }
 }

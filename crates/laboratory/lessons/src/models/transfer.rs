@@ -3,7 +3,7 @@
 //! The first answer may be a wrong state. The digest of the right one was announced in the checkpoint by all who have
 //! it, and among f+1 equal announcements one is from a correct replica.
 
-use super::{Design, Everybody, Heard, PRIMARY, Said, Size, Step, Who};
+use super::{Design, Everybody, Heard, PRIMARY, Pictured, Said, Size, Step, Who};
 use std::fmt;
 
 /// The first replica fetches the state.
@@ -121,3 +121,5 @@ impl Design for Transfer {
         honest.iter().any(|(who, now)| *who == BEHIND && matches!(now, Local::Has(_)))
     }
 }
+
+impl Pictured for Transfer {}

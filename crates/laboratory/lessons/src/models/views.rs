@@ -6,7 +6,7 @@
 //! COMMIT, that it is prepared. And both what is reported to the next primary and what that one proposes need proofs.
 
 use super::reports::{self, Report};
-use super::{Design, Everybody, Heard, Size, Step, Value, Who};
+use super::{Design, Everybody, Heard, Pictured, Size, Step, Value, Who};
 use std::fmt;
 use synod_sim::transcript::{Meaning, Needs, Phase};
 
@@ -187,15 +187,6 @@ impl Design for Views {
     type Local = Local;
     type Word = Word;
 
-    fn meaning(word: &Word) -> Meaning {
-        match *word {
-            Word::PrePrepare(view, value, _) => in_view(Phase::Propose, "PRE-PREPARE", view, value),
-            Word::Prepare(view, value) => vote(Phase::Prepare, ["PREPARE", "PREPAREs"], view, value),
-            Word::Commit(view, value) => vote(Phase::Commit, ["COMMIT", "COMMITs"], view, value),
-            Word::ViewChange(view, report) => reports::reporting(view_change(view), "prepared", report),
-        }
-    }
-
     fn cast(&self) -> Vec<(Who, Local)> {
         self.size.all().map(|who| (who, Local::default())).collect()
     }
@@ -270,5 +261,16 @@ impl Design for Views {
 
     fn is_done(&self, honest: Everybody<'_, Local>, _: Heard<'_, Word>) -> bool {
         !self.has_to_end || honest.iter().all(|(_, now)| now.executed.is_some())
+    }
+}
+
+impl Pictured for Views {
+    fn meaning(word: &Word) -> Meaning {
+        match *word {
+            Word::PrePrepare(view, value, _) => in_view(Phase::Propose, "PRE-PREPARE", view, value),
+            Word::Prepare(view, value) => vote(Phase::Prepare, ["PREPARE", "PREPAREs"], view, value),
+            Word::Commit(view, value) => vote(Phase::Commit, ["COMMIT", "COMMITs"], view, value),
+            Word::ViewChange(view, report) => reports::reporting(view_change(view), "prepared", report),
+        }
     }
 }

@@ -3,7 +3,7 @@
 //! Two values cannot both be decided if any two quorums share a correct replica. If n = 2f+x and quorums have n-f = f+x
 //! replicas, with x at most f, all replicas that two quorums share may be faulty, and vote for both.
 
-use super::{Design, Everybody, Heard, Size, Step, VALUES, Value, Who};
+use super::{Design, Everybody, Heard, Pictured, Size, Step, VALUES, Value, Who};
 use std::fmt;
 use synod_sim::transcript::{Meaning, Needs, Phase};
 
@@ -27,10 +27,6 @@ impl fmt::Display for Vote {
 impl Design for Votes {
     type Local = Choice;
     type Word = Vote;
-
-    fn meaning(word: &Vote) -> Meaning {
-        Meaning::new(Phase::Commit, "vote for").of(word.0).votes("votes", format!("for {}", word.0), Needs::Strong)
-    }
 
     fn cast(&self) -> Vec<(Who, Choice)> {
         [Who::Client(1), Who::Client(2)].into_iter().chain(self.0.all()).map(|who| (who, None)).collect()
@@ -58,5 +54,11 @@ impl Design for Votes {
     fn wrong(&self, honest: Everybody<'_, Choice>, _: Heard<'_, Vote>) -> Option<String> {
         let clients = honest.iter().filter(|(who, choice)| matches!(who, Who::Client(_)) && choice.is_some());
         (clients.count() > 1).then(|| format!("{} and {} are both decided", VALUES[0], VALUES[1]))
+    }
+}
+
+impl Pictured for Votes {
+    fn meaning(word: &Vote) -> Meaning {
+        Meaning::new(Phase::Commit, "vote for").of(word.0).votes("votes", format!("for {}", word.0), Needs::Strong)
     }
 }

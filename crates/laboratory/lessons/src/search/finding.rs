@@ -1,7 +1,7 @@
 //! What a search found out about a design: a verdict, and the shortest counterexample if there is one.
 
 use super::world::{Faulty, Model, Move, State};
-use crate::models::{Design, Size, Step, Who};
+use crate::models::{Design, Pictured, Size, Step, Who};
 use serde::Serialize;
 use std::collections::BTreeMap;
 use std::fmt;
@@ -100,7 +100,7 @@ pub struct Messages {
 }
 
 /// Visits the states of a design, nearest first, until something is wrong, no state is left, or there are too many.
-pub fn explore<D: Design>(
+pub fn explore<D: Pictured>(
     design: &D,
     faulty: Faulty<'_, D>,
     states_max: usize,
@@ -138,7 +138,7 @@ impl Finding {
     }
 }
 
-fn counterexample<D: Design>(
+fn counterexample<D: Pictured>(
     model: &Model<'_, D>,
     path: &[(State, Move)],
     stuck_after: Option<usize>,
