@@ -2,7 +2,7 @@
 //!
 //! Browsers load no modules from a disk, so the modules are joined in the order of their dependencies, without their
 //! imports. The content security policy admits that one script and the one style sheet by their digests, the
-//! simulator's worker, and nothing else. Data is JSON in an element that is never executed.
+//! simulator's worker if there is a simulator, and nothing else. Data is JSON in an element that is never executed.
 
 use crate::catalogue::catalogue;
 use base64::Engine;
@@ -103,11 +103,12 @@ pub(crate) fn page(mut data: Value, runs: &Map<String, Value>, simulator: Option
     let [of_script, of_style] = [&script, STYLE].map(|text| BASE64_STANDARD.encode(Sha256::digest(text)));
     // Outside of strings JSON has no such character, and in a string it could end the element.
     let [data, runs] = [data, json!(runs)].map(|value| value.to_string().replace('<', "\\u003c"));
+    let for_simulator = if simulator.is_some() { " 'wasm-unsafe-eval'; worker-src blob:" } else { "" };
     let simulator = simulator.map(|it| BASE64_STANDARD.encode(&it.0)).unwrap_or_default();
     format!(
         "<!doctype html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n\
-         <meta http-equiv=\"Content-Security-Policy\" content=\"default-src 'none'; worker-src blob:; \
-         script-src 'sha256-{of_script}' 'wasm-unsafe-eval'; \
+         <meta http-equiv=\"Content-Security-Policy\" content=\"default-src 'none'; \
+         script-src 'sha256-{of_script}'{for_simulator}; \
          style-src 'sha256-{of_style}'; connect-src 'self'; img-src data:; base-uri 'none'; form-action 'none'\">\n\
          <meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n\
          <link rel=\"icon\" href=\"data:,\">\n<title>synod</title>\n<style>{STYLE}</style>\n</head>\n<body>\n\

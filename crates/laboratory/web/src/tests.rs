@@ -164,6 +164,13 @@ fn a_lesson_names_the_terms_of_its_text_and_of_their_meanings() {
 }
 
 #[test]
+fn a_page_without_the_simulator_may_start_neither_webassembly_nor_a_worker() {
+    let page = export_run(&simulate("cluster pbft").unwrap());
+    let policy = page.lines().find(|line| line.contains("Content-Security-Policy")).unwrap();
+    assert!(!policy.contains("wasm") && !policy.contains("blob:"), "{policy}");
+}
+
+#[test]
 fn only_the_simulator_of_this_release_is_exported() {
     let module = |contents: &str| Simulator::new(contents.as_bytes().to_vec()).map(drop);
     assert!(module(&format!("\0asm…{MARK}…")).is_ok());

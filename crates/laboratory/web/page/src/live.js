@@ -171,7 +171,7 @@ class LiveCluster {
     [this.isWaiting, this.isChanging] = [false, false];
     this.hold();
     refill(this.trouble, run instanceof Element && run);
-    if (run instanceof Element) return;
+    if (run instanceof Element) return run.append(". The run stays as it was. Try something else, or start afresh.");
     const { viewer } = this;
     viewer.replace(run);
     // Otherwise the next click would end the script before the command of this click.

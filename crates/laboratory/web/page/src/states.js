@@ -3,7 +3,7 @@
 /** @import { Run, Said, Scene, Slot, State, Tally } from "./types.ts" */
 
 /** So many of the newest places of a log are kept. */
-export const SLOTS_KEPT = 12;
+const SLOTS_KEPT = 12;
 const STAGES = ["accepted", "prepared", "executed"];
 
 /** @param {Run} run */
