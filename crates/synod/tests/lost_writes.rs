@@ -4,6 +4,7 @@ use crate::support::{Cluster, Ended, Running, synod, text};
 use serde_json::Value;
 use std::fs;
 use std::ops::Range;
+use std::path::PathBuf;
 use std::process::Command;
 
 /// So many reports are awaited, at most, until replicas have started.
@@ -23,6 +24,20 @@ fn start(cluster: &Cluster, id: u16) -> Running {
     Running::start(cluster, &format!("replica-{id}"), "runs")
 }
 
+/// Copies each folder to its name with the extension `old`.
+fn keep_copies(folders: &[PathBuf]) {
+    for folder in folders {
+        assert!(Command::new("cp").arg("-a").arg(folder).arg(folder.with_extension("old")).status().unwrap().success());
+    }
+}
+
+fn restore_copies(folders: &[PathBuf]) {
+    for folder in folders {
+        fs::remove_dir_all(folder).unwrap();
+        fs::rename(folder.with_extension("old"), folder).unwrap();
+    }
+}
+
 /// Loses the last write of a cluster with this protocol, and expects the alarm until the operator has acted.
 fn lose_one_write(protocol: &str) {
     let cluster = Cluster::with(4, &["--protocol", protocol]);
@@ -30,17 +45,12 @@ fn lose_one_write(protocol: &str) {
     let running = cluster.run();
     put(&cluster, 2);
     drop(running);
-    for folder in &folders {
-        assert!(Command::new("cp").arg("-a").arg(folder).arg(folder.with_extension("old")).status().unwrap().success());
-    }
+    keep_copies(&folders);
     let running = cluster.run();
     put(&cluster, 1);
     assert_eq!(status(&cluster).json()["fallen_behind"], false);
     drop(running);
-    for folder in &folders {
-        fs::remove_dir_all(folder).unwrap();
-        fs::rename(folder.with_extension("old"), folder).unwrap();
-    }
+    restore_copies(&folders);
 
     let _running = cluster.run();
     // A read that is ordered after the command has given up takes the lost number, and hides the loss.
@@ -59,6 +69,25 @@ fn one_lost_write_is_reported_with_speculation() {
 #[test]
 fn one_lost_write_is_reported_where_all_reads_are_ordered() {
     lose_one_write("paxos");
+}
+
+/// A new client takes replica 0 for the leader. Another leader would order the client's inquiry about its session,
+/// which would take the one lost sequence number.
+#[test]
+fn one_lost_write_is_reported_under_another_leader() {
+    let cluster = Cluster::with(4, &["--protocol", "paxos"]);
+    let folders = ["replica-1", "replica-2", "replica-3", "client"].map(|name| cluster.path(name));
+    keep_copies(&folders);
+    let running = cluster.run();
+    put(&cluster, 1);
+    drop(running);
+    restore_copies(&folders[..3]);
+
+    let _running = [1, 2, 3].map(|id| start(&cluster, id));
+    // The copy of the client remembers no write, so its status orders no read.
+    let report = |client| synod(&["status", "--dir", text(&cluster.path(client)), "--timeout", "30s", "--json"]).json();
+    assert!((0..REPORTS_MAX).any(|_| report("client.old")["writes"] == "ordered"));
+    assert_eq!(report("client")["fallen_behind"], true);
 }
 
 /// Waits until these replicas all say what `is_so` expects. No report up to then may raise the alarm.

@@ -185,6 +185,30 @@ impl Client {
         destination: Destination,
         out: &mut Vec<ClientEffect>,
     ) -> Result<Ticket, SubmitError> {
+        let ticket = self.hold(path, operations, destination)?;
+        self.release(out);
+        out.push(ClientEffect::Arm { timer: ClientTimer::Deadline(ticket), after: self.timeouts.deadline });
+        Ok(ticket)
+    }
+
+    /// The same without an inquiry about the session, which may cost the cluster a batch. Only for operations that
+    /// change nothing: if the session is over, nobody can tell whether the request was executed.
+    #[doc(hidden)]
+    pub fn submit_without_inquiry(
+        &mut self,
+        path: Path,
+        operations: Vec<Bytes>,
+        destination: Destination,
+        out: &mut Vec<ClientEffect>,
+    ) -> Result<Ticket, SubmitError> {
+        let ticket = self.hold(path, operations, destination)?;
+        self.send_held(ticket, out);
+        out.push(ClientEffect::Arm { timer: ClientTimer::Deadline(ticket), after: self.timeouts.deadline });
+        Ok(ticket)
+    }
+
+    /// Signs operations as one request, and does not send it yet.
+    fn hold(&mut self, path: Path, operations: Vec<Bytes>, destination: Destination) -> Result<Ticket, SubmitError> {
         self.ensure_capacity()?;
         let id = self.issued.next();
         let (request, replier) = self.sign(id, operations, path.kind())?;
@@ -192,8 +216,6 @@ impl Client {
         self.last_ticket = self.last_ticket.next();
         let ticket = self.last_ticket;
         self.pending.insert(ticket, Pending::new(request, replier, destination, path.patience()));
-        self.release(out);
-        out.push(ClientEffect::Arm { timer: ClientTimer::Deadline(ticket), after: self.timeouts.deadline });
         Ok(ticket)
     }
 

@@ -88,7 +88,7 @@ impl Client {
         }
     }
 
-    fn send_held(&mut self, ticket: Ticket, out: &mut Vec<ClientEffect>) {
+    pub(super) fn send_held(&mut self, ticket: Ticket, out: &mut Vec<ClientEffect>) {
         if self.pending[&ticket].request.key().session != self.session {
             self.sign_anew(ticket);
         }

@@ -226,6 +226,16 @@ impl Client {
         self.call_to(operations, Purpose::Read).await
     }
 
+    /// The same, and this client sends nothing before it that the cluster might order. So in an idle cluster the
+    /// outcome names the next sequence number. A client whose clock was set back may be refused.
+    ///
+    /// # Errors
+    /// [`CallError`], if nothing was sent.
+    #[doc(hidden)]
+    pub async fn probe(&self, operation: Bytes) -> Result<Outcome, CallError> {
+        self.call_to(vec![operation], Purpose::Probe).await
+    }
+
     /// Has an operation executed that changes nothing, without having it ordered: in one round trip, and without a
     /// signature. The result is at least as new as everything that anybody was told before this call, and f+1 replicas
     /// have given it. They do not sign it, so it convinces nobody else.

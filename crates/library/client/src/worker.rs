@@ -41,6 +41,8 @@ type Answer = oneshot::Sender<Result<CompletedCall, CallError>>;
 pub(super) enum Purpose {
     /// They change nothing, so it does not matter if nobody can tell whether they were executed.
     Read,
+    /// They change nothing, and the caller wants to know which sequence number the cluster assigns next.
+    Probe,
     /// They may change something.
     Write,
 }
@@ -322,11 +324,11 @@ impl Worker {
         out: &mut Vec<ClientEffect>,
     ) -> Option<Ticket> {
         let is_first_write =
-            purpose == Purpose::Write && self.calls.values().all(|(purpose, _)| *purpose == Purpose::Read);
+            purpose == Purpose::Write && self.calls.values().all(|(purpose, _)| *purpose != Purpose::Write);
         if is_first_write && self.executed.elapsed() >= IDLE {
             self.logic.doubt_session();
         }
-        let submitted = self.submit(operations, to, path, out);
+        let submitted = self.submit(operations, to, path, purpose, out);
         match submitted {
             Ok(ticket) => drop(self.calls.insert(ticket, (purpose, answer))),
             Err(error) => drop(answer.send(Err(CallError::Submit(error)))),
@@ -341,9 +343,11 @@ impl Worker {
         operations: Vec<Bytes>,
         to: Destination,
         path: Path,
+        purpose: Purpose,
         out: &mut Vec<ClientEffect>,
     ) -> Result<Ticket, SubmitError> {
-        let submitted = self.logic.submit_by(path, operations.clone(), to, out);
+        let submit = if purpose == Purpose::Probe { Logic::submit_without_inquiry } else { Logic::submit_by };
+        let submitted = submit(&mut self.logic, path, operations.clone(), to, out);
         let Err(SubmitError::Busy { .. }) = submitted else { return submitted };
         self.calls.retain(|ticket, (_, caller)| {
             let is_abandoned = caller.is_closed();
@@ -352,7 +356,7 @@ impl Worker {
             }
             !is_abandoned
         });
-        self.logic.submit_by(path, operations, to, out)
+        submit(&mut self.logic, path, operations, to, out)
     }
 
     /// Performs the effects of the client logic. Results that are known at once are passed back to it.

@@ -55,6 +55,14 @@ fn before_the_first_request_replicas_are_asked_with_one_that_is_never_executed()
 }
 
 #[test]
+fn a_request_without_an_inquiry_is_sent_at_once_and_the_next_request_still_asks() {
+    let (mut client, mut effects) = (client_that_asks(), Vec::new());
+    client.submit_without_inquiry(Path::Signed, vec![Bytes::new()], Destination::Primary, &mut effects).unwrap();
+    assert_eq!((targets(&effects), sent_key(&effects)), (vec![0], key(10, 1)));
+    assert_eq!(sent_key(&submit(&mut client).1), key(10, 0));
+}
+
+#[test]
 fn a_client_whose_clock_is_behind_goes_on_above_the_newest_session() {
     for refusal in [never_opened, evicted] {
         let mut client = client_that_asks().with_stride(7);

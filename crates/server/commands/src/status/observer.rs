@@ -168,7 +168,7 @@ impl Observer {
         if assessment.writes() != Writes::Ordered {
             return false;
         }
-        let outcome = client.read(vec![probing_read()]).await;
+        let outcome = client.probe(probing_read()).await;
         matches!(outcome, Ok(Outcome::Committed { seq, .. }) if newest.vouched(seq.get()).is_err())
     }
 
