@@ -4,6 +4,7 @@ Signals go only to processes that were started here. None outlives us: a replica
 even if we are killed; only one that is paused just then stays, as it notices nothing.
 """
 
+import contextlib
 import http.client
 import json
 import os
@@ -19,6 +20,8 @@ import tempfile
 import time
 
 PORTS = range(20_000, 30_000)  # Below those that systems give to outgoing connections.
+BLOCK, RESERVATIONS_MAX = 16, 32  # Ports are reserved in blocks, and the oldest reservations are given up.
+RESERVED: list[contextlib.ExitStack] = []
 START_MAX = 60  # Seconds until replicas must be connected to each other, or have ended in good order.
 PAGE_MAX = 2  # Seconds for an admin page.
 
@@ -54,16 +57,20 @@ def wait_for(condition, seconds, complaint, every=0.01):
         time.sleep(every)
 
 
-def free_ports(count):
-    """The first of so many free ports in a row. Another one in each process, so that checks can run side by side."""
+def free_ports(count: int) -> int:
+    """The first of so many free ports in a row, which are reserved as in crates/library/folders/src/ports.rs."""
     for _ in range(1000):
-        first = random.SystemRandom().choice(PORTS)
-        try:
-            for port in range(first, first + count):
+        first = random.SystemRandom().choice(PORTS[::BLOCK])
+        ports = range(first, first + count)
+        with contextlib.ExitStack() as reservation, contextlib.suppress(OSError):  # A port is reserved or taken.
+            for port in ports[::BLOCK]:
+                reservation.enter_context(socket.socket(type=socket.SOCK_DGRAM)).bind(("127.0.0.1", port))
+            for port in ports:
                 socket.create_server(("127.0.0.1", port)).close()
+            RESERVED.append(reservation.pop_all())
+            if len(RESERVED) > RESERVATIONS_MAX:
+                RESERVED.pop(0).close()
             return first
-        except OSError:
-            pass  # One of them is taken.
     raise CannotTry(f"there are no {count} free ports in a row")
 
 

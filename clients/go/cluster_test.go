@@ -26,20 +26,33 @@ type cluster struct {
 	replicas []*exec.Cmd
 }
 
-// freePorts returns the first of some free ports, below those that the system gives to outgoing connections.
-func freePorts(count int) int {
-	for {
-		base, free := 20_000+rand.IntN(10_000), 0
-		for port := base; port < base+count; port++ {
-			if listener, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", port)); err == nil {
-				listener.Close()
-				free++
+// freePorts returns the first of some free ports, below those that the system gives to outgoing connections. Until the
+// test ends they are reserved, as in crates/library/folders/src/ports.rs.
+func freePorts(t *testing.T, count int) int {
+	const block = 16
+	isUsable := func(port int) bool {
+		address := fmt.Sprint("127.0.0.1:", port)
+		if port%block == 0 {
+			reservation, err := net.ListenPacket("udp", address)
+			if err != nil {
+				return false
 			}
+			t.Cleanup(func() { reservation.Close() })
+		}
+		listener, err := net.Listen("tcp", address)
+		return err == nil && listener.Close() == nil
+	}
+	for range 1000 {
+		base, free := 20_000+block*rand.IntN((10_000-count)/block), 0
+		for free < count && isUsable(base+free) {
+			free++
 		}
 		if free == count {
 			return base
 		}
 	}
+	t.Fatalf("there are no %d free ports in a row", count)
+	return 0
 }
 
 // newCluster starts the replicas. The one with the number liar, if there is one, lies in its replies.
@@ -49,7 +62,7 @@ func newCluster(t *testing.T, replicas, liar int, options string) *cluster {
 		t.Skip("set SYNOD to the path of the program synod to test against real replicas")
 	}
 	c := &cluster{t: t, program: must(filepath.Abs(must(exec.LookPath(program)))), folder: t.TempDir()}
-	c.basePort = freePorts(2*replicas + 2)
+	c.basePort = freePorts(t, 2*replicas + 2)
 	c.run("genesis dev --dir . --replicas %d --base-port %d %s", replicas, c.basePort, options)
 	for number := range replicas {
 		if folder := fmt.Sprint("replica-", number); number == liar {

@@ -3,8 +3,9 @@
 //! [`dev`] creates the keys of all parties on one machine, for development only. The descriptors record that for as
 //! long as one of these keys is in use. In production each operator creates their own keys on their own machine.
 
-use crate::{ClusterFile, DESCRIPTOR_FILE, FileError, OperatorSignature, ReplicaSettings, SecretSeed, create_folder};
-use std::hash::{BuildHasher, RandomState};
+use crate::{
+    ClusterFile, DESCRIPTOR_FILE, FileError, OperatorSignature, ReplicaSettings, SecretSeed, create_folder, ports,
+};
 use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 use synod_kernel::descriptor::{
@@ -76,30 +77,16 @@ impl DevOptions {
         let parameters = Parameters::suited_to(protocol, &membership);
         Ok(Self { protocol, faults, endpoints: endpoints.collect(), parameters, clients: 1 })
     }
-}
 
-/// The search for free ports starts here, below the range that systems use for outgoing connections.
-const PORTS_FROM: u16 = 20_000;
-/// How many first ports there are to choose from.
-const PORTS: u64 = 12_000;
-/// How many first ports are tried before giving up.
-const ATTEMPTS: usize = 64;
-
-impl DevOptions {
-    /// A cluster on this machine, on ports in a row that are free now; `None` if there are none.
+    /// A cluster on this machine, on free ports in a row; `None` if there are none. Further calls, also in other
+    /// processes, avoid these ports until this process has ended or has made dozens of further clusters.
     ///
     /// # Errors
     /// If the number of replicas does not tolerate so many faults.
     pub fn on_free_ports(protocol: Protocol, replicas: u16, faults: u16) -> Result<Option<Self>, GenesisError> {
-        for attempt in 0..ATTEMPTS {
-            let offset = u16::try_from(RandomState::new().hash_one(attempt) % PORTS).expect("a remainder below 12000");
-            let port = PORTS_FROM + offset;
-            let options = Self::local_with(protocol, replicas, faults, port, port.saturating_add(replicas))?;
-            if options.taken().is_none() {
-                return Ok(Some(options));
-            }
-        }
-        Ok(None)
+        protocol.membership(replicas, faults).map_err(DescriptorError::Membership)?;
+        let options = |port| Self::local_with(protocol, replicas, faults, port, port + replicas);
+        ports::free(replicas.saturating_mul(2)).map(options).transpose()
     }
 
     /// The first address on which we cannot listen.

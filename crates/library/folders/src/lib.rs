@@ -18,6 +18,7 @@ pub mod genesis;
 mod key;
 mod marker;
 mod newest;
+pub mod ports;
 mod recovering;
 mod replica_keys;
 mod signer;

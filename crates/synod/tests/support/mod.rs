@@ -1,9 +1,8 @@
 //! Runs the `synod` binary and checks how it ends.
 
 use serde_json::Value;
-use std::hash::{BuildHasher, RandomState};
 use std::io::{BufRead, BufReader, Read, Write};
-use std::net::{TcpListener, TcpStream};
+use std::net::TcpStream;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
 use synod::kernel::descriptor::Descriptor;
@@ -120,11 +119,9 @@ impl Cluster {
     }
 }
 
-/// The first of `count` free ports in a row, below the range that the system uses for outgoing connections.
+/// The first of `count` free ports in a row, which no other test gets.
 pub(crate) fn free_ports(count: u16) -> u16 {
-    let is_free = |port: u16| TcpListener::bind(("127.0.0.1", port)).is_ok();
-    let first = |attempt: u32| 12_000 + u16::try_from(RandomState::new().hash_one(attempt) % 8_000).unwrap();
-    (0..1000).map(first).find(|first| (*first..*first + count).all(is_free)).expect("a machine has free ports")
+    synod_folders::ports::free(count).expect("a machine has free ports")
 }
 
 /// Changes the descriptor in one replica's folder, and signs it with the operator's key.
@@ -160,7 +157,12 @@ impl Running {
         let errors = BufReader::new(child.stderr.take().unwrap());
         let mut running = Self(child);
         let mut lines = errors.lines().map_while(Result::ok);
-        assert!(lines.any(|line| line.contains(word)), "it ended without saying {word:?}: {:?}", running.0.wait());
+        let mut said = String::new();
+        let has_started = lines.any(|line| {
+            said.extend([&line, "\n"]);
+            line.contains(word)
+        });
+        assert!(has_started, "{} ended without saying {word:?}: {:?}\n{said}", folder.display(), running.0.wait());
         // Reads the rest of the log, so that the replica does not block on a full pipe.
         std::thread::spawn(move || lines.for_each(drop));
         running
