@@ -227,7 +227,8 @@ impl Client {
     }
 
     /// The same, and this client sends nothing before it that the cluster might order. So in an idle cluster the
-    /// outcome names the next sequence number. A client whose clock was set back may be refused.
+    /// outcome names the next sequence number. This holds only for a client that has just connected: a request in
+    /// a session below a newer one of the same key is refused, and the refusal takes a sequence number, too.
     ///
     /// # Errors
     /// [`CallError`], if nothing was sent.

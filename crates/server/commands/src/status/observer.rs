@@ -39,6 +39,8 @@ pub struct Observer {
     /// The last answer of every replica.
     pub(super) last: Vec<Answer>,
     proofs: Proofs,
+    /// Whether a report was made. Since then, other programs with this key may have opened newer sessions.
+    has_reported: bool,
 }
 
 /// What follows from one round of answers. [`Shown`] explains the fields.
@@ -71,7 +73,7 @@ impl Observer {
     pub async fn open(dir: &Path, timeout: Duration) -> Result<Self, Failure> {
         let session = Session::observe(dir, timeout).await?;
         let (dir, cluster) = (dir.to_owned(), session.cluster());
-        Ok(Self { dir, timeout, session, cluster, last: Vec::new(), proofs: Proofs::default() })
+        Ok(Self { dir, timeout, session, cluster, last: Vec::new(), proofs: Proofs::default(), has_reported: false })
     }
 
     /// The failure of a client whose key the replicas refuse, if they do.
@@ -134,6 +136,7 @@ impl Observer {
         let addresses = self.cluster.contents().replicas.iter().map(|entry| entry.address.clone()).collect();
         self.last = answers;
         let newest = self.has_fallen_behind(&assessment).await.then(|| self.session.newest.clone());
+        self.has_reported = true;
         Findings {
             assessment,
             newest,
@@ -168,7 +171,9 @@ impl Observer {
         if assessment.writes() != Writes::Ordered {
             return false;
         }
-        let outcome = client.probe(probing_read()).await;
+        // So would an inquiry about the session that reaches the leader, or a read in a session that is over.
+        let read = probing_read();
+        let outcome = if self.has_reported { client.read(vec![read]).await } else { client.probe(read).await };
         matches!(outcome, Ok(Outcome::Committed { seq, .. }) if newest.vouched(seq.get()).is_err())
     }
 
