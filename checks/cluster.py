@@ -19,7 +19,7 @@ import sys
 import tempfile
 import time
 
-PORTS = range(20_000, 30_000)  # Below those that systems give to outgoing connections.
+PORTS = range(20_000, 27_200)  # Below those of the archived clusters, and those of outgoing connections.
 BLOCK, RESERVATIONS_MAX = 16, 32  # Ports are reserved in blocks, and the oldest reservations are given up.
 RESERVED: list[contextlib.ExitStack] = []
 START_MAX = 60  # Seconds until replicas must be connected to each other, or have ended in good order.
@@ -60,7 +60,7 @@ def wait_for(condition, seconds, complaint, every=0.01):
 def free_ports(count: int) -> int:
     """The first of so many free ports in a row, which are reserved as in crates/library/folders/src/ports.rs."""
     for _ in range(1000):
-        first = random.SystemRandom().choice(PORTS[::BLOCK])
+        first = random.SystemRandom().choice(PORTS[:-count:BLOCK])
         ports = range(first, first + count)
         with contextlib.ExitStack() as reservation, contextlib.suppress(OSError):  # A port is reserved or taken.
             for port in ports[::BLOCK]:

@@ -43,7 +43,7 @@ func freePorts(t *testing.T, count int) int {
 		return err == nil && listener.Close() == nil
 	}
 	for range 1000 {
-		base, free := 20_000+block*rand.IntN((10_000-count)/block), 0
+		base, free := 20_000+block*rand.IntN((7_200-count)/block), 0
 		for free < count && isUsable(base+free) {
 			free++
 		}

@@ -14,6 +14,14 @@ use std::process::Command;
 use std::time::SystemTime;
 use tempfile::TempDir;
 
+/// The addresses of an archived cluster are signed, so other tests must not get its ports as free ones.
+fn assert_has_ports_of_its_own(replica: &Path) {
+    let descriptor = fs::read_to_string(replica.join("descriptor.toml")).unwrap();
+    let port = |rest: &str| rest.split('"').next().unwrap().parse::<u16>().unwrap();
+    let lowest = descriptor.split("127.0.0.1:").skip(1).map(port).min().unwrap();
+    assert!(lowest >= synod_folders::ports::PORTS.end, "{}: {lowest}", replica.display());
+}
+
 /// The folders of a released cluster.
 pub(crate) struct Released {
     running: Vec<Running>,
@@ -36,6 +44,7 @@ impl Released {
     fn start(archive: &str) -> Self {
         let mut cluster = Self::unpack(archive);
         for replica in cluster.replicas().iter().rev() {
+            assert_has_ports_of_its_own(replica);
             let raises = replica.ends_with("replica-0") && archive.starts_with("fd3ae41/etcd");
             cluster.running.push(Running::start_in(replica, if raises { "the store is at level 2" } else { "runs" }));
         }

@@ -12,7 +12,7 @@ use std::ops::Range;
 use std::sync::{Mutex, PoisonError};
 
 /// These are below the ports that systems use for outgoing connections, and below those of the archived clusters.
-const PORTS: Range<u16> = 20_000..30_000;
+pub const PORTS: Range<u16> = 20_000..27_200;
 /// How many ports a block has.
 const BLOCK: u16 = 16;
 /// How many blocks a process keeps reserved. Beyond that it gives up the oldest.
