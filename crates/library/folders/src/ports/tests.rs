@@ -1,4 +1,5 @@
 //! Ports are handed out once, although nobody listens on them yet.
+#![allow(clippy::unwrap_used)]
 
 use super::*;
 use std::collections::BTreeSet;
