@@ -62,7 +62,7 @@ func newCluster(t *testing.T, replicas, liar int, options string) *cluster {
 		t.Skip("set SYNOD to the path of the program synod to test against real replicas")
 	}
 	c := &cluster{t: t, program: must(filepath.Abs(must(exec.LookPath(program)))), folder: t.TempDir()}
-	c.basePort = freePorts(t, 2*replicas + 2)
+	c.basePort = freePorts(t, 2*replicas+2)
 	c.run("genesis dev --dir . --replicas %d --base-port %d %s", replicas, c.basePort, options)
 	for number := range replicas {
 		if folder := fmt.Sprint("replica-", number); number == liar {
