@@ -226,9 +226,10 @@ impl Client {
         self.call_to(operations, Purpose::Read).await
     }
 
-    /// The same, and this client sends nothing before it that the cluster might order. So in an idle cluster the
-    /// outcome names the next sequence number. This holds only for a client that has just connected: a request in
-    /// a session below a newer one of the same key is refused, and the refusal takes a sequence number, too.
+    /// Like [`Client::read`], but without an inquiry about the session, which the cluster might order first. So in an
+    /// idle cluster the outcome names the next sequence number. That holds only if this client has just connected:
+    /// once another program has opened a newer session with the same key, the request may be refused, and the refusal
+    /// takes a sequence number, too.
     ///
     /// # Errors
     /// [`CallError`], if nothing was sent.

@@ -4,7 +4,7 @@
 use super::*;
 use std::collections::BTreeSet;
 
-/// This is one test, because a second would push the reservations of the first out.
+/// No other test of this crate may reserve ports, because its reservations would displace those of this test.
 #[test]
 fn ports_are_handed_out_once_and_reservations_are_bounded() {
     let count = 2 * BLOCK;

@@ -171,7 +171,8 @@ impl Observer {
         if assessment.writes() != Writes::Ordered {
             return false;
         }
-        // So would an inquiry about the session that reaches the leader, or a read in a session that is over.
+        // An inquiry about the session may take a lost sequence number before the read does, so a new client sends
+        // none. An older client needs the inquiry: its session may be over, and a refused read takes a number, too.
         let read = probing_read();
         let outcome = if self.has_reported { client.read(vec![read]).await } else { client.probe(read).await };
         matches!(outcome, Ok(Outcome::Committed { seq, .. }) if newest.vouched(seq.get()).is_err())
