@@ -5,6 +5,7 @@
 //! * [`OwnPast`] decides how that protocol starts: whether the replica can have voted and forgotten it.
 //! * [`EpochCoordinator`] outlasts the epochs. It decides when a protocol runs, whom the replica asks about epochs, and
 //!   what it answers. [Its page](EpochCoordinator#a-change-step-by-step) follows a change from beginning to end.
+//! * [`Reporter`] decides when the replica reports the time, for ballots and for the audit log.
 //! * [`Directory`] says who holds each transport key.
 //! * [`trace`] has the events by which a run is checked against the specification.
 #![cfg_attr(not(test), no_std)]
@@ -16,6 +17,7 @@ mod directory;
 mod driver;
 mod frontier;
 mod numbering;
+mod reporter;
 mod start;
 pub mod trace;
 
@@ -23,4 +25,5 @@ pub use coordinator::{Asker, EpochCoordinator, Observation, Observer, Policy, Ro
 pub use coordinator::{MigrationTrial, TrialError};
 pub use directory::{Directory, Role};
 pub use driver::{Driver, News, Output, Recovered};
+pub use reporter::{Reporter, Time};
 pub use start::{Markers, OwnPast, Start};

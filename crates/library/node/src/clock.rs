@@ -86,11 +86,8 @@ impl RunningClock {
             let Some(waiting) = waiting.keys().await else { return };
             let step = self.clock().next(&waiting, now);
             let results = match step {
-                Step::Read(operation) => match client.query(operation.clone()).await {
-                    Some(found) => vec![found.result],
-                    None => results(client.read(vec![operation]).await),
-                },
-                Step::Vote(votes) => results(client.call(votes).await),
+                Step::Read(operation) => read(client, operation).await,
+                Step::Vote(votes) => call(client, votes).await,
                 Step::Wait(until) => {
                     self.wait(self.begun + until).await;
                     continue;
@@ -110,6 +107,19 @@ impl RunningClock {
             sleep_until(until).await;
         }
     }
+}
+
+/// Carries out a [`Step::Read`], without ordering it if the replicas can answer so. No results mean that it has failed.
+pub(crate) async fn read(client: &Client, operation: Bytes) -> Vec<Bytes> {
+    match client.query(operation.clone()).await {
+        Some(found) => vec![found.result],
+        None => results(client.read(vec![operation]).await),
+    }
+}
+
+/// Carries out a [`Step::Vote`]. No results mean that it has failed.
+pub(crate) async fn call(client: &Client, operations: Vec<Bytes>) -> Vec<Bytes> {
+    results(client.call(operations).await)
 }
 
 /// The results of a request; none if it has failed.

@@ -3,11 +3,10 @@
 //!
 //! One lock guards the coordinator, and its [`Situation`] is published whenever the lock is released. A thread that
 //! outlasts the epochs asks other replicas (`asking`), serves handover connections (`answering`), and reports the time
-//! (`ballots`). The threads of an epoch take the lock only when governance changes or a state is saved.
+//! (`reports`). The threads of an epoch take the lock only when governance changes or a state is saved.
 
 mod answering;
 mod asking;
-mod ballots;
 mod reports;
 
 use super::machine::Machine;
@@ -80,7 +79,6 @@ impl SharedCoordinator {
             runtime: Handle::current(),
         });
         tokio::spawn(keep_running(shared.clone(), asking::run));
-        tokio::spawn(keep_running(shared.clone(), ballots::run));
         tokio::spawn(keep_running(shared.clone(), reports::run));
         tokio::spawn(answering::run(shared.clone(), arrived));
         shared

@@ -1,23 +1,21 @@
-//! Under a retention, tells the cluster the time at which this replica has seen the audit log, so that records are
-//! sealed and expire. The same reports keep an undo going.
+//! Carries out the steps of the replica's [`Reporter`], which tells the cluster the time for ballots and the audit log.
 //!
-//! The state says what is due, so a restart forgets nothing. While nothing is due, the replica only reads.
+//! The replica's own client connects only when the first step needs it.
 
 use super::{SharedCoordinator, now_ms};
+use crate::clock::{call, read};
 use std::sync::Arc;
 use std::time::Duration;
 use synod_client::{Client, ClientOptions};
-use synod_client_logic::Outcome;
-use synod_governance::audit::{AuditAnswer, AuditQuestion, Status};
-use synod_governance::{SystemAnswer, SystemOperation};
+use synod_driver::{Reporter, Situation, Time};
+use synod_folders::ReplicaFolder;
 use synod_handover::Duty;
-use synod_kernel::Digest;
-use synod_kernel::descriptor::Retention;
-use tokio::time::sleep;
+use synod_state::clock::Step;
+use tokio::sync::watch;
+use tokio::time::{Instant, sleep, timeout_at};
 
-/// The pause between two reports, at most. A short retention has shorter pauses.
-const PAUSE_MAX: Duration = Duration::from_secs(5);
-const PAUSES_OF_RETENTION: u32 = 4;
+/// The pause before the task looks again whether a protocol runs, or whether the folder has the keys of its client.
+const RETRY: Duration = Duration::from_secs(1);
 
 /// Never returns.
 pub(super) async fn run(shared: Arc<SharedCoordinator>) {
@@ -26,54 +24,48 @@ pub(super) async fn run(shared: Arc<SharedCoordinator>) {
         // The coordinator sends a situation while it is locked, so the borrow has to end before it is asked.
         let situation = *situations.borrow_and_update();
         let folder = shared.folder();
-        let is_running = matches!(situation.duty, Duty::Run(_)) && situation.epoch == folder.cluster().epoch();
-        let Some(retention) = folder.cluster().contents().retention().filter(|_| is_running) else {
-            sleep(Duration::from_secs(1)).await;
-            continue;
-        };
-        match folder.own_client() {
-            Ok(own) => {
-                let options = ClientOptions::new(own.cluster().contents().protocol.number());
-                let client = Client::connect_without_proofs(&own, options).await;
-                tokio::select! {
-                    () = report(&client, retention) => {}
-                    _ = situations.wait_for(|now| (now.epoch, now.duty) != (situation.epoch, situation.duty)) => {}
-                }
+        if matches!(situation.duty, Duty::Run(_)) && situation.epoch == folder.cluster().epoch() {
+            tokio::select! {
+                () = report(&folder, shared.situations()) => {}
+                _ = situations.wait_for(|now| (now.epoch, now.duty) != (situation.epoch, situation.duty)) => {}
             }
-            Err(error) => tracing::warn!("cannot report the time for the audit log: {error}"),
         }
-        sleep(Duration::from_secs(1)).await;
+        sleep(RETRY).await;
     }
 }
 
-/// Never returns.
-async fn report(client: &Client, retention: Retention) {
-    let pause = PAUSE_MAX.min(Duration::from_secs(retention.seconds) / PAUSES_OF_RETENTION);
+/// Reports in the epoch of this folder. Returns only if the replica's client cannot be made.
+async fn report(folder: &ReplicaFolder, mut situations: watch::Receiver<Situation>) {
+    let (begun, mut client) = (Instant::now(), None);
+    let now = || Time { elapsed: begun.elapsed(), date_ms: now_ms() };
+    let mut reporter = Reporter::new(folder.cluster().contents().retention());
     loop {
-        let Some(status) = status(client).await else {
-            sleep(pause).await;
-            continue;
+        let next_expiry_ms = situations.borrow_and_update().next_expiry_ms;
+        let results = match reporter.next(now(), next_expiry_ms) {
+            Step::Read(question) => {
+                let Some(client) = connected(&mut client, folder).await else { return };
+                read(client, question).await
+            }
+            Step::Vote(report) => {
+                let Some(client) = connected(&mut client, folder).await else { return };
+                call(client, report).await
+            }
+            Step::Wait(until) => {
+                // Either way it is time to look again.
+                let _ = timeout_at(begun + until, situations.changed()).await;
+                continue;
+            }
         };
-        let (records, now_ms) = (status.records, now_ms());
-        let has_expired = status.oldest.is_some_and(|seal| seal.expiry_ms(retention) <= now_ms);
-        let is_due = status.is_busy || has_expired || status.sealed() < records;
-        let report = vec![SystemOperation::Report { records, now_ms }.encoded()];
-        let is_done = is_due && matches!(client.call(report).await, Ok(Outcome::Committed { .. }));
-        if !(is_done && status.is_busy) {
-            sleep(pause).await;
-        }
+        reporter.hear(&results, now());
     }
 }
 
-async fn status(client: &Client) -> Option<Status> {
-    let question = SystemOperation::Audit(AuditQuestion::Status { seal: 0, after: Digest::ZERO }).encoded();
-    let result = match client.query(question.clone()).await {
-        Some(found) => found.result,
-        None => {
-            let Ok(Outcome::Committed { mut results, .. }) = client.read(vec![question]).await else { return None };
-            results.pop()?
-        }
-    };
-    let SystemAnswer::Audit(AuditAnswer::Status(status)) = SystemAnswer::parse(&result)? else { return None };
-    Some(status)
+/// The replica's own client, which is connected at the first call.
+async fn connected<'a>(client: &'a mut Option<Client>, folder: &ReplicaFolder) -> Option<&'a Client> {
+    if client.is_none() {
+        let own = folder.own_client().inspect_err(|error| tracing::warn!("cannot report the time: {error}")).ok()?;
+        let options = ClientOptions::new(own.cluster().contents().protocol.number());
+        *client = Some(Client::connect_without_proofs(&own, options).await);
+    }
+    client.as_ref()
 }
