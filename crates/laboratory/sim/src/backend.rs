@@ -63,12 +63,20 @@ impl<M> fmt::Debug for Backend<M> {
     }
 }
 
-/// How the machine with this number keeps its state. For every third seed, three of four machines move it to the disk
-/// at once or after a few writes, each with tiny records, files and caches of its own. The others keep it in memory, so
-/// the digests of all are compared with those of a map in memory.
+/// How the machine with this number keeps its state. Every third seed has [states on disk](state_options_on_disk).
 pub fn state_options(seed: u64, machine: usize, window: u64) -> StateOptions {
-    let mut number = (seed / 3).wrapping_add(machine as u64);
-    if seed % 3 != 2 || number.is_multiple_of(4) {
+    if seed % 3 == 2 {
+        state_options_on_disk(seed / 3, machine, window)
+    } else {
+        StateOptions::within(u64::MAX, window)
+    }
+}
+
+/// Three of four machines move their state to the disk at once or after a few writes, each with tiny records, files and
+/// caches of its own. The others keep it in memory, so the digests of all are compared with those of a map in memory.
+pub fn state_options_on_disk(seed: u64, machine: usize, window: u64) -> StateOptions {
+    let mut number = seed.wrapping_add(machine as u64);
+    if number.is_multiple_of(4) {
         return StateOptions::within(u64::MAX, window);
     }
     let mut draw = |[first, second, third]: [usize; 3]| {

@@ -29,7 +29,7 @@ pub mod transcript;
 pub mod world;
 
 pub use agent::Agent;
-pub use backend::{Backend, state_options};
+pub use backend::{Backend, state_options, state_options_on_disk};
 pub use checkers::{Model, Rule, Violation};
 pub use counters::{Count, Counters};
 pub use options::Options;

@@ -77,6 +77,12 @@ impl EtcdMachine {
         Self { name, store: store.with_levels(levels), levels, consents: BTreeMap::new(), clock: None, lease_tags }
     }
 
+    /// The same store with smaller [steps of an undo](EtcdStore::with_undo_step), for the simulator.
+    #[must_use]
+    pub fn with_undo_step(self, undo_step: usize) -> Self {
+        Self { store: self.store.with_undo_step(undo_step), ..self }
+    }
+
     /// The same store in a replica with this clock and these consents.
     #[must_use]
     pub fn in_replica(self, clock: Box<dyn LeaseClock>, consents: BTreeMap<Level, Consent>) -> Self {
