@@ -51,10 +51,7 @@ pub struct Summary {
 
 /// Simulates one seed.
 pub fn run(seed: u64) -> SeedReport {
-    let theft = seed.is_multiple_of(2).then(|| crate::history::run(seed));
-    let mut report = theft.clone().filter(|theft| theft.failure.is_some()).unwrap_or_else(|| World::new(seed).run());
-    report.counts.extend(theft.into_iter().flat_map(|theft| theft.counts));
-    report
+    World::new(seed).run()
 }
 
 impl Summary {

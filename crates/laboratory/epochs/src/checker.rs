@@ -4,21 +4,29 @@
 
 mod agenda;
 mod data;
+mod history;
 mod leases;
 mod model;
 mod roster;
 mod specification;
 mod timers;
 
-use crate::plan::{PARTIES, PUPPET, Plan, TRAITOR, client_id, number};
+use crate::plan::{CONSPIRATORS, PARTIES, Plan, client_id, number};
+use crate::time;
 use bytes::Bytes;
+use history::{Agreed, History};
+pub(crate) use history::{Change, Changes};
 pub(crate) use model::Proposal;
 use model::{Model, Switch};
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use synod_handover::StateName;
 use synod_kernel::change::{Chain, Closing};
+use synod_kernel::descriptor::Cluster;
+use synod_kernel::plain;
 use synod_kernel::{Batch, ClientId, Digest, Executed, RequestKey, Seq};
 use synod_sim::checkers::Vows;
+use synod_state::{ReplyBody, Resolution};
 
 /// What has to hold in every run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -55,13 +63,14 @@ pub enum Rule {
     Departure,
     /// A certified state is the model's, is of the epoch that signs it, and has all that was acknowledged before.
     Backups,
-    /// After the faults end, every change completes, every request ends, and every departed replica leaves.
+    /// After the faults end, every change completes, every request ends, every departed replica leaves, and all
+    /// history expires.
     Progress,
     /// Under a retention, every change is listed with its author until its time has passed, and the log only grows.
     Attribution,
     /// An undo needs votes, and gives each key what a model of the whole history says. An erased value is gone.
     Undo,
-    /// A client stores no more than its budgets allow, and no other client is refused for it.
+    /// A client is charged only for its own changes, and is refused exactly when they have filled a budget.
     Budgets,
     /// Nothing panics, and what a correct replica writes or sends can be read.
     Assertions,
@@ -78,6 +87,14 @@ pub(crate) fn of_vows(finding: Result<(), synod_sim::Violation>, epoch: usize) -
     finding.map_err(|violation| (Rule::Vows, format!("in epoch {epoch}, {}", violation.sentence)))
 }
 
+/// The results of the operations of a request; none if it was refused.
+fn results_of(outcome: &Executed) -> Vec<Bytes> {
+    match plain::decode::<Resolution>(outcome.result.clone()).expect("a result is decodable").body {
+        ReplyBody::Executed(results) => results,
+        ReplyBody::Refused(_) => Vec::new(),
+    }
+}
+
 /// Returns a violation unless the condition holds.
 macro_rules! ensure {
     ($condition:expr, $rule:ident, $($sentence:tt)*) => {
@@ -91,6 +108,8 @@ pub(crate) use ensure;
 /// All that correct replicas and clients have done so far.
 pub(crate) struct Checker {
     pub(crate) model: Model,
+    /// None if no epoch has a retention.
+    pub(crate) history: Option<History>,
     /// The sequence number of the first state: 0, unless the cluster was restored.
     pub(crate) first: Seq,
     /// For each batch after that: its epoch, its digest and its outcomes.
@@ -110,13 +129,14 @@ pub(crate) struct Checker {
 }
 
 impl Checker {
-    pub(crate) fn new(plan: &Plan) -> Self {
+    pub(crate) fn new(plan: &Plan, genesis: &Arc<Cluster>) -> Self {
         let origin = plan.past.as_ref().map(|past| (past.origin.seq, past.origin.state));
         let (first, roots) = (origin.map_or(Seq::default(), |(seq, _)| seq), origin.into_iter().collect());
         let vows = plan.shapes.iter().map(|shape| Vows::new(shape.members.len())).collect();
         let (batches, held, holders) = Default::default();
         Self {
             model: Model::new(plan),
+            history: plan.has_retention().then(|| History::new(plan, genesis.clone())),
             first,
             batches,
             roots,
@@ -132,6 +152,11 @@ impl Checker {
     /// The last batch that was executed.
     pub(crate) fn last(&self) -> Seq {
         self.first.plus(self.batches.len() as u64)
+    }
+
+    /// Whether an undo has begun and has not ended.
+    pub(crate) fn is_undoing(&self) -> bool {
+        self.history.as_ref().is_some_and(History::is_undoing)
     }
 
     /// A correct replica has executed a batch, because of votes that are durable.
@@ -156,7 +181,9 @@ impl Checker {
             Agreement,
             "batch {seq} of epoch {epoch} follows batch {last}, in epoch {current}"
         );
-        self.model.execute(plan, now, seq, batch, &done.2)?;
+        let agreed = Agreed { epoch, seq, date_ms: time::shown_at(now).date_ms, batch, outcomes: &done.2 };
+        let undone = self.history.as_mut().map(|history| history.execute(plan, &agreed)).transpose()?;
+        self.model.execute(plan, now, &agreed, &undone.unwrap_or_default())?;
         self.batches.push(done);
         self.check_beliefs()
     }
@@ -169,6 +196,8 @@ impl Checker {
             "host {host} holds a state after batch {seq}, which nobody has executed"
         );
         ensure!(*self.roots.entry(seq).or_insert(root) == root, Agreement, "host {host} holds another state at {seq}");
+        let expected = self.history.as_ref().and_then(|history| history.root(seq)).unwrap_or(root);
+        ensure!(root == expected, Agreement, "host {host} holds a state at {seq} that the agreed batches do not make");
         self.held.entry(host).and_modify(|held| *held = seq.max(*held)).or_insert(seq);
         self.holders.entry(seq).or_default().insert(host);
         Ok(())
@@ -229,8 +258,8 @@ impl Checker {
         ensure!(has_clocks, Start, "in epoch {epoch} the client of a member is not served, or has rights");
         for client in 0..PARTIES {
             let (standing, found) =
-                (self.model.history[self.index(seq)].clients[client], served.get(&client_id(client)));
-            let is_gone = plan.is_dismissed(epoch) && [TRAITOR, PUPPET].contains(&client);
+                (self.model.states[self.index(seq)].clients[client], served.get(&client_id(client)));
+            let is_gone = plan.is_dismissed(epoch) && CONSPIRATORS.contains(&client);
             ensure!(!is_gone || found.is_none(), Dismissal, "client {client} is served after its operator has left");
             let is_right = found.copied() == standing.is_served().then_some(standing.may_read());
             ensure!(is_right, Rights, "client {client} should be {standing:?} at {seq}, and may read: {found:?}");
@@ -267,7 +296,7 @@ impl Checker {
 
     /// A client believes the result of a read, which it began when `floor` was reached.
     pub(crate) fn read(&mut self, client: usize, counter: u8, floor: Seq, number: Option<u64>) -> Verdict {
-        let states = || (floor.get()..).zip(self.model.history.iter().skip(self.index(floor)));
+        let states = || (floor.get()..).zip(self.model.states.iter().skip(self.index(floor)));
         ensure!(states().any(|(_, state)| state.may_read(client)), Rights, "client {client} reads without the right");
         let seen =
             states().find(|(_, state)| state.may_read(client) && Some(state.counters[usize::from(counter)]) == number);
@@ -281,7 +310,7 @@ impl Checker {
     /// A correct replica signs the name of a state, in which its service reads these counters.
     pub(crate) fn vouches(&self, host: usize, epoch: usize, name: StateName, counters: Option<Vec<u64>>) -> Verdict {
         self.check_name(epoch, name)?;
-        let expected = self.model.history[self.index(name.seq)].counters;
+        let expected = self.model.states[self.index(name.seq)].counters;
         ensure!(
             counters == Some(expected.to_vec()),
             Backups,

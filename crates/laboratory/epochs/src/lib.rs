@@ -6,17 +6,19 @@
 //! and some clusters start from the restored state of an earlier one. One operator may be faulty, and so is a client
 //! that carries the files of changes.
 //!
-//! Every other seed first has a thief use a key with all rights against a store with a retention.
+//! Many seeds run the cluster that the manual recommends: etcd's data model with speculation, joint governance, a
+//! retention and the state on disk. Under a retention the replicas report the time as a node does, a thief uses a key
+//! with all rights, and the operators undo its changes.
 //!
 //! [`run`] simulates one seed, and [`Summary::of`] many. [`Rule`] lists what is checked.
 
 mod campaign;
 mod checker;
 mod dice;
-mod history;
 mod instance;
 mod plan;
 mod service;
+mod time;
 mod world;
 
 pub use campaign::{Failure, SeedReport, Summary, run};

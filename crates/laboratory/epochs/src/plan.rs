@@ -5,14 +5,16 @@
 
 mod descriptors;
 mod government;
+mod history;
 mod past;
 
-pub(crate) use descriptors::{approve, sign};
+pub(crate) use descriptors::approve;
 pub(crate) use government::{Form, Government};
 pub(crate) use past::OLD_LEASE_SECONDS;
 
 use crate::dice::Dice;
 use crate::service::Service;
+use crate::service::store::FIRST_ETCD;
 use bytes::Bytes;
 use past::Past;
 use std::cell::RefCell;
@@ -37,16 +39,24 @@ pub(crate) const SUSPECT: usize = 3;
 pub(crate) const GUEST: usize = 4;
 /// The clients up to here wait for their answers.
 pub(crate) const CLIENTS: usize = 5;
-/// The clients of two further correct operators.
-pub(crate) const COLLEAGUES: [usize; 2] = [5, 6];
+/// The clients of further correct operators. The first 2g of them are in office.
+pub(crate) const COLLEAGUES: [usize; 4] = [5, 6, 7, 8];
 /// The client of the correct operator that may replace the faulty one.
-pub(crate) const HEIR: usize = 7;
+pub(crate) const HEIR: usize = 9;
 /// The client of the faulty operator.
-pub(crate) const TRAITOR: usize = 8;
+pub(crate) const TRAITOR: usize = 10;
+/// The client of the second faulty operator where g is 2. It votes with the traitor, and leaves with it.
+pub(crate) const ACCOMPLICE: usize = 11;
 /// A second client of the faulty operator, which no correct operator wants.
-pub(crate) const PUPPET: usize = 9;
+pub(crate) const PUPPET: usize = 12;
+/// The clients that have to go when the faulty operators are dismissed.
+pub(crate) const CONSPIRATORS: [usize; 3] = [TRAITOR, ACCOMPLICE, PUPPET];
+/// In a cluster with a retention, a client with all rights whose key is stolen.
+pub(crate) const THIEF: usize = 13;
+/// In a cluster with a retention, a correct client that also deletes, revokes leases and compacts.
+pub(crate) const TENANT: usize = 14;
 /// All clients, except those of replicas.
-pub(crate) const PARTIES: usize = 10;
+pub(crate) const PARTIES: usize = 15;
 /// The session in which each client begins.
 pub(crate) const SESSION: SessionId = SessionId::new(1);
 
@@ -148,6 +158,9 @@ pub(crate) struct Plan {
     /// By epoch.
     pub(crate) shapes: Vec<Shape>,
     pub(crate) service: Service,
+    /// Whether the cluster begins as the manual recommends: with etcd's data model, speculation, joint governance and a
+    /// retention. Most of its replicas keep the state on disk.
+    pub(crate) is_recommended: bool,
     pub(crate) hosts: usize,
     pub(crate) liars: Vec<usize>,
     /// The host that may lose its log.
@@ -171,13 +184,18 @@ impl Plan {
             Protocol::Paxos,
         ];
         let protocols = if has_liars { &all[..4] } else { &all[..] };
-        let has_traitor = dice.percent(if has_liars { 75 } else { 50 });
+        let is_recommended = dice.percent(35);
+        let has_traitor = is_recommended || dice.percent(if has_liars { 70 } else { 45 });
         let is_format_1 = !has_traitor && dice.percent(55);
-        let governments =
-            if has_traitor { Government::draw_with_traitor(dice) } else { Government::draw_correct(dice) };
+        let governments = match has_traitor {
+            true if is_recommended => Government::draw_with_traitor(0..CHANGES + 1, dice),
+            true => Government::draw_with_traitor(Government::draw_joint_epochs(dice), dice),
+            false => Government::draw_correct(dice),
+        };
         let mut plan = Self {
             shapes: Vec::new(),
-            service: dice.pick(&[Service::Counters, Service::Store]),
+            service: if is_recommended || dice.percent(45) { Service::Store } else { Service::Counters },
+            is_recommended,
             hosts: 0,
             liars: Vec::new(),
             forgetful: None,
@@ -186,15 +204,7 @@ impl Plan {
             past: None,
             protocols,
         };
-        let (protocol, parameters, members) = (dice.pick(protocols), draw_parameters(dice), Vec::new());
-        let faults = if dice.percent(6) { 2 } else { 1 };
-        let (change, government) = ("genesis", governments[0].clone());
-        let service = if plan.service == Service::Store { dice.pick(&[0, 1, 1, 2, 2, 2, 2]) } else { 0 };
-        let mut shape = Shape { change, members, protocol, faults, parameters, service, clients: GUEST, government };
-        plan.fill(&mut shape, dice);
-        if dice.percent(25) {
-            plan.add(&mut shape, dice);
-        }
+        let mut shape = plan.draw_genesis(governments[0].clone(), dice);
         plan.shapes.push(shape.clone());
         for government in governments.into_iter().skip(1) {
             let is_dismissal = shape.government.has_traitor() && !government.has_traitor();
@@ -204,6 +214,7 @@ impl Plan {
             plan.fill(&mut shape, dice);
             plan.shapes.push(shape.clone());
         }
+        plan.draw_retention(dice);
         if has_liars {
             plan.traitors_host.into_iter().for_each(|host| plan.try_to_corrupt(host));
             (0..plan.hosts).for_each(|_| plan.try_to_corrupt(dice.below(plan.hosts)));
@@ -251,6 +262,22 @@ impl Plan {
         self.shapes[epoch].strong() - self.liars_in(&self.shapes[epoch])
     }
 
+    fn draw_genesis(&mut self, government: Government, dice: &mut Dice) -> Shape {
+        let (protocol, service) = match self.service {
+            _ if self.is_recommended => (Protocol::SpeculativePbft, FIRST_ETCD),
+            Service::Store => (dice.pick(self.protocols), dice.pick(&[0, 1, 1, FIRST_ETCD, FIRST_ETCD, FIRST_ETCD])),
+            Service::Counters => (dice.pick(self.protocols), 0),
+        };
+        let (change, members, parameters) = ("genesis", Vec::new(), draw_parameters(dice));
+        let faults = if dice.percent(6) { 2 } else { 1 };
+        let mut shape = Shape { change, members, protocol, faults, parameters, service, clients: GUEST, government };
+        self.fill(&mut shape, dice);
+        if dice.percent(25) {
+            self.add(&mut shape, dice);
+        }
+        shape
+    }
+
     fn liars_in(&self, shape: &Shape) -> usize {
         shape.members.iter().filter(|member| self.liars.contains(&member.host)).count()
     }
@@ -280,7 +307,7 @@ impl Plan {
     fn change(&mut self, shape: &mut Shape, dice: &mut Dice) -> &'static str {
         let (position, has_spare) = (dice.below(shape.members.len()), shape.members.len() > shape.fewest());
         let changes = ["replace", "replace", "add", "remove", "rotate", "move", "parameters", "protocol", "service"];
-        let lacks_leases = self.service == Service::Store && !self.service.has_leases(shape.service);
+        let lacks_leases = self.service == Service::Store && !self.service.is_etcd(shape.service);
         let change = match dice.below(100) {
             0..6 => "faults",
             6..50 if lacks_leases => "service",

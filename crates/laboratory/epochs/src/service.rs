@@ -33,7 +33,8 @@ impl Service {
         }
     }
 
-    pub(crate) fn has_leases(self, version: u64) -> bool {
+    /// Whether a version has etcd's data model, and so has leases.
+    pub(crate) fn is_etcd(self, version: u64) -> bool {
         self == Self::Store && version >= store::FIRST_ETCD
     }
 

@@ -13,13 +13,17 @@ mod handover;
 mod host;
 mod leases;
 mod lies;
+mod meetings;
 mod operators;
 mod reads;
+mod reports;
+mod theft;
 
 use crate::campaign::{Failure, SeedReport};
 use crate::checker::{Checker, Rule, Verdict, ensure};
 use crate::dice::Dice;
 use crate::plan::{CHANGES, CLIENTS, Government, Member, PARTIES, Plan, SESSION, client_id};
+use crate::time;
 use backups::Backups;
 use bytes::Bytes;
 use clients::User;
@@ -36,6 +40,7 @@ use synod_sim::panics::caught;
 use synod_sim::schedule::Schedule;
 use synod_storage::{Disk, UNREADABLE_RECORD};
 use synod_testkit::symbolic::Referee;
+use theft::Theft;
 
 /// How long after the healing everything has to be complete.
 const PATIENCE: u64 = 120 * SECOND;
@@ -48,7 +53,7 @@ const NOTES_MAX: usize = 120;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum End {
     Host(usize),
-    /// The clients of the hosts' clocks follow the others.
+    /// The hosts' own clients follow the others.
     Client(usize),
 }
 
@@ -80,6 +85,7 @@ enum Chore {
     Save,
     Try,
     ExpireReads,
+    Report,
 }
 
 enum Event {
@@ -111,6 +117,7 @@ enum Event {
     },
     Clock,
     Operator,
+    Theft,
     Fault,
     Heal,
     Review,
@@ -130,6 +137,7 @@ pub(crate) struct World {
     /// How many requests each client has signed that waits for no answers.
     posted: BTreeMap<ClientId, u64>,
     operators: Operators,
+    theft: Theft,
     backups: Backups,
     /// The longest chain that a correct replica has.
     longest: Chain,
@@ -165,8 +173,9 @@ impl World {
                 .collect(),
             posted: BTreeMap::new(),
             operators: Operators::default(),
+            theft: Theft::default(),
             backups: Backups::default(),
-            checker: Checker::new(&plan),
+            checker: Checker::new(&plan, chain.current()),
             dice,
             plan,
             referee,
@@ -197,8 +206,10 @@ impl World {
         let is_joint = self.plan.shapes[0].government.is_joint();
         self.counts.insert("clusters that govern jointly from the start", is_joint.into());
         self.counts.insert("restored clusters that govern jointly", (is_joint && self.plan.past.is_some()).into());
+        self.counts.insert("recommended clusters", self.plan.is_recommended.into());
+        let history = self.checker.history.iter().flat_map(|history| history.events());
         let changes = self.plan.shapes.iter().skip(1).take(model.epoch()).map(|shape| shape.change);
-        for event in changes.chain(model.events()) {
+        for event in changes.chain(model.events()).chain(history) {
             *self.counts.entry(event).or_default() += 1;
         }
         let steps = self.checker.specification.taken();
@@ -214,6 +225,9 @@ impl World {
         self.after(MILLISECOND, Event::Clock);
         if self.plan.traitors_host.is_some() {
             self.after(MILLISECOND, Event::Operator);
+        }
+        if self.plan.has_retention() {
+            self.after(MILLISECOND, Event::Theft);
         }
         self.after(0, Event::Fault);
         self.after(self.weather.heals_at, Event::Heal);
@@ -232,6 +246,7 @@ impl World {
                 None => caught(|| Ok(self.handle(event))).unwrap_or_else(|panic| self.on_unwinding(panic.sentence))?,
             }
         }
+        self.counts.insert("histories that have expired", self.plan.has_retention().into());
         self.counts.insert("events", self.tickets);
         self.counts.insert("virtual seconds", self.now / SECOND);
         Ok(())
@@ -276,6 +291,10 @@ impl World {
                 self.on_operator();
                 Ok(())
             }
+            Event::Theft => {
+                self.on_theft();
+                Ok(())
+            }
             Event::Fault => self.on_fault(),
             Event::Heal => {
                 self.weather.network.heal();
@@ -302,11 +321,17 @@ impl World {
         if self.plan.traitors_host.is_some() && !self.operators.are_finished() {
             return Some("the operators have turns left".to_owned());
         }
-        if self.checker.model.agenda.is_overdue(self.now / MILLISECOND) {
+        if self.checker.model.agenda.is_overdue(self.date_ms()) {
             return Some("a ballot does not expire".to_owned());
         }
         if let Some(lease) = self.checker.model.data.leases.awaited() {
             return Some(format!("lease {lease} does not end"));
+        }
+        if let Some(history) = &self.checker.history
+            && let Some(remainder) =
+                history.remainder().or((!self.theft.is_over()).then(|| "the thief has turns left".to_owned()))
+        {
+            return Some(remainder);
         }
         let is_settled = |host: usize| match self.plan.seat(CHANGES, host) {
             Some(_) => self.hosts[host].running().is_some_and(|running| running.epoch == CHANGES),
@@ -326,9 +351,9 @@ impl World {
     fn story(&self) -> Vec<String> {
         let shapes = self.plan.shapes.iter().enumerate().map(|(epoch, it)| {
             let members: Vec<String> = it.members.iter().map(|member| member.address()).collect();
-            let Government { form, operators, registry, .. } = &it.government;
+            let Government { form, operators, registry, retention, .. } = &it.government;
             let kept = registry.as_ref().map(|registry| registry.keys().collect::<Vec<_>>());
-            let government = format!("{form:?} government by {operators:?}, registry {kept:?}");
+            let government = format!("{form:?} government by {operators:?}, registry {kept:?}, {retention:?}");
             format!(
                 "epoch {epoch} ({}): {} with f = {} at {members:?}; {government}",
                 it.change, it.protocol, it.faults
@@ -355,6 +380,11 @@ impl World {
 
     fn is_healed(&self) -> bool {
         self.now >= self.weather.heals_at
+    }
+
+    /// What the wall clocks of correct replicas and operators show, in milliseconds since 1970.
+    fn date_ms(&self) -> u64 {
+        time::shown_at(self.now).date_ms
     }
 
     fn ticket(&mut self) -> u64 {

@@ -110,8 +110,29 @@ const EXPECTED: &[&str] = &[
     "objections to a key for which the switch would not wait",
     "objections to a key that has left",
     "switches with an exchanged key denied for want of consent",
+    "proposals of two faulty operators left open",
+];
+
+/// What has to happen under a retention, and what that has to meet.
+const EXPECTED_OF_RETENTION: &[&str] = &[
+    "recommended clusters",
+    "adoptions of a retention",
+    "reports of correct replicas",
+    "reports of liars",
+    "seals",
+    "expiries of seals on a state on disk",
     "refusals for a budget",
+    "writes after a full history has expired",
     "keys deleted by an expiry",
+    "keys of others deleted by the owner of a lease",
+    "hashes of passwords read",
+    "undos and erasures refused for want of votes",
+    "view changes during an undo",
+    "crashes during an undo",
+    "switches during an undo",
+    "states fetched during an undo",
+    "steps of an undo on a state on disk, with speculation",
+    "undos with g = 2",
     "undos of one client",
     "undos of all clients",
     "undos of users",
@@ -127,7 +148,8 @@ const EXPECTED: &[&str] = &[
 fn clusters_change_three_times_under_faults_and_attacks_without_breaking_a_rule() {
     let summary = Summary::of(0..SEEDS, NonZero::new(2).expect("that is not zero"), &|_| true);
     assert!(summary.failures.is_empty(), "{summary}");
-    let never: Vec<_> = EXPECTED.iter().filter(|what| summary.counts.get(*what).is_none_or(|it| *it == 0)).collect();
+    let expected = EXPECTED.iter().chain(EXPECTED_OF_RETENTION);
+    let never: Vec<_> = expected.filter(|what| summary.counts.get(*what).is_none_or(|it| *it == 0)).collect();
     assert!(never.is_empty(), "never happened: {never:?}");
     // These two are rare or need an attack that does not exist. The tests of the specification take them.
     let actions = synod_spec::Specification::built_in().actions.into_iter().map(|action| action.name);

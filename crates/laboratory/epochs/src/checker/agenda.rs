@@ -5,7 +5,7 @@
 
 use super::roster::Roster;
 use super::{Verdict, Violation, ensure};
-use crate::plan::{Government, Shape, TRAITOR};
+use crate::plan::{ACCOMPLICE, Shape, TRAITOR};
 use std::collections::{BTreeMap, BTreeSet};
 use synod_governance::{Action, MAX_BALLOTS, Proposal, SystemAnswer};
 use synod_kernel::{ClientId, Digest};
@@ -119,7 +119,7 @@ impl Agenda {
         let motion = self.open.get_mut(&number).expect("it is open");
         let is_repeated = motion.ballots.insert(operator, (cast.expires_ms, BTreeSet::new())).is_some();
         let voters: Vec<usize> = motion.ballots.keys().copied().collect();
-        if voters.len() > usize::from(Government::FAULTY) {
+        if voters.len() > usize::from(shape.government.faulty) {
             let Motion { action, .. } = self.open.remove(&number).expect("it is open");
             self.ended.insert(number, "votes after a decision");
             let is_done = matches!(answer, SystemAnswer::Done | SystemAnswer::Executed { .. });
@@ -136,6 +136,7 @@ impl Agenda {
             return Ok(None);
         }
         self.events.extend(is_repeated.then_some("votes repeated"));
+        self.events.extend((voters == [TRAITOR, ACCOMPLICE]).then_some("proposals of two faulty operators left open"));
         check_pending(shape, number, &voters, answer).map(|()| None)
     }
 

@@ -1,14 +1,15 @@
 //! What the counters of a service have to be, and who may read and write them.
 
+use super::history::Change;
 use super::leases::Leases;
 use super::roster::Standing;
 use super::{Verdict, ensure};
 use crate::plan::{Plan, Shape};
 use crate::service::counters::{ADD, GET};
-use crate::service::store::{is_denial, parse_entry};
+use crate::service::store::{is_denial, is_full, key, parse_entry, parse_key};
 use crate::service::{COUNTERS, Service};
 use bytes::Bytes;
-use synod_etcd::{Answer, LeaseId, Operation, Request};
+use synod_etcd::{Answer, KeyRange, LeaseId, Operation, Request};
 use synod_kernel::plain;
 use synod_kv as kv;
 
@@ -38,8 +39,15 @@ pub(super) struct Executed<'a> {
 enum Asked {
     Read(usize),
     Add(usize),
-    Put { counter: usize, number: u64, lease: LeaseId },
+    Put {
+        counter: usize,
+        number: u64,
+        lease: LeaseId,
+    },
+    Delete(KeyRange),
+    /// A grant or a renewal.
     Lease(Operation),
+    Revoke(LeaseId),
 }
 
 impl<'a> Executed<'a> {
@@ -69,7 +77,9 @@ impl Data {
             Asked::Read(_) => standing.may_read(),
             // A client that may write other keys may have leases, too.
             Asked::Lease(_) if has_other_rights => result.is_some(),
-            Asked::Add(_) | Asked::Put { .. } | Asked::Lease(_) => standing == Standing::Writer,
+            Asked::Add(_) | Asked::Put { .. } | Asked::Delete(_) | Asked::Lease(_) | Asked::Revoke(_) => {
+                standing == Standing::Writer
+            }
         };
         ensure!(
             is_allowed == result.is_some(),
@@ -78,12 +88,22 @@ impl Data {
         );
         let Some(result) = result else { return Ok(false) };
         match asked {
+            // The checker of the history judges the refusals for a budget.
+            _ if shape.government.retention.is_some() && self.service.is_etcd(shape.service) && is_full(result) => {}
             Asked::Read(counter) => self.check_shown(counter, result)?,
             Asked::Add(counter) => {
                 self.counters[counter] += 1;
                 self.check_shown(counter, result)?;
             }
             Asked::Put { counter, number, lease } => self.put(counter, number, lease, result)?,
+            Asked::Delete(range) => {
+                (0..COUNTERS).filter(|it| range.contains(&key(*it))).for_each(|counter| self.clear(counter.into()));
+            }
+            Asked::Revoke(lease) => {
+                if self.leases.revoke(lease, result)? {
+                    self.end(lease);
+                }
+            }
             Asked::Lease(operation) => {
                 self.leases.renew(&operation, result, client.filter(|_| shape.government.is_joint()))?;
             }
@@ -98,7 +118,21 @@ impl Data {
         }
     }
 
-    /// None for bytes that the service of an epoch does not understand.
+    /// An undo has given a key an earlier value back, or has deleted it.
+    pub(super) fn restore(&mut self, Change { key, held, .. }: &Change) {
+        parse_key(key).into_iter().for_each(|counter| self.clear(counter));
+        if let Some(held) = held
+            && let Some((counter, number)) = parse_entry(key, &held.value)
+        {
+            (self.counters[counter], self.attached[counter]) = (number, held.lease);
+        }
+    }
+
+    fn clear(&mut self, counter: usize) {
+        (self.counters[counter], self.attached[counter]) = (0, LeaseId::NONE);
+    }
+
+    /// None for bytes that the service of an epoch does not understand, or that concern no counter and no lease.
     fn parse(&self, shape: &Shape, operation: &Bytes) -> Option<Asked> {
         let put = |key: &Bytes, value: &Bytes, lease| {
             parse_entry(key, value).map(|(counter, number)| Asked::Put { counter, number, lease })
@@ -108,10 +142,13 @@ impl Data {
             (Service::Counters, [ADD, counter], _) => Some(Asked::Add(usize::from(*counter))),
             (Service::Store, _, Ok(kv::Operation::Get { key })) => Some(Asked::Read(usize::from(key[1]))),
             (Service::Store, _, Ok(kv::Operation::Put { key, value })) => put(&key, &value, LeaseId::NONE),
-            (Service::Store, ..) if self.service.has_leases(shape.service) => {
+            (Service::Store, ..) if self.service.is_etcd(shape.service) => {
                 match Request::parse(operation).ok()?.operation {
                     Operation::Put(request) => put(&request.key, &request.value, request.lease),
-                    other => Some(Asked::Lease(other)),
+                    Operation::DeleteRange(request) => Some(Asked::Delete(request.range)),
+                    Operation::LeaseRevoke { id } => Some(Asked::Revoke(id)),
+                    other @ (Operation::LeaseGrant { .. } | Operation::LeaseRenew { .. }) => Some(Asked::Lease(other)),
+                    _ => None,
                 }
             }
             (Service::Counters | Service::Store, ..) => None,

@@ -6,7 +6,7 @@
 use super::roster::Roster;
 use super::{Verdict, Violation, ensure};
 use crate::plan::{OLD_LEASE_SECONDS, Plan, Shape};
-use crate::service::store::LEASE_SECOND;
+use crate::time::CLOCK_SECOND;
 use bytes::Bytes;
 use std::collections::{BTreeMap, BTreeSet};
 use synod_etcd::{Answer, LeaseId, Operation, Renewal, Request, Seconds, Vote};
@@ -100,6 +100,14 @@ impl Leases {
         Ok(())
     }
 
+    /// A client has asked to revoke a lease. Returns whether the lease has ended.
+    pub(super) fn revoke(&mut self, id: LeaseId, result: &Bytes) -> Result<bool, Violation> {
+        let (answer, has_existed) = (Answer::parse(result), self.leases.remove(&id).is_some());
+        let is_done = matches!(answer, Ok(Answer::LeaseRevoke { .. }));
+        ensure!(is_done == has_existed, Leases, "the revocation of lease {id} is answered {answer:?}");
+        Ok(is_done)
+    }
+
     /// The client of a member has listed the leases, or has voted. Returns the lease that ends.
     pub(super) fn apply_of_clock(
         &mut self,
@@ -133,7 +141,7 @@ impl Leases {
             return Ok(None);
         }
         let lasted = self.now - lease.begun.max(lease.suspended);
-        let owed = lease.ttl.get().unsigned_abs() * LEASE_SECOND;
+        let owed = lease.ttl.get().unsigned_abs() * CLOCK_SECOND;
         ensure!(lasted >= owed, Leases, "lease {id} ends after {} ms of its {} ms", lasted / 1000, owed / 1000);
         self.events.push(if lease.epoch < self.epoch {
             "leases that expire in a later epoch"

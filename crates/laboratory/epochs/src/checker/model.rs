@@ -2,19 +2,18 @@
 
 use super::agenda::{Agenda, Cast};
 use super::data::{self, Data};
+use super::history::{Agreed, Undone};
 use super::leases::is_job_of_clock;
 use super::roster::{Roster, Standing};
 use super::timers::Timers;
-use super::{Verdict, ensure};
-use crate::plan::{PARTIES, PUPPET, Plan, SESSION, TRAITOR, number};
+use super::{Verdict, ensure, results_of};
+use crate::plan::{CONSPIRATORS, PARTIES, PUPPET, Plan, SESSION, TRAITOR, number};
 use crate::service::{COUNTERS, Service};
 use bytes::Bytes;
 use std::collections::{BTreeMap, BTreeSet};
 use synod_governance::{Action, Denial, SystemAnswer, SystemOperation};
 use synod_kernel::change::{Endorsement, consent_statement};
-use synod_kernel::plain;
-use synod_kernel::{Batch, ClientId, Digest, Executed, ExecutionOutcome, Request, RequestKey, Seq};
-use synod_state::{ReplyBody, Resolution};
+use synod_kernel::{ClientId, Digest, Executed, ExecutionOutcome, Request, RequestKey, Seq};
 
 /// The state after a batch.
 #[derive(Clone, Copy)]
@@ -49,7 +48,7 @@ pub(crate) struct Switch {
 /// The model.
 pub(crate) struct Model {
     /// The state after each batch, from the first state on.
-    pub(crate) history: Vec<State>,
+    pub(crate) states: Vec<State>,
     pub(crate) data: Data,
     pub(crate) roster: Roster,
     pub(crate) agenda: Agenda,
@@ -80,7 +79,7 @@ impl Model {
     pub(super) fn new(plan: &Plan) -> Self {
         let (executions, proposals, switches, agenda) = Default::default();
         let mut model = Self {
-            history: Vec::new(),
+            states: Vec::new(),
             data: Data::new(plan),
             roster: Roster::new(plan),
             agenda,
@@ -117,15 +116,19 @@ impl Model {
         self.roster.standing(client).is_served()
     }
 
-    pub(super) fn execute(&mut self, plan: &Plan, now: u64, seq: Seq, batch: &Batch, outcomes: &[Executed]) -> Verdict {
-        let epoch = self.epoch();
+    /// Follows a batch. `undone` has what an undo has written in it, which the checker of the history has judged.
+    pub(super) fn execute(&mut self, plan: &Plan, now: u64, agreed: &Agreed<'_>, undone: &Undone) -> Verdict {
+        let &Agreed { epoch, seq, batch, outcomes, .. } = agreed;
         for (request, outcome) in batch.requests().iter().zip(outcomes) {
             let key = request.key();
             ensure!(self.epoch() == epoch, ExactlyOnce, "{key:?} is executed behind the switch in batch {seq}");
             self.data.leases.pass(now, epoch, &self.roster);
             let start = self.switches.last().map(|switch| switch.seq);
             match outcome.fate {
-                ExecutionOutcome::Executed => self.apply(plan, request, outcome)?,
+                ExecutionOutcome::Executed => {
+                    self.apply(plan, request, outcome)?;
+                    undone.get(&key).into_iter().flatten().for_each(|change| self.data.restore(change));
+                }
                 ExecutionOutcome::Repeated => self.repetitions += u64::from(Some(outcome.seq) <= start),
                 ExecutionOutcome::Refused | ExecutionOutcome::Deferred => {
                     let client = number(key.client).filter(|client| !self.is_listed(*client));
@@ -143,15 +146,12 @@ impl Model {
 
     fn remember(&mut self) {
         let clients = std::array::from_fn(|client| self.roster.standing(client));
-        self.history.push(State { counters: self.data.counters, clients });
+        self.states.push(State { counters: self.data.counters, clients });
     }
 
     fn apply(&mut self, plan: &Plan, request: &Request, outcome: &Executed) -> Verdict {
         let (key, operation) = (request.key(), request.operations().next().unwrap_or_default());
-        let results = match plain::decode::<Resolution>(outcome.result.clone()).expect("a result is decodable").body {
-            ReplyBody::Executed(results) => results,
-            ReplyBody::Refused(_) => Vec::new(),
-        };
+        let results = results_of(outcome);
         let result = results.first();
         let earlier = self.executions.insert(key, (outcome.seq, result.cloned()));
         ensure!(earlier.is_none(), ExactlyOnce, "{key:?} is executed twice");
@@ -159,7 +159,7 @@ impl Model {
             let mut operations = request.operations().enumerate();
             return operations.try_for_each(|(at, it)| self.apply_of_clock(plan, key.client, &it, results.get(at)));
         };
-        let is_gone = plan.is_dismissed(self.epoch()) && [TRAITOR, PUPPET].contains(&client);
+        let is_gone = plan.is_dismissed(self.epoch()) && CONSPIRATORS.contains(&client);
         ensure!(!is_gone, Dismissal, "{key:?} of client {client} is executed after its operator has left");
         ensure!(self.is_listed(client), Rights, "{key:?} of client {client} is executed, which is not registered");
         // Clients leave a session in which they are refused, so their outcomes would not show a session from the past.
@@ -171,12 +171,14 @@ impl Model {
         }
         let standing = self.roster.standing(client);
         let has_other_rights = standing == Standing::Nothing && !self.roster.is_suspended(client);
-        let executed =
-            data::Executed { client: Some(client), standing, has_other_rights, operation: &operation, result };
-        if !self.data.apply(&plan.shapes[self.epoch()], &executed)? {
-            self.refusals += 1;
-            self.events.extend((client == TRAITOR).then_some("writes of the faulty operator refused"));
-            self.events.extend(self.roster.is_suspended(client).then_some("requests of suspended clients refused"));
+        for (at, operation) in request.operations().enumerate() {
+            let (operation, result) = (&operation, results.get(at));
+            let executed = data::Executed { client: Some(client), standing, has_other_rights, operation, result };
+            if !self.data.apply(&plan.shapes[self.epoch()], &executed)? {
+                self.refusals += 1;
+                self.events.extend((client == TRAITOR).then_some("writes of the faulty operator refused"));
+                self.events.extend(self.roster.is_suspended(client).then_some("requests of suspended clients refused"));
+            }
         }
         Ok(())
     }
@@ -184,8 +186,8 @@ impl Model {
     /// The client of a replica may vote on timers and leases and tell the time, and nothing else.
     fn apply_of_clock(&mut self, plan: &Plan, clock: ClientId, operation: &Bytes, result: Option<&Bytes>) -> Verdict {
         let shape = &plan.shapes[self.epoch()];
-        let is_member = shape.members.iter().any(|member| member.clock() == clock);
-        ensure!(is_member, Rights, "a request of {clock} is executed, whose replica is no member");
+        let member = shape.members.iter().find(|member| member.clock() == clock);
+        ensure!(member.is_some(), Rights, "a request of {clock} is executed, whose replica is no member");
         match (SystemOperation::parse(operation), result.and_then(SystemAnswer::parse)) {
             (None, _) if plan.service == Service::Counters => {
                 return self.timers.apply(shape, clock, operation, result.cloned());
@@ -202,6 +204,12 @@ impl Model {
             (Some(SystemOperation::Expire { now_ms }), _) if shape.government.is_joint() => {
                 self.agenda.expire(shape, clock, now_ms);
             }
+            // The checker of the history judges what comes of a report.
+            (Some(SystemOperation::Report { .. }), _) if shape.government.retention.is_some() => {
+                let is_liar = member.is_some_and(|member| plan.liars.contains(&member.host));
+                self.events.push(if is_liar { "reports of liars" } else { "reports of correct replicas" });
+            }
+            (Some(SystemOperation::Audit(_)), _) if shape.government.retention.is_some() => {}
             (Some(operation), answer) => {
                 let is_denied = matches!(answer, Some(SystemAnswer::Denied(_)));
                 ensure!(is_denied, Ballots, "the client of a replica gets {answer:?} for {operation:?}");
@@ -226,10 +234,14 @@ impl Model {
                 return self.switch(plan, Switch { successor, seq }, &consents);
             }
             SystemOperation::Switch { successor, .. } => return self.deny_switch(successor, answer),
+            SystemOperation::Report { .. } => {
+                let is_denied = matches!(answer, SystemAnswer::Denied(_));
+                ensure!(is_denied, Rights, "client {sender} is no replica, and gets {answer:?} for a report");
+                return Ok(());
+            }
             SystemOperation::Announce(_)
             | SystemOperation::Clients { .. }
             | SystemOperation::Agenda { .. }
-            | SystemOperation::Report { .. }
             | SystemOperation::Audit(_) => {
                 return Ok(());
             }
@@ -340,10 +352,11 @@ impl Model {
             (before.is_joint() && !after.is_joint(), "ends of joint governance"),
             (is_dismissal && before.is_joint(), "dismissals of an operator that has a vote"),
             (is_dismissal && !before.is_joint(), "dismissals of an operator that decides alone"),
+            (before.retention.is_none() && after.retention.is_some(), "adoptions of a retention"),
         ];
         self.events.extend(events.into_iter().filter(|(is_so, _)| *is_so).map(|(_, event)| event));
-        let had_leases = plan.service.has_leases(plan.shapes[next - 1].service);
-        let is_import = !had_leases && plan.service.has_leases(shape.service);
+        let had_leases = plan.service.is_etcd(plan.shapes[next - 1].service);
+        let is_import = !had_leases && plan.service.is_etcd(shape.service);
         self.events.extend(is_import.then_some("migrations to etcd's data model"));
         self.roster.switch(plan, next);
         self.agenda.end_epoch();

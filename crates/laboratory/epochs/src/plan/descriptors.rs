@@ -1,11 +1,11 @@
 //! The descriptors that follow from a plan, and what correct operators sign.
 
-use super::{ADMINISTRATOR, operator_name};
-use super::{Form, GUEST, Government, Member, Owner, PUPPET, Plan, ROGUE, SUSPECT, Shape, TRAITOR, client_id};
+use super::{ADMINISTRATOR, CONSPIRATORS, PARTIES, TENANT, THIEF, operator_name};
+use super::{Form, GUEST, Member, Owner, PUPPET, Plan, ROGUE, SUSPECT, Shape, TRAITOR, client_id};
 use synod_kernel::change::{Endorsement, Possession, Successor};
 use synod_kernel::descriptor::{
-    Budget, ClientEntry, Cluster, Descriptor, Draft, Governance, Grant, OperatorEntry, Registry, ReplicaEntry,
-    Retention, Rules, Succession,
+    ClientEntry, Cluster, Descriptor, Draft, Governance, Grant, OperatorEntry, Registry, ReplicaEntry, Rules,
+    Succession,
 };
 
 impl Plan {
@@ -24,7 +24,7 @@ impl Plan {
             let owner = government.position(TRAITOR).filter(|_| Some(member.host) == self.traitors_host);
             member.entry(owner.or(government.position(ADMINISTRATOR)).unwrap_or_default())
         };
-        let clients = (0..=PUPPET).filter(|it| self.lists(epoch, *it)).map(|it| self.entry(it));
+        let clients = (0..PARTIES).filter(|it| self.lists(epoch, *it)).map(|it| self.entry(it));
         let clocks = members.iter().enumerate().map(|(position, member)| member.clock_entry(position));
         let descriptor = Descriptor {
             dev: self.is_format_1,
@@ -36,8 +36,8 @@ impl Plan {
             replicas: members.iter().map(replica).collect(),
             clients: clients.chain(clocks).collect(),
             governance: Some(Governance {
-                faulty_operators: Government::FAULTY,
-                threshold: u16::try_from(government.operators.len()).unwrap_or_default() - Government::FAULTY,
+                faulty_operators: government.faulty,
+                threshold: u16::try_from(government.operators.len()).unwrap_or_default() - government.faulty,
                 administrators: government.administrators.iter().copied().map(client_id).collect(),
                 succession,
                 origin: self.past.as_ref().map(|past| past.origin).filter(|_| epoch == 0),
@@ -50,7 +50,9 @@ impl Plan {
     /// Whether the descriptor of an epoch lists a client.
     pub(crate) fn lists(&self, epoch: usize, client: usize) -> bool {
         let Shape { clients, government, .. } = &self.shapes[epoch];
-        (client < *clients && !self.is_inherited(client)) || government.administrators.contains(&client)
+        (client < *clients && !self.is_inherited(client))
+            || government.administrators.contains(&client)
+            || ([THIEF, TENANT].contains(&client) && self.has_retention())
     }
 
     /// Whether a client comes from the old cluster, so that no descriptor lists it.
@@ -62,7 +64,7 @@ impl Plan {
     pub(crate) fn entry(&self, client: usize) -> ClientEntry {
         let name = match client {
             _ if self.is_inherited(client) => format!("client-{client}.old"),
-            ROGUE..=GUEST | PUPPET => format!("client-{client}"),
+            ROGUE..=GUEST | PUPPET | THIEF | TENANT => format!("client-{client}"),
             _ => operator_name(client),
         };
         let [key, transport_key] = [Owner::Client(client), Owner::ClientTransport(client)].map(Owner::public);
@@ -84,11 +86,7 @@ impl Plan {
         let registry = government.registry.clone().map(|all| Registry {
             grants: all.into_iter().map(|(client, rights)| Grant { client: self.entry(client), rights }).collect(),
         });
-        // No successor drops a retention, so it needs joint governance to the end. Clients never reach its budgets.
-        let stays_joint = self.shapes[epoch..].iter().all(|shape| shape.government.is_joint());
-        let budget = Budget { live_bytes: 1 << 30, history_bytes: 1 << 30 };
-        let has_retention = stays_joint && Some(epoch) >= self.shapes[0].government.position(TRAITOR).map(usize::from);
-        let retention = has_retention.then_some(Retention { seconds: 60, budget });
+        let retention = government.retention;
         (government.form != Form::Early).then_some(Rules { is_joint: government.is_joint(), registry, retention })
     }
 }
@@ -113,13 +111,14 @@ impl Member {
     }
 }
 
-/// Adds to a draft the proofs of its new keys, and just enough approvals. The traitor gives none.
+/// Adds to a draft the proofs of its new keys, and just enough approvals. Faulty operators give none.
 pub(crate) fn approve(before: &Descriptor, draft: Draft) -> Successor {
     let (digest, known) = (draft.digest(), before.keys());
     let new = draft.descriptor.keys().into_keys().filter(|key| !known.contains_key(key));
     let possessions = new.map(|key| Possession::prove(&Owner::of(key).secret())).collect();
     let operators = (0..).zip(before.operators.iter().map(|entry| Owner::of(entry.key)));
-    let correct = operators.filter(|(_, owner)| *owner != Owner::Operator(TRAITOR)).take(before.threshold());
+    let correct =
+        operators.filter(|(_, owner)| !CONSPIRATORS.map(Owner::Operator).contains(owner)).take(before.threshold());
     let approvals = correct.map(|(position, owner)| Endorsement { position, signature: owner.secret().sign(&digest) });
     Successor { possessions, approvals: approvals.collect(), draft }
 }

@@ -1,11 +1,16 @@
 //! Who governs in each epoch, and how. An operator goes by the number of the client with which it votes.
 //!
-//! At most one operator is faulty: the traitor. It is in office from the start, and one of the changes dismisses it.
+//! If any operators are faulty, g of them are: the traitor, and its accomplice where g is 2. They are in office from
+//! the start, and one of the changes dismisses them.
 
-use super::{ADMINISTRATOR, CHANGES, COLLEAGUES, GUEST, HEIR, ROGUE, SUSPECT, TRAITOR, WORKER, draw_rights};
+use super::{
+    ACCOMPLICE, ADMINISTRATOR, CHANGES, COLLEAGUES, GUEST, HEIR, ROGUE, SUSPECT, TRAITOR, WORKER, draw_rights,
+};
 use crate::dice::Dice;
 use std::collections::BTreeMap;
+use std::ops::Range;
 use synod_governance::Rights;
+use synod_kernel::descriptor::Retention;
 
 /// How decisions are made, which also determines the format of the descriptor.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -21,37 +26,46 @@ pub(crate) enum Form {
 #[derive(Clone, Debug)]
 pub(crate) struct Government {
     pub(crate) form: Form,
+    /// g: how many operators may be faulty.
+    pub(crate) faulty: u16,
     pub(crate) operators: Vec<usize>,
     pub(crate) administrators: Vec<usize>,
     /// The clients with which the epoch begins, if the descriptor names them.
     pub(crate) registry: Option<BTreeMap<usize, Rights>>,
+    pub(crate) retention: Option<Retention>,
 }
 
 impl Government {
-    /// g: how many operators may be faulty.
-    pub(crate) const FAULTY: u16 = 1;
-
     /// For each epoch: three correct operators with one administrator, who perhaps change to format 4.
     pub(super) fn draw_correct(dice: &mut Dice) -> Vec<Self> {
         let early = 1 + dice.below(2 * CHANGES);
         let government = |epoch| Self {
             form: if epoch < early { Form::Early } else { Form::Individual },
+            faulty: 1,
             operators: vec![ADMINISTRATOR, COLLEAGUES[0], COLLEAGUES[1]],
             administrators: vec![ADMINISTRATOR],
             registry: None,
+            retention: None,
         };
         (0..=CHANGES).map(government).collect()
     }
 
-    /// For each epoch: operators who all administer, and who remove or replace the traitor at some time.
-    pub(super) fn draw_with_traitor(dice: &mut Dice) -> Vec<Self> {
-        let adoption = dice.pick(&[0, 0, 0, 0, 1, 1, 2, 2, CHANGES + 1, CHANGES + 1]);
-        let (joint, dismissal) = (adoption..CHANGES + usize::from(dice.percent(80)), dice.pick(&[1, 2, 2, 3, 3]));
-        let mut operators = vec![ADMINISTRATOR, COLLEAGUES[0], COLLEAGUES[1]];
-        operators.insert(dice.below(operators.len() + 1), TRAITOR);
+    /// The epochs in which the operators govern jointly, which may be none.
+    pub(super) fn draw_joint_epochs(dice: &mut Dice) -> Range<usize> {
+        let adoption = dice.pick(&[0, 0, 0, 1, 1, 1, 2, 2, CHANGES + 1, CHANGES + 1, CHANGES + 1]);
+        adoption..CHANGES + usize::from(dice.percent(75))
+    }
+
+    /// For each epoch: operators who all administer, and who remove or replace the faulty ones at some time.
+    pub(super) fn draw_with_traitor(joint: Range<usize>, dice: &mut Dice) -> Vec<Self> {
+        let (adoption, dismissal) = (joint.start, dice.pick(&[1, 2, 2, 3, 3]));
+        let faulty: u16 = if dice.percent(15) { 2 } else { 1 };
+        let traitors = &[TRAITOR, ACCOMPLICE][..faulty.into()];
+        let mut operators = [&[ADMINISTRATOR], &COLLEAGUES[..2 * traitors.len()]].concat();
+        traitors.iter().for_each(|traitor| operators.insert(dice.below(operators.len() + 1), *traitor));
         let mut government = |epoch| {
             if epoch == dismissal {
-                operators.retain(|operator| *operator != TRAITOR);
+                operators.retain(|operator| !traitors.contains(operator));
                 if dice.percent(60) {
                     operators.insert(dice.below(operators.len() + 1), HEIR);
                 }
@@ -64,7 +78,14 @@ impl Government {
             };
             let has_registry = epoch == adoption || epoch == dismissal || (epoch > 0 && dice.percent(15));
             let registry = has_registry.then(|| draw_registry(form, dice));
-            Self { form, operators: operators.clone(), administrators: operators.clone(), registry }
+            Self {
+                form,
+                faulty,
+                operators: operators.clone(),
+                administrators: operators.clone(),
+                registry,
+                retention: None,
+            }
         };
         (0..=CHANGES).map(&mut government).collect()
     }
@@ -77,13 +98,18 @@ impl Government {
         self.operators.contains(&TRAITOR)
     }
 
+    /// The correct operators besides the administrator. There are at least g+1 of them.
+    pub(crate) fn colleagues(&self) -> Vec<usize> {
+        self.operators.iter().copied().filter(|it| COLLEAGUES.contains(it) || *it == HEIR).collect()
+    }
+
     pub(crate) fn position(&self, operator: usize) -> Option<u16> {
         (0..).zip(&self.operators).find(|(_, it)| **it == operator).map(|(position, _)| position)
     }
 }
 
 /// The clients that correct operators keep. The rogue and the worker never lose a right, because they must not fail.
-fn draw_registry(form: Form, dice: &mut Dice) -> BTreeMap<usize, Rights> {
+pub(super) fn draw_registry(form: Form, dice: &mut Dice) -> BTreeMap<usize, Rights> {
     let mut registry = BTreeMap::from([(ROGUE, Rights::full()), (WORKER, Rights::full())]);
     for (client, chance) in [(SUSPECT, 85), (GUEST, 70), (ADMINISTRATOR, if form == Form::Joint { 25 } else { 0 })] {
         if dice.percent(chance) {

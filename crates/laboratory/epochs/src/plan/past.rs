@@ -62,7 +62,7 @@ impl Past {
         for (counter, count) in (0..).zip(counters) {
             (1..=count).for_each(|number| drop(old.execute(client_id(ROGUE), plan.service.write(counter, number))));
         }
-        let lease = plan.service.has_leases(plan.shapes[0].service).then_some(LeaseId::new(1));
+        let lease = plan.service.is_etcd(plan.shapes[0].service).then_some(LeaseId::new(1));
         if let Some(lease) = lease {
             old.execute(client_id(ROGUE), store::grant(lease, OLD_LEASE_SECONDS));
             old.execute(client_id(ROGUE), store::write_with_lease(0, counters[0], lease));

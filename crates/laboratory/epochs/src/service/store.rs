@@ -7,15 +7,16 @@ use synod_kernel::Encode;
 use synod_kernel::descriptor::{Cluster, ServiceName};
 use synod_kernel::plain;
 use synod_kv as kv;
-use synod_sim::options::MILLISECOND;
 use synod_state::StateMachine;
 use synod_stores::machine::{EtcdMachine, KeyValueMachine};
 use synod_stores::name::{Store, StoreName};
 
-/// How long a second of a lease lasts, so that leases expire again and again.
-pub(crate) const LEASE_SECOND: u64 = 100 * MILLISECOND;
 /// The first version with etcd's data model.
 pub(crate) const FIRST_ETCD: u64 = 2;
+/// How many keys and changes a step of an undo may look at. Small steps make an undo last through faults.
+const UNDO_STEPS: [usize; 4] = [1, 2, 5, 5000];
+/// Ordinary writes have lower numbers than this.
+const FIRST_UNIQUE: u64 = 1000;
 
 /// The key-value store, the same with a quota, and then etcd's data model with a growing quota.
 pub(super) fn name(version: u64) -> Option<ServiceName> {
@@ -24,20 +25,37 @@ pub(super) fn name(version: u64) -> Option<ServiceName> {
 }
 
 pub(super) fn machine(cluster: &Cluster) -> Box<dyn StateMachine> {
+    // All replicas of an epoch have to take the same steps, so the descriptor chooses their size.
+    let undo_step = UNDO_STEPS[usize::from(cluster.digest().0[0]) % UNDO_STEPS.len()];
     match StoreName::parse(cluster.service()).expect("no replica switches to another service") {
-        name if name.store == Store::Etcd => Box::new(EtcdMachine::of(cluster, name)),
+        name if name.store == Store::Etcd => Box::new(EtcdMachine::of(cluster, name).with_undo_step(undo_step)),
         name => Box::new(KeyValueMachine(name)),
     }
 }
 
-fn key(counter: u8) -> Bytes {
+pub(crate) fn key(counter: u8) -> Bytes {
     Bytes::copy_from_slice(&[b'k', counter])
+}
+
+/// The counter with this key.
+pub(crate) fn parse_key(key: &[u8]) -> Option<usize> {
+    let [b'k', counter] = key else { return None };
+    Some(usize::from(*counter))
 }
 
 /// The counter with this key, and the number in this value.
 pub(crate) fn parse_entry(key: &[u8], value: &[u8]) -> Option<(usize, u64)> {
-    let [b'k', counter] = key else { return None };
-    Some((usize::from(*counter), u64::from_be_bytes(*value.first_chunk()?)))
+    Some((parse_key(key)?, u64::from_be_bytes(*value.first_chunk()?)))
+}
+
+/// A value of this length that a search of the state finds only where it was written. No two have the same serial.
+pub(crate) fn unique_value(serial: u64, bytes: usize) -> Bytes {
+    (FIRST_UNIQUE + serial).to_be_bytes().into_iter().chain(std::iter::repeat(b'x')).take(bytes).collect()
+}
+
+/// Whether a value comes from [`unique_value`].
+pub(crate) fn is_unique(value: &[u8]) -> bool {
+    value.first_chunk().is_some_and(|number| u64::from_be_bytes(*number) >= FIRST_UNIQUE)
 }
 
 /// Values are so long that a transfer soon takes several chunks, and so short that operators can vote on two writes.
@@ -57,6 +75,11 @@ pub(super) fn read(counter: u8) -> Bytes {
 /// Whether a result refuses an operation for lack of rights.
 pub(crate) fn is_denial(result: &Bytes) -> bool {
     Answer::parse(result) == Ok(Answer::Refused(Error::PermissionDenied))
+}
+
+/// Whether a result refuses an operation for lack of space.
+pub(crate) fn is_full(result: &Bytes) -> bool {
+    Answer::parse(result) == Ok(Answer::Refused(Error::NoSpace))
 }
 
 pub(super) fn shown(result: &Bytes) -> Option<u64> {
@@ -79,9 +102,14 @@ pub(crate) fn write_with_lease(counter: u8, number: u64, lease: LeaseId) -> Byte
     Operation::Put(put).to_bytes().into()
 }
 
+/// One of the few leases that all clients share.
+pub(crate) fn draw_lease(dice: &mut Dice) -> LeaseId {
+    LeaseId::new(dice.pick(&[1, 2, 3]))
+}
+
 /// Grants a lease, renews one, or attaches a counter to one.
 pub(crate) fn draw_lease_operation(counter: u8, dice: &mut Dice) -> Bytes {
-    let id = LeaseId::new(dice.pick(&[1, 2, 3]));
+    let id = draw_lease(dice);
     match dice.below(5) {
         0 | 1 => grant(id, dice.pick(&[2, 4, 8])),
         2 => Operation::LeaseRenew { ids: vec![id] }.to_bytes().into(),

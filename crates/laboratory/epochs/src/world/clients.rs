@@ -15,6 +15,7 @@ use std::time::Duration;
 use synod_client_logic::{
     Client, ClientEffect, ClientInput, ClientTimer, Destination, Outcome, Path, Ticket, Timeouts,
 };
+use synod_governance::SystemOperation;
 use synod_handover::{Answer, Question};
 use synod_kernel::change::{Chain, Link};
 use synod_kernel::plain;
@@ -64,6 +65,14 @@ impl fmt::Display for User {
 }
 
 impl World {
+    /// Gives a correct replica that has just started its own client, for its leases and its reports of the time.
+    pub(super) fn start_own_client(&mut self, host: usize) {
+        let chain = self.hosts[host].chain.clone();
+        let Some((_, member)) = self.plan.seat(epoch_of(&chain), host) else { return };
+        let session = self.new_session(member.clock());
+        self.users[CLIENTS + host] = User::new(member.clock(), session, chain, &self.referee);
+    }
+
     pub(super) fn on_turn(&mut self, client: usize) -> Verdict {
         let pause = self.dice.between(MILLISECOND, 200 * MILLISECOND);
         self.after(pause, Event::Turn(client));
@@ -113,17 +122,21 @@ impl World {
 
     fn submit_load(&mut self, client: usize) -> Verdict {
         let (service, counter) = (self.plan.service, self.draw_counter());
-        let has_leases = service.has_leases(self.plan.shapes[epoch_of(&self.users[client].chain)].service);
+        let has_leases = service.is_etcd(self.plan.shapes[epoch_of(&self.users[client].chain)].service);
         let operation = match self.dice.below(8) {
             0 | 1 => service.read(counter),
             2..=5 if has_leases => draw_lease_operation(counter, &mut self.dice),
             _ => self.draw_write(),
         };
+        self.submit_by_any_path(client, vec![operation])
+    }
+
+    pub(super) fn submit_by_any_path(&mut self, client: usize, operations: Vec<Bytes>) -> Verdict {
         // Requests for early answers also go to epochs that give none, as those do that are sent across a switch.
         let patience = Duration::from_millis(50);
         let early = if client == 0 { Path::Prepared(patience) } else { Path::Speculative(patience) };
         let path = if self.dice.percent(60) { early } else { Path::Signed };
-        self.submit_with(client, vec![operation], path)
+        self.submit_with(client, operations, path)
     }
 
     pub(super) fn submit(&mut self, client: usize, operation: Bytes) -> Verdict {
@@ -210,7 +223,7 @@ impl World {
     }
 
     fn feed(&mut self, client: usize, input: ClientInput) -> Verdict {
-        if client >= CLIENTS && self.clock_of(client - CLIENTS).is_none() {
+        if client >= CLIENTS && self.hosts[client - CLIENTS].running().is_none() {
             return Ok(());
         }
         let mut effects = Vec::new();
@@ -241,6 +254,24 @@ impl World {
         Ok(())
     }
 
+    /// A request of a replica's own client has ended. System operations come from its reporter, and all others from its
+    /// clock for leases.
+    fn on_own_outcome(&mut self, host: usize, operation: &Bytes, outcome: Outcome) -> Verdict {
+        let mut heard = Vec::new();
+        if let Outcome::Committed { seq, results, certificate } = outcome {
+            let (request, result) = (certificate.answer().request, results.first());
+            match certificate.signers().len() {
+                0 => self.checker.believed(request, seq, result.cloned())?,
+                _ => self.checker.acknowledged(request, seq, result)?,
+            }
+            heard = results;
+        }
+        match SystemOperation::parse(operation) {
+            Some(_) => self.on_reporters_results(host, &heard),
+            None => self.on_clock_results(host, &heard),
+        }
+    }
+
     fn on_outcome(&mut self, client: usize, ticket: Ticket, outcome: Outcome) -> Verdict {
         let user = &mut self.users[client];
         if outcome == Outcome::Unknown {
@@ -253,7 +284,7 @@ impl World {
             self.checker.specification.observe(epoch_of(&user.chain), Observation::Believed(certificate.clone()))?;
         }
         if let Some(host) = client.checked_sub(CLIENTS) {
-            return self.on_clock_outcome(host, outcome);
+            return self.on_own_outcome(host, &operation, outcome);
         }
         match outcome {
             Outcome::Committed { seq, results, certificate } if certificate.signers().len() == 0 => {

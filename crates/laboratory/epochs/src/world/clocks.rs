@@ -1,8 +1,8 @@
 //! The clocks: the clients with which replicas vote on timers. They vote at random, so that votes wait at each switch.
 //!
-//! A correct replica votes with its key of the epoch that it runs, and says when a ballot has expired. A liar also uses
-//! its keys of earlier and later epochs, tries to write and to govern with them, and lies about the time. Nobody
-//! here waits for an answer, because the model checks every outcome. Correct replicas vote on leases in `leases`.
+//! A correct replica votes with its key of the epoch that it runs. A liar also uses its keys of earlier and later
+//! epochs, tries to write and to govern with them, and lies about the time. Nobody here waits for an answer, because
+//! the model checks every outcome. Correct replicas vote on leases in `leases`, and report the time in `reports`.
 
 use super::{End, Event, Frame, MILLISECOND, World, epoch_of};
 use crate::plan::CHANGES;
@@ -52,33 +52,18 @@ impl World {
             (None, Service::Store) => model.data.leases.votes().iter().map(|it| it.to_bytes().into()).collect(),
         };
         for operation in operations {
-            let frame = self.sign(member.clock(), operation);
+            let frame = self.sign(member.clock(), vec![operation]);
             self.post(host, epoch, &frame);
         }
     }
 
-    /// Some of the correct replicas look whether their state has a ballot whose time has come, and say so.
-    pub(super) fn report_expiries(&mut self) {
-        let now_ms = self.now / MILLISECOND;
-        for host in 0..self.hosts.len() {
-            let Some(process) = self.hosts[host].process.as_ref().filter(|_| self.is_correct(host)) else { continue };
-            let Some(epoch) = process.running.as_ref().map(|running| running.epoch) else { continue };
-            let Some((_, member)) = self.plan.seat(epoch, host) else { continue };
-            let due_ms = process.executor.service().records().next_expiry(member.clock());
-            if due_ms.is_some_and(|due_ms| due_ms <= now_ms) && self.dice.percent(20) {
-                let frame = self.sign(member.clock(), SystemOperation::Expire { now_ms }.encoded());
-                self.post(host, epoch, &frame);
-            }
-        }
-    }
-
     /// The next request of a client that waits for no answers.
-    pub(super) fn sign(&mut self, client: ClientId, operation: Bytes) -> Frame {
+    pub(super) fn sign(&mut self, client: ClientId, operations: Vec<Bytes>) -> Frame {
         let sent = *self.posted.entry(client).and_modify(|sent| *sent += 1).or_default();
         let (session, id) = (SessionId::new(1 + sent / SESSION_REQUESTS), RequestId::new(1 + sent % SESSION_REQUESTS));
         let signer = self.referee.signer(Author::Client(client));
-        let request = Request::sign(session, id, vec![operation], &self.longest.current().scope().domain, &signer);
-        Frame::Request(client, request.expect("one short operation").to_bytes().into())
+        let request = Request::sign(session, id, operations, &self.longest.current().scope().domain, &signer);
+        Frame::Request(client, request.expect("the operations are few and short").to_bytes().into())
     }
 
     /// A session in which no such request of a client was signed, or will be.
@@ -87,6 +72,12 @@ impl World {
         let session = *sent / SESSION_REQUESTS + 2;
         *sent = session * SESSION_REQUESTS - 1;
         SessionId::new(session)
+    }
+
+    /// Sends such a request from some host to all members of the newest epoch.
+    pub(super) fn post_from_anywhere(&mut self, frame: &Frame) {
+        let host = self.dice.below(self.hosts.len());
+        self.post(host, epoch_of(&self.longest), frame);
     }
 
     /// Sends such a request from a host to all members of an epoch.

@@ -165,8 +165,9 @@ impl World {
             Chore::Work => self.on_work(host)?,
             Chore::Save => self.on_save(host)?,
             Chore::Try => self.on_trial(host),
-            Chore::ExpireReads => {}
+            Chore::ExpireReads | Chore::Report => {}
         }
+        self.wake_reporter(host)?;
         self.answer_reads(host)
     }
 
@@ -187,14 +188,16 @@ impl World {
         let is_correct = self.is_correct(host);
         let Some(running) = self.hosts[host].running_mut() else { return Ok(()) };
         let count = running.tentative.iter().take_while(|(position, ..)| *position <= running.durable).count();
-        for (_, seq, batch, outcomes) in running.tentative.drain(..count).filter(|_| is_correct) {
-            self.checker.executed(&self.plan, self.now, running.epoch, seq, &batch, outcomes)?;
+        let (epoch, durable) = (running.epoch, Vec::from_iter(running.tentative.drain(..count)));
+        for (_, seq, batch, outcomes) in durable.into_iter().filter(|_| is_correct) {
+            self.checker.executed(&self.plan, self.now, epoch, seq, &batch, outcomes)?;
+            self.count_meetings(host, seq);
         }
         Ok(())
     }
 
     fn on_work(&mut self, host: usize) -> Verdict {
-        let is_liar = !self.is_correct(host);
+        let (is_liar, date_ms) = (!self.is_correct(host), self.date_ms());
         let Some(Process { executor, running: Some(running), .. }) = &mut self.hosts[host].process else {
             return Ok(());
         };
@@ -208,6 +211,9 @@ impl World {
         if is_liar && is_misplaced {
             // Two copies of a liar share one executor, which would panic.
             return Ok(());
+        }
+        if let (Task::Execute { seq, .. } | Task::Speculate { seq, .. }, false) = (&task, is_liar) {
+            self.checker.history.iter_mut().for_each(|history| history.begin(*seq, date_ms));
         }
         let is_speculative = matches!(task, Task::Speculate { .. });
         let batch = if let Task::Execute { batch, .. } = &task { Some(batch.clone()) } else { None };
@@ -269,6 +275,7 @@ impl World {
         let closed = executor.closed();
         if matches!(completion, Completion::Installed { .. }) {
             self.count("states installed by a protocol");
+            self.count_during_undo("states fetched during an undo");
         }
         self.step(host, Stimulus::Done(completion, closed))
     }

@@ -140,6 +140,9 @@ impl World {
         (machine.process, machine.fuse, machine.is_disk_doomed) = (None, None, false);
         machine.disk.power_cut(|_, _| self.dice.percent(50));
         self.note(End::Host(host), "crashes", "");
+        if self.is_correct(host) {
+            self.count_during_undo("crashes during an undo");
+        }
         if !self.is_correct(host) {
             // A liar's log holds lies, from which no replica can start.
             self.hosts[host].lose_log();

@@ -143,7 +143,7 @@ impl World {
     }
 
     fn consent(&mut self, host: usize, successor: &Successor) -> Result<Option<Answer>, Violation> {
-        let (memory, own, now_ms) = (self.hosts[host].memory, self.startable_keys(host), self.now / MILLISECOND);
+        let (memory, own, now_ms) = (self.hosts[host].memory, self.startable_keys(host), self.date_ms());
         let Some(Process { coordinator, running, .. }) = &mut self.hosts[host].process else { return Ok(None) };
         let endorsement = coordinator.consent(successor, &own, memory, now_ms);
         let consent =
@@ -201,7 +201,7 @@ impl World {
         let can_start = self.plan.can_start(epoch + 1, host, &successor.draft.descriptor);
         ensure!(can_start || !self.is_correct(host), Start, "host {host} consents to keys with which it cannot start");
         let faults = [
-            (Some(self.now / MILLISECOND) > expires_ms, "after the change has expired"),
+            (Some(self.date_ms()) > expires_ms, "after the change has expired"),
             (!remembers, "although it has forgotten its votes"),
             (executed < Some(machine.chain.current().start()), "without a state of the epoch"),
         ];

@@ -4,6 +4,7 @@
 
 use super::leases::LeaseClock;
 use super::reads::Reads;
+use super::reports::Reports;
 use super::{End, Event, World, epoch_of};
 use crate::checker::{Rule, Verdict, ensure, of_vows};
 use crate::instance::{self, Instance, Origin, Stimulus};
@@ -18,7 +19,8 @@ use synod_handover::Duty;
 use synod_kernel::change::Chain;
 use synod_kernel::ed25519::SecretKey;
 use synod_kernel::process::Memory;
-use synod_kernel::{Batch, Epoch, Executed, ReplicaId, Seq, Task};
+use synod_kernel::{Batch, Epoch, Executed, ReplicaId, Seq, Task, View};
+use synod_sim::{state_options, state_options_on_disk};
 use synod_state::map::Snapshot;
 use synod_storage::log::{Log, LogError, LogOptions};
 use synod_storage::{Disk, Executor, ExecutorError, Identity, Opened, Save, Saver};
@@ -87,6 +89,10 @@ pub(super) struct Running {
     pub(super) tentative: VecDeque<(u64, Seq, Batch, Vec<Executed>)>,
     pub(super) reads: Reads,
     pub(super) clock: Option<LeaseClock>,
+    /// None for a liar.
+    pub(super) reports: Option<Reports>,
+    /// Its view after its last batch, if an undo was running then.
+    pub(super) view_of_undo: Option<View>,
     pub(super) observer: Observer,
     /// The trial of a migration that is under way.
     pub(super) trial: Option<MigrationTrial>,
@@ -160,11 +166,12 @@ impl World {
 
     pub(super) fn open(&self, host: usize, disk: MemoryDisk) -> Result<Opened<Machine, MemoryDisk>, ExecutorError> {
         let machine = &self.hosts[host];
+        let options = if self.plan.is_recommended { state_options_on_disk } else { state_options };
         Executor::open_within(
             disk,
             machine.identity(Epoch::default()),
             Arc::new(self.plan.service.machine(machine.chain.current())),
-            synod_sim::state_options(self.seed, host, u64::MAX),
+            options(self.seed, host, u64::MAX),
         )
     }
 
@@ -313,6 +320,7 @@ impl World {
         ensure!(seq >= before || !self.is_correct(host), Agreement, "host {host} goes back from {before} to {seq}");
         let what = if seq == self.checker.first { "first states fetched" } else { "states fetched between instances" };
         self.note(End::Host(host), what, format_args!("at {seq}"));
+        self.count_during_undo("states fetched during an undo");
         self.rest(host)?;
         self.settle(host)
     }
@@ -395,6 +403,8 @@ impl World {
             tentative: VecDeque::new(),
             reads: Reads::new(executed),
             clock: None,
+            reports: attack.is_none().then(|| Reports::new(&cluster)),
+            view_of_undo: None,
             observer,
             trial: None,
         });
@@ -406,17 +416,14 @@ impl World {
                 "host {host} starts epoch {epoch} with the state at {executed}"
             );
             self.audit_clients(host)?;
+            self.start_own_client(host);
             self.start_clock(host);
         }
-        let what = match start {
-            _ if attack.is_some() => "starts of liars",
-            Start::Fresh => "fresh starts",
-            Start::Resumed(Memory::Kept) => "resumed starts",
-            Start::Resumed(Memory::Lost) | Start::Refused => "starts after a lost log",
-        };
+        let what = if attack.is_some() { "starts of liars" } else { name_of(start) };
         let name = attack.map_or("", |attack| attack.description().name);
         self.note(End::Host(host), what, format_args!("epoch {epoch} at {executed} {name}"));
-        self.step(host, Stimulus::Start)
+        self.step(host, Stimulus::Start)?;
+        self.step_reporter(host)
     }
 
     /// Shows the checker whom a replica serves when it starts, and who of them may read.
@@ -431,5 +438,14 @@ impl World {
         let shown = |client| self.plan.service.shown(&synod_storage::read(service, client, seq, &read)?);
         let served = clients.map(|client| (client, shown(client).is_some()));
         self.checker.serves(&self.plan, epoch_of(chain), seq, &served.collect())
+    }
+}
+
+/// What the start of a correct replica counts as.
+fn name_of(start: Start) -> &'static str {
+    match start {
+        Start::Fresh => "fresh starts",
+        Start::Resumed(Memory::Kept) => "resumed starts",
+        Start::Resumed(Memory::Lost) | Start::Refused => "starts after a lost log",
     }
 }

@@ -1,11 +1,11 @@
-//! The clocks with which correct replicas measure leases. As in a node, each has a client and ends with its epoch.
+//! The clocks with which correct replicas measure leases. As in a node, each ends with its epoch.
 
-use super::clients::User;
 use super::{Event, MILLISECOND, World};
 use crate::checker::{Rule, Verdict};
 use crate::plan::CLIENTS;
-use crate::service::store::LEASE_SECOND;
-use synod_client_logic::{Outcome, Path};
+use crate::time::CLOCK_SECOND;
+use bytes::Bytes;
+use synod_client_logic::Path;
 use synod_etcd::{Answer, Error, Leases};
 use synod_kernel::Encode;
 use synod_sim::Agent;
@@ -20,7 +20,7 @@ pub(super) struct LeaseClock {
 }
 
 impl World {
-    pub(super) fn clock_of(&mut self, host: usize) -> Option<&mut LeaseClock> {
+    fn clock_of(&mut self, host: usize) -> Option<&mut LeaseClock> {
         self.hosts[host].running_mut()?.clock.as_mut()
     }
 
@@ -28,16 +28,13 @@ impl World {
     pub(super) fn start_clock(&mut self, host: usize) {
         let Some(running) = self.hosts[host].running_mut() else { return };
         let shape = &self.plan.shapes[running.epoch];
-        if !self.plan.service.has_leases(shape.service) {
+        if !self.plan.service.is_etcd(shape.service) {
             return;
         }
         // A request from before a restart may have stood before the clock's own in the batch.
         let is_excused = |results: &[_]| results == [Answer::Refused(Error::TooManyRequests).to_bytes()];
-        let agent = Clocks { encoding: &Leases, second: LEASE_SECOND, is_excused }.agent(running.id);
+        let agent = Clocks { encoding: &Leases, second: CLOCK_SECOND, is_excused }.agent(running.id);
         running.clock = Some(LeaseClock { agent, wakes_at: None });
-        let id = shape.members[running.id.index()].clock();
-        let session = self.new_session(id);
-        self.users[CLIENTS + host] = User::new(id, session, self.hosts[host].chain.clone(), &self.referee);
         self.wake_clock(host, MILLISECOND);
     }
 
@@ -63,15 +60,13 @@ impl World {
         Ok(())
     }
 
-    pub(super) fn on_clock_outcome(&mut self, host: usize, outcome: Outcome) -> Verdict {
+    /// A request of a clock has ended. It has no results if it has failed.
+    pub(super) fn on_clock_results(&mut self, host: usize, results: &[Bytes]) -> Verdict {
         let now = self.now;
         let Some(clock) = self.clock_of(host) else { return Ok(()) };
-        if let Outcome::Committed { seq, results, certificate } = outcome {
-            clock.agent.hear(now, &results).map_err(|sentence| (Rule::Leases, format!("host {host} {sentence}")))?;
-            self.checker.acknowledged(certificate.answer().request, seq, results.first())?;
-        } else {
-            // Its session was evicted by those in which the replica reports ballots. So it asks again.
-            drop(clock.agent.hear(now, &[]));
+        // A failure is no wrong answer, and the clock asks again.
+        if let Some(sentence) = clock.agent.hear(now, results).err().filter(|_| !results.is_empty()) {
+            return Err((Rule::Leases, format!("host {host} {sentence}")));
         }
         self.wake_clock(host, 1);
         Ok(())

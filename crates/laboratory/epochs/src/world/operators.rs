@@ -4,7 +4,9 @@
 //! checks every outcome. The traitor also gets the requests of the others, and sends them whenever it likes.
 
 use super::{Event, Frame, MILLISECOND, World, epoch_of};
-use crate::plan::{ADMINISTRATOR, CHANGES, COLLEAGUES, GUEST, HEIR, Owner, PUPPET, SUSPECT, TRAITOR};
+use crate::plan::{
+    ACCOMPLICE, ADMINISTRATOR, CHANGES, COLLEAGUES, GUEST, HEIR, Owner, PUPPET, SUSPECT, THIEF, TRAITOR,
+};
 use crate::plan::{alone, client_id, draw_rights, number, operator_name, register};
 use bytes::Bytes;
 use synod_governance::{Action, MAX_BALLOTS, Proposal, Rights, SystemOperation};
@@ -35,11 +37,10 @@ impl Operators {
 }
 
 impl World {
-    /// The turn of the traitor or of a correct operator. Replicas report expired ballots on the same occasion.
+    /// The turn of the traitor or of a correct operator.
     pub(super) fn on_operator(&mut self) {
         let pause = self.dice.between(MILLISECOND, 100 * MILLISECOND);
         self.after(pause, Event::Operator);
-        self.report_expiries();
         if self.operators.are_finished() {
             return;
         }
@@ -50,26 +51,38 @@ impl World {
         {
             return self.betray();
         }
-        let operator = self.dice.pick(&[COLLEAGUES[0], COLLEAGUES[1], HEIR]);
-        let operator = if government.operators.contains(&operator) { operator } else { COLLEAGUES[0] };
+        let operator = self.dice.pick(&government.colleagues());
         if government.is_joint() {
             let operation = self.draw_ballot(operator);
-            let frame = self.sign(client_id(operator), operation.encoded());
+            let frame = self.sign(client_id(operator), vec![operation.encoded()]);
             if self.dice.percent(10) { self.operators.held_back.push(frame) } else { self.publish(frame) }
+        }
+    }
+
+    /// g+1 correct operators propose the same action at once, which decides it unless a request gets lost.
+    pub(super) fn decide(&mut self, action: &Action) {
+        let government = &self.plan.shapes[epoch_of(&self.longest)].government;
+        let (epoch, expires_ms) = (self.longest.epoch(), self.date_ms() + 5_000);
+        let proposal = SystemOperation::Propose { epoch, action: action.clone(), expires_ms }.encoded();
+        for operator in government.colleagues().into_iter().take(usize::from(government.faulty) + 1) {
+            let frame = self.sign(client_id(operator), vec![proposal.clone()]);
+            self.publish(frame);
         }
     }
 
     /// What a correct operator does under joint governance.
     pub(super) fn draw_ballot(&mut self, operator: usize) -> SystemOperation {
         let position = self.plan.shapes[epoch_of(&self.longest)].government.position(operator).unwrap_or_default();
-        let expires_ms = self.now / MILLISECOND + self.dice.pick(&[0, 100, 500, 60_000]);
+        let expires_ms = self.date_ms() + self.dice.pick(&[0, 1_000, 5_000, 600_000]);
         match self.draw_proposal(|proposal| is_wanted(&proposal.action)) {
             Some((proposal, open)) if open.has_ballot_of(position) && self.dice.percent(60) => {
                 SystemOperation::Withdraw { proposal }
             }
             Some((proposal, _)) if self.dice.percent(55) => SystemOperation::Vote { proposal, expires_ms },
             _ if self.dice.percent(20) => {
-                SystemOperation::Suspend { client: client_id(self.dice.pick(&[SUSPECT, SUSPECT, GUEST])) }
+                let is_theft = self.plan.can_undo(epoch_of(&self.longest)) && self.dice.percent(20);
+                let client = if is_theft { THIEF } else { self.dice.pick(&[SUSPECT, SUSPECT, GUEST]) };
+                SystemOperation::Suspend { client: client_id(client) }
             }
             _ => SystemOperation::Propose { epoch: self.longest.epoch(), action: self.draw_wish(), expires_ms },
         }
@@ -105,7 +118,8 @@ impl World {
         Some((digest, proposal))
     }
 
-    /// The traitor acts with its own client or with the puppet, whether or not it is in office.
+    /// The traitor acts with its own client or with the puppet, whether or not it is in office. Its accomplice
+    /// mostly does the same.
     fn betray(&mut self) {
         let government = &self.plan.shapes[epoch_of(&self.longest)].government;
         let (is_joint, is_in_office) = (government.is_joint(), government.has_traitor());
@@ -120,9 +134,12 @@ impl World {
             _ if self.dice.percent(if is_joint { 90 } else { 10 }) => vec![self.draw_intrigue().encoded()],
             _ => alone(self.draw_plot()).iter().map(SystemOperation::encoded).collect(),
         };
-        for operation in operations {
-            let frame = self.sign(client_id(sender), operation);
-            self.publish(frame);
+        let accomplice = (self.plan.shapes[0].government.faulty > 1 && self.dice.percent(70)).then_some(ACCOMPLICE);
+        for sender in [sender].into_iter().chain(accomplice) {
+            for operation in &operations {
+                let frame = self.sign(client_id(sender), vec![operation.clone()]);
+                self.publish(frame);
+            }
         }
     }
 
@@ -136,14 +153,13 @@ impl World {
     }
 
     fn publish(&mut self, frame: Frame) {
-        self.operators.overheard.push(frame.clone());
-        let host = self.dice.below(self.hosts.len());
-        self.post(host, epoch_of(&self.longest), &frame);
+        self.post_from_anywhere(&frame);
+        self.operators.overheard.push(frame);
     }
 
     /// An operation of joint governance that serves the traitor.
     pub(super) fn draw_intrigue(&mut self) -> SystemOperation {
-        let expires_ms = self.dice.pick(&[u64::MAX, u64::MAX, self.now / MILLISECOND + 200]);
+        let expires_ms = self.dice.pick(&[u64::MAX, u64::MAX, self.date_ms() + 2_000]);
         let (open, seen) = (self.draw_proposal(|_| true).map(|(digest, _)| digest), &self.operators.seen);
         // Most of the proposals that it has seen lately have ended by now.
         let late = seen.iter().rev().nth(self.dice.below(seen.len().clamp(1, 12))).copied();

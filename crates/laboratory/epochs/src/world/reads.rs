@@ -3,7 +3,7 @@
 use super::host::Process;
 use super::{Chore, End, Event, Frame, World, epoch_of};
 use crate::checker::{Verdict, ensure};
-use crate::plan::client_id;
+use crate::plan::{CLIENTS, client_id};
 use crate::service::store::is_denial;
 use crate::service::{COUNTERS, Machine};
 use bytes::Bytes;
@@ -24,7 +24,7 @@ pub(super) struct Reads {
 /// The read of a client.
 pub(super) struct Read {
     number: u64,
-    counter: u8,
+    operation: Bytes,
     /// What clients had seen when it began.
     floor: Seq,
     reading: Reading,
@@ -45,11 +45,17 @@ impl Reads {
 }
 
 impl World {
-    /// A client begins a read, and gives up the one before.
+    /// A client begins to read some counter.
     pub(super) fn begin_read(&mut self, client: usize) -> Verdict {
+        let counter = self.draw_counter();
+        self.begin_query(client, self.plan.service.read(counter))
+    }
+
+    /// A client begins a read, and gives up the one before.
+    pub(super) fn begin_query(&mut self, client: usize, operation: Bytes) -> Verdict {
         let reading = Reading::new(self.users[client].chain.current().scope().membership, 1, None);
-        let (number, counter) = (self.ticket(), self.draw_counter());
-        self.users[client].read = Some(Read { number, counter, floor: self.checker.reached, reading });
+        let number = self.ticket();
+        self.users[client].read = Some(Read { number, operation, floor: self.checker.reached, reading });
         self.query_all(client, None);
         self.checker.specification.observe(epoch_of(&self.users[client].chain), Observation::Begun((client, number)))
     }
@@ -63,9 +69,14 @@ impl World {
         self.plan.service.write(counter, self.dice.between(1, 999))
     }
 
+    /// The counter that an operation reads; the first one for any other operation.
+    fn counter_of(&self, operation: &Bytes) -> u8 {
+        (0..COUNTERS).find(|counter| self.plan.service.read(*counter) == *operation).unwrap_or_default()
+    }
+
     fn query_all(&mut self, client: usize, at: Option<Seq>) {
-        let Some(Read { number, counter, .. }) = self.users[client].read else { return };
-        let query = Query { number, at, replier: Replier::Everyone, operations: vec![self.plan.service.read(counter)] };
+        let Some(Read { number, operation, .. }) = &self.users[client].read else { return };
+        let query = Query { number: *number, at, replier: Replier::Everyone, operations: vec![operation.clone()] };
         let (epoch, frame) = (epoch_of(&self.users[client].chain), Frame::Query(query.to_bytes().into()));
         for position in 0..self.plan.shapes[epoch].members.len() {
             self.send_to_member(End::Client(client), epoch, position, frame.clone());
@@ -77,10 +88,9 @@ impl World {
         if !self.is_correct(host) {
             let last = self.checker.last();
             let seq = query.at.unwrap_or(self.dice.pick(&[Seq::default(), last, last.next()]));
-            let past = &self.checker.model.history;
+            let past = &self.checker.model.states;
             let stale = past.get(past.len().saturating_sub(self.dice.below(10) + 1));
-            let service = self.plan.service;
-            let counter = (0..COUNTERS).find(|it| service.read(*it) == query.operations[0]).unwrap_or_default();
+            let (service, counter) = (self.plan.service, self.counter_of(&query.operations[0]));
             let result = service.showing(counter, stale.map_or(0, |state| state.counters[usize::from(counter)]));
             self.tell(host, client, &query, Some(Seen { seq, results: vec![Shown::Whole(result)] }));
             return Ok(());
@@ -109,7 +119,9 @@ impl World {
         for ((client, query), state) in running.reads.waiting.take_ready(visible, Duration::from_micros(self.now)) {
             let mut seen = None;
             if let Some((seq, service)) = state {
-                let result = synod_storage::read(&service, client_id(client), seq, &query.operations[0]);
+                let seat = client.checked_sub(CLIENTS).and_then(|host| self.plan.seat(epoch, host));
+                let reader = seat.map_or_else(|| client_id(client), |(_, member)| member.clock());
+                let result = synod_storage::read(&service, reader, seq, &query.operations[0]);
                 let (read, is_current) = ((client, query.number), query.at.is_none());
                 let shown = Observation::Shown { at, read, state: seq, is_current, result: result.clone() };
                 self.checker.specification.observe(epoch, shown)?;
@@ -143,15 +155,25 @@ impl World {
             Course::Open => {}
             Course::Ask(seq) => self.query_all(client, Some(seq)),
             Course::Over(findings) => {
-                let (counter, floor) = (read.counter, read.floor);
+                let (operation, floor) = (read.operation.clone(), read.floor);
                 self.users[client].read = None;
-                if let Some(result) = findings.results.iter().flatten().find(|result| !is_denial(result)) {
-                    let (read, number) = ((client, told.number), self.plan.service.shown(result));
-                    let returned =
-                        Observation::Returned { read, floor: findings.seq.unwrap_or_default(), result: result.clone() };
+                let result = findings.results.into_iter().flatten().find(|result| !is_denial(result));
+                if let Some(result) = result.clone() {
+                    let (read, floor) = ((client, told.number), findings.seq.unwrap_or_default());
+                    let returned = Observation::Returned { read, floor, result };
                     self.checker.specification.observe(epoch_of(&self.users[client].chain), returned)?;
+                }
+                if let Some(host) = client.checked_sub(CLIENTS) {
+                    return self.on_reporters_query(host, result);
+                }
+                if let Some(result) = result {
                     self.count("reads believed");
-                    return self.checker.read(client, counter, floor, number);
+                    return self.checker.read(
+                        client,
+                        self.counter_of(&operation),
+                        floor,
+                        self.plan.service.shown(&result),
+                    );
                 }
             }
         }

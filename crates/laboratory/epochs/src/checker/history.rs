@@ -1,0 +1,152 @@
+//! Judges a cluster that has a retention, or will adopt one.
+//!
+//! * `reference` executes each agreed batch once more, and shows the store after each operation. The replicas must
+//!   have its results and its states, so what holds for the reference holds for them.
+//! * `changes` is the model: all changes of keys and users, with the authors that they must have.
+//! * `log` follows the records and the seals, `undo` the undos and the erasures, and `budgets` the accounts.
+
+mod budgets;
+mod changes;
+mod log;
+mod reference;
+mod undo;
+
+pub(crate) use changes::{Change, Changes};
+
+use super::{Verdict, Violation, ensure};
+use crate::plan::{Plan, THIEF, client_id};
+use budgets::Budgets;
+use log::Log;
+use reference::{Applied, Reference};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use synod_etcd::history::{HistoryAnswer, HistoryError, HistoryRequest};
+use synod_etcd::{Answer, AuthResponse};
+use synod_kernel::descriptor::Cluster;
+use synod_kernel::{Batch, Digest, Executed, RequestKey, Seq};
+use undo::Undos;
+
+/// What the steps of an undo have written in a batch, by the request that has led to each step.
+pub(super) type Undone = BTreeMap<RequestKey, Vec<Change>>;
+
+/// The history after the last batch.
+pub(crate) struct History {
+    reference: Reference,
+    pub(crate) changes: Changes,
+    log: Log,
+    undos: Undos,
+    budgets: Budgets,
+    /// For each batch, the date at which a correct replica first ran it, perhaps speculatively.
+    begun_ms: BTreeMap<Seq, u64>,
+    /// The batches in which a seal has expired, and those in which an undo has taken a step.
+    pub(crate) expiries: BTreeSet<Seq>,
+    pub(crate) steps: BTreeSet<Seq>,
+    /// What has happened, for the counts of a run.
+    events: Vec<&'static str>,
+}
+
+/// A batch that the replicas have agreed on, and what they have made of it.
+pub(super) struct Agreed<'a> {
+    pub(super) epoch: usize,
+    pub(super) seq: Seq,
+    /// The date at which its execution became durable at a correct replica.
+    pub(super) date_ms: u64,
+    pub(super) batch: &'a Batch,
+    pub(super) outcomes: &'a [Executed],
+}
+
+impl History {
+    pub(super) fn new(plan: &Plan, first: Arc<Cluster>) -> Self {
+        let reference = Reference::new(plan, first);
+        let mut changes = Changes::default();
+        changes.begin_epoch(plan, 0, &reference);
+        let (log, undos, budgets, begun_ms, expiries, steps, events) = Default::default();
+        Self { reference, changes, log, undos, budgets, begun_ms, expiries, steps, events }
+    }
+
+    /// What has happened, once for each time.
+    pub(crate) fn events(&self) -> impl Iterator<Item = &'static str> {
+        let parts = [&self.events, &self.changes.events, &self.log.events, &self.undos.events, &self.budgets.events];
+        parts.into_iter().flatten().copied()
+    }
+
+    pub(crate) fn is_undoing(&self) -> bool {
+        self.undos.is_running()
+    }
+
+    /// Says what of the history is still there. All of it has to go by itself when the clients have stopped writing.
+    pub(crate) fn remainder(&self) -> Option<String> {
+        let undo = self.is_undoing().then(|| "an undo does not end".to_owned());
+        undo.or_else(|| self.log.remainder()).or_else(|| self.budgets.remainder())
+    }
+
+    /// The digest of the state after a batch.
+    pub(super) fn root(&self, seq: Seq) -> Option<Digest> {
+        self.reference.roots.get(&seq).copied()
+    }
+
+    /// A correct replica runs a batch with this sequence number.
+    pub(crate) fn begin(&mut self, seq: Seq, date_ms: u64) {
+        self.begun_ms.entry(seq).or_insert(date_ms);
+    }
+
+    pub(super) fn execute(&mut self, plan: &Plan, agreed: &Agreed<'_>) -> Result<Undone, Violation> {
+        let (&Agreed { epoch, seq, .. }, was_undoing) = (agreed, self.is_undoing());
+        let (applied, mut undone) = (self.reference.execute(plan, agreed)?, Undone::new());
+        let news = self.log.read(plan, agreed, &self.reference, self.begun_ms[&seq])?;
+        let (mut changes, ended) = (Vec::new(), self.undos.ended);
+        for applied in &applied {
+            self.budgets.check_answer(plan, epoch, applied, &self.changes, &self.log)?;
+            let made = self.follow(plan, agreed, applied)?;
+            if applied.history_request().is_some() {
+                undone.entry(applied.request).or_default().extend(made.iter().cloned());
+            }
+            changes.extend(made);
+        }
+        news.check_lists(&changes)?;
+        let is_within_undo = was_undoing && self.undos.ended == ended;
+        ensure!(!(is_within_undo && news.has_expiry), Undo, "a seal expires in batch {seq}, while an undo runs");
+        self.expiries.extend(news.has_expiry.then_some(seq));
+        self.undos.check_erasures(&self.changes, &self.reference)?;
+        if plan.can_undo(epoch) {
+            self.budgets.check_accounts(&applied, &self.changes, &self.log, &self.reference)?;
+        }
+        if self.reference.epoch() > epoch {
+            self.changes.begin_epoch(plan, epoch + 1, &self.reference);
+            self.events.extend(self.is_undoing().then_some("switches during an undo"));
+        }
+        Ok(undone)
+    }
+
+    /// Follows one operation in the model, and returns the changes of keys that it has made.
+    fn follow(&mut self, plan: &Plan, agreed: &Agreed<'_>, applied: &Applied) -> Result<Vec<Change>, Violation> {
+        let government = &plan.shapes[agreed.epoch].government;
+        let Some(request) = applied.history_request().filter(|_| plan.can_undo(agreed.epoch)) else {
+            self.check_password(applied)?;
+            return Ok(self.changes.follow(government, applied));
+        };
+        let answer = HistoryAnswer::parse(&applied.result);
+        if !applied.is_voted() {
+            let is_refused = answer == Some(HistoryAnswer::Refused(HistoryError::NotAllowed));
+            ensure!(is_refused, Undo, "one party gets {answer:?} for {request:?}");
+            self.events.push("undos and erasures refused for want of votes");
+        } else if let HistoryRequest::Erase { key, revision } = request {
+            self.undos.erase(&mut self.changes, key, revision, answer)?;
+        } else if self.undos.admit(&self.changes, &self.log, request, answer.as_ref())? {
+            self.steps.insert(agreed.seq);
+            return self.undos.step(&mut self.changes, government, applied);
+        }
+        let made = self.changes.follow(government, applied);
+        ensure!(made.is_empty(), Undo, "keys change without an undo: {made:?}");
+        Ok(made)
+    }
+
+    /// Under a retention only a client with the right to logins reads the hash of a password. The thief has that right.
+    fn check_password(&mut self, applied: &Applied) -> Verdict {
+        if let Some(Answer::Auth { response: AuthResponse::Password { .. }, .. }) = applied.answer() {
+            ensure!(applied.author == client_id(THIEF), Rights, "a hash is read without the right to logins");
+            self.events.push("hashes of passwords read");
+        }
+        Ok(())
+    }
+}

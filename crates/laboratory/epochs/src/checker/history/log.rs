@@ -1,0 +1,181 @@
+//! Follows the audit log after each batch, as a witness would that missed nothing, and that knew the true time.
+
+use super::Agreed;
+use super::changes::{Author, Change};
+use super::reference::Reference;
+use crate::checker::{Verdict, Violation, ensure};
+use crate::plan::Plan;
+use std::collections::BTreeMap;
+use synod_etcd::Revision;
+use synod_governance::audit::{AuditAnswer, AuditQuestion, Filter, OPERATORS, Record, Seal, Status};
+use synod_kernel::descriptor::Retention;
+use synod_kernel::{ClientId, Digest};
+
+/// The audit log after the last batch.
+#[derive(Default)]
+pub(super) struct Log {
+    /// All records that there ever were.
+    records: Vec<Written>,
+    /// How many of them have expired.
+    expired: usize,
+    newest_seal: Option<Seal>,
+    /// For each client, how many entries it has ever sent or caused.
+    pub(super) entries: BTreeMap<ClientId, u64>,
+    /// What has happened, for the counts of a run.
+    pub(super) events: Vec<&'static str>,
+}
+
+/// What is remembered of a record.
+struct Written {
+    digest: Digest,
+    /// The revision of the service after it.
+    revision: u64,
+    /// The date at which a correct replica first ran its batch.
+    date_ms: u64,
+}
+
+/// What one batch has done to the log.
+#[derive(Default)]
+pub(super) struct News {
+    records: Vec<Record>,
+    pub(super) has_expiry: bool,
+}
+
+impl Log {
+    /// The newest revision whose record has expired.
+    pub(super) fn expired_revision(&self) -> Revision {
+        Revision::new(self.records[..self.expired].last().map_or(0, |record| record.revision).cast_signed())
+    }
+
+    pub(super) fn remainder(&self) -> Option<String> {
+        let (records, sealed) = (self.records.len(), self.newest_seal.map_or(0, |seal| seal.records));
+        (self.expired < records)
+            .then(|| format!("of {records} records, {sealed} are sealed and {} expire", self.expired))
+    }
+
+    /// Checks what a batch has appended, sealed and let expire. A correct replica has first run it at `begun_ms`.
+    pub(super) fn read(
+        &mut self,
+        plan: &Plan,
+        agreed: &Agreed<'_>,
+        reference: &Reference,
+        begun_ms: u64,
+    ) -> Result<News, Violation> {
+        let Some(retention) = plan.shapes[agreed.epoch].government.retention else { return Ok(News::default()) };
+        let seal = self.newest_seal.map_or(0, |seal| seal.records);
+        let AuditAnswer::Status(status) = reference.ask(AuditQuestion::Status { seal, after: Digest::ZERO }) else {
+            panic!("a question for the status has another answer");
+        };
+        let records = list(reference, self.records.len() as u64, &status, self.records.last());
+        records.iter().try_for_each(|record| self.append(agreed, record, begun_ms))?;
+        let is_whole = (status.records, status.last) == (self.records.len() as u64, self.last());
+        ensure!(is_whole, Attribution, "the log lists {} records, and its status is {status:?}", self.records.len());
+        self.check_seals(agreed, reference, &status)?;
+        let has_expiry = status.expired != self.expired as u64;
+        if has_expiry {
+            self.expire(agreed, retention, reference, &status)?;
+        }
+        Ok(News { records, has_expiry })
+    }
+
+    fn last(&self) -> Digest {
+        self.records.last().map_or(Digest::ZERO, |record| record.digest)
+    }
+
+    fn append(&mut self, agreed: &Agreed<'_>, record: &Record, date_ms: u64) -> Verdict {
+        ensure!(record.previous == self.last(), Attribution, "a record does not name the one before it: {record:?}");
+        let is_source = |request: &synod_kernel::Request| {
+            let key = request.key();
+            (key.session, key.id) == (record.session, record.id) && [key.client, OPERATORS].contains(&record.client)
+        };
+        let is_true = record.seq == agreed.seq && agreed.batch.requests().iter().any(is_source);
+        ensure!(is_true, Attribution, "batch {} has no request for {record:?}", agreed.seq);
+        for client in record.entries.iter().flat_map(|entry| [Some(record.client), entry.cause]).flatten() {
+            *self.entries.entry(client).or_default() += 1;
+        }
+        let revision = record.entries.last().map_or(0, |entry| entry.revision);
+        self.records.push(Written { digest: record.digest(), revision, date_ms });
+        Ok(())
+    }
+
+    /// Each new seal extends the one before, and has a date between the writing of its records and now.
+    fn check_seals(&mut self, agreed: &Agreed<'_>, reference: &Reference, status: &Status) -> Verdict {
+        let known = self.newest_seal;
+        ensure!(status.named == known, Attribution, "{known:?} has been replaced by {:?}", status.named);
+        if status.newest == known {
+            return Ok(());
+        }
+        let AuditAnswer::Seals(seals) = reference.ask(AuditQuestion::Seals { before: u64::MAX }) else {
+            panic!("a question for seals has another answer");
+        };
+        let new: Vec<Seal> = seals.into_iter().take_while(|seal| Some(*seal) != known).collect();
+        for seal in new.into_iter().rev() {
+            let previous = self.newest_seal.map_or(Digest::ZERO, |seal| seal.digest());
+            let last = usize::try_from(seal.records).ok().and_then(|records| self.records.get(records.checked_sub(1)?));
+            let Some(last) = last.filter(|last| last.digest == seal.last && seal.previous == previous) else {
+                return Err((crate::Rule::Attribution, format!("{seal:?} does not extend {:?}", self.newest_seal)));
+            };
+            let dates = last.date_ms..=agreed.date_ms;
+            ensure!(dates.contains(&seal.time_ms), Attribution, "{seal:?} should have a date in {dates:?}");
+            self.newest_seal = Some(seal);
+            self.events.push("seals");
+        }
+        Ok(())
+    }
+
+    /// Only records expire that have lasted for the retention, and all others are still listed.
+    fn expire(&mut self, agreed: &Agreed<'_>, retention: Retention, reference: &Reference, status: &Status) -> Verdict {
+        let expired = usize::try_from(status.expired).unwrap_or(usize::MAX);
+        let is_in_order = (self.expired..=self.records.len()).contains(&expired);
+        ensure!(is_in_order, Attribution, "{} records had expired, and now {expired} have", self.expired);
+        let lasted_ms = agreed.date_ms - self.records[expired - 1].date_ms;
+        ensure!(
+            lasted_ms >= retention.seconds * 1000,
+            Attribution,
+            "record {} expires after {lasted_ms} ms, under a retention of {} s",
+            expired - 1,
+            retention.seconds
+        );
+        let listed = list(reference, 0, status, None);
+        let is_kept = listed.iter().map(Record::digest).eq(self.records[expired..].iter().map(|it| it.digest));
+        ensure!(is_kept, Attribution, "the log does not list the records from {expired} on as they were written");
+        self.expired = expired;
+        self.events.push("expiries of seals");
+        Ok(())
+    }
+}
+
+impl News {
+    /// Checks that the new records list exactly the changes of keys that the batch has made, each with its author.
+    pub(super) fn check_lists(&self, changes: &[Change]) -> Verdict {
+        let mut listed = BTreeMap::new();
+        for record in &self.records {
+            for entry in &record.entries {
+                let author = Author { client: entry.cause.unwrap_or(record.client), user: entry.user.clone() };
+                listed.extend(entry.event.key().map(|key| ((entry.revision, key), author)));
+            }
+        }
+        for Change { revision, key, author, .. } in changes {
+            let found = listed.remove(&(revision.get().unsigned_abs(), key));
+            ensure!(found == *author, Attribution, "{key:?} at revision {revision} is by {author:?}, not by {found:?}");
+        }
+        ensure!(listed.is_empty(), Attribution, "the log has changes that were not made: {listed:?}");
+        Ok(())
+    }
+}
+
+/// The retained records from the number `first` on, the oldest first. `previous` is the record before them, if known.
+fn list(reference: &Reference, first: u64, status: &Status, previous: Option<&Written>) -> Vec<Record> {
+    let filter = Filter { from: previous.map_or(0, |record| record.revision), ..Filter::ALL };
+    let (mut all, mut end) = (Vec::new(), Some(status.records));
+    while let Some(before) = end.filter(|end| *end > first) {
+        let question = AuditQuestion::Records { before, filter: filter.clone() };
+        let AuditAnswer::Records { records, next } = reference.ask(question) else {
+            panic!("a question for records has another answer");
+        };
+        all.extend(records.into_iter().filter(|found| found.number >= first).map(|found| found.record));
+        end = next;
+    }
+    all.reverse();
+    all
+}

@@ -1,0 +1,144 @@
+//! The real service once more, in memory and outside any replica, where it can be looked at between two operations.
+
+use super::Agreed;
+use crate::checker::{Violation, ensure, results_of};
+use crate::plan::{ADMINISTRATOR, Plan, TENANT, client_id};
+use crate::service::Machine;
+use bytes::Bytes;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use synod_etcd::history::HistoryRequest;
+use synod_etcd::{Answer, Contents, Operation, Request};
+use synod_governance::audit::{AuditAnswer, AuditQuestion, OPERATORS};
+use synod_governance::{SystemAnswer, SystemOperation};
+use synod_kernel::descriptor::Cluster;
+use synod_kernel::{ClientId, Digest, Encode, Executed, ExecutionOutcome, RequestKey, Seq};
+use synod_state::map::MerkleMap;
+use synod_state::{Context, Service, Space, StateMachine};
+
+/// The first byte of the service's keys in the replicated map.
+const SERVICE: u8 = 1;
+
+/// The service after the last batch, in the epoch that goes on from there.
+pub(super) struct Reference {
+    service: Service<Machine>,
+    cluster: Arc<Cluster>,
+    seq: Seq,
+    /// The digest of the state after each batch.
+    pub(super) roots: BTreeMap<Seq, Digest>,
+}
+
+/// An operation that etcd's data model has applied.
+pub(super) struct Applied {
+    /// The request that has brought it, or has cast the last vote for it, or has made an undo go on.
+    pub(super) request: RequestKey,
+    /// The client of that request, or the [`OPERATORS`] if the request is a system operation.
+    pub(super) author: ClientId,
+    pub(super) operation: Bytes,
+    pub(super) result: Bytes,
+    /// The store afterwards. None if the store has taken the operation's writes back.
+    pub(super) contents: Option<Contents>,
+}
+
+impl Applied {
+    pub(super) fn is_voted(&self) -> bool {
+        self.author == OPERATORS
+    }
+
+    pub(super) fn etcd_request(&self) -> Option<Request> {
+        Request::parse(&self.operation).ok()
+    }
+
+    pub(super) fn history_request(&self) -> Option<HistoryRequest> {
+        HistoryRequest::parse(&self.operation)
+    }
+
+    pub(super) fn answer(&self) -> Option<Answer> {
+        Answer::parse(&self.result).ok()
+    }
+}
+
+impl Reference {
+    pub(super) fn new(plan: &Plan, cluster: Arc<Cluster>) -> Self {
+        let map = plan.past.as_ref().map_or_else(MerkleMap::new, |past| past.state.to_map());
+        Self { service: service_of(plan, &cluster, map), seq: cluster.start(), cluster, roots: BTreeMap::new() }
+    }
+
+    pub(super) fn epoch(&self) -> usize {
+        usize::try_from(self.cluster.epoch().get()).expect("a run has few epochs")
+    }
+
+    /// Executes a batch, and compares the outcomes with those of the replicas. Returns what etcd's data model has
+    /// applied, in order.
+    pub(super) fn execute(&mut self, plan: &Plan, agreed: &Agreed<'_>) -> Result<Vec<Applied>, Violation> {
+        let &Agreed { epoch, seq, batch, outcomes, .. } = agreed;
+        let (is_etcd, mut applied) = (plan.service.is_etcd(plan.shapes[epoch].service), Vec::new());
+        let mut senders = batch.requests().iter().zip(outcomes).flat_map(|(request, it)| senders(request, it));
+        let mut apply = |machine: &Machine, space: &mut Space<'_>, context: &Context, operation: &Bytes| {
+            let result = machine.apply(space, context, operation);
+            if let Some((request, author)) = senders.next().filter(|_| is_etcd) {
+                let contents = (!space.is_aborted()).then(|| Contents::of(space));
+                let (operation, result) = (operation.clone(), result.clone());
+                applied.push(Applied { request, author, operation, result, contents });
+            }
+            Some(result)
+        };
+        let own = self.service.execute_with(seq, batch, &mut apply, &mut synod_storage::migrate);
+        ensure!(own == outcomes, Agreement, "batch {seq} has the outcomes {outcomes:?}, and by itself {own:?}");
+        self.seq = seq;
+        self.roots.insert(seq, self.service.root());
+        if let Some(switched) = self.service.records().switched().filter(|_| self.service.is_closed()) {
+            let next = switched.successor.verify(&self.cluster);
+            ensure!(next.is_ok(), Legitimacy, "the replicas switch to a successor that is not valid: {next:?}");
+            self.cluster = next.map_or_else(|_| self.cluster.clone(), Arc::new);
+            self.service = service_of(plan, &self.cluster, self.service.seal().to_map());
+        }
+        Ok(applied)
+    }
+
+    /// What an operator learns of the audit log. The cluster has a retention.
+    pub(super) fn ask(&self, question: AuditQuestion) -> AuditAnswer {
+        match SystemAnswer::parse(&self.read(ADMINISTRATOR, &SystemOperation::Audit(question).encoded())) {
+            Some(SystemAnswer::Audit(answer)) => answer,
+            other => panic!("an operator asks about the audit log, and gets {other:?}"),
+        }
+    }
+
+    /// The bytes that count for the quota of etcd's data model.
+    pub(super) fn used_bytes(&self) -> u64 {
+        match Answer::parse(&self.read(TENANT, &Operation::Status.to_bytes().into())) {
+            Ok(Answer::Status { bytes, .. }) => bytes,
+            other => panic!("a client asks for the status of the store, and gets {other:?}"),
+        }
+    }
+
+    /// The contents of etcd's data model.
+    pub(super) fn contents(&self) -> Contents {
+        Contents::of(&mut Space::new(&mut self.service.seal().to_map()))
+    }
+
+    /// Whether the service's part of the state has these bytes anywhere.
+    pub(super) fn holds(&self, bytes: &[u8]) -> bool {
+        let state = self.service.seal();
+        state.map().prefix(&[SERVICE]).any(|(_, value)| value.windows(bytes.len()).any(|window| window == bytes))
+    }
+
+    fn read(&self, client: usize, operation: &Bytes) -> Bytes {
+        synod_storage::read(&self.service, client_id(client), self.seq, operation).unwrap_or_default()
+    }
+}
+
+fn service_of(plan: &Plan, cluster: &Arc<Cluster>, map: MerkleMap) -> Service<Machine> {
+    Service::restore(Arc::new(plan.service.machine(cluster)), map).in_epoch(cluster.clone())
+}
+
+/// For each operation that a request has the service apply: the key of the request, and the author of the operation.
+fn senders(request: &synod_kernel::Request, outcome: &Executed) -> Vec<(RequestKey, ClientId)> {
+    let key = request.key();
+    match results_of(outcome).first().and_then(SystemAnswer::parse) {
+        _ if outcome.fate != ExecutionOutcome::Executed => Vec::new(),
+        Some(SystemAnswer::Executed { results }) => vec![(key, OPERATORS); results.len()],
+        Some(_) => Vec::new(),
+        None => vec![(key, key.client); request.operations().len()],
+    }
+}

@@ -1,0 +1,62 @@
+//! In which epochs a cluster has a retention, how long it is, and which budgets the clients have.
+
+use super::government::draw_registry;
+use super::{Plan, Shape, TENANT, THIEF};
+use crate::dice::Dice;
+use synod_governance::Rights;
+use synod_kernel::descriptor::{Budget, Retention};
+
+/// A budget that no client reaches.
+const AMPLE: Budget = Budget { live_bytes: 1 << 30, history_bytes: 1 << 30 };
+/// The retentions, in seconds of the replicas' clocks. A run lasts for several of them.
+const SECONDS: [u64; 3] = [5, 10, 20];
+
+impl Plan {
+    /// Gives the cluster a retention from some epoch on, if it governs jointly to the end. No successor drops it.
+    pub(super) fn draw_retention(&mut self, dice: &mut Dice) {
+        let joint = self.shapes.iter().rev().take_while(|shape| shape.government.is_joint()).count();
+        if joint == 0 || !(self.is_recommended || dice.percent(85)) {
+            return;
+        }
+        let adoption = if self.is_recommended { 0 } else { self.shapes.len() - 1 - dice.below(joint) };
+        let tight = Budget { live_bytes: 8_000, history_bytes: dice.pick(&[25_000, 60_000, 150_000]) };
+        // Only etcd's data model says why it refuses. Elsewhere a client at its budget would seem to lack a right.
+        let is_tight_for_all = self.service.is_etcd(self.shapes[adoption].service) && dice.percent(25);
+        let (budget, thiefs) = if is_tight_for_all { (tight, None) } else { (AMPLE, Some(tight)) };
+        let mut seconds = dice.pick(&SECONDS);
+        for (epoch, Shape { government, .. }) in self.shapes.iter_mut().enumerate() {
+            let [mut thief, mut tenant] = [Rights::full(), Rights::full()];
+            if epoch >= adoption {
+                if dice.percent(15) {
+                    seconds = dice.pick(&SECONDS);
+                }
+                government.retention = Some(Retention { seconds, budget });
+                thief = Rights { users: true, logins: true, budget: thiefs, ..thief };
+                tenant.budget = Some(AMPLE);
+            }
+            if epoch == adoption && government.registry.is_none() {
+                government.registry = Some(draw_registry(government.form, dice));
+            }
+            if let Some(registry) = &mut government.registry {
+                registry.extend([(THIEF, thief), (TENANT, tenant)]);
+            }
+        }
+    }
+
+    /// Whether the cluster has a retention in some epoch.
+    pub(crate) fn has_retention(&self) -> bool {
+        self.shapes.iter().any(|shape| shape.government.retention.is_some())
+    }
+
+    /// Whether the store of an epoch retains the earlier values of its keys, so that changes can be undone.
+    pub(crate) fn can_undo(&self, epoch: usize) -> bool {
+        self.shapes[epoch].government.retention.is_some() && self.service.is_etcd(self.shapes[epoch].service)
+    }
+
+    /// The budget that the registry or the descriptor gives a client in an epoch. None without a retention.
+    pub(crate) fn budget(&self, epoch: usize, client: usize) -> Option<Budget> {
+        let registry = self.shapes[..=epoch].iter().rev().find_map(|shape| shape.government.registry.as_ref())?;
+        let own = registry.get(&client).and_then(|rights| rights.budget);
+        Some(own.unwrap_or(self.shapes[epoch].government.retention?.budget))
+    }
+}

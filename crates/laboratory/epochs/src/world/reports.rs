@@ -1,0 +1,117 @@
+//! Reports of the time. A correct replica runs the node's [`Reporter`] with its own client, and a liar says anything.
+
+use super::{Chore, Event, World, epoch_of};
+use crate::checker::Verdict;
+use crate::plan::{CHANGES, CLIENTS};
+use crate::time::{self, CLOCK_SECOND};
+use bytes::Bytes;
+use synod_driver::Reporter;
+use synod_governance::SystemOperation;
+use synod_kernel::descriptor::Cluster;
+use synod_state::clock::Step;
+
+/// How long a read that is not ordered is waited for.
+const QUERY_MAX: u64 = CLOCK_SECOND;
+
+/// The task of a running replica that reports the time.
+pub(super) struct Reports {
+    reporter: Reporter,
+    state: State,
+}
+
+/// What that task waits for.
+enum State {
+    /// For a virtual time, or for the next expiry of a ballot to become another one than this.
+    Pausing { until: u64, next_expiry_ms: Option<u64> },
+    /// For the result of a read that is not ordered, up to a virtual time.
+    Querying { until: u64, question: Bytes },
+    /// For the outcome of a request.
+    Calling,
+}
+
+impl Reports {
+    pub(super) fn new(cluster: &Cluster) -> Self {
+        Self { reporter: Reporter::new(cluster.contents().retention()), state: State::Calling }
+    }
+}
+
+impl World {
+    fn reports_of(&mut self, host: usize) -> Option<&mut Reports> {
+        self.hosts[host].running_mut()?.reports.as_mut()
+    }
+
+    /// Wakes the task of a replica if it has to, because its time has come or the ballots have changed.
+    pub(super) fn wake_reporter(&mut self, host: usize) -> Verdict {
+        let (now, expiry_ms) = (self.now, self.next_expiry_ms(host));
+        match self.reports_of(host).map(|reports| &reports.state) {
+            Some(State::Pausing { until, next_expiry_ms }) if *until <= now || *next_expiry_ms != expiry_ms => {
+                self.step_reporter(host)
+            }
+            Some(State::Querying { until, .. }) if *until <= now => self.on_reporters_query(host, None),
+            Some(State::Pausing { .. } | State::Querying { .. } | State::Calling) | None => Ok(()),
+        }
+    }
+
+    fn next_expiry_ms(&self, host: usize) -> Option<u64> {
+        self.hosts[host].process.as_ref()?.coordinator.situation().next_expiry_ms
+    }
+
+    /// Carries out the next step of a replica's reporter.
+    pub(super) fn step_reporter(&mut self, host: usize) -> Verdict {
+        let (now, next_expiry_ms) = (self.now, self.next_expiry_ms(host));
+        let Some(reports) = self.reports_of(host) else { return Ok(()) };
+        match reports.reporter.next(time::shown_at(now), next_expiry_ms) {
+            Step::Read(question) => {
+                reports.state = State::Querying { until: now + QUERY_MAX, question: question.clone() };
+                self.plan_report(host, QUERY_MAX);
+                self.begin_query(CLIENTS + host, question)
+            }
+            Step::Vote(report) => {
+                reports.state = State::Calling;
+                self.submit_by_any_path(CLIENTS + host, report)
+            }
+            Step::Wait(until) => {
+                reports.state = State::Pausing { until: time::when(until), next_expiry_ms };
+                self.plan_report(host, time::when(until) - now);
+                Ok(())
+            }
+        }
+    }
+
+    fn plan_report(&mut self, host: usize, delay: u64) {
+        let Some(instance) = self.hosts[host].running().map(|running| running.number) else { return };
+        self.after(delay, Event::Chore { host, instance, chore: Chore::Report });
+    }
+
+    /// The read of a reporter has ended. Without a result it has to be ordered.
+    pub(super) fn on_reporters_query(&mut self, host: usize, result: Option<Bytes>) -> Verdict {
+        self.users[CLIENTS + host].read = None;
+        let Some(reports) = self.reports_of(host) else { return Ok(()) };
+        let State::Querying { question, .. } = std::mem::replace(&mut reports.state, State::Calling) else {
+            unreachable!("the client of a replica reads only for its reporter");
+        };
+        match result {
+            Some(result) => self.on_reporters_results(host, &[result]),
+            None => self.submit_by_any_path(CLIENTS + host, vec![question]),
+        }
+    }
+
+    /// The read or the report of a reporter has ended. It has no results if it has failed.
+    pub(super) fn on_reporters_results(&mut self, host: usize, results: &[Bytes]) -> Verdict {
+        let now = time::shown_at(self.now);
+        self.reports_of(host).into_iter().for_each(|reports| reports.reporter.hear(results, now));
+        self.step_reporter(host)
+    }
+
+    /// A liar reports any number of records at any time, perhaps with its key of another epoch.
+    pub(super) fn report_falsely(&mut self) {
+        let Some(&host) = self.plan.liars.get(self.dice.below(self.plan.liars.len().max(1))) else { return };
+        let (epoch, date_ms) = (epoch_of(&self.longest), time::shown_at(self.now).date_ms);
+        let keys_of = if self.dice.percent(85) { epoch } else { self.dice.below(CHANGES + 1) };
+        let Some((_, member)) = self.plan.seat(keys_of, host) else { return };
+        let records = self.dice.pick(&[0, 1, u64::MAX, u64::MAX]);
+        let now_ms = self.dice.pick(&[0, date_ms - 3_000, date_ms + 3_000, u64::MAX]);
+        let frame = self.sign(member.clock(), vec![SystemOperation::Report { records, now_ms }.encoded()]);
+        self.post(host, epoch, &frame);
+    }
+}

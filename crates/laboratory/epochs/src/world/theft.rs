@@ -1,0 +1,199 @@
+//! What the parties of a retention do. A thief uses a key with all rights, the tenant uses the store as an ordinary
+//! program does, and the operators undo and erase. They share the keys and the leases of the other clients.
+//!
+//! Each party chooses by the model's view of the store, and waits for no answer, because the model checks every
+//! outcome. When the faults and the changes are over, the tenant compacts until all history has expired.
+
+use super::{Event, MILLISECOND, World, epoch_of};
+use crate::checker::{Change, Changes};
+use crate::plan::{CHANGES, TENANT, THIEF, TRAITOR, client_id};
+use crate::service::store::{self, draw_lease};
+use bytes::Bytes;
+use synod_etcd::history::{HistoryRequest, Undo};
+use synod_etcd::{AuthRequest, Caller, DeleteRangeRequest, KeyRange, LeaseId, Operation, PutRequest, Request};
+use synod_etcd::{Revision, Seconds};
+use synod_governance::{Action, SystemOperation};
+use synod_kernel::Encode;
+
+/// The turns after the last change and the last fault, so that a retention of the last epoch is used, too.
+const LAST_TURNS: u32 = 30;
+/// Bytes of an ordinary value, and of one with which the thief fills its budgets.
+const SHORT: usize = 20;
+const LONG: usize = 1500;
+const ROOT: &str = "root";
+
+/// How far the parties are.
+#[derive(Default)]
+pub(super) struct Theft {
+    /// How many values they have made up.
+    values: u64,
+    last_turns: u32,
+}
+
+impl Theft {
+    pub(super) fn is_over(&self) -> bool {
+        self.last_turns >= LAST_TURNS
+    }
+}
+
+impl World {
+    /// The turn of one party. Liars report the time on the same occasion.
+    pub(super) fn on_theft(&mut self) {
+        let pause = self.dice.between(MILLISECOND, if self.theft.is_over() { 400 } else { 60 } * MILLISECOND);
+        self.after(pause, Event::Theft);
+        let epoch = epoch_of(&self.longest);
+        if self.plan.shapes[epoch].government.retention.is_some() && self.dice.percent(20) {
+            self.report_falsely();
+        }
+        self.theft.last_turns += u32::from(self.is_healed() && self.checker.model.epoch() == CHANGES);
+        match self.dice.below(100) {
+            _ if !self.plan.can_undo(epoch) => {}
+            _ if self.theft.is_over() => self.clean_up(),
+            0..35 => self.steal(),
+            35..55 => self.use_store(),
+            55..70 => self.respond(),
+            _ => {}
+        }
+    }
+
+    fn changes(&self) -> &Changes {
+        &self.checker.history.as_ref().expect("the plan has a retention").changes
+    }
+
+    /// Sends operations of etcd's data model as one request. The thief sometimes claims to act for a user.
+    fn call(&mut self, client: usize, operations: Vec<Operation>) {
+        let caller =
+            (client == THIEF && self.dice.percent(30)).then(|| Caller::User { name: ROOT.into(), login: None });
+        let encode = |operation| Request { caller: caller.clone(), operation }.to_bytes().into();
+        let frame = self.sign(client_id(client), operations.into_iter().map(encode).collect());
+        self.post_from_anywhere(&frame);
+    }
+
+    /// The key of a counter, or one of a few others.
+    fn draw_key(&mut self) -> Bytes {
+        if self.dice.percent(60) { store::key(self.draw_counter()) } else { format!("a{}", self.dice.below(4)).into() }
+    }
+
+    /// A put of a value that no other put has.
+    fn put(&mut self, key: Bytes, bytes: usize, lease: LeaseId) -> Operation {
+        self.theft.values += 1;
+        let value = store::unique_value(self.theft.values, bytes);
+        Operation::Put(PutRequest { key, value, lease, ..PutRequest::default() })
+    }
+
+    fn compaction(&self) -> Vec<Operation> {
+        vec![Operation::Compact { revision: self.changes().contents.revision }, Operation::Sweep]
+    }
+
+    /// The tenant writes, deletes, uses leases and compacts. It also asks for a hash that it may not read.
+    fn use_store(&mut self) {
+        let (key, id) = (self.draw_key(), draw_lease(&mut self.dice));
+        let operations = match self.dice.below(14) {
+            0 => vec![Operation::LeaseGrant { id, ttl: Seconds::new(10) }],
+            1..=3 => vec![self.put(key, SHORT, id)],
+            4 => vec![delete(KeyRange::one(key))],
+            5 => vec![Operation::LeaseRevoke { id }],
+            6..=8 => self.compaction(),
+            9 => vec![Operation::Auth(AuthRequest::UserPassword { name: ROOT.into() })],
+            _ => vec![self.put(key, SHORT, LeaseId::NONE)],
+        };
+        self.call(TENANT, operations);
+    }
+
+    /// The tenant has all history removed. A compaction leaves what the newest revision has replaced, so the newest
+    /// revision has to replace nothing.
+    fn clean_up(&mut self) {
+        let revision = self.changes().contents.revision;
+        let has_replaced = self.changes().latest().any(|it| it.revision == revision && it.replaced_bytes.is_some());
+        let operations = match has_replaced {
+            true => vec![self.put(format!("z{revision}").into(), SHORT, LeaseId::NONE)],
+            false => self.compaction(),
+        };
+        self.call(TENANT, operations);
+    }
+
+    fn steal(&mut self) {
+        let (key, id) = (self.draw_key(), draw_lease(&mut self.dice));
+        let (name, password) = (self.dice.pick(&[ROOT, "mallory"]).to_owned(), Bytes::from(self.ticket().to_string()));
+        let operations = match self.dice.below(40) {
+            0..=2 => vec![delete(KeyRange { key, range_end: Bytes::from_static(b"\0") })],
+            3..=5 => self.compaction(),
+            6..=9 => vec![Operation::LeaseRevoke { id }, Operation::LeaseGrant { id, ttl: Seconds::new(10) }],
+            10..=15 => vec![self.put(key, SHORT, id)],
+            // It fills the store, and overwrites one key again and again to flush the evidence.
+            16 => (0..8).map(|at| self.put(format!("m{at}").into(), LONG, LeaseId::NONE)).collect(),
+            17 => (0..12).map(|_| self.put(key.clone(), LONG, LeaseId::NONE)).collect(),
+            18..=20 => vec![Operation::Auth(AuthRequest::UserAdd { name, password: Some(password) })],
+            21..=23 => vec![Operation::Auth(AuthRequest::UserChangePassword { name, password })],
+            24 => vec![Operation::Auth(AuthRequest::UserPassword { name })],
+            25..=27 => return self.usurp(key),
+            _ => vec![self.put(key, SHORT, LeaseId::NONE)],
+        };
+        self.call(THIEF, operations);
+    }
+
+    /// The thief, the faulty operator or a liar tries alone what needs votes, or the thief reports the time.
+    fn usurp(&mut self, key: Bytes) {
+        let (epoch, undo) = (epoch_of(&self.longest), self.draw_undo());
+        let liar = self.plan.liars.iter().find_map(|host| self.plan.seat(epoch, *host)).map(|(_, it)| it.clock());
+        let sender = self.dice.pick(&[Some(client_id(TRAITOR)), liar, None]).unwrap_or(client_id(THIEF));
+        let operation = match self.dice.below(4) {
+            0 => HistoryRequest::Erase { key, revision: undo.to }.to_bytes().into(),
+            1 => HistoryRequest::Step.to_bytes().into(),
+            2 => HistoryRequest::Undo(undo).to_bytes().into(),
+            _ => SystemOperation::Report { records: u64::MAX, now_ms: u64::MAX }.encoded(),
+        };
+        let frame = self.sign(sender, vec![operation]);
+        self.post_from_anywhere(&frame);
+    }
+
+    /// The correct operators turn logins on, give the thief its rights back as if they had been mistaken, erase a
+    /// value, or undo something.
+    fn respond(&mut self) {
+        let operations = match self.dice.below(10) {
+            0..=2 if self.checker.model.roster.is_suspended(THIEF) => {
+                return self.decide(&Action::Resume { client: client_id(THIEF) });
+            }
+            3 if !self.changes().contents.is_auth_enabled => enable_logins(),
+            4 | 5 => self.draw_erasure().iter().map(Encode::to_bytes).collect(),
+            6..=9 if !self.checker.is_undoing() || self.dice.percent(25) => {
+                vec![HistoryRequest::Undo(self.draw_undo()).to_bytes()]
+            }
+            _ => Vec::new(),
+        };
+        if !operations.is_empty() {
+            self.decide(&Action::Execute { operations: operations.into_iter().map(Bytes::from).collect() });
+        }
+    }
+
+    /// The erasure of a recent value of the thief or the tenant.
+    fn draw_erasure(&mut self) -> Option<HistoryRequest> {
+        let skipped = self.dice.below(10);
+        let is_unique = |change: &&Change| change.held.as_ref().is_some_and(|held| store::is_unique(&held.value));
+        let mut changes: Vec<&Change> = self.changes().all().filter(is_unique).collect();
+        changes.sort_by_key(|change| change.revision);
+        let change = changes.into_iter().nth_back(skipped)?;
+        Some(HistoryRequest::Erase { key: change.key.clone(), revision: change.revision })
+    }
+
+    fn draw_undo(&mut self) -> Undo {
+        let newest = self.changes().contents.revision.get().unsigned_abs().max(1);
+        let back = self.dice.pick(&[3, 10, 20, 40, 400]);
+        let to = self.dice.between(newest.saturating_sub(back).max(1), newest);
+        let until = self.dice.percent(30).then(|| Revision::new(self.dice.between(to, newest).cast_signed()));
+        let (client, prefix) = (self.dice.percent(60).then(|| client_id(THIEF)), self.dice.pick(&["", "", "k"]).into());
+        let [overwrites, drops_leases] = [30, 50].map(|chance| self.dice.percent(chance));
+        Undo { to: Revision::new(to.cast_signed()), until, prefix, client, overwrites, drops_leases }
+    }
+}
+
+fn delete(range: KeyRange) -> Operation {
+    Operation::DeleteRange(DeleteRangeRequest { range, prev_kv: false })
+}
+
+/// The encoded operations that add the user `root` and turn authentication on.
+fn enable_logins() -> Vec<Vec<u8>> {
+    let add = AuthRequest::UserAdd { name: ROOT.into(), password: Some(Bytes::from_static(b"hash")) };
+    let grant = AuthRequest::UserGrantRole { name: ROOT.into(), role: ROOT.into() };
+    [add, grant, AuthRequest::Enable].map(|request| Operation::Auth(request).to_bytes()).into()
+}
