@@ -270,8 +270,7 @@ async fn serve<Q: 'static>(
 
 /// The only message of a stream.
 async fn only(mut requests: Streaming<Bytes>, bytes_max: usize) -> Result<Bytes, Status> {
-    let late = || Status::deadline_exceeded("synod: the message took too long to arrive");
-    match timeout(ARRIVAL_TIMEOUT, requests.message()).await.map_err(|_| late())? {
+    match arrival(requests.message()).await? {
         Ok(Some(request)) => Ok(request),
         Ok(None) => Err(Status::internal("synod: the request has no message")),
         // The one error of this kind is that of a message beyond the limit. etcd has another code for it.
@@ -280,6 +279,12 @@ async fn only(mut requests: Streaming<Bytes>, bytes_max: usize) -> Result<Bytes,
         }
         Err(status) => Err(status),
     }
+}
+
+/// Waits for the message of a call, but not for ever.
+async fn arrival<T>(message: impl Future<Output = T>) -> Result<T, Status> {
+    let late = |_| Status::deadline_exceeded("synod: the message took too long to arrive");
+    timeout(ARRIVAL_TIMEOUT, message).await.map_err(late)
 }
 
 /// How long a client waits, in gRPC's notation: at most eight digits and a unit.

@@ -3,6 +3,7 @@
 //! Somebody may compact that revision meanwhile. A client that has named no revision must not hear of that. Its range
 //! is then read anew while the gateway [holds](crate::members) a revision, so that the second attempt is the last.
 
+use crate::api::etcdserverpb as pb;
 use crate::gateway::{Gateway, unexpected};
 use crate::long::{self, ANSWER_BYTES_MAX, SHORT_BYTES_MAX, Share};
 use crate::memory;
@@ -20,6 +21,13 @@ pub(crate) enum Consistency {
     Linearizable,
     /// The same if that can be had soon; otherwise anything that was true once.
     Serializable,
+}
+
+impl Consistency {
+    /// What a client asks for.
+    pub(crate) fn of(request: &pb::RangeRequest) -> Self {
+        if request.serializable { Self::Serializable } else { Self::Linearizable }
+    }
 }
 
 impl Gateway {
@@ -75,7 +83,8 @@ impl Gateway {
         Ok((pieces.finish(), share))
     }
 
-    async fn piece(&self, consistency: Consistency, operation: Operation) -> Result<RangeResponse, Status> {
+    /// Reads as much of a range as one operation returns.
+    pub(crate) async fn piece(&self, consistency: Consistency, operation: Operation) -> Result<RangeResponse, Status> {
         let answer = match consistency {
             Consistency::Linearizable => self.call(operation).await?,
             // Boxed, or every call would need the memory for this future.

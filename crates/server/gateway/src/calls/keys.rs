@@ -13,8 +13,7 @@ use tonic::Status;
 const KVS: u32 = 2;
 
 pub(super) async fn range(gateway: Arc<Gateway>, request: pb::RangeRequest) -> Result<Encoded, Status> {
-    let consistency = if request.serializable { Consistency::Serializable } else { Consistency::Linearizable };
-    let (mut response, share) = gateway.range_with(consistency, requests::range(request)?).await?;
+    let (mut response, share) = gateway.range_with(Consistency::of(&request), requests::range(request)?).await?;
     let header = gateway.header(response.revision);
     let Some(share) = share else { return Ok(responses::range(response, header).into()) };
     let kvs = std::mem::take(&mut response.kvs).into_iter().map(responses::key_value);

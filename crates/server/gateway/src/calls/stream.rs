@@ -1,20 +1,26 @@
 //! Ranges that are sent in parts, as they are read.
+//!
+//! As in etcd, every part has keys unless it is the only part, and the last part also has the header and the count.
+//! Kubernetes relies on both: it fails a list at an empty part, and stops reading when its limit is reached.
 
+use super::arrival;
 use crate::api::etcdserverpb as pb;
-use crate::gateway::{Gateway, unexpected};
+use crate::gateway::Gateway;
 use crate::memory::{self, Charge};
-use crate::requests;
+use crate::ranges::Consistency;
 use crate::responses::{key_value, signed};
+use crate::{limits, requests};
+use std::mem;
 use std::sync::Arc;
-use synod_etcd::{Answer, Operation, RangeRequest, SortOrder, SortTarget};
+use synod_etcd::{Operation, RangeRequest, SortOrder, SortTarget};
 use tokio::sync::mpsc;
 use tokio_stream::Stream;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Status, Streaming};
 
-/// Parts that wait for the client. The next one is read meanwhile.
+/// Parts that wait for the client or are being read.
 const PARTS_MAX: usize = 1;
-/// Parts in memory: also the one that was just read, and the one that is being sent.
+/// Parts in memory: also the part that is held back, and the part that is being sent.
 const PARTS_KEPT: usize = PARTS_MAX + 2;
 
 type Parts = mpsc::Sender<Result<pb::RangeStreamResponse, Status>>;
@@ -28,8 +34,8 @@ pub(super) fn range_stream(
     let (parts, stream) = mpsc::channel(PARTS_MAX);
     tokio::spawn(async move {
         let sent = async {
-            let request = requests.message().await?.unwrap_or_default();
-            send(&gateway, check(request)?, &parts, charge.as_deref()).await
+            let request = arrival(requests.message()).await??.unwrap_or_default();
+            send(&gateway, Consistency::of(&request), check(request)?, &parts, charge.as_deref()).await
         };
         let status = tokio::select! {
             sent = sent => sent.err(),
@@ -46,6 +52,8 @@ pub(super) fn range_stream(
 /// The parts have to be in the order in which they are read.
 fn check(request: pb::RangeRequest) -> Result<RangeRequest, Status> {
     let request = requests::range(request)?;
+    // As in etcd, what no range may have is refused first.
+    limits::check(&Operation::Range(request.clone()))?;
     let is_in_order = request.sort_order == SortOrder::None
         || (request.sort_order == SortOrder::Ascend && request.sort_target == SortTarget::Key);
     let bounds =
@@ -61,17 +69,20 @@ fn check(request: pb::RangeRequest) -> Result<RangeRequest, Status> {
 
 async fn send(
     gateway: &Gateway,
+    consistency: Consistency,
     mut request: RangeRequest,
     parts: &Parts,
     charge: Option<&Charge>,
 ) -> Result<(), Status> {
+    // The latest keys, which wait until it is known whether they are the last.
+    let mut held = pb::RangeResponse::default();
     let (mut revision, mut count, mut more, mut is_full) = (None, 0, false, false);
     let (mut read, mut largest, mut charged) = (0, 0, 0);
     loop {
+        // If this fails, the client is gone.
+        let Ok(slot) = parts.reserve().await else { return Ok(()) };
         let permit = gateway.calls.acquire().await.expect("nobody closes it");
-        let Answer::Range(response) = gateway.call(Operation::Range(request.clone())).await? else {
-            return Err(unexpected());
-        };
+        let response = gateway.piece(consistency, Operation::Range(request.clone())).await?;
         let bytes = memory::taken_by(&response);
         (read, largest) = (read + bytes, largest.max(bytes));
         let kept = read.min(PARTS_KEPT * largest);
@@ -80,21 +91,28 @@ async fn send(
         drop(permit);
         // That of the store when the call began, also if an older one is read.
         let revision = *revision.get_or_insert(response.revision);
-        let (rest, sent) = (request.rest(&response), response.kvs.len() as u64);
+        let (rest, taken) = (request.rest(&response), response.kvs.len() as u64);
         count += response.count;
         more |= response.more || (is_full && response.count > 0);
         let kvs = response.kvs.into_iter().map(key_value).collect();
-        let mut part = pb::RangeResponse { kvs, ..pb::RangeResponse::default() };
-        if rest.is_none() {
-            let header = Some(gateway.header(revision));
-            part = pb::RangeResponse { header, more, count: signed(count), ..part };
+        let earlier = (taken > 0).then(|| mem::replace(&mut held, pb::RangeResponse { kvs, ..Default::default() }));
+        match earlier.filter(|earlier| !earlier.kvs.is_empty()) {
+            Some(earlier) => slot.send(Ok(part(earlier))),
+            None => drop(slot),
         }
-        // If this fails, the client is gone, and so is whoever called this.
-        let _ = parts.send(Ok(pb::RangeStreamResponse { range_response: Some(part) })).await;
-        let Some(rest) = rest else { return Ok(()) };
-        // All keys that were asked for are sent; the others only have to be counted.
-        is_full |= request.limit > 0 && request.limit == sent;
+        let Some(rest) = rest else {
+            let last = pb::RangeResponse { header: Some(gateway.header(revision)), more, count: signed(count), ..held };
+            // The client may be gone by now.
+            let _ = parts.send(Ok(part(last))).await;
+            return Ok(());
+        };
+        // All keys that were asked for are read; the others only have to be counted.
+        is_full |= request.limit > 0 && request.limit == taken;
         request =
-            RangeRequest { limit: request.limit.saturating_sub(sent), count_only: rest.count_only || is_full, ..rest };
+            RangeRequest { limit: request.limit.saturating_sub(taken), count_only: rest.count_only || is_full, ..rest };
     }
+}
+
+fn part(keys: pb::RangeResponse) -> pb::RangeStreamResponse {
+    pb::RangeStreamResponse { range_response: Some(keys) }
 }

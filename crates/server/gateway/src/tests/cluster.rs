@@ -121,6 +121,7 @@ async fn one_replica_may_fail_and_without_two_only_stale_reads_go_on() {
 
     let stale = pb::RangeRequest { serializable: true, ..request };
     assert_eq!(soon(gateway.call::<pb::RangeResponse>("KV/Range", stale.clone())).await.unwrap(), read);
+    assert_eq!(soon(super::maintenance::stream(&gateway, stale.clone())).await, [read]);
     site.stop_one();
     let refused = soon(gateway.call::<pb::RangeResponse>("KV/Range", stale)).await;
     assert_eq!(refused.unwrap_err().code(), Code::Unavailable, "one replica is never believed");

@@ -1,6 +1,7 @@
 //! Calls that are larger than one operation of the store, and the limits that remain.
 
 use super::Served;
+use super::maintenance::compare_stream;
 use super::store::Memory;
 use super::watches::{Watching, prefix};
 use crate::api::etcdserverpb as pb;
@@ -194,4 +195,22 @@ async fn a_store_whose_upgrade_is_not_finished_is_served_within_its_own_limits()
     let listed: pb::MemberListResponse =
         gateway.call("Cluster/MemberList", pb::MemberListRequest::default()).await.unwrap();
     assert_eq!(listed.members.len(), 1);
+}
+
+#[tokio::test]
+async fn a_streamed_range_has_no_empty_part_while_keys_are_only_counted_or_skipped() {
+    let gateway = Served::start().await;
+    gateway.put("k", "first").await;
+    let revision = gateway.put("kz", "last").await;
+    gateway.store.fill(25_000, 8, 0, 0);
+    let all = pb::RangeRequest { key: "k".into(), range_end: "l".into(), ..Default::default() };
+    for request in [
+        pb::RangeRequest { limit: 500, ..all.clone() },
+        pb::RangeRequest { count_only: true, ..all.clone() },
+        pb::RangeRequest { revision, ..all.clone() },
+        pb::RangeRequest { revision, limit: 1, ..all.clone() },
+        pb::RangeRequest { revision, key: "k0".into(), range_end: "k1".into(), ..all },
+    ] {
+        compare_stream(&gateway, request).await;
+    }
 }

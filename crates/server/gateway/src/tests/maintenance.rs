@@ -39,13 +39,25 @@ async fn every_gateway_gives_the_checksum_that_etcd_gives() {
     assert_eq!(hash(&gateway, 4).await.unwrap().compact_revision, 4);
 }
 
-async fn stream(gateway: &Served, request: pb::RangeRequest) -> Vec<pb::RangeResponse> {
+pub(super) async fn stream(gateway: &Served<impl crate::Backend>, request: pb::RangeRequest) -> Vec<pb::RangeResponse> {
     let mut client = gateway.client();
     client.ready().await.unwrap();
     let codec = tonic_prost::ProstCodec::<_, pb::RangeStreamResponse>::default();
     let path = "/etcdserverpb.KV/RangeStream".parse().unwrap();
     let parts = client.server_streaming(Request::new(request), path, codec).await.unwrap().into_inner();
     parts.map(|part| part.unwrap().range_response.unwrap()).collect().await
+}
+
+/// Checks that the parts of a streamed range have etcd's form and add up to the range. Returns their number.
+pub(super) async fn compare_stream(gateway: &Served, request: pb::RangeRequest) -> usize {
+    let parts = stream(gateway, request.clone()).await;
+    let expected: pb::RangeResponse = gateway.call("KV/Range", request.clone()).await.unwrap();
+    let (count, last) = (parts.len(), parts.last().unwrap().clone());
+    assert!(count == 1 || parts.iter().all(|part| !part.kvs.is_empty()), "a part is empty: {request:?}");
+    assert!(parts.iter().rev().skip(1).all(|part| part.header.is_none() && part.count == 0 && !part.more));
+    let kvs = parts.into_iter().flat_map(|part| part.kvs).collect();
+    assert!(pb::RangeResponse { kvs, ..last } == expected, "{request:?}");
+    count
 }
 
 #[tokio::test]
@@ -56,13 +68,7 @@ async fn a_streamed_range_is_that_of_one_answer_in_parts() {
     }
     let all = pb::RangeRequest { key: "a".into(), range_end: "\0".into(), ..pb::RangeRequest::default() };
     for limit in [0, 1, 3, 5, 6, 9] {
-        let request = pb::RangeRequest { limit, ..all.clone() };
-        let parts = stream(&gateway, request.clone()).await;
-        assert!(limit != 0 || parts.len() > 1, "it is larger than one answer of the store");
-        let expected: pb::RangeResponse = gateway.call("KV/Range", request).await.unwrap();
-        let last = parts.last().unwrap().clone();
-        assert!(parts.iter().rev().skip(1).all(|part| part.header.is_none() && part.count == 0));
-        let kvs = parts.into_iter().flat_map(|part| part.kvs).collect();
-        assert!(pb::RangeResponse { kvs, ..last } == expected, "{limit}");
+        let parts = compare_stream(&gateway, pb::RangeRequest { limit, ..all.clone() }).await;
+        assert!(limit != 0 || parts > 1, "it is larger than one answer of the store");
     }
 }
