@@ -22,7 +22,11 @@ REGION = re.compile(r"(?s)(<!-- generated: ([\w-]+) -->\n)(.*?)(<!-- end -->)")
 # The whole environment of the program: help texts depend on the width, and show the values of variables.
 ENVIRONMENT = {"COLUMNS": "100", "NO_COLOR": "1", "LC_ALL": "C"}
 # A gateway has these metrics only after it has served a call, and after the replicas have answered it.
-LATE_METRICS = ("grpc_server_handled_total", "etcd_network_peer_round_trip_time_seconds", "etcd_server_quota_backend")
+LATE_METRICS = (
+    "grpc_server_handling_seconds",
+    "etcd_network_peer_round_trip_time_seconds",
+    "etcd_server_quota_backend",
+)
 
 
 class Table(NamedTuple):
@@ -174,7 +178,8 @@ def metric_table(text: str) -> str:
     rows = []
     for name, meaning, kind, samples in re.findall(r"(?m)^# HELP (\S+) (.*)\n# TYPE \S+ (\w+)\n((?:[^#].*\n)*)", text):
         labels = sorted(set(re.findall(r'[{,](\w+)="', samples)) - {"le"})
-        suffix = "_total" if kind == "counter" else ""
+        # OpenMetrics, which replicas serve, names a counter without its ending.
+        suffix = "_total" if kind == "counter" and not name.endswith("_total") else ""
         rows.append([f"`{name}{suffix}`", kind, ", ".join(f"`{label}`" for label in labels), meaning])
     if not rows or len(rows) != text.count("# HELP "):
         raise Bad(f"a page of metrics was not understood: {text[:500]}")

@@ -17,6 +17,7 @@ use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::{ConstGauge, Gauge};
 use prometheus_client::metrics::histogram::{Histogram, exponential_buckets};
 use prometheus_client::registry::Registry;
+use std::collections::BTreeSet;
 use std::fs;
 use std::sync::Arc;
 use std::time::Duration;
@@ -122,6 +123,25 @@ pub(crate) async fn page(gateway: &Gateway) -> String {
     }
     let mut page = String::new();
     text::encode(&mut page, &registry).expect("writing to a string succeeds");
+    as_prometheus_text(&page)
+}
+
+/// Turns the OpenMetrics that the library writes into Prometheus' text format 0.0.4, which etcd serves. In that format
+/// the lines HELP and TYPE name a counter as its samples do, and there are no lines UNIT and EOF.
+fn as_prometheus_text(open_metrics: &str) -> String {
+    let counters: BTreeSet<&str> =
+        open_metrics.lines().filter_map(|line| line.strip_prefix("# TYPE ")?.strip_suffix(" counter")).collect();
+    let mut page = String::with_capacity(open_metrics.len());
+    for line in open_metrics.lines() {
+        let mut words = line.splitn(4, ' ');
+        match [(); 4].map(|()| words.next().unwrap_or_default()) {
+            ["#", "UNIT" | "EOF", ..] => {}
+            ["#", keyword, name, rest] if counters.contains(name) => {
+                page += &format!("# {keyword} {name}_total {rest}\n");
+            }
+            _ => page.extend([line, "\n"]),
+        }
+    }
     page
 }
 

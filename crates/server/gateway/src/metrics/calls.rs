@@ -64,14 +64,23 @@ pub(crate) struct Counted {
 }
 
 impl Default for Calls {
+    /// As in etcd, the counters of all methods and codes exist from the start. Queries subtract and divide them, and
+    /// `rate` misses the step with which a series appears.
     fn default() -> Self {
-        Self {
+        let calls = Self {
             started: Family::default(),
             handled: Family::default(),
             seconds: Family::new_with_constructor(buckets),
             received_bytes: Counter::default(),
             sent_bytes: Counter::default(),
+        };
+        for method @ [service, name, kind] in METHODS.iter().map(|(path, method)| labels(path, method)) {
+            calls.started.get_or_create(&method).inc_by(0);
+            for code in CODES {
+                calls.handled.get_or_create(&[service, name, kind, ("grpc_code", code)]).inc_by(0);
+            }
         }
+        calls
     }
 }
 

@@ -104,7 +104,7 @@ async fn every_call_that_begins_is_counted_once_when_it_ends() {
         (format!(r#"grpc_server_handled_total{{{put},grpc_code="InvalidArgument"}}"#), Some(1.0)),
         (format!("grpc_server_handling_seconds_count{{{put}}}"), Some(3.0)),
         (format!("grpc_server_started_total{{{watch}}}"), Some(1.0)),
-        (cancelled.clone(), None),
+        (cancelled.clone(), Some(0.0)),
     ] {
         assert_eq!(gateway.metric(&series).await, value, "{series}");
     }
@@ -133,4 +133,37 @@ async fn writes_and_the_process_have_the_metrics_that_etcds_tools_read() {
     ] {
         assert!(gateway.metric(series).await >= Some(least), "{series}");
     }
+}
+
+#[tokio::test]
+async fn the_counters_of_calls_exist_before_the_first_call() {
+    let gateway = Served::start().await;
+    let renewals = r#"grpc_service="etcdserverpb.Lease",grpc_method="LeaseKeepAlive",grpc_type="bidi_stream""#;
+    for series in [
+        format!("grpc_server_started_total{{{renewals}}}"),
+        format!(r#"grpc_server_handled_total{{{renewals},grpc_code="OK"}}"#),
+        format!(r#"grpc_server_handled_total{{{renewals},grpc_code="Unauthenticated"}}"#),
+    ] {
+        assert_eq!(gateway.metric(&series).await, Some(0.0), "{series}");
+    }
+}
+
+#[tokio::test]
+async fn every_sample_has_its_help_and_its_type_as_the_text_format_of_prometheus_names_them() {
+    let gateway = Served::start().await;
+    gateway.put("a", "1").await;
+    let (_, page) = gateway.get("/metrics").await;
+    let (mut described, mut samples) = ("", Vec::new());
+    for line in page.lines() {
+        match line.split([' ', '{']).collect::<Vec<_>>()[..] {
+            ["#", "HELP", name, ..] => described = name,
+            ["#", "TYPE", name, kind] => {
+                assert_eq!(name, described);
+                let endings = if kind == "histogram" { &["_bucket", "_sum", "_count"][..] } else { &[""] };
+                samples = endings.iter().map(|ending| format!("{name}{ending}")).collect();
+            }
+            ref words => assert!(samples.iter().any(|sample| sample == words[0]), "{line}"),
+        }
+    }
+    assert!(page.contains("\n# TYPE grpc_server_started_total counter\n"));
 }
