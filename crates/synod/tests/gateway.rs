@@ -4,7 +4,7 @@ use crate::support::{Cluster, Ended, Running, command, free_ports, post, synod, 
 use serde_json::{Value, json};
 use std::fs;
 use std::io::{BufRead, BufReader, Read, Write};
-use std::net::TcpStream;
+use std::net::{TcpListener, TcpStream};
 use std::os::unix::net::UnixStream;
 use std::process::{Child, Command, Stdio};
 use std::thread::sleep;
@@ -216,4 +216,23 @@ fn each_variable_of_etcd_has_its_effect_or_a_warning_and_a_signal_ends_the_gatew
         assert!(log.contains(warning), "{warning}: {log}");
     }
     assert_eq!(log.matches("is ignored").count(), 2, "{log}");
+}
+
+#[test]
+fn the_wildcard_includes_ipv6_in_etcds_options_and_not_in_listen() {
+    if let Err(error) = TcpListener::bind("[::1]:0") {
+        return eprintln!("skipped, because this machine has no IPv6: {error}");
+    }
+    let cluster = Cluster::of_etcd();
+    let _replicas = cluster.run();
+    for (option, has_ipv6) in [("--listen-client-urls=http://0.0.0.0:0", true), ("--listen=0.0.0.0:0", false)] {
+        let mut gateway = command(&["gateway", "--dir", text(&cluster.path("client")), "--shared", option]);
+        gateway.arg("--listen-metrics-urls=http://0.0.0.0:0");
+        let mut gateway = Running(gateway.stdout(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap());
+        let lines = BufReader::new(gateway.0.stdout.take().unwrap()).lines().take(2);
+        let ports = lines.map(|line| line.unwrap().split_once("http://0.0.0.0:").unwrap().1.parse::<u16>().unwrap());
+        // Only a port that the gateway has left free for IPv6 can be taken.
+        let taken: Vec<bool> = ports.map(|port| TcpListener::bind(("::1", port)).is_err()).collect();
+        assert_eq!(taken, [has_ipv6, true], "{option}");
+    }
 }

@@ -10,7 +10,7 @@ use crate::store::store_of;
 use crate::{logging, output, stderr};
 use clap::{Args, Command};
 use std::sync::Arc;
-use std::{env, process};
+use std::{env, io, process};
 use synod_folders::ClientFolder;
 use synod_folders::genesis::replica_clients;
 use synod_gateway::{Cluster, Endpoint, Endpoints, ListenUrl, Options, ServeError, check_variable, serve_until};
@@ -52,8 +52,13 @@ pub fn run(arguments: &Gateway) -> Result<(), Failure> {
     warn_of_urls(&clients, &options);
     block_on_all_cores(async {
         let interrupts = Interrupts::new()?;
-        let clients = bind(&clients, "--listen or --listen-client-urls").await?;
-        let monitoring = bind(&arguments.listen_metrics_urls, "--listen-metrics-urls").await?;
+        let all = [&clients[..], &arguments.listen_metrics_urls].concat();
+        let as_etcd = async |url: &ListenUrl| Endpoint::bind_among(url, &all).await;
+        let clients = match arguments.listen {
+            Some(_) => bind(&clients, "--listen or --listen-client-urls", Endpoint::bind).await?,
+            None => bind(&clients, "--listen or --listen-client-urls", as_etcd).await?,
+        };
+        let monitoring = bind(&arguments.listen_metrics_urls, "--listen-metrics-urls", as_etcd).await?;
         let cluster = Cluster::connect(&folder).await.map_err(|behind| Failure::new(Cause::Unverified, behind))?;
         let served = clients.iter().map(|it| format!("etcd's clients are served at {}\n", it.url()));
         let watched = monitoring.iter().map(|it| format!("health and metrics are served at {}\n", it.url()));
@@ -123,14 +128,18 @@ fn warn_of_urls(clients: &[ListenUrl], options: &Options) {
 }
 
 /// Listens at the URLs of an option.
-async fn bind(urls: &[ListenUrl], option: &str) -> Result<Vec<Endpoint>, Failure> {
+async fn bind(
+    urls: &[ListenUrl],
+    option: &str,
+    listen: impl AsyncFn(&ListenUrl) -> io::Result<Endpoint>,
+) -> Result<Vec<Endpoint>, Failure> {
     let mut endpoints = Vec::new();
     for url in urls {
         // As in etcd, a URL that is given twice counts once.
         if endpoints.iter().any(|endpoint: &Endpoint| endpoint.url() == url) {
             continue;
         }
-        let endpoint = Endpoint::bind(url).await.map_err(|error| {
+        let endpoint = listen(url).await.map_err(|error| {
             let address = &url.address;
             let sentence =
                 format!("cannot listen on {address}: {error}; {option} takes another address, and port 0 any");

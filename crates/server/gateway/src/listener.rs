@@ -1,7 +1,7 @@
 //! Where a gateway listens: on a port, or on a Unix socket, whose file says who may connect.
 
 use socket2::{SockRef, TcpKeepalive};
-use std::net::SocketAddr;
+use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::os::unix::fs::FileTypeExt;
 use std::path::PathBuf;
 use std::str::FromStr;
@@ -9,10 +9,13 @@ use std::task::{Context, Poll, ready};
 use std::time::Duration;
 use std::{fmt, fs, io};
 use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::net::{TcpListener, UnixListener, UnixStream};
+use tokio::net::{TcpListener, TcpSocket, UnixListener, UnixStream};
 
 /// After so much silence the system asks whether a client still exists, and then as often. HTTP/1 has no pings.
 const KEEPALIVE: Duration = Duration::from_secs(30);
+
+/// Connections that wait to be accepted, at most. [`TcpListener::bind`] allows as many.
+const BACKLOG: u32 = 128;
 
 /// An address to listen on: `IP:PORT` or `unix://PATH`.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -101,6 +104,27 @@ impl Listener {
         }
     }
 
+    /// Listens for IPv4 and IPv6 on all addresses of the machine, or for IPv4 alone if IPv6 cannot be had. `wildcard`
+    /// has the address `0.0.0.0` or `[::]`.
+    pub(crate) async fn bind_everywhere(wildcard: SocketAddr) -> io::Result<Self> {
+        let for_both_families = || {
+            let socket = TcpSocket::new_v6()?;
+            // The default is a setting of the machine.
+            SockRef::from(&socket).set_only_v6(false)?;
+            socket.set_reuseaddr(true)?;
+            socket.bind((Ipv6Addr::UNSPECIFIED, wildcard.port()).into())?;
+            socket.listen(BACKLOG)
+        };
+        match for_both_families() {
+            Err(error) if wildcard.is_ipv4() || error.kind() != io::ErrorKind::AddrInUse => {
+                let listener = TcpListener::bind((Ipv4Addr::UNSPECIFIED, wildcard.port())).await?;
+                tracing::info!("only IPv4 is served at {wildcard}, because IPv6 is not available there: {error}");
+                Ok(Self::Tcp(listener))
+            }
+            listener => listener.map(Self::Tcp),
+        }
+    }
+
     /// Where it listens.
     ///
     /// # Errors
@@ -123,9 +147,10 @@ impl Listener {
                 if let Err(error) = socket.set_nodelay(true).and(SockRef::from(&socket).set_tcp_keepalive(&keepalive)) {
                     tracing::debug!("cannot set the options of a socket: {error}");
                 }
-                let local = socket.local_addr()?;
-                let local = Address::Tcp(SocketAddr::new(local.ip().to_canonical(), local.port()));
-                Accepted { socket: Box::new(socket), peer: peer.to_string(), local }
+                // A socket for both families gives the addresses of IPv4 in the form of IPv6.
+                let plain = |address: SocketAddr| SocketAddr::new(address.ip().to_canonical(), address.port());
+                let local = Address::Tcp(plain(socket.local_addr()?));
+                Accepted { socket: Box::new(socket), peer: plain(peer).to_string(), local }
             }
             Self::Unix(listener) => {
                 let (socket, _) = ready!(listener.poll_accept(context))?;

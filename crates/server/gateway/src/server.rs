@@ -4,7 +4,7 @@ use crate::backend::Backend;
 use crate::connections::Connections;
 use crate::gateway::Gateway;
 use crate::http::{self, Audience, Entrance};
-use crate::listener::{Accepted, Listener};
+use crate::listener::{Accepted, Address, Listener};
 use crate::memory::{Account, SHARED_BYTES, Shared};
 use crate::stopping::Stop;
 use crate::{Answered, ListenUrl, Options, compaction};
@@ -79,6 +79,28 @@ impl Endpoint {
     pub async fn bind(url: &ListenUrl) -> io::Result<Self> {
         let listener = Listener::bind(&url.address).await?;
         Ok(Self { url: ListenUrl { address: listener.address()?, has_tls: url.has_tls }, listener })
+    }
+
+    /// Listens as etcd does at one URL of its options: `0.0.0.0` and `[::]` both stand for all addresses of IPv4 and
+    /// IPv6. The exception is a port that `all` URLs of the gateway name with several addresses. Each of these
+    /// addresses then stands for itself, or they would collide.
+    ///
+    /// # Errors
+    /// If the address is in use, or the system refuses it.
+    pub async fn bind_among(url: &ListenUrl, all: &[ListenUrl]) -> io::Result<Self> {
+        let Address::Tcp(mut address) = url.address else { return Self::bind(url).await };
+        let collides = |other: &ListenUrl| match other.address {
+            Address::Tcp(other) => other != address && other.port() == address.port(),
+            Address::Unix(_) => false,
+        };
+        if !address.ip().is_unspecified() || (address.port() != 0 && all.iter().any(collides)) {
+            return Self::bind(url).await;
+        }
+        let listener = Listener::bind_everywhere(address).await?;
+        if let Address::Tcp(bound) = listener.address()? {
+            address.set_port(bound.port());
+        }
+        Ok(Self { url: ListenUrl { address: Address::Tcp(address), has_tls: url.has_tls }, listener })
     }
 
     /// Where it listens, with the port that the system has chosen.

@@ -31,7 +31,7 @@ pub struct Gateway {
     pub(super) dir: PathBuf,
     /// Where to listen: IP:PORT, or unix://PATH for those who may write to that file [default: 127.0.0.1:2379]
     #[arg(long, value_name = "ADDRESS")]
-    listen: Option<Address>,
+    pub(super) listen: Option<Address>,
     /// Where to listen, as URLs separated by commas; only https:// and unixs:// speak TLS
     #[arg(long, value_name = "URLS", env = unless_empty("ETCD_LISTEN_CLIENT_URLS"), value_delimiter = ',')]
     listen_client_urls: Vec<ListenUrl>,

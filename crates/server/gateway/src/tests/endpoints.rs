@@ -9,12 +9,12 @@ use crate::api::{etcdserverpb as pb, v3lockpb};
 use crate::{Address, Answered, Backend, CallError, ClientCertificates, Endpoint, Endpoints, ListenUrl, Options};
 use crate::{ServeError, TlsFiles, Url, UrlError, serve_until};
 use std::future::pending;
-use std::net::SocketAddr;
+use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 use synod_etcd::{Answer, KeyRange, Operation, RangeRequest, Request};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::TcpStream;
+use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{Semaphore, oneshot, watch};
 use tokio::task::{JoinSet, yield_now};
 use tokio::time::Instant;
@@ -108,6 +108,44 @@ async fn the_member_has_its_advertised_urls_or_one_that_the_client_reaches() {
     let list: pb::MemberListResponse =
         gateway.call("Cluster/MemberList", pb::MemberListRequest::default()).await.unwrap();
     assert_eq!(list.members[0].client_ur_ls, urls);
+}
+
+/// A free port at the loopback address of IPv6, unless the machine lacks that address.
+async fn loopback_of_ipv6() -> Option<TcpListener> {
+    let listener = TcpListener::bind((Ipv6Addr::LOCALHOST, 0)).await;
+    listener.inspect_err(|error| eprintln!("skipped, because this machine has no IPv6: {error}")).ok()
+}
+
+#[tokio::test]
+async fn either_wildcard_serves_both_families_and_keeps_its_name() {
+    let Some(_) = loopback_of_ipv6().await else { return };
+    for host in ["0.0.0.0", "[::]"] {
+        let endpoint = Endpoint::bind_among(&format!("http://{host}:0").parse().unwrap(), &[]).await.unwrap();
+        let Address::Tcp(address) = endpoint.url().address else { panic!("it is a port") };
+        assert_eq!(endpoint.url().to_string(), format!("http://{host}:{}", address.port()));
+        let shared = Options { is_shared: true, ..Options::default() };
+        let _served = serve(Endpoints { clients: vec![endpoint], ..Endpoints::default() }, shared);
+        for ip in [Ipv4Addr::LOCALHOST.into(), Ipv6Addr::LOCALHOST.into()] {
+            let at = SocketAddr::new(ip, address.port());
+            let list = fetch(at, "POST /v3/cluster/member/list", "").await;
+            assert!(list.contains(&format!(r#""clientURLs":["http://{at}"]"#)), "{host}: {list}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn the_wildcard_of_ipv4_leaves_ipv6_to_whoever_else_has_the_port() {
+    let Some(other_program) = loopback_of_ipv6().await else { return };
+    let port = other_program.local_addr().unwrap().port();
+    let [ipv4, ipv6, own] = ["0.0.0.0", "[::]", "[::1]"].map(|host| format!("http://{host}:{port}").parse().unwrap());
+    assert!(Endpoint::bind_among(&ipv6, &[]).await.is_err());
+    let endpoint = Endpoint::bind_among(&ipv4, &[]).await.unwrap();
+    TcpStream::connect((Ipv4Addr::LOCALHOST, port)).await.unwrap();
+    drop((other_program, endpoint));
+
+    let all = [ipv4, own];
+    let _first = Endpoint::bind_among(&all[0], &all).await.unwrap();
+    Endpoint::bind_among(&all[1], &all).await.unwrap();
 }
 
 /// A store that carries puts out at once, and answers each when the test lets it.
