@@ -1,6 +1,6 @@
-//! Reads a snapshot of etcd 3.4 to 3.6, or the database in a member's folder.
+//! Reads a snapshot of etcd 3.4 to 3.7, or the database in a member's folder.
 //!
-//! A snapshot is the database followed by its SHA-256. The records are those of `server/storage/schema` in etcd 3.6,
+//! A snapshot is the database followed by its SHA-256. The records are those of `server/storage/schema` in etcd 3.7,
 //! and the revision is found as `restore` in its `server/storage/mvcc/kvstore.go` finds it.
 
 use crate::bolt::{Bucket, Database};
@@ -36,7 +36,7 @@ pub enum FileError {
     #[error("this is neither a snapshot nor a database of etcd; a snapshot of synod needs `snapshot restore`")]
     Foreign,
     /// It is of a later release.
-    #[error("the file is in a format newer than that of etcd 3.6; import from the running etcd instead")]
+    #[error("the file is in a format newer than that of etcd 3.7; import from the running etcd instead")]
     Newer,
     /// Its end is missing.
     #[error("the file is cut off")]
@@ -113,7 +113,7 @@ fn read_meta(database: &mut Database<impl Read + Seek>, found: &mut Found) -> Re
             // A compaction removes the record of the latest change if that was a deletion.
             b"finishedCompactRev" | b"scheduledCompactRev" => found.revision = found.revision.max(place(value)?.0),
             // Releases before 3.6 do not write this, unless they were downgraded.
-            b"storageVersion" if !value.starts_with(b"3.5.") && !value.starts_with(b"3.6.") => {
+            b"storageVersion" if !matches!(value, [b'3', b'.', b'5'..=b'7', b'.', ..]) => {
                 return Err(FileError::Newer);
             }
             _ => {}

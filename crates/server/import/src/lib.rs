@@ -1,6 +1,6 @@
 //! Reads what an etcd holds, for the first state of a cluster.
 //!
-//! [`read_file`] reads a snapshot of etcd 3.4 to 3.6, and [`read_running`] asks a running etcd. Both give an
+//! [`read_file`] reads a snapshot of etcd 3.4 to 3.7, and [`read_running`] asks a running etcd. Both give an
 //! [`Import`]: the contents that keep all limits of the store, and a list of what does not. The same etcd always gives
 //! the same contents in both ways, except that only a file has the hashes of passwords.
 //!

@@ -4,6 +4,7 @@
 //! before and after the keys and have to be the same. Nothing is written to etcd, apart from a login.
 
 mod connection;
+mod verifier;
 
 pub use connection::{Access, Identity, Login};
 
@@ -31,6 +32,9 @@ const PAGE_BYTES_USUAL: usize = 4 << 20;
 const LEASE_CALLS_MAX: usize = 32;
 /// The cost of bcrypt that etcd and the gateway use.
 const PASSWORD_COST: u32 = 10;
+/// The way that remains if `etcdctl` accepts more certificates than the TLS library does.
+const WITHOUT_TLS: &str =
+    "if etcdctl reaches this etcd, save a file with `etcdctl snapshot save` and give it as --file";
 
 /// Why a running etcd cannot be imported. Texts from etcd are as it sent them, so escape them.
 #[derive(Debug, thiserror::Error)]
@@ -47,8 +51,11 @@ pub enum RunningError {
         why: String,
     },
     /// The files for TLS cannot be used.
-    #[error("the certificates or the key cannot be used: {0}")]
+    #[error("the certificates or the key cannot be used: {0}; {WITHOUT_TLS}")]
     Tls(String),
+    /// The certificate that etcd shows does not pass.
+    #[error("etcd's certificate is not accepted: {0}; {WITHOUT_TLS}")]
+    Untrusted(String),
     /// There is no connection, or no answer in time.
     #[error("etcd does not answer: {0}")]
     Unreachable(String),

@@ -75,7 +75,7 @@ fn snapshots_of_all_releases_have_what_etcd_itself_lists() {
         kind,
         range: KeyRange { key: key.into(), range_end: end.into() },
     };
-    for release in ["3.4", "3.5", "3.6"] {
+    for release in ["3.4", "3.5", "3.6", "3.7"] {
         let import = read(&fixture(release)).unwrap();
         assert_eq!((&import.source, import.losses.len(), import.alarms.len()), (&Source::Snapshot, 0, 0));
         let contents = import.into_contents();
@@ -160,7 +160,9 @@ fn a_compaction_or_a_bump_may_be_all_that_is_left_of_the_revision() {
 #[test]
 fn alarms_are_named_and_a_newer_format_is_refused() {
     assert_eq!(read(&with_entry(("alarm", &[8, 5, 16, 1], b""))).unwrap().alarms, ["NOSPACE"].into());
-    assert!(matches!(read(&with_entry(("meta", b"storageVersion", b"3.7.0"))), Err(FileError::Newer)));
+    for newer in ["3.8.0", "3.70.0", "4.7.0"] {
+        assert!(matches!(read(&with_entry(("meta", b"storageVersion", newer.as_bytes()))), Err(FileError::Newer)));
+    }
     assert!(refusal(&with_entry(("auth", b"authEnabled", &[1]))).contains("no user root"));
 }
 

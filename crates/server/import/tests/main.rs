@@ -1,6 +1,6 @@
 //! Imports from files that real etcds wrote, and from a gateway that stands in for a running etcd.
 //!
-//! The snapshots are in `fuzz/corpus/etcd_snapshot`. `checks/run moving --write` has etcd 3.4, 3.5 and 3.6 write them,
+//! The snapshots are in `fuzz/corpus/etcd_snapshot`. `checks/run moving --write` has etcd 3.4 to 3.7 write them,
 //! with the contents of `fill` in `checks/moving.py`, and puts etcd's own list of their keys in `keys.txt`.
 #![allow(clippy::unwrap_used)]
 
@@ -13,6 +13,7 @@ mod harness;
 #[path = "../../../library/kernel/tests/decoders/mutation.rs"]
 mod mutation;
 mod running;
+mod tls;
 #[path = "../../../library/kernel/tests/decoders/verdict.rs"]
 mod verdict;
 

@@ -16,7 +16,7 @@ use synod_state::{Context, Space, StateMachine};
 static NO_KEYS: std::sync::LazyLock<MerkleMap> = std::sync::LazyLock::new(MerkleMap::new);
 
 /// The state, and what happens to it just before the second page of keys is read.
-struct Store(Mutex<(MerkleMap, Vec<Operation>)>);
+pub(crate) struct Store(pub(crate) Mutex<(MerkleMap, Vec<Operation>)>);
 
 fn execute(map: &mut MerkleMap, request: &Request) -> Answer {
     let levels = Levels { cluster: Digest::ZERO, first: Level::NEWEST, needed: 1 };

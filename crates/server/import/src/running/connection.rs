@@ -1,5 +1,6 @@
 //! Calls to one member of an etcd, with TLS and a login as `etcdctl` has them.
 
+use super::verifier::{Verifier, refusal};
 use super::{Changed, RunningError};
 use crate::fit::Impossible;
 use crate::messages::{AuthStatusResponse, AuthenticateRequest, AuthenticateResponse, Empty};
@@ -8,12 +9,12 @@ use std::error::Error;
 use std::fs::File;
 use std::io::Read;
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use tokio::time::timeout;
 use tonic::client::Grpc;
 use tonic::metadata::AsciiMetadataValue;
-use tonic::transport::{self, Certificate, Channel, ClientTlsConfig, Endpoint};
+use tonic::transport::{self, Channel, ClientTlsConfig, Endpoint};
 use tonic::{Code, Request, Status};
 use tonic_prost::ProstCodec;
 
@@ -29,7 +30,7 @@ const CALL_TIMEOUT: Duration = Duration::from_secs(60);
 pub struct Access {
     /// `http://HOST:PORT`, `https://HOST:PORT` or `unix://PATH`. Without a scheme, files for TLS mean `https`.
     pub endpoint: String,
-    /// The certificates, in PEM, of which one must have issued etcd's. Those of the system are not used.
+    /// The certificates, in PEM, of which one must be etcd's or have issued it. Those of the system are not used.
     pub authorities: Option<PathBuf>,
     /// What to show if etcd asks for a certificate.
     pub identity: Option<Identity>,
@@ -65,7 +66,9 @@ impl<'a> Connection<'a> {
     pub(super) async fn open(access: &'a Access) -> Result<Self, RunningError> {
         let connected = timeout(CONNECT_TIMEOUT, endpoint(access)?.connect()).await;
         let channel = connected.map_err(|_| RunningError::Unreachable(too_late(CONNECT_TIMEOUT)))?;
-        let channel = channel.map_err(|error| RunningError::Unreachable(first_cause(&error)))?;
+        let channel = channel.map_err(|error| {
+            refusal(&error).map_or_else(|| RunningError::Unreachable(first_cause(&error)), RunningError::Untrusted)
+        })?;
         let connection = Self { channel, login: access.login.as_ref(), token: Mutex::default() };
         connection.log_in().await?;
         Ok(connection)
@@ -165,14 +168,17 @@ fn endpoint(Access { endpoint, authorities, identity, .. }: &Access) -> Result<E
             // The library takes the brackets of an IPv6 address for a part of the name.
             let name = endpoint.uri().host().unwrap_or_default().trim_matches(['[', ']']);
             let mut tls = ClientTlsConfig::new().domain_name(name);
-            tls = tls.ca_certificate(Certificate::from_pem(read_pem(authorities, "CERTIFICATE")?));
+            let verifier = Verifier::new(&read_pem(authorities, "CERTIFICATE")?)
+                .map_err(|why| RunningError::File { path: authorities.clone(), why })?;
             if let Some(Identity { certificate, key }) = identity {
                 tls = tls.identity(transport::Identity::from_pem(
                     read_pem(certificate, "CERTIFICATE")?,
                     read_pem(key, "PRIVATE KEY")?,
                 ));
             }
-            endpoint.tls_config(tls).map_err(|error| RunningError::Tls(first_cause(&error)))
+            endpoint
+                .tls_config_with_verifier(tls, Arc::new(verifier))
+                .map_err(|error| RunningError::Tls(first_cause(&error)))
         }
         _ => Err(FORM),
     }
