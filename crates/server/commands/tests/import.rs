@@ -67,3 +67,18 @@ fn a_loss_is_listed_and_has_to_be_accepted() {
     assert!(!folder.join("first.state").exists());
     assert!(ends_with(0, folder, "--file db --out first.state --accept-losses").contains(loss));
 }
+
+#[test]
+fn other_hashes_of_passwords_fail_the_check_with_their_cause_and_hide_no_other_difference() {
+    let folder = tempfile::tempdir().unwrap();
+    let folder = folder.path();
+    // Two etcds were given the same keys and passwords, and each has drawn its own salts, as the members of 3.4 do.
+    fs::copy(format!("{CORPUS}/valid-3.4"), folder.join("one.db")).unwrap();
+    fs::copy(format!("{CORPUS}/valid-3.7"), folder.join("other.db")).unwrap();
+    ends_with(0, folder, "--file one.db --out first.state");
+    let said = ends_with(1, folder, "--file other.db --check first.state");
+    assert!(said.contains("for: ann, root. Each member of etcd 3.4") && said.contains("--endpoint"), "{said}");
+    forge(folder, |_, map| Space::new(map).set(b"\x63hidden", b""));
+    let said = ends_with(1, folder, "--file other.db --check forged.state");
+    assert!(said.contains("do not sign") && !said.contains("3.4"), "{said}");
+}

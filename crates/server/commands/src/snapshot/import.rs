@@ -1,7 +1,9 @@
 //! `synod snapshot import`: makes the first state of a new cluster from an etcd.
 //!
 //! A state is checked by making it anew and comparing digests, so nothing can hide in it. Only the passwords are taken
-//! from it if the etcd is a running one, which does not give out its own.
+//! from it if the etcd is a running one, which does not give out its own. A check against a file never passes with
+//! other hashes of passwords, although the members of etcd 3.4 have different ones: nothing tells such a hash from that
+//! of a password which the maker of the state has chosen.
 
 use super::first::Destination;
 use super::summary::counted;
@@ -43,7 +45,7 @@ Examples:
   synod snapshot import --endpoint https://etcd.example:2379 --cacert ca.pem \\
       --user root --check first.state")]
 pub struct Import {
-    /// A file of `etcdctl snapshot save`, or the member/snap/db of a stopped etcd, of etcd 3.4 to 3.6; - is
+    /// A file of `etcdctl snapshot save`, or the member/snap/db of a stopped etcd, of etcd 3.4 to 3.7; - is
     /// standard input
     #[arg(long, value_name = "FILE", group = "etcd")]
     file: Option<PathBuf>,
@@ -55,7 +57,7 @@ pub struct Import {
     /// Go on without what exceeds the limits of synod's store; it is listed in either case
     #[arg(long)]
     accept_losses: bool,
-    /// The authority that has issued etcd's certificate
+    /// The authority that has issued etcd's certificate, or that certificate itself
     #[arg(long, value_name = "FILE", conflicts_with = "file")]
     cacert: Option<PathBuf>,
     /// Your certificate, if etcd asks for one
@@ -90,17 +92,19 @@ fn run_with(arguments: &Import, empty: &MerkleMap) -> Result<(), Failure> {
             return Err(Failure::new(Cause::Failed, why));
         }
     }
-    let mut caveat = None;
+    let (mut caveat, mut other_passwords) = (None, None);
     match (&source, &given) {
         (Source::Running { logged_in }, Some((_, theirs))) => {
             contents.take_passwords(&Space::new(&mut theirs.to_map()));
             login.iter().filter(|_| logged_in.is_some()).try_for_each(|login| compare_password(&contents, login))?;
-            caveat = not_compared(&contents);
+            caveat = not_compared(&contents, logged_in.as_deref());
         }
         (Source::Running { logged_in }, None) if !contents.users.is_empty() => {
             say(format_args!("\n{}", without_passwords(&contents, logged_in.as_deref())))?;
         }
-        (Source::Snapshot | Source::Database, Some((_, theirs))) => compare_passwords(&contents, theirs)?,
+        (Source::Snapshot | Source::Database, Some((_, theirs))) => {
+            other_passwords = adopt_passwords(&mut contents, theirs)
+        }
         (Source::Running { .. } | Source::Snapshot | Source::Database, None) => {}
     }
     let mut map = empty.clone();
@@ -111,6 +115,11 @@ fn run_with(arguments: &Import, empty: &MerkleMap) -> Result<(), Failure> {
     let name = if quota == Quota::OF_ETCD { name } else { name.with_quota(quota) };
     let origin = Origin { seq: Seq::new(1), state: state.root() };
     let about = FirstState { origin, service: name.service(), source: "etcd".to_owned() };
+    let is_otherwise_the_same =
+        given.as_ref().is_some_and(|(theirs, _)| (theirs.origin, &theirs.service) == (about.origin, &about.service));
+    if let Some(why) = other_passwords.filter(|_| is_otherwise_the_same) {
+        return Err(Failure::new(Cause::Failed, why));
+    }
     arguments.destination.deliver(&about, &state, given)?;
     caveat.iter().try_for_each(|caveat| say(format_args!("\n{caveat}")))
 }
@@ -206,18 +215,28 @@ fn without_passwords(contents: &Contents, logged_in: Option<&str>) -> String {
     )
 }
 
-/// Names the users whose passwords differ, which the bytes of two hashes would not explain.
-fn compare_passwords(Contents { users, .. }: &Contents, theirs: &Snapshot) -> Result<(), Failure> {
-    let mut other = Contents { users: users.clone(), ..Contents::default() };
-    other.take_passwords(&Space::new(&mut theirs.to_map()));
-    let differing = users.iter().filter(|(name, user)| other.users[*name] != **user);
-    let names: Vec<String> = differing.map(|(name, _)| shown(name)).collect();
-    let why = format!(
-        "the state has other passwords than your file for: {}; do not sign a draft with it. A state that was made from \
-         a running etcd has to be checked with --endpoint",
-        names.join(", ")
-    );
-    if names.is_empty() { Ok(()) } else { Err(Failure::new(Cause::Failed, why)) }
+/// Gives the users the passwords that they have in the state, so that all else can be compared. If that changes any,
+/// returns why the check fails.
+fn adopt_passwords(contents: &mut Contents, theirs: &Snapshot) -> Option<String> {
+    let own = contents.users.clone();
+    contents.take_passwords(&Space::new(&mut theirs.to_map()));
+    let differing: Vec<_> = contents.users.iter().filter(|(name, user)| own[*name] != **user).collect();
+    let names = differing.iter().map(|(name, _)| shown(name)).collect::<Vec<_>>().join(", ");
+    let has_hashes = differing.iter().all(|(_, user)| user.password.as_ref().is_some_and(|hash| !hash.is_empty()));
+    let cause = if has_hashes {
+        "Each member of etcd 3.4 hashes a password with a salt of its own, and keeps that hash after an upgrade. So \
+         the snapshots of two members differ in this way, but so does a state that was made from a running etcd, or \
+         whose maker has chosen other passwords"
+    } else {
+        "A state that was made from a running etcd lacks passwords"
+    };
+    (!differing.is_empty()).then(|| {
+        format!(
+            "the state is the same as yours, except that it has other passwords or other hashes of them for: {names}. \
+             {cause}. Before you sign, check the state with --endpoint and --user in place of --file. That compares \
+             the password that you give, and lists the passwords to change once the cluster runs"
+        )
+    })
 }
 
 /// Refuses a state that has another password for the user who has logged in.
@@ -231,14 +250,21 @@ fn compare_password(contents: &Contents, login: &Login) -> Result<(), Failure> {
 }
 
 /// Says what a check against a running etcd has taken on trust, if anything.
-fn not_compared(contents: &Contents) -> Option<String> {
+fn not_compared(contents: &Contents, logged_in: Option<&str>) -> Option<String> {
     let users = contents.users.iter().filter(|(_, user)| user.password.as_ref().is_some_and(|hash| !hash.is_empty()));
-    let names: Vec<String> = users.map(|(name, _)| shown(name)).collect();
-    let whose = match &names[..] {
-        [] => "No user has a password in the state".to_owned(),
-        names => format!("The maker of the state could have chosen the passwords of these users: {}", names.join(", ")),
+    let (compared, others): (Vec<&str>, _) = users.map(|(name, _)| &name[..]).partition(|name| logged_in == Some(name));
+    let (which, other) = match compared.first() {
+        Some(user) => (format!("The user {} has the password that you gave. Other passwords", shown(user)), " other"),
+        None => ("Passwords".to_owned(), ""),
     };
-    let text = format!("Passwords were not compared, because a running etcd does not give them out. {whose}.");
+    let whose = match others.into_iter().map(shown).collect::<Vec<_>>().join(", ") {
+        names if names.is_empty() => format!("No{other} user has a password in the state"),
+        names => format!(
+            "The maker of the state could have chosen the passwords of these users, so change them once the cluster \
+             runs: {names}"
+        ),
+    };
+    let text = format!("{which} were not compared, because a running etcd does not give them out. {whose}.");
     (!contents.users.is_empty()).then_some(text)
 }
 
@@ -261,7 +287,7 @@ fn running_failure(error: &RunningError) -> Failure {
     let cause = match error {
         RunningError::Options(_) => Cause::Usage,
         RunningError::File { .. } | RunningError::Tls(_) | RunningError::Denied(_) => Cause::Configuration,
-        RunningError::Unreachable(_) => Cause::Unreachable,
+        RunningError::Unreachable(_) | RunningError::Untrusted(_) => Cause::Unreachable,
         RunningError::Impossible(_) => Cause::Unverified,
         RunningError::Refused(_) | RunningError::TooLarge | RunningError::Changed(_) | RunningError::Compacted => {
             Cause::Failed
