@@ -1,4 +1,6 @@
 # One operator's replica. docs/operating/deploying.md says how to fill its volume, and what to change here.
+#
+# Needs Kubernetes 1.32 or later. For earlier releases, see the comment on accessModes.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -67,6 +69,8 @@ spec:
     - metadata:
         name: folder
       spec:
+        # Before 1.32, Kubernetes does not apply fsGroup to such a volume unless its CSI driver has the fsGroupPolicy
+        # File, and the replica then cannot write to the volume. With other drivers, write ReadWriteOnce there.
         accessModes: [ReadWriteOncePod]
         resources:
           requests: {storage: 20Gi}
