@@ -11,7 +11,7 @@ import select
 import socket
 import time
 
-from cluster import START_MAX, Bad, Cluster, Folder, free_ports, page, say, wait_for
+from cluster import START_MAX, Bad, Cluster, Folder, free_ports, output, page, say, wait_for
 from etcd_suites import go, need, target
 from manual import Run
 from operated import Site
@@ -38,7 +38,8 @@ class Tests(Folder):
 
     def __init__(self, run: Run, program: pathlib.Path, has_retention: bool) -> None:
         super().__init__(run)
-        self.program, self.has_retention = program, has_retention
+        self.program = program
+        self.start = self.start_with_retention if has_retention else self.start_cluster
         self.served: set[str] = set()  # The tests that have asked for a cluster.
         self.listener = socket.create_server(f"{self.path}/stores", family=socket.AF_UNIX)
         self.stores: dict[socket.socket, contextlib.ExitStack] = {}
@@ -68,14 +69,20 @@ class Tests(Folder):
         said = self.said(name)
         return None if process.returncode == 0 and f"--- PASS: {test} " in said else said
 
+    def list_many(self) -> None:
+        """Has Kubernetes' storage layer read lists that are far longer than those of its tests."""
+        program = target(self.run) / "kubernetes-lists"
+        go(self.run.root / "checks/kubernetes", "build", "-o", program, "./lists")
+        with contextlib.ExitStack() as stack:
+            output([program, f"http://{self.start(stack, [])}"])
+
     def open_store(self) -> None:
         """Starts a cluster for a test that asks for one."""
         with contextlib.ExitStack() as stack:
             connection = stack.enter_context(self.listener.accept()[0])
             with connection.makefile() as lines:
                 options = lines.readline().split()
-            start = self.start_with_retention if self.has_retention else self.start_cluster
-            connection.sendall(f"http://{start(stack, options)}\n".encode())
+            connection.sendall(f"http://{self.start(stack, options)}\n".encode())
             self.stores[connection] = stack.pop_all()
 
     def start_cluster(self, stack: contextlib.ExitStack, options: list[str]) -> str:
@@ -130,6 +137,7 @@ def storage_tests(run: Run, program: pathlib.Path, has_retention: bool) -> tuple
         run.failures += [f"storage: {test}" for test in failed]
         if not tests.served:
             raise Bad(f"no test of {PACKAGE} has asked for a cluster")
+        tests.list_many()
     passed = f"{len(names) - len(failed)} of {len(names)} tests, of which {len(tests.served)} use the store"
     run.report["storage tests"] = f"{passed}, in {time.monotonic() - begun:.0f} s"
     run.report["attempts that missed a limit below 200 ms"] = repeated
