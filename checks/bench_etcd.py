@@ -36,7 +36,7 @@ def measure_sizes(run, value_size):
 
 
 class Members(Folder):
-    """Three members of etcd 3.6, with the defaults that it comes with."""
+    """Three members of etcd 3.7, with the defaults that it comes with."""
 
     def __init__(self, run, is_relayed=False):
         self.etcd, first = build_etcd(run), free_ports(12)

@@ -10,8 +10,8 @@ from collections.abc import Callable, Iterable
 from functools import partial
 
 from cluster import Bad, busy, say, wait_for
-from etcd_differential import find_servers, start_etcd
-from etcd_suites import fetch, go, need, target
+from etcd_differential import start_etcd
+from etcd_suites import build_etcd, fetch, go, need, target
 from kubernetes import CONTROLLERS, PROGRAMS, READY_MAX, RECOVERY_MAX
 from kubernetes_api import Api, Object
 from manual import Manual, Run
@@ -280,7 +280,7 @@ def drill(run: Run) -> None:
     need("go", "https://go.dev has it")
     need_etcdctl()
     say("building etcd and the controller, which takes minutes the first time")
-    etcd, controller = find_servers(run)[-1], target(run) / "kubernetes-controller"
+    etcd, controller = build_etcd(run), target(run) / "kubernetes-controller"
     go(run.root / "checks/kubernetes", "build", "-o", controller, "./controller")
     run.report["versions"] = (
         f"{fetch('kube-apiserver', '--version').strip()}, {fetch(etcd, '--version').splitlines()[0]}"

@@ -1,20 +1,25 @@
 """The same random requests to etcd and to a gateway, whose answers have to be the same."""
 
 import json
+import pathlib
+import re
 import shutil
 import subprocess
+from typing import Any
 
-from cluster import Bad, CannotTry, Cluster, free_ports, leave_out, page, say, wait_for
-from etcd_suites import build_etcd, need
+from cluster import Bad, CannotTry, Cluster, free_ports, leave_out, output, page, say, wait_for
+from etcd_suites import ANSWERED_LIKE, build_etcd, build_release, need
 
 SHOWN = 5  # Differences that are told in full.
+UNSERVED = 'grpc_method="List"'  # The gateway lacks this call of gRPC's health service.
 
 
 def etcd_differential(run, requests=100_000):
     """Send the same random requests to etcd and to a gateway, and compare the answers.
 
-    They are compared with the etcd that is installed, and with the version that the gateway answers like if there is Go
-    to build it. Differences that the manual has are counted; all others are failures."""
+    They are compared with the etcd that is installed, and with etcd 3.6 and 3.7 if there is Go to build them.
+    Differences that the manual has are counted; all others are failures. The gateway must also have the series of
+    metrics that etcd has from its start, and promtool reads the gateway's and a replica's metrics."""
     servers = find_servers(run)
     differential = run.program("synod-etcd-differential", run.root / "checks/etcd/peer", ["synod-bench-etcd"])
     manual = (run.root / "docs/etcd/clients.md").read_text(encoding="utf-8")
@@ -22,12 +27,17 @@ def etcd_differential(run, requests=100_000):
     for server in servers:
         with Cluster(run, service="etcd") as cluster:
             cluster.start_and_connect()
-            command = [differential, "--gateway", cluster.start_gateway(), "--etcd", start_etcd(cluster, server)]
+            gateway, etcd = cluster.start_gateway(), start_etcd(cluster, server)
+            missing = missing_series(run, gateway, etcd)
+            run.failures += [f"the gateway starts without the series {series}" for series in missing[:SHOWN]]
+            command = [differential, "--gateway", gateway, "--etcd", etcd]
             command += ["--requests", str(requests), "--seed", str(run.seed)]
             ended = subprocess.run(command, stdout=subprocess.PIPE, check=False)
             if ended.returncode != 0:
                 raise Bad(f"`{' '.join(map(str, command))}` ended with {ended.returncode}")
             cluster.check()
+            if server == servers[0]:
+                read_metrics(run, cluster, gateway)
             report = json.loads(ended.stdout)
             differences = report["differences"]
             version = subprocess.run([server, "--version"], capture_output=True, text=True, check=True).stdout.split()[
@@ -42,16 +52,49 @@ def etcd_differential(run, requests=100_000):
     run.failures += [f"docs/etcd/clients.md does not say: {sentence}" for sentence in known if sentence not in manual]
 
 
+def series_at(address: str) -> set[tuple[str, ...]]:
+    """The series of a server's metrics, each as its name and its sorted labels."""
+    samples = re.findall(r"(?m)^(\w+)(?:\{(.*)\})? ", page(address, "/metrics") or "")
+    if not samples:
+        raise Bad(f"{address} shows no metrics")
+    return {(name, *sorted(re.findall(r'\w+="[^"]*"', labels))) for name, labels in samples}
+
+
+def missing_series(run: Any, gateway: str, etcd: str) -> list[tuple[str, ...]]:
+    """The series that etcd has and the gateway lacks, of the metrics that the manual lists for a gateway."""
+    reference = (run.root / "docs/reference/metrics.md").read_text(encoding="utf-8")
+    listed = set(re.findall(r"(?m)^\| `(\w+)`", reference.partition("## Metrics of a gateway")[2]))
+    listed.remove("etcd_server_version")  # Its label names the release.
+    missing = series_at(etcd) - series_at(gateway)
+    return sorted(series for series in missing if series[0] in listed and UNSERVED not in series)
+
+
+def read_metrics(run: Any, cluster: Cluster, gateway: str) -> None:
+    """Has Prometheus' parsers read the text format from a gateway, and OpenMetrics from a replica."""
+    if not shutil.which("promtool"):
+        leave_out("the formats of the metrics", "there is no promtool (Debian: prometheus)")
+        return
+    command, text = ["promtool", "check", "metrics"], page(gateway, "/metrics")
+    ended = subprocess.run(command, input=text, capture_output=True, text=True, check=False)
+    # With the code 3 it finds fault with names, which are etcd's. A sample that no comment names has no help text.
+    if ended.returncode not in (0, 3) or "no help text" in ended.stderr:
+        run.failures.append(f"promtool says of the gateway's metrics: {ended.stderr}")
+    # promtool reads OpenMetrics only to store them, for which each sample needs a time.
+    samples = pathlib.Path(cluster.path, "samples")
+    samples.write_text(re.sub(r"(?m)^\w.*", r"\g<0> 1", page(cluster.admins[0], "/metrics") or ""), encoding="utf-8")
+    output(["promtool", "tsdb", "create-blocks-from", "openmetrics", samples, f"{cluster.path}/blocks"])
+
+
 def find_servers(run):
-    """The etcd that is installed, and the one that is built, as far as possible."""
+    """The etcd that is installed, and those that are built, as far as possible."""
     servers = [shutil.which("etcd")]
     if not servers[0]:
         leave_out("the installed etcd", "there is none (Debian: etcd-server)")
     try:
         need("go", "https://go.dev has it")
-        servers.append(build_etcd(run))
+        servers += [build_release(run, "server", ANSWERED_LIKE), build_etcd(run)]
     except CannotTry as error:
-        leave_out("the etcd that is built from source", error)
+        leave_out("the releases of etcd that are built from source", error)
     servers = [server for server in servers if server]
     if not servers:
         raise CannotTry("there is neither etcd nor Go to build it")

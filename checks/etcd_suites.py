@@ -9,6 +9,7 @@ import shutil
 import subprocess
 import sys
 import xml.etree.ElementTree
+from typing import Any
 
 from cluster import Bad, CannotTry, say, wait_for
 
@@ -45,11 +46,25 @@ def go(folder, *arguments):
     return fetch("go", *arguments, cwd=folder, env={**os.environ, **GO}).strip()
 
 
+ANSWERED_LIKE = "3.6.11"  # The release of etcd that the gateway names as its version.
+
+
 def build_etcd(run):
-    """Builds etcd itself, of the version that the gateway answers like."""
+    """Builds etcd itself, of the release that synod is measured against."""
     program = target(run) / "etcd"
     go(run.root / "checks/etcd/server", "build", "-o", program)
     return program
+
+
+def build_release(run: Any, module: str, version: str) -> pathlib.Path:
+    """Builds a program of any release of etcd, whose own module cannot be given to `go install`."""
+    folder, path = target(run) / f"{module}-{version}", f"go.etcd.io/etcd/{module}/v3"
+    if not (folder / module).exists():
+        shutil.rmtree(folder, ignore_errors=True)
+        folder.mkdir(parents=True)
+        for words in (["mod", "init", "tool"], ["get", f"{path}@v{version}"], ["build", "-o", module, path]):
+            fetch("go", *words, cwd=folder, env={**os.environ, **GO, "GOFLAGS": "-mod=mod"})
+    return folder / module
 
 
 class Suite:
@@ -192,7 +207,7 @@ class PythonEtcd3(Suite):
         shutil.unpack_archive(self.folder / f"etcd3-{self.version}.tar.gz", self.folder)
 
     def test(self, cluster, address):
-        environment = {"PYTHON_ETCD_HTTP_URL": f"http://{address}", "TEST_ETCD_VERSION": "v3.6.11"}
+        environment = {"PYTHON_ETCD_HTTP_URL": f"http://{address}", "TEST_ETCD_VERSION": f"v{ANSWERED_LIKE}"}
         report = f"{cluster.path}/report.xml"
         unwanted = [f"not test_{test}" for _, tests in self.left_out for test in tests]
         options = ["-p", "no:cacheprovider", f"--junitxml={report}", "-k", " and ".join(unwanted)]

@@ -14,7 +14,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from cluster import START_MAX, Bad, Cluster, Folder, free_ports, output, say, wait_for
-from etcd_suites import GO, build_etcd, fetch, need, target
+from etcd_suites import ANSWERED_LIKE, build_etcd, build_release, need
 
 Json = dict[str, Any]
 PASSWORDS = {"root": "root's secret", "ann": "ann's secret"}
@@ -23,14 +23,16 @@ SHORT_TTL = 30  # Seconds. The imports from one etcd have to be over by then.
 
 
 def moving(run: Any, keys: int = 100_000, write: bool = False) -> None:
-    """Move etcd 3.4, 3.5 and 3.6 to synod, and back.
+    """Move etcd 3.4, 3.5, 3.6 and 3.7 to synod, and back.
 
-    Each etcd has TLS and users, and is imported both from a snapshot and while it runs. Then an import of many keys is
+    Each etcd has TLS and users, and is imported both from a snapshot and while it runs. Each release also runs as
+    two members with self-signed certificates, whose operators compare what they import. Then an import of many keys is
     measured. It takes Go, openssl, and Debian's etcd-server and etcd-client, which are etcd 3.4. With --write, the
     snapshots replace those that the tests of the crate synod-import read."""
     for tool in ("etcd", "etcdctl", "openssl", "go"):
         need(tool, "on Debian, `apt-get install etcd-server etcd-client openssl golang` installs all that it takes")
-    servers = [shutil.which("etcd"), build(run, "server", "3.5.37"), build_etcd(run)]
+    older = [build_release(run, "server", version) for version in ("3.5.37", ANSWERED_LIKE)]
+    servers = [shutil.which("etcd"), *older, build_etcd(run)]
     run.report["moved"] = []
     for server in servers:
         with Folder(run) as folder:
@@ -39,19 +41,10 @@ def moving(run: Any, keys: int = 100_000, write: bool = False) -> None:
             if write:
                 write_fixture(run, etcd)
             move(run, etcd)
+        with Folder(run) as folder:
+            compare_members(run, folder, server)
     with Folder(run) as folder:
         measure(run, Etcd(folder, servers[-1]), keys)
-
-
-def build(run: Any, module: str, version: str) -> pathlib.Path:
-    """Builds a program of etcd's, whose own module cannot be given to `go install`."""
-    folder, path = target(run) / f"{module}-{version}", f"go.etcd.io/etcd/{module}/v3"
-    if not (folder / module).exists():
-        shutil.rmtree(folder, ignore_errors=True)
-        folder.mkdir(parents=True)
-        for words in (["mod", "init", "tool"], ["get", f"{path}@v{version}"], ["build", "-o", module, path]):
-            fetch("go", *words, cwd=folder, env={**os.environ, **GO, "GOFLAGS": "-mod=mod"})
-    return folder / module
 
 
 def text(data: bytes) -> str:
@@ -269,6 +262,56 @@ def move(run: Any, etcd: Etcd) -> None:
     )
 
 
+def start_members(folder: Folder, server: object) -> dict[str, list[str]]:
+    """Starts two members. Returns the URL of each, with the options that trust its self-signed certificate."""
+    port, path = free_ports(4), folder.path
+    command = ["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=etcd"]
+    output([*command, "-addext", "subjectAltName=IP:127.0.0.1", "-out", f"{path}/cert", "-keyout", f"{path}/key"])
+    members = [
+        (["--cert-file", f"{path}/cert", "--key-file", f"{path}/key"], f"{path}/cert"),
+        (["--auto-tls"], f"{path}/member-1/fixtures/client/cert.pem"),
+    ]
+    peers, trusted = [f"http://127.0.0.1:{port + 2 + member}" for member in range(2)], {}
+    for member, (tls, certificate) in enumerate(members):
+        name, url = f"member-{member}", f"https://127.0.0.1:{port + member}"
+        options = ["--name", name, "--data-dir", f"{path}/{name}", *tls]
+        options += ["--listen-client-urls", url, "--advertise-client-urls", url]
+        options += ["--listen-peer-urls", peers[member], "--initial-advertise-peer-urls", peers[member]]
+        folder.spawn(name, [server, *options, "--initial-cluster", f"member-0={peers[0]},member-1={peers[1]}"])
+        trusted[url] = ["--cacert", certificate]
+    return trusted
+
+
+def compare_members(run: Any, folder: Folder, server: object) -> None:
+    """Two operators each trust one member. The second checks the state that the first has made from its snapshot."""
+    trusted, path = start_members(folder, server), folder.path
+    (first, first_tls), (second, _) = trusted.items()
+    etcdctl, login = ["etcdctl", "--endpoints", first, *first_tls], ["--user", f"root:{PASSWORDS['root']}"]
+
+    def writes() -> bool:
+        folder.check()
+        return subprocess.run([*etcdctl, "put", "key", "value"], capture_output=True, check=False).returncode == 0
+
+    wait_for(writes, START_MAX, "etcd took no write", 0.1)
+    for user, password in PASSWORDS.items():
+        output([*etcdctl, "user", "add", f"{user}:{password}"])
+    for line in ("role add root", "user grant-role root root", "auth enable"):
+        output([*etcdctl, *line.split()])
+    for number, (url, tls) in enumerate(trusted.items()):
+        # After a linearizable read the member has all changes.
+        for words in (["get", "key"], ["snapshot", "save", f"{path}/{number}.db"]):
+            output(["etcdctl", "--endpoints", url, *tls, *login, *words])
+    imports(run, "--file", f"{path}/0.db", "--out", f"{path}/first.state")
+    check = ["--check", f"{path}/first.state"]
+    if "Version: 3.4." in output([server, "--version"]):
+        imports(run, "--file", f"{path}/1.db", *check, code=1, says="ann, root. Each member of etcd 3.4")
+    else:
+        imports(run, "--file", f"{path}/1.db", *check)
+    for url, tls in trusted.items():
+        imports(run, "--endpoint", url, *tls, *login, *check, says="once the cluster runs: ann.")
+    imports(run, "--endpoint", second, *first_tls, *login, *check, code=3, says="is not accepted")
+
+
 def use(gateway: Api, contents: Mapping[str, object], has_passwords: bool) -> None:
     """A gateway has what etcd had, and admits whom it should."""
     expect("message" in gateway.ask("kv/range", key=text(b"/large")), "the gateway admits everybody")
@@ -291,12 +334,15 @@ def go_back(run: Any, gateway: Api, server: object) -> None:
     bump = revision + 3 * 10**12  # As far as that of a cluster that was restored from a backup.
     with Folder(run) as folder:
         etcd = Etcd(folder, server)
-        restore = [build(run, "etcdutl", "3.6.11"), "snapshot", "restore", etcd.save("empty.db"), *etcd.member]
+        is_newest = etcd.version.startswith("3.7.")
+        etcdutl = build_release(run, "etcdutl", etcd.version if is_newest else ANSWERED_LIKE)
+        etcdctl = build_release(run, "etcdctl", etcd.version) if is_newest else "etcdctl"
+        restore = [etcdutl, "snapshot", "restore", etcd.save("empty.db"), *etcd.member]
         folder.kill(["etcd"])
         output([*restore, "--data-dir", f"{folder.path}/bumped", "--bump-revision", bump, "--mark-compacted"])
         etcd.start(f"{folder.path}/bumped")
         login = ["--user", f"root:{PASSWORDS['root']}"]
-        folder.spawn("mirror", ["etcdctl", "--endpoints", gateway.address, *login, "make-mirror", etcd.url])
+        folder.spawn("mirror", [etcdctl, "--endpoints", gateway.address, *login, "make-mirror", etcd.url])
         wait_for(lambda: folder.check() or len(etcd.api.keys()[1]) == len(kvs), START_MAX, "keys were missing", 0.2)
         folder.kill(["mirror"])
         copies = etcd.api.keys()[1]

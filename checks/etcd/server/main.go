@@ -1,4 +1,4 @@
-// Command server is etcd itself, of the version that the gateway answers like. Its own module cannot be given to
+// Command server is etcd itself, of the release that synod is measured against. Its own module cannot be given to
 // `go install`.
 package main
 

@@ -10,6 +10,8 @@ use pb::response_op::Response;
 pub(crate) enum Answer {
     Refused(Code, String),
     Range(pb::RangeResponse),
+    /// All parts of a streamed range as one.
+    RangeStream(pb::RangeResponse),
     Put(pb::PutResponse),
     DeleteRange(pb::DeleteRangeResponse),
     Txn(pb::TxnResponse),
@@ -29,6 +31,7 @@ impl Answer {
         match self {
             Self::Refused(_, text) => text,
             Self::Range(_) => "range",
+            Self::RangeStream(_) => "streamed range",
             Self::Put(_) => "put",
             Self::DeleteRange(_) => "deletion",
             Self::Txn(it) if it.succeeded => "txn that succeeds",
@@ -50,8 +53,8 @@ impl Answer {
             Self::Put(_) => true,
             Self::DeleteRange(it) => it.deleted > 0,
             Self::Txn(it) => txn_has_written(it),
-            Self::Refused(..) | Self::Range(_) | Self::Compact(_) | Self::Hash(_) | Self::Watch(_) => false,
-            Self::Grant(_) | Self::Revoke(_) | Self::TimeToLive(_) | Self::Leases(_) => false,
+            Self::Refused(..) | Self::Range(_) | Self::RangeStream(_) | Self::Compact(_) | Self::Hash(_) => false,
+            Self::Watch(_) | Self::Grant(_) | Self::Revoke(_) | Self::TimeToLive(_) | Self::Leases(_) => false,
         }
     }
 
@@ -60,7 +63,7 @@ impl Answer {
         let header = match self {
             Self::Refused(..) => return Vec::new(),
             Self::Txn(it) => return txn_headers(it),
-            Self::Range(it) => &mut it.header,
+            Self::Range(it) | Self::RangeStream(it) => &mut it.header,
             Self::Put(it) => &mut it.header,
             Self::DeleteRange(it) => &mut it.header,
             Self::Compact(it) => &mut it.header,
@@ -77,7 +80,7 @@ impl Answer {
     /// All keys with what they have or had.
     pub(crate) fn key_values(&mut self) -> Vec<&mut mvccpb::KeyValue> {
         match self {
-            Self::Range(it) => it.kvs.iter_mut().collect(),
+            Self::Range(it) | Self::RangeStream(it) => it.kvs.iter_mut().collect(),
             Self::Put(it) => it.prev_kv.iter_mut().collect(),
             Self::DeleteRange(it) => it.prev_kvs.iter_mut().collect(),
             Self::Txn(it) => txn_key_values(it),

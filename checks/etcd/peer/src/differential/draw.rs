@@ -224,6 +224,18 @@ impl Draw {
         }
     }
 
+    /// A streamed range, mostly without the orders and the filters that such a call refuses.
+    pub(crate) fn stream(&mut self) -> Request {
+        let any = self.read();
+        if self.is_one_in(5) {
+            return Request::RangeStream(any);
+        }
+        let pb::RangeRequest { key, range_end, limit, revision, keys_only, count_only, .. } = any;
+        let sort_order = self.of([0, 1]);
+        let plain = pb::RangeRequest { key, range_end, limit, revision, sort_order, ..pb::RangeRequest::default() };
+        Request::RangeStream(pb::RangeRequest { keys_only, count_only, ..plain })
+    }
+
     /// A watch of everything that the task asks about.
     pub(crate) fn watch(&mut self) -> pb::WatchCreateRequest {
         let (key, range_end) = self.everything();

@@ -7,13 +7,15 @@ use crate::Problem;
 use crate::answer::Answer;
 use crate::api::etcdserverpb as pb;
 use crate::draw::Draw;
-use crate::known::{known, known_of_watch};
+use crate::known::{is_since_3_7, known, known_of_watch};
 use crate::request::Request;
 use crate::side::Side;
 use crate::store::Store;
 
 /// One in so many steps is a watch.
 const WATCH: u64 = 100;
+/// One in so many steps is a streamed range, if etcd has that call.
+const STREAM: u64 = 10;
 
 /// What came of the requests so far.
 #[derive(Default)]
@@ -67,7 +69,8 @@ impl Lane {
                 self.watch().await?;
                 continue;
             }
-            let request = self.draw.request();
+            let is_streamed = is_since_3_7(&self.release) && self.draw.is_one_in(STREAM);
+            let request = if is_streamed { self.draw.stream() } else { self.draw.request() };
             let lease = match &request {
                 Request::TimeToLive(it) => Some(it.id),
                 _ => None,

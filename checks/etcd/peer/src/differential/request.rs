@@ -12,6 +12,8 @@ use pb::request_op::Request as Inner;
 #[derive(Clone, Debug)]
 pub(crate) enum Request {
     Range(pb::RangeRequest),
+    /// A range that etcd sends in parts, since 3.7.
+    RangeStream(pb::RangeRequest),
     Put(pb::PutRequest),
     DeleteRange(pb::DeleteRangeRequest),
     Txn(pb::TxnRequest),
@@ -28,6 +30,7 @@ impl Request {
     pub(crate) async fn ask(self, store: &Store) -> Result<Answer, Status> {
         Ok(match self {
             Self::Range(it) => Answer::Range(store.call("/etcdserverpb.KV/Range", it).await?),
+            Self::RangeStream(it) => Answer::RangeStream(store.range_stream(it).await?),
             Self::Put(it) => Answer::Put(store.call("/etcdserverpb.KV/Put", it).await?),
             Self::DeleteRange(it) => Answer::DeleteRange(store.call("/etcdserverpb.KV/DeleteRange", it).await?),
             Self::Txn(it) => Answer::Txn(store.call("/etcdserverpb.KV/Txn", it).await?),
@@ -43,7 +46,7 @@ impl Request {
     /// Changes each revision in it.
     pub(crate) fn change_revisions(&mut self, change: &dyn Fn(&mut i64)) {
         match self {
-            Self::Range(it) => change_range(it, change),
+            Self::Range(it) | Self::RangeStream(it) => change_range(it, change),
             Self::Txn(it) => change_txn(it, change),
             Self::Compact(it) => change(&mut it.revision),
             Self::Hash(it) => change(&mut it.revision),

@@ -139,7 +139,7 @@ impl Side {
             Answer::Hash(it) => it.hash_revision = 0,
             Answer::Watch(it) if self.own.is_some() => it.compact_revision = it.compact_revision.signum(),
             Answer::Refused(..) | Answer::Range(_) | Answer::Put(_) | Answer::DeleteRange(_) | Answer::Txn(_) => {}
-            Answer::Compact(_) | Answer::Revoke(_) | Answer::Watch(_) => {}
+            Answer::RangeStream(_) | Answer::Compact(_) | Answer::Revoke(_) | Answer::Watch(_) => {}
         }
     }
 }

@@ -38,6 +38,22 @@ impl Store {
         Ok(answer.into_inner())
     }
 
+    /// Reads a range in parts, and joins them. Where they are parted is up to the server, but not their form.
+    pub(crate) async fn range_stream(&self, request: pb::RangeRequest) -> Result<pb::RangeResponse, Status> {
+        let (mut grpc, codec) = (self.ready().await?, ProstCodec::<_, pb::RangeStreamResponse>::default());
+        let path = PathAndQuery::from_static("/etcdserverpb.KV/RangeStream");
+        let mut parts = grpc.server_streaming(Request::new(request), path, codec).await?.into_inner();
+        let mut whole = parts.message().await?.and_then(|part| part.range_response).unwrap_or_default();
+        while let Some(part) = parts.message().await? {
+            let part = part.range_response.unwrap_or_default();
+            if whole.header.is_some() || whole.count != 0 || whole.more || whole.kvs.is_empty() || part.kvs.is_empty() {
+                return Err(Status::unavailable("a part has no keys, or has what only the last part may have"));
+            }
+            whole = pb::RangeResponse { kvs: [whole.kvs, part.kvs].concat(), ..part };
+        }
+        Ok(whole)
+    }
+
     /// Begins a watch, which ends when its answers are dropped.
     pub(crate) async fn watch(&self, request: pb::WatchCreateRequest) -> Result<Streaming<pb::WatchResponse>, Status> {
         let (mut grpc, codec) = (self.ready().await?, ProstCodec::default());
