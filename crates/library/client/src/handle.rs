@@ -334,6 +334,16 @@ impl Client {
         Ok(outcome)
     }
 
+    /// From now on, passes on what each replica answers to the requests of this client, also the answers that are
+    /// dropped. They are for showing to people, and prove nothing. At most a thousand wait to be received.
+    #[doc(hidden)]
+    pub async fn overhear(&self) -> mpsc::Receiver<(ReplicaId, synod_kernel::reply::Answer)> {
+        let (listener, heard) = mpsc::channel(1000);
+        // If the worker has ended, the receiver says so.
+        let _ = self.commands.send(Command::Overhear { listener }).await;
+        heard
+    }
+
     /// Waits until f+1 replicas say that the state of the service may have changed in the batch `since` or a later one.
     /// An [`Outcome::Committed`] names its batch.
     ///

@@ -18,7 +18,7 @@ use synod_client_logic::{
 };
 use synod_folders::ClientFolder;
 use synod_kernel::frame::{CLEANING, DISK, Empty, FETCHED, FrameKind, Header, LOCAL, QUERY, REMEDY};
-use synod_kernel::{Encode, ReplicaId, Request, SessionId};
+use synod_kernel::{Encode, ReplicaId, Request, SessionId, reply};
 use synod_net::metrics::Metrics;
 use synod_net::status::DiskReport;
 use synod_net::status::Fetched;
@@ -62,6 +62,7 @@ pub(super) enum Command {
     Flag { replica: ReplicaId, kind: u8, answer: oneshot::Sender<bool> },
     Fetched { replica: ReplicaId, answer: oneshot::Sender<Fetched> },
     Follow,
+    Overhear { listener: mpsc::Sender<(ReplicaId, reply::Answer)> },
 }
 
 /// The state of one client.
@@ -92,6 +93,8 @@ pub(super) struct Worker {
     flags: BTreeMap<(ReplicaId, u8), bool>,
     /// The same for how far it has fetched a state.
     fetched: BTreeMap<ReplicaId, Fetched>,
+    /// Gets the answer in every reply, whether it is believed or not.
+    listener: Option<mpsc::Sender<(ReplicaId, reply::Answer)>>,
 }
 
 /// Session numbers for each microsecond: programs that use one key and start at the same time draw different ones.
@@ -167,6 +170,7 @@ impl Worker {
             disks: BTreeMap::new(),
             flags: BTreeMap::new(),
             fetched: BTreeMap::new(),
+            listener: None,
         }
     }
 
@@ -230,7 +234,11 @@ impl Worker {
                         links.mark_changed();
                     }
                     Heard::Reply { reply, .. } if self.receipts.would_be_spoiled_by(&reply) => {}
-                    Heard::Reply { from, reply } => self.logic.step(ClientInput::Reply { from, reply }, &mut out),
+                    Heard::Reply { from, reply } => {
+                        // A listener that has left or lags misses answers.
+                        let _ = self.listener.as_ref().map(|listener| listener.try_send((from, *reply.answer())));
+                        self.logic.step(ClientInput::Reply { from, reply }, &mut out);
+                    }
                     Heard::Told { from, told } if told.at == Some(NEWEST) => self.stale.hear(from, told),
                     Heard::Told { from, told } => {
                         let more = self.reads.hear(from, told, Instant::now());
@@ -300,6 +308,7 @@ impl Worker {
                 let _ = self.flags.get(&(replica, kind)).map(|it| answer.send(*it));
             }
             Command::Fetched { replica, answer } => drop(self.fetched.get(&replica).map(|said| answer.send(*said))),
+            Command::Overhear { listener } => self.listener = Some(listener),
             Command::Follow => {
                 self.connections.current.changes.want(self.connections.origins.iter().map(|origin| &*origin.queue))
             }

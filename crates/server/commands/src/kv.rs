@@ -1,5 +1,6 @@
 //! `synod kv`: operations on the key-value store. A result counts only when f+1 replicas have signed it.
 
+mod answers;
 mod arguments;
 mod import;
 mod json;
@@ -75,6 +76,7 @@ async fn ask_in<T>(
     let destination = if report.arguments.all { Destination::All } else { Destination::Primary };
     // Replicas keep no long results for a request that is repeated. A read can be made again.
     let mut repeats = if matches!(report.operation, Operation::Get { .. } | Operation::Range { .. }) { 3 } else { 0 };
+    let heard = if report.arguments.answers { Some(session.client.overhear().await) } else { None };
     let (outcome, receipt) = loop {
         let (client, operations) = (&session.client, vec![encoded.clone()]);
         let completed = match report.arguments.command.receipt() {
@@ -92,6 +94,9 @@ async fn ask_in<T>(
     };
     match outcome {
         Outcome::Committed { seq, results, certificate } => {
+            if let Some(heard) = heard {
+                answers::tell_of(certificate.answer(), heard, &session.cluster().scope().membership).await;
+            }
             let [result] = &results[..] else { return Err(nonsense()) };
             session.newest.vouched(seq.get())?;
             let (seq, replicas) = (seq.get(), certificate.signers().map(synod_kernel::ReplicaId::get).collect());

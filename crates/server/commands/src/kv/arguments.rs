@@ -36,6 +36,9 @@ pub struct Kv {
     /// Send the request to all replicas at once, not to the primary first: avoids a delay if the primary is silent
     #[arg(long, global = true)]
     pub(crate) all: bool,
+    /// Also say which replicas have given the accepted answer, and whose answers were dropped; not for `import`
+    #[arg(long, global = true)]
+    pub(crate) answers: bool,
     /// How long to wait for the result, e.g. 500ms or 30s
     #[arg(long, global = true, value_name = "TIME", default_value = "15s", value_parser = parse_duration)]
     pub(crate) timeout: Duration,
