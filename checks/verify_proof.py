@@ -146,10 +146,11 @@ def encode(table: Json) -> bytes:
     draft += struct.pack("<BHH", 1, rules["faulty_operators"], rules["threshold"])
     draft += records([{"key": key} for key in rules.get("administrators", [])], "key")
     if terms := rules.get("rules"):
+        draft += struct.pack("<BBH", 3, 3, terms["edition"]) if "edition" in terms else b"\3"
         if retention := terms.get("retention"):
-            draft += struct.pack("<BBQ", 3, 2, retention["seconds"]) + encode_budget(retention["budget"])
+            draft += struct.pack("<BQ", 2, retention["seconds"]) + encode_budget(retention["budget"])
         else:
-            draft += struct.pack("<B?", 3, terms["joint"])
+            draft += struct.pack("<?", terms["joint"])
         draft += struct.pack("<?", "registry" in terms)
         if "registry" in terms:
             draft += struct.pack("<I", len(terms["registry"]))
@@ -175,7 +176,10 @@ class Descriptor:
         if r.flag():
             _, self.threshold, _, place = r.take(2), r.number(2), r.many(lambda: r.take(32)), r.number(1, 3)
             if place == 3:
-                r.take(24 if r.number(1, 2) == 2 else 0)
+                if (deciders := r.number(1, 3)) == 3:
+                    need(r.number(2) == 2027, "malformed")
+                    deciders = r.number(1, 2)
+                r.take(24 if deciders == 2 else 0)
                 if r.flag():
                     r.many(lambda: skip_grant(r))
                 place = r.number(1, 2)

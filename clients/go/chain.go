@@ -97,8 +97,8 @@ func (s *signedDescriptor) checkFormat() error {
 	if s.Format != nil {
 		format = *s.Format
 	}
-	if format < 1 || format > 5 {
-		return fmt.Errorf("the format is %d, and this client knows the formats 1 to 5", format)
+	if format < 1 || format > 6 {
+		return fmt.Errorf("the format is %d, and this client knows the formats 1 to 6", format)
 	}
 	if (format == 1) != (s.Governance == nil) {
 		return fmt.Errorf("the content does not have format %d", format)

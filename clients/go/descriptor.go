@@ -83,6 +83,7 @@ type origin struct {
 }
 
 type rules struct {
+	Edition   *uint16
 	Joint     bool
 	Retention *retention
 	Registry  *[]registration
@@ -172,6 +173,8 @@ func (c *descriptor) validate() error {
 		return errors.New("it has both a succession and an origin")
 	case g != nil && g.Rules != nil && g.Rules.Retention != nil && !g.Rules.Joint:
 		return errors.New("it has a retention without joint governance")
+	case g != nil && g.Rules != nil && g.Rules.Edition != nil && *g.Rules.Edition != edition:
+		return fmt.Errorf("it has the edition %d, and this client knows only the edition %d", *g.Rules.Edition, edition)
 	}
 	var keys []publicKey
 	for _, entry := range c.Operators {

@@ -8,8 +8,15 @@ const (
 	placeRules
 )
 
-// decidersRetention stands in the place of the flag for joint governance.
-const decidersRetention = 2
+// The tags that may stand in the place of the flag for joint governance. An edition is followed by that flag or by a
+// retention.
+const (
+	decidersRetention = 2
+	decidersEdition   = 3
+)
+
+// edition is the only edition that this client knows.
+const edition = 2027
 
 // The bits of a client's rights.
 const (
@@ -74,6 +81,10 @@ func (e *encoder) governance(g *governance) {
 	encodeList(e, g.Administrators, func(key publicKey) { e.fixed(key[:]) })
 	if g.Rules != nil {
 		e.u8(placeRules)
+		if g.Rules.Edition != nil {
+			e.u8(decidersEdition)
+			e.u16(*g.Rules.Edition)
+		}
 		if retention := g.Rules.Retention; retention != nil {
 			e.u8(decidersRetention)
 			e.u64(retention.Seconds)
@@ -155,8 +166,12 @@ func (d *decoder) party() party   { return party{d.text(maxName), d.key(), d.key
 func (d *decoder) budget() budget { return budget{d.u64(), d.u64()} }
 
 func (d *decoder) rules() *rules {
-	deciders := d.u8()
-	r := &rules{Joint: deciders != 0}
+	r, deciders := new(rules), d.u8()
+	if deciders == decidersEdition {
+		year := d.u16()
+		r.Edition, deciders = &year, d.u8()
+	}
+	r.Joint = deciders != 0
 	if deciders == decidersRetention {
 		r.Retention = &retention{d.u64(), d.budget()}
 	} else if deciders > decidersRetention {

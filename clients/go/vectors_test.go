@@ -123,7 +123,9 @@ func TestChangedDescriptorsAreRefused(t *testing.T) {
 		{"kv.toml", "faults = 1", "faults = 1\ncolor = 1", "unknown"},
 		{"kv.toml", "faults = 1", "faults = 1\nprotocol = \"raft\"", "unknown"},
 		{"kv.toml", `key = "8a`, `key = "`, "hexadecimal"},
-		{"format-5.toml", "format = 5", "format = 6", "formats 1 to 5"},
+		{"format-6.toml", "format = 6", "format = 7", "formats 1 to 6"},
+		{"format-6.toml", "edition = 2027", "edition = 2030", "only the edition 2027"},
+		{"format-6.toml", "edition = 2027", "", "not every operator"},
 		{"format-5.toml", "logins = true", "logins = false", "not every operator"},
 		{"format-4.toml", "[255]", "[256]", "a prefix"},
 		{"kv-epoch-2.toml", "last_seq = 1000", "last_seq = 1001", "approvals"},
@@ -148,7 +150,7 @@ func FuzzWhatAReplicaSends(f *testing.F) {
 		f.Add([]byte(result))
 	}
 	var chains []*chain
-	for descriptor, proof := range map[string]string{"kv": "epoch-1", "format-4": "format-4", "format-5": "format-5"} {
+	for descriptor, proof := range map[string]string{"kv": "epoch-1", "format-4": "format-4", "format-6": "format-6"} {
 		chains = append(chains, must(parseChain(string(must(os.ReadFile(proofs+descriptor+".toml"))))))
 		f.Add(reportOf(must(os.ReadFile(proofs + proof + ".proof"))[50:]))
 	}

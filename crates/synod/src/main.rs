@@ -20,7 +20,7 @@ Examples:
       synod demo --attack equivocate --exit
 
   Make a cluster, and start its four replicas, each in a terminal of its own:
-      synod genesis dev --replicas 4 --dir cluster
+      synod genesis dev --edition 2027 --dir cluster
       synod start --dir cluster/replica-0
 
   Write and read a key, check the status of the cluster, and measure it:

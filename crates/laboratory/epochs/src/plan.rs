@@ -378,7 +378,7 @@ pub(crate) fn alone(action: Action) -> Option<SystemOperation> {
         Action::Register { name, keys, rights } => Some(SystemOperation::Register { name, keys, rights }),
         Action::Grant { client, rights } => Some(SystemOperation::Grant { client, rights }),
         Action::Revoke { client } => Some(SystemOperation::Revoke { client }),
-        Action::Resume { .. } | Action::Renew { .. } | Action::Execute { .. } => None,
+        Action::Resume { .. } | Action::Renew { .. } | Action::Execute { .. } | Action::Budget { .. } => None,
     }
 }
 

@@ -3,6 +3,10 @@
 //! [`dev`] creates the keys of all parties on one machine, for development only. The descriptors record that for as
 //! long as one of these keys is in use. In production each operator creates their own keys on their own machine.
 
+mod edition;
+
+pub use edition::{DEV_OPERATORS, Founding, dev_of_edition};
+
 use crate::{
     ClusterFile, DESCRIPTOR_FILE, FileError, OperatorSignature, ReplicaSettings, SecretSeed, create_folder, ports,
 };
@@ -158,6 +162,10 @@ impl PairOfKeys {
     fn new() -> Result<Self, GenesisError> {
         Ok(Self { signing: new_seed()?, transport: new_seed()? })
     }
+
+    fn several(count: usize) -> Result<Vec<Self>, GenesisError> {
+        (0..count).map(|_| Self::new()).collect()
+    }
 }
 
 fn public(seed: &SecretSeed) -> [u8; 32] {
@@ -290,21 +298,15 @@ fn create(
         Kind::Named(names) => (true, None, names),
     };
     let operator = new_seed()?;
-    let clients = (0..usize::from(options.clients.max(1)).max(names.len()))
-        .map(|_| PairOfKeys::new())
-        .collect::<Result<Vec<_>, _>>()?;
-    let replicas = options.endpoints.iter().map(|_| PairOfKeys::new()).collect::<Result<Vec<_>, _>>()?;
+    let clients = PairOfKeys::several(usize::from(options.clients.max(1)).max(names.len()))?;
+    let replicas = PairOfKeys::several(options.endpoints.len())?;
     let own_clients = match replica_clients {
         ReplicaClients::None => Vec::new(),
-        ReplicaClients::OneEach => replicas.iter().map(|_| PairOfKeys::new()).collect::<Result<Vec<_>, _>>()?,
+        ReplicaClients::OneEach => PairOfKeys::several(replicas.len())?,
     };
     let mut descriptor = describe(options, &operator, &replicas, &clients);
     descriptor.clients.iter_mut().zip(names).for_each(|(client, name)| client.name = (*name).to_owned());
-    let own = own_clients
-        .iter()
-        .enumerate()
-        .map(|(position, keys)| client_entry(Descriptor::replica_client_name(position), keys));
-    descriptor.clients.extend(own);
+    descriptor.clients.extend(own_entries(&own_clients));
     let administrators = vec![ClientId::new(descriptor.clients[0].key)];
     descriptor.governance = is_governed.then(|| Governance { administrators, origin, ..Governance::usual(1, 0) });
     let signature = SecretKey::from_seed(&operator).sign(&descriptor.digest_with(service.as_ref()));
@@ -312,16 +314,7 @@ fn create(
     let cluster = file.clone().verify()?;
 
     create_folder(folder)?;
-    let mut replica_folders = Vec::new();
-    for (position, keys) in (0..).zip(&replicas) {
-        let settings = ReplicaSettings { position, ..settings(position) };
-        let path = folder.join(format!("replica-{position}"));
-        crate::write_replica_folder(&path, &file, &settings, &keys.signing, &keys.transport)?;
-        if let Some(keys) = own_clients.get(usize::from(position)) {
-            crate::write_client_folder(&path.join(REPLICA_CLIENT), &file, &keys.signing, &keys.transport)?;
-        }
-        replica_folders.push(path);
-    }
+    let replica_folders = write_replicas(folder, &file, &replicas, &own_clients, settings)?;
     let mut client_folders = Vec::new();
     for (number, keys) in (1..).zip(&clients) {
         let path =
@@ -330,12 +323,37 @@ fn create(
         client_folders.push(path);
     }
     let operator_folder = folder.join("operator");
-    create_folder(&operator_folder)?;
-    crate::write_key(&operator_folder.join("operator.key"), "key of the operator dev", &operator)?;
-    file.write(&operator_folder.join(DESCRIPTOR_FILE))?;
+    write_operator(&operator_folder, &file, "dev", &operator)?;
     let client = client_folders[0].clone();
     let (replicas, clients, operator) = (replica_folders, client_folders, operator_folder);
     Ok(DevCluster { cluster, replicas, client, clients, operator })
+}
+
+/// Writes the folder of each replica, with that of its own client if replicas have clients.
+fn write_replicas(
+    folder: &Path,
+    file: &ClusterFile,
+    replicas: &[PairOfKeys],
+    own_clients: &[PairOfKeys],
+    settings: impl Fn(u16) -> ReplicaSettings,
+) -> Result<Vec<PathBuf>, GenesisError> {
+    let mut folders = Vec::new();
+    for (position, keys) in (0..).zip(replicas) {
+        let settings = ReplicaSettings { position, ..settings(position) };
+        let path = folder.join(format!("replica-{position}"));
+        crate::write_replica_folder(&path, file, &settings, &keys.signing, &keys.transport)?;
+        if let Some(keys) = own_clients.get(usize::from(position)) {
+            crate::write_client_folder(&path.join(REPLICA_CLIENT), file, &keys.signing, &keys.transport)?;
+        }
+        folders.push(path);
+    }
+    Ok(folders)
+}
+
+fn write_operator(folder: &Path, file: &ClusterFile, name: &str, seed: &SecretSeed) -> Result<(), GenesisError> {
+    create_folder(folder)?;
+    crate::write_key(&folder.join("operator.key"), &format!("key of the operator {name}"), seed)?;
+    Ok(file.write(&folder.join(DESCRIPTOR_FILE))?)
 }
 
 /// The first one has the plain name, the others are numbered from 2.
@@ -345,6 +363,11 @@ fn numbered(name: &str, number: usize) -> String {
 
 fn client_entry(name: String, keys: &PairOfKeys) -> ClientEntry {
     ClientEntry { name, key: public(&keys.signing), transport_key: public(&keys.transport) }
+}
+
+/// The entries of the replicas' own clients.
+fn own_entries(clients: &[PairOfKeys]) -> impl Iterator<Item = ClientEntry> {
+    clients.iter().enumerate().map(|(position, keys)| client_entry(Descriptor::replica_client_name(position), keys))
 }
 
 fn describe(

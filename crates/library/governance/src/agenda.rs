@@ -1,13 +1,16 @@
 //! What the operators have to decide under joint governance: proposals with their ballots, and suspensions.
 
 use super::Rights;
+use super::audit::budget_of;
 use super::operation::{read_keys, write_keys};
 use alloc::boxed::Box;
 use alloc::string::String;
 use alloc::vec::Vec;
 use bytes::Bytes;
 use synod_kernel::change::Possession;
-use synod_kernel::descriptor::{ClientEntry, Cluster, MAX_ENTRIES, read_text, write_text};
+use synod_kernel::descriptor::{
+    Budget, ClientEntry, Cluster, MAX_BUDGET_BYTES, MAX_ENTRIES, Retention, read_text, write_text,
+};
 use synod_kernel::membership::MAX_REPLICAS;
 use synod_kernel::{ClientId, Digest, Encode, Malformed, Reader, Writer, wire};
 
@@ -57,6 +60,22 @@ pub enum Action {
         /// The operations.
         operations: Vec<Bytes>,
     },
+    /// Under an edition with a retention, sets budgets of a client and leaves its other rights alone.
+    Budget {
+        /// The client.
+        client: ClientId,
+        /// The new budgets.
+        change: BudgetChange,
+    },
+}
+
+/// New budgets for a client. A budget that is none stays as it is.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct BudgetChange {
+    /// The budget of live bytes.
+    pub live_bytes: Option<u64>,
+    /// The budget of history.
+    pub history_bytes: Option<u64>,
 }
 
 /// An action that waits for votes.
@@ -117,9 +136,25 @@ impl Action {
     /// The registered client that it concerns.
     pub fn client(&self) -> Option<ClientId> {
         match self {
-            Self::Grant { client, .. } | Self::Revoke { client } | Self::Resume { client } => Some(*client),
+            Self::Grant { client, .. } | Self::Budget { client, .. } => Some(*client),
+            Self::Revoke { client } | Self::Resume { client } => Some(*client),
             Self::Register { .. } | Self::Renew { .. } | Self::Execute { .. } => None,
         }
+    }
+}
+
+impl BudgetChange {
+    /// The same rights with the new budgets. A client without budgets of its own has had those of the retention.
+    pub fn applied_to(self, rights: Rights, retention: Retention) -> Rights {
+        let before = budget_of(&rights, retention);
+        let live_bytes = self.live_bytes.unwrap_or(before.live_bytes);
+        let history_bytes = self.history_bytes.unwrap_or(before.history_bytes);
+        Rights { budget: Some(Budget { live_bytes, history_bytes }), ..rights }
+    }
+
+    fn check(live_bytes: Option<u64>, history_bytes: Option<u64>) -> Result<(), Malformed> {
+        let is_valid = live_bytes.max(history_bytes).is_some_and(|bytes| bytes <= MAX_BUDGET_BYTES);
+        if is_valid { Ok(()) } else { Err(Malformed::Inconsistent("no budget, or one beyond 2^62 bytes")) }
     }
 }
 
@@ -151,7 +186,9 @@ wire!(enum Action("action") {
     3 => Resume { client },
     4 => Renew { operator: with(write_text, read_text) },
     5 => Execute { operations: with(write_voted, read_voted) },
+    6 => Budget { client, change },
 });
+wire!(struct BudgetChange { live_bytes, history_bytes => BudgetChange::check(live_bytes, history_bytes) });
 wire!(struct Proposal { number, proposer, action, ballots: list("ballots", MAX_ENTRIES) });
 wire!(struct Ballot { operator, expires_ms, expired_for: list("replicas", usize::from(MAX_REPLICAS)) });
 wire!(struct Suspension { turns, by: with(write_names, read_names) });

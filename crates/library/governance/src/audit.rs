@@ -5,6 +5,7 @@
 //! * `deeds` says what is recorded of governance.
 //! * `seals` gives records a time and ends their retention, by the replicas' clocks. Seals stay for ever, so that a
 //!   witness can check them.
+//! * `usage` says how full the budgets are, and when they will be full.
 //! * `questions` answers auditors.
 //!
 //! The log lies beside the records of governance, where no service can write. Numbers in keys are big-endian.
@@ -16,17 +17,21 @@
 //! | 18 | the number of records that a seal covers | the [`Seal`] |
 //! | 19 | a client | its [`Account`], while anything is charged to it |
 //! | 20 | the client of a replica | that replica's last report |
+//! | 21 | | under an edition, when the accounts were noted the last two times |
+//! | 22 | a client | the bytes of its account at those times |
 
 mod deeds;
 mod questions;
 mod record;
 mod recorder;
 mod seals;
+mod usage;
 
 pub use questions::{AuditAnswer, AuditQuestion, Filter, Found, Status};
 pub use record::{Entry, Event, MAX_NOTED_BYTES, Record, Salt, Verdict, read_user, value_digest, write_user};
 pub use recorder::{Charge, Recorder, budget_of};
 pub use seals::Seal;
+pub use usage::{BudgetUsage, Pressure, Usage};
 
 use crate::SYSTEM;
 use alloc::borrow::Cow;
@@ -44,6 +49,8 @@ const RECORDS: u8 = 17;
 const SEALS: u8 = 18;
 const ACCOUNTS: u8 = 19;
 const REPORTS: u8 = 20;
+const NOTED: u8 = 21;
+const EARLIER: u8 = 22;
 
 /// Where the log stands.
 #[derive(Clone, Debug, PartialEq, Eq)]

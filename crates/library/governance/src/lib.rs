@@ -42,7 +42,8 @@ mod retention;
 mod suspension;
 mod table;
 
-pub use agenda::{Action, Ballot, Item, MAX_BALLOTS, MAX_VOTED_BYTES, MAX_VOTED_OPERATIONS, Proposal, Suspension};
+pub use agenda::{Action, Ballot, BudgetChange, Item, Proposal, Suspension};
+pub use agenda::{MAX_BALLOTS, MAX_VOTED_BYTES, MAX_VOTED_OPERATIONS};
 pub use operation::{Denial, MARK, SystemAnswer, SystemOperation};
 pub use operation::{read_successor, write_successor};
 pub use registry::{MAX_CLIENTS, Registration};
@@ -165,7 +166,7 @@ impl Authority {
         let is_known = self.has_registry() || Records::of(map).version() > 0;
         let (sender, mut after) = (request.key().client, Consequences::default());
         let is_replica = self.listed.get(&sender).is_some_and(|client| client.is_replica);
-        let operation = operation.filter(|operation| self.understands(operation) && self.knows_terms_of(operation));
+        let operation = operation.filter(|it| self.understands(it) && self.knows_terms_of(it) && self.fits_edition(it));
         let deed = operation.as_ref().filter(|_| self.is_joint()).and_then(|it| self.deed(map, request, it));
         let answer = match operation {
             None => Err(Denial::Malformed),
@@ -216,6 +217,19 @@ impl Authority {
             SystemOperation::Agenda { after } => Some(self.agenda(map, sender, &after).encoded()),
             SystemOperation::Audit(question) => Some(self.audit(map, sender, question).encoded()),
             _ => None,
+        }
+    }
+
+    /// False for what releases before 1.0 cannot decode, unless the operators have chosen an edition.
+    fn fits_edition(&self, operation: &SystemOperation) -> bool {
+        match operation {
+            _ if self.cluster.contents().edition().is_some() => true,
+            SystemOperation::Announce(successor) => {
+                successor.draft.descriptor.edition().is_none() || successor.verify(&self.cluster).is_ok()
+            }
+            SystemOperation::Propose { action: Action::Budget { .. }, .. } => false,
+            SystemOperation::Audit(audit::AuditQuestion::Usage { .. }) => false,
+            _ => true,
         }
     }
 
@@ -284,6 +298,7 @@ impl Authority {
         match action {
             Action::Register { name, keys, rights } => self.register(map, by, name, *keys, rights)?,
             Action::Grant { client, rights } => self.grant(map, by, client, rights)?,
+            Action::Budget { client, change } => self.set_budget(map, by, client, change)?,
             Action::Revoke { client } => self.revoke(map, client).map(|()| after.revoked.push(client))?,
             Action::Resume { client } => suspension::resume(map, client)?,
             Action::Renew { operator } => suspension::renew(map, &operator)?,

@@ -8,7 +8,7 @@
 //! administers.
 
 use super::table::{self, CLIENTS, NAMES, REGISTERED};
-use super::{Authority, Denial, Records, Rights, SystemAnswer, suspension};
+use super::{Authority, BudgetChange, Denial, Records, Rights, SystemAnswer, suspension};
 use alloc::collections::BTreeMap;
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -160,10 +160,41 @@ impl Authority {
         Ok(())
     }
 
+    /// Sets a budget of a client. Its other rights are those that it has now, whatever they were at the proposal.
+    pub(super) fn set_budget(
+        &self,
+        map: &mut MerkleMap,
+        by: ClientId,
+        client: ClientId,
+        change: BudgetChange,
+    ) -> Result<(), Denial> {
+        let retention = self.cluster.contents().retention().ok_or(Denial::Malformed)?;
+        let rights = self.registration(map, client).ok_or(Denial::NoSuchClient)?.rights;
+        self.grant(map, by, client, Rights { administer: false, ..change.applied_to(rights, retention) })
+    }
+
     pub(super) fn revoke(&self, map: &mut MerkleMap, client: ClientId) -> Result<(), Denial> {
         let registration = self.changeable(map, client)?;
         remove(map, &registration);
         Ok(())
+    }
+
+    /// The clients after `after`, in the order of their keys. A page of them costs only what it holds.
+    pub(super) fn served<'a>(
+        &'a self,
+        map: &'a MerkleMap,
+        after: Option<ClientId>,
+    ) -> impl Iterator<Item = Registration> + 'a {
+        let records = Records::of(map);
+        let is_only_listed =
+            move |client: &&ClientId| Some(**client) > after && records.registration(**client).is_none();
+        let listed = self.listed.keys().filter(is_only_listed);
+        let mut listed = listed.filter_map(move |client| self.registration(map, *client)).peekable();
+        let mut registered = records.registrations(after).peekable();
+        core::iter::from_fn(move || {
+            let is_first = |it: &Registration| registered.peek().is_none_or(|other| it.client < other.client);
+            listed.next_if(is_first).or_else(|| registered.next())
+        })
     }
 
     pub(super) fn list(&self, map: &MerkleMap, sender: ClientId, after: Option<ClientId>) -> SystemAnswer {
@@ -171,16 +202,7 @@ impl Authority {
             let own = self.registration(map, sender).filter(|own| Some(own.client) > after);
             return SystemAnswer::Clients { clients: own.into_iter().collect(), more: false };
         }
-        // Both lists are merged lazily, so that a page costs what it holds.
-        let records = Records::of(map);
-        let listed =
-            self.listed.keys().filter(|client| Some(**client) > after && records.registration(**client).is_none());
-        let mut listed = listed.filter_map(|client| self.registration(map, *client)).peekable();
-        let mut registered = records.registrations(after).peekable();
-        let mut rest = core::iter::from_fn(|| {
-            let is_first = |it: &Registration| registered.peek().is_none_or(|other| it.client < other.client);
-            listed.next_if(is_first).or_else(|| registered.next())
-        });
+        let mut rest = self.served(map, after);
         let (mut clients, mut bytes) = (Vec::new(), 0);
         while bytes < LIST_BYTES
             && let Some(registration) = rest.next()

@@ -148,7 +148,7 @@ impl<'a> Records<'a> {
     }
 
     /// The clients that are suspended, each with its suspension.
-    pub(super) fn suspended(self) -> Vec<(ClientId, Suspension)> {
+    pub fn suspended(self) -> Vec<(ClientId, Suspension)> {
         let all = self
             .0
             .scan_prefix(&key(SUSPENSIONS, &[]))

@@ -220,6 +220,9 @@ impl Successor {
         if self.possessions.len() > 2 * keys.len() || self.to_bytes().len() > MAX_SUCCESSOR_BYTES {
             return Err(ChangeError::TooLarge);
         }
+        if new.edition() < old.edition() {
+            return Err(ChangeError::EarlierFormat);
+        }
         Ok(cluster)
     }
 }

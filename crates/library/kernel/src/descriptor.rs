@@ -5,6 +5,7 @@
 //! authenticate channels. No key serves two purposes or two owners, and small-order or non-canonical keys are refused.
 //! Reading and writing the file is the node's business; this module says what a descriptor is and when it is good.
 
+mod edition;
 mod governance;
 mod replica_keys;
 mod retention;
@@ -12,11 +13,12 @@ mod rights;
 mod rules;
 mod service;
 
+pub use edition::{Edition, UnknownEdition};
 pub use governance::{
     Draft, Governance, MAX_TEXT_BYTES, Origin, Succession, read_key, read_text, write_key, write_text,
 };
 pub use replica_keys::ReplicaKeys;
-pub use retention::{Budget, MAX_RETENTION_SECONDS, Retention};
+pub use retention::{Budget, MAX_BUDGET_BYTES, MAX_RETENTION_SECONDS, Retention};
 pub use rights::{MAX_PREFIX_BYTES, MAX_PREFIXES, Rights};
 pub use rules::{Grant, Registry, Rules};
 pub use service::{BadServiceName, MAX_SERVICE_NAME, ServiceName};

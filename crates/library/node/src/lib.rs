@@ -2,6 +2,7 @@
 //!
 //! * [`run_replica`]: runs one replica, with its log, its service, its connections and its admin pages.
 //! * [`RunningClock`]: measures the timers of a service for one replica.
+//! * [`disk_plan`]: says how much disk the quota and the budgets need.
 //! * [`signals`]: ends a replica when its process is told to end.
 //! * [`systemd`]: tells the service manager that a process is ready.
 //!
@@ -16,6 +17,7 @@ extern crate self as synod_node;
 
 mod admin;
 mod clock;
+pub mod disk_plan;
 mod disk_space;
 #[cfg(test)]
 mod fixture;

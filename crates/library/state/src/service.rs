@@ -17,7 +17,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 use bytes::Bytes;
 use core::fmt;
-use synod_governance::audit::{OPERATORS, Recorder};
+use synod_governance::audit::{OPERATORS, Recorder, Usage};
 use synod_governance::{Access, Allowed, Authority, MAX_VOTED_BYTES, Records, SystemAnswer};
 use synod_kernel::descriptor::{Cluster, ServiceName};
 use synod_kernel::process::{Executed, ExecutionOutcome, Recalled};
@@ -99,6 +99,12 @@ impl<M: StateMachine> Service<M> {
     #[doc(hidden)]
     pub fn records(&self) -> Records<'_> {
         Records::of(&self.map)
+    }
+
+    /// What each client has used of its budgets in the current state, with forecasts as of `now_ms`.
+    #[doc(hidden)]
+    pub fn usages(&self, now_ms: u64) -> Vec<Usage> {
+        self.authority.iter().flat_map(|authority| authority.usages(&self.map, None, now_ms)).collect()
     }
 
     fn note_closing(&mut self) {

@@ -3,6 +3,7 @@
 //! Every file here may come from a stranger. Its signatures are checked when it is read, and its names are escaped when
 //! they are shown.
 
+pub(crate) mod capacity;
 pub(crate) mod card;
 pub(crate) mod connection;
 pub(crate) mod folders;
@@ -11,6 +12,7 @@ pub(crate) mod notes;
 pub(crate) mod provenance;
 pub(crate) mod retention;
 pub(crate) mod review;
+pub(crate) mod safeguards;
 pub(crate) mod signed;
 pub(crate) mod terms;
 pub(crate) mod text;

@@ -9,14 +9,15 @@ mod edits;
 mod plan;
 mod propose;
 mod registry;
+mod release;
 
 pub use arguments::{Apply, Approve, ChangeCommand, Propose};
 
 use crate::ceremony::card::{Card, Retired};
 use crate::ceremony::folders::{self, OPERATOR_KEY, Role};
 use crate::ceremony::notes::{self, Purpose, Shown};
+use crate::ceremony::signed;
 use crate::ceremony::text::{next, now_ms, say, unusable};
-use crate::ceremony::{review, signed};
 use crate::failure::Failure;
 use crate::output::typed;
 use crate::session::block_on;
@@ -41,7 +42,7 @@ fn approve(Approve { file, dir, review, unsigned: excused }: &Approve) -> Result
     let (chain, successor, cards) = read(file)?;
     let chain = folders::longer_chain(&folder, &chain)?;
     let plan = Plan::new(&chain, &successor, &cards).map_err(|why| unusable(file, why))?;
-    say(format_args!("{plan}{}", review::disk(&successor.draft)))?;
+    say(&plan)?;
     let purpose = if *review { Purpose::Review } else { Purpose::Signature };
     notes::note_shown(&folder, &Shown { file, draft: &successor.draft, is_joint: plan.is_joint() }, purpose)?;
     plan.check_time(now_ms()).map_err(|why| unusable(file, why))?;

@@ -6,11 +6,12 @@ mod listing;
 
 pub use arguments::ClientCommand;
 
+use crate::audit::auditor::Auditor;
 use crate::ceremony::card::{Card, Pair};
 use crate::ceremony::connection::{self, order};
 use crate::ceremony::retention::is_called;
-use crate::ceremony::review;
 use crate::ceremony::text::{label, misuse, next, say, shown, spelled, unusable};
+use crate::ceremony::{capacity, review};
 use crate::failure::{Cause, Failure};
 use crate::genesis::RECOMMENDED;
 use crate::init::make_client;
@@ -23,9 +24,11 @@ use listing::Listing;
 use std::path::Path;
 use synod_client::Client;
 use synod_folders::{ClusterFile, DESCRIPTOR_FILE, RightsTable};
-use synod_governance::{Action, Denial, Registration, Rights, SystemOperation};
+use synod_governance::audit::budget_of;
+use synod_governance::{Action, BudgetChange, Denial, Registration, Rights, SystemOperation};
 use synod_kernel::descriptor::Descriptor;
 use synod_stores::name::Store;
+use synod_stores::quota::Quota;
 
 /// Runs one command about clients.
 pub fn run(command: &ClientCommand) -> Result<(), Failure> {
@@ -33,6 +36,10 @@ pub fn run(command: &ClientCommand) -> Result<(), Failure> {
         ClientCommand::Init(arguments) => init(arguments),
         ClientCommand::Add { card, rights, by } => block_on(add(card, rights, by)),
         ClientCommand::Grant { name, rights, by } => block_on(grant(name, rights, by)),
+        ClientCommand::Budget { name, live_budget, history_budget, by } => {
+            let [live_bytes, history_bytes] = [live_budget, history_budget].map(|size| size.map(Quota::bytes));
+            block_on(budget(name, BudgetChange { live_bytes, history_bytes }, by))
+        }
         ClientCommand::Revoke { name, by } => block_on(revoke(name, by)),
         ClientCommand::Suspend { name, by } => block_on(suspend(name, by)),
         ClientCommand::Resume { name, by } => block_on(resume(name, by)),
@@ -108,11 +115,30 @@ async fn grant(name: &str, rights: &GivenRights, by: &Voter) -> Result<(), Failu
     check_rights(client.cluster().contents(), &rights)?;
     let found = find(&client, name).await?;
     warn_of_budgets(&client, found.client.as_bytes(), &rights).await?;
+    if found.rights.budget.is_some() && rights.budget.is_none() {
+        say("Warning: the client loses its own budgets, unless you repeat them in this command.\n")?;
+    }
     let action = Action::Grant { client: found.client, rights: rights.clone() };
     if vote::decide(&client, by, action, Some(&found.entry())).await?.is_some() {
         say(format_args!("From now on {} may only:\n{}", label(&found.name), allowed(&rights)))?;
     }
     warn_of_prefixes(&client, &rights)
+}
+
+async fn budget(name: &str, change: BudgetChange, by: &Voter) -> Result<(), Failure> {
+    let Auditor { client, retention } = Auditor::of(connect(&by.administrator).await?)?;
+    let found = find(&client, name).await?;
+    let rights = change.applied_to(Rights { administer: false, ..found.rights.clone() }, retention);
+    let budget = budget_of(&rights, retention);
+    warn_of_budgets(&client, found.client.as_bytes(), &rights).await?;
+    say(capacity::describe_change(budget_of(&found.rights, retention), budget, retention))?;
+    // Without an edition, the proposal has to repeat the rights that the client has now.
+    let action = match client.cluster().contents().edition() {
+        Some(_) => Action::Budget { client: found.client, change },
+        None => Action::Grant { client: found.client, rights },
+    };
+    let decided = vote::decide(&client, by, action, Some(&found.entry())).await?;
+    decided.map_or(Ok(()), |_| say(format_args!("From now on {} has that budget.", label(&found.name))))
 }
 
 fn check_rights(descriptor: &Descriptor, rights: &Rights) -> Result<(), Failure> {
@@ -133,7 +159,7 @@ async fn warn_of_budgets(client: &Client, changed: &[u8; 32], rights: &Rights) -
     let cluster = client.cluster();
     let served = if cluster.contents().retention().is_some() { connection::clients(client).await? } else { Vec::new() };
     let others = served.iter().filter(|it| it.client.as_bytes() != changed).map(|it| &it.rights);
-    let warning = review::overbooking(cluster.contents(), cluster.service(), others.chain([rights]), 0);
+    let warning = capacity::overbooking(cluster.contents(), cluster.service(), others.chain([rights]), 0);
     warning.map_or(Ok(()), |warning| say(format_args!("Warning: {warning}\n")))
 }
 

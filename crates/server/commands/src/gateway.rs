@@ -32,7 +32,7 @@ pub fn run(arguments: &Gateway) -> Result<(), Failure> {
     if store_of(folder.cluster())? != Store::Etcd {
         let sentence = "this cluster runs synod's key-value store, which etcd's clients do not understand; migrate it \
                         with `synod change propose --service etcd`, or make one with \
-                        `synod genesis dev --service etcd`";
+                        `synod genesis dev --edition 2027`";
         return Err(Failure::new(Cause::Configuration, sentence));
     }
     if replica_clients(folder.cluster().contents()).contains(&folder.id()) {

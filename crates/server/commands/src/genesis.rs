@@ -3,10 +3,14 @@
 pub(crate) mod addresses;
 mod arguments;
 pub(crate) mod ceremony;
+mod report;
 
 use crate::stderr::tell;
 use addresses::GivenAddress;
 
+use crate::ceremony::safeguards::Safeguards;
+use crate::ceremony::terms::Terms;
+use crate::ceremony::text::misuse;
 use crate::failure::{Cause, Failure};
 use crate::output;
 use crate::snapshot::first::First;
@@ -15,17 +19,16 @@ use addresses::Site;
 pub(crate) use arguments::protocols;
 pub use arguments::{DevGenesis, GenesisCommand};
 pub use ceremony::{DraftGenesis, SignGenesis};
-use serde::Serialize;
-use std::fmt::Write;
+use report::GenesisReport;
 use std::path::{Path, PathBuf};
 use synod_folders::ReplicaSettings;
-use synod_folders::genesis::{self, DevCluster, DevOptions, GenesisError, ReplicaClients};
+use synod_folders::genesis::{self, DEV_OPERATORS, DevCluster, DevOptions, Founding, GenesisError, ReplicaClients};
 use synod_kernel::descriptor::{DescriptorError, Parameters, ServiceName};
 use synod_kernel::{Membership, Protocol};
 use synod_stores::name::{Store, StoreName};
 
-/// The options of `genesis draft` that other commands advise. The defaults stay those of the first release.
-pub(crate) const RECOMMENDED: &str = "--governance joint --retention 7days --protocol speculative-pbft";
+/// The option for a new cluster that other commands advise. The defaults stay those of the first release.
+pub(crate) const RECOMMENDED: &str = "--edition 2027";
 
 /// The default port of replica 0; the other replicas use the ports after it.
 pub const DEFAULT_BASE_PORT: u16 = 7600;
@@ -41,7 +44,11 @@ pub fn run(command: &GenesisCommand) -> Result<(), Failure> {
 }
 
 fn dev(arguments: &DevGenesis) -> Result<(), Failure> {
-    let DevGenesis { protocol, faults, clients, ref dir, ref address, base_port, json, .. } = *arguments;
+    let DevGenesis { faults, clients, ref dir, ref address, base_port, json, ref safeguards, .. } = *arguments;
+    if safeguards.edition.is_none() && *safeguards != Safeguards::default() {
+        return Err(misuse("a development cluster has governance and a retention only with --edition 2027"));
+    }
+    let protocol = arguments.protocol();
     let sites = addresses::derive_sites(address, base_port)?;
     let replicas = replicas(arguments)?;
     let faults = faults.unwrap_or(protocol.most_faults(replicas));
@@ -61,10 +68,11 @@ fn dev(arguments: &DevGenesis) -> Result<(), Failure> {
     let settings = |position| sites.get(usize::from(position)).map(Site::settings).unwrap_or_default();
     let options = DevOptions { clients, parameters, ..options };
     let made = match &first {
+        _ if safeguards.edition.is_some() => make_of_edition(first.as_ref(), arguments, &options, settings)?,
         Some(first) => make_from(first, arguments, &options, settings)?,
         None => make_empty(arguments, &options, settings)?,
     };
-    if json { output::print_json(&GenesisReport::new(&made)) } else { output::print(&tell(&made, &sites)) }
+    if json { output::print_json(&GenesisReport::new(&made)) } else { output::print(&report::tell(&made, &sites)) }
 }
 
 fn make_empty(
@@ -103,18 +111,55 @@ fn make_from(
     }
     let service = first.service(*quota)?;
     let clients = if service.as_ref().is_some_and(has_clocks) { ReplicaClients::OneEach } else { ReplicaClients::None };
-    let is_new = !dir.exists();
-    let made = genesis::dev_from(dir, options, service, clients, first.origin(), settings)?;
+    install(first, dir, || genesis::dev_from(dir, options, service, clients, first.origin(), settings))
+}
+
+fn make_of_edition(
+    first: Option<&First>,
+    DevGenesis { dir, service, quota, safeguards, .. }: &DevGenesis,
+    options: &DevOptions,
+    settings: impl Fn(u16) -> ReplicaSettings,
+) -> Result<DevCluster, Failure> {
+    let service = match first {
+        Some(first) => first.service(*quota)?,
+        None => Terms { service: service.clone(), quota: *quota, ..Terms::default() }.first_service()?,
+    };
+    let rules = safeguards.rules(None, service.as_ref())?.expect("an edition has rules");
+    let founding = Founding { service, rules, origin: first.map(First::origin) };
+    let make = || genesis::dev_of_edition(dir, options, founding, settings);
+    match first {
+        Some(first) => install(first, dir, make),
+        None => Ok(make()?),
+    }
+}
+
+/// Makes a cluster in `dir`, and gives each of its replicas the first state.
+fn install(
+    first: &First,
+    dir: &Path,
+    make: impl FnOnce() -> Result<DevCluster, GenesisError>,
+) -> Result<DevCluster, Failure> {
+    let (is_new, made) = (!dir.exists(), make()?);
     let installed = made.replicas.iter().try_for_each(|replica| first.install(replica));
     // Without its state the cluster would look whole, and never start.
-    let folders = made.replicas.iter().chain(&made.clients).chain([&made.operator]).chain(is_new.then_some(dir));
-    installed.inspect_err(|_| folders.for_each(|folder| drop(std::fs::remove_dir_all(folder))))?;
+    let operators = operator_folders(&made);
+    let folders = made.replicas.iter().chain(&made.clients).chain(&operators).map(PathBuf::as_path);
+    installed.inspect_err(|_| folders.chain(is_new.then_some(dir)).for_each(|it| drop(std::fs::remove_dir_all(it))))?;
     Ok(made)
+}
+
+/// The folder that each operator of a development cluster gives as `--dir`.
+pub fn operator_folders(made: &DevCluster) -> Vec<PathBuf> {
+    match made.cluster.contents().edition() {
+        Some(_) => DEV_OPERATORS.iter().map(|name| made.client.with_file_name(name)).collect(),
+        None => vec![made.operator.clone()],
+    }
 }
 
 /// The number of replicas that the arguments ask for.
 fn replicas(arguments: &DevGenesis) -> Result<u16, Failure> {
-    let DevGenesis { protocol, replicas, ref address, .. } = *arguments;
+    let DevGenesis { replicas, ref address, .. } = *arguments;
+    let protocol = arguments.protocol();
     let refuse = |sentence| Err(Failure::new(Cause::Usage, sentence));
     match (replicas, address.len()) {
         (replicas, 0) => Ok(replicas.unwrap_or(protocol.usual_replicas())),
@@ -156,15 +201,20 @@ pub fn make(dir: &Path, options: &DevOptions) -> Result<DevCluster, Failure> {
     Ok(genesis::dev(dir, options)?)
 }
 
-/// The same for a cluster with etcd's data model. `settings` has the local settings of each replica.
-pub fn make_for_etcd(
+/// The same for a cluster of the newest edition, with etcd's data model. Guarded Paxos allows no governance, so it
+/// gets that data model without an edition. `settings` has the local settings of each replica.
+pub fn make_recommended(
     dir: &Path,
     options: &DevOptions,
     settings: impl Fn(u16) -> ReplicaSettings,
 ) -> Result<DevCluster, Failure> {
     make_parent(dir)?;
-    let service = StoreName::of(Store::Etcd).at_newest_level().service().expect("that store has a name");
-    Ok(genesis::dev_with_replica_clients(dir, options, service, settings)?)
+    let service = Terms::default().first_service()?.expect("etcd's data model has a name");
+    if options.protocol == Protocol::GuardedPaxos {
+        return Ok(genesis::dev_with_replica_clients(dir, options, service, settings)?);
+    }
+    let rules = Safeguards::recommended().rules(None, Some(&service))?.expect("an edition has rules");
+    Ok(genesis::dev_of_edition(dir, options, Founding { service: Some(service), rules, origin: None }, settings)?)
 }
 
 pub(crate) fn is_etcd(service: &ServiceName) -> bool {
@@ -217,116 +267,4 @@ pub fn options(protocol: Protocol, replicas: u16, faults: u16, base_port: u16) -
         Failure::new(Cause::Usage, sentence)
     })?;
     Ok(DevOptions::local_with(protocol, replicas, faults, base_port, admin_port)?)
-}
-
-/// The JSON report.
-#[derive(Serialize)]
-struct GenesisReport {
-    cluster: String,
-    dev: bool,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    service: Option<String>,
-    replicas: Vec<ReplicaReport>,
-    faults: u16,
-    client: PathBuf,
-    /// The folders of all clients, `client` first.
-    clients: Vec<PathBuf>,
-    operator: PathBuf,
-}
-
-#[derive(Serialize)]
-struct ReplicaReport {
-    dir: PathBuf,
-    address: String,
-    admin: String,
-}
-
-impl GenesisReport {
-    fn new(made: &DevCluster) -> Self {
-        let descriptor = made.cluster.contents();
-        let replica = |(dir, entry): (&PathBuf, &synod_kernel::descriptor::ReplicaEntry)| ReplicaReport {
-            dir: dir.clone(),
-            address: entry.address.clone(),
-            admin: entry.admin.clone(),
-        };
-        Self {
-            cluster: hex::encode(made.cluster.scope().domain.cluster.as_bytes()),
-            dev: descriptor.dev,
-            service: made.cluster.service().map(|service| {
-                StoreName::parse(Some(service)).map_or(service.to_string(), |store| store.without_level().to_string())
-            }),
-            replicas: made.replicas.iter().zip(&descriptor.replicas).map(replica).collect(),
-            faults: descriptor.faults,
-            client: made.client.clone(),
-            clients: made.clients.clone(),
-            operator: made.operator.clone(),
-        }
-    }
-}
-
-fn tell(made: &DevCluster, sites: &[Site]) -> String {
-    let GenesisReport { cluster, replicas, faults, clients, operator, .. } = GenesisReport::new(made);
-    let mut text =
-        format!("made a development cluster of {} replicas that tolerates {faults} faulty\n", replicas.len());
-    let mut line = |text_line: String| writeln!(text, "{text_line}").expect("writing to a string never fails");
-    line(format!("  cluster    {cluster}"));
-    for (position, replica) in replicas.iter().enumerate() {
-        let ReplicaReport { dir, address, admin } = replica;
-        line(format!("  replica {position:<2} {}  at {address}, admin pages at {admin}", dir.display()));
-    }
-    for client in &clients {
-        line(format!("  client     {}", client.display()));
-    }
-    line(format!("  operator   {}", operator.display()));
-    line("\nAll keys were made on this machine, so it is for trying things out and not for production.".to_owned());
-    if let Some(service) = made.cluster.service().filter(|service| is_own(service)) {
-        return text + &steps_of_service(service);
-    }
-    let is_elsewhere = sites.iter().any(|site| !site.is_loopback());
-    text + &if is_elsewhere { steps_elsewhere(made, sites) } else { steps_here(made) }
-}
-
-/// The next steps where the replicas run a service of their own.
-fn steps_of_service(service: &ServiceName) -> String {
-    format!(
-        "Start a replica in each folder with the program that has the service `{service}`. `synod status` works with \
-         this cluster, and `synod kv` does not.\n"
-    )
-}
-
-/// The next steps where all replicas run on this machine.
-fn steps_here(made: &DevCluster) -> String {
-    let program = output::program();
-    let start = |dir: &PathBuf| format!("  {program} start --dir {}\n", output::typed(dir));
-    let starts: String = made.replicas.iter().map(start).collect();
-    let client = output::typed(&made.client);
-    format!(
-        "Start every replica, each in a terminal of its own:\n{starts}and then\n  {program} kv --dir {client} put \
-         hello world\n{}",
-        step_of_gateway(made)
-    )
-}
-
-/// How etcd's clients reach the cluster, if they can.
-fn step_of_gateway(made: &DevCluster) -> String {
-    let (program, client) = (output::program(), output::typed(&made.client));
-    let is_etcd = made.cluster.service().is_some_and(is_etcd);
-    if is_etcd { format!("  {program} gateway --dir {client}    # and use etcdctl\n") } else { String::new() }
-}
-
-/// The next steps where each replica has a machine of its own.
-fn steps_elsewhere(made: &DevCluster, sites: &[Site]) -> String {
-    let (mut copies, mut starts) = (String::new(), String::new());
-    for (position, (dir, site)) in made.replicas.iter().zip(sites).enumerate() {
-        let (host, port) = (site.host(), site.port());
-        copies += &format!("  scp -pr {} {}\n", output::typed(dir), output::typed(format!("{host}:")));
-        starts += &format!("  synod start --dir replica-{position}    # on {host}, where port {port} has to be open\n");
-    }
-    let (program, client) = (output::program(), output::typed(&made.client));
-    format!(
-        "Copy the folder of each replica to its machine, for instance with\n{copies}and start it there, and nowhere \
-         else: two processes with the same keys would contradict each other.\n{starts}Then, from any machine that \
-         reaches theirs and has the folder of the client:\n  {program} kv --dir {client} put hello world\n{}",
-        step_of_gateway(made)
-    )
 }

@@ -15,7 +15,7 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 const EXAMPLES: &str = "\
 Examples:
   Make a cluster, and start its four replicas, each in a terminal of its own:
-      synod-server genesis dev --service etcd --dir cluster
+      synod-server genesis dev --edition 2027 --dir cluster
       synod-server start --dir cluster/replica-0
 
   Check the status of the cluster, and serve etcd's clients:

@@ -137,7 +137,7 @@ pub(crate) async fn decide(
         Action::Grant { client, rights } => SystemOperation::Grant { client, rights },
         Action::Revoke { client } => SystemOperation::Revoke { client },
         Action::Execute { operations } => return connection::call(client, operations).await.map(Some),
-        Action::Resume { .. } | Action::Renew { .. } => return Err(not_joint()),
+        Action::Resume { .. } | Action::Renew { .. } | Action::Budget { .. } => return Err(not_joint()),
     };
     outcome(client, order(client, &operation).await?, about)
 }
@@ -150,7 +150,11 @@ fn outcome(client: &Client, answer: SystemAnswer, about: Option<&ClientEntry>) -
         SystemAnswer::Pending(proposal) => {
             say(words::Open::new(client.cluster().contents(), &proposal, about).to_text())?;
             let vote = format_args!("vote {} --dir FOLDER", proposal.number);
-            next("Nothing has changed yet. Another operator who agrees runs:", vote).map(|()| None)
+            let who = match client.cluster().contents().votes_needed().saturating_sub(proposal.ballots.len()) {
+                ..=1 => "Another operator who agrees runs".to_owned(),
+                missing => format!("{missing} more operators have to agree, and each runs"),
+            };
+            next(format_args!("Nothing has changed yet. {who}:"), vote).map(|()| None)
         }
         SystemAnswer::Denied(_)
         | SystemAnswer::Clients { .. }

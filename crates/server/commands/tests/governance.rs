@@ -23,24 +23,30 @@ pub(crate) fn found(options: &str) -> Site {
     site
 }
 
-/// A gateway that runs until it is dropped.
-struct Gateway {
+/// A gateway that runs until it is dropped. Its log is the file `gateway.log`.
+pub(crate) struct Gateway {
     process: Child,
-    address: String,
+    pub(crate) address: String,
+}
+
+/// The whole answer of an HTTP server to a request with this line and this body.
+pub(crate) fn http(address: &str, line: &str, body: &str) -> String {
+    let (mut socket, length) = (TcpStream::connect(address).unwrap(), body.len());
+    write!(socket, "{line} HTTP/1.0\r\nHost: localhost\r\nContent-Length: {length}\r\n\r\n{body}").unwrap();
+    std::io::read_to_string(socket).unwrap()
 }
 
 impl Gateway {
-    fn start(site: &Site, folder: &str) -> Self {
+    pub(crate) fn start(site: &Site, folder: &str) -> Self {
         let mut command = site.command(&format!("gateway --dir {folder} --listen 127.0.0.1:0"));
-        let mut process = command.stdout(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap();
+        let log = std::fs::File::create(site.path("gateway.log")).unwrap();
+        let mut process = command.stdout(Stdio::piped()).stderr(log).spawn().unwrap();
         let line = BufReader::new(process.stdout.take().unwrap()).lines().next().unwrap().unwrap();
         Self { process, address: line.rsplit_once("http://").unwrap().1.to_owned() }
     }
 
-    fn is_green(&self, path: &str) -> bool {
-        let mut socket = TcpStream::connect(&self.address).unwrap();
-        write!(socket, "GET {path} HTTP/1.0\r\nHost: localhost\r\n\r\n").unwrap();
-        BufReader::new(socket).lines().next().unwrap().unwrap().contains(" 200 ")
+    pub(crate) fn is_green(&self, path: &str) -> bool {
+        http(&self.address, &format!("GET {path}"), "").lines().next().unwrap().contains(" 200 ")
     }
 }
 
@@ -116,7 +122,7 @@ fn under_joint_governance_one_operator_can_only_suspend_one_client_and_is_remove
     site.run("snapshot save nightly --dir shop");
     site.run("snapshot restore nightly --descriptor shop --out first");
     site.run("init --name zoe --address 127.0.0.1:9 --dir zoe");
-    assert!(site.ends_with(78, "genesis draft zoe/zoe.card --from first --out new").contains("--governance joint"));
+    assert!(site.ends_with(78, "genesis draft zoe/zoe.card --from first --out new").contains("--edition 2027"));
 
     // Each question waits for the cluster to order it.
     site.run("client revoke shop --valid-for 1s --dir alice");

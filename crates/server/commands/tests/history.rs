@@ -10,17 +10,17 @@ use std::time::{Duration, Instant};
 const JOINT: &str = "shop/shop.card --governance joint";
 
 /// What a command has printed, as one line.
-fn flowed(text: &str) -> String {
+pub(crate) fn flowed(text: &str) -> String {
     text.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
 /// Has two operators run a command, and returns what the second one was told.
-fn decide(site: &Site, line: &str) -> String {
+pub(crate) fn decide(site: &Site, line: &str) -> String {
     site.run(&format!("{line} --dir alice"));
     flowed(&site.run(&format!("{line} --dir bob")))
 }
 
-fn register(site: &Site, name: &str, rights: &str) {
+pub(crate) fn register(site: &Site, name: &str, rights: &str) {
     site.run(&format!("client init --name {name} --descriptor shop/descriptor.toml --dir {name}"));
     decide(site, &format!("client add {name}/{name}.card {rights}"));
 }
@@ -47,7 +47,10 @@ fn the_writes_of_a_stolen_key_are_attributed_and_undone_and_a_leaked_value_is_er
     assert_eq!(changes(&site, "--key shop/hat", &["revision", "client", "kind"]), of_hat);
     assert_eq!(changes(&site, "--client till --from 6 --to 7", &["key"]), json!([["shop/tie"], ["shop/cap"]]));
     let table = site.run("audit log --dir dave");
-    assert!(table.contains(r"put `shop/\u{1b}[2J`") && table.contains("which decides it: register till"), "{table}");
+    assert!(
+        table.contains(r"put `shop/\u{1b}[2J`") && table.contains("the last that it needed: register till"),
+        "{table}"
+    );
     assert!(site.ends_with(1, "audit log --key shop/hat --values --dir dave").contains("lacks the right"));
     assert!(site.ends_with(1, "audit log --dir till").contains("for operators"));
     site.run("proof make shop/cap --author --dir shop --out cap.proof");
@@ -88,7 +91,7 @@ fn the_writes_of_a_stolen_key_are_attributed_and_undone_and_a_leaked_value_is_er
 fn a_cluster_adopts_a_retention_which_outlasts_a_change_ends_by_itself_and_begins_anew_with_a_restore() {
     let mut site = found(JOINT);
     site.run("kv --dir shop put shop/hat red --timeout 1m");
-    assert!(flowed(&site.ends_with(78, "audit log --dir alice")).contains("--retention"));
+    assert!(flowed(&site.ends_with(78, "audit log --dir alice")).contains("--edition"));
     site.run("change propose --retention 1day --dir alice --out adopt");
     site.run(&site.approve("adopt"));
     site.run("kv --dir shop put shop/hat green");
@@ -116,7 +119,7 @@ fn a_cluster_adopts_a_retention_which_outlasts_a_change_ends_by_itself_and_begin
     );
     site.run("init --name zoe --address 127.0.0.1:9 --dir zoe");
     let draft = "genesis draft zoe/zoe.card --from first --governance joint --out new";
-    assert!(flowed(&site.ends_with(78, draft)).contains("--retention"));
+    assert!(flowed(&site.ends_with(78, draft)).contains("--edition"));
     site.run(&format!("{draft} --retention 1day"));
 }
 

@@ -1,7 +1,7 @@
 //! Reads a state that need not be trusted, in order to show it to people.
 
 use crate::answer::KeyValue;
-use crate::tables::{self, CHANGES, Change, DELETED, KEYS, entry};
+use crate::tables::{self, AUTH, Auth, CHANGES, Change, DELETED, KEYS, entry};
 use bytes::Bytes;
 use synod_kernel::plain;
 use synod_state::Space;
@@ -44,6 +44,11 @@ pub fn key_of(entry: &[u8], value: &Bytes) -> Option<Bytes> {
 pub fn current(space: &Space<'_>, key: &[u8]) -> Option<KeyValue> {
     let position = plain::decode(space.get(&entry(KEYS, &[key]))?.clone()).ok()?;
     plain::decode::<Change>(space.get(&tables::change(position))?.clone()).ok().map(|change| change.kv)
+}
+
+/// Whether an entry of the space says that authentication is enabled.
+pub fn requires_logins(entry: &[u8], value: &Bytes) -> bool {
+    entry == [AUTH] && plain::decode::<Auth>(value.clone()).is_ok_and(|auth| auth.enabled)
 }
 
 /// What kind of entry this is, and the rest of its key.

@@ -106,6 +106,7 @@ impl Roster {
             Action::Resume { client } => Some(number(*client).is_some_and(|it| self.is_suspended(it))),
             Action::Renew { operator } => Some(self.spent.iter().any(|it| operator_name(*it) == *operator)),
             Action::Execute { .. } => Some(true),
+            Action::Budget { .. } => None,
         }
     }
 
@@ -139,7 +140,7 @@ impl Roster {
                 self.spent.retain(|it| operator_name(*it) != *operator);
                 self.events.push("suspensions renewed");
             }
-            Action::Execute { .. } => {}
+            Action::Execute { .. } | Action::Budget { .. } => {}
         }
     }
 

@@ -86,8 +86,8 @@ impl Plan {
         let registry = government.registry.clone().map(|all| Registry {
             grants: all.into_iter().map(|(client, rights)| Grant { client: self.entry(client), rights }).collect(),
         });
-        let retention = government.retention;
-        (government.form != Form::Early).then_some(Rules { is_joint: government.is_joint(), registry, retention })
+        let (is_joint, retention) = (government.is_joint(), government.retention);
+        (government.form != Form::Early).then_some(Rules { is_joint, registry, retention, edition: None })
     }
 }
 

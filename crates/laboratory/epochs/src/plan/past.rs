@@ -166,7 +166,7 @@ impl Old {
         let grants = served.map(|it| Grant { client: it.entry(), rights: Rights { administer: false, ..it.rights } });
         let governance = descriptor.governance.as_mut().expect("a draft has it");
         governance.rules =
-            Some(Rules { is_joint: true, retention: None, registry: Some(Registry { grants: grants.collect() }) });
+            Some(Rules { is_joint: true, registry: Some(Registry { grants: grants.collect() }), ..Rules::default() });
         governance.administrators = voters.iter().map(|voter| ClientId::new(voter.key)).collect();
         descriptor.clients.extend(voters);
         self.change(descriptor);

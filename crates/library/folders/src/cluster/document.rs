@@ -159,8 +159,8 @@ impl Document {
         let refuse = |place: &str, why| Err(FileProblem::Value { place: place.to_owned(), why });
         if self.format != self.governance.as_ref().map(GovernanceTable::format) {
             let why = "this program knows format 1, format 2 with its table `governance`, format 3 with the table \
-                       `governance.origin`, format 4 with the table `governance.rules`, and format 5 with the table \
-                       `governance.rules.retention`";
+                       `governance.origin`, format 4 with the table `governance.rules`, format 5 with the table \
+                       `governance.rules.retention`, and format 6 with `governance.rules.edition`";
             return refuse("format", why);
         }
         if !self.possession.is_empty()

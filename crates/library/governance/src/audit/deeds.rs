@@ -2,10 +2,12 @@
 
 use super::{Event, Recorder, Verdict};
 use crate::{Action, Authority, Proposal, Records, SystemAnswer, SystemOperation};
-use alloc::vec::Vec;
 use bytes::Bytes;
 use synod_kernel::{Request, Seq};
 use synod_map::MerkleMap;
+
+/// Bytes of the operations in a proposal that the record of a vote keeps, at most.
+const NOTED_OPERATIONS_BYTES: usize = 4 << 10;
 
 /// A system operation that is recorded if it changes something.
 pub(crate) struct Deed {
@@ -23,10 +25,10 @@ impl Authority {
         let event = match operation {
             SystemOperation::Propose { action, .. } => {
                 let open = records.proposals().find(|proposal| proposal.action == *action);
-                vote(open.map_or(records.proposed() + 1, |open| open.number), action.clone())
+                self.vote_event(open.map_or(records.proposed() + 1, |open| open.number), action.clone())
             }
             SystemOperation::Vote { proposal, .. } => {
-                find(*proposal).map(|Proposal { number, action, .. }| vote(number, action))?
+                find(*proposal).map(|Proposal { number, action, .. }| self.vote_event(number, action))?
             }
             SystemOperation::Withdraw { proposal } => Event::Withdraw { proposal: find(*proposal)?.number },
             SystemOperation::Suspend { client } => Event::Suspend { client: *client },
@@ -43,11 +45,14 @@ impl Authority {
         };
         Some(Deed { event, recorder, version: records.version() })
     }
-}
 
-fn vote(proposal: u64, action: Action) -> Event {
-    let action = if let Action::Execute { .. } = action { Action::Execute { operations: Vec::new() } } else { action };
-    Event::Vote { proposal, action, verdict: Verdict::Pending }
+    fn vote_event(&self, proposal: u64, mut action: Action) -> Event {
+        if let Action::Execute { operations } = &mut action {
+            let is_short = operations.iter().map(Bytes::len).sum::<usize>() <= NOTED_OPERATIONS_BYTES;
+            operations.retain(|_| is_short && self.cluster.contents().edition().is_some());
+        }
+        Event::Vote { proposal, action, verdict: Verdict::Pending }
+    }
 }
 
 impl Deed {

@@ -1,6 +1,6 @@
 //! What auditors and witnesses ask of the log. Each answer costs a bounded amount of work, and need not be ordered.
 
-use super::{ACCOUNTS, Account, Entry, Log, RECORDS, Record, Seal, key, read};
+use super::{ACCOUNTS, Account, Entry, Log, RECORDS, Record, Seal, Usage, key, read};
 use crate::{Authority, Denial, SystemAnswer};
 use alloc::vec::Vec;
 use bytes::Bytes;
@@ -42,6 +42,14 @@ pub enum AuditQuestion {
         /// The last client that is known already.
         after: Option<ClientId>,
     },
+    /// How full the budgets of the clients are, in the order of their keys. Whoever may not read the log sees only
+    /// itself. Without an edition this is answered only if it is not ordered.
+    Usage {
+        /// The last client that is known already.
+        after: Option<ClientId>,
+        /// The time of the forecasts, in milliseconds since 1970.
+        now_ms: u64,
+    },
 }
 
 /// Chooses entries of the log.
@@ -74,6 +82,8 @@ pub enum AuditAnswer {
     },
     /// As many accounts as fit into a result; none if there are no more.
     Accounts(Vec<Account>),
+    /// The usage of as many clients as fit into a result; none if there are no more.
+    Usage(Vec<Usage>),
 }
 
 /// A record in an answer.
@@ -132,6 +142,7 @@ wire!(enum AuditQuestion("question about the audit log") {
     1 => Seals { before },
     2 => Records { before, filter },
     3 => Accounts { after },
+    4 => Usage { after, now_ms },
 });
 wire!(struct Filter { client, prefix: optional_bytes("prefix", MAX_KEY_BYTES), from, to });
 wire!(enum AuditAnswer("answer about the audit log") {
@@ -139,6 +150,7 @@ wire!(enum AuditAnswer("answer about the audit log") {
     1 => Seals(seals: list("seals", ITEMS_MAX)),
     2 => Records { records: list("records", ITEMS_MAX), next },
     3 => Accounts(accounts: list("accounts", ITEMS_MAX)),
+    4 => Usage(clients: list("clients", ITEMS_MAX)),
 });
 wire!(struct Found { number, time_ms, record });
 wire!(struct Status { records, last, expired, floor, newest, oldest, named, is_busy });
@@ -161,6 +173,13 @@ impl Authority {
             }
             AuditQuestion::Accounts { after } => {
                 AuditAnswer::Accounts(log.account(sender).filter(|_| Some(sender) > after).into_iter().collect())
+            }
+            AuditQuestion::Usage { after, now_ms } if may_audit => {
+                AuditAnswer::Usage(page(self.usages(map, after, now_ms)))
+            }
+            AuditQuestion::Usage { after, now_ms } => {
+                let own = self.registration(map, sender).filter(|_| Some(sender) > after);
+                AuditAnswer::Usage(own.and_then(|own| self.usage(map, &own, now_ms)).into_iter().collect())
             }
         })
     }

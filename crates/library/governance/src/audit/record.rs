@@ -59,8 +59,8 @@ pub enum Event {
     /// An operation of so many bytes has changed the state of a service that describes nothing itself. The record has
     /// its first [`MAX_NOTED_BYTES`].
     Call { operation: Bytes, bytes: u64 },
-    /// An operator has voted. The operations of the service are left out of the action, because they can hold the hash
-    /// of a password. What they change has records of its own.
+    /// An operator has voted. The action has the operations of the service only under an edition, and only up to 4 KiB.
+    /// What they change has records of its own.
     Vote { proposal: u64, action: Action, verdict: Verdict },
     /// An operator has withdrawn its vote.
     Withdraw { proposal: u64 },

@@ -10,7 +10,7 @@ use alloc::collections::BTreeMap;
 use alloc::string::String;
 use alloc::vec::Vec;
 use bytes::Bytes;
-use synod_kernel::descriptor::{Budget, ClientEntry, Retention, Rights};
+use synod_kernel::descriptor::{Budget, ClientEntry, Edition, Retention, Rights};
 use synod_kernel::{ClientId, Digest, Encode, Request, Seq};
 use synod_map::MerkleMap;
 
@@ -48,6 +48,7 @@ pub struct Recorder {
     account: Account,
     /// None for the operators and for the client of a replica, which are never refused.
     budget: Option<Budget>,
+    edition: Option<Edition>,
     may_audit: bool,
     may_check_logins: bool,
     salts: u64,
@@ -86,6 +87,7 @@ impl Authority {
             head,
             account: account.unwrap_or_else(|| Account { client: entry(), live_bytes: 0, history_bytes: 0 }),
             budget,
+            edition: self.cluster.contents().edition(),
             may_audit: rights.is_some_and(|rights| rights.administer || rights.may_read_all()),
             may_check_logins: rights.is_some_and(|rights| rights.logins || rights.users),
             salts: 0,
@@ -101,6 +103,11 @@ impl Recorder {
     /// The client of the request, or the [`OPERATORS`].
     pub fn client(&self) -> ClientId {
         ClientId::new(self.account.client.key)
+    }
+
+    /// The edition, which chooses the rules of the service, too.
+    pub fn edition(&self) -> Option<Edition> {
+        self.edition
     }
 
     /// Whether the operators have voted for the operation.

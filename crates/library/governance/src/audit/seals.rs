@@ -115,6 +115,7 @@ impl Authority {
         let previous = last.map_or(Digest::ZERO, |seal| seal.digest());
         let seal = Seal { previous, records, last: record.digest(), revision: record.revision(), time_ms };
         write(map, SEALS, &records.to_be_bytes(), &seal.to_bytes());
+        self.note_accounts(map, time_ms);
     }
 
     fn expire_seals(&self, map: &MerkleMap, head: &mut Head, reports: &[Report]) {

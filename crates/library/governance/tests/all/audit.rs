@@ -19,14 +19,14 @@ fn records() -> SystemOperation {
 }
 
 impl Governed {
-    fn retaining() -> Self {
+    pub(crate) fn retaining() -> Self {
         let mut it = Self::joint();
         it.change(|draft| set(draft, Some(RETENTION)));
         it
     }
 
     /// The retained events with their clients, the oldest first.
-    fn events(&mut self) -> Vec<(ClientId, Event)> {
+    pub(crate) fn events(&mut self) -> Vec<(ClientId, Event)> {
         let SystemAnswer::Audit(AuditAnswer::Records { records, .. }) = self.answer(ALICE, &records()) else {
             panic!()
         };
@@ -34,7 +34,7 @@ impl Governed {
         records.flat_map(|record| record.entries.into_iter().map(move |entry| (record.client, entry.event))).collect()
     }
 
-    fn report(&mut self, clock: u8, now_ms: u64) -> Status {
+    pub(crate) fn report(&mut self, clock: u8, now_ms: u64) -> Status {
         let answer = self.answer(clock, &SystemOperation::Report { records: u64::MAX, now_ms });
         let SystemAnswer::Audit(AuditAnswer::Status(status)) = answer else { panic!("{answer:?}") };
         status

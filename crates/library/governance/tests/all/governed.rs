@@ -100,7 +100,9 @@ impl Governed {
     /// Executes one operation in a batch of its own.
     pub(crate) fn send(&mut self, sender: u8, operation: &[u8]) -> ReplyBody {
         self.seq += 1;
-        body(&run(&mut self.service, self.seq, &ask_as(id(sender), 1, self.seq, &[operation])))
+        // An id may not be far ahead of the sender's last id in its session.
+        let (session, number) = (1 + self.seq / 60, 1 + self.seq % 60);
+        body(&run(&mut self.service, self.seq, &ask_as(id(sender), session, number, &[operation])))
     }
 
     pub(crate) fn answer(&mut self, sender: u8, operation: &SystemOperation) -> SystemAnswer {

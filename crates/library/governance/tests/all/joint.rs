@@ -28,7 +28,7 @@ pub(crate) fn register(name: &str, number: u8) -> Action {
 
 pub(crate) fn set_rules(draft: &mut Draft, is_joint: bool, grants: Option<Vec<Grant>>) {
     let registry = grants.map(|grants| Registry { grants });
-    draft.descriptor.governance.as_mut().unwrap().rules = Some(Rules { is_joint, registry, retention: None });
+    draft.descriptor.governance.as_mut().unwrap().rules = Some(Rules { is_joint, registry, ..Rules::default() });
 }
 
 impl Governed {
@@ -37,7 +37,7 @@ impl Governed {
         let operator = |(key, voter): (u8, u8)| OperatorEntry { name: voter.to_string(), key: public(key) };
         let clock = |(at, number)| ClientEntry { name: Descriptor::replica_client_name(at), ..client(number) };
         let rules =
-            Some(Rules { is_joint: true, retention: None, registry: Some(Registry { grants: vec![grant(SHOP)] }) });
+            Some(Rules { is_joint: true, registry: Some(Registry { grants: vec![grant(SHOP)] }), ..Rules::default() });
         Self::of(Descriptor {
             dev: false,
             epoch: 0,

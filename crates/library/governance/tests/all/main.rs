@@ -4,6 +4,7 @@
 extern crate alloc;
 
 mod audit;
+mod edition;
 #[path = "../../../state/src/fixture.rs"]
 #[allow(dead_code, reason = "other crates use the rest")]
 mod fixture;
@@ -12,3 +13,4 @@ mod joint;
 mod operations;
 mod proposals;
 mod retention;
+mod usage;

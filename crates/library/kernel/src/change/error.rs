@@ -39,7 +39,7 @@ pub enum ChangeError {
     NoPossession([u8; 32]),
     /// It is marked as a development cluster although it is none, or the other way round.
     WrongDevelopmentMark,
-    /// Its predecessor has format 4, and it has not.
+    /// It lacks the rules, the retention or the edition that its predecessor has.
     EarlierFormat,
     /// It adopts joint governance, or somebody leaves under it, and it does not name the clients that stay.
     NoRegistry,

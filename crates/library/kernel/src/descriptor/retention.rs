@@ -4,6 +4,8 @@ use crate::wire;
 
 /// The longest retention: ten years.
 pub const MAX_RETENTION_SECONDS: u64 = 3653 * 24 * 3600;
+/// The largest budget. The file of a descriptor can hold no larger number.
+pub const MAX_BUDGET_BYTES: u64 = 1 << 62;
 
 /// The term of format 5.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -27,9 +29,8 @@ wire!(struct Retention { seconds, budget });
 wire!(struct Budget { live_bytes, history_bytes });
 
 impl Budget {
-    /// Whether the file of a descriptor can hold these numbers.
     pub(super) fn is_within_limits(self) -> bool {
-        self.live_bytes.max(self.history_bytes) <= 1 << 62
+        self.live_bytes.max(self.history_bytes) <= MAX_BUDGET_BYTES
     }
 }
 

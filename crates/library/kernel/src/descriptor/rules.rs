@@ -3,7 +3,7 @@
 //! The format itself is a term, too. A switch to such a descriptor needs the consent of every replica whose keys change
 //! in any way, and nothing that a single administrator has put into the registry can prevent it.
 
-use super::{ClientEntry, Descriptor, DescriptorError, MAX_ENTRIES, MAX_TEXT_BYTES, Retention, Rights};
+use super::{ClientEntry, Descriptor, DescriptorError, Edition, MAX_ENTRIES, MAX_TEXT_BYTES, Retention, Rights};
 use super::{read_key, read_text, write_key, write_text};
 use crate::ed25519::PublicKey;
 use crate::{ClientId, Decode, Encode, Malformed, Reader, Writer, wire};
@@ -20,6 +20,8 @@ pub struct Rules {
     pub registry: Option<Registry>,
     /// None before format 5. It needs joint governance, and no successor can drop it.
     pub retention: Option<Retention>,
+    /// None before format 6.
+    pub edition: Option<Edition>,
 }
 
 /// The clients that have rights to data when an epoch begins, besides administrators that decide alone.
@@ -41,15 +43,17 @@ pub struct Grant {
     pub rights: Rights,
 }
 
-/// What the rules begin with.
+/// What the rules begin with. An edition is followed by one of the other variants.
 enum Deciders {
     Individual,
     Joint,
     JointWith(Retention),
+    Edition(Edition),
 }
 
 impl Encode for Rules {
     fn encode(&self, writer: &mut Writer) {
+        self.edition.iter().for_each(|edition| Deciders::Edition(*edition).encode(writer));
         let plain = if self.is_joint { Deciders::Joint } else { Deciders::Individual };
         self.retention.map_or(plain, Deciders::JointWith).encode(writer);
         self.registry.encode(writer);
@@ -58,16 +62,26 @@ impl Encode for Rules {
 
 impl Decode for Rules {
     fn decode(reader: &mut Reader<'_>) -> Result<Self, Malformed> {
-        let (is_joint, retention) = match Deciders::decode(reader)? {
+        let (edition, deciders) = match Deciders::decode(reader)? {
+            Deciders::Edition(edition) => (Some(edition), Deciders::decode(reader)?),
+            deciders @ (Deciders::Individual | Deciders::Joint | Deciders::JointWith(_)) => (None, deciders),
+        };
+        let (is_joint, retention) = match deciders {
             Deciders::Individual => (false, None),
             Deciders::Joint => (true, None),
             Deciders::JointWith(retention) => (true, Some(retention)),
+            Deciders::Edition(_) => return Err(Malformed::Inconsistent("a descriptor has two editions")),
         };
-        Ok(Self { is_joint, registry: Decode::decode(reader)?, retention })
+        Ok(Self { is_joint, registry: Decode::decode(reader)?, retention, edition })
     }
 }
 
-wire!(enum Deciders("kind of governance") { 0 => Individual, 1 => Joint, 2 => JointWith(retention) });
+wire!(enum Deciders("kind of governance") {
+    0 => Individual,
+    1 => Joint,
+    2 => JointWith(retention),
+    3 => Edition(edition),
+});
 wire!(struct Registry { grants: list("clients of a registry", MAX_ENTRIES) });
 wire!(struct Grant { client, rights });
 wire!(
@@ -138,9 +152,15 @@ impl Descriptor {
         self.rules()?.retention
     }
 
+    /// The term of format 6; none in an earlier format.
+    pub fn edition(&self) -> Option<Edition> {
+        self.rules()?.edition
+    }
+
     /// The number of its format.
     pub fn format(&self) -> u32 {
         self.governance.as_ref().map_or(1, |governance| match &governance.rules {
+            Some(rules) if rules.edition.is_some() => 6,
             Some(rules) => 4 + u32::from(rules.retention.is_some()),
             None => 2 + u32::from(governance.origin.is_some()),
         })

@@ -54,7 +54,8 @@ pub(crate) fn with_retention(Draft { descriptor, .. }: &mut Draft) {
     let registry = Some(Registry { grants: vec![Grant { client: client(("shop".into(), CLIENT)), rights }] });
     let governance = descriptor.governance.get_or_insert(Governance::usual(4, 1));
     governance.administrators = VOTERS.map(|seed| ClientId::new(public(seed))).into();
-    governance.rules = Some(Rules { is_joint: true, registry, retention: Some(Retention { seconds: 60, budget }) });
+    governance.rules =
+        Some(Rules { is_joint: true, registry, retention: Some(Retention { seconds: 60, budget }), edition: None });
 }
 
 /// A cluster in an epoch.

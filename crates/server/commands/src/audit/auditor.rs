@@ -33,7 +33,7 @@ impl Auditor {
     }
 
     pub(crate) fn of(client: Client) -> Result<Self, Failure> {
-        let why = "this cluster records no history; give it a retention with `synod change propose --retention 7days`";
+        let why = "this cluster records no history; give it a retention with `synod change propose --edition 2027`";
         let retention =
             client.cluster().contents().retention().ok_or_else(|| Failure::new(Cause::Configuration, why))?;
         Ok(Self { client, retention })

@@ -3,7 +3,7 @@
 use super::arguments::Asker;
 use super::auditor::{Auditor, Names};
 use crate::ceremony::text::{date, fingerprint, say, size};
-use crate::ceremony::{connection, review};
+use crate::ceremony::{capacity, connection, review};
 use crate::failure::Failure;
 use crate::{output, undo};
 use serde_json::json;
@@ -58,7 +58,7 @@ pub(super) async fn run(by: &Asker, is_json: bool) -> Result<(), Failure> {
     let (rights, unowned) = (served.iter().map(|it| &it.rights), auditor.stored_bytes().await?.saturating_sub(owned));
     // Other clients see neither the budgets nor the accounts of the others.
     let is_operator = served.iter().any(|client| client.rights.administer);
-    let warning = review::overbooking(cluster.contents(), cluster.service(), rights, unowned).filter(|_| is_operator);
+    let warning = capacity::overbooking(cluster.contents(), cluster.service(), rights, unowned).filter(|_| is_operator);
     let undo = last.map(|last| undo::progress_text(&last, &names));
     warning.into_iter().chain(undo).try_for_each(|text| say(format_args!("\n{text}")))
 }

@@ -4,12 +4,17 @@ use super::auditor::Names;
 use crate::ceremony::review;
 use crate::ceremony::text::{label, quoted};
 use crate::output::Text;
+use crate::vote::words::{budgets, of_store};
 use serde_json::{Value, json};
+use synod_etcd::history::HistoryRequest;
 use synod_governance::Action;
 use synod_governance::audit::{Event, Verdict};
 
 /// Bytes of an operation that the table shows.
 const SHOWN_BYTES: usize = 40;
+
+/// What stands for operations that the record of a vote lacks, as every record does without an edition.
+const UNRECORDED: &str = "an undo, an erasure, or a change of users or alarms; see the changes of (operators)";
 
 /// The event as a phrase. `has_cause` says that a lease has expired.
 pub(super) fn phrase(event: &Event, has_cause: bool, names: &Names) -> String {
@@ -27,8 +32,8 @@ pub(super) fn phrase(event: &Event, has_cause: bool, names: &Names) -> String {
         Event::Vote { proposal, action, verdict } => {
             let verdict = match verdict {
                 Verdict::Pending => "",
-                Verdict::Done => ", which decides it",
-                Verdict::Denied => ", which is no longer possible",
+                Verdict::Done => ", the last that it needed",
+                Verdict::Denied => ", the last that it needed, but it was no longer possible",
             };
             format!("vote for proposal {proposal}{verdict}: {}", of_action(action, names))
         }
@@ -51,10 +56,17 @@ fn of_action(action: &Action, names: &Names) -> String {
             format!("register {} with the rights: {}", label(name), allowed(rights))
         }
         Action::Grant { client, rights } => format!("give {} the rights: {}", names.label(*client), allowed(rights)),
+        Action::Budget { client, change } => format!("give {} {}", names.label(*client), budgets(*change)),
         Action::Revoke { client } => format!("revoke {}", names.label(*client)),
         Action::Resume { client } => format!("resume {}", names.label(*client)),
         Action::Renew { operator } => format!("renew the suspension of {}", label(operator)),
-        Action::Execute { .. } => "an order to the store, whose changes are listed as those of (operators)".to_owned(),
+        Action::Execute { operations } => {
+            let undone = operations.first().and_then(HistoryRequest::parse).and_then(|request| match request {
+                HistoryRequest::Undo(undo) => names.0.get(&undo.client?),
+                _ => None,
+            });
+            of_store(operations, undone, "its proposer").unwrap_or(UNRECORDED.to_owned())
+        }
     }
 }
 

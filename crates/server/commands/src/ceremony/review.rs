@@ -9,7 +9,6 @@ use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 use synod_kernel::descriptor::{
     Budget, ClientEntry, Descriptor, Draft, Grant, OperatorEntry, Parameters, ReplicaEntry, Retention, Rights,
-    ServiceName,
 };
 use synod_kernel::{ClientId, Membership};
 use synod_stores::name::{StoreName, short_name};
@@ -25,6 +24,7 @@ pub(crate) fn main_terms(Draft { descriptor, service }: &Draft) -> Vec<(&'static
     let quota = StoreName::parse(service.as_ref()).and_then(StoreName::quota).map(|quota| quota.to_string());
     let faulty = descriptor.governance.as_ref().map_or(0, |governance| governance.faulty_operators);
     vec![
+        ("edition", descriptor.edition().map_or("none".to_owned(), |edition| edition.to_string())),
         ("protocol", descriptor.protocol.to_string()),
         ("service", short_name(service.as_ref())),
         ("quota", quota.unwrap_or("none".to_owned())),
@@ -69,32 +69,12 @@ pub(crate) fn duration(retention: Retention) -> String {
 }
 
 /// A number of bytes, which no other number looks like.
-fn exact(bytes: u64) -> String {
+pub(crate) fn exact(bytes: u64) -> String {
     match bytes {
         _ if bytes.is_multiple_of(1 << 30) => size(bytes),
         _ if bytes.is_multiple_of(1 << 20) => format!("{}MiB", bytes >> 20),
         _ => format!("{bytes}B"),
     }
-}
-
-/// Warns if the clients with these rights can fill the store together, which has `unowned` bytes that count for
-/// none of their budgets.
-pub(crate) fn overbooking<'a>(
-    descriptor: &Descriptor,
-    service: Option<&ServiceName>,
-    rights: impl Iterator<Item = &'a Rights>,
-    unowned: u64,
-) -> Option<String> {
-    let (retention, quota) = (descriptor.retention()?, StoreName::parse(service)?.quota()?);
-    let budgets = rights.filter(|it| !it.write.is_empty()).map(|it| it.budget.unwrap_or(retention.budget).live_bytes);
-    let sum = budgets.fold(0, u64::saturating_add);
-    let others = Some(format!(" and {} of other keys", size(unowned))).filter(|_| unowned > 0).unwrap_or_default();
-    let sentence = format!(
-        "The clients' live budgets of {}{others} exceed the quota of {quota}. So some clients can fill the store for \
-         the others. Lower a budget with `synod client grant`, or raise the quota.",
-        size(sum)
-    );
-    (sum.saturating_add(unowned) > quota.bytes()).then_some(sentence)
 }
 
 /// What one operator can do alone, in a sentence.
@@ -238,18 +218,6 @@ pub(crate) fn warnings(descriptor: &Descriptor) -> Vec<String> {
 /// The warnings as a paragraph; empty if there are none.
 pub(crate) fn paragraph(warnings: &[String]) -> String {
     if warnings.is_empty() { String::new() } else { format!("Warnings:\n  {}\n", warnings.join("\n  ")) }
-}
-
-/// The disk that the quota takes; empty if there is no quota.
-pub(crate) fn disk(draft: &Draft) -> String {
-    let Some(quota) = StoreName::parse(draft.service.as_ref()).and_then(StoreName::quota) else { return String::new() };
-    let gibibytes = quota.bytes().saturating_mul(5).div_ceil(1 << 30);
-    let history = draft.descriptor.retention().map(|it| it.budget.history_bytes.saturating_mul(3).div_ceil(1 << 30));
-    let history = history.map(|most| format!(" The history of each client that writes can take {most} GiB more."));
-    let sentence = format!("With the quota of {quota}, allow {gibibytes} GiB of your replica's disk for the state");
-    let rights = draft.descriptor.grants().iter().map(|grant| &grant.rights);
-    let warning = overbooking(&draft.descriptor, draft.service.as_ref(), rights, 0).map(|it| format!(" {it}"));
-    format!("{sentence}, besides the log.{}{}\n", history.unwrap_or_default(), warning.unwrap_or_default())
 }
 
 const LOCAL: &str = "localhost";

@@ -1,43 +1,22 @@
 //! The options that a draft and a change share: everything in a descriptor but its members.
 
+use super::safeguards::Safeguards;
 use super::text::misuse;
-use crate::arguments::parse_retention;
 use crate::failure::Failure;
 use crate::genesis::{is_etcd, protocols};
 use crate::store::no_quota_for_own_service;
-use clap::{Args, ValueEnum};
-use synod_kernel::descriptor::{
-    Budget, Descriptor, Governance, OperatorEntry, Parameters, Retention, Rules, ServiceName,
-};
+use clap::Args;
+use synod_kernel::descriptor::{Descriptor, Governance, OperatorEntry, Parameters, ServiceName};
 use synod_kernel::{ClientId, Protocol};
 use synod_stores::name::{ETCD, StoreName};
 use synod_stores::quota::Quota;
-
-/// Who decides about clients, users and alarms.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub(crate) enum Deciders {
-    Joint,
-    Individual,
-}
 
 /// The terms that were given. A draft has defaults for the others, and a change keeps them.
 #[derive(Args, Clone, Debug, Default)]
 #[command(next_help_heading = "Terms of the cluster")]
 pub(crate) struct Terms {
-    /// Who decides about clients, users and alarms: with `joint` the operators vote, and with `individual` each of them
-    /// can do everything alone [default for a draft: individual]
-    #[arg(long, value_name = "KIND", hide_possible_values = true)]
-    pub(crate) governance: Option<Deciders>,
-    /// Under joint governance, for how long every change is kept with its author and can be undone, e.g. 7days. A
-    /// cluster that has a retention always keeps one
-    #[arg(long, value_name = "TIME", value_parser = parse_retention)]
-    pub(crate) retention: Option<u64>,
-    /// Under a retention, how much a client may store that has no budget of its own [default: half of the quota]
-    #[arg(long, value_name = "SIZE")]
-    pub(crate) live_budget: Option<Quota>,
-    /// The same for what it has overwritten or deleted within the retention [default: four times the quota]
-    #[arg(long, value_name = "SIZE")]
-    pub(crate) history_budget: Option<Quota>,
+    #[command(flatten)]
+    pub(crate) safeguards: Safeguards,
     /// The protocol: pbft, speculative-pbft, linear-pbft or byzantine-paxos tolerate replicas that lie; paxos
     /// tolerates crashes only
     #[arg(long, value_name = "NAME", value_parser = protocols(), hide_possible_values = true)]
@@ -93,30 +72,9 @@ impl Terms {
         Ok(new.succeeding(old).service())
     }
 
-    /// Whether the operators govern jointly from now on.
-    pub(crate) fn is_joint(&self, before: Option<&Descriptor>) -> bool {
-        self.governance.map_or(before.is_some_and(Descriptor::is_joint), |given| given == Deciders::Joint)
-    }
-
-    /// The retention of a cluster with this service that has had the descriptor `before` so far.
-    fn retention(
-        &self,
-        before: Option<&Descriptor>,
-        service: Option<&ServiceName>,
-    ) -> Result<Option<Retention>, Failure> {
-        let old = before.and_then(Descriptor::retention);
-        let Some(seconds) = self.retention.or(old.map(|old| old.seconds)) else {
-            let has_budget = self.live_budget.or(self.history_budget).is_some();
-            return if has_budget { Err(misuse("budgets need a retention; add --retention")) } else { Ok(None) };
-        };
-        if !self.is_joint(before) {
-            return Err(misuse("a retention needs --governance joint, and a cluster that has a retention keeps both"));
-        }
-        let quota = StoreName::parse(service).and_then(StoreName::quota).unwrap_or(Quota::OF_ETCD).bytes();
-        let usual = old.map_or(Budget { live_bytes: quota / 2, history_bytes: 4 * quota }, |old| old.budget);
-        let live_bytes = self.live_budget.map_or(usual.live_bytes, Quota::bytes);
-        let history_bytes = self.history_budget.map_or(usual.history_bytes, Quota::bytes);
-        Ok(Some(Retention { seconds, budget: Budget { live_bytes, history_bytes } }))
+    /// The service of a new cluster that starts with the empty state.
+    pub(crate) fn first_service(&self) -> Result<Option<ServiceName>, Failure> {
+        Self { service: self.service.clone().or(ServiceName::new(ETCD).ok()), ..self.clone() }.service(None)
     }
 
     /// Sets the terms of a descriptor that has its members, and otherwise is a copy of `before`.
@@ -128,7 +86,7 @@ impl Terms {
     ) -> Result<(), Failure> {
         let count = |length| u16::try_from(length).unwrap_or(u16::MAX);
         let (replicas, operators) = (count(descriptor.replicas.len()), count(descriptor.operators.len()));
-        let protocol = self.protocol.unwrap_or(descriptor.protocol);
+        let protocol = self.protocol.unwrap_or(self.safeguards.protocol(before));
         let alike = before.filter(|before| {
             before.replicas.len() == descriptor.replicas.len()
                 && before.protocol.survives_lies() == protocol.survives_lies()
@@ -153,11 +111,9 @@ impl Terms {
         });
         let (faulty_operators, threshold) =
             self.counts(operators, &kept.unwrap_or(Governance::usual(operators, faults)));
-        let is_joint = self.is_joint(before);
+        let is_joint = self.safeguards.is_joint(before);
         let administrators = if is_joint { voters(descriptor)? } else { descriptor.administrators().to_vec() };
-        let has_rules = is_joint || before.is_some_and(|before| before.rules().is_some());
-        let retention = self.retention(before, service)?;
-        let rules = has_rules.then_some(Rules { is_joint, registry: None, retention });
+        let rules = self.safeguards.rules(before, service)?;
         descriptor.governance =
             Some(Governance { faulty_operators, threshold, administrators, succession: None, origin: None, rules });
         (descriptor.protocol, descriptor.faults) = (protocol, faults);

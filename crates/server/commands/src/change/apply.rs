@@ -4,6 +4,7 @@
 
 use super::consents::Consents;
 use super::plan::Plan;
+use super::release::Release;
 use super::{Apply, registry};
 use crate::ceremony::connection::{self, ANSWER_MAX, ask_all, order};
 use crate::ceremony::folders::{self, Role};
@@ -102,9 +103,9 @@ async fn survey(folder: &ClientFolder, descriptor: &Descriptor) -> Vec<Result<Bo
 /// Waits until enough replicas answer that understand a change. Others would pass its announcement to their service.
 async fn await_replicas(folder: &ClientFolder, successor: &Descriptor, until: Instant) -> Result<(), Failure> {
     let (descriptor, mut told, mut is_waiting) = (folder.cluster().contents(), BTreeMap::new(), false);
-    let understands = |report: Box<Report>| match release_for(successor) {
-        Some(needed) if !is_at_least(&report.version, needed) => {
-            Err(format!("it runs {}, and needs 0.{needed}.0", report.version))
+    let understands = |report: Box<Report>| match Release::that_reads(successor) {
+        Some(needed) if Release::of(&report.version) < needed => {
+            Err(format!("it runs {}, and needs {needed}", report.version))
         }
         Some(_) | None => Ok(report),
     };
@@ -138,34 +139,24 @@ async fn await_replicas(folder: &ClientFolder, successor: &Descriptor, until: In
     }
 }
 
-/// Refuses the first descriptor of format 4 or 5 while a replica that stays runs an older release. That replica would
+/// Refuses the first descriptor of a new format while a replica that stays runs an older release. That replica would
 /// compute another state from the announcement on, and be a fault besides the one that the change is meant to remove.
 fn check_releases(
     before: &Descriptor,
     after: &Descriptor,
     reports: &[Result<Box<Report>, String>],
 ) -> Result<(), Failure> {
-    let Some(needed) = release_for(after).filter(|needed| Some(*needed) > release_for(before)) else { return Ok(()) };
+    let needed = Release::that_reads(after).filter(|needed| Some(*needed) > Release::that_reads(before));
+    let Some(needed) = needed else { return Ok(()) };
     for (position, (report, entry)) in reports.iter().zip(&before.replicas).enumerate() {
         let stays = after.replicas.iter().any(|new| new.address == entry.address);
-        if stays && report.as_ref().is_ok_and(|report| !is_at_least(&report.version, needed)) {
-            let why = format!(
-                "replica {position} runs a release before 0.{needed}.0; upgrade it, or replace it in this change"
-            );
+        if stays && report.as_ref().is_ok_and(|report| Release::of(&report.version) < needed) {
+            let why =
+                format!("replica {position} runs a release before {needed}; upgrade it, or replace it in this change");
             return Err(Failure::new(Cause::Unreachable, why));
         }
     }
     Ok(())
-}
-
-/// The second number of the first release that reads a descriptor, from format 4 on.
-fn release_for(descriptor: &Descriptor) -> Option<u64> {
-    descriptor.rules().map(|rules| if rules.retention.is_some() { 8 } else { 7 })
-}
-
-fn is_at_least(version: &str, minor: u64) -> bool {
-    let mut numbers = version.split('.').map(|number| number.parse::<u64>().unwrap_or_default());
-    (numbers.next(), numbers.next()) >= (Some(0), Some(minor))
 }
 
 /// Has requests ordered that change nothing, until the replicas take a checkpoint. Clients wait at the switch while all

@@ -25,6 +25,7 @@ Options can be repeated and combined. N is a replica's number before the change.
 What no option names stays, but f and the threshold follow the members.
 
 Examples:
+  synod change propose --edition 2027 --dir alice --out change.toml
   synod change propose --quota 8GiB --dir alice --out change.toml
   synod change propose --replace 3=erin.card --remove-operator dave \\
       --dir alice --out change.toml")]
@@ -65,8 +66,8 @@ pub struct Propose {
     /// Keep a client that would be revoked because somebody leaves, or because joint governance begins
     #[arg(long, value_name = "NAME")]
     pub(super) keep: Vec<String>,
-    /// With --retention: let this gateway go on checking logins after the switch
-    #[arg(long, value_name = "NAME", requires = "retention")]
+    /// If the change begins a retention: let this gateway go on checking logins after the switch
+    #[arg(long, value_name = "NAME")]
     pub(super) logins: Vec<String>,
     #[command(flatten)]
     pub(super) terms: Terms,

@@ -75,7 +75,7 @@ impl Edits {
         self.appoint_administrators(&mut members)?;
         let mut appointed = self.appoint.iter().chain(self.administrators.iter().map(|card| &card.name));
         let stranger = appointed.find(|name| members.operators.iter().all(|operator| operator.name != **name));
-        if let Some(name) = stranger.filter(|_| self.terms.is_joint(Some(cluster.contents()))) {
+        if let Some(name) = stranger.filter(|_| self.terms.safeguards.is_joint(Some(cluster.contents()))) {
             return Err(misuse(format_args!("under joint governance only operators administer, and {name} is none")));
         }
         Ok(members)
@@ -112,7 +112,8 @@ impl Edits {
     /// Whether the change has to give each replica a client of its own. Joint governance needs them to end ballots.
     pub(super) fn needs_clocks(&self, cluster: &Cluster) -> Result<bool, Failure> {
         let service = self.terms.service(cluster.service())?;
-        Ok(gains_clocks(cluster.service(), service.as_ref()) || self.terms.is_joint(Some(cluster.contents())))
+        Ok(gains_clocks(cluster.service(), service.as_ref())
+            || self.terms.safeguards.is_joint(Some(cluster.contents())))
     }
 
     /// All cards that the options name.

@@ -3,6 +3,8 @@
 //! A plan is computed from the two descriptors, so whoever proposes a change cannot hide a part of it. The cards in the
 //! file only say who has signed for the new entries.
 
+use super::release::Release;
+use crate::ceremony::capacity;
 use crate::ceremony::card::Card;
 use crate::ceremony::members::{Member, Members};
 use crate::ceremony::provenance::{self, Unsigned};
@@ -15,7 +17,7 @@ use synod_kernel::Protocol;
 use synod_kernel::change::{Chain, Successor};
 use synod_kernel::descriptor::{Cluster, Draft, ReplicaEntry, ServiceName, Succession};
 use synod_stores::migration::can_migrate;
-use synod_stores::name::StoreName;
+use synod_stores::name::{Store, StoreName};
 
 /// How far the clock of whoever proposes may be ahead, in milliseconds.
 const CLOCK_SKEW_MS: u64 = 10 * 60 * 1000;
@@ -101,6 +103,25 @@ impl<'a> Plan<'a> {
             && terms(&self.before) == terms(self.after)
     }
 
+    /// For whoever proposes an edition: how to keep a term, and where the cluster will differ from the recommendation.
+    pub(super) fn advice_on_edition(&self) -> String {
+        let after = &self.after.descriptor;
+        let is_plain_store = Store::of_service(self.after.service.as_ref()) == Some(Store::KeyValue);
+        let differences = [
+            (is_plain_store, "--service etcd"),
+            (after.protocol != Protocol::SpeculativePbft, "--protocol speculative-pbft"),
+            (!after.is_joint(), "--governance joint"),
+            (after.retention().is_none(), "--retention 7days"),
+        ];
+        let options: Vec<_> = differences.into_iter().filter(|(differs, _)| *differs).map(|(_, it)| it).collect();
+        let rest = (!options.is_empty()).then(|| format!(" The manual also recommends {}.", options.join(" and ")));
+        format!(
+            "\nThe plan marks with ~ every term that changes. To keep a term, propose the change again with the option \
+             that sets it, such as --protocol pbft or --retention none.{}",
+            rest.unwrap_or_default()
+        )
+    }
+
     /// The members that leave, come or change.
     pub(super) fn differences(&self) -> Vec<String> {
         let (before, after) = (Members::of(&self.before.descriptor), Members::of(&self.after.descriptor));
@@ -176,16 +197,6 @@ impl<'a> Plan<'a> {
                  cannot start. Have the change proposed again with release 0.7.0 or later.",
             ),
             (
-                after.rules().is_some() && before.rules().is_none(),
-                "This change locks out all programs from before 0.7.0, for good. Upgrade all replicas, gateways and \
-                 clients before it is applied.",
-            ),
-            (
-                begins_retention,
-                "A retention locks out all programs from before 0.8.0, for good. Upgrade all replicas, gateways and \
-                 clients before this change is applied.",
-            ),
-            (
                 begins_retention && !after.grants().iter().any(|grant| grant.rights.logins),
                 "No gateway will be allowed to check logins, except with the right to change users. If etcd's \
                  authentication is enabled, propose the change with --logins NAME for each gateway.",
@@ -201,6 +212,22 @@ impl<'a> Plan<'a> {
             ),
         ];
         warnings.into_iter().filter(|(applies, _)| *applies).map(|(_, sentence)| sentence.to_owned())
+    }
+
+    /// Which earlier programs the change locks out.
+    fn warning_about_releases(&self) -> Option<String> {
+        let (before, after) = (&self.before.descriptor, &self.after.descriptor);
+        let has_new_protocol = after.protocol != before.protocol
+            && matches!(after.protocol, Protocol::SpeculativePbft | Protocol::LinearPbft);
+        let locked_out = match Release::that_reads(after).filter(|it| Some(*it) > Release::that_reads(before)) {
+            Some(release) => format!("This change locks out all programs from before {release}"),
+            None if has_new_protocol => "This protocol locks out all programs from before 0.6.0".to_owned(),
+            None if before.governance.is_none() => {
+                "This first change locks out all programs from before 0.4.0".to_owned()
+            }
+            None => return None,
+        };
+        Some(format!("{locked_out}, for good. Upgrade all replicas, gateways and clients before it is applied."))
     }
 
     fn warnings(&self) -> Vec<String> {
@@ -233,16 +260,7 @@ impl<'a> Plan<'a> {
         if quota(self.after).is_some_and(|after| quota(&self.before).is_none_or(|before| after < before)) {
             warnings.push("If the store is larger than the new quota, it refuses writes until it shrinks.".to_owned());
         }
-        if after.protocol != before.protocol
-            && matches!(after.protocol, Protocol::SpeculativePbft | Protocol::LinearPbft)
-        {
-            warnings.push("This protocol locks out all programs from before 0.6.0, for good.".to_owned());
-        }
-        if before.governance.is_none() {
-            let sentence = "This first change locks out clients, gateways and replicas of earlier releases. \
-                            Upgrade all of them before it is applied.";
-            warnings.push(sentence.to_owned());
-        }
+        warnings.extend(self.warning_about_releases());
         if after.dev {
             let keys = after.keys();
             let left = self.cluster.dev_keys().iter().filter(|key| keys.contains_key(*key)).count();
@@ -273,6 +291,9 @@ impl fmt::Display for Plan<'_> {
             writeln!(f, "{mark} {name:20} {old:22} {new}")?;
         }
         writeln!(f, "{}", review::governance(after))?;
+        if before.retention() != after.retention() || self.before.service != self.after.service {
+            f.write_str(&capacity::describe(self.after))?;
+        }
         f.write_str(&review::paragraph(&self.warnings()))?;
         if before.dev && !after.dev {
             writeln!(f, "No key of `genesis dev` remains, so it will be a development cluster no longer.")?;

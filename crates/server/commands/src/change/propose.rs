@@ -42,6 +42,9 @@ pub(super) async fn run(options: &Propose) -> Result<(), Failure> {
         last_seq: Seq::new(executed(&folder).await?.get().saturating_add(VALID_BATCHES)),
     };
     let mut successor = edits.successor(cluster, members, succession)?;
+    if !options.logins.is_empty() && successor.draft.descriptor.retention().is_none() {
+        return Err(misuse("--logins needs a retention. Without it, every gateway may check logins"));
+    }
     let (choice, mut served) = (Choice { keep: &options.keep, remove: &options.remove_client }, Vec::new());
     if registry::is_needed(cluster.contents(), &successor.draft.descriptor, choice) || !options.logins.is_empty() {
         let why = "this change has to name the clients that stay, and only an administrator can list them";
@@ -56,6 +59,9 @@ pub(super) async fn run(options: &Propose) -> Result<(), Failure> {
         return Err(misuse("these options change nothing; `synod change propose --help` lists what can change"));
     }
     say(&plan)?;
+    if options.terms.safeguards.adopts_edition(Some(cluster.contents())) {
+        say(plan.advice_on_edition())?;
+    }
     registry::tell_of_losers([cluster.contents(), &successor.draft.descriptor], served)?;
     let file = ClusterFile::read(&folder.path().join(DESCRIPTOR_FILE))?;
     file.with_chain(&chain)

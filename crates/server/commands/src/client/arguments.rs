@@ -14,14 +14,15 @@ use synod_stores::quota::Quota;
 
 /// Make, register, restrict, suspend and revoke clients
 ///
-/// Under joint governance `add`, `grant`, `revoke`, `resume` and `renew-suspension` make a proposal, for which other
-/// operators vote with `synod vote`.
+/// Under joint governance `add`, `grant`, `budget`, `revoke`, `resume` and `renew-suspension` make a proposal, for
+/// which other operators vote with `synod vote`.
 #[derive(Debug, Subcommand)]
 #[command(after_help = "\
 Examples:
   synod client init --name shop --descriptor descriptor.toml --dir shop
   synod client add shop.card --write /shop/ --read /prices/ --dir alice
   synod client grant shop --read '' --dir alice
+  synod client budget shop --history-budget 64GiB --dir alice
   synod client suspend shop --dir alice
   synod client revoke shop --dir alice")]
 pub enum ClientCommand {
@@ -48,6 +49,21 @@ pub enum ClientCommand {
         #[command(flatten)]
         rights: GivenRights,
         /// Who sets the rights.
+        #[command(flatten)]
+        by: Voter,
+    },
+    /// Under a retention, set a budget of a client and leave its other rights alone
+    #[command(group = ArgGroup::new("budgets").args(["live_budget", "history_budget"]).required(true).multiple(true))]
+    Budget {
+        /// The client's name or fingerprint
+        name: String,
+        /// How much it may store, e.g. 512MiB
+        #[arg(long, value_name = "SIZE")]
+        live_budget: Option<Quota>,
+        /// How much history it may cause within the retention, e.g. 64GiB
+        #[arg(long, value_name = "SIZE")]
+        history_budget: Option<Quota>,
+        /// Who proposes that.
         #[command(flatten)]
         by: Voter,
     },

@@ -22,7 +22,7 @@ use synod_kernel::descriptor::Descriptor;
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Example:
-  synod genesis dev --service etcd --dir cluster       # and start its replicas
+  synod genesis dev --edition 2027 --dir cluster       # and start its replicas
   synod gateway --dir cluster/client
   etcdctl put hello world")]
 pub struct Gateway {

@@ -1,6 +1,7 @@
 //! The arguments of `synod genesis`, and their help.
 
 use super::{DEFAULT_BASE_PORT, DraftGenesis, GivenAddress, SignGenesis};
+use crate::ceremony::safeguards::Safeguards;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::{Args, Subcommand};
 use std::path::PathBuf;
@@ -21,20 +22,24 @@ pub enum GenesisCommand {
 
 /// Make the keys and folders of a development cluster
 ///
-/// Writes one folder for every replica (replica-0, replica-1, ...), for every client and for the operator. All keys are
-/// made on this machine, so it is a development cluster until changes have replaced them all. The replicas run on
-/// this machine; with --address they run on machines of their own, to which you copy their folders.
+/// Writes one folder for every replica (replica-0, replica-1, ...), for every client and for every operator. With
+/// --edition there are four operators, who vote as in production. All keys are made on this machine, so it is a
+/// development cluster until changes have replaced them all. The replicas run on this machine; with --address they run
+/// on machines of their own, to which you copy their folders.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
-  synod genesis dev --replicas 7 --faults 2 --dir cluster --base-port 7600
-  synod genesis dev --address alpha,beta,10.0.0.3,'[fd00::4]:7700' --dir cluster")]
+  synod genesis dev --edition 2027 --dir cluster
+  synod genesis dev --edition 2027 --replicas 7 --dir cluster --base-port 7700
+  synod genesis dev --edition 2027 --dir cluster \\
+    --address alpha,beta,10.0.0.3,'[fd00::4]:7700'")]
 pub struct DevGenesis {
+    #[command(flatten)]
+    pub(crate) safeguards: Safeguards,
     /// The protocol: pbft, speculative-pbft, linear-pbft or byzantine-paxos tolerate replicas that lie; paxos
-    /// or guarded-paxos tolerate crashes only
-    #[arg(long, value_name = "NAME", default_value_t = Protocol::Pbft, value_parser = protocols())]
-    #[arg(hide_possible_values = true)]
-    pub(crate) protocol: Protocol,
+    /// or guarded-paxos tolerate crashes only [default: speculative-pbft with --edition, otherwise pbft]
+    #[arg(long, value_name = "NAME", value_parser = protocols(), hide_possible_values = true)]
+    protocol: Option<Protocol>,
     /// How many replicas: n, from 1 to 100 [default: one for each --address; without any, 4, or 3 with paxos]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=100))]
     pub(crate) replicas: Option<u16>,
@@ -46,11 +51,11 @@ pub struct DevGenesis {
     #[arg(long, value_name = "F")]
     pub(crate) faults: Option<u16>,
     /// What the replicas run: etcd for the store that `synod gateway` serves to etcd's clients, or the name of your own
-    /// service, such as locks/1 [default: synod's key-value store]
+    /// service, such as locks/1 [default: etcd with --edition, otherwise synod's key-value store]
     #[arg(long, value_name = "NAME", value_parser = ServiceName::new)]
     pub(crate) service: Option<ServiceName>,
     /// The size of the store at which all replicas refuse writes, e.g. 512MiB or 8GiB
-    /// [default: 2GiB with --service etcd, otherwise none]
+    /// [default: 2GiB for the service etcd, otherwise none]
     #[arg(long, value_name = "SIZE")]
     pub(crate) quota: Option<Quota>,
     /// The state to start from, which `synod snapshot restore` or `synod snapshot import` has made [default: the empty
@@ -84,6 +89,13 @@ pub struct DevGenesis {
     /// Report as JSON
     #[arg(long)]
     pub(crate) json: bool,
+}
+
+impl DevGenesis {
+    /// The protocol that was given, or else the default.
+    pub(super) fn protocol(&self) -> Protocol {
+        self.protocol.unwrap_or(self.safeguards.protocol(None))
+    }
 }
 
 /// Takes the name of any protocol.

@@ -8,29 +8,26 @@ use crate::ceremony::notes::{self, Purpose, Shown};
 use crate::ceremony::provenance::{self, Unsigned};
 use crate::ceremony::terms::Terms;
 use crate::ceremony::text::{misuse, next, say, spelled, unusable};
-use crate::ceremony::{review, signed};
+use crate::ceremony::{capacity, review, signed};
 use crate::failure::Failure;
 use crate::output::typed;
 use crate::snapshot::first::First;
 use clap::Args;
 use std::path::{Path, PathBuf};
 use synod_folders::{ClusterFile, DESCRIPTOR_FILE};
-use synod_kernel::descriptor::{ClientEntry, Descriptor, Draft, Grant, Parameters, Registry, ServiceName};
+use synod_kernel::descriptor::{ClientEntry, Descriptor, Draft, Grant, Parameters, Registry};
 use synod_kernel::{ClientId, Protocol};
-use synod_stores::name::ETCD;
 
 /// The arguments of `synod genesis draft`.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Anybody can do this, without a key. The order of the cards does not matter.
-By default the cluster runs etcd's data model on PBFT, with a quota of 2GiB.
-Without --governance joint, each operator alone can delete everything.
-We recommend --protocol speculative-pbft, which answers a write sooner.
+We recommend --edition 2027. Without it the cluster runs etcd's data model on
+PBFT, keeps no history, and lets each operator alone delete everything.
 
 Examples:
-  synod genesis draft *.card --governance joint --protocol speculative-pbft \\
-    --out draft.toml
-  synod genesis draft *.card --governance joint --quota 8GiB --out draft.toml")]
+  synod genesis draft *.card --edition 2027 --out draft.toml
+  synod genesis draft *.card --edition 2027 --quota 8GiB --out draft.toml")]
 pub struct DraftGenesis {
     /// The cards that `init` has made; under joint governance also those of the first clients, from `client init`
     #[arg(value_name = "CARD", required = true)]
@@ -104,8 +101,9 @@ pub(crate) fn compose(mut cards: Vec<Card>, terms: &Terms, first: Option<&First>
     cards.sort_by_key(|card| (card.name.clone(), card.operator.is_none(), place(card)));
     cards.dedup();
     let (clients, cards): (Vec<_>, Vec<_>) = cards.into_iter().partition(|card| card.rights.is_some());
-    if !clients.is_empty() && !terms.is_joint(None) {
-        let why = "the card of a client needs --governance joint; or register it later, with `synod client add`";
+    if !clients.is_empty() && !terms.safeguards.is_joint(None) {
+        let why = "the card of a client needs joint governance, as with --edition 2027; or register it later, \
+                   with `synod client add`";
         return Err(misuse(why));
     }
     let mut members = Members::default();
@@ -113,12 +111,11 @@ pub(crate) fn compose(mut cards: Vec<Card>, terms: &Terms, first: Option<&First>
         members.admit_operator(card)?;
         members.replicas.push(members.member(card)?);
     }
-    let service = terms.service.clone().or(ServiceName::new(ETCD).ok());
     let service = match first {
         Some(first) => first.service(terms.quota)?,
-        None => Terms { service, ..terms.clone() }.service(None)?,
+        None => terms.first_service()?,
     };
-    if !service.as_ref().is_some_and(has_clocks) && !terms.is_joint(None) {
+    if !service.as_ref().is_some_and(has_clocks) && !terms.safeguards.is_joint(None) {
         members.drop_replica_clients();
     }
     let mut descriptor = Descriptor {
@@ -174,7 +171,7 @@ pub(super) fn sign(SignGenesis { file, dir, from, review, unsigned: excused }: &
     cards.push(card);
     let unsigned = Unsigned::find(None, &draft.descriptor, &cards);
     show(&draft, first.as_ref(), &unsigned)?;
-    say(review::disk(&draft) + "The draft has your card as you made it.")?;
+    say("The draft has your card as you made it.")?;
     let purpose = if *review { Purpose::Review } else { Purpose::Signature };
     notes::note_shown(&folder, &Shown { file, draft: &draft, is_joint: draft.descriptor.is_joint() }, purpose)?;
     unsigned
@@ -215,9 +212,10 @@ fn read_draft(path: &Path) -> Result<(Draft, Vec<Card>), Failure> {
 }
 
 fn show(draft: &Draft, first: Option<&First>, unsigned: &Unsigned) -> Result<(), Failure> {
+    let lacks_logins = first.and_then(|first| first.warning_about_logins(&draft.descriptor));
     let first = first.map(|first| first.describe() + "\n").unwrap_or_default();
-    let warnings: Vec<_> = unsigned.warnings().chain(review::warnings(&draft.descriptor)).collect();
-    let (description, warnings) = (review::describe(draft), review::paragraph(&warnings));
+    let warnings: Vec<_> = unsigned.warnings().chain(review::warnings(&draft.descriptor)).chain(lacks_logins).collect();
+    let (description, warnings) = (review::describe(draft) + &capacity::describe(draft), review::paragraph(&warnings));
     say(format_args!(
         "{description}{first}{warnings}Digest, which will name the cluster:\n  {}",
         spelled(&draft.digest())

@@ -23,7 +23,7 @@ use synod_client::snapshot::{self, FirstState, Header, KIND, Reader};
 use synod_folders::FIRST_STATE_FILE;
 use synod_folders::durable;
 use synod_governance::{Inherited, Registration};
-use synod_kernel::descriptor::{Draft, Grant, Origin, ServiceName};
+use synod_kernel::descriptor::{Descriptor, Draft, Grant, Origin, ServiceName};
 use synod_state::map::{MerkleMap, Snapshot};
 use synod_stores::name::{Store, StoreName};
 use synod_stores::quota::Quota;
@@ -67,7 +67,10 @@ impl Destination {
             write(&target, about, state)?;
             say(format_args!("Wrote the first state to {}. {}", target.name(), first.describe()))?;
             let from = advised(path);
-            next("For a development cluster, run:", format_args!("genesis dev --from {from} --dir FOLDER"))?;
+            next(
+                "For a development cluster, run:",
+                format_args!("genesis dev {RECOMMENDED} --from {from} --dir FOLDER"),
+            )?;
             let sentence = "For a cluster of several operators, each makes a card with `init`. Then run:";
             return next(sentence, format_args!("genesis draft *.card {RECOMMENDED} --from {from} --out draft.toml"));
         };
@@ -171,16 +174,28 @@ impl First {
         } else if descriptor.keys().into_keys().chain(granted).any(|key| self.inherited.taken.contains(&key)) {
             "the descriptor has a key of a client of the old cluster; make new keys with `synod init`"
         } else if !descriptor.is_joint() && !descriptor.dev && self.inherited.clients.iter().any(needs_joint) {
-            "a client in this state has a right that exists only under joint governance; add --governance joint"
+            "a client in this state has a right that exists only under joint governance; add --edition 2027"
         } else if descriptor.retention().is_none()
             && !descriptor.dev
             && self.inherited.clients.iter().any(needs_retention)
         {
-            "a client in this state has a budget or the right to logins; add --governance joint and --retention"
+            "a client in this state has a budget or the right to logins; add --edition 2027"
         } else {
             return Ok(());
         };
         Err(unusable(&self.path, why))
+    }
+
+    /// Warns if etcd's users have to log in, and no client of the new cluster may check their passwords.
+    pub(crate) fn warning_about_logins(&self, descriptor: &Descriptor) -> Option<String> {
+        let inherited = self.inherited.clients.iter().map(|client| &client.rights);
+        let mut rights = descriptor.grants().iter().map(|grant| &grant.rights).chain(inherited);
+        let is_locked = self.summary.requires_logins() && descriptor.retention().is_some();
+        (is_locked && !rights.any(|rights| rights.logins || rights.users)).then(|| {
+            "NOBODY CAN LOG IN: the first state has etcd's authentication enabled, and no client has the right \
+             --logins. Make the card of each gateway again, with `synod client init --logins`."
+                .to_owned()
+        })
     }
 
     pub(crate) fn origin(&self) -> Origin {

@@ -15,22 +15,29 @@ pub(crate) struct Summary {
     entries: u64,
     keys: u64,
     revision: u64,
+    requires_logins: bool,
 }
 
 impl Summary {
     pub(crate) fn new(service: Option<&ServiceName>) -> Self {
-        Self { service: service.cloned(), entries: 0, keys: 0, revision: 1 }
+        Self { service: service.cloned(), entries: 0, keys: 0, revision: 1, requires_logins: false }
     }
 
     /// Both stores begin their first entry with their revision, and have one entry for each key in their table 1.
     pub(crate) fn see(&mut self, key: &[u8], value: &Bytes) {
         let Some(key) = service_key(key) else { return };
         self.entries += 1;
+        self.requires_logins |= synod_etcd::inspect::requires_logins(key, value);
         match key {
             [0] => self.revision = value.first_chunk().map_or(0, |revision| u64::from_le_bytes(*revision)),
             [1, ..] => self.keys += 1,
             _ => {}
         }
+    }
+
+    /// Whether it is a state of etcd's data model in which authentication is enabled.
+    pub(crate) fn requires_logins(&self) -> bool {
+        self.requires_logins && Store::of_service(self.service.as_ref()) == Some(Store::Etcd)
     }
 
     fn is_store(&self) -> bool {

@@ -8,7 +8,7 @@ use bytes::Bytes;
 use serde::Serialize;
 use synod_etcd::history::HistoryRequest;
 use synod_etcd::{Alarm, AlarmKind, AlarmRequest, Answer, AuthRequest, Error, Operation, Request};
-use synod_governance::{Action, Ballot, Item, Proposal};
+use synod_governance::{Action, Ballot, BudgetChange, Item, Proposal};
 use synod_kernel::descriptor::{ClientEntry, Descriptor, Grant};
 
 /// What stands for an action that cannot be said in full.
@@ -112,21 +112,35 @@ pub(super) fn action(descriptor: &Descriptor, proposal: &Proposal, about: Option
             format!("register the client {}", grant(client, rights))
         }
         Action::Grant { rights, .. } => format!("set the rights of the client {}", grant(about?.clone(), rights)),
+        Action::Budget { change, .. } => format!("give the client {}, {}", review::entry(about?), budgets(*change)),
         Action::Revoke { .. } => format!("revoke the client {}", review::entry(about?)),
         Action::Resume { .. } => format!("resume the client {}", review::entry(about?)),
         Action::Renew { operator } => format!("let {} suspend a client again", label(operator)),
-        Action::Execute { operations }
-            if let [only] = &operations[..]
-                && let Some(request) = HistoryRequest::parse(only) =>
-        {
-            undo::phrase(&request, about).filter(|_| descriptor.retention().is_some())?
-        }
         Action::Execute { operations } => {
+            let is_history = operations.iter().any(|operation| HistoryRequest::parse(operation).is_some());
             let proposer = label(&operator(descriptor, proposal.proposer));
-            let phrases = operations.iter().map(|operation| of_etcd(operation, &proposer));
-            Some(phrases.collect::<Option<Vec<_>>>()?.join("; ")).filter(|phrases| !phrases.is_empty())?
+            of_store(operations, about, &proposer).filter(|_| !is_history || descriptor.retention().is_some())?
         }
     })
+}
+
+/// The budgets that a proposal sets.
+pub(crate) fn budgets(BudgetChange { live_bytes, history_bytes }: BudgetChange) -> String {
+    let phrase = |(kind, bytes): (&str, Option<u64>)| Some(format!("a {kind} budget of {}", review::exact(bytes?)));
+    let phrases: Vec<_> = [("live", live_bytes), ("history", history_bytes)].into_iter().filter_map(phrase).collect();
+    phrases.join(" and ")
+}
+
+/// All that the operations of a proposal do to a store; none if that cannot be said. `about` is the client of an undo,
+/// and `proposer` the words for the operator that has made the proposal.
+pub(crate) fn of_store(operations: &[Bytes], about: Option<&ClientEntry>, proposer: &str) -> Option<String> {
+    if let [only] = operations
+        && let Some(request) = HistoryRequest::parse(only)
+    {
+        return undo::phrase(&request, about);
+    }
+    let phrases = operations.iter().map(|operation| of_etcd(operation, proposer));
+    Some(phrases.collect::<Option<Vec<_>>>()?.join("; ")).filter(|phrases| !phrases.is_empty())
 }
 
 /// The operations that `synod auth` and `synod alarm` propose.

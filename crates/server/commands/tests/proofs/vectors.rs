@@ -12,7 +12,7 @@ use std::path::PathBuf;
 use std::process::{Command, Output};
 use synod_folders::{ClusterFile, OperatorSignature};
 use synod_kernel::change::{Lineage, Link};
-use synod_kernel::descriptor::{Draft, Governance, Grant, Origin, Registry, Rights, Rules, ServiceName};
+use synod_kernel::descriptor::{Draft, Edition, Governance, Grant, Origin, Registry, Rights, Rules, ServiceName};
 use synod_kernel::{Digest, Protocol, RequestId, RequestKey, Seq, Signature};
 use synod_state::{Refusal, ReplyBody, Resolution};
 
@@ -167,13 +167,19 @@ impl Vectors {
         let with_rules = |draft: &mut Draft| {
             let rights = Rights { read: vec!["shop/".into(), vec![0xff].into()], ..Rights::default() };
             let grants = vec![Grant { client: draft.descriptor.clients[0].clone(), rights }];
-            let rules = Some(Rules { is_joint: false, retention: None, registry: Some(Registry { grants }) });
+            let rules = Some(Rules { registry: Some(Registry { grants }), ..Rules::default() });
             draft.descriptor.governance.get_or_insert(Governance::usual(4, 1)).rules = rules;
         };
         let ruled = self.descriptor("format-4", Notary::new(with_rules));
         self.good("format-4", "format-4", read(&ruled.changed(10, with_rules), 15), &report(1, 15));
         let retained = self.descriptor("format-5", Notary::new(with_retention));
         self.good("format-5", "format-5", read(&retained.changed(10, with_retention), 15), &report(1, 15));
+        let with_edition = |draft: &mut Draft| {
+            with_retention(draft);
+            draft.descriptor.governance.as_mut().unwrap().rules.as_mut().unwrap().edition = Some(Edition::E2027);
+        };
+        let recommended = self.descriptor("format-6", Notary::new(with_edition));
+        self.good("format-6", "format-6", read(&recommended.changed(10, with_edition), 15), &report(1, 15));
 
         let own = self.descriptor("own-first", Notary::new(|draft| draft.service = named("locks/1")));
         let (after, step) = (own.changed(10, |draft| draft.service = None), [value().0]);

@@ -13,6 +13,7 @@ use alloc::format;
 use alloc::vec::Vec;
 use bytes::Bytes;
 use synod_governance::audit::{Charge, Event, value_digest};
+use synod_kernel::descriptor::Edition;
 use synod_kernel::{ClientId, Encode};
 
 /// Bytes that the entries of a change take besides its key, its value and its user, roughly.
@@ -158,6 +159,11 @@ impl Store<'_, '_> {
     /// Whether the client may add to its history.
     pub(super) fn check_history(&self) -> Result<(), Error> {
         if self.tables.space().recorder().is_none_or(|it| it.may_change()) { Ok(()) } else { Err(Error::NoSpace) }
+    }
+
+    /// The edition of a cluster with a retention.
+    pub(super) fn edition(&self) -> Option<Edition> {
+        self.tables.space().recorder()?.edition()
     }
 
     /// The bytes that count for the quota.

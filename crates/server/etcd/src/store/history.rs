@@ -52,11 +52,20 @@ pub(super) fn apply(
     let is_spent = !is_voted && Allowance::of(Level::NEWEST, space.work()) == Allowance::Spent;
     // No quota and no alarm stops what the operators have decided.
     let mut store = Store::open(space, room, u64::MAX, Allowance::Large);
+    let refusal = match &request {
+        HistoryRequest::Undo(_) => Some("refuse-undo"),
+        HistoryRequest::Erase { .. } => Some("refuse-erasure"),
+        _ => None,
+    };
     let answer = match (is_allowed, is_spent) {
         (false, _) => Err(HistoryError::NotAllowed),
         (true, true) => Err(HistoryError::TooLarge),
         (true, false) => store.answer_history(request, step),
     };
+    // The log has the last vote for it, and must not leave the impression that it was carried out.
+    if let Some(action) = refusal.filter(|_| is_voted && answer.is_err() && store.edition().is_some()) {
+        store.note_setting(None, action, Vec::new());
+    }
     store.tables.count_work(QUESTION_WORK);
     store.close();
     let answer = answer.unwrap_or_else(HistoryAnswer::Refused).to_bytes();

@@ -5,7 +5,8 @@ use crate::FileProblem;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use synod_kernel::descriptor::{
-    Budget, ClientEntry, Governance, Grant, Origin, Registry, Retention, Rights, Rules, Succession,
+    Budget, ClientEntry, Edition, Governance, Grant, Origin, Registry, Retention, Rights, Rules, Succession,
+    UnknownEdition,
 };
 use synod_kernel::{ClientId, Seq};
 
@@ -43,6 +44,8 @@ struct SuccessionTable {
 #[derive(Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 struct RulesTable {
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    edition: Option<u16>,
     joint: bool,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     retention: Option<RetentionTable>,
@@ -125,7 +128,7 @@ impl From<RightsTable> for Rights {
 }
 
 impl RulesTable {
-    fn of(Rules { is_joint, registry, retention }: Rules) -> Self {
+    fn of(Rules { is_joint, registry, retention, edition }: Rules) -> Self {
         let grant = |Grant { client: ClientEntry { name, key, transport_key }, rights }| GrantTable {
             name,
             key: hex::encode(key),
@@ -134,6 +137,7 @@ impl RulesTable {
         };
         let retention = retention.map(|it| RetentionTable { seconds: it.seconds, budget: BudgetTable::of(it.budget) });
         Self {
+            edition: edition.map(Edition::year),
             joint: is_joint,
             retention,
             registry: registry.map(|registry| registry.grants.into_iter().map(grant).collect()),
@@ -148,13 +152,17 @@ impl RulesTable {
         };
         let grants = self.registry.map(|grants| grants.into_iter().map(grant).collect::<Result<_, FileProblem>>());
         let retention = self.retention.map(|it| Retention { seconds: it.seconds, budget: it.budget.read() });
-        Ok(Rules { is_joint: self.joint, retention, registry: grants.transpose()?.map(|grants| Registry { grants }) })
+        let unknown = |year| FileProblem::Value { place: format!("edition = {year}"), why: UnknownEdition::WHY };
+        let edition = self.edition.map(|year| Edition::of_year(year).map_err(|_| unknown(year))).transpose()?;
+        let registry = grants.transpose()?.map(|grants| Registry { grants });
+        Ok(Rules { is_joint: self.joint, retention, registry, edition })
     }
 }
 
 impl GovernanceTable {
     pub(super) fn format(&self) -> u32 {
         match (&self.rules, &self.origin) {
+            (Some(rules), _) if rules.edition.is_some() => 6,
             (Some(rules), _) => 4 + u32::from(rules.retention.is_some()),
             (None, Some(_)) => 3,
             (None, None) => 2,

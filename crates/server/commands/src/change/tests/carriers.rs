@@ -4,14 +4,14 @@ use super::*;
 use crate::ceremony::provenance::{Unsigned, check_texts};
 use crate::ceremony::retention::{fingerprint_of, is_called};
 use crate::ceremony::review;
-use crate::ceremony::terms::Deciders;
+use crate::ceremony::safeguards::{Deciders, Safeguards};
 use synod_governance::Registration;
 use synod_kernel::descriptor::{ClientEntry, Descriptor, Grant, Registry, Rights};
 use synod_kernel::plain;
 use synod_kernel::{ClientId, Encode};
 
 fn joint() -> Terms {
-    Terms { governance: Some(Deciders::Joint), ..Terms::default() }
+    Terms { safeguards: Safeguards { governance: Some(Deciders::Joint), ..Safeguards::default() }, ..Terms::default() }
 }
 
 fn secret(owner: u8, purpose: u8) -> SecretKey {

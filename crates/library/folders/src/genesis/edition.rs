@@ -1,0 +1,109 @@
+//! A development cluster of an edition. Its descriptor is like that of a ceremony with four operators.
+
+use super::{DevCluster, DevOptions, GenesisError, PairOfKeys, client_entry, describe, new_seed, numbered};
+use super::{own_entries, public, write_operator, write_replicas};
+use crate::{ClusterFile, OperatorSignature, ReplicaSettings, SecretSeed, create_folder, write_client_folder};
+use std::path::Path;
+use synod_kernel::ClientId;
+use synod_kernel::descriptor::{
+    Descriptor, Draft, Governance, Grant, OperatorEntry, Origin, Registry, Rights, Rules, ServiceName,
+};
+use synod_kernel::ed25519::SecretKey;
+
+/// The names of the operators, and of their folders. They take turns in running the replicas.
+pub const DEV_OPERATORS: [&str; 4] = ["alice", "bob", "carol", "dave"];
+const OPERATOR_COUNT: u16 = 4;
+
+/// The terms of a development cluster of an edition, besides its [`DevOptions`].
+#[derive(Clone, Debug)]
+pub struct Founding {
+    /// What the replicas run; none for the key-value store without a quota.
+    pub service: Option<ServiceName>,
+    /// The edition, the kind of governance and the retention. The registry is filled in.
+    pub rules: Rules,
+    /// The state to start from, if it is not empty. The caller puts its file into at least one replica's folder.
+    pub origin: Option<Origin>,
+}
+
+/// The secret keys of all parties.
+struct Keys {
+    operators: Vec<SecretSeed>,
+    /// The client of each operator.
+    administrators: Vec<PairOfKeys>,
+    replicas: Vec<PairOfKeys>,
+    /// The client of each replica.
+    own_clients: Vec<PairOfKeys>,
+    clients: Vec<PairOfKeys>,
+}
+
+/// Creates all keys and the signed descriptor. In `folder` it makes `replica-0` … `replica-(n-1)`, and `client`,
+/// `client-2` … for clients that have every right to data. Each of the [`DEV_OPERATORS`] gets a folder with `operator`
+/// and `client` in it. [`DevCluster::operator`] is the first of those folders `operator`.
+///
+/// # Errors
+/// If the options are not valid, `folder` exists and is not empty, or the system refuses.
+pub fn dev_of_edition(
+    folder: &Path,
+    options: &DevOptions,
+    founding: Founding,
+    settings: impl Fn(u16) -> ReplicaSettings,
+) -> Result<DevCluster, GenesisError> {
+    let keys = Keys {
+        operators: DEV_OPERATORS.iter().map(|_| new_seed()).collect::<Result<_, _>>()?,
+        administrators: PairOfKeys::several(DEV_OPERATORS.len())?,
+        replicas: PairOfKeys::several(options.endpoints.len())?,
+        own_clients: PairOfKeys::several(options.endpoints.len())?,
+        clients: PairOfKeys::several(options.clients.max(1).into())?,
+    };
+    let draft = keys.draft(options, founding);
+    let sign =
+        |(operator, seed)| OperatorSignature { operator, signature: SecretKey::from_seed(seed).sign(&draft.digest()) };
+    let signatures = (0..).zip(&keys.operators).map(sign).collect();
+    let file = ClusterFile::new(draft.descriptor, draft.service, signatures);
+    let cluster = file.clone().verify()?;
+
+    create_folder(folder)?;
+    let replicas = write_replicas(folder, &file, &keys.replicas, &keys.own_clients, settings)?;
+    let clients: Vec<_> = cluster.contents().grants().iter().map(|grant| folder.join(&grant.client.name)).collect();
+    for (path, client) in clients.iter().zip(&keys.clients) {
+        write_client_folder(path, &file, &client.signing, &client.transport)?;
+    }
+    for (name, (seed, client)) in DEV_OPERATORS.into_iter().zip(keys.operators.iter().zip(&keys.administrators)) {
+        let home = folder.join(name);
+        create_folder(&home)?;
+        write_operator(&home.join("operator"), &file, name, seed)?;
+        write_client_folder(&home.join("client"), &file, &client.signing, &client.transport)?;
+    }
+    let (client, operator) = (clients[0].clone(), folder.join(DEV_OPERATORS[0]).join("operator"));
+    Ok(DevCluster { cluster, replicas, client, clients, operator })
+}
+
+impl Keys {
+    fn draft(&self, options: &DevOptions, Founding { service, rules, origin }: Founding) -> Draft {
+        let mut descriptor = describe(options, &self.operators[0], &self.replicas, &[]);
+        for (replica, operator) in descriptor.replicas.iter_mut().zip((0..OPERATOR_COUNT).cycle()) {
+            replica.operator = operator;
+        }
+        let names = || DEV_OPERATORS.into_iter().map(str::to_owned);
+        let operators = names().zip(&self.operators).map(|(name, seed)| OperatorEntry { name, key: public(seed) });
+        let voters: Vec<_> = names().zip(&self.administrators).map(|(name, keys)| client_entry(name, keys)).collect();
+        let (is_joint, has_retention) = (rules.is_joint, rules.retention.is_some());
+        let rights = Rights { users: is_joint, snapshots: is_joint, logins: has_retention, ..Rights::full() };
+        let grant =
+            |(number, keys)| Grant { client: client_entry(numbered("client", number), keys), rights: rights.clone() };
+        let registry = Some(Registry { grants: (1..).zip(&self.clients).map(grant).collect() });
+        let governance = Governance {
+            administrators: voters.iter().map(|voter| ClientId::new(voter.key)).collect(),
+            origin,
+            rules: Some(Rules { registry, ..rules }),
+            ..Governance::usual(OPERATOR_COUNT, options.faults)
+        };
+        let descriptor = Descriptor {
+            operators: operators.collect(),
+            clients: voters.into_iter().chain(own_entries(&self.own_clients)).collect(),
+            governance: Some(governance),
+            ..descriptor
+        };
+        Draft { descriptor, service }
+    }
+}

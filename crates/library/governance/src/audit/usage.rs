@@ -1,0 +1,244 @@
+//! How much of its budgets each client has used, and when they will be full at today's rate.
+//!
+//! Under an edition, the log notes the bytes of all accounts fourteen times in each retention, and keeps the last two
+//! notes. So today's rate is that of the last 12 to 24 hours if the retention is a week. The notes are in the state, so
+//! every replica gives the same forecast, also right after a restart. No decision depends on a forecast.
+
+use super::{ACCOUNTS, Account, EARLIER, Log, NOTED, budget_of, key, write};
+use crate::{Authority, Records, Registration};
+use alloc::vec::Vec;
+use synod_kernel::descriptor::{ClientEntry, Retention};
+use synod_kernel::{ClientId, Encode, wire};
+use synod_map::MerkleMap;
+
+/// How often the accounts are noted in one retention.
+const NOTES_PER_RETENTION: u64 = 14;
+/// A rate is given only after so long, in milliseconds.
+const OBSERVED_MS_MIN: u64 = 5000;
+const DAY_MS: u64 = 24 * 3600 * 1000;
+/// A budget that is a tenth full counts as filling up if it will be full within so many seconds.
+const SOON_SECONDS: u64 = 7 * 24 * 3600;
+
+/// What one client has used.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Usage {
+    /// The client.
+    pub client: ClientEntry,
+    /// Whether it has the right to write keys. An operator without that right has a budget for its votes.
+    pub writes: bool,
+    /// Whether an operator has suspended it.
+    pub is_suspended: bool,
+    /// Its budget of live bytes.
+    pub live: BudgetUsage,
+    /// Its budget of history.
+    pub history: BudgetUsage,
+}
+
+/// How full one budget is.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct BudgetUsage {
+    /// The bytes that are charged.
+    pub used_bytes: u64,
+    /// The budget.
+    pub budget_bytes: u64,
+    /// By how many bytes a day the charge has lately grown; 0 if it has not, or if that is unknown.
+    pub growth_bytes_per_day: u64,
+    /// When the budget will be full at that rate. None if it never will.
+    pub full_in_seconds: Option<u64>,
+}
+
+/// How urgently a budget needs its operators, from the least to the most.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Pressure {
+    /// There is nothing to do.
+    None,
+    /// A tenth of the budget is used, and the rest will be within a week.
+    FillingUp,
+    /// Four fifths of the budget are used.
+    NearlyFull,
+    /// The client is refused.
+    Full,
+}
+
+/// When the accounts were noted the last two times, in milliseconds since 1970.
+#[derive(Clone, Copy)]
+struct Noted {
+    older_ms: u64,
+    newer_ms: u64,
+}
+
+/// The bytes of one account at those times.
+#[derive(Clone, Copy, Default)]
+struct Earlier {
+    older: Charged,
+    newer: Charged,
+}
+
+/// How many milliseconds ago three things began.
+#[derive(Clone, Copy)]
+struct Ages {
+    /// The oldest history that has not expired.
+    oldest_ms: u64,
+    /// The log itself.
+    log_ms: u64,
+    /// The time in which the growth was observed.
+    observed_ms: u64,
+}
+
+#[derive(Clone, Copy, Default)]
+struct Charged {
+    live_bytes: u64,
+    history_bytes: u64,
+}
+
+wire!(struct Usage { client, writes, is_suspended, live, history });
+wire!(struct BudgetUsage { used_bytes, budget_bytes, growth_bytes_per_day, full_in_seconds });
+wire!(struct Noted { older_ms, newer_ms });
+wire!(struct Earlier { older, newer });
+wire!(struct Charged { live_bytes, history_bytes });
+
+impl Usage {
+    /// Both budgets, each with the word for it.
+    pub fn budgets(&self) -> [(&'static str, BudgetUsage); 2] {
+        [("live", self.live), ("history", self.history)]
+    }
+
+    /// The pressure of the fuller budget.
+    pub fn pressure(&self) -> Pressure {
+        self.live.pressure().max(self.history.pressure())
+    }
+}
+
+impl BudgetUsage {
+    /// The hundredths of the budget that are used.
+    pub fn percent(self) -> u64 {
+        scaled(self.used_bytes, 100, self.budget_bytes).unwrap_or(100)
+    }
+
+    /// The bytes that can still be charged.
+    pub fn left_bytes(self) -> u64 {
+        self.budget_bytes.saturating_sub(self.used_bytes)
+    }
+
+    /// How urgently the budget needs its operators.
+    pub fn pressure(self) -> Pressure {
+        match self.percent() {
+            100.. => Pressure::Full,
+            80.. => Pressure::NearlyFull,
+            10.. if self.full_in_seconds.is_some_and(|seconds| seconds <= SOON_SECONDS) => Pressure::FillingUp,
+            _ => Pressure::None,
+        }
+    }
+
+    /// A budget whose charge has grown so much a day, and never expires.
+    fn growing(used_bytes: u64, budget_bytes: u64, growth_bytes_per_day: u64) -> Self {
+        let usage = Self { used_bytes, budget_bytes, growth_bytes_per_day, full_in_seconds: Some(0) };
+        let full_in_seconds = scaled(usage.left_bytes(), DAY_MS / 1000, growth_bytes_per_day);
+        if usage.left_bytes() == 0 { usage } else { Self { full_in_seconds, ..usage } }
+    }
+
+    /// Corrects the forecast for history, which expires after the retention.
+    fn expiring(self, retention: Retention, Ages { oldest_ms, log_ms, observed_ms }: Ages) -> Self {
+        let (retention_ms, growth) = (retention.seconds * 1000, self.growth_bytes_per_day);
+        let first_expiry_ms = retention_ms.saturating_sub(oldest_ms);
+        if self.full_in_seconds.is_none_or(|seconds| seconds.saturating_mul(1000) <= first_expiry_ms) {
+            return self;
+        }
+        // The growth is what is left after the refunds, but only for the part of the observation that had any.
+        let is_expiring = first_expiry_ms <= retention_ms / NOTES_PER_RETENTION;
+        let refunded_ms = if is_expiring { log_ms.saturating_sub(retention_ms) } else { 0 };
+        let daily_refunds = scaled(self.used_bytes, DAY_MS, oldest_ms).unwrap_or(0);
+        let refunds = scaled(daily_refunds, observed_ms.saturating_sub(refunded_ms), observed_ms).unwrap_or(0);
+        let left_then = self.left_bytes().saturating_sub(scaled(growth, first_expiry_ms, DAY_MS).unwrap_or(0));
+        let later_ms = scaled(left_then, DAY_MS, growth.saturating_sub(refunds));
+        // After a whole retention at one rate, as much expires as is written.
+        let full_in_ms = later_ms.map(|ms| ms.saturating_add(first_expiry_ms)).filter(|ms| *ms <= retention_ms);
+        Self { full_in_seconds: full_in_ms.map(|ms| ms / 1000), ..self }
+    }
+}
+
+/// `number` times `factor`, divided by `divisor`; none if that is 0.
+fn scaled(number: u64, factor: u64, divisor: u64) -> Option<u64> {
+    let quotient = (u128::from(number) * u128::from(factor)).checked_div(divisor.into())?;
+    Some(quotient.try_into().unwrap_or(u64::MAX))
+}
+
+impl Authority {
+    /// What each client after `after` has used, in the order of their keys, with forecasts as of `now_ms`. The clients
+    /// of replicas have no budgets, and neither has a cluster without a retention.
+    pub fn usages<'a>(
+        &'a self,
+        map: &'a MerkleMap,
+        after: Option<ClientId>,
+        now_ms: u64,
+    ) -> impl Iterator<Item = Usage> + 'a {
+        let clients = self.cluster.contents().retention().into_iter().flat_map(move |_| self.served(map, after));
+        clients.filter_map(move |client| self.usage(map, &client, now_ms))
+    }
+
+    /// What one client has used; none if it has no budgets.
+    pub(super) fn usage(&self, map: &MerkleMap, client: &Registration, now_ms: u64) -> Option<Usage> {
+        let retention = self.cluster.contents().retention().filter(|_| !client.is_replica)?;
+        let (log, budget) = (Log::of(map), budget_of(&client.rights, retention));
+        let now_ms = now_ms.max(log.seal_before(u64::MAX).map_or(0, |seal| seal.time_ms));
+        let (expired, now) = (log.head().expired, log.account(client.client).as_ref().map(Charged::of));
+        let (now, oldest_ms) = (now.unwrap_or_default(), log.seal_of(expired).map_or(now_ms, |seal| seal.time_ms));
+        // Without notes, only a log that has lost nothing yet tells a rate: its average.
+        let (then_ms, then) = match log.get::<Noted>(NOTED, &[]) {
+            Some(noted) => (noted.older_ms, log.earlier(client.client).older),
+            None => (if expired == 0 { oldest_ms } else { now_ms }, Charged::default()),
+        };
+        let observed_ms = Some(now_ms.saturating_sub(then_ms)).filter(|observed| *observed >= OBSERVED_MS_MIN);
+        let usage = |part: fn(Charged) -> u64, budget_bytes| {
+            let growth = observed_ms.and_then(|ms| scaled(part(now).saturating_sub(part(then)), DAY_MS, ms));
+            BudgetUsage::growing(part(now), budget_bytes, growth.unwrap_or(0))
+        };
+        let history = usage(|it| it.history_bytes, budget.history_bytes);
+        let ages = Ages {
+            oldest_ms: now_ms.saturating_sub(oldest_ms),
+            log_ms: log.seal_of(0).map_or(0, |first| now_ms.saturating_sub(first.time_ms)),
+            observed_ms: observed_ms.unwrap_or(0),
+        };
+        Some(Usage {
+            client: client.entry(),
+            writes: !client.rights.write.is_empty(),
+            is_suspended: Records::of(map).suspension(client.client).is_active(),
+            live: usage(|it| it.live_bytes, budget.live_bytes),
+            history: history.expiring(retention, ages),
+        })
+    }
+
+    /// Under an edition, notes the bytes of all accounts if that is due at the time of a new seal.
+    pub(super) fn note_accounts(&self, map: &mut MerkleMap, time_ms: u64) {
+        let descriptor = self.cluster.contents();
+        let Some(retention) = descriptor.retention().filter(|_| descriptor.edition().is_some()) else { return };
+        let (log, interval_ms) = (Log::of(map), (retention.seconds * 1000 / NOTES_PER_RETENTION).max(OBSERVED_MS_MIN));
+        let last_ms = log.get::<Noted>(NOTED, &[]).map(|noted| noted.newer_ms);
+        if last_ms.is_some_and(|last_ms| time_ms.abs_diff(last_ms) < interval_ms) {
+            return;
+        }
+        // A note from before a long pause would water the new rate down.
+        let last_ms = last_ms.filter(|last_ms| (*last_ms..last_ms.saturating_add(2 * interval_ms)).contains(&time_ms));
+        let note = |account: Account| {
+            let (client, newer) = (ClientId::new(account.client.key), Charged::of(&account));
+            (client, Earlier { older: if last_ms.is_some() { log.earlier(client).newer } else { newer }, newer })
+        };
+        let notes: Vec<(ClientId, Earlier)> = log.all(ACCOUNTS, &[]).map(note).collect();
+        let obsolete: Vec<Vec<u8>> = map.scan_prefix(&key(EARLIER, &[])).map(|(key, _)| key.to_vec()).collect();
+        obsolete.iter().for_each(|key| drop(map.remove(key)));
+        notes.iter().for_each(|(client, note)| write(map, EARLIER, client.as_bytes(), &note.to_bytes()));
+        write(map, NOTED, &[], &Noted { older_ms: last_ms.unwrap_or(time_ms), newer_ms: time_ms }.to_bytes());
+    }
+}
+
+impl Log<'_> {
+    fn earlier(self, client: ClientId) -> Earlier {
+        self.get(EARLIER, client.as_bytes()).unwrap_or_default()
+    }
+}
+
+impl Charged {
+    fn of(account: &Account) -> Self {
+        Self { live_bytes: account.live_bytes, history_bytes: account.history_bytes }
+    }
+}

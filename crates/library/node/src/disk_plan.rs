@@ -1,0 +1,25 @@
+//! How much disk a replica needs when the quota and all budgets are used up. The reviews of operators, the status and
+//! the replica's metrics all use these figures.
+
+use synod_governance::audit::Usage;
+
+/// The log under attack, with four replicas and the default parameters.
+pub const LOG_BYTES: u64 = 10 << 30;
+/// How many times its size a store takes, with its checkpoints and with a state that is being fetched.
+const STORE_FACTOR: u64 = 5;
+/// How many times its size history takes, in the files of a state on disk.
+const HISTORY_FACTOR: u64 = 3;
+
+/// The bytes of the files for a store and a history of these sizes.
+pub fn growth_bytes(store_bytes: u64, history_bytes: u64) -> u64 {
+    store_bytes.saturating_mul(STORE_FACTOR).saturating_add(history_bytes.saturating_mul(HISTORY_FACTOR))
+}
+
+/// The bytes by which the files can still grow, until the quota and the budgets of all clients that write are full.
+pub fn growth_left_bytes(usages: &[Usage], quota_bytes: Option<u64>) -> u64 {
+    let writers = || usages.iter().filter(|usage| usage.writes);
+    let sum = |part: fn(&Usage) -> u64| writers().map(part).fold(0, u64::saturating_add);
+    let within_quota = quota_bytes.map(|quota| quota.saturating_sub(sum(|usage| usage.live.used_bytes)));
+    let store_bytes = within_quota.unwrap_or_else(|| sum(|usage| usage.live.left_bytes()));
+    growth_bytes(store_bytes, sum(|usage| usage.history.left_bytes()))
+}
