@@ -50,6 +50,20 @@ pub struct NameLabel {
     name: &'static str,
 }
 
+/// One budget of one client.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
+pub struct BudgetLabel {
+    client: String,
+    budget: &'static str,
+}
+
+impl BudgetLabel {
+    /// The library does not escape the values of labels, and whoever proposes a client chooses its name.
+    pub fn new(client: &str, budget: &'static str) -> Self {
+        Self { client: client.replace('\\', r"\\").replace('"', r#"\""#).replace('\n', r"\n"), budget }
+    }
+}
+
 /// The counters of one peer, looked up once.
 #[derive(Clone, Debug)]
 pub struct PeerCounters {
@@ -158,6 +172,8 @@ metrics! {
     log_compactions: Counter = Counter::default(),
     /// Times a rule of the protocol was applied.
     rules_applied: Family<RuleLabel, Counter> = Family::default(),
+    /// Whether `/readyz` says that this replica is ready: 1 or 0.
+    ready: Gauge = Gauge::default(),
     /// The current view.
     view: Gauge = Gauge::default(),
     /// The last batch that was executed.
@@ -220,6 +236,16 @@ metrics! {
     disk_needed_bytes: Gauge = Gauge::default(),
     /// Whether it takes none now because that disk is full: 1 or 0.
     disk_full: Gauge = Gauge::default(),
+    /// Under a retention, bytes by which the files can still grow until the quota and all budgets are full.
+    disk_growth_bytes: Gauge = Gauge::default(),
+    /// The `live` or `history` budget of a client, in bytes, for the 100 clients with the fullest budgets.
+    budget_bytes: Family<BudgetLabel, Gauge> = Family::default(),
+    /// Bytes of that budget that are used. The client is refused when all are.
+    budget_used_bytes: Family<BudgetLabel, Gauge> = Family::default(),
+    /// Seconds until that budget is full at today's rate; infinite if it never will be.
+    budget_full_in_seconds: Family<BudgetLabel, Gauge<f64, AtomicU64>> = Family::default(),
+    /// Clients that an operator has suspended.
+    suspended_clients: Gauge = Gauge::default(),
     /// Requests that were not taken because a disk is full.
     requests_without_room: Counter = Counter::default(),
     /// Calls of fdatasync and fsync on the data folder, by purpose.

@@ -67,6 +67,7 @@ impl Admin {
             "/readyz" => self.readiness(),
             "/metrics" => {
                 self.metrics.show_usage(&self.reporter.usage());
+                self.metrics.ready.set((self.readiness().code == 200).into());
                 Page { code: 200, kind: OPENMETRICS, body: self.metrics.render() }
             }
             _ => Page { code: 404, kind: TEXT, body: "there are /healthz, /readyz and /metrics\n".to_owned() },

@@ -14,7 +14,7 @@ use super::replay::Replay;
 use super::saver_thread::{self, Order, Saves};
 use super::unsaved::Unsaved;
 use crate::disk_space::DiskSpace;
-use crate::status::Differences;
+use crate::status::{ClientMetrics, Differences};
 use std::any::Any;
 use std::collections::VecDeque;
 use std::io;
@@ -66,6 +66,7 @@ pub(super) struct Surroundings {
     pub(super) checks: Option<Checks>,
     pub(super) inspection: InspectionOptions,
     pub(super) metrics: Arc<Metrics>,
+    pub(super) clients: ClientMetrics,
     pub(super) notifier: Arc<Notifier>,
     pub(super) queries: Arc<Queries>,
     pub(super) space: Arc<DiskSpace>,
@@ -110,7 +111,8 @@ impl ExecutorThread {
         D::File: 'static,
         D::Lock: 'static,
     {
-        let Surroundings { path, checks, inspection, metrics, notifier, queries, space, observe } = surroundings;
+        let Surroundings { path, checks, inspection, metrics, clients, notifier, queries, space, observe } =
+            surroundings;
         let mut observer = Observer::default();
         observer.look(&executor, None).into_iter().for_each(&observe);
         let (work, given) = mpsc::channel();
@@ -137,6 +139,7 @@ impl ExecutorThread {
             stop: stopped,
             meter,
             metrics,
+            clients,
             notifier,
             differences: Differences::default(),
             answering,
@@ -226,6 +229,7 @@ struct Worker<M, D: Disk> {
     stop: Arc<AtomicBool>,
     meter: Meter,
     metrics: Arc<Metrics>,
+    clients: ClientMetrics,
     notifier: Arc<Notifier>,
     differences: Differences,
     answering: Answering<M>,
@@ -243,7 +247,8 @@ impl<M: StateMachine, D: Disk + 'static> Worker<M, D> {
         self.metrics.service_gauge.clear();
         self.measure();
         loop {
-            let work = match self.answering.idle_for() {
+            self.clients.look(self.executor.service(), &self.metrics);
+            let work = match self.answering.idle_for().into_iter().chain(self.clients.idle_for()).min() {
                 None => given.recv().map_err(RecvTimeoutError::from),
                 Some(time) => given.recv_timeout(time),
             };

@@ -70,6 +70,11 @@ pub trait Services: Send + Sync {
         false
     }
 
+    /// The bytes at which the service with this name refuses writes, if it has such a limit.
+    fn quota_bytes(&self, _: Option<&ServiceName>) -> Option<u64> {
+        None
+    }
+
     /// Whether replicas guard against mistakes of the service. They try a migration twice, and stop if their replay
     /// differs from what they computed before, or if the cluster switches to a service that they do not know.
     fn is_checked(&self) -> bool {

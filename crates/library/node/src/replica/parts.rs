@@ -20,7 +20,7 @@ use super::shortage::{bring_checkpoints_about, own_client, show_shortage, tell_o
 use crate::admin::{self, Admin};
 use crate::disk_space::{DiskSpace, Gauge, Setting, Watch, segment_bytes_max};
 use crate::resources;
-use crate::status::{Reporter, Sources};
+use crate::status::{ClientMetrics, Reporter, Sources};
 use bytes::Bytes;
 use std::collections::BTreeMap;
 use std::io;
@@ -195,6 +195,7 @@ impl<'a> Base<'a> {
             checks: Checks::of(folder, &member.services)?,
             inspection: member.options.inspection,
             metrics: metrics.clone(),
+            clients: ClientMetrics::new(folder.cluster(), member.services.quota_bytes(folder.cluster().service())),
             notifier,
             queries: queries.clone(),
             space: space.clone(),

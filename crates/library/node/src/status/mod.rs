@@ -1,7 +1,9 @@
 //! What a replica measures of itself, for its [status](synod_net::status).
 
+mod clients;
 mod differences;
 mod reporter;
 
+pub(crate) use clients::ClientMetrics;
 pub(crate) use differences::Differences;
 pub(crate) use reporter::{Reporter, Sources};

@@ -98,6 +98,7 @@ fn started_with<M: StateMachine>(disk: &SlowDisk, machine: M) -> (ExecutorThread
     let domain = Domain { cluster: Digest::ZERO, epoch: Epoch::new(0) };
     let notifier = Arc::new(Notifier::new(Header { domain, protocol: 1, kind: FrameKind::Status }));
     let surroundings = Surroundings {
+        clients: Default::default(),
         path: "here".into(),
         checks: None,
         inspection,
