@@ -6,6 +6,8 @@ use std::pin::Pin;
 use std::time::Duration;
 use synod_client::snapshot::{Download, SaveError};
 use synod_etcd::{Answer, LeaseStatus, Operation, Request};
+use synod_governance::Registration;
+use synod_governance::audit::Usage;
 use synod_kernel::{ClientId, Seq};
 
 /// What a [`Backend`] returns: the outcome, once it is known.
@@ -65,6 +67,16 @@ pub trait Backend: Send + Sync + 'static {
     /// Whether an operator has suspended the key of this gateway. False if the store does not tell.
     fn is_suspended(&self) -> Answered<'_, bool> {
         Box::pin(async { false })
+    }
+
+    /// How full the budgets of this gateway's key are. None without a retention, and if the store does not tell.
+    fn usage(&self) -> Answered<'_, Option<Usage>> {
+        Box::pin(async { None })
+    }
+
+    /// The name and the rights of this gateway's key. None if it may do everything, and if the store does not tell.
+    fn registration(&self) -> Answered<'_, Option<Registration>> {
+        Box::pin(async { None })
     }
 
     /// How much time a lease has left since this renewal or a later one. None if the store cannot tell.

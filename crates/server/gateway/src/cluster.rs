@@ -20,6 +20,8 @@ use synod_client_logic::{Outcome, SubmitError};
 use synod_etcd::{Answer, Error, LeaseStatus, Operation, Question, Request};
 use synod_folders::ClientFolder;
 use synod_folders::{NewestFile, Proved};
+use synod_governance::Registration;
+use synod_governance::audit::Usage;
 use synod_kernel::plain;
 use synod_kernel::{ClientId, Digest, Encode, Membership, Seq};
 use synod_state::Refusal;
@@ -375,6 +377,14 @@ impl Backend for Cluster {
 
     fn is_suspended(&self) -> Answered<'_, bool> {
         Box::pin(self.replicas.standing.is_suspended(&self.replicas.client))
+    }
+
+    fn usage(&self) -> Answered<'_, Option<Usage>> {
+        Box::pin(standing::usage(&self.replicas.client))
+    }
+
+    fn registration(&self) -> Answered<'_, Option<Registration>> {
+        Box::pin(standing::registration(&self.replicas.client))
     }
 
     fn time_left(&self, lease: &LeaseStatus) -> Answered<'_, Option<Duration>> {

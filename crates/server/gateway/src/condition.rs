@@ -3,14 +3,21 @@
 //! A member of etcd knows these without a quorum, from its own files. The gateway tells what it has last heard.
 
 use crate::gateway::{GLANCE, Gateway, unexpected};
-use std::sync::{Mutex, PoisonError};
+use crate::obstacles::{Obstacle, Obstacles};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
-use synod_etcd::{Alarm, AlarmKind, AlarmRequest, Answer, Operation, Revision};
+use synod_etcd::{Alarm, AlarmRequest, Answer, Operation, Revision};
+use tokio::sync::Notify;
 use tokio::time::{sleep, timeout};
 use tonic::Status;
 
 /// How often the gateway asks although no client does.
 const REFRESH: Duration = Duration::from_secs(60);
+/// How long it waits at least, however many writes are refused.
+const PAUSE: Duration = Duration::from_secs(2);
+/// How long the replicas have to tell the budgets.
+const BUDGETS_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The store at one time.
 #[derive(Clone, Debug, Default)]
@@ -19,12 +26,34 @@ pub(crate) struct Condition {
     pub(crate) compact_revision: Revision,
     bytes: u64,
     pub(crate) quota: u64,
-    /// The alarms that clients have raised, and that of a full store, which ends by itself.
+    /// The alarms that clients have raised, and that of a full store or budget, which ends by itself.
     pub(crate) alarms: Vec<Alarm>,
+    pub(crate) obstacles: Obstacles,
 }
 
 /// The condition that the replicas have told last.
-pub(crate) type LastCondition = Mutex<Option<Condition>>;
+#[derive(Default)]
+pub(crate) struct LastCondition {
+    known: Mutex<Option<Condition>>,
+    was_suspended: AtomicBool,
+    doubts: Notify,
+}
+
+impl LastCondition {
+    /// A write was refused for want of space or for an alarm, so the condition may have changed.
+    pub(crate) fn doubt(&self) {
+        self.doubts.notify_one();
+    }
+
+    /// Whether the gateway's key was suspended when the gateway last asked.
+    pub(crate) fn was_suspended(&self) -> bool {
+        self.was_suspended.load(Ordering::Relaxed)
+    }
+
+    fn known(&self) -> MutexGuard<'_, Option<Condition>> {
+        self.known.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
 
 impl Condition {
     /// Bytes that the store takes. Never 0: etcd's file is never empty, so its tools divide by this number.
@@ -36,19 +65,24 @@ impl Condition {
 impl Gateway {
     /// Asks the replicas, with the rights of the caller. That is a linearizable read.
     pub(crate) async fn condition(&self) -> Result<Condition, Status> {
-        let (status, raised) =
-            tokio::join!(self.call(Operation::Status), self.call(Operation::Alarm(AlarmRequest::List)));
+        let (status, raised, usage) = tokio::join!(
+            self.call(Operation::Status),
+            self.call(Operation::Alarm(AlarmRequest::List)),
+            timeout(BUDGETS_TIMEOUT, self.backend.usage())
+        );
         let (Answer::Alarms { mut alarms, .. }, Answer::Status { revision, compact_revision, bytes, quota, .. }) =
             (raised?, status?)
         else {
             return Err(unexpected());
         };
-        let full = Alarm { kind: AlarmKind::NoSpace, member: self.members.own.id };
-        if (bytes >= quota || self.backend.are_disks_full()) && !alarms.contains(&full) {
-            alarms.push(full);
-        }
-        let condition = Condition { revision, compact_revision, bytes, quota, alarms };
-        *self.last_condition.lock().unwrap_or_else(PoisonError::into_inner) = Some(condition.clone());
+        let full = [(bytes >= quota, Obstacle::Quota), (self.backend.are_disks_full(), Obstacle::Disks)];
+        let full = full.into_iter().filter(|(is_full, _)| *is_full).map(|(_, obstacle)| obstacle);
+        let obstacles = Obstacles::new(full, &alarms, usage.ok().flatten());
+        let implied = obstacles.implied_alarm().map(|kind| Alarm { kind, member: self.members.own.id });
+        alarms.extend(implied.filter(|alarm| !alarms.contains(alarm)));
+        let condition = Condition { revision, compact_revision, bytes, quota, alarms, obstacles };
+        let before = self.last_condition.known().replace(condition.clone());
+        condition.obstacles.log_changes(&before.unwrap_or_default().obstacles);
         Ok(condition)
     }
 
@@ -66,7 +100,9 @@ impl Gateway {
 
     /// Fails if an operator has suspended the gateway's key.
     pub(crate) async fn check_suspension(&self) -> Result<(), Status> {
-        match self.backend.is_suspended().await {
+        let is_suspended = self.backend.is_suspended().await;
+        self.last_condition.was_suspended.store(is_suspended, Ordering::Relaxed);
+        match is_suspended {
             true => Err(Status::permission_denied("synod: an operator has suspended this gateway's key")),
             false => Ok(()),
         }
@@ -81,11 +117,13 @@ impl Gateway {
     pub(crate) async fn follow_condition(self) {
         loop {
             self.glance().await;
-            sleep(REFRESH).await;
+            sleep(PAUSE).await;
+            // It is time to ask in either case.
+            let _ = timeout(REFRESH - PAUSE, self.last_condition.doubts.notified()).await;
         }
     }
 
     fn known_condition(&self) -> Option<Condition> {
-        self.last_condition.lock().unwrap_or_else(PoisonError::into_inner).clone()
+        self.last_condition.known().clone()
     }
 }

@@ -8,6 +8,7 @@ use crate::limits::{self, Limited};
 use crate::long::Pool;
 use crate::members::{Members, this_machine};
 use crate::metrics::Metrics;
+use crate::missing_rights::{Denials, Need};
 use crate::passwords::Passwords;
 use crate::responses::{behind, cut_off, no_leader, refused, shut_out, timed_out, unanswered};
 use crate::stopping::Stopping;
@@ -55,6 +56,7 @@ pub(crate) struct Gateway {
     pub(crate) compactions: Arc<Notify>,
     pub(crate) metrics: Arc<Metrics>,
     pub(crate) last_condition: Arc<LastCondition>,
+    pub(crate) denials: Arc<Denials>,
     pub(crate) calls: Arc<Semaphore>,
     /// Lets one snapshot be sent at a time.
     pub(crate) snapshots: Arc<Semaphore>,
@@ -81,6 +83,7 @@ impl Gateway {
             leases: Arc::new(Leases::new(backend.clone())),
             metrics: Arc::default(),
             last_condition: Arc::default(),
+            denials: Arc::default(),
             calls: Arc::new(Semaphore::new(CALLS_MAX)),
             snapshots: Arc::new(Semaphore::new(1)),
             passwords: Arc::default(),
@@ -144,6 +147,8 @@ impl Gateway {
             self.quorum_is_there().await?;
         }
         let (limited, time_limit) = (Limited::of(&operation), limits::timeout_of(&operation));
+        // The gateway's own chores try what its key may not be allowed, and expect that.
+        let need = Some(Need::of(&operation)).filter(|need| self.caller.is_some() || *need != Need::Keys);
         let request = Request { caller: self.caller.clone(), operation };
         let answer = tokio::select! {
             answer = timeout(time_limit, self.backend.call(request)) => answer,
@@ -155,7 +160,14 @@ impl Gateway {
             proposal.executed();
         }
         match answer {
-            Ok(Ok(Answer::Refused(error))) => Err(limited.refused(error)),
+            Ok(Ok(Answer::Refused(error))) => {
+                match (error, need) {
+                    (Error::NoSpace | Error::Corrupt, _) => self.last_condition.doubt(),
+                    (Error::PermissionDenied, Some(need)) => self.denials.note(need),
+                    _ => {}
+                }
+                Err(limited.refused(error))
+            }
             Ok(Ok(answer)) => Ok(answer),
             Ok(Err(error)) => Err(unanswered(error)),
             Err(_) => Err(timed_out()),

@@ -32,6 +32,8 @@ mod long;
 mod members;
 mod memory;
 mod metrics;
+mod missing_rights;
+mod obstacles;
 mod options;
 mod passwords;
 mod ranges;

@@ -8,7 +8,9 @@ mod replicas;
 pub use replicas::Probes;
 
 use crate::ETCD_VERSION;
+use crate::condition::Condition;
 use crate::gateway::Gateway;
+use crate::obstacles::Obstacle;
 use calls::Calls;
 use hyper::StatusCode;
 use prometheus_client::encoding::text;
@@ -100,6 +102,7 @@ pub(crate) async fn page(gateway: &Gateway) -> String {
     gateway.metrics.register(&mut registry);
     gateway.backend.probes().inspect(|probes| probes.register(&mut registry));
     register_process(&mut registry);
+    register_refusals(gateway, condition.as_ref(), &mut registry);
     let mut gauge = |name: &str, help: &str, value: u64| registry.register(name, help, ConstGauge::new(value));
     let has_quorum = gateway.backend.has_quorum().into();
     let is_leader = has_quorum * u64::from(gateway.members.leader() == gateway.members.own.id);
@@ -143,6 +146,18 @@ fn as_prometheus_text(open_metrics: &str) -> String {
         }
     }
     page
+}
+
+/// Why the store refuses the gateway's writes, as far as the gateway has heard.
+fn register_refusals(gateway: &Gateway, condition: Option<&Condition>, registry: &mut Registry) {
+    let is_present = |obstacle| condition.is_some_and(|condition| condition.obstacles.contains(obstacle));
+    let obstacles = Obstacle::ALL.map(|obstacle| (obstacle.label(), is_present(obstacle)));
+    let of_key = [("key", gateway.backend.is_shut_out()), ("suspension", gateway.last_condition.was_suspended())];
+    let refused = Family::<[Label; 1], Gauge>::default();
+    for (cause, is_refused) in obstacles.into_iter().chain(of_key) {
+        refused.get_or_create(&[("cause", cause)]).set(is_refused.into());
+    }
+    registry.register("synod_gateway_writes_refused", "Whether this cause has the gateway's writes refused", refused);
 }
 
 /// The gateway's own process. What the system does not tell is left out.

@@ -187,6 +187,7 @@ async fn run(
     helpers.spawn(async move { leases.run().await });
     chores.spawn(async move { rights.follow_rights().await });
     chores.spawn(gateway.itself().follow_condition());
+    chores.spawn(gateway.itself().follow_denials());
     chores.spawn(gateway.itself().follow_members());
     chores.spawn(gateway.itself().follow_compactions());
     chores.spawn(compaction::run(gateway.itself()));

@@ -3,6 +3,7 @@
 use super::Call;
 use crate::api::{authpb, etcdserverpb as pb};
 use crate::gateway::{Gateway, unexpected};
+use crate::limits::beyond;
 use crate::passwords::PASSWORD_BYTES_MAX;
 use crate::responses::refused;
 use authpb::permission::Type;
@@ -110,7 +111,11 @@ async fn authenticate(
     let short = |text: String, bytes_max: usize| text.chars().take(bytes_max + 1).collect::<String>();
     let (name, password) = (short(request.name, MAX_NAME_BYTES), short(request.password, PASSWORD_BYTES_MAX));
     let permit = gateway.calls.acquire().await.expect("nobody closes it");
-    let (revision, known) = ask(&gateway.itself(), AuthRequest::UserPassword { name: name.clone() }).await?;
+    let asked = ask(&gateway.itself(), AuthRequest::UserPassword { name: name.clone() }).await;
+    let (revision, known) = asked.map_err(|why| match why.message() == Error::PermissionDenied.text() {
+        true => beyond(Error::PermissionDenied, "this gateway's key lacks the right --logins, or is suspended"),
+        false => why,
+    })?;
     drop(permit);
     let AuthResponse::Password { hash, auth_revision } = known else { return Err(unexpected()) };
     if !gateway.passwords.is_right(password, hash).await? {

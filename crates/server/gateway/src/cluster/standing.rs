@@ -6,10 +6,12 @@
 use bytes::Bytes;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
-use std::time::Duration;
+use std::time::{Duration, UNIX_EPOCH};
 use synod_client::Client;
 use synod_client_logic::Outcome;
-use synod_governance::{Item, SystemAnswer, SystemOperation};
+use synod_governance::audit::{AuditAnswer, AuditQuestion, Usage};
+use synod_governance::{Item, Registration, SystemAnswer, SystemOperation};
+use synod_kernel::ClientId;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
@@ -98,6 +100,34 @@ impl Standing {
     fn grace_ends(&self) -> MutexGuard<'_, Option<Instant>> {
         self.grace_ends.lock().unwrap_or_else(PoisonError::into_inner)
     }
+}
+
+/// How full the budgets of a client are, under a retention.
+pub(super) async fn usage(client: &Client) -> Option<Usage> {
+    client.cluster().contents().retention()?;
+    let now_ms = UNIX_EPOCH.elapsed().unwrap_or_default().as_millis().try_into().unwrap_or(u64::MAX);
+    let question = SystemOperation::Audit(AuditQuestion::Usage { after: just_before(client.identity()), now_ms });
+    let answer = SystemAnswer::parse(&ask(client, question.encoded()).await?)?;
+    let SystemAnswer::Audit(AuditAnswer::Usage(usages)) = answer else { return None };
+    usages.into_iter().find(|usage| usage.client.key == *client.identity().as_bytes())
+}
+
+/// The registration of a client, in a cluster that registers clients. The question has to be ordered.
+pub(super) async fn registration(client: &Client) -> Option<Registration> {
+    client.cluster().contents().governance.as_ref()?;
+    let question = SystemOperation::Clients { after: just_before(client.identity()) };
+    let Ok(Outcome::Committed { results, .. }) = client.read(vec![question.encoded()]).await else { return None };
+    let SystemAnswer::Clients { clients, .. } = SystemAnswer::parse(results.first()?)? else { return None };
+    clients.into_iter().find(|registration| registration.client == client.identity())
+}
+
+/// The key after which a list of clients begins with this client.
+fn just_before(client: ClientId) -> Option<ClientId> {
+    let mut key = *client.as_bytes();
+    let last = key.iter().rposition(|byte| *byte > 0)?;
+    key[last] -= 1;
+    key[last + 1..].fill(u8::MAX);
+    Some(ClientId::new(key))
 }
 
 /// The result of an operation that changes nothing. Only PBFT answers without ordering it.
