@@ -99,8 +99,9 @@ impl Session {
     /// The failure of a client whose key the replicas refuse, if that is why it got no answer.
     pub fn refusal_of_key(&self) -> Option<Failure> {
         let sentence = format!(
-            "{}: the replicas refuse the key of this client: it was revoked, or is not registered yet; ask an \
-             administrator. A write that was under way when it was revoked may have happened",
+            "{}: the replicas refuse the key of this client: it was revoked, or is not registered yet, or the \
+             replicas lack the state that lists it; ask an administrator, whose status tells. A write that was under \
+             way when it was revoked may have happened",
             self.folder.path().display()
         );
         self.client.is_shut_out().then(|| Failure::new(Cause::Configuration, sentence))

@@ -4,6 +4,7 @@
 //! that take part, with views and sequence numbers that at least one honest replica has reached.
 
 mod assessment;
+mod budgets;
 mod culprits;
 mod governance;
 mod implementations;

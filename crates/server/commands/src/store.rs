@@ -43,7 +43,7 @@ fn name_of(cluster: &Cluster) -> Result<StoreName, Failure> {
     })?;
     if name.store == Store::Etcd && replica_clients(cluster.contents()).len() != cluster.contents().replicas.len() {
         let sentence = "the descriptor names the service `etcd`, but no client for each replica, which it needs to end \
-                        leases; make the cluster with `synod genesis dev --service etcd`";
+                        leases; make the cluster with `synod genesis dev --edition 2027`";
         return Err(refusal(sentence.to_owned()));
     }
     check_known(name.first_level()).map(|()| name).map_err(refusal)
@@ -114,6 +114,10 @@ impl Services for Stores {
 
     fn needs_clocks(&self, name: Option<&ServiceName>) -> bool {
         Store::of_service(name) == Some(Store::Etcd)
+    }
+
+    fn quota_bytes(&self, name: Option<&ServiceName>) -> Option<u64> {
+        Some(StoreName::parse(name)?.quota()?.bytes())
     }
 
     fn shows_all_to_readers(&self) -> bool {

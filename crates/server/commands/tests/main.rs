@@ -3,6 +3,7 @@
 
 mod carriers;
 mod documents;
+mod edition;
 mod governance;
 mod history;
 mod import;

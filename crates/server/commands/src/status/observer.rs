@@ -3,6 +3,7 @@
 //! Nothing is ordered for that, except one read if the cluster seems to have lost writes and cannot be read otherwise.
 
 use super::assessment::{Assessment, Writes};
+use super::budgets::Budgets;
 use super::culprits::{Culprits, Proofs};
 use super::governance::Governance;
 use super::implementations::Implementations;
@@ -15,12 +16,13 @@ use crate::failure::Failure;
 use crate::session::{Newest, Session};
 use crate::store::level;
 use crate::store::store_of;
-use crate::store::usage::QuotaUsage;
+use crate::store::usage::{self, QuotaUsage};
 use bytes::Bytes;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use synod_client_logic::Outcome;
+use synod_etcd::AlarmKind;
 use synod_kernel::Encode;
 use synod_kernel::descriptor::Cluster;
 use synod_kv::Operation;
@@ -50,6 +52,8 @@ pub(super) struct Findings {
     addresses: Vec<String>,
     vitals: Vec<Option<Vitals>>,
     quota: Option<QuotaUsage>,
+    alarms: Vec<AlarmKind>,
+    budgets: Budgets,
     level: Option<u32>,
     releases: Releases,
     implementations: Implementations,
@@ -125,7 +129,9 @@ impl Observer {
         let has_levels = quota.is_some() && store_of(&self.cluster).is_ok_and(|known| known == Store::Etcd);
         let level = if has_levels { level::ask(&self.session.client).await } else { None };
         let vitals = answers.iter().zip(&self.last).map(|(new, old)| vitals(new, old)).collect();
-        let (governance, implementations, releases, ()) = tokio::join!(
+        let (alarms, budgets, governance, implementations, releases, ()) = tokio::join!(
+            async { if has_levels { usage::raised_alarms(&self.session.client).await } else { Vec::new() } },
+            Budgets::ask(&self.session.client, &self.cluster),
             Governance::ask(&self.session.client, &self.cluster),
             Implementations::ask(&self.session.client, &self.cluster, self.timeout),
             Releases::ask(&self.session, &self.cluster, &answers),
@@ -143,6 +149,8 @@ impl Observer {
             addresses,
             vitals,
             quota,
+            alarms,
+            budgets,
             level,
             releases,
             implementations,
@@ -197,6 +205,8 @@ impl Findings {
             vitals: &self.vitals,
             newest: self.newest.as_ref(),
             quota: self.quota,
+            alarms: &self.alarms,
+            budgets: &self.budgets,
             level: self.level,
             releases: self.releases.clone(),
             implementations: self.implementations.clone(),

@@ -6,7 +6,7 @@ use crate::ceremony::text::shown;
 use crate::session::Session;
 use std::collections::BTreeMap;
 use synod_kernel::ReplicaId;
-use synod_kernel::descriptor::Cluster;
+use synod_kernel::descriptor::{Cluster, Edition};
 use synod_net::handover::AskError;
 use synod_terminal::failure::{Cause, Failure};
 use synod_terminal::output;
@@ -18,6 +18,7 @@ const EARLIER: &str = "before 0.4.0";
 #[derive(Clone, Debug, Default)]
 pub(super) struct Releases {
     pub(super) epoch: u64,
+    pub(super) edition: Option<u16>,
     pub(super) protocol: &'static str,
     pub(super) service: String,
     versions: BTreeMap<usize, String>,
@@ -35,6 +36,7 @@ impl Releases {
         let service = synod_stores::name::short_name(cluster.service());
         Self {
             epoch: cluster.epoch().get(),
+            edition: cluster.contents().edition().map(Edition::year),
             protocol: cluster.contents().protocol.name(),
             service,
             versions: versions.collect(),
@@ -54,7 +56,8 @@ impl Releases {
         let each = replicas.iter().map(|(version, ids)| format!("version {version} on {}", ids.join(", ")));
         let versions = Some(each.collect::<Vec<_>>().join("; ")).filter(|versions| !versions.is_empty())?;
         let level = level.map(|level| format!(", level {level}")).unwrap_or_default();
-        let terms = format!("protocol {}, service {}", self.protocol, shown(&self.service));
+        let edition = self.edition.map(|year| format!(", edition {year}")).unwrap_or_default();
+        let terms = format!("protocol {}, service {}{edition}", self.protocol, shown(&self.service));
         Some([terms, format!("epoch {}{level}; {versions}", self.epoch)])
     }
 }

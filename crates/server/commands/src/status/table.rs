@@ -1,6 +1,7 @@
 //! Formats the state of a cluster as text and as JSON.
 
 use super::assessment::{Assessment, Standing, Word, Writes};
+use super::budgets::{Budgets, ClientJson};
 use super::culprits::Culprits;
 use super::governance::Governance;
 use super::implementations::Implementations;
@@ -10,9 +11,10 @@ use super::releases::Releases;
 use super::summary::{alarms, summary};
 use crate::session::Newest;
 use crate::store::level;
-use crate::store::usage::QuotaUsage;
+use crate::store::usage::{QuotaUsage, alarm_name, alarm_warning};
 use serde::Serialize;
 use std::time::Duration;
+use synod_etcd::AlarmKind;
 use synod_kernel::{ReplicaId, Seq, Status};
 use synod_net::status::Fetched;
 use synod_net::status::{DiskReport, Usage};
@@ -50,6 +52,10 @@ pub(super) struct Shown<'a> {
     pub(super) newest: Option<&'a Newest>,
     /// How full the store is, if it has a quota.
     pub(super) quota: Option<QuotaUsage>,
+    /// The kinds of etcd's alarms that are raised.
+    pub(super) alarms: &'a [AlarmKind],
+    /// How full the budgets of the clients are, under a retention.
+    pub(super) budgets: &'a Budgets,
     /// The level of the store, if it has levels.
     pub(super) level: Option<u32>,
     /// The epoch, and the release of each replica.
@@ -90,6 +96,12 @@ pub(crate) struct Json {
     fallen_behind: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
     quota: Option<QuotaUsage>,
+    /// etcd's names of the alarms that are raised.
+    alarms: Vec<&'static str>,
+    budgets: Vec<ClientJson>,
+    /// The replicas that have less free space than the quota and the budgets can still take.
+    small_disks: Vec<u16>,
+    edition: Option<u16>,
     #[serde(skip_serializing_if = "Option::is_none")]
     level: Option<u32>,
     epoch: u64,
@@ -254,6 +266,10 @@ pub(super) fn to_json(shown: &Shown<'_>) -> Json {
         view: assessment.view().get(),
         diverged: assessment.diverged().into_iter().map(Seq::get).collect(),
         quota: shown.quota,
+        alarms: shown.alarms.iter().copied().map(alarm_name).collect(),
+        budgets: shown.budgets.to_json(),
+        small_disks: shown.budgets.small_disks(assessment).into_iter().map(|(id, _)| id.get()).collect(),
+        edition: shown.releases.edition,
         level: shown.level,
         epoch: shown.releases.epoch,
         protocol: shown.releases.protocol,
@@ -288,7 +304,17 @@ fn numbers(ids: &[ReplicaId]) -> Vec<u16> {
 /// The warnings that follow the summary.
 pub(super) fn warnings(shown: &Shown<'_>) -> impl Iterator<Item = String> {
     let of_store = [shown.quota.and_then(QuotaUsage::alarm), shown.level.and_then(level::alarm)];
-    alarms(shown.assessment).into_iter().chain(of_store.into_iter().flatten())
+    let of_store = shown.alarms.iter().copied().map(alarm_warning).chain(of_store.into_iter().flatten());
+    alarms(shown.assessment).into_iter().chain(of_store).chain(shown.budgets.alarms())
+}
+
+/// What the first line begins with while the store refuses writes that the replicas can order.
+fn refusals(shown: &Shown<'_>) -> String {
+    match shown.quota {
+        _ if !shown.alarms.is_empty() => "no write is taken, because an alarm is raised; ".to_owned(),
+        Some(quota) if quota.is_full() => "no write is taken, because the store is full; ".to_owned(),
+        Some(_) | None => shown.budgets.refusals().unwrap_or_default(),
+    }
 }
 
 /// The state of a replica that has answered, in a word or two.
@@ -319,9 +345,7 @@ pub(super) fn to_text(shown: &Shown<'_>, width: Option<usize>) -> String {
     rows.extend(assessment.words().map(|(id, word)| row(shown, id, word, columns)));
     // The worst news comes first.
     let mut lines: Vec<String> = shown.newest.map(fallen_behind).into_iter().collect();
-    let full =
-        shown.quota.filter(|quota| quota.is_full()).map_or("", |_| "no write is taken, because the store is full; ");
-    lines.push(format!("{full}{}", summary(assessment)));
+    lines.push(refusals(shown) + &summary(assessment));
     lines.extend(warnings(shown));
     let lines: String = lines.iter().map(|line| layout::paragraph(line, width)).collect();
     let layout::Table { text, left_out } = layout::table(&rows, &IMPORTANCE, width);
@@ -331,7 +355,8 @@ pub(super) fn to_text(shown: &Shown<'_>, width: Option<usize>) -> String {
     let legend = if legend.is_empty() { String::new() } else { layout::paragraph(&legend.join("; "), width) };
     let programs = shown.releases.lines(shown.level).into_iter().flatten().chain(shown.implementations.lines());
     let programs: String = programs.map(|line| layout::paragraph(&line, width)).collect();
-    lines + "\n" + &text + &legend + &programs + &shown.governance.to_text(width) + &shown.culprits.to_text(width)
+    let (budgets, governance) = (shown.budgets.to_text(assessment, width), shown.governance.to_text(width));
+    lines + "\n" + &text + &legend + &programs + &budgets + &governance + &shown.culprits.to_text(width)
 }
 
 fn row(shown: &Shown<'_>, id: ReplicaId, word: &Word, columns: usize) -> Vec<String> {

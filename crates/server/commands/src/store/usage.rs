@@ -1,8 +1,9 @@
-//! Asks how much of its quota a store has used.
+//! Asks how much of its quota a store has used, and whether an alarm stops its writes.
 
 use serde::Serialize;
 use synod_client::Client;
-use synod_etcd::Answer;
+use synod_etcd::{AlarmKind, AlarmRequest, Answer, Operation};
+use synod_kernel::Encode;
 use synod_kernel::descriptor::Cluster;
 use synod_stores::name::StoreName;
 use synod_stores::quota::status_question;
@@ -35,6 +36,32 @@ impl QuotaUsage {
         let (how, mebibytes) = (if percent >= 100 { "FULL" } else { "NEARLY FULL" }, self.bytes >> 20);
         Some(format!("STORE {how}: it has used {percent}% of its quota of {mebibytes} MiB. {ADVICE}"))
     }
+}
+
+/// The kinds of the alarms that are raised, if f+1 replicas say so without ordering the question.
+pub(crate) async fn raised_alarms(client: &Client) -> Vec<AlarmKind> {
+    let found = client.query(Operation::Alarm(AlarmRequest::List).to_bytes().into()).await;
+    let Some(Ok(Answer::Alarms { alarms, .. })) = found.map(|found| Answer::parse(&found.result)) else {
+        return Vec::new();
+    };
+    let mut kinds: Vec<AlarmKind> = alarms.into_iter().map(|alarm| alarm.kind).collect();
+    kinds.dedup();
+    kinds
+}
+
+/// etcd's name for a kind of alarm.
+pub(crate) fn alarm_name(kind: AlarmKind) -> &'static str {
+    match kind {
+        AlarmKind::NoSpace => "NOSPACE",
+        AlarmKind::Corrupt => "CORRUPT",
+    }
+}
+
+/// The warning that an alarm is raised.
+pub(crate) fn alarm_warning(kind: AlarmKind) -> String {
+    let stopped = if kind == AlarmKind::NoSpace { "puts and new leases" } else { "all writes" };
+    let (name, program) = (alarm_name(kind), crate::output::program());
+    format!("ALARM RAISED: the alarm {name} stops {stopped}. When its cause is gone, run `{program} alarm disarm`")
 }
 
 /// What to do about a full store.

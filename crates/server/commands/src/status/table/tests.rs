@@ -44,6 +44,8 @@ fn shown_with<T>(words: Vec<Word>, (disks, helped): Disks, show: impl FnOnce(&Sh
     let addresses: Vec<String> = (0..4).map(|number| format!("10.0.0.{number}:7600")).collect();
     let vitals = [vitals(), vitals(), None, None];
     show(&Shown {
+        alarms: &[],
+        budgets: &Budgets::default(),
         governance: Default::default(),
         culprits: &Culprits::default(),
         assessment: &assessment,

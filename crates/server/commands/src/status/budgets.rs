@@ -1,0 +1,170 @@
+//! What `status` says about the budgets of clients: how full they are, when they will be full, and whether the disks
+//! have room for them.
+
+use super::assessment::Assessment;
+use super::layout;
+use crate::ceremony::text::{label, now_ms, size};
+use crate::output;
+use serde::Serialize;
+use std::cmp::Reverse;
+use synod_client::Client;
+use synod_governance::audit::{AuditAnswer, AuditQuestion, BudgetUsage, Pressure, Usage};
+use synod_governance::{SystemAnswer, SystemOperation};
+use synod_kernel::descriptor::Cluster;
+use synod_kernel::{ClientId, ReplicaId};
+use synod_node::disk_plan;
+use synod_stores::name::StoreName;
+
+/// Clients that the text shows, at most. Those under the most pressure come first.
+const SHOWN_MAX: usize = 5;
+
+/// The budgets that a client may see. There are none without a retention.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Budgets {
+    /// The clients that write or are under pressure, the fullest first.
+    usages: Vec<Usage>,
+    /// Bytes by which the files of a replica can still grow.
+    growth_left_bytes: u64,
+}
+
+/// The budgets of one client in JSON.
+#[derive(Serialize)]
+pub(super) struct ClientJson {
+    client: String,
+    key: String,
+    live: BudgetJson,
+    history: BudgetJson,
+}
+
+#[derive(Serialize)]
+struct BudgetJson {
+    used_bytes: u64,
+    bytes: u64,
+    growth_bytes_per_day: u64,
+    /// Null if the budget will never be full at today's rate.
+    full_in_seconds: Option<u64>,
+}
+
+impl Budgets {
+    /// What f+1 replicas say, if they answer without ordering the question.
+    pub(super) async fn ask(client: &Client, cluster: &Cluster) -> Self {
+        let usages = if cluster.contents().retention().is_some() { usages(client).await } else { None };
+        let quota = StoreName::parse(cluster.service()).and_then(StoreName::quota);
+        usages.map(|usages| Self::new(usages, quota.map(|quota| quota.bytes()))).unwrap_or_default()
+    }
+
+    pub(super) fn new(mut usages: Vec<Usage>, quota_bytes: Option<u64>) -> Self {
+        let growth_left_bytes = disk_plan::growth_left_bytes(&usages, quota_bytes);
+        usages.retain(|usage| usage.writes || usage.history.pressure() > Pressure::None);
+        usages.sort_by_key(|it| Reverse((it.pressure(), it.live.percent().max(it.history.percent()))));
+        Self { usages, growth_left_bytes }
+    }
+
+    /// What the first line of the status begins with while clients are refused for their budgets.
+    pub(super) fn refusals(&self) -> Option<String> {
+        match &self.usages.iter().filter(|usage| usage.pressure() == Pressure::Full).collect::<Vec<_>>()[..] {
+            [] => None,
+            [only] => Some(format!("the client {} is refused, because its budget is full; ", label(&only.client.name))),
+            several => Some(format!("{} clients are refused, because their budgets are full; ", several.len())),
+        }
+    }
+
+    /// A warning for each budget under pressure, with the remedy.
+    pub(super) fn alarms(&self) -> impl Iterator<Item = String> {
+        let of_client = |usage: &Usage| usage.budgets().map(|(kind, budget)| alarm(&usage.client.name, kind, budget));
+        self.usages.iter().take(SHOWN_MAX).flat_map(of_client).flatten()
+    }
+
+    /// The replicas that say that they have less free space than their files can still take, and how much they have.
+    pub(super) fn small_disks(&self, assessment: &Assessment) -> Vec<(ReplicaId, u64)> {
+        let disks = assessment.disks().map(|(id, disk)| (id, disk.free_bytes));
+        disks.filter(|(_, free_bytes)| *free_bytes < self.growth_left_bytes).collect()
+    }
+
+    pub(super) fn to_json(&self) -> Vec<ClientJson> {
+        let budget = |BudgetUsage { used_bytes, budget_bytes, growth_bytes_per_day, full_in_seconds }| BudgetJson {
+            used_bytes,
+            bytes: budget_bytes,
+            growth_bytes_per_day,
+            full_in_seconds,
+        };
+        let client = |Usage { client, live, history, .. }: &Usage| ClientJson {
+            client: client.name.clone(),
+            key: hex::encode(client.key),
+            live: budget(*live),
+            history: budget(*history),
+        };
+        self.usages.iter().map(client).collect()
+    }
+
+    /// A table of the fullest budgets and what the disks lack for them, between empty lines.
+    pub(super) fn to_text(&self, assessment: &Assessment, width: Option<usize>) -> String {
+        if self.usages.is_empty() {
+            return String::new();
+        }
+        let row = |usage: &Usage| {
+            let soonest = usage.budgets().into_iter().filter_map(|(_, budget)| budget.full_in_seconds).min();
+            let full = soonest.map_or("never".to_owned(), when);
+            vec![label(&usage.client.name), share(usage.live), share(usage.history), full]
+        };
+        let heading = ["CLIENT", "LIVE", "HISTORY", "FULL AT TODAY'S RATE"].map(str::to_owned).to_vec();
+        let rows: Vec<_> = [heading].into_iter().chain(self.usages.iter().take(SHOWN_MAX).map(row)).collect();
+        let mut text = format!("\n{}", layout::table(&rows, &[0, 3, 2, 1], width).text);
+        if let Some(more @ 1..) = self.usages.len().checked_sub(SHOWN_MAX) {
+            text += &format!("and {more} more, which --json lists\n");
+        }
+        let small = self.small_disks(assessment);
+        let small: Vec<_> = small.iter().map(|(id, free)| format!("replica {id} has {}", size(*free))).collect();
+        if !small.is_empty() {
+            let (growth, small) = (size(self.growth_left_bytes), small.join(", "));
+            let sentence = format!("The quota and the budgets can take {growth} more of each disk, but {small} free.");
+            text += &layout::paragraph(&sentence, width);
+        }
+        text + "\n"
+    }
+}
+
+/// The usage of all clients that this client may see; none if a page is not answered.
+async fn usages(client: &Client) -> Option<Vec<Usage>> {
+    let (mut all, now_ms) = (Vec::<Usage>::new(), now_ms());
+    loop {
+        let after = all.last().map(|last| ClientId::new(last.client.key));
+        let found = client.query(SystemOperation::Audit(AuditQuestion::Usage { after, now_ms }).encoded()).await?;
+        let SystemAnswer::Audit(AuditAnswer::Usage(page)) = SystemAnswer::parse(&found.result)? else { return None };
+        if page.is_empty() {
+            return Some(all);
+        }
+        all.extend(page);
+    }
+}
+
+fn alarm(client: &str, kind: &str, budget: BudgetUsage) -> Option<String> {
+    let heading = match budget.pressure() {
+        Pressure::None => return None,
+        Pressure::FillingUp => "BUDGET FILLING UP",
+        Pressure::NearlyFull => "BUDGET NEARLY FULL",
+        Pressure::Full => "BUDGET FULL",
+    };
+    let outlook = match budget.full_in_seconds {
+        _ if budget.pressure() == Pressure::Full => ", so its writes are refused".to_owned(),
+        Some(seconds) => format!(", and at today's rate it is full {}", when(seconds)),
+        None => String::new(),
+    };
+    let (name, percent, bytes) = (label(client), budget.percent(), size(budget.budget_bytes));
+    Some(format!(
+        "{heading}: {name} has used {percent}% of its {kind} budget of {bytes}{outlook}. If its writes are wanted, the \
+         operators run `{} client budget {name} --{kind}-budget SIZE`",
+        output::program()
+    ))
+}
+
+fn share(budget: BudgetUsage) -> String {
+    format!("{}% of {}", budget.percent(), size(budget.budget_bytes))
+}
+
+/// A time from now, in the largest unit of which it has at least two.
+fn when(seconds: u64) -> String {
+    let units = [(365 * 24 * 3600, "years"), (24 * 3600, "days"), (3600, "hours"), (60, "minutes"), (1, "seconds")];
+    let unit = units.into_iter().find(|(length, _)| seconds >= 2 * length);
+    unit.map_or("now".to_owned(), |(length, name)| format!("in {} {name}", seconds / length))
+}

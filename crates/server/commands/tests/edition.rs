@@ -1,0 +1,107 @@
+//! Clusters of the edition, as real processes: every refusal of writes has a sign and a remedy.
+
+use super::governance::{Gateway, found, http, json};
+use super::history::{decide, flowed};
+use super::operators::{NAMES, Site};
+use serde_json::json;
+use std::fs;
+use std::time::{Duration, Instant};
+use synod_folders::genesis::DevOptions;
+use synod_kernel::Protocol;
+
+/// Starts a development cluster of the edition in the folder of a site. Returns the admin address of replica 0, too.
+fn develop(options: &str) -> (Site, String) {
+    let ports = DevOptions::on_free_ports(Protocol::Pbft, 4, 1).unwrap().unwrap().endpoints.remove(0);
+    let (mut site, port) = (Site::new(), ports.address.rsplit_once(':').unwrap().1);
+    site.run(&format!("genesis dev --edition 2027 --base-port {port} {options} --dir ."));
+    (0..4).for_each(|position| site.start_in(NAMES[position], &format!("replica-{position}")));
+    site.run("kv --dir client put hat red --timeout 1m");
+    (site, ports.admin)
+}
+
+/// Looks at a text until it has these words. Each look waits for a server or for the disk.
+fn wait_for(words: &str, look: impl Fn() -> String) {
+    let deadline = Instant::now() + Duration::from_secs(60);
+    while let text = look()
+        && !text.contains(words)
+    {
+        assert!(Instant::now() < deadline, "`{words}` is missing in:\n{text}");
+    }
+}
+
+fn put(gateway: &Gateway, bytes: usize) -> String {
+    http(&gateway.address, "POST /v3/kv/put", &json!({ "key": "aGF0", "value": "eHh4".repeat(bytes / 3) }).to_string())
+}
+
+#[test]
+fn a_full_budget_shows_in_the_status_the_metrics_the_log_and_the_health_and_one_proposal_ends_it() {
+    let (site, admin) = develop("--history-budget 1MiB");
+    let gateway = Gateway::start(&site, "client");
+    let (metrics, log) =
+        (|| http(&admin, "GET /metrics", ""), || fs::read_to_string(site.path("gateway.log")).unwrap());
+    (0..3).for_each(|_| assert!(put(&gateway, 450_000).contains(" 200 ")));
+    assert!(flowed(&site.run("status --dir alice")).contains("BUDGET NEARLY FULL: client has used 86% of its history"));
+    assert!(gateway.is_green("/health"));
+
+    put(&gateway, 3);
+    assert!(put(&gateway, 3).contains("database space exceeded"));
+    assert!(site.run("status --dir client").starts_with("the client client is refused, because its budget is full"));
+    assert_eq!(json(&site, "status --json --dir bob")["budgets"][0]["history"]["full_in_seconds"], 0);
+    wait_for("`synod client budget client --history-budget SIZE`", || gateway.is_green("/livez").then(log).unwrap());
+    assert!(http(&gateway.address, "GET /health", "").contains("ALARM NOSPACE"));
+    assert!(gateway.is_green("/health?exclude=NOSPACE") && gateway.is_green("/readyz"));
+    let refused = r#"synod_gateway_writes_refused{cause="history-budget"} 1"#;
+    assert!(http(&gateway.address, "GET /metrics", "").contains(refused));
+    wait_for(r#"synod_budget_full_in_seconds{client="client",budget="history"} 0"#, metrics);
+
+    let rights = || json(&site, "client list --json --dir client")[0].as_object().unwrap().clone();
+    let before = rights();
+    assert!(decide(&site, "client budget client --history-budget 64MiB").contains("From now on"));
+    let changed: Vec<_> = rights().into_iter().filter(|(key, value)| before[key] != *value).map(|it| it.0).collect();
+    assert_eq!(changed, ["granted_by", "history_budget", "live_budget"]);
+    assert!(put(&gateway, 3).contains(" 200 ") && gateway.is_green("/health"));
+
+    decide(&site, "alarm raise nospace");
+    assert!(site.run("status --dir client").starts_with("no write is taken, because an alarm is raised"));
+    assert!(http(&gateway.address, "GET /metrics", "").contains(r#"writes_refused{cause="alarm"} 1"#));
+    site.run("client suspend client --dir dave");
+    wait_for("synod_suspended_clients 1", metrics);
+}
+
+#[test]
+fn a_gateway_that_may_not_check_logins_names_the_right_and_the_log_says_what_was_voted_for() {
+    let (site, _) = develop("");
+    decide(&site, "client grant client --write=");
+    site.run("auth reset-root --dir alice");
+    site.run("vote 2 --dir bob");
+    decide(&site, "auth enable");
+    let gateway = Gateway::start(&site, "client");
+    let login = || http(&gateway.address, "POST /v3/auth/authenticate", r#"{"name":"root","password":"x"}"#);
+    assert!(login().contains("lacks the right --logins"));
+    wait_for("`synod client grant client --logins`", || {
+        login() + &fs::read_to_string(site.path("gateway.log")).unwrap()
+    });
+
+    site.run("kv --dir client put hat green");
+    decide(&site, "undo --to 2 --client client");
+    let log = flowed(&site.run("audit log --dir carol"));
+    for words in ["give root a password that its proposer knows", "needed: undo what the client client, "] {
+        assert!(log.contains(words), "{log}");
+    }
+}
+
+#[test]
+fn a_cluster_with_a_retention_adopts_the_edition_with_its_history() {
+    let site = found("shop/shop.card --governance joint --retention 1day");
+    site.run("kv --dir shop put shop/hat red --timeout 1m");
+    site.run("kv --dir shop put shop/hat green");
+    assert_eq!(json(&site, "status --json --dir shop")["budgets"][0]["history"]["bytes"], 8_u64 << 30);
+    let plan = flowed(&site.run("change propose --edition 2027 --dir alice --out adopt"));
+    for words in ["~ edition none 2027", "~ protocol pbft speculative-pbft", " retention 1day 1day", "8GiB 32GiB"] {
+        assert!(plan.contains(words), "{plan}");
+    }
+    site.run(&site.approve("adopt"));
+    decide(&site, "undo --to 2");
+    assert_eq!(site.run("kv --dir shop get shop/hat"), "red\n");
+    assert_eq!(json(&site, "status --json --dir shop")["edition"], 2027);
+}
