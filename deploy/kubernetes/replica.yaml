@@ -72,8 +72,9 @@ spec:
         # Before 1.32, Kubernetes does not apply fsGroup to such a volume unless its CSI driver has the fsGroupPolicy
         # File, and the replica then cannot write to the volume. With other drivers, write ReadWriteOnce there.
         accessModes: [ReadWriteOncePod]
+        # The defaults of the edition, with one client that writes. The review of your draft gives your own figure.
         resources:
-          requests: {storage: 20Gi}
+          requests: {storage: 120Gi}
 ---
 # The address at which the other operators' replicas and all clients reach this replica.
 apiVersion: v1

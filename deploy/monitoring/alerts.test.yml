@@ -361,3 +361,160 @@ tests:
             exp_annotations:
               summary: The store behind gateway a has used more than 80% of its quota.
               runbook: docs/operating/failures.md#the-store-is-full
+
+  - name: a replica that is no target any more counts, and one with a new address does not
+    interval: 1m
+    input_series:
+      - {series: 'up{job="synod-replica", instance="a", cluster="x"}', values: 1x3 stale}
+      - {series: 'up{job="synod-replica", instance="b", cluster="x"}', values: 1x20}
+      - {series: 'up{job="synod-replica", instance="c", cluster="y"}', values: 1x3 stale}
+      - {series: 'up{job="synod-replica", instance="d", cluster="y"}', values: _x5 1x15}
+    alert_rule_test:
+      - {alertname: SynodReplicaVanished, eval_time: 8m}
+      - alertname: SynodReplicaVanished
+        eval_time: 9m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: synod-replica, cluster: x}
+            exp_annotations:
+              summary: Prometheus has fewer replicas among its targets than it had within the last day.
+              runbook: docs/operating/failures.md#replicas-are-down
+
+  - name: a Prometheus without any target counts
+    interval: 1m
+    input_series:
+      - {series: 'up{job="synod-gateway", instance="b"}', values: 1x3 stale}
+    alert_rule_test:
+      - {alertname: SynodNothingMonitored, eval_time: 8m}
+      - alertname: SynodNothingMonitored
+        eval_time: 9m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: synod-replica}
+            exp_annotations:
+              summary: Prometheus has neither a replica nor a gateway among its targets.
+              runbook: docs/operating/failures.md#replicas-are-down
+
+  - name: the last gateway counts when it is no target any more
+    interval: 1m
+    input_series:
+      - {series: 'up{job="synod-gateway", instance="a", cluster="x"}', values: 1x3 stale}
+      - {series: 'up{job="synod-gateway", instance="b", cluster="y"}', values: 1x3 stale}
+      - {series: 'up{job="synod-gateway", instance="c", cluster="y"}', values: 1x20}
+    alert_rule_test:
+      - {alertname: SynodGatewaysVanished, eval_time: 8m}
+      - alertname: SynodGatewaysVanished
+        eval_time: 9m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: synod-gateway, cluster: x}
+            exp_annotations:
+              summary: Prometheus has no gateway among its targets, but had one within the last day.
+              runbook: docs/operating/failures.md#when-a-gateway-cannot-vouch
+
+  - name: a replica that stays unready counts
+    interval: 1m
+    input_series:
+      - {series: 'synod_ready{job="synod-replica", instance="a"}', values: 1 0x10}
+      - {series: 'synod_ready{job="synod-replica", instance="b"}', values: 0 0 1x10}
+    alert_rule_test:
+      - {alertname: SynodReplicaNotReady, eval_time: 5m}
+      - alertname: SynodReplicaNotReady
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: synod-replica, instance: a}
+            exp_annotations:
+              summary: Replica a lacks a quorum, recovers, diverges or runs twice.
+              runbook: docs/operating/failures.md#check-the-cluster
+
+  - name: a disk counts that the budgets can fill
+    interval: 1m
+    input_series:
+      - {series: 'synod_disk_free_bytes{job="synod-replica", instance="a"}', values: 99x15}
+      - {series: 'synod_disk_growth_bytes{job="synod-replica", instance="a"}', values: 50 100x14}
+      - {series: 'synod_disk_free_bytes{job="synod-replica", instance="b"}', values: 100x15}
+      - {series: 'synod_disk_growth_bytes{job="synod-replica", instance="b"}', values: 100x15}
+    alert_rule_test:
+      - {alertname: SynodDiskTooSmall, eval_time: 10m}
+      - alertname: SynodDiskTooSmall
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: synod-replica, instance: a}
+            exp_annotations:
+              summary: The disk of replica a can be full before the quota and the budgets are.
+              runbook: docs/operating/failures.md#a-disk-is-too-small
+
+  - name: a forecast counts from a tenth of the budget on, and only within a week
+    interval: 1m
+    input_series:
+      - {series: 'synod_budget_bytes{job="synod-replica", instance="a", client="c", budget="live"}', values: 100x9}
+      - {series: 'synod_budget_used_bytes{job="synod-replica", instance="a", client="c", budget="live"}', values: 8+1x9}
+      - {series: 'synod_budget_full_in_seconds{job="synod-replica", instance="a", client="c", budget="live"}', values: 5000x9}
+      - {series: 'synod_budget_bytes{job="synod-replica", instance="b", client="c", budget="live"}', values: 100x9}
+      - {series: 'synod_budget_used_bytes{job="synod-replica", instance="b", client="c", budget="live"}', values: 50x9}
+      - {series: 'synod_budget_full_in_seconds{job="synod-replica", instance="b", client="c", budget="live"}', values: 700000x9}
+    alert_rule_test:
+      - {alertname: SynodBudgetFillingUp, eval_time: 2m}
+      - alertname: SynodBudgetFillingUp
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: synod-replica, instance: a, client: c, budget: live}
+            exp_annotations:
+              summary: The live budget of c will be full within a week at today's rate.
+              runbook: docs/operating/failures.md#a-budget-is-full
+
+  - name: four fifths of a budget count at once
+    interval: 1m
+    input_series:
+      - {series: 'synod_budget_bytes{job="synod-replica", instance="a", client="c", budget="live"}', values: 100x9}
+      - {series: 'synod_budget_used_bytes{job="synod-replica", instance="a", client="c", budget="live"}', values: 78+1x9}
+    alert_rule_test:
+      - {alertname: SynodBudgetNearlyFull, eval_time: 1m}
+      - alertname: SynodBudgetNearlyFull
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: synod-replica, instance: a, client: c, budget: live}
+            exp_annotations:
+              summary: The live budget of c is more than 80% full.
+              runbook: docs/operating/failures.md#a-budget-is-full
+
+  - name: a full budget counts at once
+    interval: 1m
+    input_series:
+      - {series: 'synod_budget_bytes{job="synod-replica", instance="a", client="c", budget="live"}', values: 100x9}
+      - {series: 'synod_budget_used_bytes{job="synod-replica", instance="a", client="c", budget="live"}', values: 98+1x9}
+    alert_rule_test:
+      - {alertname: SynodBudgetFull, eval_time: 1m}
+      - alertname: SynodBudgetFull
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: synod-replica, instance: a, client: c, budget: live}
+            exp_annotations:
+              summary: The live budget of c is full, so its writes are refused.
+              runbook: docs/operating/failures.md#a-budget-is-full
+
+  - name: a suspension counts at once
+    interval: 1m
+    input_series:
+      - {series: 'synod_suspended_clients{job="synod-replica", instance="a"}', values: 0 0 1}
+    alert_rule_test:
+      - {alertname: SynodClientSuspended, eval_time: 1m}
+      - alertname: SynodClientSuspended
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: synod-replica, instance: a}
+            exp_annotations:
+              summary: Replica a says that an operator has suspended a client.
+              runbook: docs/operating/failures.md#a-key-is-refused
+
+  - name: a refusal of writes counts at once, with its cause
+    interval: 1m
+    input_series:
+      - {series: 'synod_gateway_writes_refused{job="synod-gateway", instance="a", cause="quota"}', values: 0 0 1}
+      - {series: 'synod_gateway_writes_refused{job="synod-gateway", instance="a", cause="key"}', values: 0x3}
+    alert_rule_test:
+      - {alertname: SynodGatewayWritesRefused, eval_time: 1m}
+      - alertname: SynodGatewayWritesRefused
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: synod-gateway, instance: a, cause: quota}
+            exp_annotations:
+              summary: The store refuses the writes of gateway a, with the cause `quota`.
+              runbook: docs/operating/failures.md#why-writes-stop

@@ -16,6 +16,35 @@ groups:
           summary: Replica {{ $labels.instance }} does not serve its metrics.
           runbook: docs/operating/failures.md#replicas-are-down
 
+      # Service discovery drops a target instead of reporting it as down. The alert ends after a day, so silence it for
+      # that long when you remove a replica.
+      - alert: SynodReplicaVanished
+        expr: |
+          max_over_time(count by (job, cluster) (up{job="synod-replica"})[1d:1m])
+          unless count by (job, cluster) (up{job="synod-replica"})
+          >= max_over_time(count by (job, cluster) (up{job="synod-replica"})[1d:1m])
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: Prometheus has fewer replicas among its targets than it had within the last day.
+          runbook: docs/operating/failures.md#replicas-are-down
+
+      - alert: SynodNothingMonitored
+        expr: absent(up{job="synod-replica"}) and on () absent(up{job="synod-gateway"})
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: Prometheus has neither a replica nor a gateway among its targets.
+          runbook: docs/operating/failures.md#replicas-are-down
+
+      - alert: SynodReplicaNotReady
+        expr: synod_ready{job="synod-replica"} == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Replica {{ $labels.instance }} lacks a quorum, recovers, diverges or runs twice.
+          runbook: docs/operating/failures.md#check-the-cluster
+
       # Two replicas have one connection in each direction.
       - alert: SynodPeerMissing
         expr: synod_connections{job="synod-replica", peer=~"replica-.+"} < 2
@@ -144,6 +173,46 @@ groups:
           summary: Replica {{ $labels.instance }} takes no writes, because its disk is full.
           runbook: docs/operating/failures.md#a-disk-is-full
 
+      - alert: SynodDiskTooSmall
+        expr: synod_disk_free_bytes{job="synod-replica"} < synod_disk_growth_bytes{job="synod-replica"}
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: The disk of replica {{ $labels.instance }} can be full before the quota and the budgets are.
+          runbook: docs/operating/failures.md#a-disk-is-too-small
+
+      # A short burst of writes into an empty budget is no reason to wake anybody.
+      - alert: SynodBudgetFillingUp
+        expr: |
+          0 < synod_budget_full_in_seconds{job="synod-replica"} <= 7 * 24 * 3600
+          and synod_budget_used_bytes{job="synod-replica"} >= 0.1 * synod_budget_bytes{job="synod-replica"}
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: The {{ $labels.budget }} budget of {{ $labels.client }} will be full within a week at today's rate.
+          runbook: docs/operating/failures.md#a-budget-is-full
+
+      - alert: SynodBudgetNearlyFull
+        expr: 0.8 <= synod_budget_used_bytes{job="synod-replica"} / synod_budget_bytes{job="synod-replica"} < 1
+        labels: {severity: warning}
+        annotations:
+          summary: The {{ $labels.budget }} budget of {{ $labels.client }} is more than 80% full.
+          runbook: docs/operating/failures.md#a-budget-is-full
+
+      - alert: SynodBudgetFull
+        expr: synod_budget_used_bytes{job="synod-replica"} >= synod_budget_bytes{job="synod-replica"}
+        labels: {severity: critical}
+        annotations:
+          summary: The {{ $labels.budget }} budget of {{ $labels.client }} is full, so its writes are refused.
+          runbook: docs/operating/failures.md#a-budget-is-full
+
+      - alert: SynodClientSuspended
+        expr: synod_suspended_clients{job="synod-replica"} > 0
+        labels: {severity: critical}
+        annotations:
+          summary: Replica {{ $labels.instance }} says that an operator has suspended a client.
+          runbook: docs/operating/failures.md#a-key-is-refused
+
       # This is a quarter of the default view timeout.
       - alert: SynodDiskSlow
         expr: histogram_quantile(0.99, rate(synod_log_sync_seconds_bucket{job="synod-replica"}[5m])) > 0.25
@@ -162,6 +231,24 @@ groups:
         annotations:
           summary: Gateway {{ $labels.instance }} does not serve its metrics.
           runbook: docs/operating/failures.md#when-a-gateway-cannot-vouch
+
+      # Sidecars come and go, so only the last gateway of a cluster counts.
+      - alert: SynodGatewaysVanished
+        expr: |
+          count by (job, cluster) (max_over_time(up{job="synod-gateway"}[1d]))
+          unless count by (job, cluster) (up{job="synod-gateway"})
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: Prometheus has no gateway among its targets, but had one within the last day.
+          runbook: docs/operating/failures.md#when-a-gateway-cannot-vouch
+
+      - alert: SynodGatewayWritesRefused
+        expr: synod_gateway_writes_refused{job="synod-gateway"} == 1
+        labels: {severity: critical}
+        annotations:
+          summary: The store refuses the writes of gateway {{ $labels.instance }}, with the cause `{{ $labels.cause }}`.
+          runbook: docs/operating/failures.md#why-writes-stop
 
       - alert: SynodGatewayWithoutQuorum
         expr: etcd_server_has_leader{job="synod-gateway"} == 0
