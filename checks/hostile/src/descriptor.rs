@@ -2,21 +2,25 @@
 
 use crate::codec::Out;
 use crate::digest::{Domain, digest};
+use crate::governance::Governance;
 use ed25519_zebra::{Signature, VerificationKey};
 use serde::Deserialize;
 use std::collections::BTreeSet;
 use std::io;
 
-/// The content of the file.
+/// The content of the file, in format 1 or 6.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Descriptor {
+    format: Option<u8>,
     dev: bool,
     epoch: u64,
     pub(crate) faults: u16,
     #[serde(default)]
     protocol: Protocol,
+    service: Option<String>,
     parameters: Parameters,
+    governance: Option<Governance>,
     operator: Vec<Operator>,
     pub(crate) replica: Vec<Replica>,
     pub(crate) client: Vec<ClientEntry>,
@@ -66,7 +70,6 @@ pub(crate) struct Replica {
 
 /// One client.
 #[derive(Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
 pub(crate) struct ClientEntry {
     name: String,
     pub(crate) key: Key,
@@ -118,6 +121,9 @@ impl Descriptor {
         if n > 100 || n < 3 * f + 1 {
             return Err(bad("so many replicas cannot tolerate so many faults"));
         }
+        if self.format != self.governance.as_ref().map(|_| 6) {
+            return Err(bad("only the formats 1 and 6 are known"));
+        }
         let name = self.name();
         for (position, operator) in self.operator.iter().enumerate() {
             let signature = self.signature.iter().find(|signature| usize::from(signature.operator) == position);
@@ -127,13 +133,18 @@ impl Descriptor {
         }
         let operators = self.operator.iter().map(|operator| operator.key);
         let replicas = self.replica.iter().flat_map(|replica| [replica.voting_key, replica.transport_key]);
-        let clients = self.client.iter().flat_map(|client| [client.key, client.transport_key]);
+        let clients = self.clients().flat_map(|client| [client.key, client.transport_key]);
         let mut seen = BTreeSet::new();
         if operators.chain(replicas).chain(clients).all(|key| seen.insert(key)) {
             Ok(())
         } else {
             Err(bad("a key occurs twice"))
         }
+    }
+
+    /// All clients, also those of the registry.
+    pub(crate) fn clients(&self) -> impl Iterator<Item = &ClientEntry> {
+        self.client.iter().chain(self.governance.iter().flat_map(Governance::clients))
     }
 
     /// Refuses all clusters but development clusters: operators of a real cluster have not agreed to attacks.
@@ -147,7 +158,7 @@ impl Descriptor {
     pub(crate) fn encode(&self) -> Vec<u8> {
         let Parameters { checkpoint_interval, window, pipeline, batch_bytes, view_timeout_ms, status_interval_ms } =
             self.parameters;
-        Out::default()
+        let members = Out::default()
             .bool(self.dev)
             .u64(self.epoch)
             .u16(self.faults)
@@ -162,21 +173,32 @@ impl Descriptor {
                 let out = out.u16(replica.operator).raw(&replica.voting_key.0).raw(&replica.transport_key.0);
                 out.bytes(replica.address.as_bytes()).bytes(replica.admin.as_bytes())
             })
-            .list(&self.client, |out, client| {
-                out.bytes(client.name.as_bytes()).raw(&client.key.0).raw(&client.transport_key.0)
-            })
-            .raw((self.protocol != Protocol::Pbft).then_some(self.protocol as u8).as_slice())
-            .done()
+            .list(&self.client, |out, client| client.encode(out));
+        let service = self.service.as_deref().unwrap_or_default().as_bytes();
+        match &self.governance {
+            Some(governance) => governance.encode(members.u8(self.protocol as u8).bytes(service)),
+            None if self.service.is_some() => members.u8(self.protocol as u8).bytes(service),
+            None if self.protocol != Protocol::Pbft => members.u8(self.protocol as u8),
+            None => members,
+        }
+        .done()
     }
 
     /// The name of the cluster.
     pub(crate) fn name(&self) -> [u8; 32] {
-        digest("synod descriptor v1", &self.encode())
+        digest(if self.governance.is_some() { "synod descriptor v2" } else { "synod descriptor v1" }, &self.encode())
     }
 
     /// The domain for signatures, which separates the statements of this cluster from those of others.
     pub(crate) fn domain(&self) -> Domain {
         Domain { cluster: self.name(), epoch: self.epoch, protocol: self.protocol as u8 }
+    }
+}
+
+impl ClientEntry {
+    /// Appends the name and the keys.
+    pub(crate) fn encode(&self, out: Out) -> Out {
+        out.bytes(self.name.as_bytes()).raw(&self.key.0).raw(&self.transport_key.0)
     }
 }
 

@@ -28,7 +28,7 @@ impl Folder {
     pub(crate) fn new(descriptor: &str, key: [u8; 32], transport: [u8; 32]) -> io::Result<Self> {
         let descriptor = Descriptor::parse(descriptor)?;
         let identity = public(&key);
-        let entry = descriptor.client.iter().find(|client| client.key == Key(identity));
+        let entry = descriptor.clients().find(|client| client.key == Key(identity));
         let entry = entry.ok_or_else(|| io::Error::other("the descriptor does not have this client"))?;
         if entry.transport_key != Key(public(&transport)) {
             return Err(io::Error::other("the transport key is another client's"));

@@ -12,6 +12,7 @@ mod descriptor;
 mod digest;
 mod folder;
 mod frame;
+mod governance;
 mod kv;
 mod line;
 mod pace;
