@@ -41,7 +41,7 @@ class Writer(Site):
     def __init__(self, run: Run, name: str, destination: pathlib.Path) -> None:
         super().__init__(run)
         self.name, self.destination, self.client = name, destination, "client"
-        self.release = minor_version(self.program)
+        self.release, self.edition = minor_version(self.program), []
         # No release has both of these.
         position = CLUSTERS.index("etcd-on-disk" if name == "registry" else name)
         self.port = FIRST_PORT + PORTS_OF_RELEASE * self.release + PORTS_OF_CLUSTER * position

@@ -3,7 +3,7 @@
 import re
 import time
 
-from cluster import CannotTry, Cluster, page, say, usage, wait_for
+from cluster import MEMORY_MIN, CannotTry, Cluster, limit_memory, page, say, usage, wait_for
 from load import Load, settle
 
 SERVE_MAX = 120  # Seconds until replicas that were started must serve again.
@@ -13,10 +13,11 @@ def storm(run, rounds=50, replicas=4, seconds_per_round=3, writes_per_second=200
     """Kill all replicas at once, again and again, while a client writes, and look for losses.
 
     SIGKILL loses what a process holds and nothing that it wrote, so what is shown is that start-up, recovery,
-    reconnection and the client hold together; `durability` shows what was synced when."""
+    reconnection and the client hold together; `durability` shows what was synced when. Every second replica has its
+    state on disk."""
     with Cluster(run, replicas) as cluster:
         cluster.trace()
-        cluster.start_and_connect()
+        cluster.start_on_disk()
         load = Load(cluster, writes_per_second)
         load.wait_for(1, SERVE_MAX)
         kills, slowest = 0, 0
@@ -40,14 +41,17 @@ def storm(run, rounds=50, replicas=4, seconds_per_round=3, writes_per_second=200
         cluster.validate()
 
 
-def memory(run, minutes=10, replicas=4, writes_per_second=5000, keys=4096):
+def memory(run, minutes=10, replicas=4, writes_per_second=2000, keys=4096):
     """Write the same keys again and again, and look whether replicas need ever more memory.
 
-    State, sessions and window are of constant size then, so memory has to be, too, once everything has its room: at
-    most 1.1 times as much in the end as after two minutes. What is decided is remembered up to a bound, and by default
-    so much is written that it is reached before that."""
-    with Cluster(run, replicas) as cluster:
+    The retention is short, and a gateway compacts. State, history, sessions and window are of constant size then, so
+    memory has to be, too, once everything has its room: at most 1.1 times as much in the end as after two minutes. What
+    is decided is remembered up to a bound, and by default so much is written that it is reached before that."""
+    with Cluster(run, replicas, service="etcd", genesis=["--retention", "10s"] if run.edition else []) as cluster:
+        for replica in range(replicas):
+            limit_memory(f"{cluster.path}/cluster/replica-{replica}", MEMORY_MIN)
         cluster.start_and_connect()
+        cluster.start_gateway("--auto-compaction-retention", "10s")
         load, sizes, rows = Load(cluster, writes_per_second, keys), [], []
         for number in range(1, 6 * max(minutes, 3) + 1):
             cluster.run_for(10)

@@ -189,7 +189,7 @@ def bench_etcd(
     value_size: int = 256,
     leader_only: bool = False,
 ) -> None:
-    """Measure synod, with and without speculation, etcd 3.6 and CometBFT in turns. Needs Go, to build the peers.
+    """Measure synod, with and without speculation, etcd 3.7 and CometBFT in turns. Needs Go, to build the peers.
 
     All keep every acknowledged write through a power cut. etcd believes all of its members, its channels here are not
     encrypted, and it survives one crash; synod survives one liar. What that costs is the point of the comparison."""

@@ -79,7 +79,7 @@ def contents(site: Site, folder: str | None = None) -> list[Report]:
 
 
 def released(run: Run, archive: str) -> None:
-    """A released cluster is changed, handed over to four operators and moved to etcd's data model, with all data."""
+    """A released cluster is changed, handed over to four operators, and moved to etcd's data model and the edition."""
     with site_for_fixed_ports(run) as site:
         replicas, is_etcd = unpack(site, archive), "etcd" in archive
         if is_etcd and "paxos" in archive:
@@ -116,6 +116,11 @@ def released(run: Run, archive: str) -> None:
             site.change("--service", "etcd")
             site.settle(len(FOUNDERS))
             expect_data("after the migration")
+        client = site.register("gateway", "alice", "--write", "")
+        site.change(*run.edition, "--keep", "gateway", "--governance", "joint")
+        site.client = client
+        site.settle(len(FOUNDERS))
+        expect_data("under the edition")
         for name in FOUNDERS:
             site.stop(name)
         for name in FOUNDERS:
@@ -123,7 +128,7 @@ def released(run: Run, archive: str) -> None:
         site.settle(len(FOUNDERS))
         expect_data("after a restart")
         require("production cluster" in site.said("alice"), "it is still a development cluster")
-        gateway = Gateway(site, "alice", site.register("gateway", "alice", "--write", ""))
+        gateway = Gateway(site, "alice", client)
         shown = gateway.call("/v3/kv/range", {"key": encode("\0"), "range_end": encode("\0")}).get("kvs", [])
         revisions = [entry["mod_revision"] for entry in data]
         require([int(pair["mod_revision"]) for pair in shown] == revisions, "a gateway shows other keys")
@@ -268,7 +273,7 @@ def windows(run: Run) -> None:
             descriptor = site.root / "descriptor.toml"
             descriptor.write_bytes((site.root / site.client / descriptor.name).read_bytes())
             site.synod("shop", "client", "init", "--name", "shop", "--descriptor", post(descriptor.name))
-            site.synod(site.client, "client", "add", post("shop/shop.card"), "--write", "/shop/")
+            site.decide("client", "add", post("shop/shop.card"), "--write", "/shop/")
             site.synod("shop", "kv", "put", "/shop/key", "value")
 
 
@@ -296,7 +301,7 @@ def large(run: Run, gib: float) -> None:
     """A replica of a large store is replaced under traffic. The newcomer then has to serve."""
     with serving(run, "--quota", f"{int(gib * 2048) + 1024}MiB") as (site, traffic):
         with traffic.during(f"{gib:g} GiB are written"):
-            command = site.command("carol/client", "kv", "--timeout", "5m", "import")
+            command = site.command(site.client, "kv", "--timeout", "5m", "import")
             fill = site.spawn("fill", command, cwd=site.root, stdout=subprocess.DEVNULL)
             with contextlib.suppress(BrokenPipeError), fill.stdin:
                 for number in range(int(gib * (1 << 30)) // FILL_VALUE_BYTES):

@@ -23,6 +23,7 @@ PORTS = range(20_000, 27_200)  # Below those of the archived clusters, and those
 BLOCK, RESERVATIONS_MAX = 16, 32  # Ports are reserved in blocks, and the oldest reservations are given up.
 RESERVED: list[contextlib.ExitStack] = []
 START_MAX = 60  # Seconds until replicas must be connected to each other, or have ended in good order.
+MEMORY_MIN = 16  # The smallest budget of memory, in MiB. A state moves to the disk when it has half of that.
 PAGE_MAX = 2  # Seconds for an admin page.
 
 
@@ -165,7 +166,9 @@ class Folder:
 
 
 class Cluster(Folder):
-    """Replicas, and folders for clients. Nothing runs yet."""
+    """Replicas, and folders for clients. Nothing runs yet.
+
+    The cluster has the edition of the run, unless an earlier `program` makes it or the protocol allows none."""
 
     def __init__(self, run, replicas=4, clients=1, service=None, genesis=(), program=None):
         self.synod, self.size, self.base_port = program or run.program("synod"), replicas, free_ports(3 * replicas)
@@ -173,9 +176,10 @@ class Cluster(Folder):
         genesis = [self.synod, "genesis", "dev", "--json", "--replicas", replicas, "--clients", clients, *genesis]
         genesis += ["--service", service] if service else []
         genesis += [] if "--protocol" in genesis else ["--protocol", run.protocol]
+        genesis += [] if program or "guarded-paxos" in genesis else run.edition
         made = json.loads(output([*genesis, "--base-port", self.base_port, "--dir", f"{self.path}/cluster"]))
         self.admins = [replica["admin"] for replica in made["replicas"]]
-        self.clients = made["clients"]
+        self.clients, self.operators = made["clients"], made.get("operators", [])
         self.lies = {}  # The replicas that lie once they are started, and how.
         self.tracing = {}  # What makes the replicas write traces, if they do.
         with open(f"{self.clients[0]}/descriptor.toml", encoding="utf-8") as descriptor:
@@ -193,6 +197,25 @@ class Cluster(Folder):
                 command = [*prefix(replica), self.synod, "start", "--dir", folder, "--until-stdin-closes"]
                 command += ["--lie", self.lies[replica]] if replica in self.lies else []
                 self.spawn(f"replica-{replica}", command, env={**os.environ, **self.tracing, **environment})
+
+    def decide(self, *words: object) -> None:
+        """Has two operators run a command that needs their votes."""
+        for operator in self.operators[:2]:
+            output([self.synod, *words, "--dir", operator])
+
+    def start_on_disk(self) -> None:
+        """Starts the replicas, and writes until every second replica has moved its state to the disk."""
+        small = range(1, self.size, 2)
+        for replica in small:
+            limit_memory(f"{self.path}/cluster/replica-{replica}", MEMORY_MIN)
+        self.start_and_connect()
+        self.fill(range(MEMORY_MIN * 32), 1 << 15)
+
+        def are_on_disk() -> bool:
+            output(self.command("bench", "--keys", 1, "--outstanding", 1, "--warmup", 0, "--seconds", 1))
+            return all(self.metric(replica, "synod_state_record_bytes") for replica in small)
+
+        wait_for(are_on_disk, START_MAX, "the states did not move to the disk")
 
     def trace(self) -> None:
         """Has the replicas write traces from their first start on, if the specification covers their protocol."""
@@ -287,6 +310,12 @@ class Cluster(Folder):
         """Lines in the replicas' logs that tell of a panic."""
         logs = {name: self.said(name).splitlines() for name in (f"replica-{replica}" for replica in range(self.size))}
         return [f"{name} logged: {line}" for name, lines in logs.items() for line in lines if "panicked at" in line]
+
+
+def limit_memory(folder: str | pathlib.Path, mebibytes: int) -> None:
+    """Sets the budget of memory of the replica in a folder, from its next start on."""
+    with open(f"{folder}/replica.toml", "a", encoding="utf-8") as settings:
+        settings.write(f'memory = "{mebibytes}MiB"\n')
 
 
 def usage(process, thread=None):

@@ -32,7 +32,7 @@ VOLUME = {
     "kind": "PersistentVolume",
     "metadata": {"name": "folder"},
     "spec": {
-        "capacity": {"storage": "20Gi"},
+        "capacity": {"storage": "120Gi"},
         "accessModes": ["ReadWriteOncePod"],
         "local": {"path": FOLDER},
         "nodeAffinity": {

@@ -159,7 +159,7 @@ def endure(run, minutes=10, replicas=4, writes_per_second=1000, keys=4096, kill_
     with Cluster(run, replicas) as cluster:
         relays = Relays(cluster)
         cluster.trace()
-        cluster.start_and_connect()
+        cluster.start_on_disk()
         load = Load(cluster, writes_per_second, keys)
         watch, faults = Watch(cluster, load), Faults(run.random, replicas, kill_all)
         watch.calm(STALL_MAX + 1)

@@ -74,6 +74,7 @@ class Suite:
     title = ""
     version = ""
     is_quick = True  # Whether it is installed and done in less than a minute.
+    genesis: tuple[str, ...] = ()  # Terms in which the cluster differs from the edition.
     gateway_options: tuple[str, ...] = ()
     left_out: tuple[tuple[str, tuple[str, ...]], ...] = ()  # Why tests cannot pass, and which.
     exit_code = 0  # That of the program that ran the tests.
@@ -224,6 +225,7 @@ class EtcdClient(Suite):
     """The tests of the crate that programs in Rust use."""
 
     name, title, version, is_quick = "rust", "Rust: etcd-client", "0.21.1", False
+    genesis = ("--governance", "individual")  # The tests switch authentication and raise alarms, without a vote.
     # They wait four seconds for a login to end.
     gateway_options = ("--auth-token-ttl", "3")
     left_out = ((MEMBERS, ("cluster",)),)

@@ -86,7 +86,17 @@ def table(head: Sequence[str], rows: Iterable[Sequence[object]]) -> str:
     return "\n".join([head_line, "|---" * len(head) + "|", *lines])
 
 
-def comparison(measured: Figures, titles: dict[str, str], has_ratios: bool = True) -> str:
+def headline(measured: Figures) -> str:
+    """etcd and the recommended cluster under a few loads."""
+    rows = []
+    recommended = (row for row in measured["medians"] if row["store"] == "speculative-pbft")
+    for title, row in titled(recommended, "load", HEADLINE):
+        unit = " ms" if row["load"].endswith("(ms)") else "/s"
+        rows.append([title, number(row["etcd"]) + unit, number(row["figure"]) + unit])
+    return table(["load", "etcd", "synod"], rows)
+
+
+def comparison(measured: Figures, titles: dict[str, str]) -> str:
     """etcd and both protocols under these loads."""
     rows = []
     for load, title in titles.items():
@@ -94,10 +104,9 @@ def comparison(measured: Figures, titles: dict[str, str], has_ratios: bool = Tru
         ours = [row for row in measured["medians"] if row["load"] == load and row["store"] != "cometbft"]
         cells = [title, number(ours[0]["etcd"]) + unit]
         for row in ours:
-            cells += [number(row["figure"]) + unit, *[f"{row['ratio']} ({row['rounds']})"] * has_ratios]
+            cells += [number(row["figure"]) + unit, f"{row['ratio']} ({row['rounds']})"]
         rows.append(cells)
-    ratio = ["ratio to etcd"] * has_ratios
-    return table(["load", "etcd", "`pbft`", *ratio, "`speculative-pbft`", *ratio], rows)
+    return table(["load", "etcd", "`pbft`", "ratio to etcd", "`speculative-pbft`", "ratio to etcd"], rows)
 
 
 def cometbft(measured: Figures) -> str:
@@ -116,6 +125,7 @@ def origin(figures: Figures) -> str:
     run = figures["etcd"]
     rows = [
         ("program", f"{figures['program']}, a release build of `{run['commit']}`"),
+        ("synod's clusters", figures["cluster"]),
         ("peers", f"{run['etcd'].replace(' Version:', '')} and CometBFT {run['cometbft']}"),
         ("machine", f"{run['processor']}, with {run['file_system'].split()[0]}"),
         ("each round of a load", f"{run['turns']} turns of `{run['load']}`"),
@@ -126,7 +136,8 @@ def origin(figures: Figures) -> str:
 def costs_origin(figures: Figures) -> str:
     """The same for the other tables."""
     speed = figures["catching up"]["disk_mib_per_s"]
-    return f"The build was `{figures['commit']}`, and the disk wrote {speed:,} MiB/s."
+    build = f"The build was `{figures['commit']}`, and the disk wrote {speed:,} MiB/s."
+    return f"{build} The clusters had\n{figures['cluster']}."
 
 
 def large_states(measured: Figures) -> str:
@@ -226,7 +237,7 @@ def write_figures(root: pathlib.Path, figures: Figures) -> None:
     if "etcd" in figures:
         tables |= {
             "origin": origin(figures),
-            "headline": comparison(figures["etcd"], HEADLINE, has_ratios=False),
+            "headline": headline(figures["etcd"]),
             "own client": comparison(figures["etcd"], OWN_CLIENT),
             "gateway": comparison(figures["etcd"], GATEWAY),
             "cometbft": cometbft(figures["etcd"]),

@@ -10,7 +10,7 @@ import tempfile
 import time
 from collections.abc import Callable
 
-from cluster import CannotTry, say, wait_for
+from cluster import CannotTry, limit_memory, say, wait_for
 from etcd_suites import need
 from kubernetes import CONTROLLERS, PROGRAMS, READY_MAX, ControlPlane
 from manual import Run, commands
@@ -47,7 +47,7 @@ def account(site: Site, name: str) -> Report:
 
 def steal(site: Site) -> None:
     """With a copy of the gateway's key, deletes everything, compacts, and writes until the store refuses."""
-    shutil.copytree(site.root / "gateway", site.root / "stolen")
+    shutil.copytree(site.root / site.client, site.root / "stolen")
     thief = Gateway(site, "thief", "stolen")
     deleted = json.loads(thief.etcdctl("del", "", "--from-key", "-w", "json").stdout)
     say(f"the thief has deleted {deleted['deleted']} keys")
@@ -81,10 +81,10 @@ def theft(run: Run) -> None:
         def serve(folder: str) -> None:
             site.spawn("gateway", site.command(folder, "gateway", "--listen", plane.address(2379)), cwd=site.root)
 
-        site.found_jointly("--retention", "7days", "--quota", f"{QUOTA_MIB}MiB")
+        site.found("--quota", f"{QUOTA_MIB}MiB")
         site.synod("other", "client", "init", "--name", "other", "--descriptor", f"{site.client}/descriptor.toml")
         site.decide("client", "add", "other/other.card", "--write", "other/")
-        serve("gateway")
+        serve(site.client)
         pathlib.Path(plane.path, "cluster").symlink_to(site.root / "alice")
         plane.follow("Start the control plane")
         plane.follow("Use it")
@@ -120,9 +120,9 @@ def rate(run: Run, seconds: int, rounds: int) -> None:
         rates: dict[str, list[float]] = {"without": [], "with": []}
         for name in list(rates) * rounds:
             with Site(run) as site:
-                site.found_jointly(*(["--retention", "7days"] if name == "with" else []))
+                site.found("--retention", "7days" if name == "with" else "none")
                 load = ["--clients", clients, "--outstanding", outstanding, "--seconds", seconds, "--json"]
-                rates[name].append(json.loads(site.synod("gateway", "bench", *load))["ops_per_second"])
+                rates[name].append(json.loads(site.synod(site.client, "bench", *load))["ops_per_second"])
         medians = {name: statistics.median(measured) for name, measured in rates.items()}
         rows.append({"load": f"{clients} x {outstanding}", **medians, "ratio": medians["with"] / medians["without"]})
         say(str(rows[-1]))
@@ -140,14 +140,14 @@ def fill(site: Site, keys: int) -> None:
     with tempfile.TemporaryFile("w+", dir=site.path) as lines:
         lines.writelines(f"key-{key:08}\t{VALUE}\n" for key in range(keys))
         lines.seek(0)
-        command = site.command("gateway", "kv", "--timeout", "5m", "import")
+        command = site.command(site.client, "kv", "--timeout", "5m", "import")
         site.spawn("fill", command, stdin=lines, stdout=subprocess.DEVNULL, cwd=site.root)
         site.wait_for_end("fill", LONG_MAX)
 
 
 def delete_all(site: Site, keys: int) -> int:
     """Deletes those keys as quickly as a gateway allows, and returns the revision before that."""
-    gateway = Gateway(site, "thief", "gateway")
+    gateway = Gateway(site, "thief", site.client)
     revision = int(json.loads(gateway.etcdctl("get", "none", "-w", "json").stdout)["header"]["revision"])
     for prefix in sorted({f"key-{key:08}"[:-4] for key in range(0, keys, 1000)}):
         require(gateway.etcdctl("del", prefix, "--prefix").returncode == 0, f"{prefix} was not deleted")
@@ -192,10 +192,9 @@ def size(run: Run, keys: int, rounds: int, budget: int) -> None:
             restart()
             site.apply(change, 5 * PATIENCE)
 
-        site.found_jointly("--retention", "7days", "--quota", "64GiB")
+        site.found("--quota", "64GiB")
         for name in FOUNDERS:
-            with (site.root / name / "replica/replica.toml").open("a", encoding="utf-8") as settings:
-                settings.write(f'memory = "{budget}MiB"\n')
+            limit_memory(site.root / name / "replica", budget)
         restart()
         rows = run.report["history"] = []
         for done in range(1, rounds + 1):
@@ -213,7 +212,7 @@ def size(run: Run, keys: int, rounds: int, budget: int) -> None:
         revision, change = delete_all(site, keys), site.propose("--retention", "8days")
         site.approve(change)
         run.report["undone across a crash and a change after s"] = undo(site, revision, keys, interrupt)
-        require(site.synod("gateway", "kv", "get", f"key-{keys - 1:08}").strip() == VALUE, "the last key is not back")
+        require(site.synod(site.client, "kv", "get", f"key-{keys - 1:08}").strip() == VALUE, "the last key is not back")
         site.expect_no_panic()
 
 

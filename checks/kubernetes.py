@@ -21,7 +21,6 @@ CONTROLLERS = ("controller-manager", "scheduler")
 RECOVERY_MAX = 120  # Seconds from a fault until everything works again.
 READY_MAX = 300  # Seconds until an API server that was started again is ready.
 OUTAGE = 6  # Seconds without replicas.
-CREATIONS = 50  # Of each kind, which have to be acknowledged after each fault.
 
 
 def has_created_more(witness: Witness, count: int) -> bool:
@@ -42,6 +41,9 @@ def has_seen_all(witness: Witness) -> bool:
 class ControlPlane(Manual):
     """The processes of the page, and clients that write and watch all the time."""
 
+    creation_interval = 0.04  # Seconds between two objects of a kind.
+    creations = 50  # Of each kind, which have to be acknowledged after each fault.
+
     def __init__(self, run: Run) -> None:
         super().__init__(run, "etcd/kubernetes.md")
         self.environment["KUBECACHEDIR"] = f"{self.path}/kubectl"
@@ -56,7 +58,7 @@ class ControlPlane(Manual):
         self.api = Api(self.address(6443), self.path)
         self.api.call("/api/v1/namespaces", {"metadata": {"name": "check"}})
         # The API server answers watches of ConfigMaps from its cache, and passes those of Events on to the gateway.
-        self.witnesses = [Witness(self.api, kind) for kind in ("configmaps", "events")]
+        self.witnesses = [Witness(self.api, kind, self.creation_interval) for kind in ("configmaps", "events")]
 
     def wait(self, condition: Callable[[], object], complaint: str, seconds: int = RECOVERY_MAX) -> None:
         """Waits for a condition. Controllers that may end are started again, as their supervisor would do."""
@@ -73,7 +75,7 @@ class ControlPlane(Manual):
 
     def serves(self) -> None:
         """Waits until new objects are acknowledged and seen by the watches, and the controllers have done new work."""
-        for witness, count in [(witness, len(witness.acknowledged) + CREATIONS) for witness in self.witnesses]:
+        for witness, count in [(witness, len(witness.acknowledged) + self.creations) for witness in self.witnesses]:
             self.wait(partial(has_created_more, witness, count), f"no {witness.kind} were created")
             revision = witness.acknowledged[-1][0]
             self.wait(partial(has_seen, witness, revision), f"the watch of {witness.kind} stood still")
@@ -139,6 +141,14 @@ FAULTS = (*QUICK_FAULTS, freeze_the_primary, corrupt_the_primary, kill_all_repli
 Fault = Callable[[ControlPlane], None]
 
 
+def stop_witnesses(plane: ControlPlane) -> None:
+    """Ends the creations, and waits until the watches have seen the last."""
+    for witness in plane.witnesses:
+        witness.stop_writing()
+        plane.wait(partial(has_seen_all, witness), f"the watch of {witness.kind} stood still")
+        witness.has_ended.set()
+
+
 def suffer(plane: ControlPlane, faults: tuple[Fault, ...]) -> None:
     """Lets the faults happen in turn, and compares what the clients were told with what there is."""
     plane.serves()
@@ -150,10 +160,7 @@ def suffer(plane: ControlPlane, faults: tuple[Fault, ...]) -> None:
         plane.serves()
         seconds = round(time.monotonic() - begun, 1)
         rows.append({"fault": fault.__doc__, "all work done after s": seconds, "view": plane.view()})
-    for witness in plane.witnesses:
-        witness.stop_writing()
-        plane.wait(partial(has_seen_all, witness), f"the watch of {witness.kind} stood still")
-        witness.has_ended.set()
+    stop_witnesses(plane)
     plane.wait(lambda: plane.api.attempt("/readyz")[0] == 200, "the API server was not ready")
     plane.shell("kubectl delete deployment web")
     plane.wait(lambda: plane.judged_pods() == [], "the pods of a deleted deployment were not collected")
@@ -208,7 +215,6 @@ def kubernetes(
     only: str | None = None,
     mebibytes: int = 16,
     quick: bool = False,
-    retention: bool = False,
     write: bool = False,
 ) -> None:
     """Run Kubernetes' control plane and its storage tests on a cluster in which one replica lies.
@@ -230,7 +236,7 @@ def kubernetes(
     if "control-plane" in parts:
         rows["Kubernetes"] = control_plane(run, QUICK_FAULTS if quick else FAULTS, mebibytes)
     if tests:
-        rows["Kubernetes' storage tests"] = kubernetes_storage.storage_tests(run, tests, retention)
+        rows["Kubernetes' storage tests"] = kubernetes_storage.storage_tests(run, tests)
     if write and not run.failures:
         for program, (version, outcome) in rows.items():
             write_program(run, program, version, outcome)

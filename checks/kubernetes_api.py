@@ -34,7 +34,8 @@ class Api:
         """Gets a path, or sends a body to it. Yields the status, and then the lines of the answer."""
         connection = http.client.HTTPSConnection(self.address, context=self.tls, timeout=CALL_MAX)
         try:
-            headers = {**self.headers, "Content-Type": "application/json"}
+            kind = "application/merge-patch+json" if method == "PATCH" else "application/json"
+            headers = {**self.headers, "Content-Type": kind}
             connection.request(method if body else "GET", path, json.dumps(body) if body else None, headers)
             response = connection.getresponse()
             yield response.status
@@ -72,8 +73,8 @@ class Witness:
     A watch that ends is resumed where it was. If the API server says that this is too long ago, a new stretch begins at
     the present, as it does for Kubernetes' own clients. No stretch may lack an event."""
 
-    def __init__(self, api: Api, kind: str) -> None:
-        self.api, self.kind, self.path = api, kind, f"{NAMESPACE}/{kind}"
+    def __init__(self, api: Api, kind: str, interval: float) -> None:
+        self.api, self.kind, self.path, self.interval = api, kind, f"{NAMESPACE}/{kind}", interval
         self.acknowledged: list[Creation] = []
         self.stretches: list[tuple[int, list[Creation]]] = [(self.revision(), [])]
         self.surprises: list[str] = []
@@ -87,9 +88,9 @@ class Witness:
         return int(self.api.call(f"{self.path}?limit=1")["metadata"]["resourceVersion"])
 
     def write(self) -> None:
-        """Creates up to 25 objects a second. One whose creation has failed may exist or not."""
+        """Creates an object in each interval. One whose creation has failed may exist or not."""
         number = 0
-        while not self.has_written.wait(0.04):
+        while not self.has_written.wait(self.interval):
             number += 1
             name = f"witness-{number}"
             fields = {"involvedObject": {"namespace": "check"}, "message": name}

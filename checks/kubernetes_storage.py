@@ -11,10 +11,9 @@ import select
 import socket
 import time
 
-from cluster import START_MAX, Bad, Cluster, Folder, free_ports, output, page, say, wait_for
+from cluster import Bad, Cluster, Folder, output, say
 from etcd_suites import go, need, target
 from manual import Run
-from operated import Site
 
 MODULE = "k8s.io/apiserver"
 PACKAGE = f"{MODULE}/pkg/storage/etcd3"
@@ -36,10 +35,9 @@ def install(run: Run) -> pathlib.Path:
 class Tests(Folder):
     """Runs tests, and gives them the clusters that they ask for."""
 
-    def __init__(self, run: Run, program: pathlib.Path, has_retention: bool) -> None:
+    def __init__(self, run: Run, program: pathlib.Path) -> None:
         super().__init__(run)
         self.program = program
-        self.start = self.start_with_retention if has_retention else self.start_cluster
         self.served: set[str] = set()  # The tests that have asked for a cluster.
         self.listener = socket.create_server(f"{self.path}/stores", family=socket.AF_UNIX)
         self.stores: dict[socket.socket, contextlib.ExitStack] = {}
@@ -74,7 +72,7 @@ class Tests(Folder):
         program = target(self.run) / "kubernetes-lists"
         go(self.run.root / "checks/kubernetes", "build", "-o", program, "./lists")
         with contextlib.ExitStack() as stack:
-            output([program, f"http://{self.start(stack, [])}"])
+            output([program, f"http://{self.start_cluster(stack, [])}"])
 
     def open_store(self) -> None:
         """Starts a cluster for a test that asks for one."""
@@ -82,7 +80,7 @@ class Tests(Folder):
             connection = stack.enter_context(self.listener.accept()[0])
             with connection.makefile() as lines:
                 options = lines.readline().split()
-            connection.sendall(f"http://{self.start(stack, options)}\n".encode())
+            connection.sendall(f"http://{self.start_cluster(stack, options)}\n".encode())
             self.stores[connection] = stack.pop_all()
 
     def start_cluster(self, stack: contextlib.ExitStack, options: list[str]) -> str:
@@ -93,18 +91,6 @@ class Tests(Folder):
         stack.callback(cluster.check)
         stack.callback(lambda: self.run.failures.extend(cluster.panics()))
         return str(cluster.start_gateway(*options))
-
-    def start_with_retention(self, stack: contextlib.ExitStack, options: list[str]) -> str:
-        """The same for a cluster of four operators, whose replicas refuse to lie."""
-        site, address = stack.enter_context(Site(self.run)), f"127.0.0.1:{free_ports(1)}"
-        site.found_jointly("--retention", "7days")
-        site.spawn("gateway", site.command("gateway", "gateway", "--listen", address, *options), cwd=site.root)
-        wait_for(
-            lambda: '"health":"true"' in (page(address, "/health") or ""), START_MAX, "the gateway was not healthy"
-        )
-        stack.callback(site.check)
-        stack.callback(site.expect_no_panic)
-        return address
 
 
 def short_limit(said: str) -> str | None:
@@ -126,12 +112,12 @@ def try_test(tests: Tests, test: str, repeated: list[str]) -> bool:
     return False
 
 
-def storage_tests(run: Run, program: pathlib.Path, has_retention: bool) -> tuple[str, str]:
+def storage_tests(run: Run, program: pathlib.Path) -> tuple[str, str]:
     """Runs all tests. Returns their version, and what the table of programs may say if none has failed."""
     version = go(run.root / "checks/kubernetes", "list", "-m", "-f", "{{.Version}}", MODULE)
     begun = time.monotonic()
     repeated: list[str] = []
-    with Tests(run, program, has_retention) as tests, tests.listener:
+    with Tests(run, program) as tests, tests.listener:
         names = tests.names()
         failed = [test for test in names if not try_test(tests, test, repeated)]
         run.failures += [f"storage: {test}" for test in failed]

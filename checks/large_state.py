@@ -8,7 +8,7 @@ import re
 import shutil
 import time
 
-from cluster import Cluster, output, say, wait_for
+from cluster import Cluster, limit_memory, output, say, wait_for
 from load import Load, read_all
 from manual import Run
 from operated import require
@@ -48,8 +48,7 @@ def file_bytes(cluster: Cluster, replica: int) -> int:
 
 def set_budget(cluster: Cluster, replica: int, budget: int) -> None:
     """Sets the budget of memory of a replica, in MiB, from its next start on."""
-    with open(f"{cluster.path}/cluster/replica-{replica}/replica.toml", "a", encoding="utf-8") as settings:
-        settings.write(f'memory = "{budget}MiB"\n')
+    limit_memory(f"{cluster.path}/cluster/replica-{replica}", budget)
 
 
 def peak_memory(cluster: Cluster, replica: int) -> int:
@@ -201,11 +200,11 @@ def large_state(
 ) -> None:
     """Fill replicas far beyond their memory, measure them, and take them through lost disks, damage and a restore.
 
-    The parts are `speed` and `life`. The folder for temporary files needs twelve times the keys and values. With an
-    earlier release, the store has etcd's data model, and a quota that is too small for all keys until it is raised."""
+    The parts are `speed` and `life`. The folder for temporary files needs twelve times the state, with its history.
+    With an earlier release, the store has a quota that is too small for all keys until it is raised."""
     quota = f"{keys * (value_size + 100) // 2 // MIB}MiB"
     etcd, program = ("--service", "etcd", "--quota", quota), earlier_program(run, earlier) if earlier else None
-    with Cluster(run, genesis=etcd if earlier else (), program=program) as cluster:
+    with Cluster(run, genesis=etcd if earlier else ("--quota", RAISED_QUOTA), program=program) as cluster:
         if earlier:
             upgrade(cluster, keys // EARLIER_SHARE, value_size, budget)
         else:

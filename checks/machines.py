@@ -22,6 +22,7 @@ from manual import COMMAND_MAX, FOREIGN, REPLICAS, Run
 PAGES = ("failures.md", "backup.md", "upgrades.md")
 CLIENT = "client"  # The machine of the gateway. The machines of replicas are called by their numbers.
 TWIN = "twin"  # The machine on which a replica runs for the second time.
+OPERATORS = ("alice", "bob")  # The machines of two operators.
 EVERY_REPLICA = tuple(map(str, range(REPLICAS)))
 CHECKPOINT_INTERVAL = 8  # Small, so that a few writes lead to a checkpoint.
 QUOTA_MIB = 1
@@ -84,7 +85,7 @@ def lean_program(run: Run) -> pathlib.Path:
 
 
 class Deployment(Folder):
-    """Four machines with a replica each, and one machine with a client's folder and a gateway."""
+    """Four machines with a replica each, one with a client's folder and a gateway, and two of operators."""
 
     def __init__(self, run: Run) -> None:
         self.synod, lean = run.program("synod"), lean_program(run)
@@ -107,16 +108,26 @@ class Deployment(Folder):
     def install(self) -> None:
         """Makes the cluster, gives each machine its folder, and starts everything."""
         made = f"{self.path}/cluster"
-        options = ["--service", "etcd", "--quota", f"{QUOTA_MIB}MiB", "--checkpoint-interval", CHECKPOINT_INTERVAL]
+        options = ["--edition", "2027", "--quota", f"{QUOTA_MIB}MiB", "--checkpoint-interval", CHECKPOINT_INTERVAL]
         options += ["--window", 4 * CHECKPOINT_INTERVAL, "--base-port", self.base_port, "--dir", made]
         output([self.synod, "genesis", "dev", "--protocol", self.run.protocol, *options])
-        for machine in (*EVERY_REPLICA, CLIENT, TWIN):
+        for machine in (*EVERY_REPLICA, *OPERATORS, CLIENT, TWIN):
             self.home(machine).mkdir(parents=True)
         for machine in EVERY_REPLICA:
             shutil.move(f"{made}/replica-{machine}", self.replica(machine))
-        shutil.move(f"{made}/client", self.home(CLIENT))
+        for machine in OPERATORS:
+            shutil.move(f"{made}/{machine}", self.root(machine) / "operator")
         self.start(EVERY_REPLICA)
+        client = self.home(CLIENT) / "client"
+        keys = ["--name", "gateway", "--descriptor", f"{made}/client/descriptor.toml", "--dir", client]
+        output([self.synod, "client", "init", *keys])
+        self.decide("client", "add", client / "gateway.card", "--write", "", "--snapshots", "--timeout", "60s")
         self.start([CLIENT])
+
+    def decide(self, *words: object, voters: Machines = OPERATORS) -> None:
+        """Has these operators run a command."""
+        for machine in voters:
+            output([self.synod, *words, "--dir", self.root(machine) / "operator"])
 
     def root(self, machine: str) -> pathlib.Path:
         """The folder that stands for a machine."""
@@ -210,6 +221,9 @@ class Deployment(Folder):
             "another replica's machine": [machine for machine in EVERY_REPLICA if machine not in affected][:1],
             "every replica's machine": EVERY_REPLICA,
             "the machine of the second process": [TWIN],
+            "an operator's machine": OPERATORS[:1],
+            "another operator's machine": OPERATORS[1:],
+            "two operators' machines": OPERATORS,
             "a client's machine": [CLIENT],
             "every client's machine": [CLIENT],
         }

@@ -32,6 +32,7 @@ class Run(Protocol):
     root: pathlib.Path
     folder: str | None
     protocol: str
+    edition: list[str]  # The options of `synod genesis` for the edition; none in a variant without it.
     random: random.Random
     report: dict[str, Any]
     failures: list[str]
@@ -68,7 +69,8 @@ class Manual(Folder):
         super().__init__(run)
         self.ports = {int(port): first + PORTS_EACH * index for index, port in enumerate(named)}
         self.text = re.sub(rf"\b({'|'.join(named)})\b", lambda found: str(self.ports[int(found[0])]), text)
-        self.text = re.sub(r"(synod genesis dev .*--protocol) \S+", rf"\1 {run.protocol}", self.text)
+        terms = " ".join([*(run.edition or ["--service", "etcd"]), "--protocol", run.protocol])
+        self.text = self.text.replace("genesis dev --edition 2027", f"genesis dev {terms}")
         self.size, self.base_port = REPLICAS, self.ports[7700]
         self.environment = {name: value for name, value in os.environ.items() if not FOREIGN.match(name)}
         self.environment["PATH"] = f"{programs}{os.pathsep}{os.environ['PATH']}"

@@ -15,6 +15,7 @@ from cluster import Bad, CannotTry, Folder, free_ports, output, wait_for
 from manual import Run
 
 FOUNDERS = ("alice", "bob", "carol", "dave")
+FIRST_CLIENT = "alice/gateway"
 PATIENCE = 90  # Seconds for anything that should take a moment.
 POLL = 0.2  # Seconds between two looks, if each look starts a process.
 SUBNET = "192.0.2"  # Reserved for documentation. The namespaces have no route to anywhere else.
@@ -51,6 +52,7 @@ class Site(Folder):
         self.root = pathlib.Path(self.path)
         self.operators: list[str] = []
         self.client = "alice/client"  # The folder that proposes and applies changes, and asks for the status.
+        self.edition = run.edition
         self.epoch = 0
         self.proposals = 0
 
@@ -112,11 +114,17 @@ class Site(Folder):
         """Holds the ceremony of four operators, and starts their replicas. Each file that they send meets `post`.
 
         `first` is the file of a first state. The last replica does not get it, and has to fetch it from the others.
+        Under the edition, the first client is called `gateway` and has every right to data. It becomes `self.client`.
         """
         origin = ["--from", first] if first else []
         cards = [self.init(name) for name in FOUNDERS]
+        if self.edition:
+            rights = ["--write", "", "--users", "--snapshots"]
+            self.synod(FIRST_CLIENT, "client", "init", "--name", "gateway", *rights)
+            cards.append(f"{FIRST_CLIENT}/gateway.card")
         for card in cards:
             post(card)
+        terms += tuple(self.edition)
         terms += () if "--protocol" in terms else ("--protocol", self.run.protocol)
         draft = [str(self.program), "genesis", "draft", *cards, *map(str, terms), *origin, "--out", "draft.toml"]
         drafted = self.execute([*self.enter(FOUNDERS[0]), *draft])
@@ -133,19 +141,17 @@ class Site(Folder):
                 name, "join", "draft.toml", *self.files("*.signature"), *(origin if name != FOUNDERS[-1] else [])
             )
             self.start(name)
+        if self.edition:
+            self.synod(FIRST_CLIENT, "join", "draft.toml", *self.files("*.signature"))
+            self.client = FIRST_CLIENT
         self.operators = list(FOUNDERS)
         self.settle(len(FOUNDERS))
 
-    def found_jointly(self, *terms: object) -> None:
-        """Founds a jointly governed cluster whose first client, in the folder `gateway`, may write all keys."""
-        self.synod("gateway", "client", "init", "--name", "gateway", "--write", "")
-        self.found("gateway/gateway.card", "--governance", "joint", *terms)
-        self.synod("gateway", "join", f"{self.client}/descriptor.toml")
-
-    def decide(self, *words: object) -> str:
-        """Has two operators run a command that needs their votes, and returns what the second one was told."""
-        self.synod("alice", *words)
-        return self.synod("bob", *words)
+    def decide(self, *words: object) -> None:
+        """Runs a command for as many operators as have to vote for it, or else for the administrator."""
+        governance = self.status().get("governance", {})
+        for folder in self.operators[: governance["votes_needed"]] if governance.get("joint") else [self.client]:
+            self.synod(folder, *words)
 
     def start(self, name: str, folder: str | None = None, program: pathlib.Path | None = None) -> None:
         """Starts a member's replica, or the replica in another folder."""
@@ -210,10 +216,10 @@ class Site(Folder):
         self.operators += newcomers
 
     def register(self, name: str, machine: str, *rights: str) -> str:
-        """Makes a client on a machine, has an administrator register it, and returns its folder."""
+        """Makes a client on a machine, has it registered, and returns its folder."""
         folder = f"{machine}/{name}"
         self.synod(folder, "client", "init", "--name", name, "--descriptor", f"{self.client}/descriptor.toml")
-        self.synod(self.client, "client", "add", f"{folder}/{name}.card", *rights)
+        self.decide("client", "add", f"{folder}/{name}.card", *rights)
         return folder
 
     def expect_retirement(self, name: str, folder: str | None = None) -> None:

@@ -84,14 +84,14 @@ def restrict_and_revoke(site: Site, traffic: Traffic) -> None:
         expect(False, "put", "/prices/tea", "0")
         expect(False, "get", "--prefix", "/")
         expect_event("/shop/first")
-        site.synod("erin", "client", "grant", "shop", "--read", "/shop/")
+        site.decide("client", "grant", "shop", "--read", "/shop/")
         expect(False, "put", "/shop/first", "2")
         expect(False, "get", "/prices/tea")
         expect(True, "get", "/shop/first")
         site.synod(site.client, "kv", "put", "/shop/restricted", "1")
         expect_event("/shop/restricted")
     with traffic.during("it is revoked"):
-        site.synod("bob", "client", "revoke", "shop")
+        site.decide("client", "revoke", "shop")
         site.synod(site.client, "kv", "put", "/shop/revoked", "1")
         expect(False, "get", "/shop/first")
         expect(False, "get", "/shop/first", "--consistency=s")
@@ -100,7 +100,7 @@ def restrict_and_revoke(site: Site, traffic: Traffic) -> None:
         wait_for(lambda: watch.poll() is not None, PATIENCE, "the watch of a revoked client did not end")
         seen = [event.key for event in events(site, "watch-shop")]
         require(seen == ["/shop/first", "/shop/restricted"], f"the watch of a revoked client saw {seen}")
-        site.refused("make new keys", site.client, "client", "add", "carol/shop/shop.card", "--read", "/shop/")
+        site.refused("make new keys", "alice", "client", "add", "carol/shop/shop.card", "--read", "/shop/")
     site.kill(["watch-shop", shop.name])
 
 

@@ -20,6 +20,7 @@ from transfer import transfer
 SIZES = (4, 13, 31)
 COSTS = ("p50_us", "cpu_us_per_op", "messages_per_op", "signatures_checked_per_op", "fsyncs_per_op")
 ATTACKS = ("silent", "equivocate", "slow-primary", "wild-numbers")
+CLUSTER = "the edition 2027: etcd's data model, joint governance and a retention of 7 days"
 ATTACK_WARMUP = 30  # Seconds. A slow primary is replaced after twenty.
 
 
@@ -50,6 +51,8 @@ def performance(run: Run, seconds: int = 3, rounds: int = 3, only: str = "", wri
     part are also kept in the build folder, as performance.json."""
     if only not in ("", "comparison", "costs"):
         raise CannotTry(f"there is no part `{only}`; there are `comparison` and `costs`")
+    if write and (not run.edition or run.protocol != "speculative-pbft"):
+        raise CannotTry("the manual has the figures of the recommended cluster, so --write allows no variant")
     costs: dict[str, Callable[[Run], None]] = {
         "large clusters": partial(large_clusters, seconds=seconds, rounds=rounds),
         "faulty primary": partial(faulty_primary, seconds=seconds),
@@ -62,6 +65,7 @@ def performance(run: Run, seconds: int = 3, rounds: int = 3, only: str = "", wri
     parts = {"": costs | comparison, "comparison": comparison, "costs": costs}[only]
     figures: dict[str, Any] = {"program": output([run.program("synod"), "--version"]).strip()}
     figures["commit"] = output(["git", "-C", run.root, "describe", "--always", "--dirty"]).strip()
+    figures["cluster"] = CLUSTER
     file = target(run).with_name("performance.json")
     for name, part in parts.items():
         say(f"measuring: {name}")

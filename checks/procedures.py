@@ -14,7 +14,7 @@ import time
 from collections.abc import Callable, Iterable
 
 from cluster import START_MAX, Bad, CannotTry, Cluster, leave_out, output, say, wait_for
-from machines import CHECKPOINT_INTERVAL, CLIENT, EVERY_REPLICA, QUOTA_MIB, TWIN, Deployment
+from machines import CHECKPOINT_INTERVAL, CLIENT, EVERY_REPLICA, OPERATORS, QUOTA_MIB, TWIN, Deployment
 from manual import Run
 from tutorial import follow_tutorial
 
@@ -152,7 +152,9 @@ def state_missing(site: Deployment) -> None:
         data = site.replica(machine) / "data"
         overwrite([*data.glob("checkpoint-0*"), *data.glob("parity-0*")], BLOCK, 64)
     site.start(EVERY_REPLICA)
-    site.expect(heading, "STATE MISSING")
+    site.expect(
+        heading, "STATE MISSING", lambda: site.shell(OPERATORS[0], ["synod-server status --dir operator"]).stdout
+    )
     site.follow(heading, ["2"])
 
 
@@ -205,6 +207,7 @@ def disk_full(site: Deployment) -> None:
             site.replica(machine).symlink_to(shutil.move(site.replica(machine), site.root(machine) / "disk"))
         site.start(machines)
         site.wait_until_healthy()
+        site.expect("A disk is too small", "more of each disk")
         fillers = [site.root(machine) / "disk/filler" for machine in machines]
         for path in fillers:
             with contextlib.suppress(OSError), path.open("wb", buffering=0) as filler:
@@ -224,14 +227,46 @@ def disk_full(site: Deployment) -> None:
 
 
 def store_full(site: Deployment) -> None:
-    """A client writes until the store has reached its quota."""
+    """A client whose budget exceeds the quota writes until the store is full."""
     heading = "The store is full"
     if not shutil.which("etcdctl"):
         raise LeftOut("etcdctl is not installed (Debian: etcd-client)", heading)
+    site.decide("client", "budget", "gateway", "--live-budget", f"{2 * QUOTA_MIB}MiB")
     value = "x" * (QUOTA_MIB << 18)
     puts = [site.shell(CLIENT, [f"etcdctl put old/{number}"], value) for number in range(6)]
     site.expect(heading, "database space exceeded", lambda: puts[-1].stderr)
     site.expect(heading, "STORE FULL")
+    site.follow(heading)
+
+
+def budget_full(site: Deployment) -> None:
+    """The gateway's client writes until it has used up a small budget of history."""
+    heading, log, key = "A budget is full", site.log(CLIENT), next(iter(site.acknowledged))
+    site.decide("client", "budget", "gateway", "--history-budget", "1MiB")
+    lines = f"{key}\t{site.acknowledged[key]}\n" * 100
+
+    def status_after_writes() -> str:
+        site.shell(CLIENT, ["synod-server kv --dir /var/lib/synod/client import"], lines)
+        return site.status()
+
+    site.expect(heading, "BUDGET FULL", status_after_writes)
+    site.expect(heading, "budget of this gateway's key is full", log)
+    site.follow(heading)
+
+
+def alarm(site: Deployment) -> None:
+    """The operators raise an alarm."""
+    heading = "An alarm is raised"
+    site.decide("alarm", "raise", "nospace")
+    site.expect(heading, "ALARM RAISED")
+    site.follow(heading)
+
+
+def suspended(site: Deployment) -> None:
+    """An operator suspends the gateway's client."""
+    heading = "A key is refused"
+    site.decide("client", "suspend", "gateway", voters=OPERATORS[:1])
+    site.expect(heading, "SUSPENDED")
     site.follow(heading)
 
 
@@ -313,7 +348,8 @@ def accused(site: Deployment) -> None:
 # `accused` leaves no cluster behind, so it comes last, and verifies the outcome itself.
 FAILURES: tuple[Callable[[Deployment], None], ...] = (
     *(down, cut_off, damaged, data_lost, machine_lost, older_copy, logs_lost, state_missing, rolled_back, runs_twice),
-    *(disk_full, store_full, diverges, view_changes, keys_deleted, drill, piped_backups, upgrades, accused),
+    *(disk_full, store_full, budget_full, alarm, suspended, diverges, view_changes, keys_deleted, drill),
+    *(piped_backups, upgrades, accused),
 )
 
 

@@ -151,9 +151,9 @@ def variables(helps: dict[str, str]) -> Iterator[list[str]]:
 
 def settings(synod: pathlib.Path, folder: pathlib.Path, helps: dict[str, str]) -> Regions:
     """The files that `genesis` writes into a new folder, their keys, and the environment variables."""
-    output([synod, "genesis", "dev", "--service", "etcd", "--dir", folder])
+    output([synod, "genesis", "dev", "--edition", "2027", "--dir", folder])
     replica = folder / "replica-0"
-    paths = (path for top in (replica, folder / "client", folder / "operator") for path in top.rglob("*"))
+    paths = (path for top in (replica, folder / "client", folder / "alice") for path in top.rglob("*"))
     files = sorted(str(path.relative_to(folder)).replace("replica-0", "replica-N") for path in paths if path.is_file())
     written = tomllib.loads((replica / "descriptor.toml").read_text(encoding="utf-8"))
     keys = descriptor_keys(accepted_keys(synod, replica, "descriptor.toml"), written)
@@ -203,7 +203,8 @@ def metrics(cluster: Cluster) -> Regions:
         return text if all(f"\n{name}" in text for name in LATE_METRICS) else None
 
     of_gateway = wait_for(complete_page, START_MAX, f"the gateway lacked one of {LATE_METRICS}")
-    of_replica = wait_for(lambda: page(cluster.admins[0], "/metrics"), START_MAX, "a replica showed no metrics")
+    wait_for(lambda: cluster.metric(0, "synod_budget_full_in_seconds{"), START_MAX, "a replica showed no forecast", 0.2)
+    of_replica = page(cluster.admins[0], "/metrics") or ""
     return {"replica": metric_table(of_replica), "gateway": metric_table(of_gateway)}
 
 

@@ -124,8 +124,9 @@ def frozen(run: Run) -> None:
 def epochs(run: Run) -> None:
     """Backups are made one after the other while the cluster changes, and verify with the first descriptor."""
     with serving(run, *OFTEN) as (site, traffic):
-        backup = Backup(site, site.register("backup", "bob", "--read", ""))
-        sleeper = Backup(site, site.register("sleeper", "bob", "--read", ""), name="sleeper")
+        rights = ["--snapshots"] if site.edition else ["--read", ""]
+        backup = Backup(site, site.register("backup", "bob", *rights))
+        sleeper = Backup(site, site.register("sleeper", "bob", *rights), name="sleeper")
         site.synod("carol/replica", "rotate")
         for step, options in {
             "a replica is replaced": ["--replace", f"3={site.init('erin')}"],
@@ -217,8 +218,9 @@ def furnish(site: Site) -> tuple[Backup, str]:
     """Gives a cluster clients, users and a lease. Returns the backup that etcdctl has saved, and the lease."""
     site.synod(site.register("shop", "carol", "--write", "/shop/"), "kv", "put", "/shop/key", "first")
     site.synod(site.register("gone", "dave", "--write", "/shop/"), "kv", "put", "/shop/key", "second")
-    site.synod(site.client, "client", "revoke", "gone")
-    gateway = Gateway(site, "old", site.register("gateway", "alice", "--write", ""))
+    site.decide("client", "revoke", "gone")
+    rights = ["--users", "--snapshots"] if site.edition else []
+    gateway = Gateway(site, "old", site.register("etcd", "alice", "--write", "", *rights))
     lease = gateway.etcdctl("lease", "grant", "3600").stdout.split()[1]
     expect(gateway, "OK", f"put /leased yes --lease {lease}")
     for said, line in (
@@ -228,9 +230,9 @@ def furnish(site: Site) -> tuple[Backup, str]:
         ("created", "role add readers"),
         ("updated", "role grant-permission readers --prefix read /shop/"),
         ("granted", "user grant-role reader readers"),
-        ("Enabled", "auth enable"),
     ):
         expect(gateway, said, line)
+    site.decide("auth", "enable")
     backup = Backup(site, site.client)
     expect(gateway, "permission denied", f"--user reader:word snapshot save {backup.file}")
     expect(gateway, "Snapshot saved", f"--user root:secret snapshot save {backup.file}")
@@ -248,7 +250,7 @@ def ceremony(run: Run) -> None:
         later.save()
         old.kill(list(old.processes))
 
-        kept = ("--keep", "shop", "--keep", "gateway")
+        kept = ("--keep", "shop", "--keep", "etcd")
         later.restore(*kept)
         ended = new.execute(backup.command("restore", "--check", later.first, *kept))
         require(ended.returncode == 1 and "/later" in flowed(ended), f"another state was not refused: {flowed(ended)}")
@@ -260,14 +262,14 @@ def ceremony(run: Run) -> None:
         new.stop("alice")  # The replica that had to fetch the state is needed now.
         require(contents(new) == data, "the restored cluster has other keys than the old one had")
 
-        for folder in ("alice/gateway", "carol/shop", "dave/gone"):
+        for folder in ("alice/etcd", "carol/shop", "dave/gone"):
             shutil.copytree(old.root / folder, new.root / folder)
             shutil.copy(new.root / new.client / "descriptor.toml", new.root / folder)
         new.synod("carol/shop", "kv", "put", "/shop/new", "yes")
         new.refused("refused", "carol/shop", "kv", "get", "/leased")
         new.refused("refuse the key", "dave/gone", "kv", "put", "/shop/key", "third")
-        new.refused("make new keys", new.client, "client", "add", "dave/gone/gone.card", "--read", "")
-        gateway = Gateway(new, "new", "alice/gateway")
+        new.refused("make new keys", "alice", "client", "add", "dave/gone/gone.card", "--read", "")
+        gateway = Gateway(new, "new", "alice/etcd")
         expect(gateway, "user name is empty", "get /shop/key")
         expect(gateway, "authentication failed", "--user reader:secret get /shop/key")
         expect(gateway, "second", "--user reader:word get /shop/key")

@@ -56,7 +56,7 @@ def transfer(run, keys=1 << 18, value_size=4096):
 
     The default state has 1 GiB, and the cluster needs 12 GiB of memory for it."""
     size = keys * value_size
-    with Cluster(run) as cluster:
+    with Cluster(run, genesis=["--quota", f"{8 * size // MIB + 1024}MiB"]) as cluster:
         data = f"{cluster.path}/cluster/replica-{AWAY}/data"
         if shutil.disk_usage(cluster.path).free < 20 * size:
             raise CannotTry(f"{cluster.path} has less than {20 * size // MIB} MiB free")

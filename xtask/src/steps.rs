@@ -163,7 +163,7 @@ pub(crate) fn all(runner: Runner) -> Vec<Step> {
         in_background(step("doc", None, ["RUSTDOCFLAGS='-D warnings' cargo doc --workspace --no-deps --locked"])),
         in_background(step("api", Some(RUSTDOC), ["cargo xtask api"])),
         // These three mostly wait. They do not call cargo, which the background has locked.
-        step("traces", Some(PYTHON), [check("storm --protocol speculative-pbft --rounds 4 --writes-per-second 200")]),
+        step("traces", Some(PYTHON), [check("storm --rounds 4 --writes-per-second 200")]),
         step("etcd", Some(ETCD_CLIENT), [check("etcd-clients --quick")]),
         step("manual", Some(CURL), ["reference", "manual"].map(check)),
     ]
