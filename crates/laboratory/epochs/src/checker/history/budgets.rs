@@ -2,7 +2,8 @@
 //!
 //! The model does not repeat what the store charges for each entry. It has a lower bound, which counts only the bytes
 //! of values, and an upper bound, which adds a generous allowance for each entry and never refunds history. That all
-//! history is refunded shows at the end of a run.
+//! history is refunded shows at the end of a run. For the first operation of a batch the account itself is known, so
+//! there the refusal has to be exact.
 
 use super::changes::Changes;
 use super::log::Log;
@@ -23,7 +24,8 @@ const ENTRY_BYTES: u64 = 2000;
 /// The accounts after the last batch.
 #[derive(Default)]
 pub(super) struct Budgets {
-    accounts: Vec<Account>,
+    /// None until the store has executed a batch under the retention.
+    accounts: Option<Vec<Account>>,
     /// The bytes that count for the quota.
     used_bytes: Option<u64>,
     /// The clients that were refused for their history, and have written nothing since.
@@ -41,7 +43,7 @@ struct Bounds {
 
 impl Budgets {
     pub(super) fn remainder(&self) -> Option<String> {
-        let Account { client, history_bytes, .. } = self.accounts.iter().find(|it| it.history_bytes > 0)?;
+        let Account { client, history_bytes, .. } = self.accounts.iter().flatten().find(|it| it.history_bytes > 0)?;
         Some(format!("all records have expired, and {} is still charged {history_bytes} bytes of history", client.name))
     }
 
@@ -56,15 +58,19 @@ impl Budgets {
     ) -> Verdict {
         let Some(client) = number(applied.author) else { return Ok(()) };
         let Some(budget) = plan.budget(epoch, client) else { return Ok(()) };
+        let bounds = || match self.accounts.as_ref().filter(|_| applied.is_first) {
+            Some(accounts) => Bounds { least: used(accounts, applied.author), most: used(accounts, applied.author) },
+            None => Bounds::of(applied.author, changes, log),
+        };
         if applied.answer() == Some(Answer::Refused(Error::NoSpace)) {
-            let Bounds { most, .. } = Bounds::of(applied.author, changes, log);
+            let Bounds { most, .. } = bounds();
             let has_live_room = most.live_bytes < budget.live_bytes;
             let may_be_full = !has_live_room || most.history_bytes >= budget.history_bytes;
             ensure!(may_be_full, Budgets, "client {client} finds no space in {budget:?}, and has at most {most:?}");
             self.refused.extend(has_live_room.then_some(client));
             self.events.push("refusals for a budget");
         } else if let Some(after) = applied.contents.as_ref().filter(|it| it.revision > changes.contents.revision) {
-            let Bounds { least, .. } = Bounds::of(applied.author, changes, log);
+            let Bounds { least, .. } = bounds();
             let is_put = after.keys.iter().any(|kv| kv.mod_revision == after.revision);
             // An operator always has room for its votes, which is more history than a run makes.
             let is_operator = plan.shapes[epoch].government.operators.contains(&client);
@@ -87,20 +93,14 @@ impl Budgets {
         let AuditAnswer::Accounts(accounts) = reference.ask(AuditQuestion::Accounts { after: None }) else {
             panic!("a question for accounts has another answer");
         };
-        for client in log
-            .entries
-            .keys()
-            .copied()
-            .chain(accounts.iter().map(|it| ClientId::new(it.client.key)))
-            .collect::<BTreeSet<_>>()
-        {
-            let account = accounts.iter().find(|account| account.client.key == *client.as_bytes());
-            let Bounds { least, most } = Bounds::of(client, changes, log);
-            let is_right = (least.live_bytes..=most.live_bytes).contains(&account.map_or(0, |it| it.live_bytes))
-                && (least.history_bytes..=most.history_bytes).contains(&account.map_or(0, |it| it.history_bytes));
-            ensure!(is_right, Budgets, "{client} has {account:?}, which is not between {least:?} and {most:?}");
+        let charged = accounts.iter().map(|account| ClientId::new(account.client.key));
+        for client in log.entries.keys().copied().chain(charged).collect::<BTreeSet<_>>() {
+            let (used, Bounds { least, most }) = (used(&accounts, client), Bounds::of(client, changes, log));
+            let is_right = (least.live_bytes..=most.live_bytes).contains(&used.live_bytes)
+                && (least.history_bytes..=most.history_bytes).contains(&used.history_bytes);
+            ensure!(is_right, Budgets, "{client} is charged {used:?}, which is not between {least:?} and {most:?}");
         }
-        self.accounts = accounts;
+        self.accounts = Some(accounts);
         let after = reference.used_bytes();
         let before = self.used_bytes.replace(after).unwrap_or(after);
         let is_cleaning = |applied: &Applied| {
@@ -114,6 +114,13 @@ impl Budgets {
         );
         Ok(())
     }
+}
+
+/// What these accounts charge a client.
+fn used(accounts: &[Account], client: ClientId) -> Budget {
+    let account = accounts.iter().find(|account| account.client.key == *client.as_bytes());
+    let [live_bytes, history_bytes] = account.map_or([0, 0], |it| [it.live_bytes, it.history_bytes]);
+    Budget { live_bytes, history_bytes }
 }
 
 impl Bounds {

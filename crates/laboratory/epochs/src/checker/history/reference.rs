@@ -34,6 +34,8 @@ pub(super) struct Applied {
     pub(super) request: RequestKey,
     /// The client of that request, or the [`OPERATORS`] if the request is a system operation.
     pub(super) author: ClientId,
+    /// Whether nothing has come before it in its batch.
+    pub(super) is_first: bool,
     pub(super) operation: Bytes,
     pub(super) result: Bytes,
     /// The store afterwards. None if the store has taken the operation's writes back.
@@ -79,7 +81,8 @@ impl Reference {
             if let Some((request, author)) = senders.next().filter(|_| is_etcd) {
                 let contents = (!space.is_aborted()).then(|| Contents::of(space));
                 let (operation, result) = (operation.clone(), result.clone());
-                applied.push(Applied { request, author, operation, result, contents });
+                let is_first = context.index == 0 && request == batch.requests()[0].key();
+                applied.push(Applied { request, author, is_first, operation, result, contents });
             }
             Some(result)
         };
