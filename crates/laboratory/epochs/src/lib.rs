@@ -7,8 +7,8 @@
 //! that carries the files of changes.
 //!
 //! Many seeds run the cluster that the manual recommends: etcd's data model with speculation, joint governance, a
-//! retention and the state on disk. Under a retention the replicas report the time as a node does, a thief uses a key
-//! with all rights, and the operators undo its changes.
+//! retention, the edition and the state on disk. Under a retention the replicas report the time as a node does, a thief
+//! uses a key with all rights, and the operators undo its changes.
 //!
 //! [`run`] simulates one seed, and [`Summary::of`] many. [`Rule`] lists what is checked.
 

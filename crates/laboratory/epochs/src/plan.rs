@@ -159,7 +159,7 @@ pub(crate) struct Plan {
     pub(crate) shapes: Vec<Shape>,
     pub(crate) service: Service,
     /// Whether the cluster begins as the manual recommends: with etcd's data model, speculation, joint governance and a
-    /// retention. Most of its replicas keep the state on disk.
+    /// retention. Most of its replicas keep the state on disk. Some such clusters lack the edition, as in 0.8.0.
     pub(crate) is_recommended: bool,
     pub(crate) hosts: usize,
     pub(crate) liars: Vec<usize>,
@@ -184,7 +184,7 @@ impl Plan {
             Protocol::Paxos,
         ];
         let protocols = if has_liars { &all[..4] } else { &all[..] };
-        let is_recommended = dice.percent(35);
+        let is_recommended = dice.percent(40);
         let has_traitor = is_recommended || dice.percent(if has_liars { 70 } else { 45 });
         let is_format_1 = !has_traitor && dice.percent(55);
         let governments = match has_traitor {
@@ -215,6 +215,7 @@ impl Plan {
             plan.shapes.push(shape.clone());
         }
         plan.draw_retention(dice);
+        plan.draw_edition(dice);
         if has_liars {
             plan.traitors_host.into_iter().for_each(|host| plan.try_to_corrupt(host));
             (0..plan.hosts).for_each(|_| plan.try_to_corrupt(dice.below(plan.hosts)));

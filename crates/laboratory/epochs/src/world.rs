@@ -206,7 +206,10 @@ impl World {
         let is_joint = self.plan.shapes[0].government.is_joint();
         self.counts.insert("clusters that govern jointly from the start", is_joint.into());
         self.counts.insert("restored clusters that govern jointly", (is_joint && self.plan.past.is_some()).into());
-        self.counts.insert("recommended clusters", self.plan.is_recommended.into());
+        let has_edition = |epoch: usize| self.plan.shapes[epoch].government.edition.is_some();
+        self.counts.insert("recommended clusters", (self.plan.is_recommended && has_edition(0)).into());
+        self.counts
+            .insert("retentions without the edition", (self.plan.has_retention() && !has_edition(CHANGES)).into());
         let history = self.checker.history.iter().flat_map(|history| history.events());
         let changes = self.plan.shapes.iter().skip(1).take(model.epoch()).map(|shape| shape.change);
         for event in changes.chain(model.events()).chain(history) {
@@ -351,9 +354,10 @@ impl World {
     fn story(&self) -> Vec<String> {
         let shapes = self.plan.shapes.iter().enumerate().map(|(epoch, it)| {
             let members: Vec<String> = it.members.iter().map(|member| member.address()).collect();
-            let Government { form, operators, registry, retention, .. } = &it.government;
+            let Government { form, operators, registry, retention, edition, .. } = &it.government;
             let kept = registry.as_ref().map(|registry| registry.keys().collect::<Vec<_>>());
-            let government = format!("{form:?} government by {operators:?}, registry {kept:?}, {retention:?}");
+            let government =
+                format!("{form:?} government by {operators:?}, registry {kept:?}, {retention:?}, {edition:?}");
             format!(
                 "epoch {epoch} ({}): {} with f = {} at {members:?}; {government}",
                 it.change, it.protocol, it.faults

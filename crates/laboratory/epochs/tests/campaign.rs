@@ -105,6 +105,7 @@ const EXPECTED: &[&str] = &[
     "successors with replayed approvals",
     "successors without their registry",
     "successors in an earlier format",
+    "successors without the edition",
     "successors with a further voter",
     "objections to a key that the replica lacks",
     "objections to a key for which the switch would not wait",
@@ -117,6 +118,9 @@ const EXPECTED: &[&str] = &[
 const EXPECTED_OF_RETENTION: &[&str] = &[
     "recommended clusters",
     "adoptions of a retention",
+    "adoptions of the edition under a retention",
+    "retentions without the edition",
+    "budgets set by vote",
     "reports of correct replicas",
     "reports of liars",
     "seals",

@@ -96,7 +96,10 @@ impl History {
         let news = self.log.read(plan, agreed, &self.reference, self.begun_ms[&seq])?;
         let (mut changes, ended) = (Vec::new(), self.undos.ended);
         for applied in &applied {
-            self.budgets.check_answer(plan, epoch, applied, &self.changes, &self.log)?;
+            // Within the batch that sets a budget, either the old or the new one holds.
+            if news.budget_changes().all(|(client, _)| client != applied.author) {
+                self.budgets.check_answer(plan, epoch, applied, &self.changes, &self.log)?;
+            }
             let made = self.follow(plan, agreed, applied)?;
             if applied.history_request().is_some() {
                 undone.entry(applied.request).or_default().extend(made.iter().cloned());
@@ -104,6 +107,7 @@ impl History {
             changes.extend(made);
         }
         news.check_lists(&changes)?;
+        news.budget_changes().for_each(|(client, change)| self.budgets.set(plan, epoch, client, change));
         let is_within_undo = was_undoing && self.undos.ended == ended;
         ensure!(!(is_within_undo && news.has_expiry), Undo, "a seal expires in batch {seq}, while an undo runs");
         self.expiries.extend(news.has_expiry.then_some(seq));
@@ -113,6 +117,7 @@ impl History {
         }
         if self.reference.epoch() > epoch {
             self.changes.begin_epoch(plan, epoch + 1, &self.reference);
+            self.budgets.begin_epoch(plan, epoch + 1);
             self.events.extend(self.is_undoing().then_some("switches during an undo"));
         }
         Ok(undone)

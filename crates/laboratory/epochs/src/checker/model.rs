@@ -353,6 +353,11 @@ impl Model {
             (is_dismissal && before.is_joint(), "dismissals of an operator that has a vote"),
             (is_dismissal && !before.is_joint(), "dismissals of an operator that decides alone"),
             (before.retention.is_none() && after.retention.is_some(), "adoptions of a retention"),
+            (
+                before.edition < after.edition && before.retention.is_some(),
+                "adoptions of the edition under a retention",
+            ),
+            (before.edition < after.edition && before.retention.is_none(), "other adoptions of the edition"),
         ];
         self.events.extend(events.into_iter().filter(|(is_so, _)| *is_so).map(|(_, event)| event));
         let had_leases = plan.service.is_etcd(plan.shapes[next - 1].service);

@@ -106,7 +106,10 @@ impl Roster {
             Action::Resume { client } => Some(number(*client).is_some_and(|it| self.is_suspended(it))),
             Action::Renew { operator } => Some(self.spent.iter().any(|it| operator_name(*it) == *operator)),
             Action::Execute { .. } => Some(true),
-            Action::Budget { .. } => None,
+            Action::Budget { client, .. } => {
+                let has_terms = shape.government.edition.is_some() && shape.government.retention.is_some();
+                Some(has_terms && self.standings[number(*client)?].is_served())
+            }
         }
     }
 

@@ -1,7 +1,7 @@
 //! The descriptors that follow from a plan, and what correct operators sign.
 
 use super::{ADMINISTRATOR, CONSPIRATORS, PARTIES, TENANT, THIEF, operator_name};
-use super::{Form, GUEST, Member, Owner, PUPPET, Plan, ROGUE, SUSPECT, Shape, TRAITOR, client_id};
+use super::{Form, GUEST, Government, Member, Owner, PUPPET, Plan, ROGUE, SUSPECT, Shape, TRAITOR, client_id};
 use synod_kernel::change::{Endorsement, Possession, Successor};
 use synod_kernel::descriptor::{
     ClientEntry, Cluster, Descriptor, Draft, Governance, Grant, OperatorEntry, Registry, ReplicaEntry, Rules,
@@ -86,8 +86,8 @@ impl Plan {
         let registry = government.registry.clone().map(|all| Registry {
             grants: all.into_iter().map(|(client, rights)| Grant { client: self.entry(client), rights }).collect(),
         });
-        let (is_joint, retention) = (government.is_joint(), government.retention);
-        (government.form != Form::Early).then_some(Rules { is_joint, registry, retention, edition: None })
+        let &Government { form, retention, edition, .. } = government;
+        (form != Form::Early).then_some(Rules { is_joint: government.is_joint(), registry, retention, edition })
     }
 }
 

@@ -10,7 +10,7 @@ use crate::dice::Dice;
 use std::collections::BTreeMap;
 use std::ops::Range;
 use synod_governance::Rights;
-use synod_kernel::descriptor::Retention;
+use synod_kernel::descriptor::{Edition, Retention};
 
 /// How decisions are made, which also determines the format of the descriptor.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -33,6 +33,7 @@ pub(crate) struct Government {
     /// The clients with which the epoch begins, if the descriptor names them.
     pub(crate) registry: Option<BTreeMap<usize, Rights>>,
     pub(crate) retention: Option<Retention>,
+    pub(crate) edition: Option<Edition>,
 }
 
 impl Government {
@@ -46,6 +47,7 @@ impl Government {
             administrators: vec![ADMINISTRATOR],
             registry: None,
             retention: None,
+            edition: None,
         };
         (0..=CHANGES).map(government).collect()
     }
@@ -85,6 +87,7 @@ impl Government {
                 administrators: operators.clone(),
                 registry,
                 retention: None,
+                edition: None,
             }
         };
         (0..=CHANGES).map(&mut government).collect()

@@ -1,10 +1,10 @@
-//! In which epochs a cluster has a retention, how long it is, and which budgets the clients have.
+//! In which epochs a cluster has a retention and the edition, how long the retention is, and which budgets it has.
 
 use super::government::draw_registry;
-use super::{Plan, Shape, TENANT, THIEF};
+use super::{CHANGES, Form, Plan, Shape, TENANT, THIEF};
 use crate::dice::Dice;
 use synod_governance::Rights;
-use synod_kernel::descriptor::{Budget, Retention};
+use synod_kernel::descriptor::{Budget, Edition, Retention};
 
 /// A budget that no client reaches.
 const AMPLE: Budget = Budget { live_bytes: 1 << 30, history_bytes: 1 << 30 };
@@ -43,6 +43,13 @@ impl Plan {
         }
     }
 
+    /// Gives the cluster the edition from some epoch on, or never. No successor drops it.
+    pub(super) fn draw_edition(&mut self, dice: &mut Dice) {
+        let adoption = if self.is_recommended && dice.percent(80) { 0 } else { dice.below(2 * CHANGES) };
+        let governments = self.shapes.iter_mut().skip(adoption).map(|shape| &mut shape.government);
+        governments.filter(|it| it.form != Form::Early).for_each(|it| it.edition = Some(Edition::NEWEST));
+    }
+
     /// Whether the cluster has a retention in some epoch.
     pub(crate) fn has_retention(&self) -> bool {
         self.shapes.iter().any(|shape| shape.government.retention.is_some())
@@ -53,7 +60,7 @@ impl Plan {
         self.shapes[epoch].government.retention.is_some() && self.service.is_etcd(self.shapes[epoch].service)
     }
 
-    /// The budget that the registry or the descriptor gives a client in an epoch. None without a retention.
+    /// The budget that the registry or the descriptor gives a client when an epoch begins. None without a retention.
     pub(crate) fn budget(&self, epoch: usize, client: usize) -> Option<Budget> {
         let registry = self.shapes[..=epoch].iter().rev().find_map(|shape| shape.government.registry.as_ref())?;
         let own = registry.get(&client).and_then(|rights| rights.budget);

@@ -39,6 +39,7 @@ enum Flaw {
     KeyReturns,
     RegistryDropped,
     RulesDropped,
+    EditionDropped,
     /// It gives the carrier a vote under joint governance.
     VoterAdded,
 }
@@ -64,6 +65,7 @@ impl Flaw {
             Self::KeyReturns => "successors with a key that has left",
             Self::RegistryDropped => "successors without their registry",
             Self::RulesDropped => "successors in an earlier format",
+            Self::EditionDropped => "successors without the edition",
             Self::VoterAdded => "successors with a further voter",
         }
     }
@@ -119,6 +121,7 @@ impl World {
             (Flaw::KeyReturns, 3 * usize::from(self.retired_client(epoch).is_some())),
             (Flaw::RegistryDropped, 6 * usize::from(needs_registry)),
             (Flaw::RulesDropped, usize::from(before.form != Form::Early)),
+            (Flaw::EditionDropped, usize::from(before.edition.is_some())),
             (Flaw::VoterAdded, usize::from(after.is_joint())),
         ];
         let flaws: Vec<Flaw> = weights.into_iter().flat_map(|(flaw, weight)| vec![flaw; weight]).collect();
@@ -137,6 +140,8 @@ impl World {
             governance.rules.iter_mut().for_each(|rules| rules.registry = None);
         } else if flaw == Flaw::RulesDropped {
             governance.rules = None;
+        } else if flaw == Flaw::EditionDropped {
+            governance.rules.iter_mut().for_each(|rules| rules.edition = None);
         } else if flaw == Flaw::VoterAdded {
             governance.administrators.push(client_id(PUPPET));
             descriptor.clients.push(self.plan.entry(PUPPET));

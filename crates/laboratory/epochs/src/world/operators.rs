@@ -248,6 +248,6 @@ fn is_wanted(action: &Action) -> bool {
         Action::Revoke { client } | Action::Resume { client } => is_among(client, &[SUSPECT, GUEST]),
         Action::Renew { operator } => *operator != operator_name(TRAITOR),
         Action::Execute { operations } => operations.len() == 1,
-        Action::Budget { .. } => false,
+        Action::Budget { .. } => true,
     }
 }

@@ -6,13 +6,13 @@
 
 use super::{Event, MILLISECOND, World, epoch_of};
 use crate::checker::{Change, Changes};
-use crate::plan::{CHANGES, TENANT, THIEF, TRAITOR, client_id};
+use crate::plan::{CHANGES, TENANT, THIEF, TRAITOR, WORKER, client_id};
 use crate::service::store::{self, draw_lease};
 use bytes::Bytes;
 use synod_etcd::history::{HistoryRequest, Undo};
 use synod_etcd::{AuthRequest, Caller, DeleteRangeRequest, KeyRange, LeaseId, Operation, PutRequest, Request};
 use synod_etcd::{Revision, Seconds};
-use synod_governance::{Action, SystemOperation};
+use synod_governance::{Action, BudgetChange, SystemOperation};
 use synod_kernel::Encode;
 
 /// The turns after the last change and the last fault, so that a retention of the last epoch is used, too.
@@ -147,12 +147,16 @@ impl World {
         self.post_from_anywhere(&frame);
     }
 
-    /// The correct operators turn logins on, give the thief its rights back as if they had been mistaken, erase a
-    /// value, or undo something.
+    /// The correct operators turn logins on, give the thief its rights back as if they had been mistaken, set a
+    /// budget, erase a value, or undo something.
     fn respond(&mut self) {
         let operations = match self.dice.below(10) {
             0..=2 if self.checker.model.roster.is_suspended(THIEF) => {
                 return self.decide(&Action::Resume { client: client_id(THIEF) });
+            }
+            0 => {
+                let (client, change) = (client_id(self.dice.pick(&[THIEF, THIEF, WORKER])), self.draw_budget());
+                return self.decide(&Action::Budget { client, change });
             }
             3 if !self.changes().contents.is_auth_enabled => enable_logins(),
             4 | 5 => self.draw_erasure().iter().map(Encode::to_bytes).collect(),
@@ -163,6 +167,14 @@ impl World {
         };
         if !operations.is_empty() {
             self.decide(&Action::Execute { operations: operations.into_iter().map(Bytes::from).collect() });
+        }
+    }
+
+    /// A new value for one of the two budgets. Without the edition, the replicas have to deny it.
+    fn draw_budget(&mut self) -> BudgetChange {
+        match self.dice.percent(50) {
+            true => BudgetChange { live_bytes: Some(self.dice.pick(&[4_000, 20_000])), history_bytes: None },
+            false => BudgetChange { live_bytes: None, history_bytes: Some(self.dice.pick(&[25_000, 200_000])) },
         }
     }
 

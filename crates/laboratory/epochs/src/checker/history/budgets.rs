@@ -10,8 +10,9 @@ use super::log::Log;
 use super::reference::{Applied, Reference};
 use crate::checker::{Verdict, ensure};
 use crate::plan::{Plan, number};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use synod_etcd::{Answer, Error, Operation};
+use synod_governance::BudgetChange;
 use synod_governance::audit::{Account, AuditAnswer, AuditQuestion};
 use synod_kernel::ClientId;
 use synod_kernel::descriptor::Budget;
@@ -26,6 +27,8 @@ const ENTRY_BYTES: u64 = 2000;
 pub(super) struct Budgets {
     /// None until the store has executed a batch under the retention.
     accounts: Option<Vec<Account>>,
+    /// The budgets that the operators have set by a vote, since the last registry.
+    voted: BTreeMap<usize, Budget>,
     /// The bytes that count for the quota.
     used_bytes: Option<u64>,
     /// The clients that were refused for their history, and have written nothing since.
@@ -47,6 +50,29 @@ impl Budgets {
         Some(format!("all records have expired, and {} is still charged {history_bytes} bytes of history", client.name))
     }
 
+    fn budget(&self, plan: &Plan, epoch: usize, client: usize) -> Option<Budget> {
+        self.voted.get(&client).copied().or(plan.budget(epoch, client))
+    }
+
+    /// The operators have set one budget of a client, or both.
+    pub(super) fn set(&mut self, plan: &Plan, epoch: usize, client: ClientId, change: BudgetChange) {
+        let Some(client) = number(client) else { return };
+        let Some(before) = self.budget(plan, epoch, client) else { return };
+        let live_bytes = change.live_bytes.unwrap_or(before.live_bytes);
+        let history_bytes = change.history_bytes.unwrap_or(before.history_bytes);
+        self.voted.insert(client, Budget { live_bytes, history_bytes });
+        self.refused.remove(&client);
+        self.events.push("budgets set by vote");
+    }
+
+    /// An epoch begins. Its registry, if it has one, replaces the rights of all clients.
+    pub(super) fn begin_epoch(&mut self, plan: &Plan, epoch: usize) {
+        if plan.shapes[epoch].government.registry.is_some() {
+            self.voted.clear();
+            self.refused.clear();
+        }
+    }
+
     /// Checks whether an operation was rightly refused or let through. `changes` does not have it yet.
     pub(super) fn check_answer(
         &mut self,
@@ -57,7 +83,7 @@ impl Budgets {
         log: &Log,
     ) -> Verdict {
         let Some(client) = number(applied.author) else { return Ok(()) };
-        let Some(budget) = plan.budget(epoch, client) else { return Ok(()) };
+        let Some(budget) = self.budget(plan, epoch, client) else { return Ok(()) };
         let bounds = || match self.accounts.as_ref().filter(|_| applied.is_first) {
             Some(accounts) => Bounds { least: used(accounts, applied.author), most: used(accounts, applied.author) },
             None => Bounds::of(applied.author, changes, log),

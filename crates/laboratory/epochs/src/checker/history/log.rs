@@ -7,7 +7,9 @@ use crate::checker::{Verdict, Violation, ensure};
 use crate::plan::Plan;
 use std::collections::BTreeMap;
 use synod_etcd::Revision;
-use synod_governance::audit::{AuditAnswer, AuditQuestion, Filter, OPERATORS, Record, Seal, Status};
+use synod_governance::audit::Verdict as Decision;
+use synod_governance::audit::{AuditAnswer, AuditQuestion, Event, Filter, OPERATORS, Record, Seal, Status};
+use synod_governance::{Action, BudgetChange};
 use synod_kernel::descriptor::Retention;
 use synod_kernel::{ClientId, Digest};
 
@@ -146,6 +148,16 @@ impl Log {
 }
 
 impl News {
+    /// The budgets that the operators have set in the batch, in order. The agenda's checker judges their votes.
+    pub(super) fn budget_changes(&self) -> impl Iterator<Item = (ClientId, BudgetChange)> {
+        self.records.iter().flat_map(|record| &record.entries).filter_map(|entry| match entry.event {
+            Event::Vote { action: Action::Budget { client, change }, verdict: Decision::Done, .. } => {
+                Some((client, change))
+            }
+            _ => None,
+        })
+    }
+
     /// Checks that the new records list exactly the changes of keys that the batch has made, each with its author.
     pub(super) fn check_lists(&self, changes: &[Change]) -> Verdict {
         let mut listed = BTreeMap::new();
