@@ -247,7 +247,10 @@ def expired(run: Run) -> None:
         site.refused("expired", "dave", "change", "approve", change)
         site.refused("expired", site.client, *site.application(change))
         site.settle(4)
-        site.change("--quota", "4GiB")
+        change = site.propose("--quota", "4GiB")
+        site.synod("dave", "change", "approve", change, "--review")
+        site.approve(change)
+        site.apply(change)
         site.settle(4)
 
 

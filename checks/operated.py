@@ -186,7 +186,10 @@ class Site(Folder):
         self.proposals += 1
         (self.root / f"change-{self.proposals}").mkdir()
         change = f"change-{self.proposals}/change.toml"
-        self.synod(self.client, "change", "propose", *options, "--out", change)
+        # Only an administrator can list the clients that stay.
+        self.synod(
+            FOUNDERS[0] if self.client == FIRST_CLIENT else self.client, "change", "propose", *options, "--out", change
+        )
         return change
 
     def approve(self, change: str, operators: Iterable[str] | None = None) -> None:
