@@ -104,7 +104,7 @@ impl Budgets {
         }
         let row = |usage: &Usage| {
             let soonest = usage.budgets().into_iter().filter_map(|(_, budget)| budget.full_in_seconds).min();
-            let full = soonest.map_or("never".to_owned(), when);
+            let full = soonest.map_or("not in sight".to_owned(), when);
             vec![label(&usage.client.name), share(usage.live), share(usage.history), full]
         };
         let heading = ["CLIENT", "LIVE", "HISTORY", "FULL AT TODAY'S RATE"].map(str::to_owned).to_vec();
@@ -114,10 +114,13 @@ impl Budgets {
             text += &format!("and {more} more, which --json lists\n");
         }
         let small = self.small_disks(assessment);
-        let small: Vec<_> = small.iter().map(|(id, free)| format!("replica {id} has {}", size(*free))).collect();
-        if !small.is_empty() {
-            let (growth, small) = (size(self.growth_left_bytes), small.join(", "));
-            let sentence = format!("The quota and the budgets can take {growth} more of each disk, but {small} free.");
+        if let Some(least) = small.iter().map(|(_, free_bytes)| *free_bytes).min().map(size) {
+            let replicas: Vec<_> = small.iter().map(|(id, _)| id.to_string()).collect();
+            let (growth, replicas) = (size(self.growth_left_bytes), replicas.join(", "));
+            let sentence = format!(
+                "The quota and the budgets can take {growth} more of each disk. These replicas have less free space: \
+                 {replicas}. The smallest has {least}."
+            );
             text += &layout::paragraph(&sentence, width);
         }
         text + "\n"
