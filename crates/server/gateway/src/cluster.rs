@@ -246,7 +246,7 @@ impl Replicas {
                 match had_quorum {
                     true => tracing::info!("replicas {present:?} take part: there is a quorum"),
                     false => {
-                        tracing::warn!("there is no quorum: replicas {present:?} are too few, or agree on no view")
+                        tracing::warn!("there is no quorum: too few replicas take part in one view, namely {present:?}")
                     }
                 }
             }

@@ -77,7 +77,9 @@ impl Gateway {
         };
         let full = [(bytes >= quota, Obstacle::Quota), (self.backend.are_disks_full(), Obstacle::Disks)];
         let full = full.into_iter().filter(|(is_full, _)| *is_full).map(|(_, obstacle)| obstacle);
-        let obstacles = Obstacles::new(full, &alarms, usage.ok().flatten());
+        // Without an answer, the last one holds.
+        let usage = usage.ok().flatten().or_else(|| self.known_condition()?.obstacles.usage);
+        let obstacles = Obstacles::new(full, &alarms, usage);
         let implied = obstacles.implied_alarm().map(|kind| Alarm { kind, member: self.members.own.id });
         alarms.extend(implied.filter(|alarm| !alarms.contains(alarm)));
         let condition = Condition { revision, compact_revision, bytes, quota, alarms, obstacles };

@@ -48,9 +48,10 @@ impl Need {
 
     /// What is missing and what helps. None if these rights suffice, so that the caller's roles were the cause.
     pub(crate) fn explained(self, name: &str, rights: &Rights) -> Option<String> {
+        // A grant replaces all rights, so the command repeats those that the key has.
         let grant = |option| {
-            let name = name.escape_debug();
-            format!("the operators can add it with `synod client grant {name} {option}` and the rights that it has now")
+            let (name, present) = (quoted(name.as_bytes()), options(rights).join(" "));
+            format!("the operators can add it with `synod client grant {name} {option} {present}`")
         };
         match self {
             Self::Logins if !rights.logins && !rights.users => {
@@ -72,14 +73,32 @@ impl Need {
                 grant("--write ''")
             )),
             Self::Keys if !rights.are_full() => Some(format!(
-                "a call was refused; this gateway's key may read only the prefixes {:?} and write only {:?}. If the \
-                 call needs a further prefix, {}",
-                rights.read,
-                rights.write,
+                "a call was refused, and this gateway's key may use only some keys. If the call needs a further \
+                 prefix, {}",
                 grant("--write PREFIX")
             )),
             Self::Logins | Self::Users | Self::AllKeys | Self::Keys => None,
         }
+    }
+}
+
+/// The options of `synod client grant` that give these rights.
+fn options(Rights { read, write, administer, users, snapshots, logins, budget }: &Rights) -> Vec<String> {
+    let writes = write.iter().map(|prefix| format!("--write={}", quoted(prefix)));
+    let reads = read.iter().filter(|prefix| !write.contains(prefix)).map(|prefix| format!("--read={}", quoted(prefix)));
+    let flags = [(administer, "--administer"), (users, "--users"), (snapshots, "--snapshots"), (logins, "--logins")];
+    let flags = flags.into_iter().filter(|(is_set, _)| **is_set).map(|(_, flag)| flag.to_owned());
+    let budget = budget.map(|it| format!("--live-budget {} --history-budget {}", it.live_bytes, it.history_bytes));
+    writes.chain(reads).chain(flags).chain(budget).collect()
+}
+
+/// One word for Bash, whatever the bytes are.
+fn quoted(bytes: &[u8]) -> String {
+    let is_plain = !bytes.is_empty() && bytes.iter().all(|byte| byte.is_ascii_alphanumeric() || b"/._-".contains(byte));
+    match bytes.escape_ascii().to_string() {
+        text if is_plain => text,
+        text if text.contains('\\') => format!("$'{text}'"),
+        text => format!("'{text}'"),
     }
 }
 
@@ -107,5 +126,20 @@ impl Gateway {
             sentences.iter().for_each(|sentence| tracing::warn!("{sentence}"));
             sleep(if sentences.is_empty() { PATIENCE } else { PAUSE }).await;
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_advised_command_keeps_every_right_that_the_key_has() {
+        let [all, shop, odd] = [&b""[..], b"/shop/", b"it's\n"].map(bytes::Bytes::from_static);
+        let rights =
+            Rights { read: vec![all, shop.clone()], write: vec![shop, odd], snapshots: true, ..Rights::default() };
+        let command =
+            r"`synod client grant 'my shop' --logins --write=/shop/ --write=$'it\'s\n' --read='' --snapshots`";
+        assert!(Need::Logins.explained("my shop", &rights).is_some_and(|sentence| sentence.ends_with(command)));
     }
 }

@@ -18,8 +18,8 @@ pub(crate) enum Obstacle {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Obstacles {
     present: Vec<Obstacle>,
-    /// The name of the gateway's key, if it has budgets.
-    client: String,
+    /// What the gateway's key has used of its budgets, if it has any.
+    pub(crate) usage: Option<Usage>,
 }
 
 impl Obstacle {
@@ -59,10 +59,10 @@ impl Obstacles {
     /// The obstacles that the store's alarms and the budgets of the gateway's key make, besides these others.
     pub(crate) fn new(others: impl Iterator<Item = Obstacle>, raised: &[Alarm], usage: Option<Usage>) -> Self {
         let mut present: Vec<Obstacle> = others.chain(raised.first().map(|_| Obstacle::Alarm)).collect();
-        let Some(Usage { client, live, history, .. }) = usage else { return Self { present, client: String::new() } };
-        let budgets = [(live, Obstacle::LiveBudget), (history, Obstacle::HistoryBudget)].into_iter();
+        let budgets =
+            usage.iter().flat_map(|it| [(it.live, Obstacle::LiveBudget), (it.history, Obstacle::HistoryBudget)]);
         present.extend(budgets.filter(|(budget, _)| budget.pressure() == Pressure::Full).map(|(_, it)| it));
-        Self { present, client: client.name }
+        Self { present, usage }
     }
 
     pub(crate) fn contains(&self, obstacle: Obstacle) -> bool {
@@ -74,10 +74,15 @@ impl Obstacles {
         self.present.iter().any(|obstacle| *obstacle != Obstacle::Alarm).then_some(AlarmKind::NoSpace)
     }
 
-    /// Logs the obstacles that have come since `before`, and the end of the last one.
+    /// Logs the obstacles that have come since `before`, the end of the last one, and a budget that fills up.
     pub(crate) fn log_changes(&self, before: &Self) {
+        let client = self.usage.as_ref().map_or("", |usage| &usage.client.name);
         for obstacle in self.present.iter().filter(|obstacle| !before.contains(**obstacle)) {
-            tracing::error!("writes are refused, because {}", obstacle.explained(&self.client));
+            tracing::error!("writes are refused, because {}", obstacle.explained(client));
+        }
+        let [earlier, now] = [before, self].map(|it| it.usage.as_ref().map_or(Pressure::None, Usage::pressure));
+        if earlier < now && now < Pressure::Full {
+            tracing::warn!("a budget of this gateway's key is filling up; `synod status` says when it will be full");
         }
         if self.present.is_empty() && !before.present.is_empty() {
             tracing::info!("the store takes this gateway's writes again");
