@@ -63,7 +63,10 @@ async fn disarm(by: &Voter) -> Result<(), Failure> {
         return Err(unexpected_answer());
     };
     if alarms.is_empty() {
-        return say("No alarm is raised.");
+        return say(
+            "No alarm is raised. A gateway also reports NOSPACE while a disk, the store or its budget is full; \
+                    `synod status` says what helps then.",
+        );
     }
     let operations: Vec<_> = alarms.into_iter().map(|alarm| Operation::Alarm(AlarmRequest::Disarm(alarm))).collect();
     vote::execute(&client, by, &operations, "All alarms have ended.").await

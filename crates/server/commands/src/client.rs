@@ -118,6 +118,11 @@ async fn grant(name: &str, rights: &GivenRights, by: &Voter) -> Result<(), Failu
     if found.rights.budget.is_some() && rights.budget.is_none() {
         say("Warning: the client loses its own budgets, unless you repeat them in this command.\n")?;
     }
+    let (kept, had) = (review::rights(&rights), review::rights(&Rights { budget: None, ..found.rights.clone() }));
+    let lost: String = had.into_iter().filter(|right| !kept.contains(right)).map(|it| format!("  {it}\n")).collect();
+    if !lost.is_empty() {
+        say(format_args!("The new rights replace all that the client has now. This command does not repeat:\n{lost}"))?;
+    }
     let action = Action::Grant { client: found.client, rights: rights.clone() };
     if vote::decide(&client, by, action, Some(&found.entry())).await?.is_some() {
         say(format_args!("From now on {} may only:\n{}", label(&found.name), allowed(&rights)))?;
@@ -128,6 +133,9 @@ async fn grant(name: &str, rights: &GivenRights, by: &Voter) -> Result<(), Failu
 async fn budget(name: &str, change: BudgetChange, by: &Voter) -> Result<(), Failure> {
     let Auditor { client, retention } = Auditor::of(connect(&by.administrator).await?)?;
     let found = find(&client, name).await?;
+    if found.rights.administer && found.rights.write.is_empty() {
+        return Err(Failure::new(Cause::Failed, "an operator that may not write has a fixed budget for its votes"));
+    }
     let rights = change.applied_to(Rights { administer: false, ..found.rights.clone() }, retention);
     let budget = budget_of(&rights, retention);
     warn_of_budgets(&client, found.client.as_bytes(), &rights).await?;

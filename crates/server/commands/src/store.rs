@@ -16,10 +16,6 @@ use synod_stores::level::{check_known, levels};
 use synod_stores::machine::{EtcdMachine, KeyValueMachine, LeaseClock};
 use synod_stores::name::{Store, StoreName};
 use synod_terminal::failure::{Cause, Failure};
-use usage::ADVICE;
-
-/// An alarm has the same effect as a full store.
-const DISARM: &str = "`etcdctl alarm disarm` if somebody has raised an alarm";
 
 /// The store that a cluster runs. Refuses somebody's own service: its replicas and clients are other programs.
 pub fn store_of(cluster: &Cluster) -> Result<Store, Failure> {
@@ -79,9 +75,9 @@ impl LeaseClock for ThreadClock {
 pub fn refusal(result: &Bytes) -> Option<Failure> {
     let Ok(Answer::Refused(why)) = Answer::parse(result) else { return None };
     let sentence = match why {
-        Error::NoSpace => {
-            format!("a write was refused, because the store is full. {ADVICE}, and {DISARM}")
-        }
+        Error::NoSpace => "a write was refused, because the store is full, a budget of this client is, or an alarm is \
+                           raised; `synod status` says which, and what helps"
+            .to_owned(),
         Error::Compacted => {
             "the store has forgotten this revision meanwhile, because somebody has compacted it; read again".to_owned()
         }

@@ -72,20 +72,24 @@ fn a_full_budget_shows_in_the_status_the_metrics_the_log_and_the_health_and_one_
 fn a_gateway_that_may_not_check_logins_names_the_right_and_the_log_says_what_was_voted_for() {
     let (site, _) = develop("");
     decide(&site, "client grant client --write=");
+    site.run("auth enable --dir alice");
+    site.ends_with(1, "auth enable --dir bob");
     site.run("auth reset-root --dir alice");
-    site.run("vote 2 --dir bob");
+    site.run("vote 3 --dir bob");
     decide(&site, "auth enable");
     let gateway = Gateway::start(&site, "client");
     let login = || http(&gateway.address, "POST /v3/auth/authenticate", r#"{"name":"root","password":"x"}"#);
     assert!(login().contains("lacks the right --logins"));
-    wait_for("`synod client grant client --logins`", || {
+    wait_for("`synod client grant client --logins --write=''`", || {
         login() + &fs::read_to_string(site.path("gateway.log")).unwrap()
     });
 
     site.run("kv --dir client put hat green");
     decide(&site, "undo --to 2 --client client");
     let log = flowed(&site.run("audit log --dir carol"));
-    for words in ["give root a password that its proposer knows", "needed: undo what the client client, "] {
+    for words in
+        ["give root a password that its proposer knows", "needed: undo what the client client, ", "refuse-vote"]
+    {
         assert!(log.contains(words), "{log}");
     }
 }

@@ -202,6 +202,7 @@ impl StateMachine for EtcdStore {
         if let (Some(recorder), Some(Caller::User { name, .. })) = (space.recorder_mut(), &caller) {
             recorder.claim_user(name.clone());
         }
+        let is_voted = space.recorder().is_some_and(|recorder| recorder.is_for_operators());
         let is_read_only = operation.is_read_only();
         let allowance = Allowance::of(level, space.work());
         let mut store = Store::open(space, capacity, self.quota, allowance);
@@ -210,6 +211,10 @@ impl StateMachine for EtcdStore {
         }
         let allowed = caller.map_or(Ok(()), |caller| store.authorize(&caller, &operation));
         let answer = allowed.and_then(|()| self.answer(&mut store, context, restricted.as_ref(), operation));
+        // The log has the last vote for the operation, and must not leave the impression that it was carried out.
+        if let Some(why) = answer.as_ref().err().filter(|_| is_voted && store.edition().is_some()) {
+            store.note_setting(None, "refuse-vote", why.text().into());
+        }
         let has_failed_late = answer.is_err() && store.changed > 0;
         let bytes = answer.unwrap_or_else(Answer::Refused).to_bytes();
         if !is_read_only {

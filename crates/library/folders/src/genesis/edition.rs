@@ -23,6 +23,8 @@ pub struct Founding {
     pub rules: Rules,
     /// The state to start from, if it is not empty. The caller puts its file into at least one replica's folder.
     pub origin: Option<Origin>,
+    /// The names of the clients that this state has already.
+    pub taken_names: Vec<String>,
 }
 
 /// The secret keys of all parties.
@@ -64,7 +66,7 @@ pub fn dev_of_edition(
 
     create_folder(folder)?;
     let replicas = write_replicas(folder, &file, &keys.replicas, &keys.own_clients, settings)?;
-    let clients: Vec<_> = cluster.contents().grants().iter().map(|grant| folder.join(&grant.client.name)).collect();
+    let clients: Vec<_> = (1..).zip(&keys.clients).map(|(number, _)| folder.join(numbered("client", number))).collect();
     for (path, client) in clients.iter().zip(&keys.clients) {
         write_client_folder(path, &file, &client.signing, &client.transport)?;
     }
@@ -79,7 +81,7 @@ pub fn dev_of_edition(
 }
 
 impl Keys {
-    fn draft(&self, options: &DevOptions, Founding { service, rules, origin }: Founding) -> Draft {
+    fn draft(&self, options: &DevOptions, Founding { service, rules, origin, taken_names }: Founding) -> Draft {
         let mut descriptor = describe(options, &self.operators[0], &self.replicas, &[]);
         for (replica, operator) in descriptor.replicas.iter_mut().zip((0..OPERATOR_COUNT).cycle()) {
             replica.operator = operator;
@@ -89,8 +91,13 @@ impl Keys {
         let voters: Vec<_> = names().zip(&self.administrators).map(|(name, keys)| client_entry(name, keys)).collect();
         let (is_joint, has_retention) = (rules.is_joint, rules.retention.is_some());
         let rights = Rights { users: is_joint, snapshots: is_joint, logins: has_retention, ..Rights::full() };
-        let grant =
-            |(number, keys)| Grant { client: client_entry(numbered("client", number), keys), rights: rights.clone() };
+        let grant = |(number, keys)| {
+            let mut name = numbered("client", number);
+            while taken_names.contains(&name) {
+                name += ".new";
+            }
+            Grant { client: client_entry(name, keys), rights: rights.clone() }
+        };
         let registry = Some(Registry { grants: (1..).zip(&self.clients).map(grant).collect() });
         let governance = Governance {
             administrators: voters.iter().map(|voter| ClientId::new(voter.key)).collect(),

@@ -32,7 +32,10 @@ pub(crate) fn describe(Draft { descriptor, service }: &Draft) -> String {
     let needed = disk(quota_bytes.unwrap_or(sum(|it| it.live_bytes)), sum(|it| it.history_bytes));
     let (further, count) = (size(disk_plan::growth_bytes(0, retention.budget.history_bytes)), writers().count());
     text += &match count {
-        0 => format!("Each replica needs up to {needed} of disk, and {further} more for each client that writes.\n"),
+        0 => format!(
+            "Each replica needs up to {needed} of disk, and {further} more for each client that writes, whether it is \
+             registered already or later.\n"
+        ),
         _ => format!(
             "With {count} {}, each replica needs up to {needed} of disk. A further client with the usual budget adds \
              {further}.\n",

@@ -104,7 +104,10 @@ pub(super) fn allow_logins(after: &mut Descriptor, names: &[String]) -> Result<(
     let mut grants: Vec<_> = rules.flat_map(|rules| &mut rules.registry).flat_map(|it| &mut it.grants).collect();
     for name in names {
         let grant = grants.iter_mut().find(|grant| retention::has_name(&grant.client, name));
-        grant.ok_or_else(|| misuse(format_args!("no client that stays is called {name}")))?.rights.logins = true;
+        grant
+            .ok_or_else(|| misuse(format_args!("no client that stays is called {name}; name it with --keep, too")))?
+            .rights
+            .logins = true;
     }
     Ok(())
 }

@@ -198,6 +198,11 @@ impl First {
         })
     }
 
+    /// The names of the clients that the state has.
+    pub(crate) fn client_names(&self) -> Vec<String> {
+        self.inherited.clients.iter().map(|client| client.name.clone()).collect()
+    }
+
     pub(crate) fn origin(&self) -> Origin {
         self.about.origin
     }

@@ -25,6 +25,8 @@ pub(super) struct Budgets {
     usages: Vec<Usage>,
     /// Bytes by which the files of a replica can still grow.
     growth_left_bytes: u64,
+    /// Whether there are budgets that the replicas have not told.
+    are_unknown: bool,
 }
 
 /// The budgets of one client in JSON.
@@ -48,16 +50,18 @@ struct BudgetJson {
 impl Budgets {
     /// What f+1 replicas say, if they answer without ordering the question.
     pub(super) async fn ask(client: &Client, cluster: &Cluster) -> Self {
-        let usages = if cluster.contents().retention().is_some() { usages(client).await } else { None };
-        let quota = StoreName::parse(cluster.service()).and_then(StoreName::quota);
-        usages.map(|usages| Self::new(usages, quota.map(|quota| quota.bytes()))).unwrap_or_default()
+        if cluster.contents().retention().is_none() {
+            return Self::default();
+        }
+        let quota_bytes = StoreName::parse(cluster.service()).and_then(StoreName::quota).map(|quota| quota.bytes());
+        usages(client).await.map_or(Self { are_unknown: true, ..Self::default() }, |it| Self::new(it, quota_bytes))
     }
 
     pub(super) fn new(mut usages: Vec<Usage>, quota_bytes: Option<u64>) -> Self {
         let growth_left_bytes = disk_plan::growth_left_bytes(&usages, quota_bytes);
         usages.retain(|usage| usage.writes || usage.history.pressure() > Pressure::None);
         usages.sort_by_key(|it| Reverse((it.pressure(), it.live.percent().max(it.history.percent()))));
-        Self { usages, growth_left_bytes }
+        Self { usages, growth_left_bytes, are_unknown: false }
     }
 
     /// What the first line of the status begins with while clients are refused for their budgets.
@@ -71,7 +75,7 @@ impl Budgets {
 
     /// A warning for each budget under pressure, with the remedy.
     pub(super) fn alarms(&self) -> impl Iterator<Item = String> {
-        let of_client = |usage: &Usage| usage.budgets().map(|(kind, budget)| alarm(&usage.client.name, kind, budget));
+        let of_client = |usage: &Usage| usage.budgets().map(|(kind, budget)| alarm(usage, kind, budget));
         self.usages.iter().take(SHOWN_MAX).flat_map(of_client).flatten()
     }
 
@@ -81,7 +85,8 @@ impl Budgets {
         disks.filter(|(_, free_bytes)| *free_bytes < self.growth_left_bytes).collect()
     }
 
-    pub(super) fn to_json(&self) -> Vec<ClientJson> {
+    /// None if the budgets are unknown.
+    pub(super) fn to_json(&self) -> Option<Vec<ClientJson>> {
         let budget = |BudgetUsage { used_bytes, budget_bytes, growth_bytes_per_day, full_in_seconds }| BudgetJson {
             used_bytes,
             bytes: budget_bytes,
@@ -94,11 +99,16 @@ impl Budgets {
             live: budget(*live),
             history: budget(*history),
         };
-        self.usages.iter().map(client).collect()
+        (!self.are_unknown).then(|| self.usages.iter().map(client).collect())
     }
 
     /// A table of the fullest budgets and what the disks lack for them, between empty lines.
     pub(super) fn to_text(&self, assessment: &Assessment, width: Option<usize>) -> String {
+        if self.are_unknown && assessment.has_quorum() {
+            let sentence = "The replicas have not told the budgets without ordering the question; `synod audit status` \
+                            shows them.";
+            return layout::paragraph(sentence, width);
+        }
         if self.usages.is_empty() {
             return String::new();
         }
@@ -141,7 +151,7 @@ async fn usages(client: &Client) -> Option<Vec<Usage>> {
     }
 }
 
-fn alarm(client: &str, kind: &str, budget: BudgetUsage) -> Option<String> {
+fn alarm(usage: &Usage, kind: &str, budget: BudgetUsage) -> Option<String> {
     let heading = match budget.pressure() {
         Pressure::None => return None,
         Pressure::FillingUp => "BUDGET FILLING UP",
@@ -153,12 +163,15 @@ fn alarm(client: &str, kind: &str, budget: BudgetUsage) -> Option<String> {
         Some(seconds) => format!(", and at today's rate it is full {}", when(seconds)),
         None => String::new(),
     };
-    let (name, percent, bytes) = (label(client), budget.percent(), size(budget.budget_bytes));
-    Some(format!(
-        "{heading}: {name} has used {percent}% of its {kind} budget of {bytes}{outlook}. If its writes are wanted, the \
-         operators run `{} client budget {name} --{kind}-budget SIZE`",
-        output::program()
-    ))
+    let (name, percent, bytes) = (label(&usage.client.name), budget.percent(), size(budget.budget_bytes));
+    let remedy = match usage.writes {
+        true => format!(
+            "If its writes are wanted, the operators run `{} client budget {name} --{kind}-budget SIZE`",
+            output::program()
+        ),
+        false => "It has no right to write, so that ends when its oldest history expires".to_owned(),
+    };
+    Some(format!("{heading}: {name} has used {percent}% of its {kind} budget of {bytes}{outlook}. {remedy}"))
 }
 
 fn share(budget: BudgetUsage) -> String {

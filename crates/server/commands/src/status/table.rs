@@ -98,7 +98,7 @@ pub(crate) struct Json {
     quota: Option<QuotaUsage>,
     /// etcd's names of the alarms that are raised.
     alarms: Vec<&'static str>,
-    budgets: Vec<ClientJson>,
+    budgets: Option<Vec<ClientJson>>,
     /// The replicas that have less free space than the quota and the budgets can still take.
     small_disks: Vec<u16>,
     edition: Option<u16>,

@@ -65,5 +65,5 @@ pub(crate) fn alarm_warning(kind: AlarmKind) -> String {
 }
 
 /// What to do about a full store.
-pub(crate) const ADVICE: &str = "A full store serves reads and deletions. Delete keys; a store for etcd's clients also \
+const ADVICE: &str = "A full store serves reads and deletions. Delete keys; a store for etcd's clients also \
                                  needs `etcdctl compact REVISION` at a gateway to forget their history";
