@@ -33,13 +33,14 @@ class Nodes:
     """Registers nodes, and then renews their leases and reports their status in a thread."""
 
     def __init__(self, api: Api, count: int) -> None:
-        self.api, self.renewals, self.has_ended = api, 0, threading.Event()
+        self.api, self.acknowledged, self.has_ended = api, 0, threading.Event()
         self.leases: dict[str, Object] = {}
         for name in (f"node-{number}" for number in range(count)):
             uid = api.call("/api/v1/nodes", node(name))["metadata"]["uid"]
             owners = [{"apiVersion": "v1", "kind": "Node", "name": name, "uid": uid}]
             terms = {"holderIdentity": name, "leaseDurationSeconds": 40, "renewTime": now()}
             self.leases[name] = api.call(LEASES, {"metadata": {"name": name, "ownerReferences": owners}, "spec": terms})
+        self.began = time.monotonic()
         self.thread = threading.Thread(target=self.renew, daemon=True)
         self.thread.start()
 
@@ -53,12 +54,14 @@ class Nodes:
                     return
                 lease["metadata"].pop("resourceVersion", None)
                 lease["spec"]["renewTime"] = now()
-                self.renewals += self.api.attempt(f"{LEASES}/{name}", lease, "PATCH")[0] == 200
+                self.acknowledged += self.api.attempt(f"{LEASES}/{name}", lease, "PATCH")[0] == 200
                 if (turn + position) % RENEWALS_PER_STATUS == 0:
-                    self.api.attempt(f"/api/v1/nodes/{name}/status", {"status": node(name)["status"]}, "PATCH")
+                    report = {"status": node(name)["status"]}
+                    self.acknowledged += self.api.attempt(f"/api/v1/nodes/{name}/status", report, "PATCH")[0] == 200
 
-    def stop(self) -> int:
-        """Ends the thread, and returns how many renewals were acknowledged."""
+    def stop(self) -> float:
+        """Ends the thread, and returns the share of the writes that were due which were acknowledged."""
         self.has_ended.set()
         self.thread.join()
-        return self.renewals
+        renewals = len(self.leases) * (time.monotonic() - self.began) / RENEWAL_INTERVAL
+        return self.acknowledged / (renewals + renewals / RENEWALS_PER_STATUS)

@@ -28,12 +28,13 @@ from operated import Report, require
 
 PARTS = ("budget", "busy")
 MIB = 1 << 20
-RETENTION = "3min"
+RETENTION = "5min"
 CALM = 150  # Seconds between two faults.
 SAMPLE_INTERVAL = 10  # Seconds.
 # The API server compacts every five minutes up to the revision that it saw five minutes earlier.
 SETTLING_MINUTES = 12
 GROWTH_MAX = 1.2  # Of the highest figure, from the first half of the settled time to the second half.
+ACKNOWLEDGED_MIN = 0.8  # The others fall into the faults.
 WEEK = 7 * 24 * 3600
 PUTS_PER_SECOND = 8  # They fill the smallest budget in about two minutes.
 EARLY_ALERTS = ("SynodBudgetFillingUp", "SynodBudgetNearlyFull")
@@ -133,6 +134,8 @@ def weekly_history(plane: BusyPlane) -> None:
     before, began = budget(), time.monotonic()
     plane.stay_calm(CALM)
     weekly = (budget()["used_bytes"] - before["used_bytes"]) * WEEK / (time.monotonic() - began)
+    log = json.loads(plane.shell("synod audit status --json --dir cluster/alice"))
+    require(log["retained_records"] == log["records"], "history has expired before its growth was measured")
     plane.run.report["GiB of history a week"] = round(weekly / (1 << 30), 1)
     require(weekly < before["bytes"], f"the default budget does not carry the control plane: {weekly:.0f} bytes a week")
 
@@ -152,7 +155,8 @@ def stay_busy(run: Run, minutes: int, nodes: int, writes_per_second: int) -> Non
             rows.append(suffer(plane, next(faults)))
             plane.stay_calm(CALM)
             unsettled = len(plane.samples) if time.monotonic() < began + 60 * SETTLING_MINUTES + CALM else unsettled
-        run.report["renewals of nodes"] = kubelets.stop()
+        run.report["share of the nodes' writes that were acknowledged"] = share = kubelets.stop()
+        require(share >= ACKNOWLEDGED_MIN, f"only {share:.2f} of the nodes' writes were acknowledged")
         book = load.finish()
         right, lost, wrong = book.compare(read_all(plane))
         require(right == len(book.acknowledged) and not wrong, f"writes are lost or wrong: {(lost + wrong)[:3]}")
