@@ -44,7 +44,8 @@ fn every_series_is_there_before_anything_happens() {
     stages.into_iter().for_each(|stage| drop(metrics.stage(stage)));
     metrics.show_service(&[("orders", 0.0)]);
     let page = metrics.render();
-    for name in NAMES {
+    // The series of a budget are named after a client, and begin when the cluster knows that client.
+    for name in NAMES.iter().filter(|name| !name.starts_with("budget_")) {
         let has_series = |line: &str| {
             let series = line.strip_prefix("synod_").and_then(|line| line.strip_prefix(name));
             series.is_some_and(|rest| rest.starts_with(['{', ' ', '_']))
