@@ -177,7 +177,7 @@ impl Services for Program {
         let mut setting = Setting::of(folder.chain());
         setting.migrations = migrations;
         if !setting.voters.clients.is_empty() {
-            setting.clock = Some(RunningClock::start(&OfService, folder, options)?);
+            setting.clock = Some(RunningClock::start(&OfService, options));
         }
         Ok((self.versions[position].machine)(setting))
     }

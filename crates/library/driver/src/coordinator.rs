@@ -10,6 +10,7 @@ pub use asking::Round;
 pub use observer::{Observation, Observer};
 pub use trial::{MigrationTrial, TrialError};
 
+use crate::Due;
 use crate::directory::Directory;
 use alloc::collections::BTreeMap;
 use alloc::sync::Arc;
@@ -78,7 +79,7 @@ pub struct Policy {
 struct Running {
     id: ReplicaId,
     is_change_announced: bool,
-    next_expiry_ms: Option<u64>,
+    due: Due,
     trials: Trials,
 }
 
@@ -93,8 +94,8 @@ pub struct Situation {
     pub has_fetched: bool,
     /// Whether clients wait for the handover, so that the next poll should come at once.
     pub is_urgent: bool,
-    /// When the replica has to report that a ballot has expired, in milliseconds since 1970.
-    pub next_expiry_ms: Option<u64>,
+    /// What the replica has to report of the time.
+    pub due: Due,
 }
 
 impl EpochCoordinator {
@@ -121,7 +122,7 @@ impl EpochCoordinator {
             duty: self.handover.duty(),
             has_fetched: self.fetched.is_some(),
             is_urgent: self.handover.is_urgent(),
-            next_expiry_ms: self.running.as_ref().and_then(|running| running.next_expiry_ms),
+            due: self.running.as_ref().map(|running| running.due).unwrap_or_default(),
         }
     }
 
@@ -175,8 +176,7 @@ impl EpochCoordinator {
 
     /// The protocol of the durable chain's epoch runs from now on, as this member.
     pub fn run(&mut self, id: ReplicaId) {
-        self.running =
-            Some(Running { id, is_change_announced: false, next_expiry_ms: None, trials: Trials::default() });
+        self.running = Some(Running { id, is_change_announced: false, due: Due::default(), trials: Trials::default() });
     }
 
     /// The protocol that runs has found enough other members to take part.
@@ -189,6 +189,7 @@ impl EpochCoordinator {
     /// Takes what an [`Observer`] has seen of the executor. Returns the states that were durable before, if they are
     /// replaced, because freeing a state can take long.
     pub fn observe(&mut self, observation: Observation) -> BTreeMap<Seq, Snapshot> {
+        self.running.iter_mut().for_each(|running| running.due.tick = observation.tick);
         if let Some((executed, state)) = observation.governed {
             self.follow_governance(executed, state);
         }
@@ -201,7 +202,7 @@ impl EpochCoordinator {
         let (Some(running), cluster) = (&mut self.running, self.durable_chain.current()) else { return };
         let records = Records::of(state.map());
         let own_client = cluster.contents().replica_clients().get(running.id.index()).copied();
-        running.next_expiry_ms = own_client.and_then(|client| records.next_expiry(client));
+        running.due.expiry_ms = own_client.and_then(|client| records.next_expiry(client));
         let announced = records.announced();
         running.is_change_announced = announced.is_some();
         let migrating = announced.filter(|successor| successor.draft.service.as_ref() != cluster.service());

@@ -25,5 +25,5 @@ pub use coordinator::{Asker, EpochCoordinator, Observation, Observer, Policy, Ro
 pub use coordinator::{MigrationTrial, TrialError};
 pub use directory::{Directory, Role};
 pub use driver::{Driver, News, Output, Recovered};
-pub use reporter::{Reporter, Time};
+pub use reporter::{Due, Reporter, Time};
 pub use start::{Markers, OwnPast, Start};

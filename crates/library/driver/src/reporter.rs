@@ -1,5 +1,6 @@
 //! Decides when a replica reports the time, and what it says. Ballots expire by these reports. Under a retention they
-//! also seal the records of the audit log, let seals expire, and keep an undo going.
+//! also seal the records of the audit log, let seals expire, and keep an undo going. Ballots expire by the wall clock,
+//! because downtime must not prolong a vote. Under an edition, the retention passes by the monotonic clock alone.
 //!
 //! The replicated state says what is due, so a restart forgets nothing. A replica that has nothing to report only
 //! reads, and without a retention it does not even read.
@@ -11,20 +12,18 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use core::mem;
 use core::time::Duration;
-use synod_governance::audit::{AuditAnswer, AuditQuestion, Status};
+use synod_governance::audit::{AuditAnswer, AuditQuestion, Pace, Sighting, Status, TickReport, Timing};
 use synod_governance::{SystemAnswer, SystemOperation};
-use synod_kernel::Digest;
-use synod_kernel::descriptor::Retention;
+use synod_kernel::descriptor::{Cluster, Retention};
+use synod_kernel::{Digest, Epoch};
 use synod_state::clock::Step;
 
 /// The longest wait. The wall clock may have been set meanwhile.
 const WAIT_MAX: Duration = Duration::from_secs(60);
 /// The pause after a report on ballots, so that an operator's short-lived ballots cannot keep the replicas busy.
 const BALLOT_PAUSE: Duration = Duration::from_secs(1);
-/// The pause between two reads of the audit log, at most.
-const LOG_PAUSE_MAX: Duration = Duration::from_secs(5);
-/// A short retention has shorter pauses, so that at least this many of them fit into it.
-const PAUSES_OF_RETENTION: u32 = 4;
+/// The pause after a read that has not shown a tick which this replica has executed, perhaps only speculatively.
+const TICK_PAUSE: Duration = Duration::from_millis(50);
 
 /// What the two clocks of a replica show at one moment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -35,10 +34,25 @@ pub struct Time {
     pub date_ms: u64,
 }
 
+/// What a replica's own state says about its reports.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Due {
+    /// When the replica has to report that a ballot has expired, in milliseconds since 1970.
+    pub expiry_ms: Option<u64>,
+    /// The current tick of the cluster's clock. Time counts only from when a read has confirmed that tick.
+    pub tick: u64,
+}
+
 /// Reports the time for one replica, while the protocol of one epoch runs.
 #[derive(Clone, Debug)]
 pub struct Reporter {
     retention: Option<Retention>,
+    /// The epoch, if it has an edition and so a clock of its own.
+    clocked_epoch: Option<Epoch>,
+    /// The tick that the last read has shown, and when a read has first shown it.
+    seen_tick: Option<(u64, Duration)>,
+    /// The tick of the last [`Due`].
+    executed_tick: u64,
     phase: Phase,
     /// The earliest time of the next report on ballots, by the monotonic clock.
     ballots_at: Duration,
@@ -71,20 +85,29 @@ struct Seen {
 }
 
 impl Reporter {
-    /// A reporter for an epoch with this retention.
-    pub fn new(retention: Option<Retention>) -> Self {
-        Self { retention, phase: Phase::Idle, ballots_at: Duration::ZERO, read_at: Duration::ZERO }
+    /// A reporter for the epoch of this descriptor.
+    pub fn new(cluster: &Cluster) -> Self {
+        Self::with(cluster.contents().retention(), cluster.contents().edition().map(|_| cluster.epoch()))
     }
 
-    /// What to do at `now`. `next_expiry_ms` is that of the [`Situation`](crate::Situation), and a wait ends early when
-    /// it changes. A read or a report is followed by [`Reporter::hear`].
-    pub fn next(&mut self, now: Time, next_expiry_ms: Option<u64>) -> Step {
+    fn with(retention: Option<Retention>, clocked_epoch: Option<Epoch>) -> Self {
+        let (seen_tick, executed_tick, phase, ballots_at, read_at) = Default::default();
+        Self { retention, clocked_epoch, seen_tick, executed_tick, phase, ballots_at, read_at }
+    }
+
+    /// What to do at `now`. `due` is that of the [`Situation`](crate::Situation), and a wait ends early when it
+    /// changes. A read or a report is followed by [`Reporter::hear`].
+    pub fn next(&mut self, now: Time, due: Due) -> Step {
         // The time is taken after the read, so the records existed when the clock showed it.
         if let Phase::Informed(seen) = mem::take(&mut self.phase) {
             self.phase = Phase::ReportingLog(seen);
-            return report(&SystemOperation::Report { records: seen.records, now_ms: now.date_ms });
+            return report(&self.report_on_log(seen.records, now));
         }
-        let left = next_expiry_ms.map(|expiry_ms| Duration::from_millis(expiry_ms.saturating_sub(now.date_ms)));
+        // The time between the end of a tick and this read counts for no tick.
+        if mem::replace(&mut self.executed_tick, due.tick) != due.tick && self.has_unseen_tick() {
+            self.read_at = now.elapsed;
+        }
+        let left = due.expiry_ms.map(|expiry_ms| Duration::from_millis(expiry_ms.saturating_sub(now.date_ms)));
         let ballots_at = left.map(|left| now.elapsed.saturating_add(left).max(self.ballots_at));
         if ballots_at.is_some_and(|at| at <= now.elapsed) {
             self.phase = Phase::ReportingBallots;
@@ -93,9 +116,11 @@ impl Reporter {
         let read_at = self.retention.map(|_| self.read_at);
         if read_at.is_some_and(|at| at <= now.elapsed) {
             self.phase = Phase::Reading;
-            return Step::Read(
-                SystemOperation::Audit(AuditQuestion::Status { seal: 0, after: Digest::ZERO }).encoded(),
-            );
+            let question = match self.clocked_epoch {
+                Some(_) => AuditQuestion::Timed { seal: 0, after: Digest::ZERO, sighting: Sighting::default() },
+                None => AuditQuestion::Status { seal: 0, after: Digest::ZERO },
+            };
+            return Step::Read(SystemOperation::Audit(question).encoded());
         }
         Step::Wait(ballots_at.into_iter().chain(read_at).fold(now.elapsed.saturating_add(WAIT_MAX), Duration::min))
     }
@@ -103,41 +128,66 @@ impl Reporter {
     /// Takes the results of the last read or report, which came at `now`; none if it has failed. What has failed is
     /// still due after the next pause.
     pub fn hear(&mut self, results: &[Bytes], now: Time) {
-        match mem::take(&mut self.phase) {
-            Phase::Reading => {
-                self.read_at = now.elapsed.saturating_add(self.log_pause());
-                if let Some(status) = results.first().and_then(status).filter(|it| self.needs_report(it, now)) {
-                    self.phase = Phase::Informed(Seen { records: status.records, is_busy: status.is_busy });
-                }
+        match (mem::take(&mut self.phase), self.retention) {
+            (Phase::Reading, Some(retention)) => {
+                self.read_at = now.elapsed.saturating_add(Pace::of(retention).pause);
+                let due = match results.first().and_then(SystemAnswer::parse) {
+                    Some(SystemAnswer::Audit(AuditAnswer::Status(status))) => {
+                        needs_date(&status, retention, now).then_some(status)
+                    }
+                    Some(SystemAnswer::Audit(AuditAnswer::Timed(status, timing))) => {
+                        self.see_tick(&status, &timing, Pace::of(retention), now.elapsed).then_some(status)
+                    }
+                    Some(_) | None => None,
+                };
+                self.phase =
+                    due.map_or(Phase::Idle, |it| Phase::Informed(Seen { records: it.records, is_busy: it.is_busy }));
             }
-            Phase::ReportingLog(seen) if seen.is_busy && !results.is_empty() => self.read_at = now.elapsed,
-            Phase::ReportingLog(_) => self.read_at = now.elapsed.saturating_add(self.log_pause()),
-            Phase::ReportingBallots => self.ballots_at = now.elapsed.saturating_add(BALLOT_PAUSE),
-            Phase::Idle | Phase::Informed(_) => {}
+            (Phase::ReportingLog(seen), _) if seen.is_busy && !results.is_empty() => self.read_at = now.elapsed,
+            // All replicas keep to the moments at which they have seen the tick, so that their reports come together.
+            (Phase::ReportingLog(_), _) if self.clocked_epoch.is_some() => {}
+            (Phase::ReportingLog(_), Some(retention)) => {
+                self.read_at = now.elapsed.saturating_add(Pace::of(retention).pause)
+            }
+            (Phase::ReportingBallots, _) => self.ballots_at = now.elapsed.saturating_add(BALLOT_PAUSE),
+            (Phase::Idle | Phase::Informed(_) | Phase::Reading | Phase::ReportingLog(_), _) => {}
         }
     }
 
-    /// Whether the log has work in progress, a seal whose time has passed, or records without a seal.
-    fn needs_report(&self, status: &Status, now: Time) -> bool {
-        let expiry_ms = status.oldest.zip(self.retention).map(|(seal, retention)| seal.expiry_ms(retention));
-        status.is_busy
-            || expiry_ms.is_some_and(|expiry_ms| expiry_ms <= now.date_ms)
-            || status.sealed() < status.records
+    /// Takes note of the tick that a read has shown at `now`, and returns whether the log needs a report.
+    fn see_tick(&mut self, status: &Status, timing: &Timing, pace: Pace, now: Duration) -> bool {
+        let since = self.seen_tick.filter(|(tick, _)| *tick == timing.tick).map_or(now, |(_, since)| since);
+        self.seen_tick = Some((timing.tick, since));
+        if self.has_unseen_tick() {
+            self.read_at = now.saturating_add(TICK_PAUSE);
+        }
+        let needs_date = timing.dated < status.records || timing.is_seal_wanted;
+        let length = if needs_date { pace.pause } else { pace.idle_tick.max(pace.pause) };
+        status.is_busy || status.expired < status.records && now.saturating_sub(since) >= length
     }
 
-    fn log_pause(&self) -> Duration {
-        let share = |retention: Retention| Duration::from_secs(retention.seconds) / PAUSES_OF_RETENTION;
-        self.retention.map_or(LOG_PAUSE_MAX, share).min(LOG_PAUSE_MAX)
+    fn has_unseen_tick(&self) -> bool {
+        self.seen_tick.is_none_or(|(seen, _)| seen < self.executed_tick)
     }
+
+    fn report_on_log(&self, records: u64, now: Time) -> SystemOperation {
+        let Some((epoch, (tick, since))) = self.clocked_epoch.zip(self.seen_tick) else {
+            return SystemOperation::Report { records, now_ms: now.date_ms };
+        };
+        let elapsed_ms = now.elapsed.saturating_sub(since).as_millis().try_into().unwrap_or(u64::MAX);
+        SystemOperation::Tick(TickReport { epoch, tick, elapsed_ms, records, date_ms: now.date_ms })
+    }
+}
+
+/// Whether a log without an edition has work in progress, a seal whose time has passed, or records without a seal.
+fn needs_date(status: &Status, retention: Retention, now: Time) -> bool {
+    status.is_busy
+        || status.oldest.is_some_and(|seal| seal.expiry_ms(retention) <= now.date_ms)
+        || status.sealed() < status.records
 }
 
 fn report(operation: &SystemOperation) -> Step {
     Step::Vote(Vec::from([operation.encoded()]))
-}
-
-fn status(result: &Bytes) -> Option<Status> {
-    let SystemAnswer::Audit(AuditAnswer::Status(status)) = SystemAnswer::parse(result)? else { return None };
-    Some(status)
 }
 
 #[cfg(test)]

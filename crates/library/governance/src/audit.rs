@@ -3,8 +3,9 @@
 //! * `record` has what the log consists of. Each record names the digest of the one before it.
 //! * `recorder` writes the records of one request, and charges its client's budget.
 //! * `deeds` says what is recorded of governance.
-//! * `seals` gives records a time and ends their retention, by the replicas' clocks. Seals stay for ever, so that a
-//!   witness can check them.
+//! * `seals` gives records a time and ends their retention. Seals stay for ever, so that a witness can check them.
+//! * `clock` measures that time under an edition.
+//! * `displaced` counts the history that clients cause for each other under an edition.
 //! * `usage` says how full the budgets are, and when they will be full.
 //! * `questions` answers auditors.
 //!
@@ -16,22 +17,34 @@
 //! | 17 | the number of a record, from 0 | the [`Record`] |
 //! | 18 | the number of records that a seal covers | the [`Seal`] |
 //! | 19 | a client | its [`Account`], while anything is charged to it |
-//! | 20 | the client of a replica | that replica's last report |
-//! | 21 | | under an edition, when the accounts were noted the last two times |
+//! | 20 | the client of a replica | without an edition, that replica's last report |
+//! | 21 | | when the accounts were noted the last two times |
 //! | 22 | a client | the bytes of its account at those times |
+//! | 23 | | the cluster's clock |
+//! | 24 | the client of a replica | that replica's report on the current tick |
+//! | 25 | a number of records | the date at which they existed |
+//! | 26 | a client | the bytes of its history that others have displaced |
+//! | 27 | a client, and another one | what the second has displaced of the first one's values |
+//!
+//! The tables from 21 on exist only under an edition.
 
+mod clock;
 mod deeds;
+mod displaced;
 mod questions;
 mod record;
 mod recorder;
 mod seals;
 mod usage;
 
-pub use questions::{AuditAnswer, AuditQuestion, Filter, Found, Status};
-pub use record::{Entry, Event, MAX_NOTED_BYTES, Record, Salt, Verdict, read_user, value_digest, write_user};
+pub(crate) use clock::adopt_edition;
+pub use clock::{ASKED_SEAL_MS, MAX_TICK_MS, Pace, TickReport, Timing};
+pub use displaced::Displacement;
+pub use questions::{AuditAnswer, AuditQuestion, Filter, Found, Sighting, Status};
+pub use record::{Entry, Event, LeaseEnd, MAX_NOTED_BYTES, Record, Salt, Verdict, read_user, value_digest, write_user};
 pub use recorder::{Charge, Recorder, budget_of};
-pub use seals::Seal;
-pub use usage::{BudgetUsage, Pressure, Usage};
+pub use seals::{SERVICE_STEP, Seal};
+pub use usage::{BudgetUsage, Displacer, Pressure, Usage};
 
 use crate::SYSTEM;
 use alloc::borrow::Cow;
@@ -51,6 +64,11 @@ const ACCOUNTS: u8 = 19;
 const REPORTS: u8 = 20;
 const NOTED: u8 = 21;
 const EARLIER: u8 = 22;
+const CLOCK: u8 = 23;
+const TICKS: u8 = 24;
+const DATES: u8 = 25;
+const DISPLACED: u8 = 26;
+const DISPLACED_BY: u8 = 27;
 
 /// Where the log stands.
 #[derive(Clone, Debug, PartialEq, Eq)]

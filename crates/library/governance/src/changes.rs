@@ -89,6 +89,10 @@ impl Authority {
             *map = migrated;
         }
         proposals::close_all(map);
+        let before = self.cluster.contents();
+        if before.retention().is_some() && before.edition().is_none() && descriptor.edition().is_some() {
+            super::audit::adopt_edition(map, seq);
+        }
         if descriptor.rules().is_some() {
             self.retain_clients(map, descriptor, revoked);
         } else {

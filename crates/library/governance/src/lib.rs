@@ -175,10 +175,15 @@ impl Authority {
             Some(SystemOperation::Report { records, now_ms }) if is_replica => {
                 Ok(self.report(map, (sender, seq), (records, now_ms), &mut after))
             }
-            Some(SystemOperation::Report { .. }) => Err(Denial::NotAllowed),
+            Some(SystemOperation::Tick(report)) if is_replica => {
+                Ok(self.report_tick(map, seq, sender, report, &mut after))
+            }
             Some(SystemOperation::Expire { now_ms }) if is_replica => Ok(self.expire(map, sender, now_ms)),
-            Some(SystemOperation::Expire { .. }) => Err(Denial::NotAllowed),
+            Some(SystemOperation::Report { .. } | SystemOperation::Tick(_) | SystemOperation::Expire { .. }) => {
+                Err(Denial::NotAllowed)
+            }
             Some(_) if is_replica => Err(Denial::NotAllowed),
+            Some(SystemOperation::Seal) => Ok(self.ask_for_seal(map)),
             Some(SystemOperation::Announce(successor)) => self.announce(map, seq, &successor),
             Some(SystemOperation::Switch { successor, consents }) => {
                 self.switch(map, seq, &successor, &consents, migrate, &mut after.revoked)
@@ -220,15 +225,17 @@ impl Authority {
         }
     }
 
-    /// False for what releases before 1.0 cannot decode, unless the operators have chosen an edition.
+    /// False for what releases before 1.0 cannot decode, unless the operators have chosen an edition. Dates seal
+    /// nothing under an edition.
     fn fits_edition(&self, operation: &SystemOperation) -> bool {
         match operation {
-            _ if self.cluster.contents().edition().is_some() => true,
+            _ if self.cluster.contents().edition().is_some() => !matches!(operation, SystemOperation::Report { .. }),
             SystemOperation::Announce(successor) => {
                 successor.draft.descriptor.edition().is_none() || successor.verify(&self.cluster).is_ok()
             }
             SystemOperation::Propose { action: Action::Budget { .. }, .. } => false,
-            SystemOperation::Audit(audit::AuditQuestion::Usage { .. }) => false,
+            SystemOperation::Audit(audit::AuditQuestion::Usage { .. } | audit::AuditQuestion::Timed { .. }) => false,
+            SystemOperation::Tick(_) | SystemOperation::Seal => false,
             _ => true,
         }
     }
@@ -248,7 +255,7 @@ impl Authority {
             | Propose { action: Action::Register { rights, .. } | Action::Grant { rights, .. }, .. } => {
                 !rights.need_retention()
             }
-            Report { .. } | Audit(_) => false,
+            Report { .. } | Audit(_) | SystemOperation::Tick(_) | SystemOperation::Seal => false,
             _ => true,
         }
     }
@@ -269,6 +276,7 @@ impl Authority {
             Switch { .. } | Revoke { .. } | Clients { .. } => true,
             Propose { .. } | Vote { .. } | Withdraw { .. } | Suspend { .. } | Expire { .. } | Agenda { .. } => false,
             SystemOperation::Report { .. } | SystemOperation::Audit(_) => false,
+            SystemOperation::Tick(_) | SystemOperation::Seal => false,
         }
     }
 

@@ -1,7 +1,7 @@
 //! The operations by which a cluster is governed, and their answers.
 
 use super::agenda::{read_voted, write_voted};
-use super::audit::{AuditAnswer, AuditQuestion};
+use super::audit::{AuditAnswer, AuditQuestion, TickReport};
 use super::{Action, Item, MAX_CLIENTS, Proposal, Registration, Rights};
 use alloc::boxed::Box;
 use alloc::string::String;
@@ -95,7 +95,7 @@ pub enum SystemOperation {
         /// Where the page before has ended; empty for the first page.
         after: Bytes,
     },
-    /// Under a retention, the client of a replica says that the audit log had so many records at some time.
+    /// Under a retention without an edition, the client of a replica says that the audit log had so many records at some time.
     Report {
         /// The records that the replica has seen.
         records: u64,
@@ -104,6 +104,11 @@ pub enum SystemOperation {
     },
     /// Under a retention, asks about the audit log. It need not be ordered.
     Audit(AuditQuestion),
+    /// Under a retention and an edition, the client of a replica says how much time has passed.
+    Tick(TickReport),
+    /// Under a retention and an edition, a witness asks for a seal of the records that exist now. The answer is
+    /// [`AuditAnswer::Timed`].
+    Seal,
 }
 
 /// The result of a [`SystemOperation`].
@@ -277,6 +282,8 @@ wire!(enum SystemOperation("system operation") {
     11 => Agenda { after: bytes("place in the agenda", PLACE_BYTES) },
     12 => Report { records, now_ms },
     13 => Audit(question),
+    14 => Tick(report),
+    15 => Seal,
 });
 wire!(enum SystemAnswer("answer to a system operation") {
     0 => Done,

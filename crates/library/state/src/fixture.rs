@@ -79,7 +79,7 @@ pub(crate) fn service() -> Service<Counter> {
 }
 
 /// Executes one request in a batch of its own.
-pub(crate) fn run(service: &mut Service<Counter>, seq: u64, request: &Request) -> Executed {
+pub(crate) fn run<M: StateMachine>(service: &mut Service<M>, seq: u64, request: &Request) -> Executed {
     let mut outcomes = service.execute(Seq::new(seq), &Batch::new(Vec::from([request.clone()])));
     assert_eq!(outcomes.len(), 1);
     let outcome = outcomes.pop().unwrap();

@@ -17,9 +17,9 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 use bytes::Bytes;
 use core::fmt;
-use synod_governance::audit::{OPERATORS, Recorder, Usage};
+use synod_governance::audit::{Log, OPERATORS, Recorder, Usage};
 use synod_governance::{Access, Allowed, Authority, MAX_VOTED_BYTES, Records, SystemAnswer};
-use synod_kernel::descriptor::{Cluster, ServiceName};
+use synod_kernel::descriptor::{Cluster, Edition, ServiceName};
 use synod_kernel::process::{Executed, ExecutionOutcome, Recalled};
 use synod_kernel::request::{MAX_BATCH_REQUESTS, MAX_OPERATIONS, MAX_RESULT_BYTES};
 use synod_kernel::{Batch, ClientId, Digest, Request, Seq};
@@ -101,6 +101,12 @@ impl<M: StateMachine> Service<M> {
         Records::of(&self.map)
     }
 
+    /// The audit log in the current state.
+    #[doc(hidden)]
+    pub fn audit_log(&self) -> Log<'_> {
+        Log::of(&self.map)
+    }
+
     /// What each client has used of its budgets in the current state, with forecasts as of `now_ms`.
     #[doc(hidden)]
     pub fn usages(&self, now_ms: u64) -> Vec<Usage> {
@@ -123,6 +129,10 @@ impl<M: StateMachine> Service<M> {
     fn access(&self, client: ClientId) -> Access {
         let access = self.authority.as_ref().map(|authority| authority.access(&self.map, client));
         access.unwrap_or_else(|| Access::Granted(Allowed::default()))
+    }
+
+    fn edition(&self) -> Option<Edition> {
+        self.authority.as_ref()?.cluster().contents().edition()
     }
 
     fn recorder(&self, client: ClientId, request: Digest) -> Option<Recorder> {
@@ -212,7 +222,7 @@ impl<M: StateMachine> Service<M> {
         map.never_merge();
         let context = Context { client, seq, index: 0, room: MAX_RESULT_BYTES - BODY_BYTES - RESULT_BYTES };
         let mut recorder = self.recorder(client, Digest::ZERO);
-        let space = Space::journaled(&mut map, &mut journal).recorded_by(recorder.as_mut());
+        let space = Space::journaled(&mut map, &mut journal).in_edition(self.edition()).recorded_by(recorder.as_mut());
         let mut space = space.restricted_to(rights).with_privilege(privilege);
         space.count_work(u64::MAX);
         let result = apply(&self.machine, &mut space, &context, operation);
@@ -372,7 +382,8 @@ impl<M: StateMachine> Service<M> {
     /// Applies one operation. If it has no result, its writes are undone.
     fn answer(&mut self, course: &mut Course<'_, '_, M>, context: &Context, operation: &Bytes) -> Option<Bytes> {
         let Course { seq, served, journal, allowed, recorder, apply, .. } = course;
-        let space = Space::journaled(&mut self.map, journal).restricted_to(allowed.rights.clone());
+        let edition = self.edition();
+        let space = Space::journaled(&mut self.map, journal).in_edition(edition).restricted_to(allowed.rights.clone());
         let space = space.with_privilege(allowed.privilege).recorded_by(recorder.as_mut());
         let mut space = if served.contains_key(&context.client) { space.for_further_operation() } else { space };
         let work = served.entry(context.client).or_default();

@@ -13,6 +13,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use synod_governance::audit::{Log, Recorder};
 use synod_governance::{Privilege, Records, Rights, Suspension};
+use synod_kernel::descriptor::Edition;
 use synod_kernel::{ClientId, Digest};
 
 /// The first byte of the keys of the service.
@@ -40,6 +41,7 @@ pub struct Space<'a> {
     are_rights_checked: bool,
     privilege: Privilege,
     past: Past,
+    edition: Option<Edition>,
     /// None without a retention.
     recorder: Option<&'a mut Recorder>,
 }
@@ -69,6 +71,7 @@ impl<'a> Space<'a> {
             are_rights_checked: false,
             privilege: Privilege::Full,
             past: Past::default(),
+            edition: None,
             recorder: None,
         }
     }
@@ -147,6 +150,19 @@ impl<'a> Space<'a> {
     #[doc(hidden)]
     pub fn privilege(&self) -> Privilege {
         self.privilege
+    }
+
+    /// The same in an epoch with this edition.
+    #[must_use]
+    #[doc(hidden)]
+    pub fn in_edition(self, edition: Option<Edition>) -> Self {
+        Self { edition, ..self }
+    }
+
+    /// The edition of the epoch, which chooses the rules of synod's own stores.
+    #[doc(hidden)]
+    pub fn edition(&self) -> Option<Edition> {
+        self.edition
     }
 
     /// The same for an operation whose changes are recorded.

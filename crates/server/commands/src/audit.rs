@@ -4,7 +4,9 @@ mod arguments;
 pub(crate) mod auditor;
 mod chain;
 mod log;
+mod standing;
 mod status;
+mod timetable;
 mod witness;
 mod words;
 

@@ -139,7 +139,12 @@ async fn budget(name: &str, change: BudgetChange, by: &Voter) -> Result<(), Fail
     let rights = change.applied_to(Rights { administer: false, ..found.rights.clone() }, retention);
     let budget = budget_of(&rights, retention);
     warn_of_budgets(&client, found.client.as_bytes(), &rights).await?;
-    say(capacity::describe_change(budget_of(&found.rights, retention), budget, retention))?;
+    say(capacity::describe_change(
+        budget_of(&found.rights, retention),
+        budget,
+        retention,
+        client.cluster().contents(),
+    ))?;
     // Without an edition, the proposal has to repeat the rights that the client has now.
     let action = match client.cluster().contents().edition() {
         Some(_) => Action::Budget { client: found.client, change },

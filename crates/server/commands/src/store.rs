@@ -52,7 +52,7 @@ fn start(folder: &ReplicaFolder, options: &mut ReplicaOptions) -> Result<Box<dyn
     if name.store == Store::KeyValue {
         return Ok(Box::new(KeyValueMachine(name)));
     }
-    let clock = ThreadClock(RunningClock::start(&Leases, folder, options)?);
+    let clock = ThreadClock(RunningClock::start(&Leases, options));
     let consents = level::take_part(folder, levels(cluster, name.first_level()))?;
     Ok(Box::new(EtcdMachine::of(cluster, name).in_replica(Box::new(clock), consents)))
 }

@@ -47,7 +47,8 @@ pub struct Undo {
     /// Only the changes of the keys that begin with this
     #[arg(long)]
     prefix: Option<OsString>,
-    /// Only the changes of this client, by its name or its fingerprint. Without --prefix, also those of users and roles
+    /// Only the changes of this client, by its name or its fingerprint. Without --prefix, also its leases, users and
+    /// roles. The name `(operators)` takes back an earlier undo
     #[arg(long, value_name = "NAME")]
     client: Option<String>,
     /// Also reset the keys that somebody else has written since

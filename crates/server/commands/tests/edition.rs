@@ -87,9 +87,11 @@ fn a_gateway_that_may_not_check_logins_names_the_right_and_the_log_says_what_was
     site.run("kv --dir client put hat green");
     decide(&site, "undo --to 2 --client client");
     let log = flowed(&site.run("audit log --dir carol"));
-    for words in
-        ["give root a password that its proposer knows", "needed: undo what the client client, ", "refuse-vote"]
-    {
+    for words in [
+        "give root a password that its proposer knows",
+        "needed: undo everything that the client client, ",
+        "refuse-vote",
+    ] {
         assert!(log.contains(words), "{log}");
     }
 }

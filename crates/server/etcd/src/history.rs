@@ -3,14 +3,14 @@
 
 use crate::MAX_KEY_BYTES;
 use crate::answer::KeyValue;
-use crate::number::Revision;
+use crate::number::{LeaseId, Revision};
 use crate::operation::Position;
 use alloc::string::String;
 use alloc::vec::Vec;
 use bytes::Bytes;
 use core::fmt;
 use synod_governance::MAX_PREFIX_BYTES;
-use synod_governance::audit::{Salt, read_user, write_user};
+use synod_governance::audit::{LeaseEnd, Salt, read_user, write_user};
 use synod_kernel::descriptor::ClientEntry;
 use synod_kernel::request::MAX_REQUEST_BYTES;
 use synod_kernel::{ClientId, plain, wire};
@@ -53,7 +53,8 @@ pub enum HistoryRequest {
     Progress,
     /// Begins an undo. Only by a vote.
     Undo(Undo),
-    /// Goes on with the undo that is running. The replicas have this applied in the name of the operators.
+    /// Goes on with the undo that is running, or else under an edition removes history that has expired. The replicas
+    /// have this applied in the name of the operators.
     Step,
     /// Erases a value that was overwritten or deleted, and compacts the store beyond it. Only by a vote.
     Erase {
@@ -73,7 +74,8 @@ pub struct Undo {
     pub until: Option<Revision>,
     /// Only those of keys with this prefix.
     pub prefix: Bytes,
-    /// Only those of this client. Without a prefix, they include its changes of users and roles.
+    /// Only those of this client. Without a prefix, they include its changes of users and roles, and under an
+    /// edition its grants of leases.
     pub client: Option<ClientId>,
     /// Whether a key is reset although another change has come after those. Users and roles never are.
     pub overwrites: bool,
@@ -98,9 +100,29 @@ pub enum Place {
         /// That number.
         before: u64,
     },
+    /// Under an edition, amid the changes of a key.
+    Changes {
+        /// The key.
+        key: Bytes,
+        /// The next change of that key to look at.
+        change: Position,
+        /// Whether one of its newer changes is undone.
+        has_undone: bool,
+        /// Whether one of them is not.
+        is_blocked: bool,
+        /// The newest of them, if that is known.
+        latest: Option<Position>,
+    },
+    /// Under an edition, at a lease.
+    Leases {
+        /// The next lease to look at.
+        lease: LeaseId,
+        /// The next of its keys to look at.
+        key: Bytes,
+    },
 }
 
-/// What an undo does with a key, a user or a role.
+/// What an undo does with a key, a lease, a user or a role.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Effect {
     /// The key gets its earlier value back.
@@ -115,12 +137,16 @@ pub enum Effect {
     Conflict,
     /// One change of a user or a role is reversed.
     Setting,
+    /// Under an edition, a lease that the client has granted ends.
+    EndLease,
+    /// Such a lease stays, because a key that the undo leaves is attached to it.
+    KeepLease,
 }
 
 /// One line of a preview.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Planned {
-    /// The key, or a word such as `restore-user:root`.
+    /// The key, the id of a lease in hexadecimal digits, or a word such as `restore-user:root`.
     pub subject: Bytes,
     /// What the undo does with it.
     pub effect: Effect,
@@ -177,8 +203,10 @@ pub enum Deed {
     Erased,
     /// It has deleted the key.
     Delete,
-    /// The lease of the key has expired, or was revoked by its owner, which is another client.
+    /// Without an edition, the lease of the key has expired, or was revoked by its owner, which is another client.
     Expire,
+    /// Under an edition, the lease of the key has ended.
+    LeaseEnd(LeaseEnd),
 }
 
 /// A value with what makes its [digest](synod_governance::audit::value_digest).
@@ -239,8 +267,16 @@ impl HistoryAnswer {
 
 impl Effect {
     /// All of them, in order.
-    pub const ALL: [Self; 6] =
-        [Self::Restore, Self::Delete, Self::LeaseEnded, Self::Erased, Self::Conflict, Self::Setting];
+    pub const ALL: [Self; 8] = [
+        Self::Restore,
+        Self::Delete,
+        Self::LeaseEnded,
+        Self::Erased,
+        Self::Conflict,
+        Self::Setting,
+        Self::EndLease,
+        Self::KeepLease,
+    ];
 }
 
 impl fmt::Display for HistoryError {
@@ -280,8 +316,19 @@ wire!(struct Undo { to, until, prefix: bytes("prefix", MAX_PREFIX_BYTES), client
 wire!(enum Place("place of an undo") {
     0 => Keys { key: bytes("key", MAX_KEY_BYTES), change, has_undone },
     1 => Settings { before },
+    2 => Changes { key: bytes("key", MAX_KEY_BYTES), change, has_undone, is_blocked, latest },
+    3 => Leases { lease, key: bytes("key", MAX_KEY_BYTES) },
 });
-wire!(enum Effect("effect") { 0 => Restore, 1 => Delete, 2 => LeaseEnded, 3 => Erased, 4 => Conflict, 5 => Setting });
+wire!(enum Effect("effect") {
+    0 => Restore,
+    1 => Delete,
+    2 => LeaseEnded,
+    3 => Erased,
+    4 => Conflict,
+    5 => Setting,
+    6 => EndLease,
+    7 => KeepLease,
+});
 wire!(struct Planned { subject: bytes("subject", MAX_KEY_BYTES), effect, overwrites });
 wire!(struct Progress { undo, begun, counts: list("counts", Effect::ALL.len()), is_finished });
 wire!(struct Authorship { client, user: with(write_user, read_user), time_ms });
@@ -291,6 +338,7 @@ wire!(enum Deed("change") {
     1 => Erased,
     2 => Delete,
     3 => Expire,
+    4 => LeaseEnd(causes),
 });
 wire!(struct Salted { salt, value: bytes("value", MAX_REQUEST_BYTES) });
 wire!(enum HistoryAnswer("answer about the history") {

@@ -7,7 +7,7 @@ use synod_kernel::plain;
 use synod_state::Space;
 
 /// What the entries of each table are, by its first byte.
-const TABLES: [&str; 21] = [
+const TABLES: [&str; 22] = [
     "the store's revisions and size",
     "key",
     "deleted key",
@@ -29,6 +29,7 @@ const TABLES: [&str; 21] = [
     "change of a user or a role",
     "the last undo",
     "the erased revisions",
+    "the undos that hold",
 ];
 
 /// The key of a client that an entry of the space is about, if it names one.

@@ -59,7 +59,7 @@ pub use request::{Caller, Request};
 pub use rights::KeyRights;
 pub use store::{
     Account, Alarm, AlarmKind, AlarmRequest, AnnouncedGateway, Announcement, Contents, EtcdStore, GatewayRequest,
-    HashRequest, HashResponse, import_key_value_store, restore,
+    HashRequest, HashResponse, PUT_BYTES, import_key_value_store, restore,
 };
 
 /// Bytes of a key, at most; at least one. The ends of ranges may be longer.

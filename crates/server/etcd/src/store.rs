@@ -6,8 +6,9 @@
 //!   rights allow, `joint` what joint governance adds, `gateways` what gateways announce, `allowance` how much an
 //!   operation may do, `plain` the operations of [`synod_kv`], `contents` the state without its history, and `import`
 //!   the migration from that store and from a backup.
-//! * Under a retention, `authors` records and charges each change, `settings` keeps the earlier users and roles,
-//!   `history` answers auditors and erases, and `undo` undoes.
+//! * `versions` finds what a key had at an earlier revision.
+//! * Under a retention, `authors` records each change, `charges` charges it, `settings` keeps the earlier users and
+//!   roles, `history` answers auditors and erases, and `undo` undoes.
 //!
 //! Whatever is refused has changed nothing but that some of what a compaction has left was removed.
 
@@ -16,6 +17,7 @@ mod alarm;
 mod allowance;
 mod auth;
 mod authors;
+mod charges;
 mod compact;
 mod contents;
 mod gateways;
@@ -30,9 +32,11 @@ mod restricted;
 mod settings;
 mod txn;
 mod undo;
+mod versions;
 mod write;
 
 pub use alarm::{Alarm, AlarmKind, AlarmRequest};
+pub use charges::PUT_BYTES;
 pub use contents::{Account, Contents};
 pub use gateways::{AnnouncedGateway, Announcement, GatewayRequest};
 pub use hash::{HashRequest, HashResponse};
@@ -50,6 +54,7 @@ use crate::tables::Tables;
 use alloc::collections::BTreeSet;
 use allowance::{Allowance, CHANGE};
 use bytes::Bytes;
+use core::cell::Cell;
 use restricted::Restricted;
 use synod_kernel::{ClientId, Encode};
 use synod_state::clock::Voters;
@@ -270,8 +275,8 @@ struct Store<'s, 'a> {
     /// Bytes that keys and values may still take in the answer.
     bytes_left: usize,
     quota: u64,
-    /// Set while the operation deletes the keys of a lease in the name of others.
-    ending: Option<authors::Ending>,
+    /// How many changes the searches for earlier values have read that are not counted as visits yet.
+    searched: Cell<usize>,
 }
 
 impl<'s, 'a> Store<'s, 'a> {
@@ -284,7 +289,7 @@ impl<'s, 'a> Store<'s, 'a> {
             may_visit_many: false,
             bytes_left: capacity,
             quota,
-            ending: None,
+            searched: Cell::new(0),
         }
     }
 

@@ -6,7 +6,7 @@
 //! | 1 | a key that exists | the [`Position`] of its latest change |
 //! | 2 | a key that does not exist any more | the [`Position`] of its deletion |
 //! | 3 | a position | the [`Change`] there, with the value that was written |
-//! | 4 | digest of a key, a position backwards | the revision that replaced what was written there |
+//! | 4 | digest of a key, a position backwards | without an edition, the revision that replaced that put |
 //! | 5 | a lease | [`Lease`] |
 //! | 6 | a lease, one of its keys | |
 //! | 7 | a renewal | the lease that it is the latest of |
@@ -23,14 +23,17 @@
 //! | 18 | the number of a change of a user or a role under a retention | [`Setting`] |
 //! | 19 | | the last undo, and where it goes on |
 //! | 20 | | the revision before which values may be erased |
+//! | 21 | | under an edition, the undos that still hold |
 //!
 //! The tables from 12 on do not count for the quota.
 //!
-//! So each value is stored once, and a put of an existing key touches 0, 1, 3 and 4. What a key had at an old revision
-//! is the first entry of 4 from there on, if its replacement is younger. Numbers are big-endian, so that they are in
-//! order.
+//! So each value is stored once, and a put of an existing key touches 0, 1 and 3, and without an edition 4. Numbers in
+//! keys are big-endian, so that they are in order.
 
-use crate::answer::{EventKind, KeyValue};
+mod change;
+
+pub(crate) use change::{Act, Author, Cause, Change, Link, write_number};
+
 use crate::auth::{Permission, read_names, write_names};
 use crate::number::{AuthRevision, LeaseId, Renewal, Revision, Seconds};
 use crate::operation::Position;
@@ -40,9 +43,9 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use bytes::Bytes;
 use core::borrow::Borrow;
-use synod_governance::audit::{Recorder, Salt, read_user, write_user};
+use synod_governance::audit::Recorder;
 use synod_kernel::plain;
-use synod_kernel::{ClientId, Decode, Digest, Encode, Malformed, Reader, Writer, wire};
+use synod_kernel::{ClientId, Decode, Digest, Encode, wire};
 use synod_state::map::{Entries, MAX_VALUE_BYTES};
 use synod_state::{MAX_SPACE_KEY_BYTES, Space};
 
@@ -67,6 +70,7 @@ pub(crate) const OWNERS: u8 = 17;
 pub(crate) const SETTINGS: u8 = 18;
 pub(crate) const UNDO: u8 = 19;
 pub(crate) const ERASED: u8 = 20;
+pub(crate) const UNDONE: u8 = 21;
 
 /// The longest key in the space: that of a key of a lease.
 const _: () = assert!(1 + 8 + crate::MAX_KEY_BYTES <= MAX_SPACE_KEY_BYTES);
@@ -101,33 +105,6 @@ impl Totals {
     };
 }
 
-/// A change of a key.
-pub(crate) struct Change {
-    pub(crate) kind: EventKind,
-    pub(crate) kv: KeyValue,
-    /// Where the key was written before, if it existed.
-    pub(crate) previous: Option<Position>,
-    /// None for a change without a retention.
-    pub(crate) author: Option<Author>,
-}
-
-/// Who has made a change.
-#[derive(Clone)]
-pub(crate) struct Author {
-    /// Its client, or the one that had attached the key to a lease that has expired.
-    pub(crate) client: ClientId,
-    pub(crate) user: Option<String>,
-    /// The first record of its request in the audit log.
-    pub(crate) record: u64,
-    /// None for a deletion, and after the value was erased.
-    pub(crate) salt: Option<Salt>,
-    pub(crate) is_expiry: bool,
-    /// Where the key was deleted before, if this change has created it again.
-    pub(crate) deleted_at: Option<Position>,
-    /// The history that the client gets back when the change is swept.
-    pub(crate) charged: u32,
-}
-
 /// The client to which a lease is charged.
 pub(crate) struct Owner {
     pub(crate) client: ClientId,
@@ -145,33 +122,6 @@ pub(crate) struct Setting {
     pub(crate) entry: Bytes,
     pub(crate) before: Option<Bytes>,
     pub(crate) after: Option<Bytes>,
-}
-
-/// What a change begins with. Without an author, that is its kind.
-enum Start {
-    Put,
-    Delete,
-    Authored(EventKind, Author),
-}
-
-impl Encode for Change {
-    fn encode(&self, writer: &mut Writer) {
-        let plain = if self.kind == EventKind::Put { Start::Put } else { Start::Delete };
-        self.author.clone().map_or(plain, |author| Start::Authored(self.kind, author)).encode(writer);
-        self.kv.encode(writer);
-        self.previous.encode(writer);
-    }
-}
-
-impl Decode for Change {
-    fn decode(reader: &mut Reader<'_>) -> Result<Self, Malformed> {
-        let (kind, author) = match Start::decode(reader)? {
-            Start::Put => (EventKind::Put, None),
-            Start::Delete => (EventKind::Delete, None),
-            Start::Authored(kind, author) => (kind, Some(author)),
-        };
-        Ok(Self { kind, kv: Decode::decode(reader)?, previous: Decode::decode(reader)?, author })
-    }
 }
 
 /// The record of a lease.
@@ -230,8 +180,6 @@ pub(crate) struct Role {
 }
 
 wire!(struct Totals { revision, compacted, swept, renewal, bytes });
-wire!(enum Start("kind of change") { 0 => Put, 1 => Delete, 2 => Authored(kind, author) });
-wire!(struct Author { client, user: with(write_user, read_user), record, salt, is_expiry, deleted_at, charged });
 wire!(struct Owner { client, granted });
 wire!(struct Setting {
     client,
@@ -310,6 +258,11 @@ pub(crate) fn lease(id: LeaseId) -> Vec<u8> {
     entry(LEASES, &[&id.get().to_be_bytes()])
 }
 
+/// The lease that an entry is about, if its key has nothing else.
+pub(crate) fn lease_in(entry: &[u8]) -> LeaseId {
+    LeaseId::new(i64::from_be_bytes(*entry.last_chunk().expect("it was written so")))
+}
+
 pub(crate) fn grantee(id: LeaseId) -> Vec<u8> {
     entry(GRANTEES, &[&id.get().to_be_bytes()])
 }
@@ -381,8 +334,12 @@ impl<'s, 'a> Tables<'s, 'a> {
     }
 
     pub(crate) fn remove(&mut self, key: &[u8]) {
-        let removed = self.space.remove(key);
-        self.totals.bytes -= removed.map_or(0, |removed| size(key, &removed));
+        self.take(key);
+    }
+
+    /// Removes an entry, and returns its value.
+    pub(crate) fn take(&mut self, key: &[u8]) -> Option<Bytes> {
+        self.space.remove(key).inspect(|removed| self.totals.bytes -= size(key, removed))
     }
 }
 

@@ -234,7 +234,7 @@ impl Model {
                 return self.switch(plan, Switch { successor, seq }, &consents);
             }
             SystemOperation::Switch { successor, .. } => return self.deny_switch(successor, answer),
-            SystemOperation::Report { .. } => {
+            SystemOperation::Report { .. } | SystemOperation::Tick(_) => {
                 let is_denied = matches!(answer, SystemAnswer::Denied(_));
                 ensure!(is_denied, Rights, "client {sender} is no replica, and gets {answer:?} for a report");
                 return Ok(());
@@ -242,6 +242,7 @@ impl Model {
             SystemOperation::Announce(_)
             | SystemOperation::Clients { .. }
             | SystemOperation::Agenda { .. }
+            | SystemOperation::Seal
             | SystemOperation::Audit(_) => {
                 return Ok(());
             }

@@ -5,7 +5,7 @@ use crate::checker::Verdict;
 use crate::plan::{CHANGES, CLIENTS};
 use crate::time::{self, CLOCK_SECOND};
 use bytes::Bytes;
-use synod_driver::Reporter;
+use synod_driver::{Due, Reporter};
 use synod_governance::SystemOperation;
 use synod_kernel::descriptor::Cluster;
 use synod_state::clock::Step;
@@ -21,8 +21,8 @@ pub(super) struct Reports {
 
 /// What that task waits for.
 enum State {
-    /// For a virtual time, or for the next expiry of a ballot to become another one than this.
-    Pausing { until: u64, next_expiry_ms: Option<u64> },
+    /// For a virtual time, or for something else to be due than this.
+    Pausing { until: u64, due: Due },
     /// For the result of a read that is not ordered, up to a virtual time.
     Querying { until: u64, question: Bytes },
     /// For the outcome of a request.
@@ -31,7 +31,7 @@ enum State {
 
 impl Reports {
     pub(super) fn new(cluster: &Cluster) -> Self {
-        Self { reporter: Reporter::new(cluster.contents().retention()), state: State::Calling }
+        Self { reporter: Reporter::new(cluster), state: State::Calling }
     }
 }
 
@@ -42,25 +42,23 @@ impl World {
 
     /// Wakes the task of a replica if it has to, because its time has come or the ballots have changed.
     pub(super) fn wake_reporter(&mut self, host: usize) -> Verdict {
-        let (now, expiry_ms) = (self.now, self.next_expiry_ms(host));
+        let (now, due_now) = (self.now, self.due(host));
         match self.reports_of(host).map(|reports| &reports.state) {
-            Some(State::Pausing { until, next_expiry_ms }) if *until <= now || *next_expiry_ms != expiry_ms => {
-                self.step_reporter(host)
-            }
+            Some(State::Pausing { until, due }) if *until <= now || *due != due_now => self.step_reporter(host),
             Some(State::Querying { until, .. }) if *until <= now => self.on_reporters_query(host, None),
             Some(State::Pausing { .. } | State::Querying { .. } | State::Calling) | None => Ok(()),
         }
     }
 
-    fn next_expiry_ms(&self, host: usize) -> Option<u64> {
-        self.hosts[host].process.as_ref()?.coordinator.situation().next_expiry_ms
+    fn due(&self, host: usize) -> Due {
+        self.hosts[host].process.as_ref().map(|process| process.coordinator.situation().due).unwrap_or_default()
     }
 
     /// Carries out the next step of a replica's reporter.
     pub(super) fn step_reporter(&mut self, host: usize) -> Verdict {
-        let (now, next_expiry_ms) = (self.now, self.next_expiry_ms(host));
+        let (now, due) = (self.now, self.due(host));
         let Some(reports) = self.reports_of(host) else { return Ok(()) };
-        match reports.reporter.next(time::shown_at(now), next_expiry_ms) {
+        match reports.reporter.next(time::shown_at(now), due) {
             Step::Read(question) => {
                 reports.state = State::Querying { until: now + QUERY_MAX, question: question.clone() };
                 self.plan_report(host, QUERY_MAX);
@@ -71,7 +69,7 @@ impl World {
                 self.submit_by_any_path(CLIENTS + host, report)
             }
             Step::Wait(until) => {
-                reports.state = State::Pausing { until: time::when(until), next_expiry_ms };
+                reports.state = State::Pausing { until: time::when(until), due };
                 self.plan_report(host, time::when(until) - now);
                 Ok(())
             }

@@ -11,6 +11,8 @@ use synod_storage::{Disk, Executor};
 pub struct Observer {
     /// The version of the records of governance that was reported last.
     version: Option<u64>,
+    /// The tick of the cluster's clock that was reported last.
+    tick: u64,
 }
 
 /// What the [coordinator](super::EpochCoordinator::observe) has to know.
@@ -20,6 +22,8 @@ pub struct Observation {
     pub(super) governed: Option<(Seq, Snapshot)>,
     /// All durable states, if one was saved.
     pub(super) durable: Option<BTreeMap<Seq, Snapshot>>,
+    /// The current tick of the cluster's clock.
+    pub(super) tick: u64,
 }
 
 impl Observer {
@@ -33,7 +37,10 @@ impl Observer {
         // A closed state is left out, so that a client that leaves with the switch still gets its answers.
         let is_new = core::mem::replace(&mut self.version, version) != version && executor.closed().is_none();
         let has_saved = matches!(completion, Some(Completion::CheckpointTaken { .. } | Completion::Installed { .. }));
-        (is_new || has_saved).then(|| Observation {
+        let tick = executor.service().audit_log().tick();
+        let has_ticked = core::mem::replace(&mut self.tick, tick) != tick;
+        (is_new || has_saved || has_ticked).then(|| Observation {
+            tick,
             governed: is_new.then(|| (executor.executed(), executor.service().seal())),
             durable: has_saved.then(|| executor.durable_states()),
         })

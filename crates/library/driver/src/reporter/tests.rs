@@ -9,6 +9,8 @@ const RETENTION: Retention = Retention { seconds: 8, budget: Budget { live_bytes
 /// The date at which the monotonic clock shows 0.
 const BEGUN_MS: u64 = 1_000_000;
 
+const NOTHING: Due = Due { expiry_ms: None, tick: 0 };
+
 fn at(seconds: u64) -> Time {
     Time { elapsed: Duration::from_secs(seconds), date_ms: BEGUN_MS + 1000 * seconds }
 }
@@ -26,9 +28,9 @@ fn sealed() -> Status {
 
 /// The step that follows a read which has found this status.
 fn after_reading(reporter: &mut Reporter, status: Status, now: Time) -> Step {
-    assert!(matches!(reporter.next(now, None), Step::Read(_)));
+    assert!(matches!(reporter.next(now, NOTHING), Step::Read(_)));
     reporter.hear(&[SystemAnswer::Audit(AuditAnswer::Status(status)).encoded()], now);
-    reporter.next(now, None)
+    reporter.next(now, NOTHING)
 }
 
 fn report_of(records: u64, now: Time) -> Step {
@@ -37,12 +39,12 @@ fn report_of(records: u64, now: Time) -> Step {
 
 #[test]
 fn without_a_retention_and_a_ballot_nothing_is_sent() {
-    assert_eq!(Reporter::new(None).next(at(3), None), until(63));
+    assert_eq!(Reporter::with(None, None).next(at(3), NOTHING), until(63));
 }
 
 #[test]
 fn a_ballot_is_reported_when_it_has_expired_and_then_once_a_second() {
-    let (mut reporter, expiry_ms) = (Reporter::new(None), Some(at(5).date_ms));
+    let (mut reporter, expiry_ms) = (Reporter::with(None, None), Due { expiry_ms: Some(at(5).date_ms), tick: 0 });
     assert_eq!(reporter.next(at(3), expiry_ms), until(5));
     assert_eq!(reporter.next(at(5), expiry_ms), report(&SystemOperation::Expire { now_ms: at(5).date_ms }));
     reporter.hear(&[], at(6));
@@ -51,7 +53,7 @@ fn a_ballot_is_reported_when_it_has_expired_and_then_once_a_second() {
 
 #[test]
 fn the_log_gets_a_report_only_for_new_records_or_an_expired_seal() {
-    let after = |status, now| after_reading(&mut Reporter::new(Some(RETENTION)), status, now);
+    let after = |status, now| after_reading(&mut Reporter::with(Some(RETENTION), None), status, now);
     assert_eq!(after(sealed(), at(7)), until(9));
     assert_eq!(after(sealed(), at(8)), report_of(5, at(8)));
     assert_eq!(after(Status { records: 6, ..sealed() }, at(1)), report_of(6, at(1)));
@@ -59,21 +61,46 @@ fn the_log_gets_a_report_only_for_new_records_or_an_expired_seal() {
 
 #[test]
 fn reports_follow_each_other_without_a_pause_only_while_they_get_work_done() {
-    let (mut reporter, busy) = (Reporter::new(Some(RETENTION)), Status { is_busy: true, ..sealed() });
+    let (mut reporter, busy) = (Reporter::with(Some(RETENTION), None), Status { is_busy: true, ..sealed() });
     assert_eq!(after_reading(&mut reporter, busy.clone(), at(1)), report_of(5, at(1)));
     reporter.hear(&[SystemAnswer::Done.encoded()], at(1));
     assert_eq!(after_reading(&mut reporter, busy, at(1)), report_of(5, at(1)));
     reporter.hear(&[], at(2));
-    assert_eq!(reporter.next(at(2), None), until(4));
+    assert_eq!(reporter.next(at(2), NOTHING), until(4));
     assert_eq!(after_reading(&mut reporter, Status { records: 6, ..sealed() }, at(4)), report_of(6, at(4)));
     reporter.hear(&[SystemAnswer::Done.encoded()], at(5));
-    assert_eq!(reporter.next(at(5), None), until(7));
+    assert_eq!(reporter.next(at(5), NOTHING), until(7));
 }
 
 #[test]
 fn ballots_that_keep_expiring_do_not_starve_the_log() {
-    let mut reporter = Reporter::new(Some(RETENTION));
-    assert!(matches!(reporter.next(at(0), Some(0)), Step::Vote(_)));
+    let mut reporter = Reporter::with(Some(RETENTION), None);
+    assert!(matches!(reporter.next(at(0), Due { expiry_ms: Some(0), tick: 0 }), Step::Vote(_)));
     reporter.hear(&[], at(30));
-    assert!(matches!(reporter.next(at(30), Some(0)), Step::Read(_)));
+    assert!(matches!(reporter.next(at(30), Due { expiry_ms: Some(0), tick: 0 }), Step::Read(_)));
+}
+
+/// The step of a reporter of the edition after it has read this tick, and a log with so many dated records.
+fn after_tick(reporter: &mut Reporter, tick: u64, dated: u64, now: Time) -> Step {
+    let due = Due { expiry_ms: None, tick };
+    assert!(matches!(reporter.next(now, due), Step::Read(_)));
+    let timing = Timing { tick, time_ms: 0, dated, is_seal_wanted: false, oldest_date_ms: None, sealed_date_ms: None };
+    reporter.hear(&[SystemAnswer::Audit(AuditAnswer::Timed(sealed(), timing)).encoded()], now);
+    reporter.next(now, due)
+}
+
+#[test]
+fn under_an_edition_a_report_has_the_time_since_its_tick_was_read_whatever_the_wall_clock_does() {
+    let week = Retention { seconds: 7 * 24 * 3600, ..RETENTION };
+    let mut reporter = Reporter::with(Some(week), Some(Epoch::new(2)));
+    let reported = |tick, elapsed_ms, date_ms| {
+        report(&SystemOperation::Tick(TickReport { epoch: Epoch::new(2), tick, elapsed_ms, records: 5, date_ms }))
+    };
+    assert_eq!(after_tick(&mut reporter, 7, 4, at(1)), until(6));
+    assert_eq!(after_tick(&mut reporter, 7, 4, Time { date_ms: 3, ..at(6) }), reported(7, 5000, 3));
+    reporter.hear(&[SystemAnswer::Done.encoded()], at(6));
+    // The replica reads at once when it has executed the next tick. With nothing to date, that tick lasts a minute.
+    assert_eq!(after_tick(&mut reporter, 8, 5, at(7)), until(12));
+    assert_eq!(after_tick(&mut reporter, 8, 5, at(66)), until(71));
+    assert_eq!(after_tick(&mut reporter, 8, 5, at(71)), reported(8, 64_000, at(71).date_ms));
 }

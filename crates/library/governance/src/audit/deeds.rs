@@ -41,6 +41,8 @@ impl Authority {
             | SystemOperation::Expire { .. }
             | SystemOperation::Agenda { .. }
             | SystemOperation::Report { .. }
+            | SystemOperation::Tick(_)
+            | SystemOperation::Seal
             | SystemOperation::Audit(_) => return None,
         };
         Some(Deed { event, recorder, version: records.version() })

@@ -1,6 +1,6 @@
 //! What auditors and witnesses ask of the log. Each answer costs a bounded amount of work, and need not be ordered.
 
-use super::{ACCOUNTS, Account, Entry, Log, RECORDS, Record, Seal, Usage, key, read};
+use super::{ACCOUNTS, Account, Entry, Event, Log, RECORDS, Record, Seal, Timing, Usage, key, read};
 use crate::{Authority, Denial, SystemAnswer};
 use alloc::vec::Vec;
 use bytes::Bytes;
@@ -47,9 +47,27 @@ pub enum AuditQuestion {
     Usage {
         /// The last client that is known already.
         after: Option<ClientId>,
-        /// The time of the forecasts, in milliseconds since 1970.
+        /// Without an edition, the time of the forecasts in milliseconds since 1970.
         now_ms: u64,
     },
+    /// Under an edition, where the log and the cluster's clock stand. Every client may ask.
+    Timed {
+        /// Asks also for the seal that covers exactly so many records.
+        seal: u64,
+        /// Has no effect. In a receipt it shows that the answer is younger than whatever has this digest.
+        after: Digest,
+        /// Has no effect either. A witness keeps it in its receipt.
+        sighting: Sighting,
+    },
+}
+
+/// What a witness notes by its own clock, so that it can tell later whether the cluster's clock has run too fast.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Sighting {
+    /// When it has asked, in milliseconds since 1970.
+    pub date_ms: u64,
+    /// The most by which the cluster's clock was behind its own at an earlier check; none at the first check.
+    pub lag_ms: Option<i64>,
 }
 
 /// Chooses entries of the log.
@@ -75,7 +93,7 @@ pub enum AuditAnswer {
     Seals(Vec<Seal>),
     /// Whole records, each of which has an entry that passes the filter.
     Records {
-        /// Each with its number, and the time of its seal if it has one.
+        /// Each with its number, and its date if it has one.
         records: Vec<Found>,
         /// The end of the next page, if there may be one.
         next: Option<u64>,
@@ -84,6 +102,8 @@ pub enum AuditAnswer {
     Accounts(Vec<Account>),
     /// The usage of as many clients as fit into a result; none if there are no more.
     Usage(Vec<Usage>),
+    /// Where the log and the cluster's clock stand.
+    Timed(Status, Timing),
 }
 
 /// A record in an answer.
@@ -91,7 +111,7 @@ pub enum AuditAnswer {
 pub struct Found {
     /// Its number, from 0.
     pub number: u64,
-    /// The time of its seal, in milliseconds since 1970; none if it is not sealed yet.
+    /// A date at which it existed, in milliseconds since 1970; none in its first seconds.
     pub time_ms: Option<u64>,
     /// The record.
     pub record: Record,
@@ -124,7 +144,9 @@ impl Filter {
 
     /// Whether an entry of a record passes.
     pub fn passes(&self, record: &Record, entry: &Entry) -> bool {
-        self.client.is_none_or(|client| client == record.client || Some(client) == entry.cause)
+        let causes = if let Event::LeaseEnd { causes, .. } = entry.event { Some(causes.clients()) } else { None };
+        let mut clients = [record.client].into_iter().chain(entry.cause).chain(causes.into_iter().flatten());
+        self.client.is_none_or(|wanted| clients.any(|client| client == wanted))
             && self.prefix.as_ref().is_none_or(|prefix| entry.event.key().is_some_and(|key| key.starts_with(prefix)))
             && (self.from..=self.to).contains(&entry.revision)
     }
@@ -143,7 +165,9 @@ wire!(enum AuditQuestion("question about the audit log") {
     2 => Records { before, filter },
     3 => Accounts { after },
     4 => Usage { after, now_ms },
+    5 => Timed { seal, after, sighting },
 });
+wire!(struct Sighting { date_ms, lag_ms });
 wire!(struct Filter { client, prefix: optional_bytes("prefix", MAX_KEY_BYTES), from, to });
 wire!(enum AuditAnswer("answer about the audit log") {
     0 => Status(status),
@@ -151,6 +175,7 @@ wire!(enum AuditAnswer("answer about the audit log") {
     2 => Records { records: list("records", ITEMS_MAX), next },
     3 => Accounts(accounts: list("accounts", ITEMS_MAX)),
     4 => Usage(clients: list("clients", ITEMS_MAX)),
+    5 => Timed(status, timing),
 });
 wire!(struct Found { number, time_ms, record });
 wire!(struct Status { records, last, expired, floor, newest, oldest, named, is_busy });
@@ -161,6 +186,7 @@ impl Authority {
             (Log::of(map), self.recorder(map, sender, Digest::ZERO).is_some_and(|it| it.may_audit()));
         SystemAnswer::Audit(match question {
             AuditQuestion::Status { seal, after: _ } => AuditAnswer::Status(self.status(map, seal)),
+            AuditQuestion::Timed { seal, .. } => AuditAnswer::Timed(self.status(map, seal), log.timing()),
             AuditQuestion::Seals { before } => {
                 let seals = core::iter::successors(log.seal_before(before), |seal| log.seal_before(seal.records));
                 AuditAnswer::Seals(page(seals))
@@ -194,7 +220,7 @@ impl Authority {
             newest: log.seal_before(u64::MAX),
             oldest: log.seal_of(head.expired),
             named: log.get(super::SEALS, &seal.to_be_bytes()),
-            is_busy: head.task.is_some() || head.removed < head.expired,
+            is_busy: head.task.is_some() || head.removed < head.expired || log.clock().has_expired_history,
         }
     }
 }
@@ -221,7 +247,7 @@ impl Log<'_> {
                 return AuditAnswer::Records { records, next: None };
             }
             if record.entries.iter().any(|entry| filter.passes(&record, entry)) {
-                records.push(Found { number, time_ms: self.seal_of(number).map(|seal| seal.time_ms), record });
+                records.push(Found { number, time_ms: self.date_of(number), record });
                 bytes += length + 17;
             }
             (next, visited_bytes) = (number, visited_bytes + length);

@@ -54,6 +54,8 @@ pub enum Event {
     Put { key: Bytes, index: u32, digest: Digest, bytes: u64 },
     /// A key was deleted.
     Delete { key: Bytes },
+    /// Under an edition, a key was deleted because its lease has ended.
+    LeaseEnd { key: Bytes, causes: LeaseEnd },
     /// The service has changed something else. The action is a word such as `compact`.
     Setting { action: String, subject: Bytes },
     /// An operation of so many bytes has changed the state of a service that describes nothing itself. The record has
@@ -70,6 +72,25 @@ pub enum Event {
     Announce { successor: Digest },
     /// The cluster has switched to it.
     Switch { successor: Digest },
+}
+
+/// The clients that have caused the deletion of a key by the end of its lease. What is older than the retention has no
+/// known client.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct LeaseEnd {
+    /// The client that has granted the lease.
+    pub granted_by: Option<ClientId>,
+    /// The client that has attached the key to the lease.
+    pub attached_by: Option<ClientId>,
+    /// The client that has revoked the lease; none if the lease has expired.
+    pub revoked_by: Option<ClientId>,
+}
+
+impl LeaseEnd {
+    /// The clients that are known, beginning with the most immediate cause. One client can come several times.
+    pub fn clients(self) -> impl Iterator<Item = ClientId> {
+        [self.revoked_by, self.granted_by, self.attached_by].into_iter().flatten()
+    }
 }
 
 /// What has come of a vote.
@@ -112,7 +133,11 @@ impl Record {
 impl Event {
     /// The key of the store that has changed, if one has.
     pub fn key(&self) -> Option<&Bytes> {
-        if let Self::Put { key, .. } | Self::Delete { key } = self { Some(key) } else { None }
+        if let Self::Put { key, .. } | Self::Delete { key } | Self::LeaseEnd { key, .. } = self {
+            Some(key)
+        } else {
+            None
+        }
     }
 }
 
@@ -128,7 +153,9 @@ wire!(enum Event("event") {
     6 => Suspend { client },
     7 => Announce { successor },
     8 => Switch { successor },
+    9 => LeaseEnd { key: bytes("key", MAX_KEY_BYTES), causes },
 });
+wire!(struct LeaseEnd { granted_by, attached_by, revoked_by });
 wire!(enum Verdict("verdict") { 0 => Pending, 1 => Done, 2 => Denied });
 wire!(struct Salt(salt: with(write_salt, Reader::array)));
 

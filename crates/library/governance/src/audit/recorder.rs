@@ -2,6 +2,7 @@
 //!
 //! What an operation notes counts only if the operation is kept. The log is written once, after the whole request.
 
+use super::displaced::{self, Displacement, counted_history};
 use super::record::digest_of;
 use super::{Account, Entry, Event, HEAD, Head, Log, MAX_NOTED_BYTES, OPERATORS, RECORDS, Record, Salt};
 use super::{settle, write};
@@ -10,7 +11,7 @@ use alloc::collections::BTreeMap;
 use alloc::string::String;
 use alloc::vec::Vec;
 use bytes::Bytes;
-use synod_kernel::descriptor::{Budget, ClientEntry, Edition, Retention, Rights};
+use synod_kernel::descriptor::{Budget, ClientEntry, Retention, Rights};
 use synod_kernel::{ClientId, Digest, Encode, Request, Seq};
 use synod_map::MerkleMap;
 
@@ -18,6 +19,8 @@ use synod_map::MerkleMap;
 const RECORD_BYTES: usize = 3 << 10;
 /// Bytes that a record takes in the state besides its encoding, about.
 const OVERHEAD_BYTES: usize = 100;
+/// Bytes of a user's name that a prepaid deletion records, at most.
+const DELETER_NAME_BYTES: usize = 64;
 /// The history of an operator's client without rights to data, and the least that any such client gets.
 const VOTER_HISTORY_BYTES: u64 = 64 << 20;
 
@@ -30,13 +33,27 @@ pub struct Charge {
     pub history_bytes: i64,
 }
 
+/// Which entries of a record its client pays for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Tariff {
+    /// All of them.
+    Whole,
+    /// Under an edition, the service charges the changes of a key to whoever has written its value.
+    Prepaid,
+}
+
 /// What operations have noted.
 #[derive(Debug, Default)]
 struct Notes {
     /// Each entry with its encoded length.
     entries: Vec<(Entry, usize)>,
+    /// The length of the entries that the client pays for.
     entry_bytes: usize,
     charges: BTreeMap<ClientId, Charge>,
+    displacements: Vec<Displacement>,
+    /// The client whose displacements are released.
+    released: Option<ClientId>,
+    has_removed_expired: bool,
     retained_bytes: i64,
     task: Option<Option<Bytes>>,
 }
@@ -48,7 +65,8 @@ pub struct Recorder {
     account: Account,
     /// None for the operators and for the client of a replica, which are never refused.
     budget: Option<Budget>,
-    edition: Option<Edition>,
+    displaced_bytes: u64,
+    tariff: Tariff,
     may_audit: bool,
     may_check_logins: bool,
     salts: u64,
@@ -80,14 +98,15 @@ impl Authority {
         let budget = registration.as_ref().filter(|it| !it.is_replica).map(|it| budget_of(&it.rights, retention));
         let nobody = || ClientEntry { name: String::new(), key: *client.as_bytes(), transport_key: [0; 32] };
         let entry = || registration.as_ref().map_or_else(nobody, |it| it.entry());
-        let account = log.account(client);
+        let (account, has_edition) = (log.account(client), self.cluster.contents().edition().is_some());
         let mut head = log.head();
         head.pool = Digest::of_parts("synod audit pool v1", &[head.pool.as_bytes(), request.as_bytes()]);
         Some(Recorder {
             head,
             account: account.unwrap_or_else(|| Account { client: entry(), live_bytes: 0, history_bytes: 0 }),
             budget,
-            edition: self.cluster.contents().edition(),
+            displaced_bytes: if has_edition { log.displaced_bytes(client) } else { 0 },
+            tariff: if has_edition { Tariff::Prepaid } else { Tariff::Whole },
             may_audit: rights.is_some_and(|rights| rights.administer || rights.may_read_all()),
             may_check_logins: rights.is_some_and(|rights| rights.logins || rights.users),
             salts: 0,
@@ -103,11 +122,6 @@ impl Recorder {
     /// The client of the request, or the [`OPERATORS`].
     pub fn client(&self) -> ClientId {
         ClientId::new(self.account.client.key)
-    }
-
-    /// The edition, which chooses the rules of the service, too.
-    pub fn edition(&self) -> Option<Edition> {
-        self.edition
     }
 
     /// Whether the operators have voted for the operation.
@@ -153,8 +167,11 @@ impl Recorder {
 
     /// The same for its budget of history.
     pub fn may_change(&self) -> bool {
-        let used = self.account.history_bytes.saturating_add_signed(self.own_charge().history_bytes);
-        self.budget.is_none_or(|budget| used.saturating_add(self.kept.entry_bytes as u64) < budget.history_bytes)
+        let (Account { live_bytes, history_bytes, .. }, charge) = (&self.account, self.own_charge());
+        let live_bytes = live_bytes.saturating_add_signed(charge.live_bytes);
+        let history_bytes = history_bytes.saturating_add_signed(charge.history_bytes) + self.kept.entry_bytes as u64;
+        self.budget
+            .is_none_or(|it| counted_history(live_bytes, history_bytes, self.displaced_bytes, it) < it.history_bytes)
     }
 
     fn own_charge(&self) -> Charge {
@@ -171,9 +188,12 @@ impl Recorder {
         self.user = Some(user);
     }
 
-    /// That user.
-    pub fn user(&self) -> Option<&String> {
-        self.user.as_ref()
+    /// The name that is recorded of that user with an event. The writer of a value has prepaid its deletion, so the
+    /// deleter can add only a short name.
+    pub fn user(&self, event: &Event) -> Option<String> {
+        let (user, is_short) =
+            (self.user.as_ref()?, self.tariff == Tariff::Prepaid && matches!(event, Event::Delete { .. }));
+        Some(user[..user.floor_char_boundary(if is_short { DELETER_NAME_BYTES } else { usize::MAX })].into())
     }
 
     /// A new salt. Nobody can compute it from the state after a later record.
@@ -188,15 +208,36 @@ impl Recorder {
         if event.key().is_some() {
             self.head.floor.get_or_insert(revision.saturating_sub(1));
         }
-        let entry = Entry { revision, cause, user: self.user.clone().filter(|_| cause.is_none()), event };
+        if self.tariff == Tariff::Prepaid && revision > 0 {
+            self.head.floor.get_or_insert(revision);
+        }
+        let entry = Entry { revision, cause, user: self.user(&event).filter(|_| cause.is_none()), event };
         let bytes = entry.to_bytes().len();
-        self.current.entry_bytes += bytes;
+        self.current.entry_bytes += if self.tariff.charges(&entry) { bytes } else { 0 };
         self.current.entries.push((entry, bytes));
     }
 
     /// Charges a client for a part of the service's state, or refunds it.
     pub fn charge(&mut self, client: ClientId, charge: Charge) {
         self.current.charges.entry(client).or_default().add(charge);
+    }
+
+    /// Charges a writer for history that another client has caused, or refunds it.
+    pub fn displace(&mut self, new: Displacement) {
+        match self.current.displacements.last_mut() {
+            Some(last) if Displacement { bytes: new.bytes, ..*last } == new => last.bytes += new.bytes,
+            Some(_) | None => self.current.displacements.push(new),
+        }
+    }
+
+    /// Frees all clients of the history that this client has caused for them so far.
+    pub fn release(&mut self, by: ClientId) {
+        self.current.released = Some(by);
+    }
+
+    /// The service has removed all its history that has expired.
+    pub fn note_expired_removed(&mut self) {
+        self.current.has_removed_expired = true;
     }
 
     /// Adds to the bytes of the service's state that are only history.
@@ -225,6 +266,9 @@ impl Recorder {
         kept.entries.append(&mut current.entries);
         kept.entry_bytes += current.entry_bytes;
         current.charges.iter().for_each(|(client, charge)| kept.charges.entry(*client).or_default().add(*charge));
+        kept.displacements.append(&mut current.displacements);
+        kept.released = current.released.or(kept.released);
+        kept.has_removed_expired |= current.has_removed_expired;
         kept.retained_bytes += current.retained_bytes;
         kept.task = current.task.take().or(kept.task.take());
         self.discard();
@@ -238,7 +282,16 @@ impl Recorder {
     /// Writes the records and the accounts of the request, if it has changed anything.
     pub fn finish(self, map: &mut MerkleMap, seq: Seq, request: &Request) {
         let (client, key) = (self.client(), request.key());
-        let Self { mut head, account, kept: Notes { entries, mut charges, retained_bytes, task, .. }, .. } = self;
+        let Self { mut head, account, kept, tariff, .. } = self;
+        let Notes { entries, mut charges, displacements, released, has_removed_expired, retained_bytes, task, .. } =
+            kept;
+        if has_removed_expired {
+            let mut clock = Log::of(map).clock();
+            clock.has_expired_history = false;
+            clock.write(map);
+        }
+        displacements.into_iter().for_each(|displacement| displaced::count(map, displacement, &mut charges));
+        released.into_iter().for_each(|by| displaced::release(map, by, head.records, &mut charges));
         if entries.is_empty() && charges.is_empty() && retained_bytes == 0 && task.is_none() {
             return;
         }
@@ -252,10 +305,10 @@ impl Recorder {
             }
             let record =
                 Record { previous: head.digest, seq, client, session: key.session, id: key.id, entries: taken };
-            let record = record.to_bytes();
-            write(map, RECORDS, &head.records.to_be_bytes(), &record);
-            (head.records, head.digest) = (head.records + 1, digest_of(&record));
-            charges.entry(client).or_default().history_bytes += cost(&record);
+            let encoded = record.to_bytes();
+            write(map, RECORDS, &head.records.to_be_bytes(), &encoded);
+            (head.records, head.digest) = (head.records + 1, digest_of(&encoded));
+            charges.entry(client).or_default().history_bytes += tariff.cost(&record, encoded.len());
         }
         for (charged, charge) in charges {
             let known = if charged == client { Some(account.clone()) } else { Log::of(map).account(charged) };
@@ -274,7 +327,17 @@ impl Charge {
     }
 }
 
-/// What an encoded record costs its client.
-pub(super) fn cost(record: &[u8]) -> i64 {
-    i64::try_from(record.len() + OVERHEAD_BYTES).expect("a record is short")
+impl Tariff {
+    fn charges(self, entry: &Entry) -> bool {
+        self == Self::Whole || entry.event.key().is_none()
+    }
+
+    /// What a record costs its client, if its encoding has `length` bytes.
+    pub(super) fn cost(self, record: &Record, length: usize) -> i64 {
+        if !record.entries.iter().any(|entry| self.charges(entry)) {
+            return 0;
+        }
+        let prepaid = record.entries.iter().filter(|entry| !self.charges(entry)).map(|entry| entry.to_bytes().len());
+        i64::try_from(length + OVERHEAD_BYTES - prepaid.sum::<usize>()).expect("a record is short")
+    }
 }

@@ -1,22 +1,28 @@
 //! Gives the records a time, and ends their retention. Only the replicas' clocks count for that.
 //!
+//! Under an edition, seals have the times of the cluster's [clock](super::clock). Without an edition they have dates:
+//!
 //! A replica *reports* that the log had so many records when its clock showed some time. That stays true however long
 //! the report is held back. Once a strong quorum has reported a record, it is *sealed* with the (f+1)th latest of their
 //! times. A correct clock has shown that time or an earlier one when the record existed, so no seal is dated too early.
 //! A seal *expires* when f+1 replicas report a time that is later by the retention, which includes a correct replica.
 
-use super::recorder::cost;
+use super::clock::remove_dates;
+use super::recorder::Tariff;
 use super::{AuditAnswer, Charge, HEAD, Head, Log, RECORDS, REPORTS, Record, SEALS, key, read, settle, write};
 use crate::{Authority, Consequences, SystemAnswer};
 use alloc::borrow::Cow;
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
+use bytes::Bytes;
 use synod_kernel::descriptor::Retention;
 use synod_kernel::{ClientId, Digest, Encode, Seq, wire};
 use synod_map::MerkleMap;
 
 /// Seals that expire at one report, at most, and records that are removed.
-const STEP_MAX: usize = 2000;
+pub(super) const STEP_MAX: usize = 2000;
+/// The operation with which a service that records revisions removes some of its expired history, under an edition.
+pub const SERVICE_STEP: &[u8] = &[54];
 
 /// Says when some records existed, and commits to them for ever.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -29,7 +35,7 @@ pub struct Seal {
     pub last: Digest,
     /// The revision of the service after that record.
     pub revision: u64,
-    /// When they existed, in milliseconds since 1970.
+    /// When they existed, in milliseconds: on the cluster's clock under an edition, and otherwise since 1970.
     pub time_ms: u64,
 }
 
@@ -52,7 +58,7 @@ impl Seal {
         Digest::of("synod audit seal v1", &self.to_bytes())
     }
 
-    /// When its records expire, in milliseconds since 1970.
+    /// When its records expire, on the same clock.
     pub fn expiry_ms(&self, retention: Retention) -> u64 {
         self.time_ms.saturating_add(retention.seconds.saturating_mul(1000))
     }
@@ -62,6 +68,11 @@ impl Log<'_> {
     /// The first seal that covers the record with this number; none if it is not sealed yet.
     pub fn seal_of(self, record: u64) -> Option<Seal> {
         self.all(SEALS, &record.saturating_add(1).to_be_bytes()).next()
+    }
+
+    /// How many records are sealed.
+    pub(super) fn sealed(self) -> u64 {
+        self.seal_before(u64::MAX).map_or(0, |seal| seal.records)
     }
 
     /// The last seal that covers fewer records than these.
@@ -80,7 +91,7 @@ impl Authority {
         (records, now_ms): (u64, u64),
         after: &mut Consequences,
     ) -> SystemAnswer {
-        let (mut head, last) = (Log::of(map).head(), Log::of(map).seal_before(u64::MAX));
+        let (head, last) = (Log::of(map).head(), Log::of(map).seal_before(u64::MAX));
         let sealed = last.map_or(0, |seal| seal.records);
         let report = Report { replica, records: records.min(head.records), now_ms, sealed };
         write(map, REPORTS, replica.as_bytes(), &report.to_bytes());
@@ -88,16 +99,9 @@ impl Authority {
         let (reports, former): (Vec<Report>, _) = Log::of(map).all(REPORTS, &[]).partition(is_member);
         former.iter().for_each(|report| drop(map.remove(&key(REPORTS, report.replica.as_bytes()))));
         self.seal(map, last, &reports);
-        // So a faulty replica cannot make one batch long.
-        if head.continued < seq {
-            head.continued = seq;
-            match &head.task {
-                Some(task) => after.voted.push(task.clone()),
-                None => self.expire_seals(map, &mut head, &reports),
-            }
-            remove_expired(map, &mut head);
-            write(map, HEAD, &[], &head.to_bytes());
-        }
+        let now_ms = nth_largest(reports.iter().map(|report| report.now_ms), self.cluster.scope().membership.weak());
+        let is_due = |seal: &Seal| self.cluster.contents().retention().map(|it| seal.expiry_ms(it)) <= now_ms;
+        self.do_what_is_due(map, seq, is_due, after);
         SystemAnswer::Audit(AuditAnswer::Status(self.status(map, u64::MAX)))
     }
 
@@ -111,32 +115,58 @@ impl Authority {
         let Some(records) = reported.filter(|records| *records > sealed) else { return };
         let times = reports.iter().filter(|report| report.records >= records).map(|report| report.now_ms);
         let time_ms = nth_largest(times, members.weak()).expect("a strong quorum has reported them");
-        let record = Log::of(map).record(records - 1).expect("only sealed records expire");
-        let previous = last.map_or(Digest::ZERO, |seal| seal.digest());
-        let seal = Seal { previous, records, last: record.digest(), revision: record.revision(), time_ms };
-        write(map, SEALS, &records.to_be_bytes(), &seal.to_bytes());
-        self.note_accounts(map, time_ms);
+        append(map, last, records, time_ms);
     }
 
-    fn expire_seals(&self, map: &MerkleMap, head: &mut Head, reports: &[Report]) {
-        let now_ms = nth_largest(reports.iter().map(|report| report.now_ms), self.cluster.scope().membership.weak());
-        let is_due = |seal: &Seal| self.cluster.contents().retention().map(|it| seal.expiry_ms(it)) <= now_ms;
-        let seals = Log::of(map).all::<Seal>(SEALS, &(head.expired + 1).to_be_bytes());
-        if let Some(seal) = seals.take(STEP_MAX).take_while(is_due).last() {
-            (head.expired, head.floor) = (seal.records, head.floor.map(|floor| floor.max(seal.revision)));
+    /// Lets the service go on with its task, or else lets seals expire, and removes some of what has expired.
+    pub(super) fn do_what_is_due(
+        &self,
+        map: &mut MerkleMap,
+        seq: Seq,
+        is_due: impl Fn(&Seal) -> bool,
+        after: &mut Consequences,
+    ) {
+        let (mut head, mut clock) = (Log::of(map).head(), Log::of(map).clock());
+        // So a faulty replica cannot make one batch long.
+        if head.continued >= seq {
+            return;
         }
+        head.continued = seq;
+        let has_edition = self.cluster.contents().edition().is_some();
+        let seals = Log::of(map).all::<Seal>(SEALS, &(head.expired + 1).to_be_bytes());
+        if let Some(seal) = seals.take(STEP_MAX).take_while(|seal| head.task.is_none() && is_due(seal)).last() {
+            (head.expired, head.floor) = (seal.records, head.floor.map(|floor| floor.max(seal.revision)));
+            if has_edition && head.floor.is_some() {
+                clock.has_expired_history = true;
+                clock.write(map);
+            }
+        }
+        let removal = clock.has_expired_history.then_some(Bytes::from_static(SERVICE_STEP));
+        after.voted.extend(head.task.clone().or(removal));
+        remove_expired(map, &mut head, has_edition.then_some(clock.inherited.seq));
+        write(map, HEAD, &[], &head.to_bytes());
     }
 }
 
-/// Removes some of the records that have expired, and refunds them.
-fn remove_expired(map: &mut MerkleMap, head: &mut Head) {
-    let mut refunds = BTreeMap::<ClientId, i64>::new();
+/// Seals so many records with this time. `last` is the newest seal so far.
+pub(super) fn append(map: &mut MerkleMap, last: Option<Seal>, records: u64, time_ms: u64) {
+    let record = Log::of(map).record(records - 1).expect("only sealed records expire");
+    let previous = last.map_or(Digest::ZERO, |seal| seal.digest());
+    let seal = Seal { previous, records, last: record.digest(), revision: record.revision(), time_ms };
+    write(map, SEALS, &records.to_be_bytes(), &seal.to_bytes());
+}
+
+/// Removes some of the records that have expired, and refunds them. The edition holds after the batch `edition_after`.
+fn remove_expired(map: &mut MerkleMap, head: &mut Head, edition_after: Option<Seq>) {
+    let (mut refunds, first) = (BTreeMap::<ClientId, i64>::new(), head.removed);
     for number in (head.removed..head.expired).take(STEP_MAX) {
         let bytes = map.remove(&key(RECORDS, &number.to_be_bytes())).expect("records are removed in order");
-        let refund = cost(&bytes);
-        *refunds.entry(read::<Record>(Cow::Owned(bytes)).client).or_default() -= refund;
+        let (length, record) = (bytes.len(), read::<Record>(Cow::Owned(bytes)));
+        let tariff = if edition_after.is_some_and(|seq| record.seq > seq) { Tariff::Prepaid } else { Tariff::Whole };
+        *refunds.entry(record.client).or_default() -= tariff.cost(&record, length);
         head.removed = number + 1;
     }
+    remove_dates(map, first..head.removed);
     for (client, history_bytes) in refunds {
         if let Some(account) = Log::of(map).account(client) {
             settle(map, account, Charge { live_bytes: 0, history_bytes });
@@ -145,7 +175,7 @@ fn remove_expired(map: &mut MerkleMap, head: &mut Head) {
 }
 
 /// The largest number that at least `count` of these reach.
-fn nth_largest(numbers: impl Iterator<Item = u64>, count: usize) -> Option<u64> {
+pub(super) fn nth_largest(numbers: impl Iterator<Item = u64>, count: usize) -> Option<u64> {
     let mut numbers: Vec<u64> = numbers.collect();
     numbers.sort_unstable();
     numbers.into_iter().nth_back(count - 1)

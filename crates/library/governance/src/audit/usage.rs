@@ -4,10 +4,12 @@
 //! notes. So today's rate is that of the last 12 to 24 hours if the retention is a week. The notes are in the state, so
 //! every replica gives the same forecast, also right after a restart. No decision depends on a forecast.
 
-use super::{ACCOUNTS, Account, EARLIER, Log, NOTED, budget_of, key, write};
+use super::displaced::counted_history;
+use super::{ACCOUNTS, Account, EARLIER, Log, NOTED, Seal, budget_of, key, write};
 use crate::{Authority, Records, Registration};
+use alloc::string::{String, ToString};
 use alloc::vec::Vec;
-use synod_kernel::descriptor::{ClientEntry, Retention};
+use synod_kernel::descriptor::{ClientEntry, Retention, read_text, write_text};
 use synod_kernel::{ClientId, Encode, wire};
 use synod_map::MerkleMap;
 
@@ -32,6 +34,17 @@ pub struct Usage {
     pub live: BudgetUsage,
     /// Its budget of history.
     pub history: BudgetUsage,
+    /// While that budget is under pressure, the other client that has replaced most of this client's values.
+    pub displacer: Option<Displacer>,
+}
+
+/// A client that has deleted or overwritten the values of another one.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Displacer {
+    /// Its name, or the beginning of its key if the name is no longer known.
+    pub name: String,
+    /// The history that the writer is charged for those values.
+    pub bytes: u64,
 }
 
 /// How full one budget is.
@@ -60,7 +73,7 @@ pub enum Pressure {
     Full,
 }
 
-/// When the accounts were noted the last two times, in milliseconds since 1970.
+/// When the accounts were noted the last two times, on the cluster's clock.
 #[derive(Clone, Copy)]
 struct Noted {
     older_ms: u64,
@@ -91,7 +104,8 @@ struct Charged {
     history_bytes: u64,
 }
 
-wire!(struct Usage { client, writes, is_suspended, live, history });
+wire!(struct Usage { client, writes, is_suspended, live, history, displacer });
+wire!(struct Displacer { name: with(write_text, read_text), bytes });
 wire!(struct BudgetUsage { used_bytes, budget_bytes, growth_bytes_per_day, full_in_seconds });
 wire!(struct Noted { older_ms, newer_ms });
 wire!(struct Earlier { older, newer });
@@ -180,45 +194,52 @@ impl Authority {
     pub(super) fn usage(&self, map: &MerkleMap, client: &Registration, now_ms: u64) -> Option<Usage> {
         let retention = self.cluster.contents().retention().filter(|_| !client.is_replica)?;
         let (log, budget) = (Log::of(map), budget_of(&client.rights, retention));
-        let now_ms = now_ms.max(log.seal_before(u64::MAX).map_or(0, |seal| seal.time_ms));
+        let clock = self.cluster.contents().edition().map(|_| log.clock());
+        let time_of = |seal: Seal| clock.map_or(seal.time_ms, |clock| clock.time_of(&seal));
+        let now_ms = clock.map_or(now_ms.max(log.seal_before(u64::MAX).map_or(0, time_of)), |clock| clock.time_ms);
         let (expired, now) = (log.head().expired, log.account(client.client).as_ref().map(Charged::of));
-        let (now, oldest_ms) = (now.unwrap_or_default(), log.seal_of(expired).map_or(now_ms, |seal| seal.time_ms));
+        let (now, oldest_ms) = (now.unwrap_or_default(), log.seal_of(expired).map_or(now_ms, time_of));
         // Without notes, only a log that has lost nothing yet tells a rate: its average.
         let (then_ms, then) = match log.get::<Noted>(NOTED, &[]) {
             Some(noted) => (noted.older_ms, log.earlier(client.client).older),
             None => (if expired == 0 { oldest_ms } else { now_ms }, Charged::default()),
         };
         let observed_ms = Some(now_ms.saturating_sub(then_ms)).filter(|observed| *observed >= OBSERVED_MS_MIN);
-        let usage = |part: fn(Charged) -> u64, budget_bytes| {
-            let growth = observed_ms.and_then(|ms| scaled(part(now).saturating_sub(part(then)), DAY_MS, ms));
-            BudgetUsage::growing(part(now), budget_bytes, growth.unwrap_or(0))
-        };
-        let history = usage(|it| it.history_bytes, budget.history_bytes);
+        let growth =
+            |now: u64, then| observed_ms.and_then(|ms| scaled(now.saturating_sub(then), DAY_MS, ms)).unwrap_or(0);
+        let counted = counted_history(now.live_bytes, now.history_bytes, log.displaced_bytes(client.client), budget);
+        let history =
+            BudgetUsage::growing(counted, budget.history_bytes, growth(now.history_bytes, then.history_bytes));
         let ages = Ages {
             oldest_ms: now_ms.saturating_sub(oldest_ms),
-            log_ms: log.seal_of(0).map_or(0, |first| now_ms.saturating_sub(first.time_ms)),
+            log_ms: log.seal_of(0).map_or(0, |first| now_ms.saturating_sub(time_of(first))),
             observed_ms: observed_ms.unwrap_or(0),
         };
+        let history = history.expiring(retention, ages);
+        let displacer = (history.pressure() > Pressure::None).then(|| log.chief_displacer(client.client)).flatten();
         Some(Usage {
             client: client.entry(),
             writes: !client.rights.write.is_empty(),
             is_suspended: Records::of(map).suspension(client.client).is_active(),
-            live: usage(|it| it.live_bytes, budget.live_bytes),
-            history: history.expiring(retention, ages),
+            live: BudgetUsage::growing(now.live_bytes, budget.live_bytes, growth(now.live_bytes, then.live_bytes)),
+            history,
+            displacer: displacer.map(|(by, bytes)| Displacer { name: self.name_of(map, by), bytes }),
         })
     }
 
-    /// Under an edition, notes the bytes of all accounts if that is due at the time of a new seal.
+    fn name_of(&self, map: &MerkleMap, client: ClientId) -> String {
+        let registered = self.registration(map, client).map(|it| it.name);
+        registered.or_else(|| Some(Log::of(map).account(client)?.client.name)).unwrap_or_else(|| client.to_string())
+    }
+
+    /// Notes the bytes of all accounts if that is due at the end of a tick.
     pub(super) fn note_accounts(&self, map: &mut MerkleMap, time_ms: u64) {
-        let descriptor = self.cluster.contents();
-        let Some(retention) = descriptor.retention().filter(|_| descriptor.edition().is_some()) else { return };
+        let Some(retention) = self.cluster.contents().retention() else { return };
         let (log, interval_ms) = (Log::of(map), (retention.seconds * 1000 / NOTES_PER_RETENTION).max(OBSERVED_MS_MIN));
         let last_ms = log.get::<Noted>(NOTED, &[]).map(|noted| noted.newer_ms);
-        if last_ms.is_some_and(|last_ms| time_ms.abs_diff(last_ms) < interval_ms) {
+        if last_ms.is_some_and(|last_ms| time_ms < last_ms + interval_ms) {
             return;
         }
-        // A note from before a long pause would water the new rate down.
-        let last_ms = last_ms.filter(|last_ms| (*last_ms..last_ms.saturating_add(2 * interval_ms)).contains(&time_ms));
         let note = |account: Account| {
             let (client, newer) = (ClientId::new(account.client.key), Charged::of(&account));
             (client, Earlier { older: if last_ms.is_some() { log.earlier(client).newer } else { newer }, newer })

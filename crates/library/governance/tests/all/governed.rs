@@ -10,7 +10,7 @@ use synod_kernel::descriptor::{
 };
 use synod_kernel::ed25519::SecretKey;
 use synod_kernel::{ClientId, Protocol, Seq};
-use synod_state::{ReplyBody, Service};
+use synod_state::{ReplyBody, Service, StateMachine};
 
 /// The numbers of keys. Voting keys begin at 10, and a transport key is 100 above the key of its owner.
 pub(crate) const OPERATOR: u8 = 1;
@@ -48,9 +48,9 @@ pub(crate) fn governance() -> Governance {
 }
 
 /// A service, and what is needed to send it requests.
-pub(crate) struct Governed {
+pub(crate) struct Governed<M = Counter> {
     pub(crate) cluster: Arc<Cluster>,
-    pub(crate) service: Service<Counter>,
+    pub(crate) service: Service<M>,
     pub(crate) seq: u64,
 }
 
@@ -77,7 +77,9 @@ impl Governed {
         let cluster = Arc::new(descriptor.verify(&signatures).unwrap());
         Self { service: service().in_epoch(cluster.clone()), cluster, seq: 0 }
     }
+}
 
+impl<M: StateMachine> Governed<M> {
     /// An approved successor that may be executed up to batch 50.
     pub(crate) fn successor(&self, proposed_ms: u64, change: impl FnOnce(&mut Draft)) -> Successor {
         let (cluster, predecessor) = (self.cluster.scope().domain.cluster, self.cluster.digest());

@@ -4,6 +4,7 @@
 extern crate alloc;
 
 mod audit;
+mod clock;
 mod edition;
 #[path = "../../../state/src/fixture.rs"]
 #[allow(dead_code, reason = "other crates use the rest")]

@@ -2,7 +2,7 @@
 
 use crate::governed::{Governed, id};
 use crate::joint::{ALICE, BOB, CLOCKS, SHOP};
-use synod_governance::audit::{AuditAnswer, AuditQuestion, Event, Pressure, Usage};
+use synod_governance::audit::{AuditAnswer, AuditQuestion, Event, MAX_TICK_MS, Pressure, Usage};
 use synod_governance::{Action, BudgetChange, Denial, Rights, SystemAnswer, SystemOperation, clients};
 use synod_kernel::descriptor::{Budget, Edition, Retention};
 
@@ -15,19 +15,20 @@ impl Governed {
     fn with_budget_for(calls: u64) -> Self {
         let budget = Budget { live_bytes: 1000, history_bytes: calls * CALL_BYTES };
         let mut it = Self::joint();
-        it.change(|draft| {
-            let rules = draft.descriptor.governance.as_mut().unwrap().rules.as_mut().unwrap();
+        it.change_rules(|rules| {
             (rules.edition, rules.retention) =
                 (Some(Edition::E2027), Some(Retention { seconds: 7 * 24 * 3600, budget }));
         });
+        // The first tick notes the accounts.
+        it.tick(MAX_TICK_MS, 0);
         it
     }
 
     /// Makes so many calls in each hour of these days, while the clocks report.
     fn live(&mut self, days: std::ops::Range<u64>, calls: u64) {
-        for hour in 24 * days.start..24 * days.end {
+        for _ in 24 * days.start..24 * days.end {
             (0..calls).for_each(|_| drop(self.send(SHOP, b"add")));
-            CLOCKS.iter().for_each(|clock| _ = self.report(*clock, (hour + 1) * DAY_MS / 24));
+            (0..12).for_each(|_| self.tick(MAX_TICK_MS, 0));
         }
     }
 
@@ -80,9 +81,10 @@ fn a_budget_that_outlasts_the_retention_is_never_said_to_fill_until_the_rate_ris
 fn the_rate_fades_while_nothing_is_written_and_begins_anew_after_the_pause() {
     let mut it = Governed::with_budget_for(1000);
     it.live(0..1, 1);
-    assert!(it.usage(4).history.growth_bytes_per_day < 8 * CALL_BYTES);
-    it.live(4..5, 1);
-    assert_eq!(it.usage(5).history.growth_bytes_per_day, 24 * CALL_BYTES);
+    it.live(1..2, 0);
+    assert_eq!(it.usage(2).history.growth_bytes_per_day, 0);
+    it.live(2..3, 1);
+    assert_eq!(it.usage(3).history.growth_bytes_per_day, 24 * CALL_BYTES);
 }
 
 #[test]

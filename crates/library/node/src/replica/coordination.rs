@@ -2,19 +2,19 @@
 //! The only decisions here are the objections that concern this machine: its addresses and its program.
 //!
 //! One lock guards the coordinator, and its [`Situation`] is published whenever the lock is released. A thread that
-//! outlasts the epochs asks other replicas (`asking`), serves handover connections (`answering`), and reports the time
-//! (`reports`). The threads of an epoch take the lock only when governance changes or a state is saved.
+//! outlasts the epochs asks other replicas (`asking`) and serves handover connections (`answering`). The threads of an
+//! epoch take the lock only when governance changes, the cluster's clock ticks or a state is saved.
 
 mod answering;
 mod asking;
-mod reports;
 
 use super::machine::Machine;
 use super::member::Services;
+use crate::clock::now_ms;
 use std::collections::BTreeMap;
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, PoisonError};
-use std::time::{Duration, UNIX_EPOCH};
+use std::time::Duration;
 use synod_driver::{EpochCoordinator, Observation, Policy, Situation};
 use synod_folders::ReplicaFolder;
 use synod_kernel::Seq;
@@ -79,7 +79,6 @@ impl SharedCoordinator {
             runtime: Handle::current(),
         });
         tokio::spawn(keep_running(shared.clone(), asking::run));
-        tokio::spawn(keep_running(shared.clone(), reports::run));
         tokio::spawn(answering::run(shared.clone(), arrived));
         shared
     }
@@ -152,9 +151,4 @@ where
 
 fn voting_keys(folder: &ReplicaFolder) -> Vec<SecretKey> {
     folder.voting_seeds().iter().map(SecretKey::from_seed).collect()
-}
-
-/// Milliseconds since 1970.
-fn now_ms() -> u64 {
-    UNIX_EPOCH.elapsed().unwrap_or_default().as_millis().try_into().unwrap_or(u64::MAX)
 }

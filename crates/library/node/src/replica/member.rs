@@ -22,6 +22,7 @@ use super::options::ReplicaOptions;
 use super::parts::{failed, listen};
 use super::run::Instance;
 use super::shutdown::Shutdown;
+use crate::clock::Timekeeper;
 use crate::disk_space::{Gauge, measure};
 use bytes::Bytes;
 use std::net::TcpListener;
@@ -217,6 +218,8 @@ impl Member {
             match duty {
                 Duty::Run(_) => {
                     let machine = self.start_service()?;
+                    let _timekeeper =
+                        Timekeeper::start(&self.folder, &mut self.options, self.coordinator.situations())?;
                     let gauge = gauge.take().unwrap_or_else(|| Box::new(measure));
                     run(Instance { member: self, machine, gauge })?;
                 }

@@ -1,7 +1,9 @@
 //! Tells other parts of the process which requests of clients wait at the replica.
 
+use crate::RunningClock;
 use std::collections::BTreeSet;
 use std::future::pending;
+use std::sync::Arc;
 use synod_kernel::RequestKey;
 use tokio::sync::{mpsc, oneshot};
 
@@ -14,12 +16,16 @@ pub struct WaitingRequests(mpsc::Sender<oneshot::Sender<BTreeSet<RequestKey>>>);
 
 /// Belongs to the replica that is asked: see [`ReplicaOptions::questions`](super::ReplicaOptions::questions).
 #[derive(Debug)]
-pub struct Questions(mpsc::Receiver<oneshot::Sender<BTreeSet<RequestKey>>>);
+pub struct Questions {
+    asked: mpsc::Receiver<oneshot::Sender<BTreeSet<RequestKey>>>,
+    /// The clock for timers that asks, until its task has started.
+    pub(crate) timers: Option<Arc<RunningClock>>,
+}
 
 /// Lets others in this process ask a replica which requests wait there.
 pub fn waiting_requests() -> (WaitingRequests, Questions) {
     let (asks, asked) = mpsc::channel(QUESTIONS_MAX);
-    (WaitingRequests(asks), Questions(asked))
+    (WaitingRequests(asks), Questions { asked, timers: None })
 }
 
 impl WaitingRequests {
@@ -28,11 +34,6 @@ impl WaitingRequests {
         let (answer, answered) = oneshot::channel();
         self.0.send(answer).await.ok()?;
         answered.await.ok()
-    }
-
-    /// Waits until the replica has ended.
-    pub(crate) async fn ended(&self) {
-        self.0.closed().await;
     }
 }
 
@@ -46,7 +47,7 @@ impl Default for Questions {
 impl Questions {
     /// Waits for the next question. Cancel-safe.
     pub(super) async fn next(&mut self) -> oneshot::Sender<BTreeSet<RequestKey>> {
-        match self.0.recv().await {
+        match self.asked.recv().await {
             Some(answer) => answer,
             None => pending().await,
         }

@@ -1,5 +1,6 @@
 //! Asks a cluster with a retention about its history. Each answer counts only if f+1 replicas give it.
 
+use super::standing::Standing;
 use crate::ceremony::connection::{self, unexpected_answer};
 use crate::ceremony::retention::has_name;
 use crate::ceremony::text::{fingerprint, label, misuse, shown};
@@ -12,7 +13,7 @@ use std::time::Duration;
 use synod_client::Client;
 use synod_etcd::history::{HistoryAnswer, HistoryError, HistoryRequest, Progress};
 use synod_etcd::{Answer, Operation};
-use synod_governance::audit::{Account, AuditAnswer, AuditQuestion, OPERATORS, Status};
+use synod_governance::audit::{Account, AuditAnswer, AuditQuestion, OPERATORS, Sighting, Status};
 use synod_governance::{Denial, SystemAnswer, SystemOperation};
 use synod_kernel::descriptor::{ClientEntry, Retention};
 use synod_kernel::{ClientId, Digest, Encode};
@@ -80,6 +81,12 @@ impl Auditor {
             HistoryAnswer::Refused(why) => Err(Failure::new(Cause::Failed, why)),
             answer => Ok(answer),
         }
+    }
+
+    /// Where the log and the cluster's clock stand.
+    pub(super) async fn standing(&self) -> Result<Standing, Failure> {
+        let question = Standing::question(&self.client.cluster(), (0, Digest::ZERO), Sighting::default());
+        Standing::of(self.ask(question).await?).ok_or_else(unexpected_answer)
     }
 
     /// Where the log stands, with the seal that covers so many records.

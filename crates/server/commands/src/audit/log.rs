@@ -24,7 +24,7 @@ struct Row {
     phrase: String,
     fields: Value,
     /// For changes of keys: the verb, the last key, and how many keys the row stands for.
-    keys: Option<(&'static str, Bytes, u64)>,
+    keys: Option<(String, Bytes, u64)>,
 }
 
 /// The rows so far.
@@ -84,7 +84,11 @@ impl Listing {
 
     fn add_entry(&mut self, Found { number, time_ms, record }: &Found, entry: &Entry) {
         let (Entry { revision, cause, user, event }, author) = (entry, entry.cause.unwrap_or(record.client));
-        let verb = if let Event::Put { .. } = event { "put" } else { words::deletion(cause.is_some()) };
+        let verb = match event {
+            Event::Put { .. } => "put".to_owned(),
+            Event::LeaseEnd { causes, .. } => words::lease_end(*causes, &self.names) + ":",
+            _ => words::deletion(cause.is_some()).to_owned(),
+        };
         let last = self.rows.last_mut().filter(|last| (last.revision, last.author) == (*revision, author));
         let same = last.and_then(|last| last.keys.as_mut()).filter(|(other, ..)| *other == verb);
         if let Some(((_, _, count), key)) = same.zip(event.key()).filter(|_| self.is_table && !self.has_more) {
@@ -117,7 +121,9 @@ impl Listing {
 
     fn add_change(&mut self, key: &Bytes, Revised { revision, by, deed }: Revised, filter: &Filter) {
         let (revision, author) = (revision.get().unsigned_abs(), ClientId::new(by.client.key));
-        if !(filter.from..=filter.to).contains(&revision) || filter.client.is_some_and(|client| client != author) {
+        let is_cause = |client| matches!(deed, Deed::LeaseEnd(causes) if causes.clients().any(|it| it == client));
+        let is_wanted = filter.client.is_none_or(|client| client == author || is_cause(client));
+        if !(filter.from..=filter.to).contains(&revision) || !is_wanted {
             return;
         }
         self.names.0.entry(author).or_insert(by.client);
@@ -129,6 +135,9 @@ impl Listing {
                 (format!("put {}", quoted(value)), json!({ "kind": "put", "bytes": bytes, "value": Text(value) }))
             }
             Deed::Erased => ("put a value that is erased".to_owned(), json!({ "kind": "put", "erased": true })),
+            Deed::LeaseEnd(causes) => {
+                (words::lease_end(*causes, &self.names), words::lease_end_fields(*causes, &self.names))
+            }
             Deed::Delete | Deed::Expire => {
                 let word = words::deletion(deed == Deed::Expire);
                 (word.to_owned(), json!({ "kind": word }))

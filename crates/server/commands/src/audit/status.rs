@@ -2,7 +2,7 @@
 
 use super::arguments::Asker;
 use super::auditor::{Auditor, Names};
-use crate::ceremony::text::{date, fingerprint, say, size};
+use crate::ceremony::text::{fingerprint, say, size};
 use crate::ceremony::{capacity, connection, review};
 use crate::failure::Failure;
 use crate::{output, undo};
@@ -13,14 +13,15 @@ use synod_kernel::descriptor::Budget;
 
 pub(super) async fn run(by: &Asker, is_json: bool) -> Result<(), Failure> {
     let auditor = Auditor::connect(&by.dir, by.timeout).await?;
-    let (status, mut accounts) = (auditor.status(0).await?, auditor.accounts().await?);
+    let (standing, mut accounts) = (auditor.standing().await?, auditor.accounts().await?);
     let (served, last) = (connection::clients(&auditor.client).await?, auditor.last_undo().await?);
     accounts.sort_by_key(|account| std::cmp::Reverse(account.history_bytes.saturating_add(account.live_bytes)));
     let budget_of = |account: &Account| {
         let client = served.iter().find(|it| *it.client.as_bytes() == account.client.key && !it.is_replica)?;
         Some(synod_governance::audit::budget_of(&client.rights, auditor.retention))
     };
-    let (retained, oldest) = (status.records - status.expired, status.oldest.map(|seal| date(seal.time_ms)));
+    let (status, oldest) = (&standing.status, standing.oldest_date());
+    let retained = status.records.saturating_sub(status.expired);
     if is_json {
         let client = |account: &Account| {
             let (Account { client, live_bytes, history_bytes }, budget) = (account, budget_of(account));

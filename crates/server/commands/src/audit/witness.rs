@@ -8,18 +8,22 @@
 use super::arguments::{Verify, Witness};
 use super::auditor::Auditor;
 use super::chain;
-use crate::ceremony::connection::unexpected_answer;
-use crate::ceremony::text::{date, refused, say};
+use super::standing::Standing;
+use super::timetable::Timetable;
+use crate::ceremony::connection::{self, unexpected_answer};
+use crate::ceremony::text::{now_ms, refused, say};
 use crate::failure::{Cause, Failure};
 use crate::output::typed;
 use crate::proof::file;
+use crate::stderr::tell;
 use crate::trust::{tell_if_development, unverified};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
+use synod_client::Client;
 use synod_client_logic::Destination;
 use synod_client_logic::receipt::{Proof, Proved};
 use synod_folders::durable;
-use synod_governance::audit::{AuditAnswer, AuditQuestion, Status};
+use synod_governance::audit::{ASKED_SEAL_MS, AuditAnswer, AuditQuestion, Pace, Sighting};
 use synod_governance::{SystemAnswer, SystemOperation};
 use synod_kernel::change::Chain;
 use synod_kernel::{Digest, Epoch};
@@ -30,7 +34,9 @@ const PAUSE: Duration = Duration::from_millis(200);
 
 /// What f+1 replicas have signed about their log.
 pub(super) struct Signed {
-    pub(super) status: Status,
+    pub(super) standing: Standing,
+    /// What the witness has noted by its own clock; none without an edition.
+    pub(super) sighting: Option<Sighting>,
     pub(super) epoch: Epoch,
     /// The seal that the question has named, and the digest that it comes after.
     question: (u64, Digest),
@@ -42,16 +48,19 @@ impl Signed {
     fn of(proved: &Proved) -> Option<Self> {
         let [execution] = proved.executions() else { return None };
         let [(operation, result)] = &execution.steps[..] else { return None };
-        let SystemOperation::Audit(AuditQuestion::Status { seal, after }) = SystemOperation::parse(operation)? else {
-            return None;
+        let (question, sighting) = match SystemOperation::parse(operation)? {
+            SystemOperation::Audit(AuditQuestion::Status { seal, after }) => ((seal, after), None),
+            SystemOperation::Audit(AuditQuestion::Timed { seal, after, sighting }) => ((seal, after), Some(sighting)),
+            _ => return None,
         };
         // In another epoch a service could have given these bytes.
         let answer = SystemAnswer::parse(result).filter(|_| execution.cluster.contents().retention().is_some())?;
-        let SystemAnswer::Audit(AuditAnswer::Status(status)) = answer else { return None };
+        let SystemAnswer::Audit(answer) = answer else { return None };
         Some(Self {
-            status,
+            standing: Standing::of(answer).filter(|it| it.timing.is_some() == sighting.is_some())?,
+            sighting,
             epoch: execution.cluster.epoch(),
-            question: (seal, after),
+            question,
             digest: Digest::of("synod witness v1", &proved.proof().to_file()),
         })
     }
@@ -64,18 +73,19 @@ impl Signed {
 
     /// The question of the next check.
     fn next_question(&self) -> (u64, Digest) {
-        (self.status.sealed(), self.digest)
+        (self.standing.status.sealed(), self.digest)
     }
 
     /// How a later answer contradicts this one, if it does.
     fn contradiction(&self, later: &Self) -> Option<String> {
-        let (before, after) = (&self.status, &later.status);
+        let (before, after) = (&self.standing.status, &later.standing.status);
         let (had, has) = (before.records, after.records);
         match before.newest {
             _ if later.question != self.next_question() => None,
             _ if has < had => Some(format!("the history was ROLLED BACK: it had {had} records, and later {has}")),
             Some(seal) if after.named != Some(seal) => {
-                Some(format!("the history was REWRITTEN: it differs from what was sealed at {}", date(seal.time_ms)))
+                let date = self.standing.sealed_date().map(|date| format!(" at {date}")).unwrap_or_default();
+                Some(format!("the history was REWRITTEN: it differs from what was sealed{date}"))
             }
             _ if has == had && after.last != before.last => Some("the last record was REWRITTEN".to_owned()),
             _ => None,
@@ -100,9 +110,11 @@ pub(super) async fn run(Witness { file, seals_only, by }: &Witness) -> Result<()
         let why = failure.message().unwrap_or_default();
         Failure::new(Cause::Configuration, format_args!("{why}. Nothing was checked; a first check needs a new file"))
     })?;
-    let records = await_seal(&auditor, by.timeout).await?;
-    let (seal, after) = earlier.as_ref().map_or((0, Digest::ZERO), Signed::next_question);
-    let question = SystemOperation::Audit(AuditQuestion::Status { seal, after }).encoded();
+    let records = await_seal(&auditor, &auditor.client, by.timeout).await?;
+    let named = earlier.as_ref().map_or((0, Digest::ZERO), Signed::next_question);
+    let question =
+        Standing::question(&auditor.client.cluster(), named, Timetable::sighting(earlier.as_ref(), now_ms()));
+    let question = SystemOperation::Audit(question).encoded();
     let asked = auditor.client.call_with_receipt(vec![question], Destination::Primary).await;
     let why = "too few replicas have answered, so nothing was checked";
     let proved = asked.ok().and_then(|(_, proved)| proved.ok()).ok_or_else(|| Failure::new(Cause::Unreachable, why))?;
@@ -117,14 +129,13 @@ pub(super) async fn run(Witness { file, seals_only, by }: &Witness) -> Result<()
         let command = format!("synod audit verify {} {} --descriptor descriptor.toml", typed(file), typed(refuted));
         return Err(Failure::new(Cause::Unverified, format_args!("{found}. Anybody can verify that with `{command}`")));
     }
-    if now.status.sealed() < records.max(earlier.as_ref().map_or(0, |earlier| earlier.status.records)) {
+    if now.standing.status.sealed() < records.max(earlier.as_ref().map_or(0, |it| it.standing.status.records)) {
         let why = "the replicas do not seal their newest records, so nothing was checked; see `synod status`";
         return Err(Failure::new(Cause::Unreachable, why));
     }
-    let depth = chain::check(&auditor, earlier.as_ref(), &now.status, *seals_only).await?;
+    let depth = chain::check(&auditor, earlier.as_ref(), &now.standing, *seals_only).await?;
     keep(file)?;
-    let until =
-        now.status.newest.map_or("has no seal yet".to_owned(), |it| format!("is sealed until {}", date(it.time_ms)));
+    let until = now.standing.sealed_until();
     let verdict = match earlier {
         Some(_) => "The history extends what it was at the last check",
         None => "This is the first check, so there is nothing to compare the history with",
@@ -134,10 +145,32 @@ pub(super) async fn run(Witness { file, seals_only, by }: &Witness) -> Result<()
 
 /// Waits for some time until the records that exist now are sealed, so that the check covers them. Returns
 /// how many these are.
-async fn await_seal(auditor: &Auditor, timeout: Duration) -> Result<u64, Failure> {
-    let (records, until) = (auditor.status(0).await?.records, Instant::now() + timeout);
-    while auditor.status(0).await?.sealed() < records && Instant::now() < until {
+async fn await_seal(auditor: &Auditor, client: &Client, timeout: Duration) -> Result<u64, Failure> {
+    let (records, begun) = (auditor.status(0).await?.records, Instant::now());
+    let (pace, mut patience, mut next_request) = (Pace::of(auditor.retention), timeout, begun);
+    loop {
+        let Standing { status, timing } = auditor.standing().await?;
+        if status.sealed() >= records || begun.elapsed() >= patience {
+            return Ok(records);
+        }
+        // Under an edition the replicas seal rarely, unless they are asked to.
+        if timing.is_some_and(|timing| !timing.is_seal_wanted) && Instant::now() >= next_request {
+            next_request = Instant::now() + pace.pause;
+            if !request_seal(client).await? && patience == timeout {
+                tell!("Witnesses have asked for many seals, so the next seal can take five minutes.");
+                patience = timeout.saturating_add(Duration::from_millis(ASKED_SEAL_MS) + pace.idle_tick);
+            }
+        }
         sleep(PAUSE).await;
     }
-    Ok(records)
+}
+
+/// Asks the replicas to seal their records, and returns whether they will or have done so.
+async fn request_seal(client: &Client) -> Result<bool, Failure> {
+    let result = connection::call(client, vec![SystemOperation::Seal.encoded()]).await?;
+    let Some(SystemAnswer::Audit(AuditAnswer::Timed(status, timing))) = result.first().and_then(SystemAnswer::parse)
+    else {
+        return Err(unexpected_answer());
+    };
+    Ok(timing.is_seal_wanted || status.sealed() == status.records)
 }

@@ -8,7 +8,8 @@ use crate::vote::words::{budgets, of_store};
 use serde_json::{Value, json};
 use synod_etcd::history::HistoryRequest;
 use synod_governance::Action;
-use synod_governance::audit::{Event, Verdict};
+use synod_governance::audit::{Event, LeaseEnd, Verdict};
+use synod_kernel::ClientId;
 
 /// Bytes of an operation that the table shows.
 const SHOWN_BYTES: usize = 40;
@@ -21,6 +22,7 @@ pub(super) fn phrase(event: &Event, has_cause: bool, names: &Names) -> String {
     match event {
         Event::Put { key, bytes, .. } => format!("put {} ({bytes} bytes)", quoted(key)),
         Event::Delete { key } => format!("{} {}", deletion(has_cause), quoted(key)),
+        Event::LeaseEnd { key, causes } => format!("{}: {}", lease_end(*causes, names), quoted(key)),
         Event::Setting { action, subject } => match str::from_utf8(subject) {
             Ok("") => label(action),
             Ok(words) => format!("{} {}", label(action), words.split(' ').map(label).collect::<Vec<_>>().join(" ")),
@@ -47,6 +49,22 @@ pub(super) fn phrase(event: &Event, has_cause: bool, names: &Names) -> String {
 /// The word for a deletion.
 pub(super) fn deletion(is_expiry: bool) -> &'static str {
     if is_expiry { "expire" } else { "delete" }
+}
+
+/// How a key has gone with its lease, and who has caused that.
+pub(super) fn lease_end(LeaseEnd { granted_by, attached_by, revoked_by }: LeaseEnd, names: &Names) -> String {
+    let causes = [("attached", attached_by), ("granted", granted_by), ("revoked", revoked_by)].into_iter();
+    let causes: Vec<_> = causes.filter_map(|(verb, by)| Some(format!(", {verb} by {}", names.label(by?)))).collect();
+    format!("lease {}{}", if revoked_by.is_some() { "ended" } else { "expired" }, causes.concat())
+}
+
+/// The same in JSON. A revocation is a deletion there.
+pub(super) fn lease_end_fields(LeaseEnd { granted_by, attached_by, revoked_by }: LeaseEnd, names: &Names) -> Value {
+    let client =
+        |by: Option<ClientId>| by.map(|by| json!({ "client": names.label(by), "key": hex::encode(by.as_bytes()) }));
+    let [granted, attached, revoked] = [granted_by, attached_by, revoked_by].map(client);
+    let kind = deletion(revoked_by.is_none());
+    json!({ "kind": kind, "granted_by": granted, "attached_by": attached, "revoked_by": revoked })
 }
 
 fn of_action(action: &Action, names: &Names) -> String {
@@ -77,6 +95,11 @@ pub(super) fn fields(event: &Event, has_cause: bool, names: &Names) -> Value {
             json!({ "kind": "put", "key": Text(key), "bytes": bytes, "digest": hex::encode(digest.0) })
         }
         Event::Delete { key } => json!({ "kind": deletion(has_cause), "key": Text(key) }),
+        Event::LeaseEnd { key, causes } => {
+            let mut fields = lease_end_fields(*causes, names);
+            fields["key"] = json!(Text(key));
+            fields
+        }
         Event::Setting { action, subject } => json!({ "kind": action, "subject": Text(subject) }),
         Event::Call { operation, bytes } => json!({ "kind": "call", "operation": Text(operation), "bytes": bytes }),
         Event::Vote { proposal, action, verdict } => {

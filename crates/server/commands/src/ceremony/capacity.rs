@@ -9,8 +9,9 @@ use synod_stores::name::StoreName;
 
 /// The value for which a rate of puts is given, in bytes.
 const VALUE_BYTES: u64 = 256;
-/// The history that a put of a short key is charged besides its value, roughly.
-const CHANGE_BYTES: u64 = 1000;
+/// The history that a put of a short key is charged besides its value, roughly: under an edition, and without one.
+const CHANGE_BYTES: u64 = synod_etcd::PUT_BYTES as u64 + 30;
+const OLD_CHANGE_BYTES: u64 = 1000;
 /// Clients with budgets of their own whose rates are listed, at most.
 const LISTED_MAX: usize = 10;
 
@@ -21,10 +22,11 @@ pub(crate) fn describe(Draft { descriptor, service }: &Draft) -> String {
         let sentence = |quota| format!("Each replica needs up to {} of disk.\n", disk(quota, 0));
         return quota_bytes.map(sentence).unwrap_or_default();
     };
-    let mut text = format!("The usual budget of history lets a client {}.\n", rate(retention.budget, retention));
+    let mut text =
+        format!("The usual budget of history lets a client {}.\n", rate(retention.budget, retention, descriptor));
     let writers = || descriptor.grants().iter().filter(|grant| !grant.rights.write.is_empty());
     for (client, budget) in writers().filter_map(|it| Some((&it.client, it.rights.budget?))).take(LISTED_MAX) {
-        text += &format!("The budget of {} lets it {}.\n", label(&client.name), rate(budget, retention));
+        text += &format!("The budget of {} lets it {}.\n", label(&client.name), rate(budget, retention, descriptor));
     }
     // A store without a quota holds what the live budgets allow.
     let budgets = || writers().map(|grant| budget_of(&grant.rights, retention));
@@ -47,12 +49,12 @@ pub(crate) fn describe(Draft { descriptor, service }: &Draft) -> String {
 }
 
 /// What a new budget allows a client, and how much more disk that needs.
-pub(crate) fn describe_change(before: Budget, after: Budget, retention: Retention) -> String {
+pub(crate) fn describe_change(before: Budget, after: Budget, retention: Retention, descriptor: &Descriptor) -> String {
     let added = after.history_bytes.saturating_sub(before.history_bytes);
     let disk = (added > 0).then(|| size(disk_plan::growth_bytes(0, added)));
     let disk =
         disk.map(|bytes| format!(" Each replica needs up to {bytes} more of disk for that.")).unwrap_or_default();
-    format!("The client could store {}, and {}.{disk}\n", exact(after.live_bytes), rate(after, retention))
+    format!("The client could store {}, and {}.{disk}\n", exact(after.live_bytes), rate(after, retention, descriptor))
 }
 
 /// The disk for the log, for a store and for its history, in whole gibibytes.
@@ -62,8 +64,9 @@ fn disk(store_bytes: u64, history_bytes: u64) -> String {
 }
 
 /// What a budget of history allows for good, as a phrase that begins with a verb.
-fn rate(budget: Budget, retention: Retention) -> String {
-    let puts = u128::from(budget.history_bytes / (VALUE_BYTES + CHANGE_BYTES));
+fn rate(budget: Budget, retention: Retention, descriptor: &Descriptor) -> String {
+    let change_bytes = if descriptor.edition().is_some() { CHANGE_BYTES } else { OLD_CHANGE_BYTES };
+    let puts = u128::from(budget.history_bytes / (VALUE_BYTES + change_bytes));
     let within = |(seconds, unit): (u128, &'static str)| (puts * seconds / u128::from(retention.seconds), unit);
     let rates = [(1, "a second"), (60, "a minute"), (3600, "an hour"), (24 * 3600, "a day")].map(within);
     let (count, unit) = rates.into_iter().find(|(count, _)| *count >= 10).unwrap_or(rates[3]);

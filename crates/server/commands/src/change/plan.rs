@@ -206,6 +206,13 @@ impl<'a> Plan<'a> {
                 "THE RETENTION GETS SHORTER. Older changes are gone at once, and can no longer be undone.",
             ),
             (
+                after.retention().is_some()
+                    && after.edition().is_some()
+                    && (begins_retention || before.edition().is_none()),
+                "The replicas will compact the store when history expires. No program can then read a revision that \
+                 is older than the retention.",
+            ),
+            (
                 retentions.is_some_and(|(old, new)| old.budget == new.budget)
                     && self.before.service != self.after.service,
                 "The clients' budgets stay as they are, whatever the quota is. --live-budget changes the usual one.",

@@ -8,7 +8,7 @@ use crate::output;
 use serde::Serialize;
 use std::cmp::Reverse;
 use synod_client::Client;
-use synod_governance::audit::{AuditAnswer, AuditQuestion, BudgetUsage, Pressure, Usage};
+use synod_governance::audit::{AuditAnswer, AuditQuestion, BudgetUsage, Displacer, Pressure, Usage};
 use synod_governance::{SystemAnswer, SystemOperation};
 use synod_kernel::descriptor::Cluster;
 use synod_kernel::{ClientId, ReplicaId};
@@ -27,6 +27,8 @@ pub(super) struct Budgets {
     growth_left_bytes: u64,
     /// Whether there are budgets that the replicas have not told.
     are_unknown: bool,
+    /// Whether the cluster has a retention and no edition.
+    has_old_rules: bool,
 }
 
 /// The budgets of one client in JSON.
@@ -36,6 +38,8 @@ pub(super) struct ClientJson {
     key: String,
     live: BudgetJson,
     history: BudgetJson,
+    /// While the budget of history is under pressure, the client that has replaced most of this client's values.
+    displaced_by: Option<String>,
 }
 
 #[derive(Serialize)]
@@ -54,14 +58,16 @@ impl Budgets {
             return Self::default();
         }
         let quota_bytes = StoreName::parse(cluster.service()).and_then(StoreName::quota).map(|quota| quota.bytes());
-        usages(client).await.map_or(Self { are_unknown: true, ..Self::default() }, |it| Self::new(it, quota_bytes))
+        let unknown = Self { are_unknown: true, ..Self::default() };
+        let budgets = usages(client).await.map_or(unknown, |usages| Self::new(usages, quota_bytes));
+        Self { has_old_rules: cluster.contents().edition().is_none(), ..budgets }
     }
 
     pub(super) fn new(mut usages: Vec<Usage>, quota_bytes: Option<u64>) -> Self {
         let growth_left_bytes = disk_plan::growth_left_bytes(&usages, quota_bytes);
         usages.retain(|usage| usage.writes || usage.history.pressure() > Pressure::None);
         usages.sort_by_key(|it| Reverse((it.pressure(), it.live.percent().max(it.history.percent()))));
-        Self { usages, growth_left_bytes, are_unknown: false }
+        Self { usages, growth_left_bytes, ..Self::default() }
     }
 
     /// What the first line of the status begins with while clients are refused for their budgets.
@@ -93,17 +99,27 @@ impl Budgets {
             growth_bytes_per_day,
             full_in_seconds,
         };
-        let client = |Usage { client, live, history, .. }: &Usage| ClientJson {
+        let client = |Usage { client, live, history, displacer, .. }: &Usage| ClientJson {
             client: client.name.clone(),
             key: hex::encode(client.key),
             live: budget(*live),
             history: budget(*history),
+            displaced_by: displacer.as_ref().map(|it| it.name.clone()),
         };
         (!self.are_unknown).then(|| self.usages.iter().map(client).collect())
     }
 
-    /// A table of the fullest budgets and what the disks lack for them, between empty lines.
+    /// The budgets, and what the retention lacks without an edition.
     pub(super) fn to_text(&self, assessment: &Assessment, width: Option<usize>) -> String {
+        let lack = "This retention has no edition. So one client can use up another's budget, a full budget ends only \
+                    after a compaction, an undo misses what was done through leases, and wrong clocks can end the \
+                    history. `synod change propose --edition 2027` mends that.";
+        let lack = self.has_old_rules.then(|| layout::paragraph(lack, width));
+        self.table(assessment, width) + &lack.unwrap_or_default()
+    }
+
+    /// A table of the fullest budgets and what the disks lack for them, between empty lines.
+    fn table(&self, assessment: &Assessment, width: Option<usize>) -> String {
         if self.are_unknown && assessment.has_quorum() {
             let sentence = "The replicas have not told the budgets without ordering the question; `synod audit status` \
                             shows them.";
@@ -164,13 +180,21 @@ fn alarm(usage: &Usage, kind: &str, budget: BudgetUsage) -> Option<String> {
         None => String::new(),
     };
     let (name, percent, bytes) = (label(&usage.client.name), budget.percent(), size(budget.budget_bytes));
+    let (program, displacer) = (output::program(), usage.displacer.as_ref().filter(|_| kind == "history"));
     let remedy = match usage.writes {
-        true => format!(
-            "If its writes are wanted, the operators run `{} client budget {name} --{kind}-budget SIZE`",
-            output::program()
-        ),
+        true => {
+            format!("If its writes are wanted, the operators run `{program} client budget {name} --{kind}-budget SIZE`")
+        }
         false => "It has no right to write, so that ends when its oldest history expires".to_owned(),
     };
+    let cause = displacer.map(|Displacer { name, bytes }| {
+        let (other, bytes) = (label(name), size(*bytes));
+        format!(
+            ". The client {other} has deleted or overwritten {bytes} of its values. If that was harm, `{program} undo \
+             --client {other}` also gives this room back"
+        )
+    });
+    let outlook = outlook + &cause.unwrap_or_default();
     Some(format!("{heading}: {name} has used {percent}% of its {kind} budget of {bytes}{outlook}. {remedy}"))
 }
 

@@ -54,7 +54,7 @@ impl Preview {
     }
 
     pub(super) fn changes_nothing(&self) -> bool {
-        self.groups.keys().all(|effect| matches!(effect, Effect::Conflict | Effect::Erased))
+        self.groups.keys().all(|effect| matches!(effect, Effect::Conflict | Effect::Erased | Effect::KeepLease))
     }
 
     pub(super) fn print(&self) -> Result<(), Failure> {
@@ -70,7 +70,7 @@ impl Preview {
             let more = if *count > LISTED as u64 { "    and more, which --dry-run --json lists\n" } else { "" };
             output::print(&format!("  {meaning}: {count}\n{listed}{more}"))?;
         }
-        Ok(())
+        say("No undo brings back a lease that has ended, or the events that a compaction has taken from watches.")
     }
 
     pub(super) fn print_json(&self) -> Result<(), Failure> {

@@ -3,9 +3,10 @@
 use crate::audit::auditor::Names;
 use crate::ceremony::review;
 use crate::ceremony::text::quoted;
-use crate::output::Text;
+use crate::output::{self, Text};
 use serde_json::{Map, Value, json};
 use synod_etcd::history::{Effect, HistoryRequest, Progress, Undo};
+use synod_governance::audit::OPERATORS;
 use synod_kernel::descriptor::ClientEntry;
 
 /// The key of an effect in JSON, and what it means.
@@ -13,10 +14,14 @@ pub(super) fn effect(effect: Effect) -> (&'static str, &'static str) {
     match effect {
         Effect::Restore => ("restored", "keys that get an earlier value back"),
         Effect::Delete => ("deleted", "keys that are deleted, because they did not exist"),
-        Effect::LeaseEnded => ("lease_ended", "keys that stay away, because their lease has ended"),
+        Effect::LeaseEnded => {
+            ("lease_ended", "keys that stay away, because their lease has ended (see --without-leases)")
+        }
         Effect::Erased => ("erased", "keys that stay as they are, because their earlier value was erased"),
         Effect::Conflict => ("conflicts", "conflicts, which stay as somebody else has written them since"),
         Effect::Setting => ("settings", "changes of users and roles that are reversed, unless changed since"),
+        Effect::EndLease => ("ended_leases", "leases of that client that are revoked"),
+        Effect::KeepLease => ("kept_leases", "leases of that client that STAY, because other keys depend on them"),
     }
 }
 
@@ -38,7 +43,11 @@ fn changes(Undo { to, until, prefix, client, overwrites, drops_leases }: &Undo, 
     let what = match client
         .map(|key| about.map_or(format!("with the key {}", hex::encode(key.as_bytes())), |it| review::entry(it) + ","))
     {
-        Some(name) if prefix.is_empty() => format!("what the client {name} has done to keys, users and roles"),
+        Some(_) if *client == Some(OPERATORS) && prefix.is_empty() => {
+            "what undos and votes have done to keys, users and roles".to_owned()
+        }
+        Some(_) if *client == Some(OPERATORS) => format!("what undos have done to {keys}"),
+        Some(name) if prefix.is_empty() => format!("everything that the client {name} has done"),
         Some(name) => format!("what the client {name} has done to {keys}"),
         None => format!("what ANY client has done to {keys}"),
     };
@@ -48,20 +57,22 @@ fn changes(Undo { to, until, prefix, client, overwrites, drops_leases }: &Undo, 
     format!("{what} after revision {to}{until}, {conflicts} later changes, and {leases} keys whose lease has ended")
 }
 
-pub(crate) fn progress_text(Progress { undo, counts, is_finished, .. }: &Progress, names: &Names) -> String {
+pub(crate) fn progress_text(Progress { undo, counts, is_finished, begun }: &Progress, names: &Names) -> String {
     let counted = Effect::ALL.into_iter().zip(counts).filter(|(_, count)| **count > 0);
     let meaning =
         |it| if it == Effect::Setting { "changes of users and roles that are reversed" } else { effect(it).1 };
     let lines: String = counted.map(|(it, count)| format!("\n  {}: {count}", meaning(it))).collect();
     let state = if *is_finished { "The last undo has ended" } else { "An undo IS RUNNING" };
     let lines = if lines.is_empty() { " It has found nothing to change.".to_owned() } else { lines };
+    let way_back = format!("\n`{} undo --to {begun} --client '(operators)'` takes it back.", output::program());
+    let way_back = if *is_finished && counts.iter().any(|count| *count > 0) { &way_back } else { "" };
     format!(
-        "{state}. Its task: to take back {}.{lines}",
+        "{state}. Its task: to take back {}.{lines}{way_back}",
         changes(undo, undo.client.and_then(|client| names.0.get(&client)))
     )
 }
 
-pub(crate) fn progress_json(Progress { undo, counts, is_finished, .. }: &Progress) -> Value {
+pub(crate) fn progress_json(Progress { undo, counts, is_finished, begun }: &Progress) -> Value {
     let counts: Map<_, _> =
         Effect::ALL.into_iter().zip(counts).map(|(it, n)| (effect(it).0.into(), json!(n))).collect();
     json!({
@@ -69,6 +80,7 @@ pub(crate) fn progress_json(Progress { undo, counts, is_finished, .. }: &Progres
         "until": undo.until.map(|until| until.get()),
         "prefix": Text(&undo.prefix),
         "client_key": undo.client.map(|client| hex::encode(client.as_bytes())),
+        "begun": begun.get(),
         "finished": is_finished,
         "counts": counts,
     })

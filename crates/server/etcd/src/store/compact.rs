@@ -12,7 +12,8 @@
 //! and no write could bring the later revision that a further compaction needs.
 //!
 //! Under a retention, a change is gone through only when its time has passed, too. Holds do not count then, or one
-//! client could keep the history of all others from being refunded.
+//! client could keep the history of all others from being refunded. Under an edition the store is also compacted up to
+//! the history that has expired, and the replicas' reports of the time have that history removed.
 
 use super::Store;
 use super::allowance::Allowance;
@@ -22,7 +23,6 @@ use crate::number::Revision;
 use crate::operation::Position;
 use crate::tables::{self, Change, DELETED, Replaced, Totals, entry};
 use crate::{MAX_VISITED, USUAL_CHANGES};
-use alloc::vec::Vec;
 
 /// Changes that an operation goes through, at least, and so many more for each that it makes.
 const SWEPT: usize = 4;
@@ -31,6 +31,10 @@ const SWEPT_PER_CHANGE: usize = 2;
 const SWEPT_BEYOND_QUOTA: usize = 500;
 /// Changes that an operation goes through that does nothing else.
 const SWEPT_MUCH: usize = 5000;
+/// Bytes of keys and values after which a step removes no more of the history that has expired.
+const EXPIRED_STEP_BYTES: u64 = 8 << 20;
+/// How often such a step sweeps the changes of users and roles, at most.
+const EXPIRED_SETTINGS_SWEEPS: usize = 16;
 /// Bytes that the oldest revision has to have replaced, so that a sweep goes through its own changes.
 const REPLACED_MUCH: usize = 64 << 10;
 
@@ -51,15 +55,26 @@ impl Store<'_, '_> {
     pub(super) fn sweep(&mut self) {
         let least = if self.check_quota().is_ok() { SWEPT } else { SWEPT_BEYOND_QUOTA };
         let most = least + SWEPT_PER_CHANGE * USUAL_CHANGES.min(self.changed as usize);
-        self.sweep_changes(self.before_retained(self.tables.totals.compacted), most);
+        self.sweep_changes(self.before_retained(self.tables.totals.compacted), most, u64::MAX);
         self.sweep_settings();
     }
 
     /// Removes much more of it.
     pub(super) fn sweep_much(&mut self) -> Answer {
         let end = self.sweep_end();
-        self.sweep_changes(end, SWEPT_MUCH);
+        self.sweep_changes(end, SWEPT_MUCH, u64::MAX);
         Answer::Sweep { revision: self.revision(), end, next: self.tables.totals.swept }
+    }
+
+    /// Compacts the store up to the history that has expired, and removes a part of that history.
+    pub(super) fn remove_expired(&mut self) {
+        let floor = self.floor().unwrap_or_default();
+        self.tables.totals.compacted = self.tables.totals.compacted.max(floor);
+        self.sweep_changes(floor.next(), SWEPT_MUCH, EXPIRED_STEP_BYTES);
+        let has_settings = (0..EXPIRED_SETTINGS_SWEEPS).all(|_| self.sweep_settings());
+        if !has_settings && self.tables.totals.swept >= Position::first(floor.next()) {
+            self.tables.recorder().into_iter().for_each(|recorder| recorder.note_expired_removed());
+        }
     }
 
     /// The revision before which [`Store::sweep_much`] goes through all changes.
@@ -85,8 +100,8 @@ impl Store<'_, '_> {
         replaced.map(|change| change.len()).sum::<usize>() >= REPLACED_MUCH
     }
 
-    /// Goes through so many changes before a revision.
-    fn sweep_changes(&mut self, before: Revision, most: usize) {
+    /// Goes through so many changes before a revision, but stops once it has read or removed so many bytes.
+    fn sweep_changes(&mut self, before: Revision, most: usize, most_bytes: u64) {
         let begin = self.tables.totals.swept;
         if begin >= Position::first(before) {
             return;
@@ -97,25 +112,31 @@ impl Store<'_, '_> {
         if begin >= end {
             return;
         }
-        let due: Vec<(Position, Change)> =
-            self.changes_from(begin).take_while(|(position, _)| *position < end).take(most).collect();
-        self.tables.totals.swept = match due.last() {
-            Some((last, _)) if due.len() == most => Position { index: last.index + 1, ..*last },
-            Some(_) | None => end,
-        };
-        for (position, change) in due {
-            self.retaining(change.is_recorded(), |store| store.sweep_change(position, change));
+        let (stored_bytes, mut read_bytes) = (self.tables.totals.bytes, 0);
+        for _ in 0..most {
+            let next = self.changes_from(self.tables.totals.swept).next().filter(|(position, _)| *position < end);
+            let Some((position, change)) = next else {
+                self.tables.totals.swept = end;
+                return;
+            };
+            self.tables.totals.swept = Position { index: position.index + 1, ..position };
+            self.retaining(change.is_recorded(), |store| store.sweep_change(position, &change));
+            read_bytes += change.kv.value.len() as u64;
+            if read_bytes + (stored_bytes - self.tables.totals.bytes) >= most_bytes {
+                return;
+            }
         }
     }
 
     /// Removes what a change has replaced, and a deletion itself.
-    fn sweep_change(&mut self, position: Position, Change { kind, kv, previous, author }: Change) {
-        author.iter().for_each(|author| self.charge(author.client, 0, -i64::from(author.charged)));
-        if let Some(previous) = previous {
+    fn sweep_change(&mut self, position: Position, change: &Change) {
+        let Change { kind, kv, previous, link, .. } = change;
+        if let Some(previous) = previous.filter(|_| link.is_none()) {
             self.tables.remove(&Replaced::of(&kv.key).at(previous));
-            self.tables.remove(&tables::change(previous));
         }
-        if kind == EventKind::Delete {
+        let replaced = previous.and_then(|previous| self.tables.take(&tables::change(previous)));
+        self.refund_change(change, || replaced.map(tables::read));
+        if *kind == EventKind::Delete {
             self.tables.remove(&tables::change(position));
             let deleted = entry(DELETED, &[&kv.key]);
             if self.tables.get(&deleted).is_some_and(|latest| tables::read::<Position>(latest) == position) {

@@ -1,7 +1,7 @@
 //! What a store holds without its history: what is taken over from etcd, and from the key-value store.
 
 use super::auth::ROOT;
-use crate::answer::{EventKind, KeyValue};
+use crate::answer::KeyValue;
 use crate::auth::Permission;
 use crate::number::{AuthRevision, LeaseId, Renewal, Revision, Seconds};
 use crate::operation::Position;
@@ -63,10 +63,7 @@ impl Contents {
     pub(super) fn without_keys(space: &mut Space<'_>) -> Self {
         let tables = Tables::open(space);
         let all = |table: u8| tables.range(&[table], &[table + 1]).without_prefix(1);
-        let lease = |(id, lease): Entry<'_>| {
-            let id = LeaseId::new(i64::from_be_bytes(id[..].try_into().expect("it was written so")));
-            (id, tables::read::<Lease>(lease).ttl)
-        };
+        let lease = |(id, lease): Entry<'_>| (tables::lease_in(&id), tables::read::<Lease>(lease).ttl);
         let name = |name: &[u8]| String::from_utf8_lossy(name).into_owned();
         let account = |User { password, roles, .. }| Account { password, roles };
         Self {
@@ -121,10 +118,7 @@ impl Contents {
                 *attached.entry(kv.lease).or_default() += 1;
                 tables.set(&tables::lease_key(kv.lease, &kv.key), &[]);
             }
-            tables.set(
-                &tables::change(position),
-                &Change { kind: EventKind::Put, kv, previous: None, author: None }.to_bytes(),
-            );
+            tables.set(&tables::change(position), &Change::first(kv).to_bytes());
         }
         for (id, ttl) in leases {
             let (renewal, keys) = (Renewal::new(tables.totals.renewal.get() + 1), attached.remove(&id).unwrap_or(0));

@@ -12,10 +12,10 @@ use crate::answer::EventKind;
 use crate::error::Error;
 use crate::number::Revision;
 use crate::operation::Position;
-use crate::tables::{self, Change, Replaced};
+use crate::tables::{Change, write_number};
 use alloc::vec::Vec;
 use bytes::Bytes;
-use synod_kernel::wire;
+use synod_kernel::{Writer, wire};
 
 /// Bytes that one operation covers, roughly.
 const BYTES_MAX: usize = 4 << 20;
@@ -70,7 +70,7 @@ impl Store<'_, '_> {
             if position.revision > last {
                 break;
             }
-            if visited == MAX_VISITED || bytes > BYTES_MAX {
+            if visited + self.searched.get() >= MAX_VISITED || bytes > BYTES_MAX {
                 next = Some(position);
                 break;
             }
@@ -84,8 +84,12 @@ impl Store<'_, '_> {
 
     /// Whether a change is the latest of its key up to a revision, and has not deleted it.
     fn is_kept(&self, position: Position, change: &Change, last: Revision) -> bool {
-        let replaced = self.tables.get(&Replaced::of(&change.kv.key).at(position));
-        change.kind == EventKind::Put && replaced.is_none_or(|by| tables::read::<Revision>(by) > last)
+        let key = &change.kv.key;
+        change.kind == EventKind::Put
+            && self.latest_change(key).is_some_and(|latest| match latest.revision <= last {
+                true => latest == position,
+                false => self.written_at(key, latest, last) == Some(position),
+            })
     }
 }
 
@@ -121,7 +125,7 @@ impl Checksum {
     fn add_bytes(&mut self, field: u8, bytes: &Bytes) {
         if !bytes.is_empty() {
             self.add(&[(field << 3) | 2]);
-            self.add(&varint(bytes.len() as u64));
+            self.add(&varint(bytes.len().cast_signed() as i64));
             self.add(bytes);
         }
     }
@@ -129,23 +133,16 @@ impl Checksum {
     fn add_number(&mut self, field: u8, number: i64) {
         if number != 0 {
             self.add(&[field << 3]);
-            self.add(&varint(number.cast_unsigned()));
+            self.add(&varint(number));
         }
     }
 }
 
-/// A number in groups of seven bits, the lowest first.
-fn varint(mut number: u64) -> Vec<u8> {
-    let mut bytes = Vec::with_capacity(10);
-    loop {
-        let [low, ..] = number.to_le_bytes();
-        number >>= 7;
-        if number == 0 {
-            bytes.push(low & 0x7f);
-            return bytes;
-        }
-        bytes.push(low | 0x80);
-    }
+/// A number as etcd's protocol encodes it.
+fn varint(number: i64) -> Vec<u8> {
+    let mut writer = Writer::with_room(10);
+    write_number(number, &mut writer);
+    writer.into_bytes()
 }
 
 /// The checksum of each byte.

@@ -5,6 +5,7 @@
 
 use super::Store;
 use super::allowance::{Allowance, VISIT};
+use super::versions::Superseded;
 use crate::answer::EventKind;
 use crate::error::Error;
 use crate::history::{Authorship, Deed, HistoryAnswer, HistoryError, HistoryRequest, Revised, Salted};
@@ -13,13 +14,12 @@ use crate::number::Revision;
 use crate::operation::Position;
 use crate::range::KeyRange;
 use crate::rights::KeyRights;
-use crate::tables::{self, Author, Change, DELETED, ERASED, KEYS, Replaced, entry};
+use crate::tables::{self, Author, Cause, Change, ERASED};
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 use bytes::Bytes;
 use synod_governance::Rights;
-use synod_governance::audit::OPERATORS;
 use synod_kernel::Encode;
 use synod_kernel::descriptor::ClientEntry;
 use synod_state::Space;
@@ -72,37 +72,12 @@ pub(super) fn apply(
     if answer.len() <= room { answer } else { HistoryAnswer::Refused(HistoryError::TooLarge).to_bytes() }.into()
 }
 
-impl Author {
-    /// Marks a value as erased that is older than the retention.
-    const UNKNOWN: Self = Self {
-        client: OPERATORS,
-        user: None,
-        record: u64::MAX,
-        salt: None,
-        is_expiry: false,
-        deleted_at: None,
-        charged: 0,
-    };
-}
-
-impl Change {
-    /// Whether it was made under the retention.
-    pub(super) fn is_recorded(&self) -> bool {
-        self.author.as_ref().is_some_and(|author| author.record != Author::UNKNOWN.record)
-    }
-
-    /// The change of the same key before it, as far as that is known.
-    pub(super) fn predecessor(&self) -> Option<Position> {
-        self.previous.or(self.author.as_ref()?.deleted_at)
-    }
-}
-
 impl Store<'_, '_> {
     fn answer_history(&mut self, request: HistoryRequest, step: usize) -> Result<HistoryAnswer, HistoryError> {
         Ok(match request {
             HistoryRequest::Key { key, from, with_values } => self.changes_of(&key, from, with_values),
             HistoryRequest::Author { key } => {
-                let change = self.latest(&key).map(|(position, _)| self.change(position));
+                let change = self.current(&key).map(|current| current.change);
                 let by = change.as_ref().and_then(|change| Some(self.authorship(change.author.as_ref()?)));
                 HistoryAnswer::Author { revision: self.revision(), kv: change.map(|change| change.kv), by }
             }
@@ -110,6 +85,10 @@ impl Store<'_, '_> {
             HistoryRequest::Preview { undo, from } => self.preview(&undo, from)?,
             HistoryRequest::Progress => HistoryAnswer::Progress(self.last_undo().map(|last| last.progress)),
             HistoryRequest::Undo(undo) => HistoryAnswer::Progress(Some(self.begin_undo(undo, step)?)),
+            HistoryRequest::Step if self.edition().is_some() && !self.is_undoing() => {
+                self.remove_expired();
+                HistoryAnswer::Progress(None)
+            }
             HistoryRequest::Step => HistoryAnswer::Progress(self.last_undo().map(|last| self.go_on(last, step))),
             HistoryRequest::Erase { key, revision } => self.erase(&key, revision)?,
         })
@@ -124,20 +103,19 @@ impl Store<'_, '_> {
         let (log, key) = (self.tables.space().audit_log(), *client.as_bytes());
         let unnamed = || ClientEntry { name: String::new(), key, transport_key: [0; 32] };
         let client = log.account(*client).map_or_else(unnamed, |account| account.client);
-        Authorship { client, user: user.clone(), time_ms: log.seal_of(*record).map(|seal| seal.time_ms) }
+        Authorship { client, user: user.clone(), time_ms: log.date_of(*record) }
     }
 
     fn changes_of(&self, key: &[u8], from: Option<Position>, with_values: bool) -> HistoryAnswer {
-        let latest = || [KEYS, DELETED].into_iter().find_map(|table| self.tables.get(&entry(table, &[key])));
-        let (mut next, mut changes) = (from.or_else(|| latest().map(tables::read)), Vec::new());
+        let (mut next, mut changes) = (from.or_else(|| self.latest_change(key)), Vec::new());
         let (mut bytes, mut read_bytes) = (0, 0);
         while let Some(position) = next.take_if(|_| bytes < PAGE_BYTES && read_bytes < READ_BYTES) {
             let Some(change) = self.change_of(key, position) else { break };
-            let Some(author) = change.author.as_ref().filter(|_| change.is_recorded()) else { break };
+            let Some(author) = change.recorded_author() else { break };
             let value = &change.kv.value;
             let deed = match (change.kind, author.salt) {
-                (EventKind::Delete, _) if author.is_expiry => Deed::Expire,
-                (EventKind::Delete, _) => Deed::Delete,
+                (EventKind::Delete, _) if author.cause == Cause::Expiry => Deed::Expire,
+                (EventKind::Delete, _) => author.cause.lease_end().map_or(Deed::Delete, Deed::LeaseEnd),
                 (EventKind::Put, None) => Deed::Erased,
                 (EventKind::Put, Some(_)) => {
                     Deed::Put { bytes: value.len() as u64, value: with_values.then(|| value.clone()) }
@@ -168,23 +146,22 @@ impl Store<'_, '_> {
     /// Erases a value and its salt. The revisions at which it could be read are compacted, so that no read and no watch
     /// shows an empty value in its place.
     fn erase(&mut self, key: &Bytes, revision: Revision) -> Result<HistoryAnswer, HistoryError> {
-        if self.last_undo().is_some_and(|last| !last.progress.is_finished) {
+        if self.is_undoing() {
             return Err(HistoryError::UndoRunning);
         }
-        if self.latest(key).is_some_and(|(position, _)| position.revision == revision) {
+        if self.current(key).is_some_and(|current| current.position.revision == revision) {
             return Err(HistoryError::CurrentValue);
         }
-        let entries = Replaced::of(key);
-        let [last, first] = [u32::MAX, 0].map(|index| entries.at(Position { revision, index }));
-        let found = self.tables.range(&last, &[&first[..], &[0]].concat()).next();
-        let (position, replaced_at) = found
-            .map(|(entry, by)| (Replaced::position(&entry), tables::read::<Revision>(by)))
-            .ok_or(HistoryError::NoSuchValue)?;
-        let mut change = self.change(position);
+        let changes = self.changes_from(Position::first(revision)).take_while(|(it, _)| it.revision == revision);
+        let put = changes.filter(|(_, change)| change.kind == EventKind::Put && change.kv.key == key).last();
+        let ((position, mut change), latest) = put.zip(self.latest_change(key)).ok_or(HistoryError::NoSuchValue)?;
+        let Superseded { replaced_at, by, .. } =
+            self.superseded(key, latest, position).ok_or(HistoryError::NoSuchValue)?;
         match &mut change.author {
             Some(author) => drop(author.salt.take().ok_or(HistoryError::NoSuchValue)?),
             None => change.author = Some(Author::UNKNOWN),
         }
+        by.iter().for_each(|by| self.refund_value(&change, by));
         change.kv.value = Bytes::new();
         let is_history = self.changes_from(Position::first(replaced_at)).next().is_some_and(|(_, it)| it.is_recorded());
         self.retaining(is_history, |store| store.tables.set(&tables::change(position), &change.to_bytes()));

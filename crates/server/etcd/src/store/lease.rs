@@ -2,11 +2,12 @@
 
 use super::Store;
 use super::allowance::Allowance;
+use super::authors::Occasion;
+use super::versions::Stored;
 use super::write::DELETED_AT_ONCE;
-use crate::answer::{Answer, KeyValue, LeaseStatus, Vote};
+use crate::answer::{Answer, LeaseStatus, Vote};
 use crate::error::Error;
 use crate::number::{LeaseId, Renewal, Seconds};
-use crate::operation::Position;
 use crate::tables::{self, Lease, RENEWALS};
 use crate::{MAX_VISITED, MIN_TTL, USUAL_CHANGES};
 use alloc::borrow::Cow;
@@ -95,7 +96,7 @@ impl Store<'_, '_> {
 
     /// Ends a lease and deletes its keys. This is never postponed: it cannot fail, and each key was paid for by a put.
     fn end(&mut self, id: LeaseId, lease: &Lease, has_expired: bool) {
-        self.note_end(id, has_expired);
+        let occasion = Occasion::LeaseEnd(self.note_end(id, has_expired));
         self.tables.remove(&tables::lease(id));
         self.tables.remove(&tables::grantee(id));
         self.tables.remove(&tables::holder(id));
@@ -106,13 +107,13 @@ impl Store<'_, '_> {
         }
         let mut from = Bytes::new();
         for _ in 0..(lease.keys as usize).div_ceil(DELETED_AT_ONCE) {
-            let keys = self.keys_of(id, &from).map(|key| self.latest(&key).expect("a key of a lease exists"));
-            let first: Vec<(Position, KeyValue)> = keys.take(DELETED_AT_ONCE).collect();
-            for (position, kv) in first {
-                self.tables.remove(&tables::lease_key(id, &kv.key));
-                self.delete(position, &kv);
+            let keys = self.keys_of(id, &from).map(|key| self.current(&key).expect("a key of a lease exists"));
+            let first: Vec<Stored> = keys.take(DELETED_AT_ONCE).collect();
+            for current in first {
+                self.tables.remove(&tables::lease_key(id, &current.change.kv.key));
+                self.delete(&current, occasion);
                 // A state on disk would pass the marks of all deleted keys again.
-                from = kv.key;
+                from = current.change.kv.key;
             }
         }
     }

@@ -68,7 +68,7 @@ impl Store<'_, '_> {
     fn plain(&mut self, operation: Operation) -> Result<Answer, Failure> {
         if !matches!(operation, Operation::Get { .. } | Operation::Range { .. }) {
             self.check_sound()?;
-            self.check_history()?;
+            self.check_deletion()?;
         }
         Ok(match operation {
             Operation::Put { key, value } => Answer::Put { revision: self.plain_put(key, value)? },
@@ -80,7 +80,7 @@ impl Store<'_, '_> {
             }
             Operation::Range { from, to, limit } => self.plain_range(&from, to.as_deref(), limit)?,
             Operation::CompareAndSwap { key, expected, value } => {
-                let current = self.latest(&key).map(|(_, kv)| kv);
+                let current = self.current(&key).map(|current| current.change.kv);
                 let is_met = match expected {
                     Expected::Absent => current.is_none(),
                     Expected::Value(value) => current.is_some_and(|current| current.value == value),
@@ -108,7 +108,7 @@ impl Store<'_, '_> {
     }
 
     fn plain_get(&self, key: &[u8]) -> Result<Option<synod_kv::KeyValue>, Failure> {
-        self.latest(key).map(|(_, kv)| shown(kv)).transpose()
+        self.current(key).map(|current| shown(current.change.kv)).transpose()
     }
 
     /// Reads the entries of a range, as many as fit into one answer.

@@ -3,13 +3,13 @@
 use super::Store;
 use super::allowance::{RANKED_BYTES, VISIT};
 use super::restricted::Restricted;
-use crate::answer::{Answer, Event, EventKind, EventsResponse, KeyValue, RangeResponse};
+use crate::answer::{Answer, Event, EventKind, EventsResponse, RangeResponse};
 use crate::error::Error;
 use crate::number::Revision;
 use crate::operation::{EventsRequest, Position, RangeRequest, SortTarget};
 use crate::pages::Page;
 use crate::range::KeyRange;
-use crate::tables::{self, Change, DELETED, KEYS, Replaced, entry};
+use crate::tables::{self, Change, DELETED, KEYS, entry};
 use crate::{MAX_KEY_BYTES, MAX_VISITED};
 use alloc::borrow::Cow;
 use alloc::boxed::Box;
@@ -78,7 +78,7 @@ impl<'s, 'a> Store<'s, 'a> {
                 next = Some(Bytes::copy_from_slice(&key));
                 break;
             }
-            visits = left.unwrap_or(0).saturating_sub(ranking);
+            visits = left.unwrap_or(0).saturating_sub(ranking + self.searched.take() * VISIT);
             count += u64::from(written.is_some());
         }
         let has_not_begun = visits == self.visits;
@@ -123,9 +123,10 @@ impl<'s, 'a> Store<'s, 'a> {
             return Box::new(self.list(KEYS, &range.key, to).map(|(key, latest)| (key, Some(Written::Latest(latest)))));
         };
         Box::new(self.latest_changes(&range.key, to).map(move |((key, latest), is_deleted)| {
-            let written = match tables::read::<Position>(&*latest).revision <= at {
+            let position = tables::read::<Position>(&*latest);
+            let written = match position.revision <= at {
                 true => (!is_deleted).then_some(Written::Latest(latest)),
-                false => self.replaced(&key, at).map(Written::Replaced),
+                false => self.written_at(&key, position, at).map(Written::Replaced),
             };
             (key, written)
         }))
@@ -155,23 +156,9 @@ impl<'s, 'a> Store<'s, 'a> {
         self.tables.range(&entry(table, &[from]), &to).without_prefix(1)
     }
 
-    /// Where a key was written last as of a revision, if that was replaced later.
-    fn replaced(&self, key: &[u8], at: Revision) -> Option<Position> {
-        let entries = Replaced::of(key);
-        let latest = entries.at(Position { revision: at, index: u32::MAX });
-        let (entry, replaced_at) = self.tables.range(&latest, &entries.end()).next()?;
-        (tables::read::<Revision>(replaced_at) > at).then(|| Replaced::position(&entry))
-    }
-
     /// What was changed at a position.
     pub(super) fn change(&self, position: Position) -> Change {
         tables::read(self.tables.get(&tables::change(position)).expect("what is referred to is there"))
-    }
-
-    /// What a key has, and where it was written.
-    pub(super) fn latest(&self, key: &[u8]) -> Option<(Position, KeyValue)> {
-        let position = tables::read(self.tables.get(&entry(KEYS, &[key]))?);
-        Some((position, self.change(position).kv))
     }
 
     /// All changes from a position on, in order.
@@ -238,8 +225,11 @@ impl<'s, 'a> Store<'s, 'a> {
         let is_new = kind == EventKind::Put && kv.create_revision == kv.mod_revision;
         let is_shown = prev_kv && !is_new && before >= self.tables.totals.compacted;
         // A key that was written twice at one revision had something else before.
-        let previous = previous.filter(|previous| previous.revision <= before);
-        let position = if is_shown { previous.or_else(|| self.replaced(&kv.key, before)) } else { None };
+        let at_before = |previous: Position| match previous.revision <= before {
+            true => Some(previous),
+            false => self.written_at(&kv.key, previous, before),
+        };
+        let position = previous.filter(|_| is_shown).and_then(at_before);
         Event { kind, kv, prev_kv: position.map(|position| self.change(position).kv) }
     }
 }

@@ -87,15 +87,17 @@ impl Store<'_, '_> {
         Some((u64::from_be_bytes(*key.last_chunk()?), tables::read(setting)))
     }
 
-    /// Removes some changes whose time has passed.
-    pub(super) fn sweep_settings(&mut self) {
-        let Some(expired) = self.tables.recorder().map(|recorder| recorder.expired()) else { return };
+    /// Removes some changes whose time has passed. Returns whether there may be more.
+    pub(super) fn sweep_settings(&mut self) -> bool {
+        let Some(expired) = self.tables.recorder().map(|recorder| recorder.expired()) else { return false };
         let oldest = self.tables.range(&[SETTINGS], &[SETTINGS + 1]).take(SWEPT);
         let oldest = oldest.map(|(key, value)| (key.into_owned(), cost(&value), tables::read::<Setting>(value)));
-        for (key, cost, setting) in oldest.take_while(|(.., setting)| setting.record < expired).collect::<Vec<_>>() {
-            self.tables.remove(&key);
+        let due: Vec<_> = oldest.take_while(|(.., setting)| setting.record < expired).collect();
+        for (key, cost, setting) in &due {
+            self.tables.remove(key);
             self.charge(setting.client, 0, -cost);
         }
+        due.len() == SWEPT
     }
 
     /// The line of a preview for a change, if an undo reverses it.

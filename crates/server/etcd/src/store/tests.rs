@@ -13,6 +13,7 @@ use alloc::vec;
 use alloc::vec::Vec;
 use synod_governance::Rights;
 use synod_kernel::Seq;
+use synod_kernel::descriptor::Edition;
 use synod_state::MIN_RESULT_ROOM;
 use synod_state::map::MerkleMap;
 
@@ -33,6 +34,7 @@ mod random;
 mod restore;
 mod restricted;
 mod txns;
+mod versions;
 
 /// Enough capacity for any answer that fits into one reply.
 const CAPACITY: usize = 4 << 20;
@@ -49,11 +51,19 @@ struct World {
     work: u64,
     /// The rights of the client of each operation, if it is restricted.
     rights: Option<Arc<Rights>>,
+    edition: Option<Edition>,
 }
 
 impl Default for World {
     fn default() -> Self {
-        Self { map: MerkleMap::new(), machine: EtcdStore::new(CLOCKS, 2, 1 << 30), seq: 0, work: 0, rights: None }
+        Self {
+            map: MerkleMap::new(),
+            machine: EtcdStore::new(CLOCKS, 2, 1 << 30),
+            seq: 0,
+            work: 0,
+            rights: None,
+            edition: None,
+        }
     }
 }
 
@@ -67,7 +77,7 @@ impl World {
         self.seq += 1;
         let context = Context { client, seq: Seq::new(self.seq), index: 0, room: capacity };
         let before = self.map.clone();
-        let mut space = Space::new(&mut self.map).restricted_to(self.rights.clone());
+        let mut space = Space::new(&mut self.map).in_edition(self.edition).restricted_to(self.rights.clone());
         space.count_work(self.work);
         let result = self.machine.apply(&mut space, &context, operation);
         if space.is_aborted() {

@@ -2,6 +2,8 @@
 
 use super::Store;
 use super::allowance::VISIT;
+use super::authors::Occasion;
+use super::versions::Stored;
 use crate::answer::{DeleteRangeResponse, EventKind, KeyValue, PutResponse};
 use crate::error::Error;
 use crate::number::{LeaseId, Version};
@@ -19,23 +21,24 @@ pub(super) const DELETED_AT_ONCE: usize = 1000;
 pub(super) struct Writing {
     value: Bytes,
     lease: LeaseId,
-    /// What the key has, and where it was written.
-    old: Option<(Position, KeyValue)>,
+    /// The change that has given the key its value.
+    old: Option<Stored>,
 }
 
 impl Store<'_, '_> {
     pub(super) fn put(&mut self, request: &PutRequest) -> Result<PutResponse, Error> {
         let Writing { value, lease, old } = self.writing(request)?;
-        let prev_kv = old.as_ref().filter(|_| request.prev_kv).map(|(_, kv)| kv.clone());
+        let prev_kv = old.as_ref().filter(|_| request.prev_kv).map(|old| old.change.kv.clone());
         prev_kv.iter().try_for_each(|kv| self.show(kv))?;
-        self.write(&request.key, value, lease, old)?;
+        let occasion = if request.ignore_lease { Occasion::KeepingLease } else { Occasion::Request };
+        self.write(&request.key, value, lease, old, occasion)?;
         Ok(PutResponse { revision: self.revision(), prev_kv })
     }
 
     /// Checks a put against the state.
     pub(super) fn writing(&self, request: &PutRequest) -> Result<Writing, Error> {
-        let old = self.latest(&request.key);
-        let kept = old.as_ref().map(|(_, kv)| kv);
+        let old = self.current(&request.key);
+        let kept = old.as_ref().map(|old| &old.change.kv);
         if (request.ignore_value || request.ignore_lease) && kept.is_none() {
             return Err(Error::KeyNotFound);
         }
@@ -55,32 +58,37 @@ impl Store<'_, '_> {
         key: &Bytes,
         value: Bytes,
         lease: LeaseId,
-        old: Option<(Position, KeyValue)>,
+        old: Option<Stored>,
+        occasion: Occasion,
     ) -> Result<(), Error> {
-        let old_lease = old.as_ref().map_or(LeaseId::NONE, |(_, kv)| kv.lease);
+        let old_lease = old.as_ref().map_or(LeaseId::NONE, |old| old.change.kv.lease);
         if lease != old_lease {
             self.attach(lease, key)?;
             self.detach(old_lease, key);
         }
         self.check_changes(1)?;
         let position = self.advance();
-        let (create_revision, version) = old.as_ref().map_or((position.revision, Version::new(1)), |(_, kv)| {
-            (kv.create_revision, Version::new(kv.version.get() + 1))
-        });
-        let previous = old.map(|(previous, _)| previous);
-        let deleted_at = self.deleted_at(key, previous);
-        match previous {
-            Some(previous) => self.replace(key, previous, position),
-            None => {
-                let is_history = deleted_at.is_some_and(|deletion| self.change(deletion).is_recorded());
-                self.retaining(is_history, |store| store.tables.remove(&entry(DELETED, &[key])));
-            }
-        }
-        let mod_revision = position.revision;
-        let kv = KeyValue { key: key.clone(), create_revision, mod_revision, version, value, lease };
+        let (create_revision, version) = match old.as_ref().map(|old| &old.change.kv) {
+            Some(kv) => (kv.create_revision, Version::new(kv.version.get() + 1)),
+            None => (position.revision, Version::new(1)),
+        };
+        let deletion = if old.is_none() { self.take_deletion(key) } else { None };
+        let kv = KeyValue { key: key.clone(), create_revision, mod_revision: position.revision, version, value, lease };
         self.tables.set(&entry(KEYS, &[key]), &position.to_bytes());
-        self.record(position, Change { kind: EventKind::Put, kv, previous, author: None }, deleted_at);
+        let (deleted_at, link) =
+            (deletion.as_ref().map(|it| it.position), self.link_after(old.as_ref().or(deletion.as_ref())));
+        self.record(position, Change { deleted_at, link, ..Change::first(kv) }, old.as_ref(), occasion);
         Ok(())
+    }
+
+    /// Forgets that a key is deleted. Under a retention or an edition, returns its deletion if that is still there.
+    fn take_deletion(&mut self, key: &[u8]) -> Option<Stored> {
+        let (entry, space) = (entry(DELETED, &[key]), self.tables.space());
+        let is_named = space.recorder().is_some() || space.edition().is_some();
+        let deletion = is_named.then(|| self.find(tables::read(self.tables.get(&entry)?))).flatten();
+        let is_history = deletion.as_ref().is_some_and(|deletion| deletion.change.is_recorded());
+        self.retaining(is_history, |store| store.tables.remove(&entry));
+        deletion
     }
 
     pub(super) fn delete_range(&mut self, request: &DeleteRangeRequest) -> Result<DeleteRangeResponse, Error> {
@@ -90,24 +98,24 @@ impl Store<'_, '_> {
         let prev_kvs = if request.prev_kv { self.show_all(&request.range)? } else { Vec::new() };
         let mut rest = request.range.clone();
         for _ in 0..count.div_ceil(DELETED_AT_ONCE) {
-            let first: Vec<(Position, KeyValue)> = self.current(&rest).take(DELETED_AT_ONCE).collect();
-            first.iter().for_each(|(position, kv)| self.delete(*position, kv));
+            let first: Vec<Stored> = self.all_current(&rest).take(DELETED_AT_ONCE).collect();
+            first.iter().for_each(|current| self.delete(current, Occasion::Request));
             // A state on disk would pass the marks of all deleted keys again.
-            rest.key = first.last().map_or(rest.key, |(_, kv)| kv.key.clone());
+            rest.key = first.last().map_or(rest.key, |last| last.change.kv.key.clone());
         }
         Ok(DeleteRangeResponse { revision: self.revision(), deleted: count as u64, prev_kvs })
     }
 
-    /// What the keys of a range have, and where each was written.
-    fn current<'k>(&'k self, range: &'k KeyRange) -> impl Iterator<Item = (Position, KeyValue)> + 'k {
+    /// The changes that have given the keys of a range their values.
+    fn all_current<'k>(&'k self, range: &'k KeyRange) -> impl Iterator<Item = Stored> + 'k {
         let positions = self.keys(range, None).filter_map(|(_, written)| written).map(|written| written.position());
-        positions.map(|position| (position, self.change(position).kv))
+        positions.map(|position| self.find(position).expect("a key has its latest change"))
     }
 
     /// Puts all keys of a range into the answer, if space is left.
     fn show_all(&mut self, range: &KeyRange) -> Result<Vec<KeyValue>, Error> {
         let (mut kvs, mut bytes) = (Vec::new(), 0);
-        for (_, kv) in self.current(range) {
+        for kv in self.all_current(range).map(|current| current.change.kv) {
             bytes += kv.size();
             kvs.push(kv);
             if bytes > self.bytes_left {
@@ -119,25 +127,26 @@ impl Store<'_, '_> {
         Ok(kvs)
     }
 
-    /// Deletes a key that has this and was written there.
-    pub(super) fn delete(&mut self, previous: Position, old: &KeyValue) {
-        let position = self.advance();
-        let key = &old.key;
-        self.detach(old.lease, key);
-        self.replace(key, previous, position);
+    /// Deletes the key to which this change has given its value.
+    pub(super) fn delete(&mut self, old: &Stored, occasion: Occasion) {
+        let (position, KeyValue { key, lease, .. }) = (self.advance(), &old.change.kv);
+        self.detach(*lease, key);
         self.tables.remove(&entry(KEYS, &[key]));
         self.retaining(true, |store| store.tables.set(&entry(DELETED, &[key]), &position.to_bytes()));
         let kv = KeyValue { key: key.clone(), mod_revision: position.revision, ..KeyValue::default() };
-        self.record(position, Change { kind: EventKind::Delete, kv, previous: Some(previous), author: None }, None);
+        let change = Change { kind: EventKind::Delete, link: self.link_after(Some(old)), ..Change::first(kv) };
+        self.record(position, change, Some(old), occasion);
     }
 
-    /// Remembers when something that was written to a key has ceased to be current.
-    fn replace(&mut self, key: &[u8], previous: Position, by: Position) {
-        self.retaining(true, |store| store.tables.set(&Replaced::of(key).at(previous), &by.revision.to_bytes()));
-    }
-
-    fn record(&mut self, position: Position, mut change: Change, deleted_at: Option<Position>) {
-        change.author = self.attribute(position, &change, deleted_at);
+    /// Writes a change, which replaces the put `old` if the key exists.
+    fn record(&mut self, position: Position, mut change: Change, old: Option<&Stored>, occasion: Occasion) {
+        change.previous = old.map(|old| old.position);
+        if let Some(previous) = change.previous.filter(|_| change.link.is_none()) {
+            let entry = Replaced::of(&change.kv.key).at(previous);
+            self.retaining(true, |store| store.tables.set(&entry, &position.revision.to_bytes()));
+        }
+        change.author = self.attribute(position, &change, old, occasion);
+        self.charge_change(&mut change, old);
         let is_history = change.kind == EventKind::Delete;
         self.retaining(is_history, |store| store.tables.set(&tables::change(position), &change.to_bytes()));
     }

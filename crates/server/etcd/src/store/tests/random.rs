@@ -186,6 +186,8 @@ fn compare(seed: u64, operations: usize, seen: &mut Seen) {
     let (mut world, mut model) = (World::default(), Model::new(CLOCKS, 2));
     let mut workload = Workload { chooser: Seeded::new(seed), now: 1 };
     for step in 0..operations {
+        // A third of the histories has the edition from the start, and a third adopts it halfway.
+        world.edition = (step >= operations * (seed % 3) as usize / 2).then_some(Edition::E2027);
         workload.now = model.now();
         let operation = workload.operation(model.renewals());
         let client = if workload.is(9) { ALICE } else { CLOCKS[workload.below(4)] };

@@ -1,0 +1,246 @@
+//! Under an edition, the cluster has a clock of its own, which counts time that has passed and knows no dates.
+//!
+//! The clock advances in *ticks*. A replica reports how much its monotonic clock has advanced since it saw the current
+//! tick. When a strong quorum has reported, the tick ends, and the (f+1)th longest of their times is added to the
+//! clock. A correct replica has measured at least that much within the tick, and ticks do not overlap. So between the
+//! ends of two ticks the clock never advances by more than the time that has really passed.
+//!
+//! A seal is made only at the end of a tick, and has the clock's time. The replicas' wall clocks give records the dates
+//! that people see, and decide nothing.
+
+use super::seals::{STEP_MAX, nth_largest};
+use super::{AuditAnswer, CLOCK, DATES, Log, SEALS, Seal, TICKS, key, write};
+use crate::{Authority, Consequences, SystemAnswer};
+use alloc::vec::Vec;
+use core::ops::Range;
+use core::time::Duration;
+use synod_kernel::descriptor::Retention;
+use synod_kernel::{ClientId, Encode, Epoch, Seq, wire};
+use synod_map::MerkleMap;
+
+/// What one tick adds to the clock, at most. A witness allows for that much.
+pub const MAX_TICK_MS: u64 = 5 * 60 * 1000;
+/// Seals that witnesses ask for are so far apart on average.
+pub const ASKED_SEAL_MS: u64 = 5 * 60 * 1000;
+/// So many of them can come at once.
+const ASKED_SEALS_MAX: u64 = 10;
+
+/// How often things happen under a retention.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Pace {
+    /// A replica looks at the log so often, and no tick is shorter.
+    pub pause: Duration,
+    /// The length of a tick in which nothing is written.
+    pub idle_tick: Duration,
+    /// The time between two seals that no witness has asked for.
+    seal_interval: Duration,
+}
+
+/// What a replica says about the current tick.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct TickReport {
+    /// The current epoch, so that the reports of two epochs' faulty replicas do not add up.
+    pub epoch: Epoch,
+    /// The number of the tick.
+    pub tick: u64,
+    /// How far the replica's monotonic clock has advanced since the replica saw that tick.
+    pub elapsed_ms: u64,
+    /// The records that the replica has seen.
+    pub records: u64,
+    /// Milliseconds since 1970 on its wall clock, read after it has seen them.
+    pub date_ms: u64,
+}
+
+/// Where the clock stands, for the replicas and for witnesses.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Timing {
+    /// The number of the current tick, from 0.
+    pub tick: u64,
+    /// The time at which that tick began. Only differences between such times have a meaning.
+    pub time_ms: u64,
+    /// How many records have a date.
+    pub dated: u64,
+    /// Whether a witness waits for a seal.
+    pub is_seal_wanted: bool,
+    /// The date of the oldest retained record, in milliseconds since 1970.
+    pub oldest_date_ms: Option<u64>,
+    /// The date of the newest sealed record.
+    pub sealed_date_ms: Option<u64>,
+}
+
+/// The clock in the state.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Clock {
+    tick: u64,
+    pub(super) time_ms: u64,
+    dated: u64,
+    /// How many records witnesses want to have sealed, and the time until which their requests are used up.
+    wanted: u64,
+    asked_until_ms: u64,
+    /// Whether history has expired that the service has not removed yet.
+    pub(super) has_expired_history: bool,
+    pub(super) inherited: Inherited,
+}
+
+/// The part of the log that is older than the edition.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Inherited {
+    /// The last batch before the edition.
+    pub(super) seq: Seq,
+    /// How many records were sealed then. Their seals have dates in place of the clock's times.
+    sealed: u64,
+    /// The time at which the clock has begun. None of those seals counts as later.
+    begun_ms: u64,
+}
+
+/// The last report of a replica.
+struct Stored {
+    replica: ClientId,
+    report: TickReport,
+}
+
+wire!(struct TickReport { epoch, tick, elapsed_ms, records, date_ms });
+wire!(struct Timing { tick, time_ms, dated, is_seal_wanted, oldest_date_ms, sealed_date_ms });
+wire!(struct Clock { tick, time_ms, dated, wanted, asked_until_ms, has_expired_history, inherited });
+wire!(struct Inherited { seq, sealed, begun_ms });
+wire!(struct Stored { replica, report });
+
+impl Pace {
+    /// The pace of a cluster with this retention. A short retention has a quicker pace.
+    pub fn of(retention: Retention) -> Self {
+        let part =
+            |parts: u32, most: u64| (Duration::from_secs(retention.seconds) / parts).min(Duration::from_secs(most));
+        Self { pause: part(4, 5), idle_tick: part(16, 60), seal_interval: part(16, 3600) }
+    }
+}
+
+impl Clock {
+    /// Whether the retention of a seal has passed.
+    pub(super) fn has_passed(&self, seal: &Seal, retention: Retention) -> bool {
+        self.tick > 0 && Seal { time_ms: self.time_of(seal), ..*seal }.expiry_ms(retention) <= self.time_ms
+    }
+
+    /// The time at which a seal counts as made.
+    pub(super) fn time_of(&self, seal: &Seal) -> u64 {
+        if seal.records <= self.inherited.sealed { seal.time_ms.min(self.inherited.begun_ms) } else { seal.time_ms }
+    }
+
+    pub(super) fn write(&self, map: &mut MerkleMap) {
+        write(map, CLOCK, &[], &self.to_bytes());
+    }
+}
+
+impl Log<'_> {
+    /// The number of the current tick; 0 without an edition.
+    pub fn tick(self) -> u64 {
+        self.clock().tick
+    }
+
+    /// A date at which the record with this number existed, in milliseconds since 1970. None in its first seconds.
+    pub fn date_of(self, record: u64) -> Option<u64> {
+        match self.get::<Clock>(CLOCK, &[]) {
+            Some(clock) if record >= clock.inherited.sealed => {
+                self.all(DATES, &record.saturating_add(1).to_be_bytes()).next()
+            }
+            Some(_) | None => self.seal_of(record).map(|seal| seal.time_ms),
+        }
+    }
+
+    pub(super) fn clock(self) -> Clock {
+        self.get(CLOCK, &[]).unwrap_or_default()
+    }
+
+    pub(super) fn timing(self) -> Timing {
+        let (Clock { tick, time_ms, dated, wanted, .. }, sealed) = (self.clock(), self.sealed());
+        let (oldest_date_ms, sealed_date_ms) =
+            (self.date_of(self.head().expired), sealed.checked_sub(1).and_then(|last| self.date_of(last)));
+        Timing { tick, time_ms, dated, is_seal_wanted: wanted > sealed, oldest_date_ms, sealed_date_ms }
+    }
+}
+
+/// Notes which part of the log is older than the edition, to which the cluster switches in this batch.
+pub(crate) fn adopt_edition(map: &mut MerkleMap, seq: Seq) {
+    let sealed = Log::of(map).sealed();
+    Clock { dated: sealed, inherited: Inherited { seq, sealed, begun_ms: 0 }, ..Clock::default() }.write(map);
+}
+
+/// Removes the dates of records that are gone, except for the date of each seal.
+pub(super) fn remove_dates(map: &mut MerkleMap, gone: Range<u64>) {
+    let [from, to] = [gone.start, gone.end].map(|records| key(DATES, &(records + 1).to_be_bytes()));
+    let entries: Vec<Vec<u8>> = map.scan(&from, Some(&to)).map(|(entry, _)| entry.to_vec()).take(STEP_MAX).collect();
+    for entry in entries {
+        if !map.contains_key(&key(SEALS, &entry[2..])) {
+            map.remove(&entry);
+        }
+    }
+}
+
+impl Authority {
+    /// Takes the report of a replica on a tick, and does a bounded part of what is due.
+    pub(crate) fn report_tick(
+        &self,
+        map: &mut MerkleMap,
+        seq: Seq,
+        replica: ClientId,
+        report: TickReport,
+        after: &mut Consequences,
+    ) -> SystemAnswer {
+        let retention = self.cluster.contents().retention().expect("only a retention has reports");
+        let (mut clock, records) = (Log::of(map).clock(), report.records.min(Log::of(map).head().records));
+        if (report.epoch, report.tick) == (self.cluster.epoch(), clock.tick) {
+            let stored = Stored { replica, report: TickReport { records, ..report } };
+            write(map, TICKS, replica.as_bytes(), &stored.to_bytes());
+            self.end_tick(map, &mut clock, Pace::of(retention));
+        }
+        self.do_what_is_due(map, seq, |seal| clock.has_passed(seal, retention), after);
+        SystemAnswer::Done
+    }
+
+    /// Ends the current tick if enough replicas have measured enough of it.
+    fn end_tick(&self, map: &mut MerkleMap, clock: &mut Clock, pace: Pace) {
+        let (members, stored) =
+            (self.cluster.scope().membership, Log::of(map).all(TICKS, &[]).collect::<Vec<Stored>>());
+        let reports = stored.iter().map(|it| it.report).filter(|report| report.epoch == self.cluster.epoch());
+        let reached = |part: fn(TickReport) -> u64, count| nth_largest(reports.clone().map(part), count);
+        let Some(records) = reached(|report| report.records, members.strong()) else { return };
+        let elapsed_ms = reached(|report| report.elapsed_ms, members.weak()).unwrap_or(0);
+        if Duration::from_millis(elapsed_ms) < pace.pause {
+            return;
+        }
+        let dates = reports.clone().filter(|report| report.records >= records).map(|report| report.date_ms);
+        let date_ms = nth_largest(dates, members.weak()).expect("a strong quorum has reported these records");
+        stored.iter().for_each(|it| drop(map.remove(&key(TICKS, it.replica.as_bytes()))));
+
+        let last = Log::of(map).seal_before(u64::MAX);
+        if clock.tick == 0 {
+            // The clock goes on from the last seal that has a date. One wrong date alone cannot make it start late.
+            clock.inherited.begun_ms = last.map_or(date_ms, |seal| seal.time_ms.min(date_ms)).min(1 << 62);
+            clock.time_ms = clock.inherited.begun_ms;
+        }
+        (clock.tick, clock.time_ms) = (clock.tick + 1, clock.time_ms + elapsed_ms.min(MAX_TICK_MS));
+        if records > clock.dated {
+            clock.dated = records;
+            write(map, DATES, &records.to_be_bytes(), &date_ms.to_bytes());
+        }
+        let (sealed, age_ms) = last.map_or((0, u64::MAX), |seal| (seal.records, clock.time_ms - clock.time_of(&seal)));
+        let is_wanted = (sealed + 1..=clock.dated).contains(&clock.wanted);
+        if clock.dated > sealed && (is_wanted || Duration::from_millis(age_ms) >= pace.seal_interval) {
+            super::seals::append(map, last, clock.dated, clock.time_ms);
+        }
+        clock.write(map);
+        self.note_accounts(map, clock.time_ms);
+    }
+
+    /// Has the records that exist now sealed at the end of a tick soon, unless witnesses have asked too often.
+    /// Seals stay for ever.
+    pub(crate) fn ask_for_seal(&self, map: &mut MerkleMap) -> SystemAnswer {
+        let (log, mut clock) = (Log::of(map), Log::of(map).clock());
+        let (records, sealed) = (log.head().records, log.sealed());
+        let is_allowed = clock.asked_until_ms < clock.time_ms + ASKED_SEALS_MAX * ASKED_SEAL_MS;
+        if records > sealed.max(clock.wanted) && is_allowed {
+            (clock.wanted, clock.asked_until_ms) = (records, clock.asked_until_ms.max(clock.time_ms) + ASKED_SEAL_MS);
+            clock.write(map);
+        }
+        SystemAnswer::Audit(AuditAnswer::Timed(self.status(map, 0), Log::of(map).timing()))
+    }
+}

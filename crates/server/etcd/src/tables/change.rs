@@ -1,0 +1,273 @@
+//! A change of a key, as the store keeps it.
+//!
+//! There are two layouts, which the first byte tells apart. A cluster that adopts an edition keeps the changes that it
+//! has, and writes the new layout from then on. The new layout has a [`Link`], and writes numbers with as few bytes as
+//! they need.
+
+use crate::MAX_KEY_BYTES;
+use crate::answer::{EventKind, KeyValue};
+use crate::number::{LeaseId, Revision, Version};
+use crate::operation::Position;
+use alloc::string::String;
+use synod_governance::audit::{LeaseEnd, OPERATORS, Salt, read_user, write_user};
+use synod_kernel::request::MAX_REQUEST_BYTES;
+use synod_kernel::{ClientId, Decode, Encode, Malformed, Reader, Writer, wire};
+
+/// The first bytes of the old layout with an author, and of the new layout. The old layout without an author begins
+/// with the kind of the change.
+const AUTHORED: u8 = 2;
+const LINKED: u8 = 3;
+
+/// A change of a key.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Change {
+    pub(crate) kind: EventKind,
+    pub(crate) kv: KeyValue,
+    /// Where the key was written before, if it existed.
+    pub(crate) previous: Option<Position>,
+    /// Where the key was deleted before, if this change has created it again. The old layout has that only with an
+    /// author.
+    pub(crate) deleted_at: Option<Position>,
+    /// None in the old layout.
+    pub(crate) link: Option<Link>,
+    /// None for a change without a retention.
+    pub(crate) author: Option<Author>,
+}
+
+/// Leads far back in the changes of a key, as in a skip list.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Link {
+    /// How many changes of the key come before this one, counted from the first that is known or has the old layout.
+    pub(crate) depth: u64,
+    /// The change at the [target](Link::target) depth, unless it had been removed.
+    pub(crate) skip: Option<Position>,
+}
+
+/// Who has made a change.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Author {
+    /// Its client, or for the end of a lease the client that had attached the key.
+    pub(crate) client: ClientId,
+    pub(crate) user: Option<String>,
+    /// The first record of its request in the audit log.
+    pub(crate) record: u64,
+    /// None for a deletion, and after the value was erased.
+    pub(crate) salt: Option<Salt>,
+    pub(crate) cause: Cause,
+    /// In the old layout, the history that the client gets back when the change is swept.
+    pub(crate) charged: u32,
+}
+
+/// What has brought a change about, besides its author.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum Cause {
+    /// Nothing else.
+    #[default]
+    Request,
+    /// In the old layout, the key's lease has expired or was revoked by its owner.
+    Expiry,
+    /// A put has kept the lease to which another client had attached the key.
+    KeptLease(Act),
+    /// The key's lease has ended.
+    LeaseEnd { granted: Option<Act>, attached: Option<Act>, revoked_by: Option<ClientId> },
+    /// An undo has given the key what it had after this change, or before its first change.
+    Undo(Option<Position>),
+}
+
+/// Something that a client has done, and the revision of the store after it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Act {
+    pub(crate) client: ClientId,
+    pub(crate) revision: Revision,
+}
+
+wire!(struct Act { client, revision });
+wire!(enum Cause("cause of a change") {
+    0 => Request,
+    1 => Expiry,
+    2 => KeptLease(attached),
+    3 => LeaseEnd { granted, attached, revoked_by },
+    4 => Undo(restored),
+});
+
+impl Link {
+    /// The depth to which a change at this depth skips: the same with its last octal digit that is not 0 cleared. So
+    /// only one put in eight reads an earlier change to make its link.
+    pub(crate) fn target(depth: u64) -> u64 {
+        depth & u64::MAX.checked_shl(depth.trailing_zeros() / 3 * 3 + 3).unwrap_or(0)
+    }
+}
+
+impl Author {
+    /// Marks a value as erased that is older than the retention.
+    pub(crate) const UNKNOWN: Self =
+        Self { client: OPERATORS, user: None, record: u64::MAX, salt: None, cause: Cause::Request, charged: 0 };
+}
+
+impl Cause {
+    /// The clients that have ended a lease, if that is the cause.
+    pub(crate) fn lease_end(self) -> Option<LeaseEnd> {
+        let Self::LeaseEnd { granted, attached, revoked_by } = self else { return None };
+        let [granted_by, attached_by] = [granted, attached].map(|act| act.map(|act| act.client));
+        Some(LeaseEnd { granted_by, attached_by, revoked_by })
+    }
+}
+
+impl Change {
+    /// A put that no other change of its key comes before, as far as the store knows.
+    pub(crate) fn first(kv: KeyValue) -> Self {
+        Self { kind: EventKind::Put, kv, previous: None, deleted_at: None, link: None, author: None }
+    }
+
+    /// Its author, if it was made under the retention.
+    pub(crate) fn recorded_author(&self) -> Option<&Author> {
+        self.author.as_ref().filter(|author| author.record != Author::UNKNOWN.record)
+    }
+
+    /// Whether it was made under the retention.
+    pub(crate) fn is_recorded(&self) -> bool {
+        self.recorded_author().is_some()
+    }
+
+    /// What has brought it about.
+    pub(crate) fn cause(&self) -> Cause {
+        self.author.as_ref().map(|author| author.cause).unwrap_or_default()
+    }
+
+    /// Who has attached the key of this put to its lease, and when.
+    pub(crate) fn attachment(&self) -> Option<Act> {
+        match self.recorded_author()? {
+            Author { cause: Cause::KeptLease(attached), .. } => Some(*attached),
+            Author { client, .. } => Some(Act { client: *client, revision: self.kv.mod_revision }),
+        }
+    }
+
+    /// The change of the same key before it, as far as that is known.
+    pub(crate) fn predecessor(&self) -> Option<Position> {
+        self.previous.or(self.deleted_at)
+    }
+
+    fn encode_linked(&self, link: Link, writer: &mut Writer) {
+        let KeyValue { key, create_revision, mod_revision, version, value, lease } = &self.kv;
+        LINKED.encode(writer);
+        self.kind.encode(writer);
+        writer.bytes(key);
+        writer.bytes(value);
+        let age = |revision: Revision| mod_revision.get().wrapping_sub(revision.get());
+        for number in [mod_revision.get(), age(*create_revision), version.get(), lease.get(), link.depth.cast_signed()]
+        {
+            write_number(number, writer);
+        }
+        for position in [self.previous, self.deleted_at, link.skip] {
+            write_number(position.map_or(0, |position| i64::from(position.index) + 1), writer);
+            position.into_iter().for_each(|position| write_number(age(position.revision), writer));
+        }
+        self.author.is_some().encode(writer);
+        if let Some(Author { client, user, record, salt, cause, charged: _ }) = &self.author {
+            client.encode(writer);
+            write_user(user, writer);
+            write_number(record.cast_signed(), writer);
+            salt.encode(writer);
+            cause.encode(writer);
+        }
+    }
+
+    fn decode_linked(reader: &mut Reader<'_>) -> Result<Self, Malformed> {
+        let kind = EventKind::decode(reader)?;
+        let (key, value) = (reader.bytes("key", MAX_KEY_BYTES)?, reader.bytes("value", MAX_REQUEST_BYTES)?);
+        let mod_revision = Revision::new(read_number(reader)?);
+        let earlier = |age: i64| Revision::new(mod_revision.get().wrapping_sub(age));
+        let (create_revision, version) = (earlier(read_number(reader)?), Version::new(read_number(reader)?));
+        let (lease, depth) = (LeaseId::new(read_number(reader)?), read_number(reader)?.cast_unsigned());
+        let mut position = || match read_number(reader)? {
+            0 => Ok(None),
+            number => {
+                let index = u32::try_from(number.wrapping_sub(1)).map_err(|_| TOO_LARGE)?;
+                Ok(Some(Position { index, revision: earlier(read_number(reader)?) }))
+            }
+        };
+        let (previous, deleted_at, skip) = (position()?, position()?, position()?);
+        let mut author = None;
+        if bool::decode(reader)? {
+            let (client, user, record) = (Decode::decode(reader)?, read_user(reader)?, read_number(reader)?);
+            let (salt, cause) = (Decode::decode(reader)?, Decode::decode(reader)?);
+            author = Some(Author { client, user, record: record.cast_unsigned(), salt, cause, charged: 0 });
+        }
+        let kv = KeyValue { key, create_revision, mod_revision, version, value, lease };
+        Ok(Self { kind, kv, previous, deleted_at, link: Some(Link { depth, skip }), author })
+    }
+}
+
+impl Encode for Change {
+    fn encode(&self, writer: &mut Writer) {
+        if let Some(link) = self.link {
+            return self.encode_linked(link, writer);
+        }
+        match &self.author {
+            None => u8::from(self.kind == EventKind::Delete).encode(writer),
+            Some(Author { client, user, record, salt, cause, charged }) => {
+                AUTHORED.encode(writer);
+                self.kind.encode(writer);
+                client.encode(writer);
+                write_user(user, writer);
+                record.encode(writer);
+                salt.encode(writer);
+                (*cause == Cause::Expiry).encode(writer);
+                self.deleted_at.encode(writer);
+                charged.encode(writer);
+            }
+        }
+        self.kv.encode(writer);
+        self.previous.encode(writer);
+    }
+}
+
+impl Decode for Change {
+    fn decode(reader: &mut Reader<'_>) -> Result<Self, Malformed> {
+        let (kind, deleted_at, author) = match u8::decode(reader)? {
+            0 => (EventKind::Put, None, None),
+            1 => (EventKind::Delete, None, None),
+            AUTHORED => {
+                let (kind, client, user) = (Decode::decode(reader)?, Decode::decode(reader)?, read_user(reader)?);
+                let (record, salt) = (Decode::decode(reader)?, Decode::decode(reader)?);
+                let cause = if bool::decode(reader)? { Cause::Expiry } else { Cause::Request };
+                let (deleted_at, charged) = (Decode::decode(reader)?, Decode::decode(reader)?);
+                (kind, deleted_at, Some(Author { client, user, record, salt, cause, charged }))
+            }
+            LINKED => return Self::decode_linked(reader),
+            tag => return Err(Malformed::UnknownTag { what: "kind of change", tag }),
+        };
+        Ok(Self {
+            kind,
+            kv: Decode::decode(reader)?,
+            previous: Decode::decode(reader)?,
+            deleted_at,
+            link: None,
+            author,
+        })
+    }
+}
+
+const TOO_LARGE: Malformed = Malformed::Inconsistent("a number in a change is too large");
+
+/// Writes a number in groups of seven bits, the lowest first. The highest bit of a byte says that another follows.
+pub(crate) fn write_number(number: i64, writer: &mut Writer) {
+    let mut rest = number.cast_unsigned();
+    while rest >= 0x80 {
+        writer.raw(&[rest.to_le_bytes()[0] | 0x80]);
+        rest >>= 7;
+    }
+    writer.raw(&rest.to_le_bytes()[..1]);
+}
+
+fn read_number(reader: &mut Reader<'_>) -> Result<i64, Malformed> {
+    let mut number = 0_u64;
+    for shift in (0..64).step_by(7) {
+        let [byte] = reader.array()?;
+        number |= u64::from(byte & 0x7f) << shift;
+        if byte < 0x80 {
+            return Ok(number.cast_signed());
+        }
+    }
+    Err(TOO_LARGE)
+}

@@ -1,0 +1,17 @@
+//! The store under a retention and the edition, with the governance that a replica has.
+#![allow(clippy::unwrap_used)]
+
+extern crate alloc;
+
+mod budgets;
+mod cluster;
+#[path = "../../../../library/state/src/fixture.rs"]
+#[allow(dead_code, reason = "other crates use the rest")]
+mod fixture;
+#[path = "../../../../library/governance/tests/all/governed.rs"]
+#[allow(dead_code, reason = "other crates use the rest")]
+mod governed;
+#[path = "../../../../library/governance/tests/all/joint.rs"]
+#[allow(dead_code, reason = "other crates use the rest")]
+mod joint;
+mod undo;
