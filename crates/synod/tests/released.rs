@@ -401,6 +401,10 @@ fn state_on_disk_of_bde20156() {
 #[test]
 fn cluster_with_a_retention_of_bde20156() {
     let cluster = joint_goes_on("bde20156");
+    let saved = "--snapshot backup.snapshot --descriptor first-descriptor.toml";
+    let log = cluster.run(&format!("audit log --key shop/order-1 --values --json {saved}")).expect(0, &[]).json();
+    assert_eq!((&log["changes"][0]["client"], &log["changes"][0]["value"]), (&json!("shop"), &json!("tea")));
+    cluster.run(&format!("audit verify {saved}")).expect(0, &[]);
     cluster.reports("audit log --key password --values --json --dir client", "expected-audit.json");
     cluster.run("audit witness cluster.witness --dir client --timeout 1m").expect(0, &[]);
 }

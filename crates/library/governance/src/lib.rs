@@ -46,7 +46,7 @@ pub use agenda::{Action, Ballot, BudgetChange, Item, Proposal, Suspension};
 pub use agenda::{MAX_BALLOTS, MAX_VOTED_BYTES, MAX_VOTED_OPERATIONS};
 pub use operation::{Denial, MARK, SystemAnswer, SystemOperation};
 pub use operation::{read_successor, write_successor};
-pub use registry::{MAX_CLIENTS, Registration};
+pub use registry::{MAX_CLIENTS, Named, Registration};
 pub use restore::{Inherited, restored};
 pub use synod_kernel::descriptor::{MAX_PREFIX_BYTES, MAX_PREFIXES, Rights};
 pub use table::{Records, Switched};
@@ -169,7 +169,7 @@ impl Authority {
         let operation = operation.filter(|it| self.understands(it) && self.knows_terms_of(it) && self.fits_edition(it));
         let deed = operation.as_ref().filter(|_| self.is_joint()).and_then(|it| self.deed(map, request, it));
         let answer = match operation {
-            None => Err(Denial::Malformed),
+            None | Some(SystemOperation::Names { .. }) => Err(Denial::Malformed),
             Some(_) if deed.as_ref().is_some_and(|deed| deed.is_beyond_budget()) => Err(Denial::BudgetSpent),
             Some(SystemOperation::Audit(question)) => Ok(self.audit(map, sender, question)),
             Some(SystemOperation::Report { records, now_ms }) if is_replica => {
@@ -221,6 +221,7 @@ impl Authority {
         match self.is_joint().then(|| SystemOperation::parse(operation))?.filter(|it| self.knows_terms_of(it))? {
             SystemOperation::Agenda { after } => Some(self.agenda(map, sender, &after).encoded()),
             SystemOperation::Audit(question) => Some(self.audit(map, sender, question).encoded()),
+            SystemOperation::Names { after } => Some(self.names(map, sender, &after).encoded()),
             _ => None,
         }
     }
@@ -275,7 +276,7 @@ impl Authority {
             Register { rights, .. } | Grant { rights, .. } => !rights.need_joint_governance(),
             Switch { .. } | Revoke { .. } | Clients { .. } => true,
             Propose { .. } | Vote { .. } | Withdraw { .. } | Suspend { .. } | Expire { .. } | Agenda { .. } => false,
-            SystemOperation::Report { .. } | SystemOperation::Audit(_) => false,
+            SystemOperation::Report { .. } | SystemOperation::Audit(_) | SystemOperation::Names { .. } => false,
             SystemOperation::Tick(_) | SystemOperation::Seal => false,
         }
     }

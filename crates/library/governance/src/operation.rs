@@ -2,7 +2,7 @@
 
 use super::agenda::{read_voted, write_voted};
 use super::audit::{AuditAnswer, AuditQuestion, TickReport};
-use super::{Action, Item, MAX_CLIENTS, Proposal, Registration, Rights};
+use super::{Action, Item, MAX_CLIENTS, Named, Proposal, Registration, Rights};
 use alloc::boxed::Box;
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -109,6 +109,12 @@ pub enum SystemOperation {
     /// Under a retention and an edition, a witness asks for a seal of the records that exist now. The answer is
     /// [`AuditAnswer::Timed`].
     Seal,
+    /// Under joint governance, lists the names under which clients were registered, also revoked clients. It is for
+    /// operators and auditors, and is answered only if it is not ordered.
+    Names {
+        /// The last name that is known already; empty for the first page.
+        after: String,
+    },
 }
 
 /// The result of a [`SystemOperation`].
@@ -141,6 +147,8 @@ pub enum SystemAnswer {
     },
     /// Something about the audit log.
     Audit(AuditAnswer),
+    /// As many names as fit into a result, in their order; none if there are no more.
+    Names(Vec<Named>),
 }
 
 /// Why a [`SystemOperation`] has changed nothing.
@@ -284,6 +292,7 @@ wire!(enum SystemOperation("system operation") {
     13 => Audit(question),
     14 => Tick(report),
     15 => Seal,
+    16 => Names { after: with(write_text, read_text) },
 });
 wire!(enum SystemAnswer("answer to a system operation") {
     0 => Done,
@@ -293,6 +302,7 @@ wire!(enum SystemAnswer("answer to a system operation") {
     4 => Executed { results: with(write_voted, read_voted) },
     5 => Agenda { items: list("items", MAX_CLIENTS), next: optional_bytes("place in the agenda", PLACE_BYTES) },
     6 => Audit(answer),
+    7 => Names(names: list("names", MAX_CLIENTS)),
 });
 wire!(enum Denial("denial") {
     0 => Malformed,

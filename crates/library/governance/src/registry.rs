@@ -14,7 +14,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use synod_kernel::change::Possession;
 use synod_kernel::descriptor::{ClientEntry, Descriptor, Grant, read_key, read_text, write_key, write_text};
-use synod_kernel::{ClientId, Encode, wire};
+use synod_kernel::{ClientId, Digest, Encode, wire};
 use synod_map::MerkleMap;
 
 /// Clients that administrators register in one epoch, at most. Revoked ones count, because their keys are remembered.
@@ -48,6 +48,17 @@ wire!(struct Registration {
     by,
     is_replica,
 });
+
+/// A name, and the client that was registered last under it. That client may have been revoked since.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Named {
+    /// The name.
+    pub name: String,
+    /// The client.
+    pub client: ClientId,
+}
+
+wire!(struct Named { name: with(write_text, read_text), client });
 
 impl Registration {
     /// Whether only a change of the descriptor can alter it.
@@ -211,6 +222,20 @@ impl Authority {
             clients.push(registration);
         }
         SystemAnswer::Clients { clients, more: rest.next().is_some() }
+    }
+
+    /// A page of the names, for an operator or for a client that may read the audit log.
+    pub(super) fn names(&self, map: &MerkleMap, sender: ClientId, after: &str) -> SystemAnswer {
+        let may_audit = self.recorder(map, sender, Digest::ZERO).is_some_and(|recorder| recorder.may_audit());
+        if !may_audit && self.voter(sender).is_err() {
+            return SystemAnswer::Denied(Denial::NotAllowed);
+        }
+        let mut bytes = 0;
+        let fits = |named: &Named| {
+            bytes += named.to_bytes().len();
+            bytes <= LIST_BYTES
+        };
+        SystemAnswer::Names(Records::of(map).names(after).take_while(fits).collect())
     }
 }
 

@@ -16,7 +16,7 @@
 //! | 14 | the name of an operator that has used its suspension | |
 //! | 15 | | the number of the last proposal |
 
-use super::{Proposal, Registration, Suspension};
+use super::{Named, Proposal, Registration, Suspension};
 use crate::SYSTEM;
 use alloc::borrow::Cow;
 use alloc::string::String;
@@ -104,6 +104,13 @@ impl<'a> Records<'a> {
     pub(super) fn registrations(self, after: Option<ClientId>) -> impl Iterator<Item = Registration> + 'a {
         let from = after.map_or_else(Vec::new, |client| [&client.as_bytes()[..], &[0]].concat());
         self.0.scan(&key(CLIENTS, &from), Some(&key(CLIENTS + 1, &[]))).map(|(_, record)| read(record))
+    }
+
+    /// The names behind this one, in their order, each with the client that was registered last under it.
+    pub(super) fn names(self, after: &str) -> impl Iterator<Item = Named> + use<'a> {
+        let from = key(NAMES, &[after.as_bytes(), &[0]].concat());
+        let names = self.0.scan(&from, Some(&key(NAMES + 1, &[])));
+        names.map(|(key, client)| Named { name: String::from_utf8_lossy(&key[2..]).into_owned(), client: read(client) })
     }
 
     /// Whether a registered client has this name.

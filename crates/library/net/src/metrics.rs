@@ -246,6 +246,8 @@ metrics! {
     budget_full_in_seconds: Family<BudgetLabel, Gauge<f64, AtomicU64>> = Family::default(),
     /// Clients that an operator has suspended.
     suspended_clients: Gauge = Gauge::default(),
+    /// The wall clock of the replica, in seconds since 1970.
+    clock_seconds: Gauge = Gauge::default(),
     /// Requests that were not taken because a disk is full.
     requests_without_room: Counter = Counter::default(),
     /// Calls of fdatasync and fsync on the data folder, by purpose.
@@ -322,8 +324,10 @@ impl Metrics {
         set(&self.accused, status.accused.len() as u64);
     }
 
-    /// Sets the metrics that show the resources of the process.
+    /// Sets the metrics that show the resources and the clock of the process.
     pub fn show_usage(&self, usage: &Usage) {
+        let now = std::time::UNIX_EPOCH.elapsed().unwrap_or_default();
+        self.clock_seconds.set(i64::try_from(now.as_secs()).unwrap_or(i64::MAX));
         if let Some(microseconds) = usage.cpu_microseconds {
             let seconds = std::time::Duration::from_micros(microseconds).as_secs_f64();
             let shown = &self.process.cpu_seconds;

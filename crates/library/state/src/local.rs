@@ -15,6 +15,9 @@ pub const WHICH_IMPLEMENTATION: &[u8] = b"synod: which implementation?";
 /// Characters of that name that count, at most.
 pub const MAX_IMPLEMENTATION_CHARS: usize = 64;
 
+/// Asks a replica for its wall clock. The replica answers without its service: milliseconds since 1970, as a `u64`.
+pub const WHAT_TIME: &[u8] = b"synod: what time is it?";
+
 /// A question to the service of one replica.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LocalQuestion {

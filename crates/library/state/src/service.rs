@@ -210,11 +210,26 @@ impl<M: StateMachine> Service<M> {
     /// None if it changes something or has no result. The state stays as it is, and `seq` is the last batch in it.
     pub fn read_by(&self, client: ClientId, seq: Seq, operation: &Bytes, apply: &mut Apply<'_, M>) -> Option<Bytes> {
         // The next epoch may have changed a closed state already.
-        let Allowed { rights, privilege } = match self.access(client) {
+        let allowed = match self.access(client) {
             _ if self.is_closed => return None,
             Access::Granted(allowed) => allowed,
             Access::Unknown | Access::Revoked => return None,
         };
+        self.read(Reader { client, allowed, work: u64::MAX }, seq, operation, apply)
+    }
+
+    /// The same for somebody who holds the whole state, as in a snapshot. The client may read all keys, and the work of
+    /// the read delays no batch.
+    #[doc(hidden)]
+    pub fn inspect(&self, client: ClientId, seq: Seq, operation: &Bytes) -> Option<Bytes> {
+        let reader = Reader { client, allowed: Allowed::default(), work: 0 };
+        self.read(reader, seq, operation, &mut |machine, space, context, operation| {
+            Some(machine.apply(space, context, operation))
+        })
+    }
+
+    fn read(&self, reader: Reader, seq: Seq, operation: &Bytes, apply: &mut Apply<'_, M>) -> Option<Bytes> {
+        let Reader { client, allowed: Allowed { rights, privilege }, work } = reader;
         if let Some(result) = self.authority.as_ref().and_then(|it| it.read(&self.map, client, operation)) {
             return Some(result);
         }
@@ -224,7 +239,7 @@ impl<M: StateMachine> Service<M> {
         let mut recorder = self.recorder(client, Digest::ZERO);
         let space = Space::journaled(&mut map, &mut journal).in_edition(self.edition()).recorded_by(recorder.as_mut());
         let mut space = space.restricted_to(rights).with_privilege(privilege);
-        space.count_work(u64::MAX);
+        space.count_work(work);
         let result = apply(&self.machine, &mut space, &context, operation);
         let end = space.end();
         let changes_nothing = !journal.keep() || end == End::Aborted;
@@ -409,6 +424,14 @@ impl<M: StateMachine> Service<M> {
         self.map.unpin();
         result
     }
+}
+
+/// For whom a read is executed.
+struct Reader {
+    client: ClientId,
+    allowed: Allowed,
+    /// The [work](Space::work) that counts as done already.
+    work: u64,
 }
 
 /// The progress of executing a batch.

@@ -27,7 +27,7 @@ use crate::checkpoint::CheckpointError;
 use crate::{Disk, Identity, RECORDS_PREFIX, ReadGuard};
 use bytes::Bytes;
 use incoming::Incoming;
-pub use panics::{ServicePanic, is_service_panic, migrate, panic_message, read};
+pub use panics::{ServicePanic, is_service_panic, migrate, panic_message, read, survive};
 use saver::Purpose;
 pub use saver::{Save, Saved, Saver};
 pub use serial::SerialExecutor;

@@ -4,6 +4,9 @@ mod arguments;
 pub(crate) mod auditor;
 mod chain;
 mod log;
+mod offline;
+mod saved;
+mod source;
 mod standing;
 mod status;
 mod timetable;
@@ -14,13 +17,18 @@ pub use arguments::AuditCommand;
 
 use crate::failure::Failure;
 use crate::session::block_on;
+use arguments::Verify;
 
 /// Runs one command about the audit log.
 pub fn run(command: &AuditCommand) -> Result<(), Failure> {
     match command {
-        AuditCommand::Log(arguments) => block_on(log::run(arguments)),
-        AuditCommand::Status { json, by } => block_on(status::run(by, *json)),
+        AuditCommand::Log(arguments) => log::run(arguments),
+        AuditCommand::Status { json, source } => source.ask(async |auditor| status::run(auditor, *json).await),
         AuditCommand::Witness(arguments) => block_on(witness::run(arguments)),
-        AuditCommand::Verify(arguments) => witness::verify(arguments),
+        AuditCommand::Verify(Verify { earlier, later, snapshot, trust }) => match (snapshot, earlier, later) {
+            (Some(snapshot), witness, _) => offline::verify(snapshot, trust, witness.as_deref()),
+            (None, Some(earlier), Some(later)) => witness::verify([earlier, later], trust),
+            (None, ..) => unreachable!("both files are required without a snapshot"),
+        },
     }
 }

@@ -8,6 +8,7 @@ pub(crate) mod card;
 pub(crate) mod connection;
 pub(crate) mod folders;
 pub(crate) mod members;
+pub(crate) mod names;
 pub(crate) mod notes;
 pub(crate) mod provenance;
 pub(crate) mod retention;

@@ -96,7 +96,7 @@ async fn add(path: &Path, rights: &GivenRights, by: &Voter) -> Result<(), Failur
     warn_of_budgets(&client, &keys.signing.key, &rights).await?;
     let register = Action::Register { name: name.clone(), keys: Box::new(keys.possessions()), rights: rights.clone() };
     let is_same = |it: &Registration| *it.client.as_bytes() == keys.signing.key && it.rights == rights;
-    match vote::decide(&client, by, register, None).await {
+    match vote::decide(&client, by, register).await {
         Ok(Some(_)) => {}
         Ok(None) => return warn_of_prefixes(&client, &rights),
         // An earlier attempt may have succeeded without an answer.
@@ -124,14 +124,15 @@ async fn grant(name: &str, rights: &GivenRights, by: &Voter) -> Result<(), Failu
         say(format_args!("The new rights replace all that the client has now. This command does not repeat:\n{lost}"))?;
     }
     let action = Action::Grant { client: found.client, rights: rights.clone() };
-    if vote::decide(&client, by, action, Some(&found.entry())).await?.is_some() {
+    if vote::decide(&client, by, action).await?.is_some() {
         say(format_args!("From now on {} may only:\n{}", label(&found.name), allowed(&rights)))?;
     }
     warn_of_prefixes(&client, &rights)
 }
 
 async fn budget(name: &str, change: BudgetChange, by: &Voter) -> Result<(), Failure> {
-    let Auditor { client, retention } = Auditor::of(connect(&by.administrator).await?)?;
+    let client = connect(&by.administrator).await?;
+    let retention = Auditor::of(client.clone())?.retention;
     let found = find(&client, name).await?;
     if found.rights.administer && found.rights.write.is_empty() {
         return Err(Failure::new(Cause::Failed, "an operator that may not write has a fixed budget for its votes"));
@@ -150,7 +151,7 @@ async fn budget(name: &str, change: BudgetChange, by: &Voter) -> Result<(), Fail
         Some(_) => Action::Budget { client: found.client, change },
         None => Action::Grant { client: found.client, rights },
     };
-    let decided = vote::decide(&client, by, action, Some(&found.entry())).await?;
+    let decided = vote::decide(&client, by, action).await?;
     decided.map_or(Ok(()), |_| say(format_args!("From now on {} has that budget.", label(&found.name))))
 }
 
@@ -191,7 +192,7 @@ fn warn_of_prefixes(client: &Client, rights: &Rights) -> Result<(), Failure> {
 async fn revoke(name: &str, by: &Voter) -> Result<(), Failure> {
     let client = connect(&by.administrator).await?;
     let found = find(&client, name).await?;
-    let decided = vote::decide(&client, by, Action::Revoke { client: found.client }, Some(&found.entry())).await?;
+    let decided = vote::decide(&client, by, Action::Revoke { client: found.client }).await?;
     decided.map_or(Ok(()), |_| say(format_args!("Revoked {}. Its keys can never be used again.", label(&found.name))))
 }
 
@@ -211,7 +212,7 @@ async fn suspend(name: &str, by: &Administrator) -> Result<(), Failure> {
 async fn resume(name: &str, by: &Voter) -> Result<(), Failure> {
     let client = vote::joint(connect(&by.administrator).await?)?;
     let found = find(&client, name).await?;
-    let decided = vote::decide(&client, by, Action::Resume { client: found.client }, Some(&found.entry())).await?;
+    let decided = vote::decide(&client, by, Action::Resume { client: found.client }).await?;
     decided.map_or(Ok(()), |_| say(format_args!("{} has its rights back.", label(&found.name))))
 }
 
@@ -220,7 +221,7 @@ async fn renew(operator: &str, by: &Voter) -> Result<(), Failure> {
     if client.cluster().contents().operators.iter().all(|entry| entry.name != operator) {
         return Err(Failure::new(Cause::Failed, format_args!("there is no operator {}", label(operator))));
     }
-    let decided = vote::decide(&client, by, Action::Renew { operator: operator.to_owned() }, None).await?;
+    let decided = vote::decide(&client, by, Action::Renew { operator: operator.to_owned() }).await?;
     decided.map_or(Ok(()), |_| say(format_args!("{} can suspend a client again.", label(operator))))
 }
 

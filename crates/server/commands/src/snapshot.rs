@@ -5,8 +5,10 @@ mod import;
 mod output;
 mod restore;
 mod save;
-mod summary;
+pub(crate) mod summary;
 mod verify;
+
+pub(crate) use verify::open_backup;
 
 use crate::failure::{Cause, Failure};
 use crate::files::input;

@@ -20,9 +20,8 @@ use std::time::Duration;
 use synod_client::Client;
 use synod_etcd::Revision;
 use synod_etcd::history::{self, Deed, HistoryAnswer, HistoryError, HistoryRequest, Progress};
-use synod_governance::{Action, Item, MAX_PREFIX_BYTES, MAX_VOTED_BYTES};
+use synod_governance::{Action, MAX_PREFIX_BYTES, MAX_VOTED_BYTES};
 use synod_kernel::Encode;
-use synod_kernel::descriptor::ClientEntry;
 
 /// How long to wait between two looks at an undo that is running.
 const PAUSE: Duration = Duration::from_millis(250);
@@ -96,7 +95,8 @@ pub fn run(arguments: &Undo) -> Result<(), Failure> {
         return Err(misuse("--until must not be earlier than --to"));
     }
     block_on(async {
-        let auditor = connect(by).await?;
+        let voter = by.administrator.connect().await?;
+        let auditor = auditor_of(&voter)?;
         let names = auditor.names().await?;
         let client = client.as_deref().map(|name| names.find(name)).transpose()?;
         let (to, until) = (Revision::new(*to), until.map(Revision::new));
@@ -107,8 +107,7 @@ pub fn run(arguments: &Undo) -> Result<(), Failure> {
             return Ok(());
         }
         say("")?;
-        let about = client.and_then(|client| names.0.get(&client));
-        propose(&auditor.client, by, &HistoryRequest::Undo(preview.undo), about).await
+        propose(&voter, by, &HistoryRequest::Undo(preview.undo)).await
     })
 }
 
@@ -120,9 +119,9 @@ pub fn erase(Erase { key, revision, by }: &Erase) -> Result<(), Failure> {
         return Err(misuse(format_args!("a proposal can name a key of at most {} bytes", key.len() - excess)));
     }
     block_on(async {
-        let auditor = connect(by).await?;
-        check_erasable(&auditor, &key, Revision::new(*revision)).await?;
-        propose(&auditor.client, by, &request, None).await
+        let voter = by.administrator.connect().await?;
+        check_erasable(&auditor_of(&voter)?, &key, Revision::new(*revision)).await?;
+        propose(&voter, by, &request).await
     })
 }
 
@@ -149,19 +148,14 @@ async fn check_erasable(auditor: &Auditor, key: &Bytes, revision: Revision) -> R
     }
 }
 
-async fn connect(by: &Voter) -> Result<Auditor, Failure> {
-    let auditor = Auditor::of(by.administrator.connect().await?)?;
+fn auditor_of(client: &Client) -> Result<Auditor, Failure> {
+    let auditor = Auditor::of(client.clone())?;
     auditor.check_store().map(|()| auditor)
 }
 
-async fn propose(
-    client: &Client,
-    by: &Voter,
-    request: &HistoryRequest,
-    about: Option<&ClientEntry>,
-) -> Result<(), Failure> {
+async fn propose(client: &Client, by: &Voter, request: &HistoryRequest) -> Result<(), Failure> {
     let action = Action::Execute { operations: vec![request.to_bytes().into()] };
-    match vote::decide(client, by, action, about).await? {
+    match vote::decide(client, by, action).await? {
         Some(results) => {
             report(client, results.first().and_then(HistoryAnswer::parse).ok_or_else(unexpected_answer)?).await
         }
@@ -169,24 +163,10 @@ async fn propose(
     }
 }
 
-fn undo_in(action: &Action) -> Option<history::Undo> {
+/// The undo that an action begins with, if it does.
+pub(crate) fn undo_in(action: &Action) -> Option<history::Undo> {
     let Action::Execute { operations } = action else { return None };
     if let HistoryRequest::Undo(undo) = HistoryRequest::parse(operations.first()?)? { Some(undo) } else { None }
-}
-
-/// Adds to each proposal of an undo the client whose changes it takes back. Only the store can read such a proposal.
-pub(crate) async fn with_clients(client: &Client, mut items: Vec<Item>) -> Result<Vec<Item>, Failure> {
-    let mut undos = Vec::new();
-    for item in &mut items {
-        if let Item::Proposal { proposal, client: about } = item {
-            undos.extend(undo_in(&proposal.action).and_then(|undo| undo.client).map(|undone| (undone, about)));
-        }
-    }
-    if let Some(auditor) = Auditor::of(client.clone()).ok().filter(|_| !undos.is_empty()) {
-        let names = auditor.names().await?;
-        undos.into_iter().for_each(|(undone, about)| *about = names.0.get(&undone).cloned());
-    }
-    Ok(items)
 }
 
 /// Shows an operator that is about to vote what the proposal would change now, if it is an undo.

@@ -3,7 +3,9 @@
 pub(crate) mod words;
 
 use crate::arguments::{parse_duration, parse_validity};
-use crate::ceremony::connection::{self, order, unexpected_answer};
+use crate::audit::auditor::read_accounts;
+use crate::ceremony::connection::{self, order, query, unexpected_answer};
+use crate::ceremony::names::Names;
 use crate::ceremony::text::{next, now_ms, say};
 use crate::failure::{Cause, Failure};
 use crate::genesis::is_etcd;
@@ -19,7 +21,7 @@ use synod_etcd::Operation;
 use synod_etcd::history::HistoryAnswer;
 use synod_governance::{Action, Denial, Item, Proposal, SystemAnswer, SystemOperation};
 use synod_kernel::Encode;
-use synod_kernel::descriptor::{ClientEntry, Descriptor};
+use synod_kernel::descriptor::Descriptor;
 use words::Agenda;
 
 /// Under joint governance, list what waits for a vote, or vote for a proposal
@@ -83,36 +85,37 @@ impl Voter {
 pub fn run(Vote { number, withdraw, json, by }: &Vote) -> Result<(), Failure> {
     block_on(async {
         let client = joint(by.administrator.connect().await?)?;
-        let (items, cluster) = (undo::with_clients(&client, agenda(&client).await?).await?, client.cluster());
+        let (items, cluster) = (agenda(&client).await?, client.cluster());
+        let names = names_in(&client, &items).await;
         let Some(number) = *number else {
-            let agenda = Agenda::new(cluster.contents(), &items);
+            let agenda = Agenda::new(cluster.contents(), &items, &names);
             return if *json { output::print_json(&agenda) } else { say(agenda.to_text()) };
         };
         let found = items.into_iter().find_map(|item| match item {
-            Item::Proposal { proposal, client } if proposal.number == number => Some((proposal, client)),
+            Item::Proposal { proposal, .. } if proposal.number == number => Some(proposal),
             Item::Proposal { .. } | Item::Suspended { .. } | Item::Spent(_) => None,
         });
-        let (proposal, about) = found.ok_or_else(|| Failure::new(Cause::Failed, Denial::NoSuchProposal))?;
+        let proposal = found.ok_or_else(|| Failure::new(Cause::Failed, Denial::NoSuchProposal))?;
         if *withdraw {
             order(&client, &SystemOperation::Withdraw { proposal: proposal.digest(&cluster) }).await?;
             return say(format_args!("Proposal {number} does not have your vote any more."));
         }
-        cast(&client, by, &proposal, about.as_ref()).await
+        cast(&client, by, &proposal, &names).await
     })
 }
 
-async fn cast(client: &Client, by: &Voter, proposal: &Proposal, about: Option<&ClientEntry>) -> Result<(), Failure> {
+async fn cast(client: &Client, by: &Voter, proposal: &Proposal, names: &Names) -> Result<(), Failure> {
     let cluster = client.cluster();
     // Another service could read the bytes of etcd's operations in another way.
     let is_foreign = matches!(proposal.action, Action::Execute { .. }) && !cluster.service().is_some_and(is_etcd);
-    if is_foreign || words::action(cluster.contents(), proposal, about).is_none() {
+    if is_foreign || words::action(cluster.contents(), proposal, names).is_none() {
         let why = "this program cannot show what the proposal would do, so it does not vote for it";
         return Err(Failure::new(Cause::Failed, why));
     }
     undo::show_preview(client, &proposal.action).await?;
     let vote = SystemOperation::Vote { proposal: proposal.digest(&cluster), expires_ms: by.expires_ms() };
-    let Some(results) = outcome(client, order(client, &vote).await?, about)? else { return Ok(()) };
-    say(words::Open::new(cluster.contents(), proposal, about).heading())?;
+    let Some(results) = outcome(client, order(client, &vote).await?).await? else { return Ok(()) };
+    say(words::Open::new(cluster.contents(), proposal, names).heading())?;
     if let Some(answer) = results.first().and_then(HistoryAnswer::parse) {
         return undo::report(client, answer).await;
     }
@@ -120,14 +123,9 @@ async fn cast(client: &Client, by: &Voter, proposal: &Proposal, about: Option<&C
     say("Yours was the last vote that it needed, so it was carried out.")
 }
 
-/// Has an action carried out, or under joint governance proposes it. `about` is the client that it concerns. Returns
-/// the results of its operations, or none if it waits for votes.
-pub(crate) async fn decide(
-    client: &Client,
-    by: &Voter,
-    action: Action,
-    about: Option<&ClientEntry>,
-) -> Result<Option<Vec<Bytes>>, Failure> {
+/// Has an action carried out, or under joint governance proposes it. Returns the results of its operations, or none
+/// if it waits for votes.
+pub(crate) async fn decide(client: &Client, by: &Voter, action: Action) -> Result<Option<Vec<Bytes>>, Failure> {
     let cluster = client.cluster();
     let operation = match action {
         action if cluster.contents().is_joint() => {
@@ -139,16 +137,17 @@ pub(crate) async fn decide(
         Action::Execute { operations } => return connection::call(client, operations).await.map(Some),
         Action::Resume { .. } | Action::Renew { .. } | Action::Budget { .. } => return Err(not_joint()),
     };
-    outcome(client, order(client, &operation).await?, about)
+    outcome(client, order(client, &operation).await?).await
 }
 
 /// The results of an action that was carried out. Says what is missing if it was not.
-fn outcome(client: &Client, answer: SystemAnswer, about: Option<&ClientEntry>) -> Result<Option<Vec<Bytes>>, Failure> {
+async fn outcome(client: &Client, answer: SystemAnswer) -> Result<Option<Vec<Bytes>>, Failure> {
     match answer {
         SystemAnswer::Done => Ok(Some(Vec::new())),
         SystemAnswer::Executed { results } => Ok(Some(results)),
         SystemAnswer::Pending(proposal) => {
-            say(words::Open::new(client.cluster().contents(), &proposal, about).to_text())?;
+            let names = names_in(client, &agenda(client).await.unwrap_or_default()).await;
+            say(words::Open::new(client.cluster().contents(), &proposal, &names).to_text())?;
             let vote = format_args!("vote {} --dir FOLDER", proposal.number);
             let who = match client.cluster().contents().votes_needed().saturating_sub(proposal.ballots.len()) {
                 ..=1 => "Another operator who agrees runs".to_owned(),
@@ -159,6 +158,7 @@ fn outcome(client: &Client, answer: SystemAnswer, about: Option<&ClientEntry>) -
         SystemAnswer::Denied(_)
         | SystemAnswer::Clients { .. }
         | SystemAnswer::Agenda { .. }
+        | SystemAnswer::Names(_)
         | SystemAnswer::Audit(_) => Err(unexpected_answer()),
     }
 }
@@ -175,7 +175,7 @@ pub(crate) async fn connect_to_etcd(by: &Voter) -> Result<Client, Failure> {
 /// Has operations of etcd's data model carried out or proposed, and says `done` if they were carried out.
 pub(crate) async fn execute(client: &Client, by: &Voter, operations: &[Operation], done: &str) -> Result<(), Failure> {
     let operations = operations.iter().map(|operation| operation.to_bytes().into()).collect();
-    let Some(results) = decide(client, by, Action::Execute { operations }, None).await? else { return Ok(()) };
+    let Some(results) = decide(client, by, Action::Execute { operations }).await? else { return Ok(()) };
     words::check_results(&results).and_then(|()| say(done))
 }
 
@@ -200,6 +200,32 @@ pub(crate) async fn read_agenda(
         after = next;
     }
     Ok(all)
+}
+
+/// The names of the clients that these proposals concern, as far as the replicas tell them without ordering anything.
+pub(crate) async fn names_in(client: &Client, items: &[Item]) -> Names {
+    let is_nameless = |item: &Item| match item {
+        Item::Proposal { proposal: Proposal { action, .. }, client } => {
+            client.is_none()
+                && (action.client().is_some() || undo::undo_in(action).is_some_and(|it| it.client.is_some()))
+        }
+        Item::Suspended { .. } | Item::Spent(_) => false,
+    };
+    let mut names = Names::default();
+    if items.iter().any(is_nameless) {
+        names = Names::recall(&client.chain(), async |question| query(client, &question).await).await;
+        let accounts = read_accounts(async |question| match query(client, &SystemOperation::Audit(question)).await {
+            Some(SystemAnswer::Audit(answer)) => Ok(answer),
+            Some(_) | None => Err(unexpected_answer()),
+        });
+        names.add(accounts.await.into_iter().flatten().map(|account| account.client));
+    }
+    names.add(items.iter().filter_map(|item| match item {
+        Item::Proposal { client, .. } => client.clone(),
+        Item::Suspended { client, .. } => Some(client.clone()),
+        Item::Spent(_) => None,
+    }));
+    names
 }
 
 /// Whether an operator votes with this client.

@@ -6,6 +6,11 @@ use serde_json::{Value, json};
 use std::fs;
 use std::process::Command;
 use std::time::{Duration, Instant};
+use synod_client::snapshot::{self, Header, Reader};
+use synod_folders::{ClientFolder, read_key};
+use synod_kernel::Seq;
+use synod_kernel::ed25519::SecretKey;
+use synod_state::map::MerkleMap;
 
 const JOINT: &str = "shop/shop.card --governance joint";
 
@@ -85,6 +90,87 @@ fn the_writes_of_a_stolen_key_are_attributed_and_undone_and_a_leaked_value_is_er
     site.ends_with(78, "audit witness cap.proof --seals-only --dir shop");
     register(&site, "reader", "--read=");
     assert!(flowed(&site.run("audit witness seen --dir reader")).contains("values match their digests"));
+}
+
+/// Writes the snapshot `forged`: the state of another snapshot with some change, which its signers date later.
+fn forge(site: &Site, original: &str, change: impl FnOnce(&mut MerkleMap)) {
+    let reader = Reader::new(fs::File::open(site.path(original)).unwrap()).unwrap();
+    let Header::Backup(mut backup) = reader.header().clone() else { panic!("{original} is no backup") };
+    let mut map = reader.load().unwrap().to_map();
+    change(&mut map);
+    (backup.certificate.name.root, backup.certificate.name.seq) = (map.root(), Seq::new(1_000_000));
+    let statement = backup.certificate.name.statement(ClientFolder::open(&site.path("shop")).unwrap().cluster());
+    for vote in &mut backup.certificate.votes {
+        let key = site.path(NAMES[usize::from(vote.position)]).join("replica/voting.key");
+        vote.signature = SecretKey::from_seed(&read_key(&key).unwrap()).sign(&statement);
+    }
+    let file: Vec<_> = snapshot::encode(&Header::Backup(backup), &map.seal()).collect();
+    fs::write(site.path("forged"), file.concat()).unwrap();
+}
+
+/// The entries of a state that contain these bytes, each with the place of the bytes in its value.
+fn entries_with(map: &MerkleMap, bytes: &[u8]) -> Vec<(Vec<u8>, Vec<u8>, usize)> {
+    let place = |value: &[u8]| value.windows(bytes.len()).position(|window| window == bytes);
+    map.scan(&[], None).filter_map(|(key, value)| Some((key.to_vec(), value.to_vec(), place(&value)?))).collect()
+}
+
+/// Replicas that lie together have signed the snapshots here, so only the history itself gives them away.
+fn assert_forgeries_are_found(site: &Site) {
+    let verify = |code, witness: &str| {
+        flowed(&site.ends_with(code, &format!("audit verify {witness} --snapshot forged --descriptor shop")))
+    };
+    forge(site, "nightly", |_| {});
+    verify(0, "seen");
+    for (bytes, verdict) in [("green", "a value of revision 3 differs"), ("shop/hat", "not the one that was sealed")] {
+        forge(site, "nightly", |map| {
+            for (key, mut value, at) in entries_with(map, bytes.as_bytes()) {
+                value[at] = b'X';
+                map.insert(&key, &value).unwrap();
+            }
+        });
+        assert!(verify(4, "").contains(verdict), "{bytes}");
+    }
+    forge(site, "nightly", |map| entries_with(map, b"shop/hat").iter().for_each(|(key, ..)| drop(map.remove(key))));
+    assert!(verify(4, "").contains("missing or malformed"));
+    forge(site, "older", |_| {});
+    verify(0, "");
+    assert!(verify(4, "seen").contains("ROLLED BACK"));
+}
+
+#[test]
+fn a_snapshot_tells_the_same_history_as_its_cluster_and_names_a_revoked_client_that_has_never_written() {
+    let mut site = found(&format!("{JOINT} --edition 2027"));
+    site.run("kv --dir shop put shop/hat red --timeout 1m");
+    register(&site, "reader", "--read= --snapshots");
+    register(&site, "idle", "--read shop/");
+    site.run("client grant idle --write shop/ --dir dave");
+    decide(&site, "client revoke idle");
+    assert!(flowed(&site.run("status --dir carol")).contains("set the rights of the client idle, with the key"));
+    site.run("snapshot save older --dir reader");
+    site.run("kv --dir shop put shop/hat green");
+    site.run("audit witness seen --dir reader --timeout 1m");
+    site.run("snapshot save nightly --dir reader");
+    let questions = ["log", "log --client shop --to 2", "log --prefix shop/ --limit 1", "log --key shop/hat --values"];
+    let answers = questions.map(|question| site.run(&format!("audit {question} --dir reader")));
+    assert!(answers[0].contains("revoke idle") && answers[3].contains("put `red`"), "{answers:?}");
+    let status = json(&site, "audit status --json --dir alice");
+
+    NAMES[..4].iter().for_each(|name| site.stop(name));
+    let source = "--snapshot nightly --descriptor shop";
+    assert_eq!(questions.map(|question| site.run(&format!("audit {question} {source}"))), answers);
+    assert_eq!(json(&site, &format!("audit status --json {source}")), status);
+    assert!(flowed(&site.run(&format!("audit verify {source}"))).contains("and 2 values match their digests"));
+    assert!(flowed(&site.run(&format!("audit verify seen {source}"))).contains("The history extends"));
+    assert!(flowed(&site.ends_with(1, "audit verify seen --snapshot older --descriptor shop")).contains("is older"));
+    for line in ["log --snapshot nightly", "log --descriptor shop --dir shop", "verify seen --descriptor shop"] {
+        site.ends_with(64, &format!("audit {line}"));
+    }
+    assert_forgeries_are_found(&site);
+    let mut damaged = fs::read(site.path("nightly")).unwrap();
+    let at = damaged.windows(5).position(|bytes| bytes == b"green").unwrap();
+    damaged[at] = b'G';
+    fs::write(site.path("nightly"), damaged).unwrap();
+    site.ends_with(4, &format!("audit log {source}"));
 }
 
 #[test]

@@ -243,6 +243,7 @@ impl Model {
             | SystemOperation::Clients { .. }
             | SystemOperation::Agenda { .. }
             | SystemOperation::Seal
+            | SystemOperation::Names { .. }
             | SystemOperation::Audit(_) => {
                 return Ok(());
             }

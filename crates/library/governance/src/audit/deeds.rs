@@ -40,6 +40,7 @@ impl Authority {
             | SystemOperation::Clients { .. }
             | SystemOperation::Expire { .. }
             | SystemOperation::Agenda { .. }
+            | SystemOperation::Names { .. }
             | SystemOperation::Report { .. }
             | SystemOperation::Tick(_)
             | SystemOperation::Seal

@@ -5,7 +5,7 @@ use crate::governed::{GUEST, Governed, governance, id};
 use crate::joint::{ALICE, BOB, CAROL, CLOCKS, DAVE, SHOP, register};
 use bytes::Bytes;
 use synod_governance::*;
-use synod_kernel::{Digest, Epoch};
+use synod_kernel::{Digest, Epoch, Seq};
 use synod_state::{ReplyBody, Space};
 
 fn revoke_shop() -> Action {
@@ -162,6 +162,26 @@ fn an_operator_cannot_shield_a_client_by_suspending_it_first() {
     assert_eq!(suspension, Suspension { turns: 1, by: vec![DAVE.to_string(), ALICE.to_string()] });
     it.decide(Action::Resume { client: id(SHOP) });
     assert_eq!(it.suspend(ALICE, SHOP), Err(Denial::SuspensionSpent));
+}
+
+#[test]
+fn an_operator_can_read_the_name_of_a_revoked_client_but_nobody_can_have_that_question_ordered() {
+    let mut it = Governed::joint();
+    it.decide(register("till", GUEST));
+    it.decide(register("tin", GUEST + 1));
+    it.decide(Action::Revoke { client: id(GUEST) });
+    let question = |after: &str| SystemOperation::Names { after: after.into() };
+    let read = |sender, after| {
+        let result = it.service.read_by(id(sender), Seq::new(9), &question(after).encoded(), &mut |_, _, _, _| None);
+        SystemAnswer::parse(&result.unwrap()).unwrap()
+    };
+    let [till, tin] =
+        [("till", GUEST), ("tin", GUEST + 1)].map(|(name, it)| Named { name: name.into(), client: id(it) });
+    assert_eq!(read(BOB, ""), SystemAnswer::Names(vec![till, tin.clone()]));
+    assert_eq!(read(BOB, "till"), SystemAnswer::Names(vec![tin]));
+    assert_eq!(read(BOB, "tin"), SystemAnswer::Names(Vec::new()));
+    assert_eq!(read(SHOP, ""), SystemAnswer::Denied(Denial::NotAllowed));
+    assert_eq!(it.govern(BOB, &question("")), Err(Denial::Malformed));
 }
 
 #[test]

@@ -6,6 +6,7 @@
 
 use super::notifier::Notifier;
 use super::queries::Queries;
+use crate::clock::now_ms;
 use crate::status::Reporter;
 use bytes::Bytes;
 use std::collections::BTreeMap;
@@ -17,12 +18,12 @@ use synod_kernel::frame::{
     Header, LOCAL, PROCESS, QUERY, RECOVERY_HINT, REMEDY,
 };
 use synod_kernel::plain;
-use synod_kernel::{Address, ClientId, Domain, SessionId};
+use synod_kernel::{Address, ClientId, Domain, Encode, SessionId};
 use synod_net::metrics::Metrics;
 use synod_net::transport::{Bucket, CHUNK_BYTES, Limits, Origin, Permits, Refusal, Roster, Sink, Weight};
 use synod_net::verify::{Content, Job, PoolHandle};
 use synod_state::StateMachine;
-use synod_state::local::{LocalAnswer, LocalQuestion, MAX_LOCAL_BYTES};
+use synod_state::local::{LocalAnswer, LocalQuestion, MAX_LOCAL_BYTES, WHAT_TIME};
 use tokio::sync::{Notify, Semaphore};
 use tokio::time::{Instant, sleep};
 
@@ -190,8 +191,9 @@ impl Ingress {
         let Address::Client(_) = origin.peer else { return Err(Refusal("an answer that nobody asked for")) };
         let LocalQuestion { number, question } = plain::decode(body).map_err(|_| Refusal("malformed content"))?;
         // A panic of the service must not end the connection, and a client takes a longer answer for an offence.
-        let said = catch_unwind(AssertUnwindSafe(|| self.shared.machine.answer_locally(&question)));
-        let said = said.ok().flatten().filter(|said| said.len() <= MAX_LOCAL_BYTES);
+        let of_service = || catch_unwind(AssertUnwindSafe(|| self.shared.machine.answer_locally(&question))).ok()?;
+        let said = if question == WHAT_TIME { Some(now_ms().to_bytes().into()) } else { of_service() };
+        let said = said.filter(|said| said.len() <= MAX_LOCAL_BYTES);
         answer(origin, self.header(FrameKind::Status).frame_of(LOCAL, &LocalAnswer { number, answer: said }));
         Ok(())
     }

@@ -103,11 +103,18 @@ pub(super) fn execute<M: StateMachine>(
 /// Migrates a state to the service `successor`. Returns false if the state machine cannot, or panics; the state is of
 /// no use then.
 pub fn migrate<M: StateMachine + ?Sized>(machine: &M, space: &mut Space<'_>, successor: Option<&ServiceName>) -> bool {
-    let was_running = IS_RUNNING.replace(true);
-    let migrated = panic::catch_unwind(AssertUnwindSafe(|| machine.migrate(space, successor)));
-    IS_RUNNING.set(was_running);
+    let migrated = survive(|| machine.migrate(space, successor));
     space.check_store();
     migrated.unwrap_or(false) && space.refused().is_none()
+}
+
+/// Runs work whose panic counts as a panic of the service, so that it does not end the process. None if it panics. The
+/// caller has to check afterwards whether a record of the state could not be read.
+pub fn survive<T>(work: impl FnOnce() -> T) -> Option<T> {
+    let was_running = IS_RUNNING.replace(true);
+    let result = panic::catch_unwind(AssertUnwindSafe(work));
+    IS_RUNNING.set(was_running);
+    result.ok()
 }
 
 /// What an operation of this client returns in the state of the service, whose last batch is `seq`, if it changes

@@ -1,11 +1,10 @@
 //! The arguments of `synod audit`, and their help.
 
-use crate::arguments::parse_duration;
+use super::source::{Asker, Source};
 use crate::trust::Trust;
 use clap::{Args, Subcommand};
 use std::ffi::OsString;
 use std::path::PathBuf;
-use std::time::Duration;
 
 /// Under a retention, see who has changed what, and check that the history was not rewritten
 #[derive(Debug, Subcommand)]
@@ -13,35 +12,29 @@ pub enum AuditCommand {
     /// List the retained changes of data and of governance with their authors, the newest first
     ///
     /// Operators see all keys and no values. A client sees the history of a key that it may read, and everything if it
-    /// may read all keys. The client of a change is proved, and its user is only what that client claims.
+    /// may read all keys. The client of a change is proved, and its user is only what that client claims. A
+    /// snapshot shows everything to whoever has it, and needs no cluster.
     Log(Log),
     /// Show how far the history reaches, how much of its budget each client has used, and the last undo
     Status {
         /// Report as JSON
         #[arg(long)]
         json: bool,
-        /// Who asks.
+        /// Which history.
         #[command(flatten)]
-        by: Asker,
+        source: Source,
     },
     /// Check that the history extends what it was at the last check; end with code 4 if it does not
     ///
     /// The command also compares every retained record and value with its digest, which needs the right to read all
     /// keys. Any client can check with --seals-only.
     Witness(Witness),
-    /// Verify offline that two files of a witness prove a rollback or a rewrite; end with code 4 if they do not
+    /// Verify offline the history in a snapshot, or the proof of a rollback or a rewrite; end with code 4 if it fails
+    ///
+    /// With --snapshot the command compares the seals, the records and the values in that snapshot with their digests,
+    /// as a witness does. If a file of a witness is given too, the history has to extend what it was at that check.
+    /// Without --snapshot the command verifies that two files of a witness contradict each other.
     Verify(Verify),
-}
-
-/// The client that asks about the audit log.
-#[derive(Args, Debug)]
-pub struct Asker {
-    /// The folder of an operator or a client
-    #[arg(long)]
-    pub(super) dir: PathBuf,
-    /// How long to wait for each answer, e.g. 500ms or 30s
-    #[arg(long, value_name = "TIME", default_value = "15s", value_parser = parse_duration)]
-    pub(super) timeout: Duration,
 }
 
 /// The arguments of `synod audit log`.
@@ -50,7 +43,8 @@ pub struct Asker {
 Examples:
   synod audit log --key /registry/namespaces/default --dir alice
   synod audit log --client gateway --prefix /registry/ --dir alice
-  synod audit log --from 4100 --to 4200 --json --dir alice")]
+  synod audit log --from 4100 --to 4200 --json --dir alice
+  synod audit log --snapshot nightly.snapshot --descriptor descriptor.toml")]
 pub struct Log {
     /// Only the changes of this key
     #[arg(long, conflicts_with = "prefix")]
@@ -77,7 +71,7 @@ pub struct Log {
     #[arg(long)]
     pub(super) json: bool,
     #[command(flatten)]
-    pub(super) by: Asker,
+    pub(super) source: Source,
 }
 
 /// The arguments of `synod audit witness`.
@@ -100,13 +94,21 @@ pub struct Witness {
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
+  synod audit verify --snapshot nightly.snapshot --descriptor descriptor.toml
+  synod audit verify cluster.witness --snapshot nightly.snapshot \\
+      --descriptor descriptor.toml
   synod audit verify cluster.witness cluster.witness.refuted \\
       --descriptor descriptor.toml")]
 pub struct Verify {
     /// The file of the last check that has succeeded
-    pub(super) earlier: PathBuf,
+    #[arg(required_unless_present = "snapshot")]
+    pub(super) earlier: Option<PathBuf>,
     /// The file that the failed check has written beside it
-    pub(super) later: PathBuf,
+    #[arg(required_unless_present = "snapshot", conflicts_with = "snapshot")]
+    pub(super) later: Option<PathBuf>,
+    /// Verify the history in this snapshot; - is standard input
+    #[arg(long, value_name = "FILE")]
+    pub(super) snapshot: Option<PathBuf>,
     #[command(flatten)]
     pub(super) trust: Trust,
 }

@@ -1,48 +1,71 @@
-//! Asks a cluster with a retention about its history. Each answer counts only if f+1 replicas give it.
+//! Asks about the history of a cluster with a retention: its replicas, or a snapshot of its state.
+//!
+//! An answer of the replicas counts only if f+1 of them give it, and a snapshot only if f+1 of them have signed it.
 
+use super::saved::SavedState;
 use super::standing::Standing;
 use crate::ceremony::connection::{self, unexpected_answer};
-use crate::ceremony::retention::has_name;
-use crate::ceremony::text::{fingerprint, label, misuse, shown};
+use crate::ceremony::names::Names;
 use crate::failure::{Cause, Failure};
 use crate::genesis::is_etcd;
 use bytes::Bytes;
-use std::collections::BTreeMap;
-use std::path::Path;
-use std::time::Duration;
+use std::sync::Arc;
 use synod_client::Client;
 use synod_etcd::history::{HistoryAnswer, HistoryError, HistoryRequest, Progress};
 use synod_etcd::{Answer, Operation};
-use synod_governance::audit::{Account, AuditAnswer, AuditQuestion, OPERATORS, Sighting, Status};
-use synod_governance::{Denial, SystemAnswer, SystemOperation};
-use synod_kernel::descriptor::{ClientEntry, Retention};
+use synod_governance::audit::{Account, AuditAnswer, AuditQuestion, Sighting, Status};
+use synod_governance::{Denial, Registration, SystemAnswer, SystemOperation};
+use synod_kernel::change::Chain;
+use synod_kernel::descriptor::{Cluster, Retention};
 use synod_kernel::{ClientId, Digest, Encode};
 
-/// A client of a cluster that has a retention.
+/// Asks about a history.
 pub(crate) struct Auditor {
-    pub(crate) client: Client,
+    source: Source,
     pub(crate) retention: Retention,
 }
 
-/// The clients that are served or have something charged to them.
-#[derive(Default)]
-pub(crate) struct Names(pub(crate) BTreeMap<ClientId, ClientEntry>);
+/// What answers the questions.
+enum Source {
+    Replicas(Client),
+    Snapshot(Box<SavedState>),
+}
 
 impl Auditor {
-    pub(crate) async fn connect(dir: &Path, timeout: Duration) -> Result<Self, Failure> {
-        Self::of(connection::connect(&connection::open(dir).await?, timeout).await?)
-    }
-
+    /// Asks the replicas, with the rights of this client.
     pub(crate) fn of(client: Client) -> Result<Self, Failure> {
         let why = "this cluster records no history; give it a retention with `synod change propose --edition 2027`";
         let retention =
             client.cluster().contents().retention().ok_or_else(|| Failure::new(Cause::Configuration, why))?;
-        Ok(Self { client, retention })
+        Ok(Self { source: Source::Replicas(client), retention })
+    }
+
+    /// Reads a snapshot, which hides nothing from whoever has it.
+    pub(super) fn of_snapshot(state: SavedState) -> Self {
+        Self { retention: state.retention, source: Source::Snapshot(Box::new(state)) }
+    }
+
+    /// The descriptors up to that of the epoch whose state answers.
+    pub(crate) fn chain(&self) -> Arc<Chain> {
+        match &self.source {
+            Source::Replicas(client) => client.chain(),
+            Source::Snapshot(state) => state.chain.clone(),
+        }
+    }
+
+    /// The cluster in that epoch.
+    pub(crate) fn cluster(&self) -> Arc<Cluster> {
+        self.chain().current().clone()
+    }
+
+    /// Whether the answers come from a snapshot, so that nothing can be undone there.
+    pub(super) fn is_offline(&self) -> bool {
+        matches!(self.source, Source::Snapshot(_))
     }
 
     /// Whether the records name keys, and changes can be undone.
     pub(crate) fn has_store(&self) -> bool {
-        self.client.cluster().service().is_some_and(is_etcd)
+        self.cluster().service().is_some_and(is_etcd)
     }
 
     pub(crate) fn check_store(&self) -> Result<(), Failure> {
@@ -52,9 +75,13 @@ impl Auditor {
 
     /// The result of an operation that changes nothing. It is ordered only if it has to be.
     async fn read(&self, operation: Bytes) -> Result<Bytes, Failure> {
-        match self.client.query(operation.clone()).await {
+        let client = match &self.source {
+            Source::Replicas(client) => client,
+            Source::Snapshot(state) => return state.read(&operation),
+        };
+        match client.query(operation.clone()).await {
             Some(found) => Ok(found.result),
-            None => connection::call(&self.client, vec![operation]).await?.pop().ok_or_else(unexpected_answer),
+            None => connection::call(client, vec![operation]).await?.pop().ok_or_else(unexpected_answer),
         }
     }
 
@@ -85,7 +112,7 @@ impl Auditor {
 
     /// Where the log and the cluster's clock stand.
     pub(super) async fn standing(&self) -> Result<Standing, Failure> {
-        let question = Standing::question(&self.client.cluster(), (0, Digest::ZERO), Sighting::default());
+        let question = Standing::question(&self.cluster(), (0, Digest::ZERO), Sighting::default());
         Standing::of(self.ask(question).await?).ok_or_else(unexpected_answer)
     }
 
@@ -117,52 +144,43 @@ impl Auditor {
     }
 
     pub(crate) async fn accounts(&self) -> Result<Vec<Account>, Failure> {
-        let mut all: Vec<Account> = Vec::new();
-        loop {
-            let after = all.last().map(|last| ClientId::new(last.client.key));
-            match self.ask(AuditQuestion::Accounts { after }).await? {
-                AuditAnswer::Accounts(page) if page.is_empty() => return Ok(all),
-                AuditAnswer::Accounts(page) => all.extend(page),
-                _ => return Err(unexpected_answer()),
-            }
+        read_accounts(async |question| self.ask(question).await).await
+    }
+
+    /// The clients that are served. Of the replicas, only an operator learns of other clients than itself.
+    pub(crate) async fn clients(&self) -> Result<Vec<Registration>, Failure> {
+        match &self.source {
+            Source::Replicas(client) => connection::clients(client).await,
+            Source::Snapshot(state) => state.clients(),
         }
     }
 
     pub(crate) async fn names(&self) -> Result<Names, Failure> {
-        let served = connection::clients(&self.client).await?.into_iter().map(|client| client.entry());
-        let entries = self.accounts().await?.into_iter().map(|account| account.client).chain(served);
-        Ok(Names(entries.map(|entry| (ClientId::new(entry.key), entry)).collect()))
+        let read = async |question: SystemOperation| match &self.source {
+            Source::Replicas(client) => connection::query(client, &question).await,
+            Source::Snapshot(state) => SystemAnswer::parse(&state.read(&question.encoded()).ok()?),
+        };
+        let mut names = Names::recall(&self.chain(), read).await;
+        names.add(self.accounts().await?.into_iter().map(|account| account.client));
+        names.add(self.clients().await?.iter().map(Registration::entry));
+        Ok(names)
     }
 }
 
-impl Names {
-    /// The client with this name or this fingerprint.
-    pub(crate) fn find(&self, name: &str) -> Result<ClientId, Failure> {
-        if name == "(operators)" {
-            return Ok(OPERATORS);
-        }
-        let found: Vec<_> = self.0.iter().filter(|(id, entry)| **id != OPERATORS && has_name(entry, name)).collect();
-        match found[..] {
-            [(id, _)] => Ok(*id),
-            [] => {
-                let why = format_args!("there is no client {}; see `synod audit status`", shown(name));
-                Err(Failure::new(Cause::Failed, why))
-            }
-            _ => Err(misuse(format_args!(
-                "several clients are or were called {name}; give the fingerprint from `synod audit status`"
-            ))),
-        }
-    }
-
-    /// A client as one word. No name of a client is shown with parentheses.
-    pub(crate) fn label(&self, client: ClientId) -> String {
-        match self.0.get(&client) {
-            _ if client == OPERATORS => "(operators)".to_owned(),
-            Some(entry) if self.0.values().filter(|other| other.name == entry.name).count() > 1 => {
-                format!("{}({})", label(&entry.name), fingerprint(&[entry.key, entry.transport_key]))
-            }
-            Some(entry) => label(&entry.name),
-            None => format!("(key {client})"),
+/// All accounts, from whatever answers the question for a page.
+pub(crate) async fn read_accounts(
+    ask: impl AsyncFn(AuditQuestion) -> Result<AuditAnswer, Failure>,
+) -> Result<Vec<Account>, Failure> {
+    let mut all: Vec<Account> = Vec::new();
+    loop {
+        let after = all.last().map(|last| ClientId::new(last.client.key));
+        let AuditAnswer::Accounts(page) = ask(AuditQuestion::Accounts { after }).await? else {
+            return Err(unexpected_answer());
+        };
+        match page.last() {
+            None => return Ok(all),
+            Some(last) if Some(ClientId::new(last.client.key)) <= after => return Err(unexpected_answer()),
+            Some(_) => all.extend(page),
         }
     }
 }

@@ -41,7 +41,7 @@ pub(super) async fn check(
         }
         sentence = format!("{} records and {} values match their digests.", compared.records, compared.values);
     }
-    let chain = auditor.client.chain();
+    let chain = auditor.chain();
     let since = chain.clusters().iter().filter(|cluster| earlier.is_none_or(|it| cluster.epoch() >= it.epoch));
     let shortest = since.filter_map(|cluster| cluster.contents().retention()).min_by_key(|it| it.seconds);
     let latest_ms = timetable.latest_ms(now_ms());

@@ -1,9 +1,10 @@
 //! `synod audit log`: the retained changes, as a table or as JSON.
 
 use super::arguments::Log;
-use super::auditor::{Auditor, Names};
+use super::auditor::Auditor;
 use super::words;
 use crate::ceremony::connection::unexpected_answer;
+use crate::ceremony::names::Names;
 use crate::ceremony::text::{date, label, misuse, quoted, say};
 use crate::failure::{Cause, Failure};
 use crate::output::{self, Text};
@@ -37,26 +38,27 @@ struct Listing {
     has_more: bool,
 }
 
-pub(super) async fn run(arguments: &Log) -> Result<(), Failure> {
-    let Log { key, prefix, client, from, to, values, limit, json, by } = arguments;
+pub(super) fn run(arguments: &Log) -> Result<(), Failure> {
+    let Log { key, prefix, client, from, to, values, limit, json, source } = arguments;
     let (key, prefix) = (key.as_ref().map(key_of).transpose()?, prefix.as_ref().map(key_of).transpose()?);
     if from.zip(*to).is_some_and(|(from, to)| from > to) {
         return Err(misuse("--from must not be later than --to"));
     }
-    let auditor = Auditor::connect(&by.dir, by.timeout).await?;
-    if key.is_some() || prefix.is_some() || from.or(*to).is_some() {
-        auditor.check_store()?;
-    }
-    let names = auditor.names().await?;
-    let client = client.as_deref().map(|name| names.find(name)).transpose()?;
-    let filter = Filter { client, prefix, from: from.unwrap_or(0), to: to.unwrap_or(u64::MAX) };
-    let mut listing = Listing { names, rows: Vec::new(), limit: *limit as usize, is_table: !json, has_more: false };
-    match key {
-        Some(key) => listing.read_key(&auditor, key, *values, &filter).await?,
-        None => listing.read_log(&auditor, &filter).await?,
-    }
-    let floor = auditor.status(0).await?.floor;
-    if *json { listing.print_json(floor) } else { listing.print(floor) }
+    source.ask(async |auditor| {
+        if key.is_some() || prefix.is_some() || from.or(*to).is_some() {
+            auditor.check_store()?;
+        }
+        let names = auditor.names().await?;
+        let client = client.as_deref().map(|name| names.find(name)).transpose()?;
+        let filter = Filter { client, prefix, from: from.unwrap_or(0), to: to.unwrap_or(u64::MAX) };
+        let mut listing = Listing { names, rows: Vec::new(), limit: *limit as usize, is_table: !json, has_more: false };
+        match key {
+            Some(key) => listing.read_key(auditor, key, *values, &filter).await?,
+            None => listing.read_log(auditor, &filter).await?,
+        }
+        let floor = auditor.status(0).await?.floor;
+        if *json { listing.print_json(floor) } else { listing.print(floor) }
+    })
 }
 
 fn key_of(text: &OsString) -> Result<Bytes, Failure> {
@@ -126,7 +128,7 @@ impl Listing {
         if !(filter.from..=filter.to).contains(&revision) || !is_wanted {
             return;
         }
-        self.names.0.entry(author).or_insert(by.client);
+        self.names.add([by.client]);
         let (phrase, mut fields) = match &deed {
             Deed::Put { bytes, value: None } => {
                 (format!("put {bytes} bytes"), json!({ "kind": "put", "bytes": bytes }))
@@ -154,7 +156,7 @@ impl Listing {
 
     fn print_json(self, floor: Option<u64>) -> Result<(), Failure> {
         let change = |Row { revision, time_ms, author, user, mut fields, .. }| {
-            let name = self.names.0.get(&author).map(|entry| &entry.name).filter(|_| author != OPERATORS);
+            let name = self.names.name(author);
             (fields["revision"], fields["time"]) = (json!(revision), json!(time_ms.map(date)));
             (fields["client"], fields["client_key"]) = (json!(name), json!(hex::encode(author.as_bytes())));
             (fields["by_vote"], fields["claimed_user"]) = (json!(author == OPERATORS), json!(user));

@@ -1,9 +1,9 @@
 //! `synod audit status`: how far the history reaches, and what each client has used of its budget.
 
-use super::arguments::Asker;
-use super::auditor::{Auditor, Names};
+use super::auditor::Auditor;
+use crate::ceremony::names::Names;
 use crate::ceremony::text::{fingerprint, say, size};
-use crate::ceremony::{capacity, connection, review};
+use crate::ceremony::{capacity, review};
 use crate::failure::Failure;
 use crate::{output, undo};
 use serde_json::json;
@@ -11,10 +11,10 @@ use synod_governance::audit::{Account, OPERATORS};
 use synod_kernel::ClientId;
 use synod_kernel::descriptor::Budget;
 
-pub(super) async fn run(by: &Asker, is_json: bool) -> Result<(), Failure> {
-    let auditor = Auditor::connect(&by.dir, by.timeout).await?;
+pub(super) async fn run(auditor: &Auditor, is_json: bool) -> Result<(), Failure> {
     let (standing, mut accounts) = (auditor.standing().await?, auditor.accounts().await?);
-    let (served, last) = (connection::clients(&auditor.client).await?, auditor.last_undo().await?);
+    let (served, last) = (auditor.clients().await?, auditor.last_undo().await?);
+    let names = auditor.names().await?;
     accounts.sort_by_key(|account| std::cmp::Reverse(account.history_bytes.saturating_add(account.live_bytes)));
     let budget_of = |account: &Account| {
         let client = served.iter().find(|it| *it.client.as_bytes() == account.client.key && !it.is_replica)?;
@@ -42,23 +42,23 @@ pub(super) async fn run(by: &Asker, is_json: bool) -> Result<(), Failure> {
             "oldest_revision": status.floor,
             "oldest_time": oldest,
             "clients": accounts.iter().map(client).collect::<Vec<_>>(),
-            "undo": last.as_ref().map(undo::progress_json),
+            "undo": last.as_ref().map(|last| undo::progress_json(last, &names)),
         }));
     }
     let since = oldest.map(|time| format!(", since {time}")).unwrap_or_default();
-    let floor = status.floor.map(|floor| format!(" An undo can go back to revision {floor}.")).unwrap_or_default();
+    let reach = if auditor.is_offline() { "The snapshot has all changes after" } else { "An undo can go back to" };
+    let floor = status.floor.map(|floor| format!(" {reach} revision {floor}.")).unwrap_or_default();
     let retention = review::duration(auditor.retention);
     say(format_args!("Changes are retained for {retention}. Records in the log: {retained}{since}.{floor}"))?;
-    let names = auditor.names().await?;
     let rows = accounts.iter().map(|account| row(account, budget_of(account), &names));
     let heading = ["CLIENT", "FINGERPRINT", "LIVE", "HISTORY"].map(str::to_owned).to_vec();
     output::print(&format!("\n{}", output::table(&[heading].into_iter().chain(rows).collect::<Vec<_>>())))?;
-    let cluster = auditor.client.cluster();
+    let cluster = auditor.cluster();
     let owned =
         accounts.iter().filter(|it| budget_of(it).is_some()).fold(0, |sum, it| it.live_bytes.saturating_add(sum));
     let (rights, unowned) = (served.iter().map(|it| &it.rights), auditor.stored_bytes().await?.saturating_sub(owned));
-    // Other clients see neither the budgets nor the accounts of the others.
-    let is_operator = served.iter().any(|client| client.rights.administer);
+    // Other clients see neither the budgets nor the accounts of the others, and a snapshot takes no advice.
+    let is_operator = !auditor.is_offline() && served.iter().any(|client| client.rights.administer);
     let warning = capacity::overbooking(cluster.contents(), cluster.service(), rights, unowned).filter(|_| is_operator);
     let undo = last.map(|last| undo::progress_text(&last, &names));
     warning.into_iter().chain(undo).try_for_each(|text| say(format_args!("\n{text}")))

@@ -5,7 +5,7 @@
 //! another seal there, or fewer records, the two receipts contradict each other. Otherwise `chain` follows the
 //! digests back from what the new receipt has.
 
-use super::arguments::{Verify, Witness};
+use super::arguments::Witness;
 use super::auditor::Auditor;
 use super::chain;
 use super::standing::Standing;
@@ -16,7 +16,7 @@ use crate::failure::{Cause, Failure};
 use crate::output::typed;
 use crate::proof::file;
 use crate::stderr::tell;
-use crate::trust::{tell_if_development, unverified};
+use crate::trust::{Trust, tell_if_development, unverified};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 use synod_client::Client;
@@ -26,7 +26,7 @@ use synod_folders::durable;
 use synod_governance::audit::{ASKED_SEAL_MS, AuditAnswer, AuditQuestion, Pace, Sighting};
 use synod_governance::{SystemAnswer, SystemOperation};
 use synod_kernel::change::Chain;
-use synod_kernel::{Digest, Epoch};
+use synod_kernel::{Digest, Epoch, Seq};
 use tokio::time::{Instant, sleep};
 
 /// How long to wait between two looks at whether the newest records are sealed.
@@ -38,6 +38,8 @@ pub(super) struct Signed {
     /// What the witness has noted by its own clock; none without an edition.
     pub(super) sighting: Option<Sighting>,
     pub(super) epoch: Epoch,
+    /// The batch in which the question was answered.
+    pub(super) seq: Seq,
     /// The seal that the question has named, and the digest that it comes after.
     question: (u64, Digest),
     /// The digest of the file.
@@ -60,12 +62,13 @@ impl Signed {
             standing: Standing::of(answer).filter(|it| it.timing.is_some() == sighting.is_some())?,
             sighting,
             epoch: execution.cluster.epoch(),
+            seq: execution.seq,
             question,
             digest: Digest::of("synod witness v1", &proved.proof().to_file()),
         })
     }
 
-    fn read(path: &Path, trusted: &Chain) -> Result<Self, Failure> {
+    pub(super) fn read(path: &Path, trusted: &Chain) -> Result<Self, Failure> {
         let proved = Proof::from_file(&file::read(path)?).and_then(|proof| proof.verify(trusted));
         let signed = Self::of(&proved.map_err(|why| unverified(path, why))?);
         signed.ok_or_else(|| unverified(path, "this is a proof of something else, and no file of a witness"))
@@ -93,7 +96,7 @@ impl Signed {
     }
 }
 
-pub(super) fn verify(Verify { earlier, later, trust }: &Verify) -> Result<(), Failure> {
+pub(super) fn verify([earlier, later]: [&Path; 2], trust: &Trust) -> Result<(), Failure> {
     let trusted = trust.chain()?;
     let found = Signed::read(earlier, &trusted)?.contradiction(&Signed::read(later, &trusted)?);
     let found = found
@@ -104,18 +107,18 @@ pub(super) fn verify(Verify { earlier, later, trust }: &Verify) -> Result<(), Fa
 }
 
 pub(super) async fn run(Witness { file, seals_only, by }: &Witness) -> Result<(), Failure> {
-    let auditor = Auditor::connect(&by.dir, by.timeout).await?;
+    let client = by.connect().await?;
+    let auditor = Auditor::of(client.clone())?;
     let is_there = file.try_exists().map_err(|error| refused(file, &error))?;
-    let earlier = is_there.then(|| Signed::read(file, &auditor.client.chain())).transpose().map_err(|failure| {
+    let earlier = is_there.then(|| Signed::read(file, &auditor.chain())).transpose().map_err(|failure| {
         let why = failure.message().unwrap_or_default();
         Failure::new(Cause::Configuration, format_args!("{why}. Nothing was checked; a first check needs a new file"))
     })?;
-    let records = await_seal(&auditor, &auditor.client, by.timeout).await?;
+    let records = await_seal(&auditor, &client, by.timeout).await?;
     let named = earlier.as_ref().map_or((0, Digest::ZERO), Signed::next_question);
-    let question =
-        Standing::question(&auditor.client.cluster(), named, Timetable::sighting(earlier.as_ref(), now_ms()));
+    let question = Standing::question(&client.cluster(), named, Timetable::sighting(earlier.as_ref(), now_ms()));
     let question = SystemOperation::Audit(question).encoded();
-    let asked = auditor.client.call_with_receipt(vec![question], Destination::Primary).await;
+    let asked = client.call_with_receipt(vec![question], Destination::Primary).await;
     let why = "too few replicas have answered, so nothing was checked";
     let proved = asked.ok().and_then(|(_, proved)| proved.ok()).ok_or_else(|| Failure::new(Cause::Unreachable, why))?;
     let now = Signed::of(&proved).ok_or_else(unexpected_answer)?;

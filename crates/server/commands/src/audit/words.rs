@@ -1,12 +1,11 @@
 //! Says what an entry of the audit log means. Keys and claimed names come from clients, so they are quoted.
 
-use super::auditor::Names;
+use crate::ceremony::names::Names;
 use crate::ceremony::review;
 use crate::ceremony::text::{label, quoted};
 use crate::output::Text;
 use crate::vote::words::{budgets, of_store};
 use serde_json::{Value, json};
-use synod_etcd::history::HistoryRequest;
 use synod_governance::Action;
 use synod_governance::audit::{Event, LeaseEnd, Verdict};
 use synod_kernel::ClientId;
@@ -78,13 +77,7 @@ fn of_action(action: &Action, names: &Names) -> String {
         Action::Revoke { client } => format!("revoke {}", names.label(*client)),
         Action::Resume { client } => format!("resume {}", names.label(*client)),
         Action::Renew { operator } => format!("renew the suspension of {}", label(operator)),
-        Action::Execute { operations } => {
-            let undone = operations.first().and_then(HistoryRequest::parse).and_then(|request| match request {
-                HistoryRequest::Undo(undo) => names.0.get(&undo.client?),
-                _ => None,
-            });
-            of_store(operations, undone, "its proposer").unwrap_or(UNRECORDED.to_owned())
-        }
+        Action::Execute { operations } => of_store(operations, names, "its proposer").unwrap_or(UNRECORDED.to_owned()),
     }
 }
 
@@ -107,7 +100,9 @@ pub(super) fn fields(event: &Event, has_cause: bool, names: &Names) -> Value {
             json!({ "kind": "vote", "proposal": proposal, "action": action, "verdict": verdict })
         }
         Event::Withdraw { proposal } => json!({ "kind": "withdraw", "proposal": proposal }),
-        Event::Suspend { client } => json!({ "kind": "suspend", "subject": hex::encode(client.as_bytes()) }),
+        Event::Suspend { client } => {
+            json!({ "kind": "suspend", "subject": hex::encode(client.as_bytes()), "subject_name": names.name(*client) })
+        }
         Event::Announce { successor } => json!({ "kind": "announce", "subject": hex::encode(successor.0) }),
         Event::Switch { successor } => json!({ "kind": "switch", "subject": hex::encode(successor.0) }),
     }

@@ -63,6 +63,11 @@ pub(crate) async fn order(client: &Client, operation: &SystemOperation) -> Resul
     }
 }
 
+/// The answer to a question that is not ordered; none if the replicas do not give one.
+pub(crate) async fn query(client: &Client, question: &SystemOperation) -> Option<SystemAnswer> {
+    SystemAnswer::parse(&client.query(question.encoded()).await?.result)
+}
+
 /// All clients that this client may see, in the order of their names.
 pub(crate) async fn clients(client: &Client) -> Result<Vec<Registration>, Failure> {
     let mut all: Vec<Registration> = Vec::new();

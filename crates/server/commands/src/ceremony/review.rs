@@ -118,9 +118,13 @@ pub(crate) fn entry(ClientEntry { name, key, transport_key }: &ClientEntry) -> S
 }
 
 /// A client and its rights, in one line.
-pub(crate) fn grant(Grant { client, rights: granted }: &Grant) -> String {
-    let phrases = Some(rights(granted).join("; ")).filter(|phrases| !phrases.is_empty());
-    format!("{}: {}", entry(client), phrases.as_deref().unwrap_or("no rights"))
+pub(crate) fn grant(Grant { client, rights }: &Grant) -> String {
+    format!("{}: {}", entry(client), granted(rights))
+}
+
+/// Rights in one line.
+pub(crate) fn granted(all: &Rights) -> String {
+    Some(rights(all).join("; ")).filter(|phrases| !phrases.is_empty()).unwrap_or("no rights".to_owned())
 }
 
 /// The clients in the registry of a descriptor, indented.

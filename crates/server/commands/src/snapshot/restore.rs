@@ -4,10 +4,11 @@ use super::first::Destination;
 use super::verify::open_backup;
 use super::{refusal, summary};
 use crate::ceremony::retention::{Choice, tell_of};
-use crate::ceremony::text::{misuse, say};
+use crate::ceremony::text::{misuse, next, say};
 use crate::failure::Failure;
-use crate::files::input::subject;
+use crate::files::input::{is_stream, subject};
 use crate::files::scratch::with_empty_map;
+use crate::output::typed;
 use crate::trust::Trust;
 use clap::Args;
 use std::path::PathBuf;
@@ -79,10 +80,14 @@ fn run_with(
     tell_of("These clients of the old cluster are left out. To keep one, add --keep NAME:", &left_out)?;
     if cluster.contents().retention().is_some() {
         let undo = " AN UNDO WAS RUNNING when the backup was made, and it stays unfinished; prefer a later backup.";
-        say(format_args!(
-            "The new cluster begins a history of its own, so no earlier change can be undone there.{}",
-            if is_undoing { undo } else { "" }
-        ))?;
+        let (undo, descriptor) = (if is_undoing { undo } else { "" }, typed(&trust.descriptor));
+        let sentence = format_args!(
+            "The new cluster begins a history of its own, so no earlier change can be undone there.{undo} Keep the \
+             backup and the old descriptor. To read the old history, run:"
+        );
+        let backup = if is_stream(file) { "FILE".to_owned() } else { typed(file) };
+        next(sentence, format_args!("audit log --snapshot {backup} --descriptor {descriptor}"))?;
+        say("")?;
     }
     let kind = if cluster.contents().dev { "development cluster" } else { "cluster" };
     let source = format!("a backup of {kind} {} after batch {seq}", cluster.scope().domain.cluster);

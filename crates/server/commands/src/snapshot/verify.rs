@@ -50,7 +50,7 @@ pub(super) fn run(Verify { file, trust, json }: &Verify) -> Result<(), Failure> 
 }
 
 /// Opens a backup, and verifies its header. Returns the chain up to the epoch of its state.
-pub(super) fn open_backup(path: &Path, trust: &Trust) -> Result<(Reader<File>, Chain, StateCertificate), Failure> {
+pub(crate) fn open_backup(path: &Path, trust: &Trust) -> Result<(Reader<File>, Chain, StateCertificate), Failure> {
     let (trusted, reader) = (trust.chain()?, open(path)?);
     let Header::Backup(backup) = reader.header() else {
         let why = "it is a first state, which no replica has signed; check it with the option --check of the command \

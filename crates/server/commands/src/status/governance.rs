@@ -1,12 +1,11 @@
 //! What `status` says about governance: what one operator can do alone, and what waits for a vote.
 
-use crate::ceremony::connection::unexpected_answer;
+use crate::ceremony::connection::{query, unexpected_answer};
 use crate::ceremony::review;
 use crate::output;
 use crate::vote::{self, words::Agenda};
 use serde::Serialize;
 use synod_client::Client;
-use synod_governance::{SystemAnswer, SystemOperation};
 use synod_kernel::descriptor::Cluster;
 
 /// Who decides in a cluster.
@@ -30,11 +29,11 @@ impl Governance {
         let mut text = if descriptor.dev && !joint { String::new() } else { review::governance(descriptor) + "\n" };
         let mut agenda = None;
         if joint {
-            let page = async |question: SystemOperation| {
-                let found = client.query(question.encoded()).await;
-                found.and_then(|found| SystemAnswer::parse(&found.result)).ok_or_else(unexpected_answer)
+            let page = async |question| query(client, &question).await.ok_or_else(unexpected_answer);
+            let read = match vote::read_agenda(page).await {
+                Ok(items) => Some(Agenda::new(descriptor, &items, &vote::names_in(client, &items).await)),
+                Err(_) => None,
             };
-            let read = vote::read_agenda(page).await.ok().map(|items| Agenda::new(descriptor, &items));
             if vote::is_voter(client, descriptor) {
                 text +=
                     &read.as_ref().map_or("`synod vote` lists what waits for a vote.\n".to_owned(), Agenda::to_text);

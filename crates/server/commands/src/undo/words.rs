@@ -1,13 +1,11 @@
 //! Says what an undo is to do, and what it has done.
 
-use crate::audit::auditor::Names;
-use crate::ceremony::review;
+use crate::ceremony::names::Names;
 use crate::ceremony::text::quoted;
 use crate::output::{self, Text};
 use serde_json::{Map, Value, json};
 use synod_etcd::history::{Effect, HistoryRequest, Progress, Undo};
 use synod_governance::audit::OPERATORS;
-use synod_kernel::descriptor::ClientEntry;
 
 /// The key of an effect in JSON, and what it means.
 pub(super) fn effect(effect: Effect) -> (&'static str, &'static str) {
@@ -25,10 +23,10 @@ pub(super) fn effect(effect: Effect) -> (&'static str, &'static str) {
     }
 }
 
-/// All that an undo or an erasure does; none for any other request. `about` is the client of an undo, if it is known.
-pub(crate) fn phrase(request: &HistoryRequest, about: Option<&ClientEntry>) -> Option<String> {
+/// All that an undo or an erasure does; none for any other request.
+pub(crate) fn phrase(request: &HistoryRequest, names: &Names) -> Option<String> {
     match request {
-        HistoryRequest::Undo(undo) => Some(format!("undo {}", changes(undo, about))),
+        HistoryRequest::Undo(undo) => Some(format!("undo {}", changes(undo, names))),
         HistoryRequest::Erase { key, revision } => Some(format!(
             "erase for good the value that the key {} got at revision {revision}, and compact the store beyond it",
             quoted(key)
@@ -37,12 +35,10 @@ pub(crate) fn phrase(request: &HistoryRequest, about: Option<&ClientEntry>) -> O
     }
 }
 
-fn changes(Undo { to, until, prefix, client, overwrites, drops_leases }: &Undo, about: Option<&ClientEntry>) -> String {
+fn changes(Undo { to, until, prefix, client, overwrites, drops_leases }: &Undo, names: &Names) -> String {
     let keys =
         if prefix.is_empty() { "all keys".to_owned() } else { format!("the keys that begin with {}", quoted(prefix)) };
-    let what = match client
-        .map(|key| about.map_or(format!("with the key {}", hex::encode(key.as_bytes())), |it| review::entry(it) + ","))
-    {
+    let what = match client.map(|client| names.identify(client) + ",") {
         Some(_) if *client == Some(OPERATORS) && prefix.is_empty() => {
             "what undos and votes have done to keys, users and roles".to_owned()
         }
@@ -66,19 +62,17 @@ pub(crate) fn progress_text(Progress { undo, counts, is_finished, begun }: &Prog
     let lines = if lines.is_empty() { " It has found nothing to change.".to_owned() } else { lines };
     let way_back = format!("\n`{} undo --to {begun} --client '(operators)'` takes it back.", output::program());
     let way_back = if *is_finished && counts.iter().any(|count| *count > 0) { &way_back } else { "" };
-    format!(
-        "{state}. Its task: to take back {}.{lines}{way_back}",
-        changes(undo, undo.client.and_then(|client| names.0.get(&client)))
-    )
+    format!("{state}. Its task: to take back {}.{lines}{way_back}", changes(undo, names))
 }
 
-pub(crate) fn progress_json(Progress { undo, counts, is_finished, begun }: &Progress) -> Value {
+pub(crate) fn progress_json(Progress { undo, counts, is_finished, begun }: &Progress, names: &Names) -> Value {
     let counts: Map<_, _> =
         Effect::ALL.into_iter().zip(counts).map(|(it, n)| (effect(it).0.into(), json!(n))).collect();
     json!({
         "to": undo.to.get(),
         "until": undo.until.map(|until| until.get()),
         "prefix": Text(&undo.prefix),
+        "client": undo.client.and_then(|client| names.name(client)),
         "client_key": undo.client.map(|client| hex::encode(client.as_bytes())),
         "begun": begun.get(),
         "finished": is_finished,

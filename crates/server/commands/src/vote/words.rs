@@ -1,5 +1,6 @@
 //! Says what a proposal would do. An operator votes only for what can be said here in full.
 
+use crate::ceremony::names::Names;
 use crate::ceremony::review;
 use crate::ceremony::text::{date, label};
 use crate::failure::{Cause, Failure};
@@ -9,7 +10,7 @@ use serde::Serialize;
 use synod_etcd::history::HistoryRequest;
 use synod_etcd::{Alarm, AlarmKind, AlarmRequest, Answer, AuthRequest, Error, Operation, Request};
 use synod_governance::{Action, Ballot, BudgetChange, Item, Proposal};
-use synod_kernel::descriptor::{ClientEntry, Descriptor, Grant};
+use synod_kernel::descriptor::{ClientEntry, Descriptor};
 
 /// What stands for an action that cannot be said in full.
 const UNKNOWN: &str = "do something that this program cannot show; do not vote for it";
@@ -46,13 +47,11 @@ struct Suspended {
 }
 
 impl Agenda {
-    pub(crate) fn new(descriptor: &Descriptor, items: &[Item]) -> Self {
+    pub(crate) fn new(descriptor: &Descriptor, items: &[Item], names: &Names) -> Self {
         let mut agenda = Self::default();
         for item in items {
             match item {
-                Item::Proposal { proposal, client } => {
-                    agenda.proposals.push(Open::new(descriptor, proposal, client.as_ref()));
-                }
+                Item::Proposal { proposal, .. } => agenda.proposals.push(Open::new(descriptor, proposal, names)),
                 Item::Suspended { client, by } => {
                     agenda.suspended.push(Suspended { client: client.name.clone(), by: by.clone() });
                 }
@@ -75,12 +74,12 @@ impl Agenda {
 }
 
 impl Open {
-    pub(crate) fn new(descriptor: &Descriptor, proposal: &Proposal, about: Option<&ClientEntry>) -> Self {
+    pub(crate) fn new(descriptor: &Descriptor, proposal: &Proposal, names: &Names) -> Self {
         let cast = |it: &Ballot| Cast { operator: operator(descriptor, it.operator), expires: date(it.expires_ms) };
         Self {
             number: proposal.number,
             proposer: operator(descriptor, proposal.proposer),
-            action: action(descriptor, proposal, about).unwrap_or(UNKNOWN.to_owned()),
+            action: action(descriptor, proposal, names).unwrap_or(UNKNOWN.to_owned()),
             votes: proposal.ballots.iter().map(cast).collect(),
             votes_needed: descriptor.votes_needed(),
         }
@@ -103,23 +102,26 @@ fn operator(descriptor: &Descriptor, position: u16) -> String {
     descriptor.operators.get(usize::from(position)).map_or(position.to_string(), |entry| entry.name.clone())
 }
 
-/// All that a proposal does; none if that cannot be said. `about` is the registered client that it concerns.
-pub(super) fn action(descriptor: &Descriptor, proposal: &Proposal, about: Option<&ClientEntry>) -> Option<String> {
-    let grant = |client, rights: &_| review::grant(&Grant { client, rights: Clone::clone(rights) });
+/// All that a proposal does; none if that cannot be said.
+pub(super) fn action(descriptor: &Descriptor, proposal: &Proposal, names: &Names) -> Option<String> {
     Some(match &proposal.action {
         Action::Register { name, keys, rights } => {
             let client = ClientEntry { name: name.clone(), key: keys[0].key, transport_key: keys[1].key };
-            format!("register the client {}", grant(client, rights))
+            format!("register the client {}: {}", review::entry(&client), review::granted(rights))
         }
-        Action::Grant { rights, .. } => format!("set the rights of the client {}", grant(about?.clone(), rights)),
-        Action::Budget { change, .. } => format!("give the client {}, {}", review::entry(about?), budgets(*change)),
-        Action::Revoke { .. } => format!("revoke the client {}", review::entry(about?)),
-        Action::Resume { .. } => format!("resume the client {}", review::entry(about?)),
+        Action::Grant { client, rights } => {
+            format!("set the rights of the client {}: {}", names.identify(*client), review::granted(rights))
+        }
+        Action::Budget { client, change } => {
+            format!("give the client {}, {}", names.identify(*client), budgets(*change))
+        }
+        Action::Revoke { client } => format!("revoke the client {}", names.identify(*client)),
+        Action::Resume { client } => format!("resume the client {}", names.identify(*client)),
         Action::Renew { operator } => format!("let {} suspend a client again", label(operator)),
         Action::Execute { operations } => {
             let is_history = operations.iter().any(|operation| HistoryRequest::parse(operation).is_some());
             let proposer = label(&operator(descriptor, proposal.proposer));
-            of_store(operations, about, &proposer).filter(|_| !is_history || descriptor.retention().is_some())?
+            of_store(operations, names, &proposer).filter(|_| !is_history || descriptor.retention().is_some())?
         }
     })
 }
@@ -131,13 +133,13 @@ pub(crate) fn budgets(BudgetChange { live_bytes, history_bytes }: BudgetChange) 
     phrases.join(" and ")
 }
 
-/// All that the operations of a proposal do to a store; none if that cannot be said. `about` is the client of an undo,
-/// and `proposer` the words for the operator that has made the proposal.
-pub(crate) fn of_store(operations: &[Bytes], about: Option<&ClientEntry>, proposer: &str) -> Option<String> {
+/// All that the operations of a proposal do to a store; none if that cannot be said. `proposer` has the words for the
+/// operator that has made the proposal.
+pub(crate) fn of_store(operations: &[Bytes], names: &Names, proposer: &str) -> Option<String> {
     if let [only] = operations
         && let Some(request) = HistoryRequest::parse(only)
     {
-        return undo::phrase(&request, about);
+        return undo::phrase(&request, names);
     }
     let phrases = operations.iter().map(|operation| of_etcd(operation, proposer));
     Some(phrases.collect::<Option<Vec<_>>>()?.join("; ")).filter(|phrases| !phrases.is_empty())

@@ -1,0 +1,64 @@
+//! The options that say which history a command reads, and how that history is opened.
+
+use super::auditor::Auditor;
+use super::saved::SavedState;
+use crate::arguments::parse_duration;
+use crate::ceremony::connection;
+use crate::failure::Failure;
+use crate::session::block_on;
+use crate::trust::Trust;
+use clap::Args;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+use synod_client::Client;
+
+/// The client that asks about the audit log.
+#[derive(Args, Debug)]
+pub(super) struct Asker {
+    /// The folder of an operator or a client
+    #[arg(long)]
+    dir: PathBuf,
+    /// How long to wait for each answer, e.g. 500ms or 30s
+    #[arg(long, value_name = "TIME", default_value = "15s", value_parser = parse_duration)]
+    pub(super) timeout: Duration,
+}
+
+/// The history that a command reads: that of a running cluster, or the one in a snapshot.
+#[derive(Args, Debug)]
+pub struct Source {
+    /// The folder of an operator or a client
+    #[arg(long, required_unless_present = "snapshot")]
+    dir: Option<PathBuf>,
+    /// How long to wait for each answer, e.g. 500ms or 30s
+    #[arg(long, value_name = "TIME", default_value = "15s", value_parser = parse_duration)]
+    timeout: Duration,
+    /// Read the history in this snapshot instead of asking a cluster; - is standard input
+    #[arg(long, value_name = "FILE", requires = "descriptor", conflicts_with_all = ["dir", "timeout"])]
+    snapshot: Option<PathBuf>,
+    /// With --snapshot: the descriptor.toml of the cluster that has saved it, or a folder that has it. Take it from
+    /// somebody whom you trust
+    #[arg(long, value_name = "FILE", requires = "snapshot", conflicts_with = "dir")]
+    descriptor: Option<PathBuf>,
+}
+
+impl Asker {
+    pub(super) async fn connect(&self) -> Result<Client, Failure> {
+        connect(&self.dir, self.timeout).await
+    }
+}
+
+impl Source {
+    /// Runs `work` with an auditor of this history.
+    pub(super) fn ask(&self, work: impl AsyncFnOnce(&Auditor) -> Result<(), Failure>) -> Result<(), Failure> {
+        if let Some((snapshot, descriptor)) = self.snapshot.as_ref().zip(self.descriptor.clone()) {
+            let trust = Trust { descriptor };
+            return SavedState::open(snapshot, &trust, |state| block_on(work(&Auditor::of_snapshot(state))));
+        }
+        let dir = self.dir.as_ref().expect("it is required without a snapshot");
+        block_on(async { work(&Auditor::of(connect(dir, self.timeout).await?)?).await })
+    }
+}
+
+async fn connect(dir: &Path, timeout: Duration) -> Result<Client, Failure> {
+    connection::connect(&connection::open(dir).await?, timeout).await
+}
