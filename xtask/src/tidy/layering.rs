@@ -28,7 +28,7 @@ const LAYERS: [(&str, &[&str], &[&str]); 40] = [
     ("synod-client-logic", &["synod-kernel", "synod-state"], &["synod-testkit"]),
     ("synod-kv", &["synod-kernel", "synod-state"], ANY),
     ("synod-etcd", &["synod-kernel", "synod-state", "synod-kv", "synod-governance"], ANY),
-    ("synod-storage", &["synod-kernel", "synod-state", "synod-disk"], ANY),
+    ("synod-storage", &["synod-kernel", "synod-state", "synod-governance", "synod-disk"], ANY),
     ("synod-driver", &["synod-kernel", "synod-state", "synod-storage", "synod-governance", "synod-handover"], &[]),
     (
         "synod-sim",

@@ -68,7 +68,8 @@ pub enum Rule {
     Progress,
     /// Under a retention, every change is listed with its author until its time has passed, and the log only grows.
     Attribution,
-    /// An undo needs votes, and gives each key what a model of the whole history says. An erased value is gone.
+    /// An undo needs votes, and gives each key what a model of the whole history says. An erased value leaves the
+    /// state, and under the edition the disks.
     Undo,
     /// A client is charged only for its own changes, and is refused exactly when they have filled a budget.
     Budgets,

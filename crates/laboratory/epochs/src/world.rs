@@ -8,6 +8,7 @@ mod changes;
 mod clients;
 mod clocks;
 mod driver;
+mod erasures;
 mod faults;
 mod handover;
 mod host;
@@ -118,6 +119,7 @@ enum Event {
     Clock,
     Operator,
     Theft,
+    Erasure,
     Fault,
     Heal,
     Review,
@@ -138,6 +140,7 @@ pub(crate) struct World {
     posted: BTreeMap<ClientId, u64>,
     operators: Operators,
     theft: Theft,
+    erasures: erasures::Erasures,
     backups: Backups,
     /// The longest chain that a correct replica has.
     longest: Chain,
@@ -174,6 +177,7 @@ impl World {
             posted: BTreeMap::new(),
             operators: Operators::default(),
             theft: Theft::default(),
+            erasures: erasures::Erasures::default(),
             backups: Backups::default(),
             checker: Checker::new(&plan, chain.current()),
             dice,
@@ -231,6 +235,7 @@ impl World {
         }
         if self.plan.has_retention() {
             self.after(MILLISECOND, Event::Theft);
+            self.after(MILLISECOND, Event::Erasure);
         }
         self.after(0, Event::Fault);
         self.after(self.weather.heals_at, Event::Heal);
@@ -294,6 +299,7 @@ impl World {
                 self.on_operator();
                 Ok(())
             }
+            Event::Erasure => self.on_erasure(),
             Event::Theft => {
                 self.on_theft();
                 Ok(())
@@ -335,6 +341,9 @@ impl World {
                 history.remainder().or((!self.theft.is_over()).then(|| "the thief has turns left".to_owned()))
         {
             return Some(remainder);
+        }
+        if let Some(erasure) = self.unfinished_erasure() {
+            return Some(erasure);
         }
         let is_settled = |host: usize| match self.plan.seat(CHANGES, host) {
             Some(_) => self.hosts[host].running().is_some_and(|running| running.epoch == CHANGES),

@@ -145,6 +145,8 @@ const EXPECTED_OF_RETENTION: &[&str] = &[
     "second undos refused",
     "conflicts of an undo",
     "values erased",
+    "purges of a state in memory",
+    "purges of a state on disk",
     "histories that have expired",
 ];
 

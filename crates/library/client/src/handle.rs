@@ -14,7 +14,7 @@ use synod_client_logic::{Destination, Outcome, SubmitError, Ticket, UnknownTicke
 use synod_folders::ClientFolder;
 use synod_kernel::change::Chain;
 use synod_kernel::descriptor::Cluster;
-use synod_kernel::frame::{CLEANING, REMEDY};
+use synod_kernel::frame::{CLEANING, ERASING, REMEDY};
 use synod_kernel::request::MAX_REQUEST_BYTES;
 use synod_kernel::{ClientId, Epoch, Membership, ReplicaId, Seq};
 use synod_net::metrics::Metrics;
@@ -425,6 +425,12 @@ impl Client {
     #[doc(hidden)]
     pub async fn can_deletion_help(&self, replica: ReplicaId) -> bool {
         self.flag(replica, REMEDY).await
+    }
+
+    /// Whether it said then that its sessions or its files may still have a value that was erased.
+    #[doc(hidden)]
+    pub async fn is_erasing(&self, replica: ReplicaId) -> bool {
+        self.flag(replica, ERASING).await
     }
 
     async fn flag(&self, replica: ReplicaId, kind: u8) -> bool {

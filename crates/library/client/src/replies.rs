@@ -4,7 +4,7 @@ use super::changes::Changes;
 use bytes::Bytes;
 use std::sync::Arc;
 use synod_kernel::frame::{
-    CHANGED, CLEANING, DISK, FETCHED, Foreign, FrameKind, HEADER_BYTES, Header, LOCAL, QUERY, REMEDY,
+    CHANGED, CLEANING, DISK, ERASING, FETCHED, Foreign, FrameKind, HEADER_BYTES, Header, LOCAL, QUERY, REMEDY,
 };
 use synod_kernel::signature::{Author, Check};
 use synod_kernel::{Address, Decode, Invalid, ReplicaId, Reply, Scope, Seq, Unverified, Verifier};
@@ -96,7 +96,7 @@ impl Sink for Replies {
                 let _ = self.heard.send(Heard::Disk { from, disk }).await;
                 return Ok(());
             }
-            Err(Foreign::Kind(kind @ (REMEDY | CLEANING))) => {
+            Err(Foreign::Kind(kind @ (REMEDY | CLEANING | ERASING))) => {
                 let is_so = self.read(from, frame.slice(HEADER_BYTES..))?;
                 let _ = self.heard.send(Heard::Flag { from, kind, is_so }).await;
                 return Ok(());

@@ -17,7 +17,7 @@ use synod_client_logic::{
     Client as Logic, ClientEffect, ClientInput, ClientTimer, Destination, Outcome, Path, SubmitError, Ticket, Timeouts,
 };
 use synod_folders::ClientFolder;
-use synod_kernel::frame::{CLEANING, DISK, Empty, FETCHED, FrameKind, Header, LOCAL, QUERY, REMEDY};
+use synod_kernel::frame::{CLEANING, DISK, ERASING, Empty, FETCHED, FrameKind, Header, LOCAL, QUERY, REMEDY};
 use synod_kernel::{Encode, ReplicaId, Request, SessionId, reply};
 use synod_net::metrics::Metrics;
 use synod_net::status::DiskReport;
@@ -437,7 +437,7 @@ impl Worker {
         } else if !self.connections.current.connectivity.is_outbound(replica) {
             drop(answer.send(Err(StatusError::NotConnected(replica))));
         } else {
-            for kind in [DISK, REMEDY, CLEANING, FETCHED] {
+            for kind in [DISK, REMEDY, CLEANING, ERASING, FETCHED] {
                 let question = Bytes::from(self.connections.header.frame_of(kind, &Empty));
                 self.connections.origins[replica.index()].queue.push(question, Weight::Expendable);
             }

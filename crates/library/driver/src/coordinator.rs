@@ -193,6 +193,10 @@ impl EpochCoordinator {
         if let Some((executed, state)) = observation.governed {
             self.follow_governance(executed, state);
         }
+        let newest = observation.durable.as_ref().and_then(BTreeMap::last_key_value);
+        if let Some((running, (seq, state))) = self.running.as_mut().zip(newest) {
+            running.trials.note_checkpoint(*seq, state);
+        }
         observation.durable.map(|states| self.handover.hold(states)).unwrap_or_default()
     }
 

@@ -34,6 +34,7 @@ extern crate alloc;
 mod agenda;
 pub mod audit;
 mod changes;
+mod erasure;
 mod operation;
 mod proposals;
 mod registry;
@@ -44,6 +45,7 @@ mod table;
 
 pub use agenda::{Action, Ballot, BudgetChange, Item, Proposal, Suspension};
 pub use agenda::{MAX_BALLOTS, MAX_VOTED_BYTES, MAX_VOTED_OPERATIONS};
+pub use erasure::{Erasure, SCRUB_DELAY, Scrub};
 pub use operation::{Denial, MARK, SystemAnswer, SystemOperation};
 pub use operation::{read_successor, write_successor};
 pub use registry::{MAX_CLIENTS, Named, Registration};
@@ -171,6 +173,7 @@ impl Authority {
         let answer = match operation {
             None | Some(SystemOperation::Names { .. }) => Err(Denial::Malformed),
             Some(_) if deed.as_ref().is_some_and(|deed| deed.is_beyond_budget()) => Err(Denial::BudgetSpent),
+            Some(SystemOperation::Scrub { erasure }) => self.ask_to_scrub(map, sender, erasure),
             Some(SystemOperation::Audit(question)) => Ok(self.audit(map, sender, question)),
             Some(SystemOperation::Report { records, now_ms }) if is_replica => {
                 Ok(self.report(map, (sender, seq), (records, now_ms), &mut after))
@@ -234,6 +237,7 @@ impl Authority {
             SystemOperation::Announce(successor) => {
                 successor.draft.descriptor.edition().is_none() || successor.verify(&self.cluster).is_ok()
             }
+            SystemOperation::Scrub { .. } => false,
             SystemOperation::Propose { action: Action::Budget { .. }, .. } => false,
             SystemOperation::Audit(audit::AuditQuestion::Usage { .. } | audit::AuditQuestion::Timed { .. }) => false,
             SystemOperation::Tick(_) | SystemOperation::Seal => false,
@@ -274,6 +278,7 @@ impl Authority {
                     || successor.verify(&self.cluster).is_ok()
             }
             Register { rights, .. } | Grant { rights, .. } => !rights.need_joint_governance(),
+            SystemOperation::Scrub { .. } => false,
             Switch { .. } | Revoke { .. } | Clients { .. } => true,
             Propose { .. } | Vote { .. } | Withdraw { .. } | Suspend { .. } | Expire { .. } | Agenda { .. } => false,
             SystemOperation::Report { .. } | SystemOperation::Audit(_) | SystemOperation::Names { .. } => false,

@@ -12,7 +12,7 @@ use synod_kernel::change::{Endorsement, Possession, Successor};
 use synod_kernel::descriptor::{MAX_TEXT_BYTES, read_text, write_text};
 use synod_kernel::membership::MAX_REPLICAS;
 use synod_kernel::plain;
-use synod_kernel::{ClientId, Decode, Digest, Encode, Epoch, Malformed, Reader, Writer, wire};
+use synod_kernel::{ClientId, Decode, Digest, Encode, Epoch, Malformed, Reader, Seq, Writer, wire};
 
 /// What a system operation and its result begin with.
 pub const MARK: &[u8; 16] = b"\xff\xff\xff\xff\xff\xffsynod/sys1";
@@ -88,6 +88,12 @@ pub enum SystemOperation {
     Expire {
         /// Milliseconds since 1970 on the replica's clock.
         now_ms: u64,
+    },
+    /// Under an edition, the client of a replica asks for the sessions to be scrubbed after an
+    /// [erasure](super::Erasure).
+    Scrub {
+        /// The batch of the erasure.
+        erasure: Seq,
     },
     /// Lists proposals and suspensions for an operator, and for another client its own suspension. It need not be
     /// ordered.
@@ -293,6 +299,7 @@ wire!(enum SystemOperation("system operation") {
     14 => Tick(report),
     15 => Seal,
     16 => Names { after: with(write_text, read_text) },
+    17 => Scrub { erasure },
 });
 wire!(enum SystemAnswer("answer to a system operation") {
     0 => Done,

@@ -171,7 +171,7 @@ impl<'a> Records<'a> {
             .collect()
     }
 
-    fn get<T: Decode>(self, table: u8, rest: &[u8]) -> Option<T> {
+    pub(super) fn get<T: Decode>(self, table: u8, rest: &[u8]) -> Option<T> {
         self.0.value(&key(table, rest)).map(read)
     }
 }

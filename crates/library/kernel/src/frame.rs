@@ -58,6 +58,9 @@ pub const ACCEPTED_HINT: u8 = 17;
 /// The number of the kind by which a client asks a replica whether it is still freeing the space of deleted data, with
 /// an empty body, and by which the replica answers with a [`bool`].
 pub const CLEANING: u8 = 18;
+/// The number of the kind by which a client asks a replica whether it may still have a value that was erased, with an
+/// empty body, and by which the replica answers with a [`bool`].
+pub const ERASING: u8 = 19;
 
 /// What a frame carries.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

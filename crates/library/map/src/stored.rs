@@ -40,6 +40,11 @@ pub trait Store: Debug + Send + Sync {
     /// Ends the work in the same way if any read has failed, also on another thread.
     fn check(&self);
 
+    /// The records before this position have *expired*: merges move them, however few of them are obsolete.
+    fn expired_before(&self) -> u64 {
+        0
+    }
+
     /// Begins to append records. This may wait for another writer.
     fn writer(&self) -> Box<dyn Writer + '_>;
 }

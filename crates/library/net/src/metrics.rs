@@ -224,6 +224,8 @@ metrics! {
     service_gauge: Family<NameLabel, Gauge<f64, AtomicU64>> = Family::default(),
     /// Bytes of the live records of a state on disk; 0 while the state is in memory.
     state_record_bytes: Gauge = Gauge::default(),
+    /// 1 while the sessions or the files of this replica may still have a value that was erased, else 0.
+    erasure_pending: Gauge = Gauge::default(),
     /// The epoch in which this replica takes part. All counters begin at 0 in each epoch.
     epoch: Gauge = Gauge::default(),
     /// Entries of the state that this replica fetches; 0 if it fetches none.

@@ -24,6 +24,7 @@ mod budget;
 mod measure;
 mod reserve;
 
+use crate::erasure::ErasureProgress;
 pub(crate) use budget::Demand;
 use budget::{Budget, SEGMENT_SHARE};
 pub use measure::{Gauge, Measured, measure};
@@ -94,6 +95,8 @@ pub(crate) struct DiskSpace {
     is_preparing: AtomicBool,
     /// Whether checkpoints would free much of a state on disk.
     wants_checkpoints: AtomicBool,
+    /// An erasure needs checkpoints, too.
+    pub(crate) erasure: ErasureProgress,
 }
 
 #[derive(Debug)]
@@ -151,6 +154,7 @@ impl DiskSpace {
             takes_growth: AtomicBool::new(true),
             is_preparing: AtomicBool::new(false),
             wants_checkpoints: AtomicBool::new(false),
+            erasure: ErasureProgress::default(),
         }
     }
 

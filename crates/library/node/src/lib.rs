@@ -19,6 +19,7 @@ mod admin;
 mod clock;
 pub mod disk_plan;
 mod disk_space;
+mod erasure;
 #[cfg(test)]
 mod fixture;
 mod memory;

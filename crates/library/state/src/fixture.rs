@@ -46,7 +46,7 @@ pub(crate) fn ask_as(client: ClientId, session: u64, id: u64, operations: &[&[u8
 }
 
 /// Counts the operations in the map, and answers with the count. The answer to `fill <n>` has n bytes, that to `room`
-/// is as long as allowed, and that to `greedy` one byte more.
+/// is as long as allowed, and that to `greedy` one byte more. `erase` counts as an erasure.
 #[derive(Debug)]
 pub(crate) struct Counter;
 
@@ -55,6 +55,10 @@ impl StateMachine for Counter {
         let count = applied(space) + 1;
         space.insert(b"count", &count.to_be_bytes()).unwrap();
         match operation.as_ref() {
+            b"erase" => {
+                space.note_erasure();
+                Bytes::new()
+            }
             b"room" => Bytes::from(alloc::vec![1; context.room]),
             b"greedy" => Bytes::from(alloc::vec![1; context.room + 1]),
             other => match other.strip_prefix(b"fill ") {

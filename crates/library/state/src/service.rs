@@ -337,6 +337,7 @@ impl<M: StateMachine> Service<M> {
         let result = Resolution::encoded(request, ReplyBody::Executed(Vec::from([answer.encoded()])));
         let floor = sessions::record(&mut self.map, slot.clone(), seq, &result);
         after.revoked.into_iter().for_each(|client| sessions::forget(&mut self.map, client));
+        self.authority.iter().for_each(|authority| authority.scrub(&mut self.map, seq, sessions::scrub));
         // Clients that follow changes read again, and so learn that their rights have changed.
         self.written = seq;
         self.note_closing();
@@ -405,6 +406,7 @@ impl<M: StateMachine> Service<M> {
         space.count_work(*work);
         let result = apply(&self.machine, &mut space, context, operation);
         *work = space.work();
+        let has_erased = space.has_erased();
         let (result, is_kept) = match space.end() {
             End::Complete => (result, true),
             End::Aborted => (result, false),
@@ -417,6 +419,7 @@ impl<M: StateMachine> Service<M> {
                 self.written = *seq;
             }
             recorder.iter_mut().for_each(|recorder| recorder.keep(operation, has_written));
+            self.authority.iter().filter(|_| has_erased).for_each(|it| it.note_erasure(&mut self.map, *seq));
         } else {
             recorder.iter_mut().for_each(Recorder::discard);
             journal.undo(&mut self.map);

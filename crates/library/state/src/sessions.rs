@@ -23,6 +23,9 @@
 //! execution is the oldest, or the lowest of several. So the client's newest session is always live, and needs no
 //! record of its own.
 //!
+//! After an erasure, the records of earlier requests are *scrubbed*: they lose their digests and their results. Any
+//! request with the key of such a record gets [`Refusal::ResultForgotten`].
+//!
 //! This module does not check who is a client: [`governance`](synod_governance) has done that.
 
 use crate::map::MerkleMap;
@@ -50,6 +53,12 @@ pub const MAX_CACHED_RESULTS: usize = 128 << 10;
 /// limits the size of all sessions.
 pub const MAX_CLIENT_BYTES: usize =
     MAX_SESSIONS * (table::WINDOW_BYTES + REMEMBERED * table::ENTRY_BYTES + MAX_CACHED_RESULTS) + table::EVICTED_BYTES;
+
+/// Records of requests that one step of scrubbing looks at, at most, and the bytes of results after which it ends.
+const SCRUBBED_MAX: usize = 1000;
+const SCRUBBED_BYTES_MAX: u64 = 1 << 20;
+/// Stands for the digest in a record that was scrubbed.
+const SCRUBBED: Digest = Digest::ZERO;
 
 /// The floor of a session that is over.
 const CLOSED: RequestId = RequestId::new(u64::MAX);
@@ -113,7 +122,7 @@ pub(crate) fn check(map: &MerkleMap, request: &Request) -> Verdict {
     }
     match table::entry(map, &key) {
         None => Verdict::Execute(Slot { key, digest, session }),
-        Some(entry) if entry.digest != digest => Verdict::Refuse(Refusal::DifferentBody, floor),
+        Some(entry) if ![digest, SCRUBBED].contains(&entry.digest) => Verdict::Refuse(Refusal::DifferentBody, floor),
         Some(Entry { seq, body, .. }) => {
             Verdict::Repeat(Execution { seq, result: body.unwrap_or_else(|| forgotten(request, seq)), floor })
         }
@@ -175,6 +184,23 @@ pub(crate) fn forget(map: &mut MerkleMap, client: ClientId) {
     let key = RequestKey { client, session: SessionId::default(), id: RequestId::default() };
     let live: Vec<SessionId> = table::live(map, &key).map(|(session, _)| session).collect();
     live.into_iter().for_each(|session| table::close(map, &RequestKey { session, ..key }));
+}
+
+/// One step of [scrubbing](synod_governance::Scrub). The records stay, so no request is executed again.
+pub(crate) fn scrub(map: &mut MerkleMap, from: RequestKey, up_to: Seq) -> Option<RequestKey> {
+    let (before, mut bytes) = (map.clone(), 0);
+    for (visited, (key, entry)) in table::all_entries(&before, &from).enumerate() {
+        if visited == SCRUBBED_MAX || bytes >= SCRUBBED_BYTES_MAX {
+            return Some(key);
+        }
+        bytes += entry.size();
+        if entry.seq <= up_to && entry.digest != SCRUBBED {
+            let window = table::window(map, &key).expect("only a live session has records");
+            table::put_window(map, &key, &Window { cached: window.cached - entry.size(), ..window });
+            table::put_entry(map, &key, &Entry { seq: entry.seq, digest: SCRUBBED, body: None });
+        }
+    }
+    None
 }
 
 /// Evicts a session if the client would otherwise have too many with the new one.

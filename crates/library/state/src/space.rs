@@ -32,6 +32,7 @@ pub struct Space<'a> {
     /// The first write by [`Space::set`] that was refused.
     refused: Option<MapError>,
     is_aborted: bool,
+    has_erased: bool,
     is_further: bool,
     is_trial: bool,
     work: u64,
@@ -64,6 +65,7 @@ impl<'a> Space<'a> {
             journal: None,
             refused: None,
             is_aborted: false,
+            has_erased: false,
             is_further: false,
             is_trial: false,
             work: 0,
@@ -255,6 +257,16 @@ impl<'a> Space<'a> {
     /// Whether [`Space::abort`] was called.
     pub fn is_aborted(&self) -> bool {
         self.is_aborted
+    }
+
+    /// The operation has erased a value. Under an edition, the sessions and the replicas' files forget it, too.
+    #[doc(hidden)]
+    pub fn note_erasure(&mut self) {
+        self.has_erased = true;
+    }
+
+    pub(crate) fn has_erased(&self) -> bool {
+        self.has_erased
     }
 
     /// Whether the writes of this operation count, and whether its result does.

@@ -18,6 +18,7 @@ pub(crate) mod on_disk;
 mod opening;
 mod panics;
 mod partial;
+mod purge;
 mod renewal;
 mod saver;
 mod serial;
@@ -28,6 +29,8 @@ use crate::{Disk, Identity, RECORDS_PREFIX, ReadGuard};
 use bytes::Bytes;
 use incoming::Incoming;
 pub use panics::{ServicePanic, is_service_panic, migrate, panic_message, read, survive};
+use purge::Purges;
+pub use purge::{Erasing, is_superseded};
 use saver::Purpose;
 pub use saver::{Save, Saved, Saver};
 pub use serial::SerialExecutor;
@@ -86,6 +89,7 @@ pub struct Executor<M, D: Disk> {
     salvaged: Option<Snapshot>,
     /// Checkpoints that it still takes until the files of wasteful checkpoints are removed.
     checkpoints_wanted: u32,
+    purges: Purges,
 }
 
 /// The executor and the saver for an opened folder.
@@ -289,7 +293,7 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
     /// # Panics
     /// If states are not saved in the requested order.
     pub fn saved(&mut self, saved: Saved) -> Result<Completion, ExecutorError> {
-        let Saved { seq, state, root, purpose, lineage } = saved;
+        let Saved { seq, state, root, purpose, lineage, rewritten } = saved;
         assert!(self.saving.pop_front() == Some((seq, purpose)), "states are saved in the order asked");
         if purpose == Purpose::Installation {
             // Our own later checkpoints, if there were any, have been removed from the disk, too.
@@ -309,6 +313,7 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
             // Chunks on the disk may be left from a transfer before a restart that is no longer needed.
             incoming::discard_up_to(&self.disk, seq)?;
         }
+        self.guard().run(|| self.go_on_purging(&state, rewritten))??;
         Ok(match purpose {
             Purpose::Checkpoint => Completion::CheckpointTaken { seq, state: root },
             Purpose::Installation => {
@@ -358,7 +363,7 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
         // An installed state is proved to be right, so everything before it can be removed.
         let keep_from = if purpose == Purpose::Installation { seq } else { self.keep_from.min(seq) };
         let (retired, is_awaited) = (mem::take(&mut self.retired), self.closed() == Some(seq));
-        Performed::Save(Save { seq, state, purpose, keep_from, retired, is_awaited })
+        Performed::Save(Save { seq, state, purpose, keep_from, retired, is_awaited, purge: self.purges.current })
     }
 
     /// Drops checkpoints that are no longer needed.

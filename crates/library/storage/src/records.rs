@@ -22,7 +22,7 @@ use bytes::Bytes;
 use cache::Cache;
 use std::collections::BTreeMap;
 use std::fmt;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use synod_state::map::stored::{Layout, Pointer, Store, WriteError, Writer};
 use synod_state::map::{MAX_VALUE_BYTES, MerkleMap};
@@ -73,6 +73,12 @@ pub(crate) trait RecordStore: Store {
     /// Removes the files that no map needs, now and after each merge. All manifests have to be open by then.
     fn free(&self) -> Result<(), DiskError>;
 
+    /// Lets all records [expire](Store::expired_before) that were appended so far. The next record begins a new file.
+    fn expire(&self) -> Result<(), DiskError>;
+
+    /// Whether a file with such records is left.
+    fn has_expired_files(&self) -> bool;
+
     /// Brings the parity of all files up to date, as far as there is space.
     fn protect(&self) -> Result<(), DiskError>;
 
@@ -108,6 +114,7 @@ pub(crate) struct Records<D: Disk> {
     disk: Mutex<D>,
     cache: Mutex<Cache>,
     options: StateOptions,
+    expired_before: AtomicU64,
     is_tight: AtomicBool,
     is_closed: AtomicBool,
     failure: OnceLock<CheckpointError>,
@@ -180,6 +187,7 @@ impl<D: Disk> Records<D> {
             disk: Mutex::new(disk),
             cache: Mutex::new(Cache::new(options.cache_bytes)),
             options,
+            expired_before: AtomicU64::new(0),
             is_tight: AtomicBool::new(false),
             is_closed: AtomicBool::new(false),
             failure: OnceLock::new(),
@@ -274,6 +282,10 @@ impl<D: Disk> Store for Records<D> {
         }
     }
 
+    fn expired_before(&self) -> u64 {
+        self.expired_before.load(Ordering::Relaxed)
+    }
+
     fn writer(&self) -> Box<dyn Writer + '_> {
         Box::new(Appender::new(self))
     }
@@ -288,6 +300,14 @@ impl<D: Disk> RecordStore for Records<D> {
         let mut head = lock(&self.head);
         head.may_free = true;
         self.remove_unneeded(&mut head)
+    }
+
+    fn expire(&self) -> Result<(), DiskError> {
+        lock(&self.head).end_file(&self.disk()).map(|end| self.expired_before.store(end, Ordering::Relaxed))
+    }
+
+    fn has_expired_files(&self) -> bool {
+        lock(&self.files).range(..self.expired_before()).next().is_some()
     }
 
     fn protect(&self) -> Result<(), DiskError> {

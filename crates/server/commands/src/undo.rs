@@ -84,6 +84,11 @@ pub struct Erase {
     by: Voter,
 }
 
+/// What becomes of the other copies of an erased value, under an edition and without one.
+const PURGED: &str = "It leaves the replicas' sessions and files in about a minute, or in a minute more for each GiB of \
+                      state. `synod status` names the replicas that have not finished.";
+const NOT_PURGED: &str = "Without the edition, the replicas' sessions and files may keep it for any time.";
+
 /// Shows what an undo would do, and proposes it.
 pub fn run(arguments: &Undo) -> Result<(), Failure> {
     let Undo { to, until, prefix, client, overwrite, without_leases, dry_run, json, by } = arguments;
@@ -182,9 +187,10 @@ pub(crate) async fn report(client: &Client, answer: HistoryAnswer) -> Result<(),
     let mut progress: Progress = match answer {
         HistoryAnswer::Progress(Some(progress)) => progress,
         HistoryAnswer::Erased { compacted } => {
+            let rest = if client.cluster().contents().edition().is_some() { PURGED } else { NOT_PURGED };
             return say(format_args!(
-                "The value is erased, and the store is compacted up to revision {compacted}. Earlier snapshots still \
-                 have the value, and so may the replicas' files until they are rewritten."
+                "The value is erased, and the store is compacted up to revision {compacted}. {rest} Earlier snapshots \
+                 still have the value."
             ));
         }
         HistoryAnswer::Refused(why) => {

@@ -11,16 +11,22 @@ use synod_kernel::Protocol;
 
 /// Starts a development cluster of the edition in the folder of a site. Returns the admin address of replica 0, too.
 fn develop(options: &str) -> (Site, String) {
+    develop_with(options, |_| ())
+}
+
+/// The same, where `prepare` is called before the replicas start.
+pub(crate) fn develop_with(options: &str, prepare: impl Fn(&Site)) -> (Site, String) {
     let ports = DevOptions::on_free_ports(Protocol::Pbft, 4, 1).unwrap().unwrap().endpoints.remove(0);
     let (mut site, port) = (Site::new(), ports.address.rsplit_once(':').unwrap().1);
     site.run(&format!("genesis dev --edition 2027 --base-port {port} {options} --dir ."));
+    prepare(&site);
     (0..4).for_each(|position| site.start_in(NAMES[position], &format!("replica-{position}")));
     site.run("kv --dir client put hat red --timeout 1m");
     (site, ports.admin)
 }
 
 /// Looks at a text until it has these words. Each look waits for a server or for the disk.
-fn wait_for(words: &str, look: impl Fn() -> String) {
+pub(crate) fn wait_for(words: &str, look: impl Fn() -> String) {
     let deadline = Instant::now() + Duration::from_secs(60);
     while let text = look()
         && !text.contains(words)

@@ -4,6 +4,7 @@
 mod carriers;
 mod documents;
 mod edition;
+mod erasure;
 mod governance;
 mod history;
 mod import;

@@ -70,6 +70,11 @@ impl History {
         parts.into_iter().flatten().copied()
     }
 
+    /// The erased values that no other change has had, each with the batch of its erasure.
+    pub(crate) fn erased(&self) -> &[(Seq, bytes::Bytes)] {
+        &self.undos.gone
+    }
+
     pub(crate) fn is_undoing(&self) -> bool {
         self.undos.is_running()
     }
@@ -111,7 +116,7 @@ impl History {
         let is_within_undo = was_undoing && self.undos.ended == ended;
         ensure!(!(is_within_undo && news.has_expiry), Undo, "a seal expires in batch {seq}, while an undo runs");
         self.expiries.extend(news.has_expiry.then_some(seq));
-        self.undos.check_erasures(&self.changes, &self.reference)?;
+        self.undos.check_erasures(seq, &self.changes, &self.reference)?;
         if plan.can_undo(epoch) {
             self.budgets.check_accounts(&applied, &self.changes, &self.log, &self.reference)?;
         }

@@ -209,6 +209,7 @@ impl Model {
                 let is_liar = member.is_some_and(|member| plan.liars.contains(&member.host));
                 self.events.push(if is_liar { "reports of liars" } else { "reports of correct replicas" });
             }
+            (Some(SystemOperation::Scrub { .. }), _) if shape.government.edition.is_some() => {}
             (Some(SystemOperation::Audit(_)), _) if shape.government.retention.is_some() => {}
             (Some(operation), answer) => {
                 let is_denied = matches!(answer, Some(SystemAnswer::Denied(_)));
@@ -234,7 +235,7 @@ impl Model {
                 return self.switch(plan, Switch { successor, seq }, &consents);
             }
             SystemOperation::Switch { successor, .. } => return self.deny_switch(successor, answer),
-            SystemOperation::Report { .. } | SystemOperation::Tick(_) => {
+            SystemOperation::Report { .. } | SystemOperation::Tick(_) | SystemOperation::Scrub { .. } => {
                 let is_denied = matches!(answer, SystemAnswer::Denied(_));
                 ensure!(is_denied, Rights, "client {sender} is no replica, and gets {answer:?} for a report");
                 return Ok(());

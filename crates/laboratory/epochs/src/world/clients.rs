@@ -305,6 +305,7 @@ impl World {
             }
             // That is the answer to an operation beyond the client's rights, which the model has checked.
             Outcome::Rejected(Refusal::ResultForgotten { .. }) if self.plan.may_be_refused(client) => {}
+            Outcome::Rejected(Refusal::ResultForgotten { seq }) if self.may_be_scrubbed(seq) => {}
             Outcome::Rejected(_) | Outcome::Unavailable | Outcome::Unknown => {
                 ensure!(
                     self.plan.may_be_refused(client),

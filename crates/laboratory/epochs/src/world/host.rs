@@ -385,6 +385,7 @@ impl World {
         machine.entered = Some(cluster.epoch());
         machine.is_stubborn = attack.is_some() && self.plan.seat(epoch + 1, host).is_none() && self.dice.percent(70);
         let Some(Process { executor, coordinator, running, .. }) = &mut machine.process else { return Ok(()) };
+        executor.purge_with(&log);
         let mut observer = Observer::default();
         coordinator.run(id);
         if let Some(observation) = observer.look(executor, None) {

@@ -12,6 +12,7 @@ use synod_kernel::descriptor::ReplicaKeys;
 use synod_kernel::process::{KeyRange, Memory};
 use synod_kernel::{Epoch, Seq};
 use synod_state::map::{Snapshot, fetch};
+use synod_storage::is_superseded;
 
 /// Backups at a time, at most: of one key, and in all. Each keeps an old state, which may come to be a whole copy.
 const BACKUPS_OF_KEY: usize = 2;
@@ -75,11 +76,15 @@ impl Backups {
 
 impl EpochCoordinator {
     /// Comes before each question, with the role that the asker's key has in the directory now. An asker that has lost
-    /// the right to a state loses that state.
+    /// the right to a state loses that state. No old state is kept for anybody if it holds an erasure up.
     pub fn admit(&self, asker: &mut Asker, role: Role) {
         asker.role = role;
         if role != Role::Replica && !(self.may_back_up(role) && asker.is_backing_up()) {
             (asker.kept, asker.fetched, asker.backup) = (BTreeMap::new(), Vec::new(), None);
+        }
+        if let Some((_, newest)) = self.handover.newest() {
+            asker.kept.retain(|seq, state| Some(*seq) >= self.handover.oldest() || !is_superseded(state, newest));
+            asker.fetched.retain(|state| !is_superseded(state, newest));
         }
     }
 

@@ -48,6 +48,13 @@ impl Trials {
             self.state = announced.map(|_| (seq, state));
         }
     }
+
+    /// This checkpoint is the newest. It takes the place of an earlier state that would hold an erasure up.
+    pub(super) fn note_checkpoint(&mut self, seq: Seq, newest: &Snapshot) {
+        if self.state.as_ref().is_some_and(|(at, state)| *at < seq && synod_storage::is_superseded(state, newest)) {
+            self.state = Some((seq, newest.clone()));
+        }
+    }
 }
 
 impl MigrationTrial {

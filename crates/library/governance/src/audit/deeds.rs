@@ -37,6 +37,7 @@ impl Authority {
             SystemOperation::Register { .. }
             | SystemOperation::Grant { .. }
             | SystemOperation::Revoke { .. }
+            | SystemOperation::Scrub { .. }
             | SystemOperation::Clients { .. }
             | SystemOperation::Expire { .. }
             | SystemOperation::Agenda { .. }

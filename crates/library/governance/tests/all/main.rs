@@ -6,6 +6,7 @@ extern crate alloc;
 mod audit;
 mod clock;
 mod edition;
+mod erasure;
 #[path = "../../../state/src/fixture.rs"]
 #[allow(dead_code, reason = "other crates use the rest")]
 mod fixture;

@@ -69,6 +69,12 @@ impl MerkleMap {
         self.base.as_ref().map_or((0, 0), |base| (base.span, base.manifest.record_bytes))
     }
 
+    /// Whether the map needs records that have [expired](Store::expired_before).
+    #[doc(hidden)]
+    pub fn has_expired_records(&self) -> bool {
+        self.base.as_ref().zip(self.base_top()).is_some_and(|(base, top)| top.oldest < base.store.expired_before())
+    }
+
     /// Writes what is only in memory to the store, if there is a store. The content stays the same.
     #[doc(hidden)]
     pub fn merge(&mut self) -> Result<(), WriteError> {

@@ -11,12 +11,12 @@ use std::path::{Path, PathBuf};
 use synod_folders::{FileError, FileProblem, durable};
 
 /// The folder for damaged files in the data folder.
-const FOLDER: &str = "damaged";
+pub(crate) const DAMAGED_FOLDER: &str = "damaged";
 
 /// Moves all files of the data folder whose names begin with `prefix` aside, durably, and returns where they are. Those
 /// that were put there before are replaced, unless `keeps_earlier`: then the replica has not recovered since.
 pub(super) fn put_aside(data: &Path, prefix: &str, keeps_earlier: bool) -> Result<PathBuf, FileError> {
-    let aside = data.join(FOLDER);
+    let aside = data.join(DAMAGED_FOLDER);
     let moved = DirBuilder::new().mode(0o700).recursive(true).create(&aside).and_then(|()| {
         if !keeps_earlier {
             files_in(&aside, prefix)?.iter().try_for_each(fs::remove_file)?;

@@ -183,7 +183,7 @@ fn last_epoch(folder: &ReplicaFolder) -> Result<Option<Epoch>, FileError> {
 /// start so.
 pub(super) fn open(
     folder: &ReplicaFolder,
-    states: States,
+    mut states: States,
     has_witnessed_switch: bool,
     options: LogOptions,
     space: &Arc<DiskSpace>,
@@ -233,6 +233,7 @@ pub(super) fn open(
         true => mark_as_voted(folder.path(), folder.cluster(), folder.id())?,
         false => synod_folders::mark_as_entered(folder.path(), epoch)?,
     }
+    states.executor.purge_with(&log);
     Ok((Data { log, states, log_syncs }, Past { records, executed, state, memory: marker.read()? }))
 }
 

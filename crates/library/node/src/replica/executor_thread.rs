@@ -29,7 +29,7 @@ use synod_folders::FileError;
 use synod_kernel::{Completion, Executed, ExecutionOutcome, Seq, Task};
 use synod_net::metrics::{Meter, Metrics, Stage, count};
 use synod_state::StateMachine;
-use synod_storage::{Disk, Executor, ExecutorError, Performed, Saved, Saver};
+use synod_storage::{Disk, Erasing, Executor, ExecutorError, Performed, Saved, Saver};
 use tokio::sync::mpsc as async_mpsc;
 
 /// Completions that wait for the protocol, at most; beyond that the thread waits. The results of a batch may be large.
@@ -360,6 +360,7 @@ impl<M: StateMachine, D: Disk + 'static> Worker<M, D> {
             self.executor.release_records();
         }
         self.space.set_wants_checkpoints(self.executor.wants_checkpoints());
+        self.follow_erasure();
         let (before, record_bytes) = (self.metrics.state_record_bytes.get(), state.map().stored_bytes().1);
         if before == 0 && record_bytes > 0 {
             tracing::info!("the state is on disk: {} entries in {} MiB of records", state.len(), record_bytes >> 20);
@@ -372,6 +373,17 @@ impl<M: StateMachine, D: Disk + 'static> Worker<M, D> {
         let (entries, total) = self.executor.fetched();
         self.metrics.transfer_entries_fetched.set(entries.cast_signed());
         self.metrics.transfer_entries.set(total.cast_signed());
+    }
+
+    /// Shows how far an erasure is. The digests of results are the only file that the executor does not purge.
+    fn follow_erasure(&mut self) {
+        let erasing = self.executor.erasing();
+        self.metrics.erasure_pending.set(erasing.is_some().into());
+        if self.space.erasure.note(erasing, &self.path)
+            && let Some(Erasing::Files(seq)) = erasing
+        {
+            self.checks.iter_mut().flat_map(|checks| &mut checks.replay).for_each(|replay| replay.forget_up_to(seq));
+        }
     }
 
     fn complete(&mut self, completion: Option<Completion>, done: Instant) {

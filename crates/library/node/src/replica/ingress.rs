@@ -14,8 +14,8 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant as StdInstant};
 use synod_kernel::frame::{
-    ACCEPTED_HINT, CHANGED, CLEANING, DELTA_HINT, DISK, Empty, FETCHED, FOLLOW, Foreign, FrameKind, HEADER_BYTES,
-    Header, LOCAL, PROCESS, QUERY, RECOVERY_HINT, REMEDY,
+    ACCEPTED_HINT, CHANGED, CLEANING, DELTA_HINT, DISK, ERASING, Empty, FETCHED, FOLLOW, Foreign, FrameKind,
+    HEADER_BYTES, Header, LOCAL, PROCESS, QUERY, RECOVERY_HINT, REMEDY,
 };
 use synod_kernel::plain;
 use synod_kernel::{Address, ClientId, Domain, Encode, SessionId};
@@ -156,9 +156,13 @@ impl Ingress {
                 answer(origin, header.frame_of(DISK, &self.shared.reporter.disk().report()));
                 Ok(())
             }
-            (REMEDY | CLEANING, Address::Client(_)) if body.is_empty() => {
+            (REMEDY | CLEANING | ERASING, Address::Client(_)) if body.is_empty() => {
                 let disk = self.shared.reporter.disk();
-                let is_so = if kind == REMEDY { disk.can_deletion_help() } else { disk.is_cleaning() };
+                let is_so = match kind {
+                    REMEDY => disk.can_deletion_help(),
+                    CLEANING => disk.is_cleaning(),
+                    _ => disk.erasure.is_pending(),
+                };
                 answer(origin, self.header(FrameKind::Status).frame_of(kind, &is_so));
                 Ok(())
             }
@@ -181,7 +185,9 @@ impl Ingress {
                 }
                 Ok(())
             }
-            (FOLLOW | DISK | REMEDY | CLEANING | FETCHED, Address::Client(_)) => Err(Refusal("a question with a body")),
+            (FOLLOW | DISK | REMEDY | CLEANING | ERASING | FETCHED, Address::Client(_)) => {
+                Err(Refusal("a question with a body"))
+            }
             (_, Address::Client(_) | Address::Replica(_)) => Err(Refusal("an answer that nobody asked for")),
         }
     }
@@ -254,7 +260,7 @@ impl Sink for Ingress {
             }
             Err(Foreign::Kind(QUERY)) => return self.shared.queries.take(origin, frame.slice(HEADER_BYTES..)),
             Err(Foreign::Kind(LOCAL)) => return self.answer_locally(origin, frame.slice(HEADER_BYTES..)),
-            Err(Foreign::Kind(kind @ (FOLLOW | CHANGED | DISK | REMEDY | CLEANING | FETCHED | PROCESS))) => {
+            Err(Foreign::Kind(kind @ (FOLLOW | CHANGED | DISK | REMEDY | CLEANING | ERASING | FETCHED | PROCESS))) => {
                 return self.take_numbered(origin, kind, &frame[HEADER_BYTES..]);
             }
             Err(foreign) => {

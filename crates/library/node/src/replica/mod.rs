@@ -45,6 +45,7 @@ mod undo;
 mod unsaved;
 mod waiting;
 
+pub(crate) use aside::DAMAGED_FOLDER;
 pub use data::stored_states;
 pub use error::RunError;
 pub(crate) use executor_thread::RESULTS_MAX;

@@ -8,7 +8,7 @@
 //! so a power cut or a full disk can only make the replica compare less.
 
 use std::collections::BTreeMap;
-use std::fs::{File, OpenOptions};
+use std::fs::{self, File, OpenOptions};
 use std::io::Read;
 use std::os::unix::fs::{FileExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
@@ -98,6 +98,19 @@ impl Replay {
         self.earlier.clear();
         if let Err(error) = self.file.set_len(0) {
             tracing::warn!("{}: {error}; check the disk", self.path.display());
+        }
+    }
+
+    /// Removes the records up to a batch durably, because they would confirm the guess of an erased value.
+    pub(super) fn forget_up_to(&mut self, last: Seq) {
+        let forgotten = fs::read(&self.path).and_then(|mut bytes| {
+            let is_later = |record: &[u8]| record.try_into().ok().and_then(Record::parse).is_some_and(|it| it.0 > last);
+            bytes.chunks_mut(RECORD_BYTES).filter(|record| !is_later(record)).for_each(|record| record.fill(0));
+            self.file.write_all_at(&bytes, 0).and_then(|()| self.file.sync_data())
+        });
+        // On a full disk the holes of the file cannot be filled.
+        if forgotten.is_err() {
+            self.forget();
         }
     }
 }

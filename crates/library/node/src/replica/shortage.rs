@@ -2,12 +2,13 @@
 //!
 //! It tells the other replicas, so that they stop what would fill the disk up further when f+1 replicas say so. And it
 //! brings checkpoints about if these would free space: they come only with batches, and writes are refused, or nobody
-//! writes after a large deletion.
+//! writes after a large deletion. An erasure gets its batches and its checkpoints in the same way.
 
 use crate::disk_space::{DiskSpace, REMIND};
 use bytes::Bytes;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
 use synod_client::{Client, ClientOptions};
 use synod_client_logic::Outcome;
 use synod_folders::{ClientFolder, ReplicaFolder};
@@ -15,10 +16,13 @@ use synod_governance::SystemOperation;
 use synod_kernel::ClientId;
 use synod_kernel::frame::{DISK, Header};
 use synod_net::transport::{Origin, Weight};
+use synod_storage::Erasing;
 use tokio::time::sleep;
 
 /// So many checkpoints free all that they can: one may be under way, one is full, and one removes those before it.
 const CHECKPOINTS_MAX: u64 = 3;
+/// The pause between two requests to scrub the sessions, which have no effect until f+1 replicas send them.
+const SCRUB_PAUSE: Duration = Duration::from_millis(50);
 
 /// Tells it on these connections as long as it is so, and when it is over. Never returns. The header may be of any
 /// kind.
@@ -52,8 +56,8 @@ pub(super) fn own_client(folder: &ReplicaFolder) -> Option<ClientFolder> {
 }
 
 /// Has requests ordered that change nothing, while the disk is full only of what checkpoints remove, or a state on disk
-/// has far too many obsolete records. If [`CHECKPOINTS_MAX`] have not helped a full disk, it goes on only after the
-/// state has lost a quarter. Never returns.
+/// has far too many obsolete records, or an erasure is not finished. If [`CHECKPOINTS_MAX`] have not helped a full disk,
+/// it goes on only after the state has lost a quarter, and for an erasure slowly. Never returns.
 pub(super) async fn bring_checkpoints_about(space: Arc<DiskSpace>, folder: ClientFolder) {
     let descriptor = folder.cluster().contents();
     // The page after the last client is empty. Whether this client may see it does not matter.
@@ -65,16 +69,28 @@ pub(super) async fn bring_checkpoints_about(space: Arc<DiskSpace>, folder: Clien
         if !space.report().is_full || space.state_bytes() < state_bytes / 4 * 3 {
             (left, state_bytes) = (requests_max, space.state_bytes());
         }
-        let is_wanted = |left| left > 0 && space.awaits_checkpoints() || space.wants_checkpoints();
-        if !is_wanted(left) {
+        let needs_space = |left| left > 0 && space.awaits_checkpoints() || space.wants_checkpoints();
+        // The next request, and the pause after it.
+        let next = |left| match space.erasure.due() {
+            _ if needs_space(left) => Some((nothing.clone(), Duration::ZERO)),
+            Some(Erasing::Sessions(erasure)) => Some((SystemOperation::Scrub { erasure }.encoded(), SCRUB_PAUSE)),
+            Some(Erasing::Files(_)) if space.report().is_full => Some((nothing.clone(), REMIND)),
+            Some(Erasing::Files(_)) => Some((nothing.clone(), Duration::ZERO)),
+            None => None,
+        };
+        if needs_space(left) {
+            tracing::info!("empty requests are ordered, so that the next checkpoints free space on the disk");
+        } else if next(left).is_none() {
             continue;
         }
-        tracing::info!("empty requests are ordered, so that the next checkpoints free space on the disk");
         let client = Client::connect_without_proofs(&folder, ClientOptions::new(descriptor.protocol.number())).await;
-        while is_wanted(left) {
-            match client.read(vec![nothing.clone()]).await {
+        while let Some((request, pause)) = next(left) {
+            match client.read(vec![request]).await {
                 Ok(Outcome::Committed { .. }) => left = left.saturating_sub(1),
                 Ok(_) | Err(_) => sleep(REMIND).await,
+            }
+            if !pause.is_zero() {
+                sleep(pause).await;
             }
         }
     }

@@ -12,7 +12,7 @@ use bytes::Bytes;
 use synod_governance::SYSTEM;
 use synod_kernel::plain;
 use synod_kernel::request::RequestKey;
-use synod_kernel::{Decode, Digest, Encode, RequestId, Seq, SessionId, wire};
+use synod_kernel::{ClientId, Decode, Digest, Encode, RequestId, Seq, SessionId, wire};
 
 /// Comes after [`SYSTEM`] in the keys of each table.
 const EVICTED: u8 = 1;
@@ -54,7 +54,7 @@ impl Window {
 pub(super) struct Entry {
     /// The sequence number of the execution.
     pub(super) seq: Seq,
-    /// The digest of the request.
+    /// The digest of the request, unless the record was scrubbed.
     pub(super) digest: Digest,
     /// The answer, if it is still stored.
     pub(super) body: Option<Bytes>,
@@ -91,6 +91,15 @@ pub(super) fn entry(map: &MerkleMap, key: &RequestKey) -> Option<Entry> {
 /// All records of a session's requests, in ascending order.
 pub(super) fn entries(map: &MerkleMap, key: &RequestKey) -> impl Iterator<Item = (RequestId, Entry)> {
     ids(map.scan_prefix(&session_key(ENTRIES, key)))
+}
+
+/// The records of all requests from a key on, in the order of their clients, sessions and ids.
+pub(super) fn all_entries(map: &MerkleMap, from: &RequestKey) -> impl Iterator<Item = (RequestKey, Entry)> {
+    map.scan(&entry_key(from), Some(&[SYSTEM, ENTRIES + 1])).map(|(key, entry)| {
+        let (client, numbers) = key[2..].split_first_chunk().expect("the key begins with a client");
+        let (session, id) = (SessionId::new(last_number(&numbers[..8])), RequestId::new(last_number(numbers)));
+        (RequestKey { client: ClientId::new(*client), session, id }, read(entry))
+    })
 }
 
 fn ids(range: Entries<'_>) -> impl Iterator<Item = (RequestId, Entry)> {

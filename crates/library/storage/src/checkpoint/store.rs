@@ -290,6 +290,11 @@ impl<D: Disk> CheckpointStore<D> {
         chain.len() > DELTAS_CROWDED_MAX
     }
 
+    /// The sequence number of the base from which the newest checkpoint is loaded.
+    pub(crate) fn newest_base(&self) -> Option<u64> {
+        self.chain(self.newest()?).ok()?.pop()
+    }
+
     /// The bytes of the newest checkpoint's own file.
     pub(crate) fn last_bytes(&self) -> u64 {
         self.files.last_key_value().map_or(0, |(_, file)| file.bytes)

@@ -83,6 +83,12 @@ impl OnDisk {
         (self.lineage, self.copying) = (Lineage::default(), None);
     }
 
+    /// Has all records written anew, and none of them from a state that was saved before.
+    pub(super) fn expire(&mut self) -> Result<(), CheckpointError> {
+        self.copying = None;
+        Ok(self.records.expire()?)
+    }
+
     /// Saves a state as records and a manifest, and returns it as it is stored. None if it stays in memory.
     /// `can_wait` says that saving it in memory costs only its changes.
     pub(super) fn save<D: Disk>(

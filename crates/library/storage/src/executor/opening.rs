@@ -3,7 +3,7 @@
 use super::loading::{self, States};
 use super::on_disk::OnDisk;
 use super::partial::Partial;
-use super::{CHUNK_BYTES, Executor, ExecutorError, Opened, SERVED_BESIDES, Saver, Speculation};
+use super::{CHUNK_BYTES, Executor, ExecutorError, Opened, Purges, SERVED_BESIDES, Saver, Speculation};
 use crate::checkpoint::{CheckpointError, CheckpointStore};
 use crate::records::Records;
 use crate::{Disk, Identity, ReadGuard, StateOptions};
@@ -27,7 +27,7 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
         Self::repairing(&disk, identity, || {
             let store = CheckpointStore::open(disk.clone(), identity)?;
             let states = loading::load_in_memory(&store)?;
-            Ok(Self::with_states(&disk, identity, machine.clone(), store, states, None))
+            Self::with_states(&disk, identity, machine.clone(), store, states, None)
         })
     }
 
@@ -55,7 +55,7 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
             let partial = Partial::open(disk.clone(), &on_disk.records).map_err(CheckpointError::Disk)?;
             let mut states = on_disk.guard().run(|| loading::load(&mut store, &mut on_disk, options.window))??;
             let salvaged = on_disk.guard().run(|| salvage(&on_disk, &mut states))??;
-            let mut opened = Self::with_states(&disk, identity, machine.clone(), store, states, Some(on_disk));
+            let mut opened = Self::with_states(&disk, identity, machine.clone(), store, states, Some(on_disk))?;
             (opened.saver.replaces_damaged, opened.executor.salvaged) = (salvaged.is_some(), salvaged);
             opened.saver.partial = Some(partial);
             Ok(opened)
@@ -89,8 +89,9 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
         store: CheckpointStore<D>,
         durable: States,
         on_disk: Option<OnDisk>,
-    ) -> Opened<M, D> {
+    ) -> Result<Opened<M, D>, ExecutorError> {
         let newest = durable.last_key_value().map(|(&seq, state)| (seq, state.clone()));
+        let (executed, map) = newest.as_ref().map(|(seq, state)| (*seq, state.to_map())).unwrap_or_default();
         let mut executor = Self {
             service: Service::new(machine),
             executed: Seq::default(),
@@ -110,11 +111,11 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
             guard: on_disk.as_ref().map(OnDisk::guard).unwrap_or_default(),
             salvaged: None,
             checkpoints_wanted: 0,
+            purges: Purges::open(disk, executed).map_err(CheckpointError::Disk)?,
         };
-        let (executed, map) = newest.as_ref().map(|(seq, state)| (*seq, state.to_map())).unwrap_or_default();
         executor.return_to(executed, map);
         let state = executor.service.root();
-        Opened { executor, saver: Saver::new(store, newest, on_disk), executed, state }
+        Ok(Opened { executor, saver: Saver::new(store, newest, on_disk), executed, state })
     }
 
     /// Guards whatever reads the states of this executor outside its own methods.

@@ -36,6 +36,8 @@ pub struct Saver<D: Disk> {
     /// Checkpoints to wait for before another one is begun, because the last one failed.
     postponed: u32,
     part_bytes: u64,
+    /// The [purge](super::purge) that is under way.
+    purge: Option<Purge>,
     /// The owner of the log beside the checkpoints, if it is another one than theirs.
     log: Option<crate::Identity>,
     pub(super) repaired: Vec<String>,
@@ -43,6 +45,15 @@ pub struct Saver<D: Disk> {
     pub(super) replaces_damaged: bool,
     /// None if every state stays in memory.
     pub(super) partial: Option<Partial<D>>,
+}
+
+/// A purge, as far as it concerns the checkpoints.
+#[derive(Clone, Copy)]
+struct Purge {
+    /// The batch by which the purge is known.
+    seq: Seq,
+    /// The first checkpoint that was saved during the purge.
+    first: u64,
 }
 
 /// After so many of them a full one is tried again, unless the state shrinks earlier: for a moment it uses up all free
@@ -70,6 +81,8 @@ pub struct Save {
     pub(super) retired: Vec<Snapshot>,
     /// Whether clients wait for it, as at the end of an epoch.
     pub(super) is_awaited: bool,
+    /// The purge that is under way.
+    pub(super) purge: Option<Seq>,
 }
 
 impl Save {
@@ -90,6 +103,8 @@ pub struct Saved {
     pub(super) purpose: Purpose,
     /// Moves later states onto the records of this one.
     pub(super) lineage: Lineage,
+    /// The purge that is under way, if no checkpoint and no record from before it is left.
+    pub(super) rewritten: Option<Seq>,
 }
 
 /// Why a state is saved.
@@ -115,6 +130,7 @@ impl<D: Disk> Saver<D> {
             renewal: None,
             postponed: 0,
             part_bytes: PART_BYTES,
+            purge: None,
             log: None,
             repaired: Vec::new(),
         }
@@ -151,8 +167,9 @@ impl<D: Disk> Saver<D> {
     /// [`is_for_want_of_room`](crate::DiskError::is_for_want_of_room), the same state may be saved again later.
     pub fn save(&mut self, save: Save) -> Result<Saved, ExecutorError> {
         self.on_disk.iter().for_each(|on_disk| on_disk.records.set_tight(false));
-        let is_due = self.store.should_rebase() && !self.is_large() && !self.store.is_compact(self.state_bytes());
-        let is_due = is_due && !save.is_awaited;
+        self.follow_purge(&save)?;
+        let is_due = self.store.should_rebase() && !self.store.is_compact(self.state_bytes());
+        let is_due = (is_due || self.must_purge_base()) && !self.is_large() && !save.is_awaited;
         match self.save_as(save.clone(), is_due) {
             Err(ExecutorError::Checkpoint(CheckpointError::Disk(error)))
                 if error.is_for_want_of_room() && self.renewal.is_some() =>
@@ -231,10 +248,10 @@ impl<D: Disk> Saver<D> {
 
     fn write_part(&mut self) -> Result<(), CheckpointError> {
         let Some((_, state)) = &self.newest else { return Ok(()) };
+        let is_worthwhile = || self.store.should_begin_draft() && !self.store.is_compact(size(state));
         let renewal = match self.renewal.take() {
             Some(renewal) => renewal,
-            None if !self.is_large() || !self.store.should_begin_draft() => return Ok(()),
-            None if self.store.is_compact(size(state)) => return Ok(()),
+            None if !self.is_large() || !(is_worthwhile() || self.must_purge_base()) => return Ok(()),
             None if self.postponed > 0 => {
                 self.postponed -= 1;
                 return Ok(());
@@ -245,6 +262,31 @@ impl<D: Disk> Saver<D> {
         let bytes = self.part_bytes.max(PACE * self.store.last_bytes()).max(share);
         self.renewal = renewal.go_on(&mut self.store, state, bytes)?;
         Ok(())
+    }
+
+    /// Begins or ends a purge, as the executor has before it asked for this save.
+    fn follow_purge(&mut self, save: &Save) -> Result<(), CheckpointError> {
+        if save.purge == self.purge.map(|purge| purge.seq) {
+            return Ok(());
+        }
+        if save.purge.is_some() {
+            // A draft keeps entries of the state with which it has begun.
+            self.stop_renewal()?;
+            self.on_disk.iter_mut().try_for_each(OnDisk::expire)?;
+        }
+        self.purge = save.purge.map(|seq| Purge { seq, first: save.seq.get() });
+        Ok(())
+    }
+
+    /// Whether the newest checkpoint builds on a base from before the purge.
+    fn must_purge_base(&self) -> bool {
+        self.purge.is_some_and(|purge| self.store.newest_base() < Some(purge.first))
+    }
+
+    /// Whether no checkpoint and no record from before a purge is left.
+    fn is_rewritten(&self, purge: &Purge) -> bool {
+        self.store.sequences().all(|sequence| sequence >= purge.first)
+            && !self.on_disk.iter().any(|on_disk| on_disk.records.has_expired_files())
     }
 
     /// Gives up the full checkpoint that is being written, if there is one.
@@ -273,12 +315,13 @@ impl<D: Disk> Saver<D> {
     pub fn save_compactly(&mut self, save: Save) -> Result<Saved, ExecutorError> {
         self.stop_renewal()?;
         self.on_disk.iter().for_each(|on_disk| on_disk.records.set_tight(true));
+        self.follow_purge(&save)?;
         // An installed state makes the older ones superfluous only once it is durable.
         if save.keep_from < save.seq {
             self.prune(save.keep_from)?;
         }
         let is_due = self.store.should_rebase() || size(&save.state) <= self.store.newest_bytes() / 4 * 3;
-        self.save_as(save, is_due)
+        self.save_as(save, is_due || self.must_purge_base())
     }
 
     /// The bytes of the files from which the last state is loaded. It may itself have less than half of that.
@@ -294,7 +337,7 @@ impl<D: Disk> Saver<D> {
     }
 
     fn save_as(&mut self, save: Save, is_due: bool) -> Result<Saved, ExecutorError> {
-        let Save { seq, mut state, purpose, keep_from, retired, is_awaited: _ } = save;
+        let Save { seq, mut state, purpose, keep_from, retired, is_awaited: _, purge: _ } = save;
         if purpose == Purpose::Installation || self.replaces_damaged {
             // The state replaces our own later checkpoints, if there are any, because they were wrong or damaged.
             self.stop_renewal()?;
@@ -323,7 +366,8 @@ impl<D: Disk> Saver<D> {
         self.prune(keep_from)?;
         drop(retired);
         let lineage = self.on_disk.as_ref().filter(|_| state.map().is_stored()).map(|it| it.lineage.clone());
-        Ok(Saved { seq, root: state.root(), state, purpose, lineage: lineage.unwrap_or_default() })
+        let rewritten = self.purge.filter(|purge| self.is_rewritten(purge)).map(|purge| purge.seq);
+        Ok(Saved { seq, root: state.root(), state, purpose, lineage: lineage.unwrap_or_default(), rewritten })
     }
 
     fn prune(&mut self, keep_from: Seq) -> Result<(), CheckpointError> {

@@ -107,12 +107,14 @@ mod recovery;
 mod repair;
 mod segment;
 mod spares;
+mod wipe;
 mod writer;
 
 pub use block::BLOCK_BYTES;
 pub use error::LogError;
 pub(crate) use inspection::Inspection;
 pub use repair::Repaired;
+pub(crate) use wipe::Wipe;
 pub use writer::{Log, LogOptions, Position, Recovered};
 
 /// The longest record, in bytes.

@@ -48,6 +48,11 @@ impl<D: Disk> Spares<D> {
         Ok(())
     }
 
+    /// Removes all spares. Nothing is synced.
+    pub(super) fn remove_all(&mut self) -> Result<(), DiskError> {
+        self.names.drain(..).try_for_each(|name| self.disk.remove(&name))
+    }
+
     /// Creates a spare unless there is one.
     pub(super) fn prepare(&mut self) -> Result<(), LogError> {
         if self.names.is_empty() {

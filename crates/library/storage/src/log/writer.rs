@@ -11,7 +11,7 @@ use super::recovery::{self, Live};
 use super::repair::Repaired;
 use super::segment::{self, SegmentHeader};
 use super::spares::{self, Spares};
-use super::{MAX_PENDING, MAX_RECORD};
+use super::{MAX_PENDING, MAX_RECORD, Wipe};
 use crate::tag::Tag;
 use crate::{Disk, DiskError, DiskFile, Failure, Identity};
 use std::mem;
@@ -92,6 +92,7 @@ pub struct Log<D: Disk> {
     pending: Batch,
     appended: u64,
     durable: u64,
+    wipe: Wipe,
     poisoned: Option<LogError>,
 }
 
@@ -142,6 +143,7 @@ impl<D: Disk> Log<D> {
             pending: Batch::default(),
             appended: 0,
             durable: 0,
+            wipe: Wipe::default(),
             poisoned: None,
         })
     }
@@ -188,6 +190,7 @@ impl<D: Disk> Log<D> {
             pending: Batch::default(),
             appended: scan.position,
             durable: scan.position,
+            wipe: Wipe::default(),
             poisoned: None,
         };
         Ok((log, Recovered { records: scan.records, torn_bytes: scan.torn_bytes, repaired }))
@@ -259,6 +262,10 @@ impl<D: Disk> Log<D> {
     pub fn replace_all(&mut self, records: &[Vec<u8>]) -> Result<Position, LogError> {
         self.guarded(|log| {
             records.iter().try_for_each(|record| check_length(record))?;
+            let wipe = log.wipe.pending();
+            if wipe.is_some() {
+                log.spares.remove_all()?;
+            }
             let sequence = log.next_sequence();
             let header = SegmentHeader {
                 identity: log.identity,
@@ -275,8 +282,17 @@ impl<D: Disk> Log<D> {
             log.durable = log.appended;
             let obsolete = mem::replace(&mut log.live, vec![live]);
             log.spares.recycle(obsolete.iter().map(|segment| segment.sequence))?;
+            if let Some(seq) = wipe {
+                log.spares.remove_all()?;
+                log.wipe.note_done(seq);
+            }
             Ok(Position(log.durable))
         })
+    }
+
+    /// Asks for a [`Log::replace_all`] that takes a new file, and keeps no obsolete segment for reuse.
+    pub(crate) fn wipe(&self) -> Wipe {
+        self.wipe.clone()
     }
 
     /// Creates a spare segment unless there is one, so that starting the next segment is fast. To be called when idle.

@@ -60,6 +60,13 @@ impl<F: DiskFile> Head<F> {
             if std::mem::take(&mut head.has_unsynced_name) { disk.sync_dir() } else { Ok(()) }
         })
     }
+
+    /// Appends nothing more to the newest file. Returns the position at which the next file begins.
+    pub(super) fn end_file(&mut self, disk: &impl Disk) -> Result<u64, DiskError> {
+        self.sync(disk)?;
+        self.file = None;
+        Ok(self.end)
+    }
 }
 
 impl<D: Disk> Records<D> {

@@ -30,6 +30,8 @@ pub(crate) struct Assessment {
     helped: Vec<bool>,
     /// How far they have fetched a state.
     fetched: Vec<Option<Fetched>>,
+    /// The replicas that say that they may still have a value that was erased.
+    pub(crate) erasing: Vec<ReplicaId>,
 }
 
 /// Whether a write that is sent now would be ordered.
@@ -70,8 +72,9 @@ impl Assessment {
         let links = Links::new(membership, connected);
         let (circle, writes) = (Circle::default(), Writes::Stopped);
         let (membership, disks, helped, fetched) = (*membership, Vec::new(), Vec::new(), Vec::new());
+        let erasing = Vec::new();
         let mut assessment =
-            Self { membership, window, view, executed, words, links, circle, writes, disks, helped, fetched };
+            Self { membership, window, view, executed, words, links, circle, writes, disks, helped, fetched, erasing };
         (assessment.circle, assessment.writes) = assessment.order();
         assessment
     }

@@ -119,7 +119,9 @@ impl Observer {
         let connected: Vec<Vec<_>> =
             usages.map(|usage| usage.into_iter().flat_map(table::connected).collect()).collect();
         let scope = self.cluster.scope();
-        let assessment = Assessment::new(&scope.membership, scope.window, words, &connected);
+        let mut assessment = Assessment::new(&scope.membership, scope.window, words, &connected);
+        let is_erasing = |id: &synod_kernel::ReplicaId| answers[id.index()].as_ref().is_ok_and(|said| said.is_erasing);
+        assessment.erasing = scope.membership.replicas().filter(is_erasing).collect();
         assessment.with_disks(disks, helped).with_fetched(fetched)
     }
 

@@ -106,7 +106,19 @@ pub(super) fn alarms(assessment: &Assessment) -> Vec<String> {
         .chain(repairs(assessment))
         .chain(full_disks(assessment))
         .chain(nearly_full_disks(assessment))
+        .chain(erasing(&assessment.erasing))
         .collect()
+}
+
+fn erasing(replicas: &[ReplicaId]) -> Option<String> {
+    let numbers: Vec<String> = replicas.iter().map(ToString::to_string).collect();
+    let named = match numbers.split_last()? {
+        (only, []) => format!("replica {only}"),
+        (last, others) => format!("replicas {} and {last}", others.join(", ")),
+    };
+    Some(format!(
+        "ERASING: {named} may still have an erased value, and so may any replica that lags or does not answer"
+    ))
 }
 
 /// What replicas repair, and how far they are.

@@ -101,6 +101,8 @@ pub(crate) struct Json {
     budgets: Option<Vec<ClientJson>>,
     /// The replicas that have less free space than the quota and the budgets can still take.
     small_disks: Vec<u16>,
+    /// The replicas that say that they may still have a value that was erased.
+    erasing: Vec<u16>,
     edition: Option<u16>,
     #[serde(skip_serializing_if = "Option::is_none")]
     level: Option<u32>,
@@ -268,6 +270,7 @@ pub(super) fn to_json(shown: &Shown<'_>) -> Json {
         quota: shown.quota,
         alarms: shown.alarms.iter().copied().map(alarm_name).collect(),
         budgets: shown.budgets.to_json(),
+        erasing: numbers(&assessment.erasing),
         small_disks: shown.budgets.small_disks(assessment).into_iter().map(|(id, _)| id.get()).collect(),
         edition: shown.releases.edition,
         level: shown.level,

@@ -68,6 +68,9 @@ pub(super) fn apply(
     }
     store.tables.count_work(QUESTION_WORK);
     store.close();
+    if let Ok(HistoryAnswer::Erased { .. }) = answer {
+        space.note_erasure();
+    }
     let answer = answer.unwrap_or_else(HistoryAnswer::Refused).to_bytes();
     if answer.len() <= room { answer } else { HistoryAnswer::Refused(HistoryError::TooLarge).to_bytes() }.into()
 }

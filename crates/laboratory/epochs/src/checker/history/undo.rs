@@ -22,6 +22,8 @@ pub(super) struct Undos {
     pub(super) ended: u64,
     /// The values that the current batch has erased.
     erased: Vec<Bytes>,
+    /// The erased values that no other change has had, each with the batch of its erasure.
+    pub(super) gone: Vec<(synod_kernel::Seq, Bytes)>,
     /// What has happened, for the counts of a run.
     pub(super) events: Vec<&'static str>,
 }
@@ -143,15 +145,19 @@ impl Undos {
     }
 
     /// Checks that the state no longer has the values that the last batch has erased.
-    pub(super) fn check_erasures(&mut self, changes: &Changes, reference: &Reference) -> Verdict {
+    pub(super) fn check_erasures(
+        &mut self,
+        seq: synod_kernel::Seq,
+        changes: &Changes,
+        reference: &Reference,
+    ) -> Verdict {
         for value in std::mem::take(&mut self.erased) {
             // An undo may have written the same value again.
             let mut others = changes.all().filter(|change| !change.is_erased).filter_map(|change| change.held.as_ref());
-            ensure!(
-                others.any(|it| it.value == value) || !reference.holds(&value),
-                Undo,
-                "an erased value is still there"
-            );
+            if !others.any(|it| it.value == value) {
+                ensure!(!reference.holds(&value), Undo, "an erased value is still there");
+                self.gone.push((seq, value));
+            }
             self.events.push("values erased");
         }
         Ok(())

@@ -50,3 +50,12 @@ fn a_damaged_record_is_not_compared() {
     std::fs::write(data.path().join(FILE), [&bytes[..], b"torn"].concat()).unwrap();
     assert_eq!(run(data.path(), &[(1, "a")], 7), None);
 }
+
+#[test]
+fn only_the_batches_up_to_an_erasure_are_forgotten() {
+    let data = tempfile::tempdir().unwrap();
+    assert_eq!(run(data.path(), &[(1, "a"), (2, "b")], 7), None);
+    Replay::open(data.path()).unwrap().forget_up_to(Seq::new(1));
+    assert_eq!(std::fs::read(data.path().join(FILE)).unwrap()[..2 * RECORD_BYTES], [0; 2 * RECORD_BYTES]);
+    assert!(run(data.path(), &[(1, "c"), (2, "d")], 7).unwrap().contains("batch 2 gives other results"));
+}

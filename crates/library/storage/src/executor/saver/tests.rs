@@ -216,7 +216,15 @@ fn a_state_is_not_returned_to_while_one_is_being_saved() {
 
 /// A state that makes all earlier ones superfluous.
 fn checkpoint(seq: Seq, state: Snapshot) -> Save {
-    Save { seq, state, purpose: Purpose::Checkpoint, keep_from: seq, retired: Vec::new(), is_awaited: false }
+    Save {
+        seq,
+        state,
+        purpose: Purpose::Checkpoint,
+        keep_from: seq,
+        retired: Vec::new(),
+        is_awaited: false,
+        purge: None,
+    }
 }
 
 /// The error of a state that found no space.

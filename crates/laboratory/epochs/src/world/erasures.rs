@@ -1,0 +1,94 @@
+//! The requests with which replicas finish an erasure, and the search of their disks once they say that they have.
+
+use super::{Event, MILLISECOND, World, epoch_of};
+use crate::checker::{Verdict, ensure};
+use crate::time;
+use synod_governance::{SCRUB_DELAY, SystemOperation};
+use synod_kernel::Seq;
+use synod_storage::{Disk, DiskFile, Erasing};
+use synod_testkit::disk::MemoryDisk;
+
+/// Bytes at the beginning of a value that are searched for. A longer value may be cut in two by its file.
+const SEARCHED_BYTES: usize = 20;
+
+/// What the replicas know of erasures.
+#[derive(Default)]
+pub(super) struct Erasures {
+    /// The last erasure that a replica has seen, and the virtual time from which correct replicas ask to scrub.
+    last: (Seq, u64),
+    /// Each host whose disk was searched, with the erasure that it had finished.
+    searched: Vec<(usize, Seq)>,
+}
+
+impl World {
+    /// Some replica has its turn, as in a node. A liar asks at once for the sessions to be scrubbed.
+    pub(super) fn on_erasure(&mut self) -> Verdict {
+        let pause = self.dice.between(MILLISECOND, 20 * MILLISECOND);
+        self.after(pause, Event::Erasure);
+        let host = self.dice.below(self.hosts.len());
+        let Some(process) = self.hosts[host].process.as_ref().filter(|it| it.running.is_some()) else { return Ok(()) };
+        let operation = match process.executor.erasing() {
+            None => return self.search_disk(host),
+            Some(Erasing::Files(_)) => SystemOperation::Clients { after: None },
+            Some(Erasing::Sessions(erasure)) => {
+                if erasure > self.erasures.last.0 {
+                    self.erasures.last = (erasure, self.now + time::when(SCRUB_DELAY));
+                }
+                if self.is_correct(host) && self.now < self.erasures.last.1 {
+                    return Ok(());
+                }
+                SystemOperation::Scrub { erasure }
+            }
+        };
+        let epoch = epoch_of(&self.hosts[host].chain);
+        if let Some((_, member)) = self.plan.seat(epoch, host) {
+            let frame = self.sign(member.clock(), vec![operation.encoded()]);
+            self.post(host, epoch, &frame);
+        }
+        Ok(())
+    }
+
+    /// A correct replica that has not finished an erasure, or whose disk was not searched since.
+    pub(super) fn unfinished_erasure(&self) -> Option<String> {
+        let is_unfinished = |host: &usize| self.hosts[*host].running().is_some() && self.unsearched(*host).is_some();
+        (0..self.hosts.len()).find(is_unfinished).map(|host| format!("host {host} does not finish an erasure"))
+    }
+
+    /// Whether the sessions may have been scrubbed of a request that was executed in this batch.
+    pub(super) fn may_be_scrubbed(&self, seq: Seq) -> bool {
+        seq <= self.erasures.last.0
+    }
+
+    /// The last erasure in the state of a correct host, unless its disk was searched after that erasure.
+    fn unsearched(&self, host: usize) -> Option<Seq> {
+        let process = self.hosts[host].process.as_ref().filter(|_| self.is_correct(host))?;
+        Some(process.executor.service().records().erasure()?.seq)
+            .filter(|seq| !self.erasures.searched.contains(&(host, *seq)))
+    }
+
+    fn search_disk(&mut self, host: usize) -> Verdict {
+        let Some((last, history)) = self.unsearched(host).zip(self.checker.history.as_ref()) else { return Ok(()) };
+        let files = read_files(&self.hosts[host].disk);
+        for (seq, value) in history.erased().iter().filter(|(seq, _)| *seq <= last) {
+            let trace = &value[..value.len().min(SEARCHED_BYTES)];
+            let found = files.iter().find(|(_, bytes)| bytes.windows(trace.len()).any(|it| it == trace));
+            let name = found.map(|(name, _)| name);
+            ensure!(found.is_none(), Undo, "host {host} has in {name:?} the value that batch {seq} has erased");
+        }
+        let is_stored = files.iter().any(|(name, _)| name.starts_with(synod_storage::RECORDS_PREFIX));
+        self.count(if is_stored { "purges of a state on disk" } else { "purges of a state in memory" });
+        self.erasures.searched.push((host, last));
+        Ok(())
+    }
+}
+
+/// The names and the contents of all files. They are read from a copy, so that no planned fault of the disk is used up.
+fn read_files(disk: &MemoryDisk) -> Vec<(String, Vec<u8>)> {
+    let copy = disk.fork();
+    let read = |name: String| {
+        let file = copy.open(&name).ok()?;
+        let mut bytes = vec![0; usize::try_from(file.length().ok()?).ok()?];
+        file.read_at(0, &mut bytes).ok().map(|()| (name, bytes))
+    };
+    copy.list().unwrap_or_default().into_iter().filter_map(read).collect()
+}

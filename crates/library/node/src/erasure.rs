@@ -1,0 +1,57 @@
+//! Tells the operator and the replica's own client how far the replica is with an erasure.
+//!
+//! The replicated state has the rules for the sessions, and the executor purges the files. Both need batches, which
+//! nobody else orders in an idle cluster.
+
+use std::path::Path;
+use std::sync::{Mutex, PoisonError};
+use std::time::Instant;
+use synod_folders::FIRST_STATE_FILE;
+use synod_governance::SCRUB_DELAY;
+use synod_storage::Erasing;
+
+/// What is left to do, and since when.
+#[derive(Debug, Default)]
+pub(crate) struct ErasureProgress(Mutex<Option<(Erasing, Instant)>>);
+
+impl ErasureProgress {
+    /// Takes what the executor says of the data folder `data`. Returns whether that is news.
+    pub(crate) fn note(&self, erasing: Option<Erasing>, data: &Path) -> bool {
+        let mut known = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        if known.map(|(before, _)| before) == erasing {
+            return false;
+        }
+        *known = erasing.map(|erasing| (erasing, Instant::now()));
+        drop(known);
+        match erasing {
+            Some(Erasing::Sessions(seq)) => tracing::info!("batch {seq} has erased a value; the sessions forget it"),
+            Some(Erasing::Files(_)) => tracing::info!("the files are written anew, to be rid of an erased value"),
+            None => tell_of_end(data),
+        }
+        true
+    }
+
+    /// Whether the sessions or the files of this replica may still have an erased value.
+    pub(crate) fn is_pending(&self) -> bool {
+        self.get().is_some()
+    }
+
+    /// What needs requests of the replica's client now.
+    pub(crate) fn due(&self) -> Option<Erasing> {
+        let (erasing, since) = self.get()?;
+        (matches!(erasing, Erasing::Files(_)) || since.elapsed() >= SCRUB_DELAY).then_some(erasing)
+    }
+
+    fn get(&self) -> Option<(Erasing, Instant)> {
+        *self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// Names the files that only an operator may remove, because they can be the last copy of a state.
+fn tell_of_end(data: &Path) {
+    tracing::info!("the erasure is finished: the sessions, the log and the checkpoints are rid of the value");
+    let kept = [data.join(crate::replica::DAMAGED_FOLDER), data.with_file_name(FIRST_STATE_FILE)];
+    for path in kept.iter().filter(|path| path.exists()) {
+        tracing::warn!("{} may still have the erased value; remove it if the cluster is healthy", path.display());
+    }
+}

@@ -1,0 +1,122 @@
+//! Purges the files of a replica after an erasure, by having all of them written anew.
+//!
+//! From some batch on, the state has [no trace](synod_governance::Erasure::scrubbed) of the value. A purge begins when no
+//! earlier checkpoint has to be kept and no transfer is under way, so whatever is written from then on is clean:
+//!
+//! * The next compaction of the log takes a new file, and removes all other segments and the spares.
+//! * A state in memory gets a new base. A draft of a base, or a copy to the disk, that was begun earlier is given up.
+//! * All records *expire*, and merges move them as they do when they clean.
+//! * No state is kept for a peer if it [is superseded](is_superseded).
+//!
+//! Each of these steps comes with a checkpoint, so the executor's driver has to bring checkpoints about. The purge has
+//! ended when no earlier file is left. Only that is durable, in the name of an empty file, so after a crash the purge
+//! begins anew.
+
+use super::{Executor, ExecutorError};
+use crate::checkpoint::{CheckpointError, number_of, numbered};
+use crate::log::{Log, Wipe};
+use crate::{Disk, DiskError};
+use synod_governance::Records;
+use synod_kernel::Seq;
+use synod_state::StateMachine;
+use synod_state::map::Snapshot;
+
+/// What the name of the marker begins with. The batch of the purge follows.
+const MARKER: &str = "purged-";
+
+/// Where a replica still has traces of an erased value.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Erasing {
+    /// In the sessions, and in its files. The value was erased in this batch.
+    Sessions(Seq),
+    /// In its files. The states from this batch on have no trace.
+    Files(Seq),
+}
+
+/// The executor's part of the purges. Each is known by the batch from which on the states are clean.
+#[derive(Debug, Default)]
+pub(super) struct Purges {
+    finished: Option<Seq>,
+    pub(super) current: Option<Seq>,
+    log: Wipe,
+}
+
+/// Whether a state keeps traces of an erased value, in itself or in the files that it needs, which the newest
+/// checkpoint is rid of.
+pub fn is_superseded(state: &Snapshot, newest: &Snapshot) -> bool {
+    scrubbed(state) < scrubbed(newest) || state.map().has_expired_records() && !newest.map().has_expired_records()
+}
+
+fn scrubbed(state: &Snapshot) -> Option<Seq> {
+    Records::of(state.map()).erasure()?.scrubbed()
+}
+
+impl Purges {
+    /// Reads the marker in a folder whose newest checkpoint is at `executed`. A replica that has lost its state forgets
+    /// the last purge, because a faulty peer may offer it an earlier state.
+    pub(super) fn open(disk: &impl Disk, executed: Seq) -> Result<Self, DiskError> {
+        let finished = markers(disk)?.into_iter().max().filter(|seq| *seq <= executed);
+        remove_markers(disk, finished)?;
+        Ok(Self { finished, ..Self::default() })
+    }
+
+    fn finish(&mut self, disk: &impl Disk, seq: Seq) -> Result<(), DiskError> {
+        // No file that was removed may come back once the marker is there.
+        disk.sync_dir()?;
+        disk.create(&numbered(MARKER, seq.get()))?;
+        disk.sync_dir()?;
+        (self.finished, self.current) = (Some(seq), None);
+        remove_markers(disk, self.finished)
+    }
+}
+
+fn markers(disk: &impl Disk) -> Result<Vec<Seq>, DiskError> {
+    Ok(disk.list()?.iter().filter_map(|name| number_of(name, MARKER)).map(Seq::new).collect())
+}
+
+fn remove_markers(disk: &impl Disk, kept: Option<Seq>) -> Result<(), DiskError> {
+    let mut others = markers(disk)?.into_iter().filter(|seq| Some(*seq) != kept);
+    others.try_for_each(|seq| disk.remove(&numbered(MARKER, seq.get())).and_then(|()| disk.sync_dir()))
+}
+
+impl<M: StateMachine, D: Disk> Executor<M, D> {
+    /// Names the log of this epoch. No purge ends without it.
+    #[doc(hidden)]
+    pub fn purge_with(&mut self, log: &Log<D>) {
+        self.purges.log = log.wipe();
+    }
+
+    /// Where this replica still has traces of an erased value, if it has any.
+    #[doc(hidden)]
+    pub fn erasing(&self) -> Option<Erasing> {
+        let erasure = self.service.records().erasure()?;
+        match erasure.scrubbed() {
+            None => Some(Erasing::Sessions(erasure.seq)),
+            Some(seq) => (Some(seq) > self.purges.finished).then_some(Erasing::Files(seq)),
+        }
+    }
+
+    /// A state is durable, and the stored chunks of earlier states are gone unless a transfer is under way. `rewritten`
+    /// is the purge before which the saver has no file any more.
+    pub(super) fn go_on_purging(&mut self, newest: &Snapshot, rewritten: Option<Seq>) -> Result<(), ExecutorError> {
+        let (purges, keep_from) = (&mut self.purges, self.keep_from);
+        let may_begin = |seq: &Seq| self.incoming.is_none() && *seq <= keep_from && Some(*seq) > purges.finished;
+        purges.current = scrubbed(newest).filter(may_begin).or(purges.current);
+        let Some(seq) = purges.current else { return Ok(()) };
+        purges.log.request(seq);
+        if rewritten == Some(seq) && purges.log.is_done(seq) {
+            return match purges.finish(&self.disk, seq) {
+                // It is tried again with the next checkpoint.
+                Err(error) if error.is_for_want_of_room() => Ok(()),
+                finished => Ok(finished.map_err(CheckpointError::Disk)?),
+            };
+        }
+        let is_old = |seq: &Seq| self.durable.get(seq).is_some_and(|state| is_superseded(state, newest));
+        self.served.retain(|_, served| !served.iter().any(is_old));
+        self.trim();
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests;
