@@ -48,10 +48,11 @@ impl Store<'_, '_> {
         replaced: Option<&Stored>,
         occasion: Occasion,
     ) -> Option<Author> {
-        let (has_edition, recorder) = (self.edition().is_some(), self.tables.recorder()?);
-        let replaced = replaced.map(|it| &it.change);
+        let (has_edition, replaced) = (self.edition().is_some(), replaced.map(|it| &it.change));
+        let attached = replaced.and_then(|put| self.attachment(put));
+        let recorder = self.tables.recorder()?;
         let (cause, in_name_of) = match has_edition {
-            true => cause_of(occasion, replaced, recorder.client()),
+            true => cause_of(occasion, attached, recorder.client()),
             false => old_cause_of(occasion, replaced, recorder.client()),
         };
         let salt = (*kind == EventKind::Put).then(|| recorder.salt());
@@ -69,6 +70,16 @@ impl Store<'_, '_> {
         recorder.note(position.revision.get().unsigned_abs(), in_name_of, event);
         let user = user.filter(|_| in_name_of.is_none());
         Some(Author { client, user, record: recorder.number(), salt, cause, charged: 0 })
+    }
+
+    /// Who has attached the key of a put to its lease. The write of an undo stands for the put that it has restored.
+    fn attachment(&self, put: &Change) -> Option<Act> {
+        let restored = match put.cause() {
+            _ if put.kv.lease == LeaseId::NONE => return None,
+            Cause::Undo(Some(restored)) if Some(restored.revision) > self.floor() => self.find(restored),
+            _ => None,
+        };
+        restored.as_ref().map_or(put, |restored| &restored.change).attachment()
     }
 
     /// Records a change of something else than a key.
@@ -134,8 +145,8 @@ impl Store<'_, '_> {
 }
 
 /// The cause of a change that `sender` has asked for, and the client in whose name it is made if that is not plain.
-fn cause_of(occasion: Occasion, replaced: Option<&Change>, sender: ClientId) -> (Cause, Option<ClientId>) {
-    let attached = replaced.filter(|it| it.kv.lease != LeaseId::NONE).and_then(Change::attachment);
+/// `attached` is the put that has attached the key to the lease that it has had until now.
+fn cause_of(occasion: Occasion, attached: Option<Act>, sender: ClientId) -> (Cause, Option<ClientId>) {
     match occasion {
         Occasion::Request => (Cause::Request, None),
         Occasion::KeepingLease => {

@@ -75,6 +75,20 @@ fn each_cause_of_the_end_of_a_lease_covers_the_deletion_and_nobody_else_does() {
 }
 
 #[test]
+fn a_thief_stays_the_cause_of_an_attachment_that_an_earlier_undo_has_restored() {
+    let mut it = Cluster::of_edition();
+    it.put(HONEST, "ledger", "100");
+    it.grant(HONEST, 7);
+    let good = it.revision();
+    attach(&mut it, THIEF, "ledger", 7);
+    it.put(THIEF, "ledger", "0");
+    it.undo(undo_of(id(THIEF), good + 1));
+    it.revoke(HONEST, 7);
+    assert_eq!(it.undo(undo_of(id(THIEF), good)), [(Effect::Restore, text("ledger"))]);
+    assert_eq!(it.get("ledger").unwrap(), "100");
+}
+
+#[test]
 fn the_leases_of_a_thief_end_unless_other_keys_depend_on_them() {
     for step in [1, 5000] {
         let mut it = Cluster::before_edition(step).adopt_edition();
