@@ -3,19 +3,24 @@
 //! * `reference` executes each agreed batch once more, and shows the store after each operation. The replicas must
 //!   have its results and its states, so what holds for the reference holds for them.
 //! * `changes` is the model: all changes of keys and users, with the authors that they must have.
-//! * `log` follows the records and the seals, `undo` the undos and the erasures, and `budgets` the accounts.
+//! * `log` follows the records, the seals and the cluster's clock, and `budgets` the accounts.
+//! * `undo` follows the undos and the erasures. `coverage` says what an undo has to write, and `without_thief` what the
+//!   other clients must have afterwards.
 
 mod budgets;
 mod changes;
+mod coverage;
 mod log;
 mod reference;
 mod undo;
+mod without_thief;
 
 pub(crate) use changes::{Change, Changes};
 
 use super::{Verdict, Violation, ensure};
 use crate::plan::{Plan, THIEF, client_id};
 use budgets::Budgets;
+use changes::Made;
 use log::Log;
 use reference::{Applied, Reference};
 use std::collections::{BTreeMap, BTreeSet};
@@ -26,8 +31,8 @@ use synod_kernel::descriptor::Cluster;
 use synod_kernel::{Batch, Digest, Executed, RequestKey, Seq};
 use undo::Undos;
 
-/// What the steps of an undo have written in a batch, by the request that has led to each step.
-pub(super) type Undone = BTreeMap<RequestKey, Vec<Change>>;
+/// What the steps of an undo have done in a batch, by the request that has led to each step.
+pub(super) type Undone = BTreeMap<RequestKey, Vec<Made>>;
 
 /// The history after the last batch.
 pub(crate) struct History {
@@ -67,12 +72,17 @@ impl History {
     /// What has happened, once for each time.
     pub(crate) fn events(&self) -> impl Iterator<Item = &'static str> {
         let parts = [&self.events, &self.changes.events, &self.log.events, &self.undos.events, &self.budgets.events];
-        parts.into_iter().flatten().copied()
+        parts.into_iter().flatten().chain(&self.undos.without_thief.events).copied()
     }
 
     /// The erased values that no other change has had, each with the batch of its erasure.
     pub(crate) fn erased(&self) -> &[(Seq, bytes::Bytes)] {
         &self.undos.gone
+    }
+
+    /// The current tick of the cluster's clock.
+    pub(crate) fn tick(&self) -> u64 {
+        self.log.tick()
     }
 
     pub(crate) fn is_undoing(&self) -> bool {
@@ -106,10 +116,10 @@ impl History {
                 self.budgets.check_answer(plan, epoch, applied, &self.changes, &self.log)?;
             }
             let made = self.follow(plan, agreed, applied)?;
+            changes.extend(made.changes.iter().cloned());
             if applied.history_request().is_some() {
-                undone.entry(applied.request).or_default().extend(made.iter().cloned());
+                undone.entry(applied.request).or_default().push(made);
             }
-            changes.extend(made);
         }
         news.check_lists(&changes)?;
         news.budget_changes().for_each(|(client, change)| self.budgets.set(plan, epoch, client, change));
@@ -119,6 +129,7 @@ impl History {
         self.undos.check_erasures(seq, &self.changes, &self.reference)?;
         if plan.can_undo(epoch) {
             self.budgets.check_accounts(&applied, &self.changes, &self.log, &self.reference)?;
+            self.budgets.check_room(plan, agreed, &changes, &self.reference)?;
         }
         if self.reference.epoch() > epoch {
             self.changes.begin_epoch(plan, epoch + 1, &self.reference);
@@ -128,12 +139,16 @@ impl History {
         Ok(undone)
     }
 
-    /// Follows one operation in the model, and returns the changes of keys that it has made.
-    fn follow(&mut self, plan: &Plan, agreed: &Agreed<'_>, applied: &Applied) -> Result<Vec<Change>, Violation> {
+    /// Follows one operation in the model.
+    fn follow(&mut self, plan: &Plan, agreed: &Agreed<'_>, applied: &Applied) -> Result<Made, Violation> {
         let government = &plan.shapes[agreed.epoch].government;
         let Some(request) = applied.history_request().filter(|_| plan.can_undo(agreed.epoch)) else {
             self.check_password(applied)?;
-            return Ok(self.changes.follow(government, applied));
+            let made = self.changes.follow(government, applied);
+            if government.edition.is_some() && plan.can_undo(agreed.epoch) {
+                self.undos.without_thief.follow(applied, &made);
+            }
+            return Ok(made);
         };
         let answer = HistoryAnswer::parse(&applied.result);
         if !applied.is_voted() {
@@ -142,12 +157,12 @@ impl History {
             self.events.push("undos and erasures refused for want of votes");
         } else if let HistoryRequest::Erase { key, revision } = request {
             self.undos.erase(&mut self.changes, key, revision, answer)?;
-        } else if self.undos.admit(&self.changes, &self.log, request, answer.as_ref())? {
+        } else if self.undos.admit(&mut self.changes, &self.log, government, applied)? {
             self.steps.insert(agreed.seq);
             return self.undos.step(&mut self.changes, government, applied);
         }
         let made = self.changes.follow(government, applied);
-        ensure!(made.is_empty(), Undo, "keys change without an undo: {made:?}");
+        ensure!(made.changes.is_empty(), Undo, "keys change without an undo: {:?}", made.changes);
         Ok(made)
     }
 

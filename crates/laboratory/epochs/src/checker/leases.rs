@@ -108,6 +108,11 @@ impl Leases {
         Ok(is_done)
     }
 
+    /// An undo has ended a lease.
+    pub(super) fn remove(&mut self, id: LeaseId) {
+        self.leases.remove(&id);
+    }
+
     /// The client of a member has listed the leases, or has voted. Returns the lease that ends.
     pub(super) fn apply_of_clock(
         &mut self,

@@ -127,7 +127,10 @@ impl Model {
             match outcome.fate {
                 ExecutionOutcome::Executed => {
                     self.apply(plan, request, outcome)?;
-                    undone.get(&key).into_iter().flatten().for_each(|change| self.data.restore(change));
+                    for step in undone.get(&key).into_iter().flatten() {
+                        step.changes.iter().for_each(|change| self.data.restore(change));
+                        step.ended.iter().for_each(|lease| self.data.leases.remove(*lease));
+                    }
                 }
                 ExecutionOutcome::Repeated => self.repetitions += u64::from(Some(outcome.seq) <= start),
                 ExecutionOutcome::Refused | ExecutionOutcome::Deferred => {
@@ -205,7 +208,10 @@ impl Model {
                 self.agenda.expire(shape, clock, now_ms);
             }
             // The checker of the history judges what comes of a report.
-            (Some(SystemOperation::Report { .. }), _) if shape.government.retention.is_some() => {
+            (Some(report @ (SystemOperation::Report { .. } | SystemOperation::Tick(_))), _)
+                if shape.government.retention.is_some()
+                    && matches!(report, SystemOperation::Tick(_)) == shape.government.edition.is_some() =>
+            {
                 let is_liar = member.is_some_and(|member| plan.liars.contains(&member.host));
                 self.events.push(if is_liar { "reports of liars" } else { "reports of correct replicas" });
             }

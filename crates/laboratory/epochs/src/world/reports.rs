@@ -7,11 +7,14 @@ use crate::time::{self, CLOCK_SECOND};
 use bytes::Bytes;
 use synod_driver::{Due, Reporter};
 use synod_governance::SystemOperation;
+use synod_governance::audit::TickReport;
+use synod_kernel::Epoch;
 use synod_kernel::descriptor::Cluster;
 use synod_state::clock::Step;
 
 /// How long a read that is not ordered is waited for.
 const QUERY_MAX: u64 = CLOCK_SECOND;
+const YEAR_MS: u64 = 365 * 24 * 3600 * 1000;
 
 /// The task of a running replica that reports the time.
 pub(super) struct Reports {
@@ -66,6 +69,7 @@ impl World {
             }
             Step::Vote(report) => {
                 reports.state = State::Calling;
+                let report = report.into_iter().map(|operation| self.with_any_date(operation)).collect();
                 self.submit_by_any_path(CLIENTS + host, report)
             }
             Step::Wait(until) => {
@@ -74,6 +78,13 @@ impl World {
                 Ok(())
             }
         }
+    }
+
+    /// The dates in the reports on a tick must decide nothing, so the wall clocks of correct replicas jump there.
+    fn with_any_date(&mut self, operation: Bytes) -> Bytes {
+        let Some(SystemOperation::Tick(report)) = SystemOperation::parse(&operation) else { return operation };
+        let date_ms = self.dice.pick(&[report.date_ms - YEAR_MS, report.date_ms, report.date_ms + YEAR_MS]);
+        SystemOperation::Tick(TickReport { date_ms, ..report }).encoded()
     }
 
     fn plan_report(&mut self, host: usize, delay: u64) {
@@ -109,7 +120,14 @@ impl World {
         let Some((_, member)) = self.plan.seat(keys_of, host) else { return };
         let records = self.dice.pick(&[0, 1, u64::MAX, u64::MAX]);
         let now_ms = self.dice.pick(&[0, date_ms - 3_000, date_ms + 3_000, u64::MAX]);
-        let frame = self.sign(member.clock(), vec![SystemOperation::Report { records, now_ms }.encoded()]);
+        let tick = self.checker.history.as_ref().map_or(0, |history| history.tick()) + self.dice.pick(&[0, 0, 0, 1]);
+        let elapsed_ms = self.dice.pick(&[0, 30_000, u64::MAX]);
+        let report = TickReport { epoch: Epoch::new(epoch as u64), tick, elapsed_ms, records, date_ms: now_ms };
+        let report = match self.plan.shapes[epoch].government.edition.is_some() == self.dice.percent(90) {
+            true => SystemOperation::Tick(report),
+            false => SystemOperation::Report { records, now_ms },
+        };
+        let frame = self.sign(member.clock(), vec![report.encoded()]);
         self.post(host, epoch, &frame);
     }
 }

@@ -2,7 +2,8 @@
 //! program does, and the operators undo and erase. They share the keys and the leases of the other clients.
 //!
 //! Each party chooses by the model's view of the store, and waits for no answer, because the model checks every
-//! outcome. When the faults and the changes are over, the tenant compacts until all history has expired.
+//! outcome. When the faults and the changes are over, all history has to expire. Without the edition, the tenant
+//! compacts for that.
 
 use super::{Event, MILLISECOND, World, epoch_of};
 use crate::checker::{Change, Changes};
@@ -12,6 +13,7 @@ use bytes::Bytes;
 use synod_etcd::history::{HistoryRequest, Undo};
 use synod_etcd::{AuthRequest, Caller, DeleteRangeRequest, KeyRange, LeaseId, Operation, PutRequest, Request};
 use synod_etcd::{Revision, Seconds};
+use synod_governance::audit::OPERATORS;
 use synod_governance::{Action, BudgetChange, SystemOperation};
 use synod_kernel::Encode;
 
@@ -48,8 +50,10 @@ impl World {
         self.theft.last_turns += u32::from(self.is_healed() && self.checker.model.epoch() == CHANGES);
         match self.dice.below(100) {
             _ if !self.plan.can_undo(epoch) => {}
+            _ if self.theft.is_over() && self.plan.shapes[epoch].government.edition.is_some() => {}
             _ if self.theft.is_over() => self.clean_up(),
-            0..35 => self.steal(),
+            0..28 => self.steal(),
+            28..35 => self.lay_trap(),
             35..55 => self.use_store(),
             55..70 => self.respond(),
             _ => {}
@@ -71,14 +75,21 @@ impl World {
 
     /// The key of a counter, or one of a few others.
     fn draw_key(&mut self) -> Bytes {
-        if self.dice.percent(60) { store::key(self.draw_counter()) } else { format!("a{}", self.dice.below(4)).into() }
+        if self.dice.percent(60) { store::key(self.draw_counter()) } else { self.draw_other_key() }
     }
 
-    /// A put of a value that no other put has.
-    fn put(&mut self, key: Bytes, bytes: usize, lease: LeaseId) -> Operation {
+    fn draw_other_key(&mut self) -> Bytes {
+        format!("a{}", self.dice.below(4)).into()
+    }
+
+    /// A value that no other put has.
+    fn draw_value(&mut self, bytes: usize) -> Bytes {
         self.theft.values += 1;
-        let value = store::unique_value(self.theft.values, bytes);
-        Operation::Put(PutRequest { key, value, lease, ..PutRequest::default() })
+        store::unique_value(self.theft.values, bytes)
+    }
+
+    fn put(&mut self, key: Bytes, bytes: usize, lease: LeaseId) -> Operation {
+        Operation::Put(PutRequest { key, value: self.draw_value(bytes), lease, ..PutRequest::default() })
     }
 
     fn compaction(&self) -> Vec<Operation> {
@@ -88,13 +99,19 @@ impl World {
     /// The tenant writes, deletes, uses leases and compacts. It also asks for a hash that it may not read.
     fn use_store(&mut self) {
         let (key, id) = (self.draw_key(), draw_lease(&mut self.dice));
-        let operations = match self.dice.below(14) {
+        let operations = match self.dice.below(17) {
             0 => vec![Operation::LeaseGrant { id, ttl: Seconds::new(10) }],
             1..=3 => vec![self.put(key, SHORT, id)],
             4 => vec![delete(KeyRange::one(key))],
             5 => vec![Operation::LeaseRevoke { id }],
             6..=8 => self.compaction(),
             9 => vec![Operation::Auth(AuthRequest::UserPassword { name: ROOT.into() })],
+            10 => {
+                let (key, value) = (self.draw_other_key(), self.draw_value(SHORT));
+                vec![Operation::Put(PutRequest { key, value, ignore_lease: true, ..PutRequest::default() })]
+            }
+            // It consumes what others have produced, as the consumer of a queue does.
+            11 => vec![delete(KeyRange { key: "m".into(), range_end: "n".into() })],
             _ => vec![self.put(key, SHORT, LeaseId::NONE)],
         };
         self.call(TENANT, operations);
@@ -132,15 +149,33 @@ impl World {
         self.call(THIEF, operations);
     }
 
-    /// The thief, the faulty operator or a liar tries alone what needs votes, or the thief reports the time.
+    /// The thief attaches the keys of others to a lease, which may be a new one with the id of the tenant's. The tenant
+    /// may then write such a key, and revokes the lease as it always does.
+    fn lay_trap(&mut self) {
+        let (id, mut operations) = (draw_lease(&mut self.dice), Vec::new());
+        if self.dice.percent(50) {
+            operations.extend([Operation::LeaseRevoke { id }, Operation::LeaseGrant { id, ttl: Seconds::new(10) }]);
+        }
+        for _ in 0..3 {
+            let put = PutRequest { key: self.draw_other_key(), lease: id, ignore_value: true, ..PutRequest::default() };
+            operations.push(Operation::Put(put));
+        }
+        self.call(THIEF, operations);
+        if self.dice.percent(50) {
+            self.call(TENANT, vec![Operation::LeaseRevoke { id }]);
+        }
+    }
+
+    /// The thief, the faulty operator or a liar tries alone what needs votes, reports the time, or asks for a seal.
     fn usurp(&mut self, key: Bytes) {
         let (epoch, undo) = (epoch_of(&self.longest), self.draw_undo());
         let liar = self.plan.liars.iter().find_map(|host| self.plan.seat(epoch, *host)).map(|(_, it)| it.clock());
         let sender = self.dice.pick(&[Some(client_id(TRAITOR)), liar, None]).unwrap_or(client_id(THIEF));
-        let operation = match self.dice.below(4) {
+        let operation = match self.dice.below(5) {
             0 => HistoryRequest::Erase { key, revision: undo.to }.to_bytes().into(),
             1 => HistoryRequest::Step.to_bytes().into(),
             2 => HistoryRequest::Undo(undo).to_bytes().into(),
+            3 if sender == client_id(THIEF) => SystemOperation::Seal.encoded(),
             _ => SystemOperation::Report { records: u64::MAX, now_ms: u64::MAX }.encoded(),
         };
         let frame = self.sign(sender, vec![operation]);
@@ -193,8 +228,14 @@ impl World {
         let back = self.dice.pick(&[3, 10, 20, 40, 400]);
         let to = self.dice.between(newest.saturating_sub(back).max(1), newest);
         let until = self.dice.percent(30).then(|| Revision::new(self.dice.between(to, newest).cast_signed()));
-        let (client, prefix) = (self.dice.percent(60).then(|| client_id(THIEF)), self.dice.pick(&["", "", "k"]).into());
-        let [overwrites, drops_leases] = [30, 50].map(|chance| self.dice.percent(chance));
+        let client = match self.dice.below(20) {
+            0..13 => Some(client_id(THIEF)),
+            13 => Some(client_id(TENANT)),
+            14 | 15 => Some(OPERATORS),
+            _ => None,
+        };
+        let prefix = self.dice.pick(&["", "", "", "k"]).into();
+        let [overwrites, drops_leases] = [25, 50].map(|chance| self.dice.percent(chance));
         Undo { to: Revision::new(to.cast_signed()), until, prefix, client, overwrites, drops_leases }
     }
 }

@@ -1,19 +1,23 @@
-//! A client is charged only for the changes that are in its name, and is refused only when they fill its budget.
+//! A client is charged only for what it answers for, and is refused only when they fill its budget.
 //!
 //! The model does not repeat what the store charges for each entry. It has a lower bound, which counts only the bytes
 //! of values, and an upper bound, which adds a generous allowance for each entry and never refunds history. That all
 //! history is refunded shows at the end of a run. For the first operation of a batch the account itself is known, so
 //! there the refusal has to be exact.
+//!
+//! Under the edition, a client that sends nothing in a batch has at least as much room afterwards as before.
 
-use super::changes::Changes;
+use super::Agreed;
+use super::changes::{Cause, Change, Changes};
 use super::log::Log;
 use super::reference::{Applied, Reference};
 use crate::checker::{Verdict, ensure};
 use crate::plan::{Plan, number};
 use std::collections::{BTreeMap, BTreeSet};
+use synod_etcd::history::HistoryAnswer;
 use synod_etcd::{Answer, Error, Operation};
 use synod_governance::BudgetChange;
-use synod_governance::audit::{Account, AuditAnswer, AuditQuestion};
+use synod_governance::audit::{Account, AuditAnswer, AuditQuestion, OPERATORS, Usage};
 use synod_kernel::ClientId;
 use synod_kernel::descriptor::Budget;
 
@@ -27,6 +31,8 @@ const ENTRY_BYTES: u64 = 2000;
 pub(super) struct Budgets {
     /// None until the store has executed a batch under the retention.
     accounts: Option<Vec<Account>>,
+    /// What counted for the budgets then, of each client that was served.
+    usages: Vec<Usage>,
     /// The budgets that the operators have set by a vote, since the last registry.
     voted: BTreeMap<usize, Budget>,
     /// The bytes that count for the quota.
@@ -42,6 +48,8 @@ pub(super) struct Budgets {
 struct Bounds {
     least: Budget,
     most: Budget,
+    /// The part of `least` that other clients have displaced, and that need not count for the budget of history.
+    displaced_bytes: u64,
 }
 
 impl Budgets {
@@ -67,6 +75,7 @@ impl Budgets {
 
     /// An epoch begins. Its registry, if it has one, replaces the rights of all clients.
     pub(super) fn begin_epoch(&mut self, plan: &Plan, epoch: usize) {
+        self.usages.clear();
         if plan.shapes[epoch].government.registry.is_some() {
             self.voted.clear();
             self.refused.clear();
@@ -84,11 +93,18 @@ impl Budgets {
     ) -> Verdict {
         let Some(client) = number(applied.author) else { return Ok(()) };
         let Some(budget) = self.budget(plan, epoch, client) else { return Ok(()) };
-        let bounds = || match self.accounts.as_ref().filter(|_| applied.is_first) {
-            Some(accounts) => Bounds { least: used(accounts, applied.author), most: used(accounts, applied.author) },
+        let has_edition = plan.shapes[epoch].government.edition.is_some();
+        let bounds = || match self.usage(applied.author).filter(|_| applied.is_first) {
+            Some(Usage { live, history, .. }) => {
+                let used = Budget { live_bytes: live.used_bytes, history_bytes: history.used_bytes };
+                Bounds { least: used, most: used, displaced_bytes: 0 }
+            }
             None => Bounds::of(applied.author, changes, log),
         };
         if applied.answer() == Some(Answer::Refused(Error::NoSpace)) {
+            let operation = applied.etcd_request().map(|request| request.operation);
+            let is_deletion = matches!(operation, Some(Operation::DeleteRange(_) | Operation::LeaseRevoke { .. }));
+            ensure!(!(has_edition && is_deletion), Budgets, "client {client} finds no space for {operation:?}");
             let Bounds { most, .. } = bounds();
             let has_live_room = most.live_bytes < budget.live_bytes;
             let may_be_full = !has_live_room || most.history_bytes >= budget.history_bytes;
@@ -96,12 +112,14 @@ impl Budgets {
             self.refused.extend(has_live_room.then_some(client));
             self.events.push("refusals for a budget");
         } else if let Some(after) = applied.contents.as_ref().filter(|it| it.revision > changes.contents.revision) {
-            let Bounds { least, .. } = bounds();
+            let Bounds { least, displaced_bytes, .. } = bounds();
             let is_put = after.keys.iter().any(|kv| kv.mod_revision == after.revision);
             // An operator always has room for its votes, which is more history than a run makes.
             let is_operator = plan.shapes[epoch].government.operators.contains(&client);
             let has_room = (!is_put || least.live_bytes < budget.live_bytes)
-                && (is_operator || least.history_bytes < budget.history_bytes);
+                && (is_operator
+                    || has_edition && !is_put
+                    || least.history_bytes - displaced_bytes < budget.history_bytes);
             ensure!(has_room, Budgets, "client {client} writes beyond {budget:?}, with at least {least:?}");
             self.events.extend(self.refused.remove(&client).then_some("writes after a full history has expired"));
         }
@@ -121,7 +139,7 @@ impl Budgets {
         };
         let charged = accounts.iter().map(|account| ClientId::new(account.client.key));
         for client in log.entries.keys().copied().chain(charged).collect::<BTreeSet<_>>() {
-            let (used, Bounds { least, most }) = (used(&accounts, client), Bounds::of(client, changes, log));
+            let (used, Bounds { least, most, .. }) = (used(&accounts, client), Bounds::of(client, changes, log));
             let is_right = (least.live_bytes..=most.live_bytes).contains(&used.live_bytes)
                 && (least.history_bytes..=most.history_bytes).contains(&used.history_bytes);
             ensure!(is_right, Budgets, "{client} is charged {used:?}, which is not between {least:?} and {most:?}");
@@ -131,6 +149,7 @@ impl Budgets {
         let before = self.used_bytes.replace(after).unwrap_or(after);
         let is_cleaning = |applied: &Applied| {
             matches!(applied.etcd_request().map(|it| it.operation), Some(Operation::Compact { .. } | Operation::Sweep))
+                || HistoryAnswer::parse(&applied.result) == Some(HistoryAnswer::Progress(None))
         };
         let is_right = after == before || (after < before && changes.has_unrecorded_history);
         ensure!(
@@ -139,6 +158,38 @@ impl Budgets {
             "{before} bytes have counted for the quota, and {after} do after only history was removed"
         );
         Ok(())
+    }
+
+    /// Checks that no client has lost room through a batch in which others have `made` these changes.
+    pub(super) fn check_room(
+        &mut self,
+        plan: &Plan,
+        agreed: &Agreed<'_>,
+        made: &[Change],
+        reference: &Reference,
+    ) -> Verdict {
+        let usages = reference.usages();
+        for now in usages.iter().filter(|_| plan.shapes[agreed.epoch].government.edition.is_some()) {
+            let client = ClientId::new(now.client.key);
+            // A key that goes with a lease which nobody else has touched is the client's own doing.
+            let is_own = |change: &Change| change.displacer(client).is_none();
+            let has_sent = agreed.batch.requests().iter().any(|request| request.key().client == client);
+            let has_same_budget = |before: &&Usage| before.live.budget_bytes == now.live.budget_bytes;
+            let before = self.usage(client).filter(has_same_budget).filter(|_| !has_sent && !made.iter().any(is_own));
+            let Some(before) = before else { continue };
+            // What the client's last operation has written beyond its live budget has to count somewhere.
+            let counted = |it: &Usage| it.history.used_bytes + it.live.used_bytes.saturating_sub(it.live.budget_bytes);
+            let has_room = now.live.used_bytes <= before.live.used_bytes && counted(now) <= counted(before);
+            ensure!(has_room, Budgets, "a client sends nothing, and its budgets go from {before:?} to {now:?}");
+            let is_displaced = now.live.used_bytes < before.live.used_bytes;
+            self.events.extend(is_displaced.then_some("values displaced at no cost to their writers"));
+        }
+        self.usages = usages;
+        Ok(())
+    }
+
+    fn usage(&self, client: ClientId) -> Option<&Usage> {
+        self.usages.iter().find(|usage| usage.client.key == *client.as_bytes())
     }
 }
 
@@ -153,24 +204,36 @@ impl Bounds {
     fn of(client: ClientId, changes: &Changes, log: &Log) -> Self {
         let current = changes.latest().filter(|change| change.client() == Some(client));
         let values: Vec<u64> = current.filter_map(|change| Some(change.held.as_ref()?.value.len() as u64)).collect();
-        let leases = changes.leases.values().filter(|lease| lease.owner == Some(client)).count();
+        let leases =
+            changes.leases.values().filter(|lease| lease.granted.is_some_and(|it| it.client == client)).count();
         let mut least = Budget { live_bytes: values.iter().sum(), history_bytes: 0 };
         let mut most = Budget {
             live_bytes: least.live_bytes + (values.len() + leases) as u64 * LIVE_BYTES,
             history_bytes: log.entries.get(&client).map_or(0, |entries| entries * ENTRY_BYTES),
         };
-        let (expired, mut uncharged_bytes) = (log.expired_revision(), 0);
-        for change in changes.all().filter(|change| change.client() == Some(client)) {
-            let replaced_bytes = change.replaced_bytes.unwrap_or(0) as u64;
-            most.history_bytes += replaced_bytes;
-            least.history_bytes += if change.revision > expired { replaced_bytes } else { 0 };
+        let (expired, mut uncharged_bytes, mut displaced_bytes) = (log.expired_revision(), 0, 0);
+        for pair in changes.keys.values().flat_map(|changes| changes.windows(2)) {
+            let (put, change, replaced_bytes) = (&pair[0], &pair[1], pair[1].replaced_bytes.unwrap_or(0) as u64);
+            let payer = match change.has_edition {
+                true if change.is_released => Some(OPERATORS),
+                true => put.client(),
+                false => change.client(),
+            };
+            if payer != Some(client) {
+                continue;
+            }
+            most.history_bytes += replaced_bytes + if change.is_released { ENTRY_BYTES } else { 0 };
+            if change.revision > expired && !(change.has_edition && put.is_erased) {
+                least.history_bytes += replaced_bytes;
+                displaced_bytes += change.displacer(client).map_or(0, |_| replaced_bytes);
+            }
             // When a key from before the retention expires with its lease, the store charges the lease's holder only if
             // that client has an account already. It refunds the deletion in either case.
-            if change.attached.is_some_and(|put| Some(put) <= changes.retained_from) {
+            if matches!(change.cause, Cause::Expiry { attached } if Some(attached) <= changes.retained_from) {
                 uncharged_bytes += ENTRY_BYTES + replaced_bytes;
             }
         }
         least.history_bytes = least.history_bytes.saturating_sub(uncharged_bytes);
-        Self { least, most }
+        Self { least, most, displaced_bytes: displaced_bytes.min(least.history_bytes) }
     }
 }

@@ -4,7 +4,7 @@ use super::reference::{Applied, Reference};
 use crate::plan::{Government, Plan};
 use bytes::Bytes;
 use std::collections::{BTreeMap, BTreeSet};
-use synod_etcd::{Account, Answer, Caller, Contents, KeyValue, LeaseId, Revision};
+use synod_etcd::{Account, Answer, Caller, Contents, KeyValue, LeaseId, Operation, Revision};
 use synod_kernel::ClientId;
 
 /// What a key has.
@@ -21,6 +21,27 @@ pub(super) struct Author {
     pub(super) user: Option<String>,
 }
 
+/// Something that a client has done when the store was at a revision.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Act {
+    pub(super) client: ClientId,
+    pub(super) revision: Revision,
+}
+
+/// What has led to a change.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) enum Cause {
+    /// Its author has asked for it.
+    #[default]
+    Request,
+    /// Without the edition, the key has gone with its lease in the name of the client that has written this revision.
+    Expiry { attached: Revision },
+    /// Under the edition, the key has gone with its lease.
+    LeaseEnd { granted: Option<Act>, attached: Option<Act>, revoked_by: Option<ClientId> },
+    /// Under the edition, an undo has restored the result of the key's change with this index.
+    Undo(Option<usize>),
+}
+
 /// One change of a key.
 #[derive(Clone, Debug)]
 pub(crate) struct Change {
@@ -35,8 +56,13 @@ pub(crate) struct Change {
     pub(super) is_erased: bool,
     /// Whether the lease of its value has ended. A later lease with the same id is another lease.
     pub(super) has_lost_its_lease: bool,
-    /// If the key has gone with its lease, and not in the name of the sender: the revision that had attached the key.
-    pub(super) attached: Option<Revision>,
+    pub(super) cause: Cause,
+    /// Under a retention, the put that has attached the key to its lease.
+    attached: Option<Act>,
+    /// Whether the rules of the edition held for it.
+    pub(super) has_edition: bool,
+    /// Whether an undo has freed the writer of the replaced value from paying for that value.
+    pub(super) is_released: bool,
 }
 
 /// One change of the users.
@@ -48,12 +74,22 @@ pub(super) struct UserChange {
 }
 
 /// The clients that answer for a lease.
-#[derive(Clone, Copy, Default)]
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
 pub(super) struct Lease {
-    /// The client that was granted the lease under the retention.
-    pub(super) owner: Option<ClientId>,
+    /// The grant, if it was made under the retention.
+    pub(super) granted: Option<Act>,
     /// The last client that was granted the lease or has renewed it under joint governance.
     holder: Option<ClientId>,
+    /// How many grants have come before. It tells the lease from a later one with the same id.
+    pub(super) serial: u64,
+}
+
+/// What one operation has done to the store.
+#[derive(Default)]
+pub(crate) struct Made {
+    pub(crate) changes: Vec<Change>,
+    /// The leases that have ended.
+    pub(crate) ended: Vec<LeaseId>,
 }
 
 /// All changes since the cluster has etcd's data model.
@@ -65,6 +101,7 @@ pub(crate) struct Changes {
     pub(super) keys: BTreeMap<Bytes, Vec<Change>>,
     pub(super) users: Vec<UserChange>,
     pub(super) leases: BTreeMap<LeaseId, Lease>,
+    grants: u64,
     /// The revision at which the retention has begun for this store.
     pub(super) retained_from: Option<Revision>,
     /// Whether the store has replaced values before the retention, which may still count for its quota.
@@ -82,8 +119,32 @@ impl Held {
 impl Change {
     /// A change that has replaced nothing, and has no author yet.
     fn new(revision: Revision, key: Bytes, held: Option<Held>) -> Self {
-        let (author, replaced_bytes, is_erased, has_lost_its_lease, attached) = Default::default();
-        Self { revision, key, held, author, replaced_bytes, is_erased, has_lost_its_lease, attached }
+        let (author, replaced_bytes, is_erased, has_lost_its_lease) = Default::default();
+        let (cause, attached, has_edition, is_released) = Default::default();
+        Self {
+            revision,
+            key,
+            held,
+            author,
+            replaced_bytes,
+            is_erased,
+            has_lost_its_lease,
+            cause,
+            attached,
+            has_edition,
+            is_released,
+        }
+    }
+
+    /// Under the edition, the client that has displaced the value of `writer` by this change, if another client has.
+    pub(super) fn displacer(&self, writer: ClientId) -> Option<ClientId> {
+        let causes = match self.cause {
+            Cause::LeaseEnd { granted, attached, revoked_by } => {
+                [revoked_by, granted.map(|it| it.client), attached.map(|it| it.client)]
+            }
+            Cause::Request | Cause::Expiry { .. } | Cause::Undo(_) => [None; 3],
+        };
+        causes.into_iter().flatten().chain(self.client()).find(|client| self.has_edition && *client != writer)
     }
 
     pub(super) fn client(&self) -> Option<ClientId> {
@@ -116,25 +177,29 @@ impl Changes {
         }
     }
 
-    /// Takes the contents after an operation, which makes one revision at most. Returns the changes of keys.
-    pub(super) fn follow(&mut self, government: &Government, applied: &Applied) -> Vec<Change> {
-        let Some(contents) = applied.contents.clone() else { return Vec::new() };
+    /// Takes the contents after an operation, which makes one revision at most.
+    pub(super) fn follow(&mut self, government: &Government, applied: &Applied) -> Made {
+        let Some(contents) = applied.contents.clone() else { return Made::default() };
         let before = std::mem::replace(&mut self.contents, contents);
         let ended = self.follow_leases(government, applied);
+        let lease = ended.values().next().copied().filter(|_| applied.history_request().is_none());
         let [old, new] =
             [&before, &self.contents].map(|it| BTreeMap::from_iter(it.keys.iter().map(|kv| (&kv.key, kv))));
         let changed: BTreeSet<&Bytes> =
             old.keys().chain(new.keys()).copied().filter(|it| old.get(it) != new.get(it)).collect();
-        let mut made = Vec::new();
+        let mut made = Made { changes: Vec::new(), ended: ended.into_keys().collect() };
         for key in changed {
             let mut change = Change::new(self.contents.revision, key.clone(), new.get(key).copied().map(Held::of));
             change.replaced_bytes = old.get(key).map(|kv| kv.value.len());
             let changes = self.keys.entry(key.clone()).or_default();
             if government.retention.is_some() {
-                self.events.extend(attribute(&mut change, changes.last(), applied, ended));
+                self.events.extend(match government.edition {
+                    Some(_) => attribute(&mut change, attachment(changes, applied.floor), applied, lease),
+                    None => attribute_without_edition(&mut change, changes.last(), applied, lease),
+                });
             }
             changes.push(change.clone());
-            made.push(change);
+            made.changes.push(change);
         }
         if before.users != self.contents.users {
             self.users.push(UserChange { revision: before.revision, client: applied.author, before: before.users });
@@ -142,12 +207,25 @@ impl Changes {
         made
     }
 
-    /// Notes who has been granted a lease or has renewed one. Returns the lease that has ended, if one has.
-    fn follow_leases(&mut self, government: &Government, applied: &Applied) -> Option<Lease> {
+    /// An undo frees all writers of the values that this client has displaced so far.
+    pub(super) fn release(&mut self, client: ClientId) {
+        for changes in self.keys.values_mut() {
+            for index in 1..changes.len() {
+                let displacer = changes[index - 1].client().and_then(|writer| changes[index].displacer(writer));
+                changes[index].is_released |= displacer == Some(client);
+            }
+        }
+    }
+
+    /// Notes who has been granted a lease or has renewed one. Returns the leases that have ended.
+    fn follow_leases(&mut self, government: &Government, applied: &Applied) -> BTreeMap<LeaseId, Lease> {
         let holder = government.is_joint().then_some(applied.author);
         match applied.answer() {
             Some(Answer::LeaseGrant { id, .. }) => {
-                self.leases.insert(id, Lease { owner: government.retention.map(|_| applied.author), holder });
+                let granted =
+                    government.retention.map(|_| Act { client: applied.author, revision: self.contents.revision });
+                self.grants += 1;
+                self.leases.insert(id, Lease { granted, holder, serial: self.grants });
             }
             Some(Answer::LeaseRenew { leases, .. }) => {
                 for renewed in leases {
@@ -156,36 +234,87 @@ impl Changes {
             }
             _ => {}
         }
-        let ended = *self.leases.keys().find(|id| !self.contents.leases.contains_key(id))?;
+        let ended: BTreeMap<_, _> =
+            self.leases.extract_if(.., |id, _| !self.contents.leases.contains_key(id)).collect();
         for change in self.keys.values_mut().flatten() {
-            change.has_lost_its_lease |= change.held.as_ref().is_some_and(|held| held.lease == ended);
+            change.has_lost_its_lease |= change.held.as_ref().is_some_and(|held| ended.contains_key(&held.lease));
         }
-        self.leases.remove(&ended)
+        ended
     }
 }
 
-/// Gives a change its author, which is the sender, unless the key goes with a lease that has expired or that its owner
-/// has revoked. Then it is the client that has attached the key. For a key from before the retention, an expiry is in
-/// the name of the lease's owner. Returns what such a deletion counts as.
+impl Lease {
+    fn owner(self) -> Option<ClientId> {
+        self.granted.map(|granted| granted.client).or(self.holder)
+    }
+}
+
+impl Applied {
+    /// Whether it is a put that leaves the key attached to the lease that the key has.
+    pub(super) fn keeps_lease(&self) -> bool {
+        matches!(self.etcd_request().map(|it| it.operation), Some(Operation::Put(put)) if put.ignore_lease)
+    }
+
+    fn user(&self) -> Option<String> {
+        if let Caller::User { name, .. } = self.etcd_request()?.caller? { Some(name) } else { None }
+    }
+
+    fn is_expiry(&self) -> bool {
+        matches!(self.answer(), Some(Answer::LeaseExpired { .. }))
+    }
+}
+
+/// The put that has attached the key with these changes to the lease that it has now.
+fn attachment(changes: &[Change], floor: Revision) -> Option<Act> {
+    let last = changes.last().filter(|last| last.held.as_ref().is_some_and(|held| held.lease != LeaseId::NONE))?;
+    match last.cause {
+        Cause::Undo(Some(restored)) if changes[restored].revision > floor => changes[restored].attached,
+        _ => last.attached,
+    }
+}
+
+/// Gives a change its author and its causes under the edition. The author is the sender, unless the key goes with a
+/// lease. Then it is the client that has `attached` the key. Returns what such a deletion counts as.
 fn attribute(
+    change: &mut Change,
+    attached: Option<Act>,
+    applied: &Applied,
+    ended: Option<Lease>,
+) -> Option<&'static str> {
+    change.has_edition = true;
+    let Some(lease) = ended else {
+        let kept = attached.filter(|attached| applied.keeps_lease() && attached.client != applied.author);
+        change.attached = kept.or(Some(Act { client: applied.author, revision: change.revision }));
+        change.author = Some(Author { client: applied.author, user: applied.user() });
+        return kept.map(|_| "puts that keep the lease of another client's put");
+    };
+    let (attacher, revoked_by) = (attached.map(|it| it.client), (!applied.is_expiry()).then_some(applied.author));
+    change.cause = Cause::LeaseEnd { granted: lease.granted, attached, revoked_by };
+    let client = attacher.or(revoked_by).or(lease.owner()).unwrap_or(applied.author);
+    change.author = Some(Author { client, user: None });
+    let causes: BTreeSet<ClientId> = [attacher, revoked_by, lease.owner()].into_iter().flatten().collect();
+    (causes.len() > 1).then_some("deletions that several clients have caused")
+}
+
+/// The same without the edition. The author is the sender, unless the key goes with a lease that has expired or that
+/// its owner has revoked. Then it is the client that has attached the key. For a key from before the retention, an
+/// expiry is in the name of the lease's owner.
+fn attribute_without_edition(
     change: &mut Change,
     last: Option<&Change>,
     applied: &Applied,
     ended: Option<Lease>,
 ) -> Option<&'static str> {
-    let (writer, owner) = (last.and_then(Change::client), ended.and_then(|lease| lease.owner.or(lease.holder)));
-    let (cause, event) = match applied.answer() {
-        Some(Answer::LeaseExpired { .. }) => (writer.or(owner), "keys deleted by an expiry"),
-        _ => {
-            let is_by_owner = owner == Some(applied.author);
-            (writer.filter(|it| is_by_owner && *it != applied.author), "keys of others deleted by the owner of a lease")
-        }
+    let (writer, owner) = (last.and_then(Change::client), ended.and_then(Lease::owner));
+    let (cause, event) = if applied.is_expiry() {
+        (writer.or(owner), "keys deleted by an expiry")
+    } else {
+        let is_by_owner = owner == Some(applied.author);
+        (writer.filter(|it| is_by_owner && *it != applied.author), "keys of others deleted by the owner of a lease")
     };
-    let user = match applied.etcd_request().and_then(|request| request.caller) {
-        Some(Caller::User { name, .. }) if cause.is_none() => Some(name),
-        _ => None,
-    };
+    let user = applied.user().filter(|_| cause.is_none());
     change.author = Some(Author { client: cause.unwrap_or(applied.author), user });
-    change.attached = cause.and(last).map(|put| put.revision);
+    change.attached = Some(Act { client: applied.author, revision: change.revision });
+    change.cause = cause.and(last).map_or(Cause::Request, |put| Cause::Expiry { attached: put.revision });
     cause.map(|_| event)
 }

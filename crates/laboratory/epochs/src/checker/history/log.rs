@@ -8,7 +8,9 @@ use crate::plan::Plan;
 use std::collections::BTreeMap;
 use synod_etcd::Revision;
 use synod_governance::audit::Verdict as Decision;
-use synod_governance::audit::{AuditAnswer, AuditQuestion, Event, Filter, OPERATORS, Record, Seal, Status};
+use synod_governance::audit::{
+    AuditAnswer, AuditQuestion, Event, Filter, OPERATORS, Record, Seal, Sighting, Status, Timing,
+};
 use synod_governance::{Action, BudgetChange};
 use synod_kernel::descriptor::Retention;
 use synod_kernel::{ClientId, Digest};
@@ -21,6 +23,10 @@ pub(super) struct Log {
     /// How many of them have expired.
     expired: usize,
     newest_seal: Option<Seal>,
+    /// Under the edition, the cluster's clock once it runs.
+    clock: Option<Timing>,
+    /// The most by which that clock has been behind the date at the end of a tick.
+    lag_ms: Option<i128>,
     /// For each client, how many entries it has ever sent or caused.
     pub(super) entries: BTreeMap<ClientId, u64>,
     /// What has happened, for the counts of a run.
@@ -49,6 +55,10 @@ impl Log {
         Revision::new(self.records[..self.expired].last().map_or(0, |record| record.revision).cast_signed())
     }
 
+    pub(super) fn tick(&self) -> u64 {
+        self.clock.map_or(0, |clock| clock.tick)
+    }
+
     pub(super) fn remainder(&self) -> Option<String> {
         let (records, sealed) = (self.records.len(), self.newest_seal.map_or(0, |seal| seal.records));
         (self.expired < records)
@@ -72,7 +82,11 @@ impl Log {
         records.iter().try_for_each(|record| self.append(agreed, record, begun_ms))?;
         let is_whole = (status.records, status.last) == (self.records.len() as u64, self.last());
         ensure!(is_whole, Attribution, "the log lists {} records, and its status is {status:?}", self.records.len());
-        self.check_seals(agreed, reference, &status)?;
+        let before = self.clock;
+        if plan.shapes[agreed.epoch].government.edition.is_some() {
+            self.check_clock(agreed, reference, begun_ms)?;
+        }
+        self.check_seals(agreed, reference, &status, before)?;
         let has_expiry = status.expired != self.expired as u64;
         if has_expiry {
             self.expire(agreed, retention, reference, &status)?;
@@ -100,8 +114,31 @@ impl Log {
         Ok(())
     }
 
-    /// Each new seal extends the one before, and has a date between the writing of its records and now.
-    fn check_seals(&mut self, agreed: &Agreed<'_>, reference: &Reference, status: &Status) -> Verdict {
+    /// Between the ends of two ticks, the cluster's clock advances by at most the time that has really passed.
+    fn check_clock(&mut self, agreed: &Agreed<'_>, reference: &Reference, begun_ms: u64) -> Verdict {
+        let question = AuditQuestion::Timed { seal: 0, after: Digest::ZERO, sighting: Sighting::default() };
+        let AuditAnswer::Timed(_, clock) = reference.ask(question) else {
+            panic!("a question for the clock has another answer");
+        };
+        if clock.tick > self.tick() {
+            let lag_at = |date_ms: u64| i128::from(date_ms) - i128::from(clock.time_ms);
+            let gained_ms = self.lag_ms.map_or(0, |lag_ms| lag_ms - lag_at(agreed.date_ms));
+            ensure!(gained_ms <= 0, Attribution, "the cluster's clock gains {gained_ms} ms in tick {}", self.tick());
+            (self.clock, self.lag_ms) = (Some(clock), self.lag_ms.max(Some(lag_at(begun_ms))));
+            self.events.push("ticks");
+        }
+        Ok(())
+    }
+
+    /// Each new seal extends the one before. Its time lies after the time that the clock had `before` this batch, or
+    /// without the edition between the writing of its records and now.
+    fn check_seals(
+        &mut self,
+        agreed: &Agreed<'_>,
+        reference: &Reference,
+        status: &Status,
+        before: Option<Timing>,
+    ) -> Verdict {
         let known = self.newest_seal;
         ensure!(status.named == known, Attribution, "{known:?} has been replaced by {:?}", status.named);
         if status.newest == known {
@@ -117,8 +154,11 @@ impl Log {
             let Some(last) = last.filter(|last| last.digest == seal.last && seal.previous == previous) else {
                 return Err((crate::Rule::Attribution, format!("{seal:?} does not extend {:?}", self.newest_seal)));
             };
-            let dates = last.date_ms..=agreed.date_ms;
-            ensure!(dates.contains(&seal.time_ms), Attribution, "{seal:?} should have a date in {dates:?}");
+            let times = match self.clock {
+                Some(clock) => before.map_or(0, |before| before.time_ms + 1)..=clock.time_ms,
+                None => last.date_ms..=agreed.date_ms,
+            };
+            ensure!(times.contains(&seal.time_ms), Attribution, "{seal:?} should have a time in {times:?}");
             self.newest_seal = Some(seal);
             self.events.push("seals");
         }

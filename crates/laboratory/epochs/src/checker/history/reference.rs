@@ -7,9 +7,9 @@ use crate::service::Machine;
 use bytes::Bytes;
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use synod_etcd::history::HistoryRequest;
-use synod_etcd::{Answer, Contents, Operation, Request};
-use synod_governance::audit::{AuditAnswer, AuditQuestion, OPERATORS};
+use synod_etcd::history::{HistoryAnswer, HistoryRequest, Planned, Undo};
+use synod_etcd::{Answer, Contents, Operation, Request, Revision};
+use synod_governance::audit::{AuditAnswer, AuditQuestion, OPERATORS, Usage};
 use synod_governance::{SystemAnswer, SystemOperation};
 use synod_kernel::descriptor::Cluster;
 use synod_kernel::{ClientId, Digest, Encode, Executed, ExecutionOutcome, RequestKey, Seq};
@@ -40,6 +40,10 @@ pub(super) struct Applied {
     pub(super) result: Bytes,
     /// The store afterwards. None if the store has taken the operation's writes back.
     pub(super) contents: Option<Contents>,
+    /// The changes after this revision were retained at that time.
+    pub(super) floor: Revision,
+    /// If it begins an undo and nothing else has touched the store in its batch: the preview just before that batch.
+    pub(super) preview: Option<Vec<Planned>>,
 }
 
 impl Applied {
@@ -75,6 +79,7 @@ impl Reference {
     pub(super) fn execute(&mut self, plan: &Plan, agreed: &Agreed<'_>) -> Result<Vec<Applied>, Violation> {
         let &Agreed { epoch, seq, batch, outcomes, .. } = agreed;
         let (is_etcd, mut applied) = (plan.service.is_etcd(plan.shapes[epoch].service), Vec::new());
+        let before = self.service.seal();
         let mut senders = batch.requests().iter().zip(outcomes).flat_map(|(request, it)| senders(request, it));
         let mut apply = |machine: &Machine, space: &mut Space<'_>, context: &Context, operation: &Bytes| {
             let result = machine.apply(space, context, operation);
@@ -82,12 +87,18 @@ impl Reference {
                 let contents = (!space.is_aborted()).then(|| Contents::of(space));
                 let (operation, result) = (operation.clone(), result.clone());
                 let is_first = context.index == 0 && request == batch.requests()[0].key();
-                applied.push(Applied { request, author, is_first, operation, result, contents });
+                let floor = Revision::new(space.recorder().and_then(|it| it.floor()).unwrap_or(0).cast_signed());
+                applied.push(Applied { request, author, is_first, operation, result, contents, floor, preview: None });
             }
             Some(result)
         };
         let own = self.service.execute_with(seq, batch, &mut apply, &mut synod_storage::migrate);
         ensure!(own == outcomes, Agreement, "batch {seq} has the outcomes {outcomes:?}, and by itself {own:?}");
+        if let Some(first) = applied.first_mut().filter(|first| first.is_voted() && plan.can_undo(epoch))
+            && let Some(HistoryRequest::Undo(undo)) = first.history_request()
+        {
+            first.preview = preview(&service_of(plan, &self.cluster, before.to_map()), self.seq, &undo);
+        }
         self.seq = seq;
         self.roots.insert(seq, self.service.root());
         if let Some(switched) = self.service.records().switched().filter(|_| self.service.is_closed()) {
@@ -105,6 +116,11 @@ impl Reference {
             Some(SystemAnswer::Audit(answer)) => answer,
             other => panic!("an operator asks about the audit log, and gets {other:?}"),
         }
+    }
+
+    /// What counts for the budgets of each client that is served.
+    pub(super) fn usages(&self) -> Vec<Usage> {
+        self.service.usages(0)
     }
 
     /// The bytes that count for the quota of etcd's data model.
@@ -133,6 +149,21 @@ impl Reference {
 
 fn service_of(plan: &Plan, cluster: &Arc<Cluster>, map: MerkleMap) -> Service<Machine> {
     Service::restore(Arc::new(plan.service.machine(cluster)), map).in_epoch(cluster.clone())
+}
+
+/// What an operator is shown of an undo after the batch `seq`; none if the undo would be refused.
+fn preview(service: &Service<Machine>, seq: Seq, undo: &Undo) -> Option<Vec<Planned>> {
+    let (mut lines, mut from) = (Vec::new(), None);
+    loop {
+        let question = HistoryRequest::Preview { undo: undo.clone(), from }.to_bytes().into();
+        let answer = synod_storage::read(service, client_id(ADMINISTRATOR), seq, &question)?;
+        let HistoryAnswer::Preview { planned, next, .. } = HistoryAnswer::parse(&answer)? else { return None };
+        lines.extend(planned);
+        from = next;
+        if from.is_none() {
+            return Some(lines);
+        }
+    }
 }
 
 /// For each operation that a request has the service apply: the key of the request, and the author of the operation.

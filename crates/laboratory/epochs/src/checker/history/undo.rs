@@ -2,28 +2,35 @@
 //!
 //! Clients go on writing between the steps of an undo, and the model does not know in which step a key has its turn. So
 //! each write of a step must be what the model expects just before that step. And a key that the undo never writes must
-//! have needed no write at one of the steps.
+//! have needed no write at one of the steps. The same holds for the leases that an undo ends.
 
-use super::changes::{Change, Changes, Held};
+use super::changes::{Cause, Change, Changes, Held, Lease, Made};
+use super::coverage::{Begun, Coverage, Write, remember, target, undoes, undoes_grant};
 use super::log::Log;
 use super::reference::{Applied, Reference};
+use super::without_thief::WithoutThief;
 use crate::checker::{Verdict, Violation, ensure};
 use crate::plan::Government;
 use bytes::Bytes;
 use std::collections::{BTreeMap, BTreeSet};
 use synod_etcd::history::{HistoryAnswer, HistoryError, HistoryRequest, Undo};
 use synod_etcd::{Account, LeaseId, Revision};
+use synod_governance::audit::OPERATORS;
+use synod_kernel::Seq;
 
 /// The undos and the erasures so far.
 #[derive(Default)]
 pub(super) struct Undos {
     running: Option<Running>,
+    /// The undos that have begun under the edition, and still hold.
+    earlier: Vec<Begun>,
+    pub(super) without_thief: WithoutThief,
     /// How many undos have ended.
     pub(super) ended: u64,
     /// The values that the current batch has erased.
     erased: Vec<Bytes>,
     /// The erased values that no other change has had, each with the batch of its erasure.
-    pub(super) gone: Vec<(synod_kernel::Seq, Bytes)>,
+    pub(super) gone: Vec<(Seq, Bytes)>,
     /// What has happened, for the counts of a run.
     pub(super) events: Vec<&'static str>,
 }
@@ -36,6 +43,8 @@ struct Running {
     /// The keys that have needed a write at every step so far, and have not got one.
     owed: BTreeSet<Bytes>,
     written: BTreeSet<Bytes>,
+    /// The leases that it has to end, unless a key is left on them.
+    owed_leases: BTreeMap<LeaseId, Lease>,
     has_conflict: bool,
     /// The users at its end, if the model can tell.
     users: Option<BTreeMap<String, Account>>,
@@ -51,24 +60,36 @@ impl Undos {
     /// Checks the answer to an undo that the operators have decided, or to a step. Returns whether a step is taken.
     pub(super) fn admit(
         &mut self,
-        changes: &Changes,
+        changes: &mut Changes,
         log: &Log,
-        request: HistoryRequest,
-        answer: Option<&HistoryAnswer>,
+        government: &Government,
+        applied: &Applied,
     ) -> Result<bool, Violation> {
+        let (request, answer) = (applied.history_request(), HistoryAnswer::parse(&applied.result));
         let oldest = changes.retained_from.max(Some(log.expired_revision()));
-        let refusal = if let Some(HistoryAnswer::Refused(why)) = answer { Some(*why) } else { None };
+        let refusal = if let Some(HistoryAnswer::Refused(why)) = answer { Some(why) } else { None };
         match (request, refusal, self.is_running()) {
-            (HistoryRequest::Step, None, true) => return Ok(true),
-            (HistoryRequest::Undo(undo), None, false) => {
+            (Some(HistoryRequest::Step), None, true) => return Ok(true),
+            (Some(HistoryRequest::Step), None, false) if government.edition.is_some() => {
+                self.events.push("removals of expired history");
+            }
+            (Some(HistoryRequest::Undo(undo)), None, false) => {
                 ensure!(Some(undo.to) >= changes.retained_from, Undo, "{undo:?} goes back to before the retention");
-                self.running = Some(Running::new(changes, undo));
+                applied.preview.iter().for_each(|preview| self.without_thief.begin(&undo, preview));
+                let running = self.running.insert(Running::new(changes, government, undo));
+                if government.edition.is_some() {
+                    let begun = Begun { undo: running.undo.clone(), revision: changes.contents.revision };
+                    remember(&mut self.earlier, &begun, applied.floor);
+                    target(&begun.undo).into_iter().for_each(|client| changes.release(client));
+                }
                 return Ok(true);
             }
-            (HistoryRequest::Undo(_), Some(HistoryError::UndoRunning), true) => {
+            (Some(HistoryRequest::Undo(_)), Some(HistoryError::UndoRunning), true) => {
                 self.events.push("second undos refused")
             }
-            (HistoryRequest::Undo(undo), Some(HistoryError::NotRetained { .. }), false) if Some(undo.to) < oldest => {
+            (Some(HistoryRequest::Undo(undo)), Some(HistoryError::NotRetained { .. }), false)
+                if Some(undo.to) < oldest =>
+            {
                 self.events.push("undos beyond the retention");
             }
             (request, ..) => return Err((crate::Rule::Undo, format!("the operators get {answer:?} for {request:?}"))),
@@ -76,27 +97,30 @@ impl Undos {
         Ok(false)
     }
 
-    /// Follows a step of the running undo in the model, and returns what it has written.
+    /// Follows a step of the running undo in the model, and returns what it has done.
     pub(super) fn step(
         &mut self,
         changes: &mut Changes,
         government: &Government,
         applied: &Applied,
-    ) -> Result<Vec<Change>, Violation> {
+    ) -> Result<Made, Violation> {
         let mut running = self.running.take().expect("a step was admitted");
-        let mut expected = running.look(changes);
+        let (mut expected, leases) = (running.look(changes, &self.earlier, applied.floor), changes.leases.clone());
         let (made, undo) = (changes.follow(government, applied), &running.undo);
-        for Change { key, held, .. } in &made {
-            let should = expected.remove(key);
-            ensure!(
-                should.as_ref() == Some(held),
-                Undo,
-                "{undo:?} gives {key:?} {}, not {}",
-                show(Some(held)),
-                show(should.as_ref())
-            );
+        for Change { key, held, .. } in &made.changes {
+            let write = expected.remove(key);
+            let (is, should) = (Some(held), write.as_ref().map(|write| &write.held));
+            ensure!(is == should, Undo, "{undo:?} gives {key:?} {}, not {}", show(is), show(should));
             ensure!(running.written.insert(key.clone()), Undo, "{undo:?} writes {key:?} twice");
+            let written = changes.keys.get_mut(key).and_then(|all| all.last_mut()).filter(|it| it.has_edition);
+            written.zip(write).into_iter().for_each(|(change, write)| change.cause = Cause::Undo(write.restored));
+            running.owed_leases.retain(|id, _| held.as_ref().is_none_or(|held| held.lease != *id));
         }
+        for id in &made.ended {
+            ensure!(ends_lease(government, undo, leases[id]), Undo, "{undo:?} ends the lease {id}");
+            self.events.push("leases ended by an undo");
+        }
+        self.without_thief.step(undo, &made);
         running.owed.retain(|key| expected.contains_key(key));
         (running.steps, running.user_changes) = (running.steps + 1, changes.users.len());
         match HistoryAnswer::parse(&applied.result) {
@@ -107,11 +131,16 @@ impl Undos {
     }
 
     fn end(&mut self, changes: &Changes, government: &Government, running: &Running) -> Verdict {
-        let Running { undo, steps, owed, users, has_conflict, .. } = running;
+        let Running { undo, steps, owed, owed_leases, users, has_conflict, .. } = running;
+        self.without_thief.end(undo, &changes.contents)?;
+        let is_idle = |id: &&LeaseId| changes.leases.contains_key(id) && keys_of(changes, **id).next().is_none();
+        let left = owed_leases.keys().find(is_idle);
+        ensure!(left.is_none(), Undo, "{undo:?} ends, and has left the lease {left:?}");
         ensure!(owed.is_empty(), Undo, "{undo:?} ends, and has not written {owed:?}");
         ensure!(users.as_ref().is_none_or(|it| *it == changes.contents.users), Undo, "{undo:?} leaves other users");
         let events = [
-            (undo.client.is_some(), "undos of one client"),
+            (target(undo).is_some(), "undos of one client"),
+            (undo.client == Some(OPERATORS), "undos of undos"),
             (undo.client.is_none(), "undos of all clients"),
             (*steps > 1, "undos in several steps"),
             (*has_conflict, "conflicts of an undo"),
@@ -145,12 +174,7 @@ impl Undos {
     }
 
     /// Checks that the state no longer has the values that the last batch has erased.
-    pub(super) fn check_erasures(
-        &mut self,
-        seq: synod_kernel::Seq,
-        changes: &Changes,
-        reference: &Reference,
-    ) -> Verdict {
+    pub(super) fn check_erasures(&mut self, seq: Seq, changes: &Changes, reference: &Reference) -> Verdict {
         for value in std::mem::take(&mut self.erased) {
             // An undo may have written the same value again.
             let mut others = changes.all().filter(|change| !change.is_erased).filter_map(|change| change.held.as_ref());
@@ -165,49 +189,43 @@ impl Undos {
 }
 
 impl Running {
-    fn new(changes: &Changes, undo: Undo) -> Self {
+    fn new(changes: &Changes, government: &Government, undo: Undo) -> Self {
         let users = users_after(changes, &undo);
         let undo = Undo { until: undo.until.or(Some(changes.contents.revision)), ..undo };
         let (owed, user_changes) = (changes.keys.keys().cloned().collect(), changes.users.len());
-        Self { undo, steps: 0, owed, written: BTreeSet::new(), has_conflict: false, users, user_changes }
+        let mut owed_leases = changes.leases.clone();
+        owed_leases.retain(|_, lease| ends_lease(government, &undo, *lease));
+        Self { undo, steps: 0, owed, written: BTreeSet::new(), owed_leases, has_conflict: false, users, user_changes }
     }
 
     /// Returns the keys that a step would have to write if they had their turn now, with what they would get.
-    fn look(&mut self, changes: &Changes) -> BTreeMap<Bytes, Option<Held>> {
+    fn look(&mut self, changes: &Changes, earlier: &[Begun], floor: Revision) -> BTreeMap<Bytes, Write> {
         // Somebody else has changed the users since the last step.
         self.users.take_if(|_| changes.users.len() > self.user_changes);
-        let mut writes = BTreeMap::new();
+        let (coverage, mut writes) = (Coverage { undo: &self.undo, earlier, floor }, BTreeMap::new());
         for (key, all) in changes.keys.iter().filter(|(key, _)| key.starts_with(&self.undo.prefix)) {
-            let (Some(latest), Some(newest_undone)) = (all.last(), all.iter().rposition(|it| self.undoes(it))) else {
-                continue;
-            };
-            let held = match all[..newest_undone].iter().rfind(|change| !self.undoes(change)) {
-                Some(earlier) if earlier.is_erased => continue,
-                Some(earlier) if earlier.has_lost_its_lease => {
-                    let kept = earlier.held.clone().filter(|_| self.undo.drops_leases);
-                    kept.map(|held| Held { lease: LeaseId::NONE, ..held })
-                }
-                earlier => earlier.and_then(|earlier| earlier.held.clone()),
-            };
-            if held == latest.held {
-                continue;
-            }
-            if self.undoes(latest) || self.undo.overwrites {
-                writes.insert(key.clone(), held);
-            } else {
-                self.has_conflict |= self.owed.contains(key);
+            match coverage.write(all) {
+                Some(write) if !write.is_conflict || self.undo.overwrites => drop(writes.insert(key.clone(), write)),
+                Some(_) => self.has_conflict |= self.owed.contains(key),
+                None => {}
             }
         }
+        let goes = |change: &Change| writes.contains_key(&change.key) && undoes(&self.undo, change);
+        self.owed_leases.retain(|id, lease| {
+            changes.leases.get(id).is_some_and(|it| it.serial == lease.serial) && keys_of(changes, *id).all(goes)
+        });
         writes
     }
+}
 
-    /// Whether the undo takes a change back. The end of a lease goes with the put that has attached the key.
-    fn undoes(&self, change: &Change) -> bool {
-        let Undo { to, until, client, .. } = self.undo;
-        let is_between = |revision: Revision| revision > to && Some(revision) <= until;
-        (is_between(change.revision) || change.attached.is_some_and(is_between))
-            && client.is_none_or(|client| change.client() == Some(client))
-    }
+/// Whether an undo ends a lease on which it leaves no key.
+fn ends_lease(government: &Government, undo: &Undo, lease: Lease) -> bool {
+    government.edition.is_some() && undo.prefix.is_empty() && lease.granted.is_some_and(|it| undoes_grant(undo, it))
+}
+
+/// The latest changes of the keys that are attached to a lease.
+fn keys_of(changes: &Changes, lease: LeaseId) -> impl Iterator<Item = &Change> {
+    changes.latest().filter(move |change| change.held.as_ref().is_some_and(|held| held.lease == lease))
 }
 
 /// The users after an undo that takes changes of users back, if only the undone client has changed them since.
