@@ -6,6 +6,7 @@ mod chain;
 mod log;
 mod offline;
 mod saved;
+mod seals;
 mod source;
 mod standing;
 mod status;

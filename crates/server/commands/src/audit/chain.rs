@@ -4,8 +4,8 @@
 //! stricter.
 
 use super::auditor::Auditor;
+use super::seals::Seals;
 use super::standing::Standing;
-use super::timetable::Timetable;
 use super::witness::Signed;
 use crate::ceremony::connection::unexpected_answer;
 use crate::ceremony::text::now_ms;
@@ -17,7 +17,6 @@ use synod_etcd::history::{HistoryAnswer, HistoryError, HistoryRequest};
 use synod_etcd::{Position, Revision};
 use synod_governance::Denial;
 use synod_governance::audit::{AuditAnswer, AuditQuestion, Event, Filter, Found, Seal, Status, value_digest};
-use synod_kernel::Digest;
 
 /// Checks the history that ends with `now`, and returns a sentence about what was compared.
 pub(super) async fn check(
@@ -27,13 +26,11 @@ pub(super) async fn check(
     seals_only: bool,
 ) -> Result<String, Failure> {
     let (before, now) = (earlier.map(|earlier| &earlier.standing.status), &standing.status);
-    let timetable = Timetable::new(earlier, standing, now_ms());
-    check_clock(earlier, standing, &timetable)?;
     let kept = if seals_only { now.expired } else { u64::MAX };
-    let seals = follow_seals(auditor, before, standing, &timetable, kept).await?;
+    let seals = Seals::follow(async |question| auditor.ask(question).await, earlier, standing, kept, now_ms()).await?;
     let (mut expired, mut sentence) = (now.expired, "Only the seals were checked, and no record.".to_owned());
     if !seals_only {
-        let compared = Comparison::run(auditor, before, now, &seals).await?;
+        let compared = Comparison::run(auditor, before, now, &seals.by_records).await?;
         // Records and their values may have expired meanwhile.
         expired = expired.max(auditor.status(0).await?.expired);
         if let Some(missing) = compared.missing.filter(|missing| *missing >= expired) {
@@ -44,32 +41,11 @@ pub(super) async fn check(
     let chain = auditor.chain();
     let since = chain.clusters().iter().filter(|cluster| earlier.is_none_or(|it| cluster.epoch() >= it.epoch));
     let shortest = since.filter_map(|cluster| cluster.contents().retention()).min_by_key(|it| it.seconds);
-    let latest_ms = timetable.latest_ms(now_ms());
-    let is_due = |seal: &Seal| seal.expiry_ms(shortest.unwrap_or(auditor.retention)) <= latest_ms;
-    let known = before.map_or(0, |before| before.expired);
-    let is_at_a_seal = expired == 0 || expired > now.sealed() && !seals_only || seals.contains_key(&expired);
-    if !is_at_a_seal || !seals.range(..=expired).all(|(records, seal)| *records <= known || is_due(seal)) {
-        return Err(broken("records are gone although their time has not passed by this machine's clock"));
-    }
+    seals.check_expiry(expired, shortest.unwrap_or(auditor.retention), now_ms())?;
     Ok(sentence)
 }
 
-/// Refuses a cluster whose clock would let records expire early, before they do.
-fn check_clock(earlier: Option<&Signed>, now: &Standing, timetable: &Timetable) -> Result<(), Failure> {
-    if now.clock_ms().is_none() && earlier.is_some_and(|earlier| earlier.standing.clock_ms().is_some()) {
-        return Err(broken("the cluster's clock ran at the last check, and now it has not begun"));
-    }
-    let gained_ms = now.clock_ms().unwrap_or(0).saturating_sub(timetable.latest_ms(now_ms()));
-    let sentence = format_args!(
-        "the cluster's clock RUNS TOO FAST, so its history would expire early: it is {} minutes further than this \
-         machine's clock allows. If this machine's clock is wrong, set it. If it was wrong at an earlier check, begin \
-         a new file",
-        gained_ms.div_ceil(60_000)
-    );
-    if gained_ms == 0 { Ok(()) } else { Err(Failure::new(Cause::Unverified, sentence)) }
-}
-
-fn broken(what: impl Display) -> Failure {
+pub(super) fn broken(what: impl Display) -> Failure {
     let sentence =
         format_args!("the history was REWRITTEN: {what}. Whoever repeats this check with this file sees that");
     Failure::new(Cause::Unverified, sentence)
@@ -79,45 +55,6 @@ fn not_allowed() -> Failure {
     let why = "the replicas do not let this client read all records and values, so nothing was checked; give it the \
                right --read '', or add --seals-only";
     Failure::new(Cause::Failed, why)
-}
-
-/// Follows the seals back to the witnessed one, and to the last one that had expired then. Returns those of them that
-/// cover at most `kept` records, by that number, each with the time from which its retention counts.
-async fn follow_seals(
-    auditor: &Auditor,
-    before: Option<&Status>,
-    standing: &Standing,
-    timetable: &Timetable,
-    kept: u64,
-) -> Result<BTreeMap<u64, Seal>, Failure> {
-    let now = &standing.status;
-    let (witnessed, oldest) =
-        (before.and_then(|it| it.newest), before.map_or(u64::MAX, |it| it.expired).min(now.expired));
-    let (mut seals, mut page) = (BTreeMap::new(), Vec::new().into_iter());
-    let (mut current, mut is_met, mut time_ms) = (now.newest, witnessed.is_none(), u64::MAX);
-    while let Some(seal) = current {
-        is_met |= Some(seal) == witnessed;
-        // The cluster's clock also ends seals from before the edition whose dates lie in the future.
-        time_ms = if standing.clock_ms().is_some() { time_ms.min(seal.time_ms) } else { seal.time_ms };
-        seals.extend((seal.records <= kept).then_some((seal.records, Seal { time_ms, ..seal })));
-        if timetable.is_dated_back(seal.records, seal.time_ms) {
-            return Err(broken(format_args!("the new seal of {} records is dated back", seal.records)));
-        }
-        if is_met && seal.records <= oldest {
-            break;
-        }
-        if page.as_slice().is_empty() {
-            let answer = auditor.ask(AuditQuestion::Seals { before: seal.records }).await?;
-            let AuditAnswer::Seals(earlier) = answer else { return Err(unexpected_answer()) };
-            page = earlier.into_iter();
-        }
-        current = page.next();
-        let is_linked = current.map_or(Digest::ZERO, |it| it.digest()) == seal.previous;
-        if !is_linked || current.is_some_and(|it| it.records >= seal.records) {
-            return Err(broken(format_args!("the seal of {} records follows no seal that is there", seal.records)));
-        }
-    }
-    if is_met { Ok(seals) } else { Err(broken("the seals do not lead back to the one of the last check")) }
 }
 
 /// The comparison of the retained records and values with their digests.

@@ -177,3 +177,6 @@ async fn request_seal(client: &Client) -> Result<bool, Failure> {
     };
     Ok(timing.is_seal_wanted || status.sealed() == status.records)
 }
+
+#[cfg(test)]
+mod tests;
