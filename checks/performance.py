@@ -43,7 +43,9 @@ def faulty_primary(run: Run, seconds: int) -> None:
     run.report.update(json.loads(output([run.program("synod"), "bench", "--json", "--attack", *ATTACKS, *load])))
 
 
-def performance(run: Run, seconds: int = 3, rounds: int = 3, only: str = "", write: bool = False) -> None:
+def performance(
+    run: Run, seconds: int = 3, rounds: int = 3, turns: int = 4, only: str = "", write: bool = False
+) -> None:
     """Take all figures of the page on performance, which takes an hour on an idle machine.
 
     `--only comparison` measures beside etcd and CometBFT, and `--only costs` measures the rest. It needs Go, etcdctl,
@@ -61,7 +63,7 @@ def performance(run: Run, seconds: int = 3, rounds: int = 3, only: str = "", wri
         "catching up": transfer,
         "backups": partial(snapshots, only="large"),
     }
-    comparison: dict[str, Callable[[Run], None]] = {"etcd": partial(bench_etcd, rounds=rounds)}
+    comparison: dict[str, Callable[[Run], None]] = {"etcd": partial(bench_etcd, rounds=rounds, turns=turns)}
     parts = {"": costs | comparison, "comparison": comparison, "costs": costs}[only]
     figures: dict[str, Any] = {"program": output([run.program("synod"), "--version"]).strip()}
     figures["commit"] = output(["git", "-C", run.root, "describe", "--always", "--dirty"]).strip()
