@@ -504,6 +504,35 @@ tests:
               summary: Replica a says that an operator has suspended a client.
               runbook: docs/operating/failures.md#a-key-is-refused
 
+  - name: a clock is wrong once it has differed by more than a minute for five minutes
+    interval: 1m
+    input_series:
+      - {series: 'synod_clock_seconds{job="synod-replica", instance="a"}', values: 90+60x10}
+      - {series: 'synod_clock_seconds{job="synod-replica", instance="b"}', values: 30+60x10}
+    alert_rule_test:
+      - {alertname: SynodClockWrong, eval_time: 4m}
+      - alertname: SynodClockWrong
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: synod-replica, instance: a}
+            exp_annotations:
+              summary: The clock of replica a differs from that of Prometheus by more than a minute.
+              runbook: docs/operating/failures.md#a-clock-is-wrong
+
+  - name: an erasure may take an hour
+    interval: 1m
+    input_series:
+      - {series: 'synod_erasure_pending{job="synod-replica", instance="a"}', values: 1x70}
+    alert_rule_test:
+      - {alertname: SynodErasureUnfinished, eval_time: 59m}
+      - alertname: SynodErasureUnfinished
+        eval_time: 61m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: synod-replica, instance: a}
+            exp_annotations:
+              summary: Replica a may still have a value that was erased an hour ago.
+              runbook: docs/operating/history.md#erase-a-leaked-value
+
   - name: a refusal of writes counts at once, with its cause
     interval: 1m
     input_series:

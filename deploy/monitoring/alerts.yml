@@ -213,6 +213,22 @@ groups:
           summary: Replica {{ $labels.instance }} says that an operator has suspended a client.
           runbook: docs/operating/failures.md#a-key-is-refused
 
+      - alert: SynodClockWrong
+        expr: abs(synod_clock_seconds{job="synod-replica"} - timestamp(synod_clock_seconds{job="synod-replica"})) > 60
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The clock of replica {{ $labels.instance }} differs from that of Prometheus by more than a minute.
+          runbook: docs/operating/failures.md#a-clock-is-wrong
+
+      - alert: SynodErasureUnfinished
+        expr: synod_erasure_pending{job="synod-replica"} == 1
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: Replica {{ $labels.instance }} may still have a value that was erased an hour ago.
+          runbook: docs/operating/history.md#erase-a-leaked-value
+
       # This is a quarter of the default view timeout.
       - alert: SynodDiskSlow
         expr: histogram_quantile(0.99, rate(synod_log_sync_seconds_bucket{job="synod-replica"}[5m])) > 0.25

@@ -13,6 +13,7 @@ pub mod auth;
 mod ceremony;
 pub mod change;
 pub mod client;
+mod clocks;
 pub mod completion;
 pub mod endorse;
 pub mod evidence;

@@ -20,7 +20,7 @@ use std::time::Duration;
 use synod_client::Client;
 use synod_etcd::Revision;
 use synod_etcd::history::{self, Deed, HistoryAnswer, HistoryError, HistoryRequest, Progress};
-use synod_governance::{Action, MAX_PREFIX_BYTES, MAX_VOTED_BYTES};
+use synod_governance::{Action, Item, MAX_PREFIX_BYTES, MAX_VOTED_BYTES};
 use synod_kernel::Encode;
 
 /// How long to wait between two looks at an undo that is running.
@@ -106,6 +106,7 @@ pub fn run(arguments: &Undo) -> Result<(), Failure> {
         let client = client.as_deref().map(|name| names.find(name)).transpose()?;
         let (to, until) = (Revision::new(*to), until.map(Revision::new));
         let undo = history::Undo { to, until, prefix, client, overwrites: *overwrite, drops_leases: *without_leases };
+        let undo = if *dry_run { undo } else { as_proposed(&voter, &auditor, undo).await? };
         let preview = Preview::read(&auditor, undo, *json).await?;
         if *json { preview.print_json() } else { preview.print() }?;
         if *dry_run || preview.changes_nothing() {
@@ -114,6 +115,32 @@ pub fn run(arguments: &Undo) -> Result<(), Failure> {
         say("")?;
         propose(&voter, by, &HistoryRequest::Undo(preview.undo)).await
     })
+}
+
+/// The undo that the same command of another operator has proposed, or else this undo. An undo of all clients ends at
+/// the revision that its proposer has seen, which is seldom the newest one by the time of the next vote.
+async fn as_proposed(voter: &Client, auditor: &Auditor, undo: history::Undo) -> Result<history::Undo, Failure> {
+    if undo.until.is_some() || undo.client.is_some() {
+        return Ok(undo);
+    }
+    let (items, newest) = (vote::agenda(voter).await?, auditor.revision().await?);
+    let same = items.iter().filter_map(|item| {
+        let Item::Proposal { proposal, .. } = item else { return None };
+        let until = undo_in(&proposal.action)?.until.filter(|until| (undo.to..=newest).contains(until))?;
+        let is_same =
+            proposal.action == action_of(&HistoryRequest::Undo(history::Undo { until: Some(until), ..undo.clone() }));
+        is_same.then_some((until, proposal.number))
+    });
+    let Some((until, number)) = same.max() else { return Ok(undo) };
+    say(format_args!(
+        "Proposal {number} has this undo up to revision {until}, so this command votes for that proposal. To propose \
+         an undo of the later changes as well, add --until {newest}.\n\n"
+    ))?;
+    Ok(history::Undo { until: Some(until), ..undo })
+}
+
+fn action_of(request: &HistoryRequest) -> Action {
+    Action::Execute { operations: vec![request.to_bytes().into()] }
 }
 
 /// Proposes to erase a value.
@@ -159,8 +186,7 @@ fn auditor_of(client: &Client) -> Result<Auditor, Failure> {
 }
 
 async fn propose(client: &Client, by: &Voter, request: &HistoryRequest) -> Result<(), Failure> {
-    let action = Action::Execute { operations: vec![request.to_bytes().into()] };
-    match vote::decide(client, by, action).await? {
+    match vote::decide(client, by, action_of(request)).await? {
         Some(results) => {
             report(client, results.first().and_then(HistoryAnswer::parse).ok_or_else(unexpected_answer)?).await
         }

@@ -7,10 +7,12 @@ use crate::audit::auditor::read_accounts;
 use crate::ceremony::connection::{self, order, query, unexpected_answer};
 use crate::ceremony::names::Names;
 use crate::ceremony::text::{next, now_ms, say};
+use crate::clocks::Clocks;
 use crate::failure::{Cause, Failure};
 use crate::genesis::is_etcd;
 use crate::output;
 use crate::session::block_on;
+use crate::stderr::tell;
 use crate::undo;
 use bytes::Bytes;
 use clap::Args;
@@ -33,11 +35,15 @@ use words::Agenda;
 #[command(after_help = "\
 Examples:
   synod vote --dir bob
+  synod vote 7 --dry-run --dir bob
   synod vote 7 --dir bob
   synod vote 7 --withdraw --dir bob")]
 pub struct Vote {
     /// The number of the proposal [default: list all proposals, and vote for none]
     number: Option<u64>,
+    /// Only show the proposal, and what an undo would change
+    #[arg(long, requires = "number", conflicts_with = "withdraw")]
+    dry_run: bool,
     /// Take your vote back
     #[arg(long, requires = "number")]
     withdraw: bool,
@@ -79,10 +85,22 @@ impl Voter {
     fn expires_ms(&self) -> u64 {
         now_ms().saturating_add(u64::try_from(self.valid_for.as_millis()).unwrap_or(u64::MAX))
     }
+
+    /// Fails if the replicas let a vote of this machine expire at once, and warns of any clock that is far off.
+    async fn check_clocks(&self, client: &Client) -> Result<(), Failure> {
+        let clocks = Clocks::ask(client, self.administrator.timeout).await;
+        clocks.warnings().for_each(|warning| tell!("{warning}"));
+        let Some(ahead) = clocks.overtaking(self.valid_for) else { return Ok(()) };
+        let why = format_args!(
+            "your vote DOES NOT COUNT. It has expired at once, because the clocks of replicas are {ahead} ahead of \
+             this machine's clock. Have the wrong clocks set, or give a longer --valid-for, and vote again"
+        );
+        Err(Failure::new(Cause::Failed, why))
+    }
 }
 
 /// Lists the agenda, or casts or withdraws a vote.
-pub fn run(Vote { number, withdraw, json, by }: &Vote) -> Result<(), Failure> {
+pub fn run(Vote { number, dry_run, withdraw, json, by }: &Vote) -> Result<(), Failure> {
     block_on(async {
         let client = joint(by.administrator.connect().await?)?;
         let (items, cluster) = (agenda(&client).await?, client.cluster());
@@ -96,6 +114,11 @@ pub fn run(Vote { number, withdraw, json, by }: &Vote) -> Result<(), Failure> {
             Item::Proposal { .. } | Item::Suspended { .. } | Item::Spent(_) => None,
         });
         let proposal = found.ok_or_else(|| Failure::new(Cause::Failed, Denial::NoSuchProposal))?;
+        if *dry_run {
+            say(words::Open::new(cluster.contents(), &proposal, &names).to_text())?;
+            undo::show_preview(&client, &proposal.action).await?;
+            return say("You have not voted. To vote, run this command without --dry-run.");
+        }
         if *withdraw {
             order(&client, &SystemOperation::Withdraw { proposal: proposal.digest(&cluster) }).await?;
             return say(format_args!("Proposal {number} does not have your vote any more."));
@@ -114,7 +137,7 @@ async fn cast(client: &Client, by: &Voter, proposal: &Proposal, names: &Names) -
     }
     undo::show_preview(client, &proposal.action).await?;
     let vote = SystemOperation::Vote { proposal: proposal.digest(&cluster), expires_ms: by.expires_ms() };
-    let Some(results) = outcome(client, order(client, &vote).await?).await? else { return Ok(()) };
+    let Some(results) = outcome(client, by, order(client, &vote).await?).await? else { return Ok(()) };
     say(words::Open::new(cluster.contents(), proposal, names).heading())?;
     if let Some(answer) = results.first().and_then(HistoryAnswer::parse) {
         return undo::report(client, answer).await;
@@ -137,15 +160,16 @@ pub(crate) async fn decide(client: &Client, by: &Voter, action: Action) -> Resul
         Action::Execute { operations } => return connection::call(client, operations).await.map(Some),
         Action::Resume { .. } | Action::Renew { .. } | Action::Budget { .. } => return Err(not_joint()),
     };
-    outcome(client, order(client, &operation).await?).await
+    outcome(client, by, order(client, &operation).await?).await
 }
 
 /// The results of an action that was carried out. Says what is missing if it was not.
-async fn outcome(client: &Client, answer: SystemAnswer) -> Result<Option<Vec<Bytes>>, Failure> {
+async fn outcome(client: &Client, by: &Voter, answer: SystemAnswer) -> Result<Option<Vec<Bytes>>, Failure> {
     match answer {
         SystemAnswer::Done => Ok(Some(Vec::new())),
         SystemAnswer::Executed { results } => Ok(Some(results)),
         SystemAnswer::Pending(proposal) => {
+            by.check_clocks(client).await?;
             let names = names_in(client, &agenda(client).await.unwrap_or_default()).await;
             say(words::Open::new(client.cluster().contents(), &proposal, &names).to_text())?;
             let vote = format_args!("vote {} --dir FOLDER", proposal.number);

@@ -103,6 +103,23 @@ fn a_gateway_that_may_not_check_logins_names_the_right_and_the_log_says_what_was
 }
 
 #[test]
+fn the_same_undo_is_a_vote_whatever_is_written_meanwhile_and_looking_at_it_is_none() {
+    let (site, _) = develop("");
+    site.run("kv --dir client put hat green");
+    site.run("undo --to 2 --prefix hat --dir alice");
+    site.run("kv --dir client put coat blue");
+    let shown = flowed(&site.run("vote 1 --dry-run --dir bob"));
+    assert!(shown.contains("It has 1 of 2 votes") && shown.contains("`hat`"), "{shown}");
+    assert_eq!(site.run("kv --dir client get hat"), "green\n");
+    assert!(
+        flowed(&site.run("undo --to 2 --prefix hat --dir bob")).contains("Proposal 1 has this undo up to revision 3")
+    );
+    assert_eq!(site.run("kv --dir client get hat"), "red\n");
+    let status = json(&site, "status --json --dir carol");
+    assert_eq!([&status["governance"]["proposals"], &status["wrong_clocks"]], [&json!([]); 2]);
+}
+
+#[test]
 fn a_cluster_with_a_retention_adopts_the_edition_with_its_history() {
     let site = found("shop/shop.card --governance joint --retention 1day");
     site.run("kv --dir shop put shop/hat red --timeout 1m");

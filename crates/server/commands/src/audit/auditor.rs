@@ -12,7 +12,7 @@ use bytes::Bytes;
 use std::sync::Arc;
 use synod_client::Client;
 use synod_etcd::history::{HistoryAnswer, HistoryError, HistoryRequest, Progress};
-use synod_etcd::{Answer, Operation};
+use synod_etcd::{Answer, Operation, Revision};
 use synod_governance::audit::{Account, AuditAnswer, AuditQuestion, Sighting, Status};
 use synod_governance::{Denial, Registration, SystemAnswer, SystemOperation};
 use synod_kernel::change::Chain;
@@ -129,6 +129,12 @@ impl Auditor {
         }
         let answer = Answer::parse(&self.read(Operation::Status.to_bytes().into()).await?);
         Ok(if let Ok(Answer::Status { bytes, .. }) = answer { bytes } else { 0 })
+    }
+
+    /// The newest revision of the store.
+    pub(crate) async fn revision(&self) -> Result<Revision, Failure> {
+        let answer = Answer::parse(&self.read(Operation::Status.to_bytes().into()).await?);
+        if let Ok(Answer::Status { revision, .. }) = answer { Ok(revision) } else { Err(unexpected_answer()) }
     }
 
     /// The last undo; none also if this client may not know it.

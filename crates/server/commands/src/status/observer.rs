@@ -12,6 +12,7 @@ use super::rates::Rates;
 use super::releases::Releases;
 use super::sampling::{Answer, sample};
 use super::table::{self, Shown, Vitals};
+use crate::clocks::Clocks;
 use crate::failure::Failure;
 use crate::session::{Newest, Session};
 use crate::store::level;
@@ -59,6 +60,7 @@ pub(super) struct Findings {
     implementations: Implementations,
     culprits: Culprits,
     governance: Governance,
+    clocks: Clocks,
 }
 
 /// What came of a read that is not ordered.
@@ -131,12 +133,13 @@ impl Observer {
         let has_levels = quota.is_some() && store_of(&self.cluster).is_ok_and(|known| known == Store::Etcd);
         let level = if has_levels { level::ask(&self.session.client).await } else { None };
         let vitals = answers.iter().zip(&self.last).map(|(new, old)| vitals(new, old)).collect();
-        let (alarms, budgets, governance, implementations, releases, ()) = tokio::join!(
+        let (alarms, budgets, governance, implementations, releases, clocks, ()) = tokio::join!(
             async { if has_levels { usage::raised_alarms(&self.session.client).await } else { Vec::new() } },
             Budgets::ask(&self.session.client, &self.cluster),
             Governance::ask(&self.session.client, &self.cluster),
             Implementations::ask(&self.session.client, &self.cluster, self.timeout),
             Releases::ask(&self.session, &self.cluster, &answers),
+            Clocks::ask(&self.session.client, self.timeout),
             self.proofs.ask(&self.session, &answers, self.timeout),
         );
         let assessment = self.assess(&answers);
@@ -158,6 +161,7 @@ impl Observer {
             implementations,
             culprits,
             governance,
+            clocks,
         }
     }
 
@@ -214,6 +218,7 @@ impl Findings {
             implementations: self.implementations.clone(),
             culprits: &self.culprits,
             governance: self.governance.clone(),
+            clocks: &self.clocks,
         }
     }
 }

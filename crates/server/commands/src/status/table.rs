@@ -9,6 +9,7 @@ use super::layout;
 use super::rates::{Rates, short, size};
 use super::releases::Releases;
 use super::summary::{alarms, summary};
+use crate::clocks::{Clocks, WrongClock};
 use crate::session::Newest;
 use crate::store::level;
 use crate::store::usage::{QuotaUsage, alarm_name, alarm_warning};
@@ -66,6 +67,8 @@ pub(super) struct Shown<'a> {
     pub(super) culprits: &'a Culprits,
     /// Who decides, and what waits for a vote.
     pub(super) governance: Governance,
+    /// The wall clocks of the replicas.
+    pub(super) clocks: &'a Clocks,
 }
 
 /// Process data of one replica.
@@ -103,6 +106,7 @@ pub(crate) struct Json {
     small_disks: Vec<u16>,
     /// The replicas that say that they may still have a value that was erased.
     erasing: Vec<u16>,
+    wrong_clocks: Vec<WrongClock>,
     edition: Option<u16>,
     #[serde(skip_serializing_if = "Option::is_none")]
     level: Option<u32>,
@@ -270,6 +274,7 @@ pub(super) fn to_json(shown: &Shown<'_>) -> Json {
         quota: shown.quota,
         alarms: shown.alarms.iter().copied().map(alarm_name).collect(),
         budgets: shown.budgets.to_json(),
+        wrong_clocks: shown.clocks.wrong(),
         erasing: numbers(&assessment.erasing),
         small_disks: shown.budgets.small_disks(assessment).into_iter().map(|(id, _)| id.get()).collect(),
         edition: shown.releases.edition,
@@ -308,7 +313,7 @@ fn numbers(ids: &[ReplicaId]) -> Vec<u16> {
 pub(super) fn warnings(shown: &Shown<'_>) -> impl Iterator<Item = String> {
     let of_store = [shown.quota.and_then(QuotaUsage::alarm), shown.level.and_then(level::alarm)];
     let of_store = shown.alarms.iter().copied().map(alarm_warning).chain(of_store.into_iter().flatten());
-    alarms(shown.assessment).into_iter().chain(of_store).chain(shown.budgets.alarms())
+    alarms(shown.assessment).into_iter().chain(of_store).chain(shown.budgets.alarms()).chain(shown.clocks.warnings())
 }
 
 /// What the first line begins with while the store refuses writes that the replicas can order.

@@ -47,6 +47,7 @@ fn shown_with<T>(words: Vec<Word>, (disks, helped): Disks, show: impl FnOnce(&Sh
         alarms: &[],
         budgets: &Budgets::default(),
         governance: Default::default(),
+        clocks: &Default::default(),
         culprits: &Culprits::default(),
         assessment: &assessment,
         addresses: &addresses,

@@ -1,0 +1,120 @@
+//! Compares the wall clocks of the replicas with each other and with that of this machine. Votes and changes expire by
+//! dates, so a clock that is far off ends them early or late.
+
+use crate::ceremony::text::now_ms;
+use bytes::Bytes;
+use serde::Serialize;
+use std::collections::BTreeMap;
+use std::time::Duration;
+use synod_client::Client;
+use synod_kernel::{ReplicaId, plain};
+use synod_state::local::WHAT_TIME;
+
+/// A clock is far off if it differs from the median of all clocks by more than so many seconds.
+const FAR_OFF_SECONDS: u64 = 60;
+
+/// What the replicas say of their clocks. Those of releases before 1.0 say nothing.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Clocks {
+    /// By how many seconds each clock is at least ahead of this machine's. The number is negative if it is behind.
+    ahead_seconds: BTreeMap<ReplicaId, i64>,
+    /// So many replicas let a vote expire.
+    weak_quorum: usize,
+}
+
+/// A clock that is far off.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+pub(crate) struct WrongClock {
+    /// None for this machine.
+    replica: Option<u16>,
+    /// How far it is ahead of the median. The number is negative if it is behind.
+    ahead_seconds: i64,
+}
+
+impl Clocks {
+    /// Asks each replica, and waits for `time_limit` at most. Nothing is ordered.
+    pub(crate) async fn ask(client: &Client, time_limit: Duration) -> Self {
+        let asked_ms = now_ms();
+        let answers = client.ask_quorum(Bytes::from_static(WHAT_TIME), time_limit).await;
+        let answered_ms = now_ms().max(asked_ms);
+        // A replica has read its clock at some moment in between.
+        let ahead = |date_ms: u64| date_ms.saturating_sub(answered_ms) / 1000;
+        let behind = |date_ms: u64| asked_ms.saturating_sub(date_ms) / 1000;
+        let offset = |(id, answer)| {
+            let date_ms = plain::decode(answer).ok()?;
+            Some((id, ahead(date_ms).cast_signed() - behind(date_ms).cast_signed()))
+        };
+        let weak_quorum = client.cluster().scope().membership.weak();
+        Self { ahead_seconds: answers.into_iter().filter_map(offset).collect(), weak_quorum }
+    }
+
+    /// The clocks that are far off, this machine's first.
+    pub(crate) fn wrong(&self) -> Vec<WrongClock> {
+        let replicas = self.ahead_seconds.iter().map(|(id, seconds)| (Some(id.get()), *seconds));
+        let clocks: Vec<_> = [(None, 0)].into_iter().chain(replicas).collect();
+        let mut seconds: Vec<i64> = clocks.iter().map(|(_, seconds)| *seconds).collect();
+        seconds.sort_unstable();
+        // Of two clocks in the middle, the one that is closer to this machine's counts.
+        let (lower, upper) = (seconds[(seconds.len() - 1) / 2], seconds[seconds.len() / 2]);
+        let median = 0.clamp(lower, upper);
+        let compared =
+            clocks.into_iter().map(|(replica, seconds)| WrongClock { replica, ahead_seconds: seconds - median });
+        compared.filter(|clock| clock.ahead_seconds.unsigned_abs() > FAR_OFF_SECONDS).collect()
+    }
+
+    /// A sentence for each clock that is far off.
+    pub(crate) fn warnings(&self) -> impl Iterator<Item = String> {
+        self.wrong().into_iter().map(|WrongClock { replica, ahead_seconds }| {
+            let owner = replica.map_or("this machine".to_owned(), |replica| format!("replica {replica}"));
+            let direction = if ahead_seconds > 0 { "ahead of" } else { "behind" };
+            let distance = roughly(ahead_seconds.unsigned_abs());
+            format!("WRONG CLOCK: the clock of {owner} is {distance} {direction} the others; votes expire by dates")
+        })
+    }
+
+    /// If a vote that this machine dates to last so long expires at once: how far the clocks that end it are ahead.
+    pub(crate) fn overtaking(&self, validity: Duration) -> Option<String> {
+        let mut ahead: Vec<u64> = self.ahead_seconds.values().filter_map(|it| u64::try_from(*it).ok()).collect();
+        ahead.sort_unstable();
+        let seconds = ahead.into_iter().nth_back(self.weak_quorum.checked_sub(1)?)?;
+        (Duration::from_secs(seconds) >= validity).then(|| roughly(seconds))
+    }
+}
+
+/// A time in the largest unit of which it has at least two.
+fn roughly(seconds: u64) -> String {
+    let units = [(24 * 3600, "days"), (3600, "hours"), (60, "minutes")];
+    let (length, unit) = units.into_iter().find(|(length, _)| seconds >= 2 * length).unwrap_or((1, "seconds"));
+    format!("{} {unit}", (seconds + length / 2) / length)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const DAY: i64 = 24 * 3600;
+
+    fn clocks(ahead_seconds: &[i64]) -> Clocks {
+        Clocks { ahead_seconds: (0..).map(ReplicaId::new).zip(ahead_seconds.iter().copied()).collect(), weak_quorum: 2 }
+    }
+
+    #[test]
+    fn the_clock_that_differs_from_most_is_named() {
+        let warnings = |ahead_seconds: &[i64]| clocks(ahead_seconds).warnings().collect::<Vec<_>>().concat();
+        assert_eq!([warnings(&[]), warnings(&[0, 60, -60, 3])], ["", ""]);
+        assert!(warnings(&[0, 0, -7199, 0]).contains("replica 2 is 120 minutes behind"));
+        assert!(warnings(&[0, 0, 400 * DAY]).contains("replica 2 is 400 days ahead of"));
+        let own = WrongClock { replica: None, ahead_seconds: -7 * DAY };
+        assert_eq!(clocks(&[7 * DAY; 4]).wrong(), [own]);
+        // One replica cannot put the blame on this machine.
+        assert_eq!(clocks(&[DAY]).wrong(), [WrongClock { replica: Some(0), ahead_seconds: DAY }]);
+    }
+
+    #[test]
+    fn a_vote_expires_at_once_only_if_enough_clocks_are_beyond_its_date() {
+        let day = Duration::from_secs(DAY.unsigned_abs());
+        assert_eq!(clocks(&[0, 0, 0, 9 * DAY]).overtaking(day), None);
+        assert_eq!(clocks(&[0, -DAY, 3 * DAY, 9 * DAY]).overtaking(day).as_deref(), Some("3 days"));
+        assert_eq!(clocks(&[DAY - 1; 4]).overtaking(day), None);
+    }
+}
