@@ -119,6 +119,8 @@ enum Event {
     Clock,
     Operator,
     Theft,
+    /// The liars look whether a tick has begun after this one.
+    FalseTick(u64),
     Erasure,
     Fault,
     Heal,
@@ -236,6 +238,9 @@ impl World {
         if self.plan.has_retention() {
             self.after(MILLISECOND, Event::Theft);
             self.after(MILLISECOND, Event::Erasure);
+            if self.dice.percent(50) {
+                self.after(MILLISECOND, Event::FalseTick(0));
+            }
         }
         self.after(0, Event::Fault);
         self.after(self.weather.heals_at, Event::Heal);
@@ -300,6 +305,10 @@ impl World {
                 Ok(())
             }
             Event::Erasure => self.on_erasure(),
+            Event::FalseTick(last) => {
+                self.report_first(last);
+                Ok(())
+            }
             Event::Theft => {
                 self.on_theft();
                 Ok(())

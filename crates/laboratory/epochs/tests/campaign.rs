@@ -124,6 +124,7 @@ const EXPECTED_OF_RETENTION: &[&str] = &[
     "reports of correct replicas",
     "reports of liars",
     "ticks",
+    "ticks in which a liar reports first",
     "seals",
     "removals of expired history",
     "values displaced at no cost to their writers",

@@ -112,6 +112,19 @@ impl World {
         self.step_reporter(host)
     }
 
+    /// All liars report as soon as a tick has begun after the tick `last`: no time has passed, and there is no record.
+    pub(super) fn report_first(&mut self, last: u64) {
+        let (epoch, tick) = (epoch_of(&self.longest), self.checker.history.as_ref().map_or(0, |it| it.tick()));
+        self.after(CLOCK_SECOND / 5, Event::FalseTick(tick));
+        let report = TickReport { epoch: Epoch::new(epoch as u64), tick, elapsed_ms: 0, records: 0, date_ms: 0 };
+        for host in self.plan.liars.clone().into_iter().filter(|_| tick > last) {
+            let Some((_, member)) = self.plan.seat(epoch, host) else { continue };
+            let frame = self.sign(member.clock(), vec![SystemOperation::Tick(report).encoded()]);
+            self.post(host, epoch, &frame);
+            self.count("ticks in which a liar reports first");
+        }
+    }
+
     /// A liar reports any number of records at any time, perhaps with its key of another epoch.
     pub(super) fn report_falsely(&mut self) {
         let Some(&host) = self.plan.liars.get(self.dice.below(self.plan.liars.len().max(1))) else { return };

@@ -136,7 +136,7 @@ impl Log<'_> {
         self.clock().tick
     }
 
-    /// A date at which the record with this number existed, in milliseconds since 1970. None in its first seconds.
+    /// About when the record with this number was made, in milliseconds since 1970. None in its first seconds.
     pub fn date_of(self, record: u64) -> Option<u64> {
         match self.get::<Clock>(CLOCK, &[]) {
             Some(clock) if record >= clock.inherited.sealed => {
@@ -160,8 +160,11 @@ impl Log<'_> {
 
 /// Notes which part of the log is older than the edition, to which the cluster switches in this batch.
 pub(crate) fn adopt_edition(map: &mut MerkleMap, seq: Seq) {
-    let sealed = Log::of(map).sealed();
-    Clock { dated: sealed, inherited: Inherited { seq, sealed, begun_ms: 0 }, ..Clock::default() }.write(map);
+    let (sealed, head) = (Log::of(map).sealed(), Log::of(map).head());
+    // Until now, what has expired has waited for a compaction.
+    let has_expired_history = head.expired > 0 && head.floor.is_some();
+    let inherited = Inherited { seq, sealed, begun_ms: 0 };
+    Clock { dated: sealed, has_expired_history, inherited, ..Clock::default() }.write(map);
 }
 
 /// Removes the dates of records that are gone, except for the date of each seal.
@@ -201,14 +204,16 @@ impl Authority {
         let (members, stored) =
             (self.cluster.scope().membership, Log::of(map).all(TICKS, &[]).collect::<Vec<Stored>>());
         let reports = stored.iter().map(|it| it.report).filter(|report| report.epoch == self.cluster.epoch());
-        let reached = |part: fn(TickReport) -> u64, count| nth_largest(reports.clone().map(part), count);
-        let Some(records) = reached(|report| report.records, members.strong()) else { return };
-        let elapsed_ms = reached(|report| report.elapsed_ms, members.weak()).unwrap_or(0);
+        if reports.clone().count() < members.strong() {
+            return;
+        }
+        // In a strong quorum, the (f+1)th largest number lies between those of two correct replicas.
+        let agreed = |part: fn(TickReport) -> u64| nth_largest(reports.clone().map(part), members.weak()).unwrap_or(0);
+        let (elapsed_ms, records, date_ms) =
+            (agreed(|it| it.elapsed_ms), agreed(|it| it.records), agreed(|it| it.date_ms));
         if Duration::from_millis(elapsed_ms) < pace.pause {
             return;
         }
-        let dates = reports.clone().filter(|report| report.records >= records).map(|report| report.date_ms);
-        let date_ms = nth_largest(dates, members.weak()).expect("a strong quorum has reported these records");
         stored.iter().for_each(|it| drop(map.remove(&key(TICKS, it.replica.as_bytes()))));
 
         let last = Log::of(map).seal_before(u64::MAX);

@@ -47,6 +47,18 @@ fn no_date_at_any_number_of_replicas_shortens_or_prolongs_the_retention() {
 }
 
 #[test]
+fn a_liar_that_reports_first_in_every_tick_keeps_no_record_from_expiring() {
+    let mut it = Governed::retaining_for(600).with_edition();
+    it.send(SHOP, b"add");
+    for _ in 0..=10 {
+        let report = TickReport { records: 0, ..it.tick_report(0, 0) };
+        it.answer(LIAR, &SystemOperation::Tick(report));
+        it.tick(60_000, 1);
+    }
+    assert_eq!(it.retained(), 0);
+}
+
+#[test]
 fn a_liar_can_neither_speed_the_clock_up_nor_slow_it_down_nor_forge_a_date() {
     for lie in [0, u64::MAX] {
         let mut it = Governed::retaining_for(DAY).with_edition();
