@@ -173,7 +173,8 @@ impl StateMachine for EtcdStore {
         let rights = space.rights();
         if let Some(recorder) = space.recorder_mut() {
             recorder.describe();
-            if let Some(request) = HistoryRequest::parse(operation) {
+            let is_known = |request: &HistoryRequest| space.edition().is_some() || !request.needs_edition();
+            if let Some(request) = HistoryRequest::parse(operation).filter(is_known) {
                 return history::apply(space, context.room, rights.as_deref(), request, self.undo_step);
             }
         }

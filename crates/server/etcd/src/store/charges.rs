@@ -39,11 +39,12 @@ fn old_cost(change: &Change) -> usize {
     OLD_CHANGE_BYTES + 2 * change.kv.key.len() + change.kv.value.len() + user_bytes(change)
 }
 
-/// What a put costs under an edition once a change of this kind has replaced it.
+/// What a put costs under an edition once a change of this kind has replaced it. That is at most its live cost.
 fn history_cost(put: &Change, replaced_by: EventKind) -> usize {
     let (key_bytes, is_deleted) = (put.kv.key.len(), replaced_by == EventKind::Delete);
     let deletion = if is_deleted { DELETION_BYTES + 3 * key_bytes + attached_bytes(put) } else { 0 };
-    PUT_BYTES + 2 * (key_bytes + user_bytes(put)) + put.kv.value.len() + deletion
+    let cost = PUT_BYTES + 2 * (key_bytes + user_bytes(put)) + put.kv.value.len() + deletion;
+    if put.link.is_some() { cost } else { cost.min(old_cost(put) + attached_bytes(put)) }
 }
 
 /// What a put costs while it is current. That is at least what it counts for the quota.

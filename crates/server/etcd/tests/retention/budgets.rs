@@ -2,8 +2,10 @@
 
 use crate::cluster::{BUDGET, Cluster, HONEST, OTHER, RETENTION, THIEF, text, undo_of};
 use crate::governed::id;
+use crate::joint::CLOCKS;
 use synod_etcd::history::HistoryRequest;
 use synod_etcd::{LeaseId, PutRequest, Revision};
+use synod_governance::SystemOperation;
 use synod_governance::audit::{OPERATORS, SERVICE_STEP};
 use synod_kernel::Encode;
 use synod_testkit::chooser::{Chooser, Seeded};
@@ -80,6 +82,30 @@ fn a_client_at_its_budget_can_delete_and_is_free_again_without_a_compaction() {
     assert_eq!((it.usage(HONEST).history.used_bytes, it.contents_at(2)), (0, None));
     assert_eq!(it.get("key"), Some(value));
     assert!(it.put(HONEST, "key", ""));
+}
+
+#[test]
+fn the_adoption_of_the_edition_frees_a_client_whose_expired_history_nobody_has_compacted() {
+    let (mut it, value) = (Cluster::before_edition(5000), "x".repeat(10_000));
+    while it.put(HONEST, "key", &value) {}
+    for now_ms in [0, 1000 * RETENTION] {
+        let report = SystemOperation::Report { records: u64::MAX, now_ms };
+        CLOCKS.iter().for_each(|clock| drop(it.answer(*clock, &report)));
+    }
+    assert!(!it.put(HONEST, "key", ""));
+    let mut it = it.adopt_edition();
+    it.finish_work();
+    assert!(it.put(HONEST, "key", ""));
+}
+
+#[test]
+fn a_long_key_from_before_the_edition_costs_its_writer_no_more_once_another_client_has_deleted_it() {
+    let (mut it, key) = (Cluster::before_edition(5000), "k".repeat(1000));
+    it.put(HONEST, &key, "");
+    let mut it = it.adopt_edition();
+    let charged = |it: &Cluster| it.service.audit_log().account(id(HONEST)).map(|it| it.live_bytes + it.history_bytes);
+    let before = charged(&it);
+    assert!(it.delete(THIEF, &key) && charged(&it) <= before);
 }
 
 #[test]

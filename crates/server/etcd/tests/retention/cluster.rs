@@ -53,7 +53,7 @@ impl Cluster {
         Self::before_edition(5000).adopt_edition()
     }
 
-    fn result(&mut self, client: u8, operation: &impl Encode) -> Bytes {
+    pub(crate) fn result(&mut self, client: u8, operation: &impl Encode) -> Bytes {
         let ReplyBody::Executed(mut results) = self.send(client, &operation.to_bytes()) else { panic!("refused") };
         results.remove(0)
     }

@@ -4,8 +4,8 @@ use crate::budgets::change_something;
 use crate::cluster::{Cluster, HONEST, OTHER, THIEF, text, undo_of};
 use crate::governed::id;
 use crate::joint::CLOCKS;
-use synod_etcd::history::{Deed, Effect, HistoryAnswer, HistoryRequest, Undo};
-use synod_etcd::{Answer, LeaseId, Operation, PutRequest};
+use synod_etcd::history::{Deed, Effect, HistoryAnswer, HistoryRequest, Place, Undo};
+use synod_etcd::{Answer, LeaseId, Operation, Position, PutRequest, Revision};
 use synod_governance::audit::{LeaseEnd, OPERATORS};
 use synod_testkit::chooser::Seeded;
 
@@ -152,6 +152,21 @@ fn an_undo_can_be_undone_and_then_counts_no_longer() {
     it.put(THIEF, "key", "bad");
     it.undo(undo_of(id(THIEF), 1));
     assert_eq!(it.contents_at(0), before);
+}
+
+#[test]
+fn without_the_edition_a_preview_from_any_place_has_the_result_that_it_had_in_0_8_0() {
+    let mut it = Cluster::before_edition(5000);
+    ["first", "second"].into_iter().for_each(|value| assert!(it.put(HONEST, "key", value)));
+    let undo = Undo { client: None, ..undo_of(id(THIEF), it.revision()) };
+    let preview = |from| HistoryRequest::Preview { undo: undo.clone(), from: Some(from) };
+    let (key, change) = (text("key"), Position { revision: Revision::new(2), index: 0 });
+    let answer = it.ask(preview(Place::Keys { key: key.clone(), change: Some(change), has_undone: true }));
+    assert!(matches!(&answer, HistoryAnswer::Preview { planned, .. } if planned[0].effect == Effect::Restore));
+    let walk = Place::Changes { key: key.clone(), change, has_undone: true, is_blocked: false, latest: None };
+    for unknown in [walk, Place::Leases { lease: LeaseId::NONE, key }] {
+        assert!(matches!(Answer::parse(&it.result(HONEST, &preview(unknown))), Ok(Answer::Refused(_))));
+    }
 }
 
 #[test]

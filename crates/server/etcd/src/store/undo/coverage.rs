@@ -47,17 +47,18 @@ impl Undo {
 
     /// Whether it takes back what a client has done that has made this revision.
     fn covers(&self, client: Option<ClientId>, revision: Revision) -> bool {
-        revision > self.to && self.until.is_none_or(|last| revision <= last) && self.names(client)
+        revision > self.to && self.reaches(client, revision)
+    }
+
+    /// The same, however far it would have to go back.
+    pub(super) fn reaches(&self, client: Option<ClientId>, revision: Revision) -> bool {
+        self.until.is_none_or(|last| revision <= last) && (self.client.is_none() || self.client == client)
     }
 
     /// Whether it takes back the grant of a lease. A grant makes no revision, so those count that were made while the
     /// store was at the revision to go back to, or later.
     pub(super) fn covers_grant(&self, Act { client, revision }: Act) -> bool {
         revision >= self.to && self.until.is_none_or(|last| revision <= last) && self.target() == Some(client)
-    }
-
-    fn names(&self, client: Option<ClientId>) -> bool {
-        self.client.is_none() || self.client == client
     }
 }
 

@@ -151,7 +151,11 @@ impl Store<'_, '_> {
         let restored = walk.next.zip(earlier.as_ref()).and_then(|(at, change)| stands_for(at, change));
         let earlier = earlier.filter(|change| change.kind == EventKind::Put);
         plan.visit(current.kv.value.len() + earlier.as_ref().map_or(0, |change| change.kv.value.len()));
-        let is_written_since = walk.latest != Some(latest) && !self.undoes(undo, latest, &current);
+        // A preview can begin at any place. In release 0.8.0, a change from before the undo's start was no conflict.
+        let author = current.author.as_ref().map(|author| author.client);
+        let is_covered =
+            self.undoes(undo, latest, &current) || self.edition().is_none() && undo.reaches(author, latest.revision);
+        let is_written_since = walk.latest != Some(latest) && !is_covered;
         let is_conflict = is_written_since || walk.is_blocked && walk.latest.is_some();
         let put = |value, lease| (Effect::Restore, Work::Write { value: Some((value, lease)), restored });
         let (effect, work) = match earlier {
