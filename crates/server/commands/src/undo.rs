@@ -7,7 +7,7 @@ pub(crate) use words::{phrase, progress_json, progress_text};
 
 use crate::audit::auditor::Auditor;
 use crate::ceremony::connection::unexpected_answer;
-use crate::ceremony::text::{misuse, say};
+use crate::ceremony::text::{misuse, next, say};
 use crate::failure::{Cause, Failure};
 use crate::session::block_on;
 use crate::vote::{self, Voter};
@@ -109,7 +109,7 @@ pub fn run(arguments: &Undo) -> Result<(), Failure> {
         let undo = if *dry_run { undo } else { as_proposed(&voter, &auditor, undo).await? };
         let preview = Preview::read(&auditor, undo, *json).await?;
         if *json { preview.print_json() } else { preview.print() }?;
-        if *dry_run || preview.changes_nothing() {
+        if *dry_run || preview.is_needless() {
             return Ok(());
         }
         say("")?;
@@ -234,5 +234,13 @@ pub(crate) async fn report(client: &Client, answer: HistoryAnswer) -> Result<(),
             Some(_) | None => return say("The undo has ended, and another one has begun since."),
         }
     }
-    say(progress_text(&progress, &auditor.names().await?))
+    say(progress_text(&progress, &auditor.names().await?))?;
+    let (begun, ended) = (progress.begun, auditor.revision().await?);
+    if progress.counts.iter().all(|count| *count == 0) {
+        return Ok(());
+    }
+    next(
+        "To take this undo back, run:",
+        format_args!("undo --to {begun} --until {ended} --client '(operators)' --dir FOLDER"),
+    )
 }

@@ -120,6 +120,20 @@ fn the_same_undo_is_a_vote_whatever_is_written_meanwhile_and_looking_at_it_is_no
 }
 
 #[test]
+fn an_undo_that_meets_only_conflicts_counts_for_the_next_undo_and_an_undo_can_be_taken_back() {
+    let (site, _) = develop("--clients 2");
+    site.run("kv --dir client-2 put hat stolen");
+    site.run("kv --dir client put hat wrong");
+    assert!(site.run("undo --to 2 --client client-2 --dir alice").contains("would change no key"));
+    site.run("vote 1 --dir bob");
+    let undone = flowed(&decide(&site, "undo --to 3 --client client"));
+    assert_eq!(site.run("kv --dir client get hat"), "red\n");
+    assert!(undone.contains("undo --to 4 --until 5 --client '(operators)'"), "{undone}");
+    decide(&site, "undo --to 4 --until 5 --client (operators)");
+    assert_eq!(site.run("kv --dir client get hat"), "wrong\n");
+}
+
+#[test]
 fn a_cluster_with_a_retention_adopts_the_edition_with_its_history() {
     let site = found("shop/shop.card --governance joint --retention 1day");
     site.run("kv --dir shop put shop/hat red --timeout 1m");

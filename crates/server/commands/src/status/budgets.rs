@@ -191,7 +191,7 @@ fn alarm(usage: &Usage, kind: &str, budget: BudgetUsage) -> Option<String> {
         let (other, bytes) = (label(name), size(*bytes));
         format!(
             ". The client {other} has deleted or overwritten {bytes} of its values. If that was harm, `{program} undo \
-             --client {other}` also gives this room back"
+             --to REVISION --client {other}` also gives this room back"
         )
     });
     let outlook = outlook + &cause.unwrap_or_default();

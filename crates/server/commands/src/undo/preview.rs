@@ -10,6 +10,7 @@ use bytes::Bytes;
 use serde_json::{Map, json};
 use std::collections::BTreeMap;
 use synod_etcd::history::{Effect, HistoryAnswer, HistoryRequest, Planned, Undo};
+use synod_governance::audit::OPERATORS;
 
 /// How many keys of each kind the text lists.
 const LISTED: usize = 10;
@@ -28,11 +29,16 @@ pub(super) struct Preview {
     groups: BTreeMap<Effect, Group>,
     /// The keys whose later changes are overwritten. They are in one of the other groups, too.
     overwritten: Group,
+    /// Whether it is for one client under an edition, where it has effects even if it writes nothing.
+    releases: bool,
 }
 
 impl Preview {
     pub(super) async fn read(auditor: &Auditor, undo: Undo, lists_all: bool) -> Result<Self, Failure> {
-        let (mut preview, mut from) = (Self { undo, groups: BTreeMap::new(), overwritten: Group::default() }, None);
+        let releases =
+            auditor.cluster().contents().edition().is_some() && undo.client.is_some_and(|client| client != OPERATORS);
+        let mut preview = Self { undo, groups: BTreeMap::new(), overwritten: Group::default(), releases };
+        let mut from = None;
         loop {
             let answer = auditor.ask_store(&HistoryRequest::Preview { undo: preview.undo.clone(), from }).await?;
             let HistoryAnswer::Preview { revision, planned, next } = answer else { return Err(unexpected_answer()) };
@@ -53,15 +59,19 @@ impl Preview {
         }
     }
 
-    pub(super) fn changes_nothing(&self) -> bool {
+    pub(super) fn is_needless(&self) -> bool {
+        self.changes_nothing() && !self.releases
+    }
+
+    fn changes_nothing(&self) -> bool {
         self.groups.keys().all(|effect| matches!(effect, Effect::Conflict | Effect::Erased | Effect::KeepLease))
     }
 
     pub(super) fn print(&self) -> Result<(), Failure> {
-        say(if self.changes_nothing() {
-            "This undo would change nothing."
-        } else {
-            "This undo would do the following."
+        say(match (self.changes_nothing(), self.releases) {
+            (true, true) => "This undo would change no key.",
+            (true, false) => "This undo would change nothing.",
+            (false, _) => "This undo would do the following.",
         })?;
         let overwritten = Some(("later changes of others that are OVERWRITTEN", &self.overwritten));
         let groups = self.groups.iter().map(|(effect, group)| (words::effect(*effect).1, group));
@@ -69,6 +79,12 @@ impl Preview {
             let listed: String = subjects.iter().map(|subject| format!("    {}\n", quoted(subject))).collect();
             let more = if *count > LISTED as u64 { "    and more, which --dry-run --json lists\n" } else { "" };
             output::print(&format!("  {meaning}: {count}\n{listed}{more}"))?;
+        }
+        if self.releases {
+            say(
+                "The other clients no longer pay for the values that this client has deleted or overwritten, and later \
+                 undos pass over its changes.",
+            )?;
         }
         say("No undo brings back a lease that has ended, or the events that a compaction has taken from watches.")
     }

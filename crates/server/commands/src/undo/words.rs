@@ -2,7 +2,7 @@
 
 use crate::ceremony::names::Names;
 use crate::ceremony::text::quoted;
-use crate::output::{self, Text};
+use crate::output::Text;
 use serde_json::{Map, Value, json};
 use synod_etcd::history::{Effect, HistoryRequest, Progress, Undo};
 use synod_governance::audit::OPERATORS;
@@ -53,16 +53,14 @@ fn changes(Undo { to, until, prefix, client, overwrites, drops_leases }: &Undo, 
     format!("{what} after revision {to}{until}, {conflicts} later changes, and {leases} keys whose lease has ended")
 }
 
-pub(crate) fn progress_text(Progress { undo, counts, is_finished, begun }: &Progress, names: &Names) -> String {
+pub(crate) fn progress_text(Progress { undo, counts, is_finished, .. }: &Progress, names: &Names) -> String {
     let counted = Effect::ALL.into_iter().zip(counts).filter(|(_, count)| **count > 0);
     let meaning =
         |it| if it == Effect::Setting { "changes of users and roles that are reversed" } else { effect(it).1 };
     let lines: String = counted.map(|(it, count)| format!("\n  {}: {count}", meaning(it))).collect();
     let state = if *is_finished { "The last undo has ended" } else { "An undo IS RUNNING" };
     let lines = if lines.is_empty() { " It has found nothing to change.".to_owned() } else { lines };
-    let way_back = format!("\n`{} undo --to {begun} --client '(operators)'` takes it back.", output::program());
-    let way_back = if *is_finished && counts.iter().any(|count| *count > 0) { &way_back } else { "" };
-    format!("{state}. Its task: to take back {}.{lines}{way_back}", changes(undo, names))
+    format!("{state}. Its task: to take back {}.{lines}", changes(undo, names))
 }
 
 pub(crate) fn progress_json(Progress { undo, counts, is_finished, begun }: &Progress, names: &Names) -> Value {
