@@ -52,7 +52,14 @@ impl Timekeeper {
         if timers.is_none() && !replica.cluster().contents().is_joint() {
             return Ok(None);
         }
-        let own = OwnClient { folder: replica.own_client()?, client: OnceCell::new() };
+        let own = match replica.own_client() {
+            Ok(folder) => OwnClient { folder, client: OnceCell::new() },
+            Err(error) if timers.is_none() => {
+                tracing::warn!("this replica does not tell the time, by which votes and history expire: {error}");
+                return Ok(None);
+            }
+            Err(error) => return Err(error.into()),
+        };
         let refused = |source| RunError::System { action: "start the task that tells the time", source };
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(refused)?;
         let (stop, stopped) = oneshot::channel();

@@ -4,6 +4,7 @@
 //! nobody else orders in an idle cluster.
 
 use std::path::Path;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, PoisonError};
 use std::time::Instant;
 use synod_folders::FIRST_STATE_FILE;
@@ -12,12 +13,16 @@ use synod_storage::Erasing;
 
 /// What is left to do, and since when.
 #[derive(Debug, Default)]
-pub(crate) struct ErasureProgress(Mutex<Option<(Erasing, Instant)>>);
+pub(crate) struct ErasureProgress {
+    left: Mutex<Option<(Erasing, Instant)>>,
+    /// Whether the replica fetches a state. No purge begins meanwhile, and requests would only move its target.
+    is_fetching: AtomicBool,
+}
 
 impl ErasureProgress {
     /// Takes what the executor says of the data folder `data`. Returns whether that is news.
     pub(crate) fn note(&self, erasing: Option<Erasing>, data: &Path) -> bool {
-        let mut known = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut known = self.left.lock().unwrap_or_else(PoisonError::into_inner);
         if known.map(|(before, _)| before) == erasing {
             return false;
         }
@@ -31,6 +36,11 @@ impl ErasureProgress {
         true
     }
 
+    /// Takes how many entries the state has that the replica fetches; 0 if it fetches none.
+    pub(crate) fn note_transfer(&self, entries: u64) {
+        self.is_fetching.store(entries > 0, Ordering::Relaxed);
+    }
+
     /// Whether the sessions or the files of this replica may still have an erased value.
     pub(crate) fn is_pending(&self) -> bool {
         self.get().is_some()
@@ -38,12 +48,12 @@ impl ErasureProgress {
 
     /// What needs requests of the replica's client now.
     pub(crate) fn due(&self) -> Option<Erasing> {
-        let (erasing, since) = self.get()?;
+        let (erasing, since) = self.get().filter(|_| !self.is_fetching.load(Ordering::Relaxed))?;
         (matches!(erasing, Erasing::Files(_)) || since.elapsed() >= SCRUB_DELAY).then_some(erasing)
     }
 
     fn get(&self) -> Option<(Erasing, Instant)> {
-        *self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        *self.left.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -373,6 +373,7 @@ impl<M: StateMachine, D: Disk + 'static> Worker<M, D> {
         let (entries, total) = self.executor.fetched();
         self.metrics.transfer_entries_fetched.set(entries.cast_signed());
         self.metrics.transfer_entries.set(total.cast_signed());
+        self.space.erasure.note_transfer(total);
     }
 
     /// Shows how far an erasure is. The digests of results are the only file that the executor does not purge.
