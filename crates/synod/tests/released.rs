@@ -11,6 +11,7 @@ use serde_json::{Value, json};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::thread;
 use std::time::SystemTime;
 use tempfile::TempDir;
 
@@ -406,5 +407,47 @@ fn cluster_with_a_retention_of_bde20156() {
     assert_eq!((&log["changes"][0]["client"], &log["changes"][0]["value"]), (&json!("shop"), &json!("tea")));
     cluster.run(&format!("audit verify {saved}")).expect(0, &[]);
     cluster.reports("audit log --key password --values --json --dir client", "expected-audit.json");
-    cluster.run("audit witness cluster.witness --dir client --timeout 1m").expect(0, &[]);
+    adopts_the_edition_under_load(&cluster, "password", "expected-audit.json");
+}
+
+/// Its state lies on disk, and its history has a theft and an undo.
+#[test]
+fn recommended_cluster_of_3232305a() {
+    let cluster = Released::start("3232305a/etcd-recommended");
+    let (read, released) = (cluster.kv("client", &["--json", "range", ""]), cluster.read("expected.json"));
+    let read = read.expect(0, &[]).json();
+    assert!(read["revision"] == released["revision"] && read["entries"] == released["entries"]);
+    cluster.reports("audit log --key balance --values --json --dir client", "expected-history.json");
+    adopts_the_edition_under_load(&cluster, "balance", "expected-history.json");
+    // This undo has the rules of the edition, and takes back what an undo has written with the earlier rules.
+    for operator in ["alice", "bob"] {
+        cluster.run(&format!("undo --to 14006 --prefix balance --dir {operator} --timeout 1m")).expect(0, &[]);
+    }
+    assert_eq!(cluster.kv("client", &["get", "--raw", "balance"]).expect(0, &[]).output, "0");
+    cluster.run("audit witness cluster.witness --dir client --timeout 1m").expect(0, &["extends"]);
+}
+
+/// The history of a key stays as the release has reported it into a file, and the release's witness goes on.
+fn adopts_the_edition_under_load(cluster: &Released, key: &str, file: &str) {
+    let witness = || cluster.run("audit witness cluster.witness --dir client --timeout 1m").expect(0, &["extends"]);
+    witness();
+    cluster.run("change propose --edition 2027 --dir alice --out adopt").expect(0, &[]);
+    for operator in ["alice", "bob", "carol"] {
+        cluster.run(&format!("change approve adopt --dir {operator}")).expect(0, &[]);
+    }
+    let apply = "change apply adopt alice.approval bob.approval carol.approval --dir alice --timeout 2m";
+    let puts = thread::scope(|scope| {
+        let (change, mut puts) = (scope.spawn(|| cluster.run(apply).expect(0, &[])), 0);
+        while puts == 0 || !change.is_finished() {
+            puts += 1;
+            cluster.kv("client", &["put", "load", &puts.to_string()]).expect(0, &[]);
+        }
+        puts
+    });
+    assert_eq!(cluster.run("status --json --dir client").expect(0, &[]).json()["edition"], 2027);
+    cluster.kv("client", &["del", "load"]).expect(0, &[]);
+    let load = cluster.run("audit log --key load --limit 10000 --json --dir client").expect(0, &[]).json();
+    assert_eq!(load["changes"].as_array().unwrap().len(), puts + 1);
+    cluster.reports(&format!("audit log --key {key} --values --json --dir client"), file);
+    witness();
 }
