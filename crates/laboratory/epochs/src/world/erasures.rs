@@ -10,6 +10,8 @@ use synod_testkit::disk::MemoryDisk;
 
 /// Bytes at the beginning of a value that are searched for. A longer value may be cut in two by its file.
 const SEARCHED_BYTES: usize = 20;
+/// A replica closes a handover connection that is silent for so long, which frees the states that it has kept for it.
+const SILENCE_MAX: u64 = 30 * time::CLOCK_SECOND;
 
 /// What the replicas know of erasures.
 #[derive(Default)]
@@ -26,7 +28,8 @@ impl World {
         let pause = self.dice.between(MILLISECOND, 20 * MILLISECOND);
         self.after(pause, Event::Erasure);
         let host = self.dice.below(self.hosts.len());
-        let Some(process) = self.hosts[host].process.as_ref().filter(|it| it.running.is_some()) else { return Ok(()) };
+        let Some(process) = self.hosts[host].process.as_mut().filter(|it| it.running.is_some()) else { return Ok(()) };
+        process.askers.retain(|asker, _| process.asked.get(asker).is_some_and(|asked| self.now < asked + SILENCE_MAX));
         let operation = match process.executor.erasing() {
             None => return self.search_disk(host),
             Some(Erasing::Files(_)) => SystemOperation::Clients { after: None },
@@ -51,7 +54,9 @@ impl World {
     /// A correct replica that has not finished an erasure, or whose disk was not searched since.
     pub(super) fn unfinished_erasure(&self) -> Option<String> {
         let is_unfinished = |host: &usize| self.hosts[*host].running().is_some() && self.unsearched(*host).is_some();
-        (0..self.hosts.len()).find(is_unfinished).map(|host| format!("host {host} does not finish an erasure"))
+        let host = (0..self.hosts.len()).find(is_unfinished)?;
+        let erasing = self.hosts[host].process.as_ref()?.executor.erasing();
+        Some(format!("host {host} does not finish an erasure: it is at {erasing:?}"))
     }
 
     /// Whether the sessions may have been scrubbed of a request that was executed in this batch.

@@ -106,7 +106,7 @@ impl World {
         key: [u8; 32],
         question: &Question,
     ) -> Result<Option<Answer>, Violation> {
-        let Some(Process { coordinator, askers, false_states, .. }) = &mut self.hosts[host].process else {
+        let Some(Process { coordinator, askers, asked, false_states, .. }) = &mut self.hosts[host].process else {
             return Ok(None);
         };
         // Simulated clients have no transport keys, and may all make backups.
@@ -118,6 +118,7 @@ impl World {
         // A client opens a new connection for each question.
         let mut once = Asker::new(key);
         let asker = if role == Role::Saver { &mut once } else { askers.entry(from).or_insert_with(|| Asker::new(key)) };
+        asked.insert(from, self.now);
         coordinator.admit(asker, role);
         let answer = match question {
             Question::Survey { epoch, wants_states } => {

@@ -65,6 +65,8 @@ pub(super) struct Process {
     pub(super) asking: BTreeMap<String, u64>,
     /// The handover connection of each other host.
     pub(super) askers: BTreeMap<End, Asker>,
+    /// The virtual time at which each of them has asked last.
+    pub(super) asked: BTreeMap<End, u64>,
     /// The states that a liar has made up for each asker.
     pub(super) false_states: BTreeMap<End, BTreeMap<Seq, Snapshot>>,
     pub(super) polls_at: u64,
@@ -194,6 +196,7 @@ impl World {
             fetched: None,
             asking: BTreeMap::new(),
             askers: BTreeMap::new(),
+            asked: BTreeMap::new(),
             false_states: BTreeMap::new(),
             polls_at: self.now,
         });
