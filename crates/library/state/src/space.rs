@@ -371,7 +371,8 @@ impl<'a> Space<'a> {
 
     fn begin(&mut self) {
         if let Some(journal) = &mut self.journal {
-            if journal.before.len() == JOURNAL_ENTRIES && journal.copy.is_none() {
+            let is_full = journal.before.len() == JOURNAL_ENTRIES || journal.held_bytes >= JOURNAL_BYTES;
+            if is_full && journal.copy.is_none() {
                 journal.copy = Some(self.map.clone());
             }
             journal.is_writing = true;
@@ -382,8 +383,11 @@ impl<'a> Space<'a> {
     fn wrote(&mut self, key: Option<Vec<u8>>, before: Option<&Bytes>) {
         if let Some(journal) = &mut self.journal {
             journal.is_writing = false;
-            if let Some(key) = key.filter(|_| journal.copy.is_none()) {
-                journal.before.entry(key).or_insert_with(|| before.cloned());
+            if let Some(key) = key.filter(|_| journal.before.len() < JOURNAL_ENTRIES) {
+                journal.before.entry(key).or_insert_with(|| {
+                    journal.held_bytes += before.map_or(0, Bytes::len);
+                    if journal.copy.is_some() { Before::InCopy } else { Before::Held(before.cloned()) }
+                });
             }
         }
     }
@@ -402,6 +406,17 @@ pub(crate) enum End {
 
 /// Keys whose values a [`Journal`] records, at most.
 const JOURNAL_ENTRIES: usize = 1024;
+/// Bytes of values after which it holds no further value. A state on disk would otherwise be read into memory.
+const JOURNAL_BYTES: usize = 4 << 20;
+
+/// The value that a key had before an operation.
+#[derive(Debug)]
+enum Before {
+    /// This value, or none.
+    Held(Option<Bytes>),
+    /// The value that the key has in the journal's copy of the map.
+    InCopy,
+}
 
 /// The values that one operation has overwritten.
 ///
@@ -411,8 +426,9 @@ const JOURNAL_ENTRIES: usize = 1024;
 #[derive(Debug, Default)]
 pub(crate) struct Journal {
     /// The keys that the operation has written to, with the values that they had before.
-    before: BTreeMap<Vec<u8>, Option<Bytes>>,
-    /// The map after those writes, if the operation has gone on beyond [`JOURNAL_ENTRIES`].
+    before: BTreeMap<Vec<u8>, Before>,
+    held_bytes: usize,
+    /// The map as it was when the operation went on beyond [`JOURNAL_ENTRIES`] or [`JOURNAL_BYTES`].
     copy: Option<MerkleMap>,
     /// Whether a write is in progress.
     is_writing: bool,
@@ -425,12 +441,15 @@ impl Journal {
         if self.before.len() >= JOURNAL_ENTRIES {
             return 1;
         }
-        let changed = self
-            .before
-            .iter()
-            .map(|(key, before)| (key, before.as_ref(), map.value(key)))
-            .filter(|(_, before, now)| *before != now.as_deref());
-        let digests = changed.map(|(key, _, now)| {
+        let changed = self.before.iter().filter_map(|(key, before)| {
+            let before = match before {
+                Before::Held(value) => value.as_ref().map(Cow::Borrowed),
+                Before::InCopy => self.copy.as_ref().and_then(|copy| copy.value(key)),
+            };
+            let now = map.value(key);
+            (before != now).then_some((key, now))
+        });
+        let digests = changed.map(|(key, now)| {
             let now = now.as_deref();
             let lengths = [key.len() as u64, now.map_or(u64::MAX, |value| value.len() as u64)].map(u64::to_le_bytes);
             let Digest([a, b, c, d, e, f, g, h, ..]) =
@@ -443,7 +462,7 @@ impl Journal {
     /// Drops the recorded values, so that the writes are permanent. Returns whether there were any.
     pub(crate) fn keep(&mut self) -> bool {
         let has_written = !self.before.is_empty();
-        self.copy = None;
+        (self.copy, self.held_bytes) = (None, 0);
         // Unlike `clear`, this keeps some memory for the next operation.
         while self.before.pop_last().is_some() {}
         has_written
@@ -458,10 +477,12 @@ impl Journal {
         if let Some(copy) = self.copy.take() {
             *map = copy;
         }
+        self.held_bytes = 0;
         for (key, before) in core::mem::take(&mut self.before) {
             match before {
-                Some(value) => drop(map.insert(&key, &value).expect("the map has held this entry")),
-                None => drop(map.remove(&key)),
+                Before::Held(Some(value)) => drop(map.insert(&key, &value).expect("the map has held this entry")),
+                Before::Held(None) => drop(map.remove(&key)),
+                Before::InCopy => {}
             }
         }
     }
