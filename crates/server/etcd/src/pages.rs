@@ -178,6 +178,10 @@ impl<'r> Page<'r> {
         if !self.request.is_met(&kv) {
             return true;
         }
+        if self.drops_values {
+            // The key is a part of the record that has the value, and would keep that record in memory.
+            kv.key = Bytes::copy_from_slice(&kv.key);
+        }
         let sort_key = (!self.request.is_in_key_order()).then(|| (self.request.rank(&kv), kv.key.clone()));
         if self.drops_values {
             kv.value = Bytes::new();

@@ -3,7 +3,6 @@
 use super::Store;
 use super::allowance::Allowance;
 use super::authors::Occasion;
-use super::versions::Stored;
 use super::write::DELETED_AT_ONCE;
 use crate::answer::{Answer, LeaseStatus, Vote};
 use crate::error::Error;
@@ -107,9 +106,9 @@ impl Store<'_, '_> {
         }
         let mut from = Bytes::new();
         for _ in 0..(lease.keys as usize).div_ceil(DELETED_AT_ONCE) {
-            let keys = self.keys_of(id, &from).map(|key| self.current(&key).expect("a key of a lease exists"));
-            let first: Vec<Stored> = keys.take(DELETED_AT_ONCE).collect();
-            for current in first {
+            let first: Vec<Vec<u8>> = self.keys_of(id, &from).take(DELETED_AT_ONCE).map(Cow::into_owned).collect();
+            for key in first {
+                let current = self.current(&key).expect("a key of a lease exists");
                 self.tables.remove(&tables::lease_key(id, &current.change.kv.key));
                 self.delete(&current, occasion);
                 // A state on disk would pass the marks of all deleted keys again.

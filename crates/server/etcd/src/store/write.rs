@@ -14,7 +14,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use synod_kernel::Encode;
 
-/// Keys that a deletion has in memory at a time, at most.
+/// Keys that a deletion has in memory at a time, at most. It has only one of their values.
 pub(super) const DELETED_AT_ONCE: usize = 1000;
 
 /// What a put will write.
@@ -98,24 +98,26 @@ impl Store<'_, '_> {
         let prev_kvs = if request.prev_kv { self.show_all(&request.range)? } else { Vec::new() };
         let mut rest = request.range.clone();
         for _ in 0..count.div_ceil(DELETED_AT_ONCE) {
-            let first: Vec<Stored> = self.all_current(&rest).take(DELETED_AT_ONCE).collect();
-            first.iter().for_each(|current| self.delete(current, Occasion::Request));
-            // A state on disk would pass the marks of all deleted keys again.
-            rest.key = first.last().map_or(rest.key, |last| last.change.kv.key.clone());
+            let first: Vec<Position> = self.positions(&rest).take(DELETED_AT_ONCE).collect();
+            for position in first {
+                let current = self.find(position).expect("a key has its latest change");
+                self.delete(&current, Occasion::Request);
+                // A state on disk would pass the marks of all deleted keys again.
+                rest.key = current.change.kv.key;
+            }
         }
         Ok(DeleteRangeResponse { revision: self.revision(), deleted: count as u64, prev_kvs })
     }
 
-    /// The changes that have given the keys of a range their values.
-    fn all_current<'k>(&'k self, range: &'k KeyRange) -> impl Iterator<Item = Stored> + 'k {
-        let positions = self.keys(range, None).filter_map(|(_, written)| written).map(|written| written.position());
-        positions.map(|position| self.find(position).expect("a key has its latest change"))
+    /// Where the keys of a range have got their values.
+    fn positions<'k>(&'k self, range: &'k KeyRange) -> impl Iterator<Item = Position> + 'k {
+        self.keys(range, None).filter_map(|(_, written)| written).map(|written| written.position())
     }
 
     /// Puts all keys of a range into the answer, if space is left.
     fn show_all(&mut self, range: &KeyRange) -> Result<Vec<KeyValue>, Error> {
         let (mut kvs, mut bytes) = (Vec::new(), 0);
-        for kv in self.all_current(range).map(|current| current.change.kv) {
+        for kv in self.positions(range).map(|position| self.change(position).kv) {
             bytes += kv.size();
             kvs.push(kv);
             if bytes > self.bytes_left {

@@ -32,12 +32,15 @@ pub(crate) fn undo_of(client: ClientId, to: i64) -> Undo {
     Undo { to, until: None, prefix: Bytes::new(), client, overwrites: false, drops_leases: false }
 }
 
+pub(crate) fn store(undo_step: usize) -> EtcdStore {
+    let levels = Levels { cluster: Digest::ZERO, first: Level::NEWEST, needed: 3 };
+    EtcdStore::new(CLOCKS.map(id), 2, 1 << 30).with_undo_step(undo_step).with_levels(levels)
+}
+
 impl Cluster {
     /// A cluster with a retention and without an edition, whose undo looks at so many changes in a step.
     pub(crate) fn before_edition(undo_step: usize) -> Self {
-        let store = EtcdStore::new(CLOCKS.map(id), 2, 1 << 30).with_undo_step(undo_step);
-        let levels = Levels { cluster: Digest::ZERO, first: Level::NEWEST, needed: 3 };
-        let mut it = Governed::joint().running(store.with_levels(levels));
+        let mut it = Governed::joint().running(store(undo_step));
         it.change_rules(|rules| rules.retention = Some(Retention { seconds: RETENTION, budget: BUDGET }));
         it.decide(register("thief", THIEF));
         it.decide(register("other", OTHER));

@@ -14,4 +14,5 @@ mod governed;
 #[path = "../../../../library/governance/tests/all/joint.rs"]
 #[allow(dead_code, reason = "other crates use the rest")]
 mod joint;
+mod memory;
 mod undo;
