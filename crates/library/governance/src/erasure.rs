@@ -1,9 +1,9 @@
 //! What follows when the service has erased a value, under an edition.
 //!
 //! The sessions still have the results and the digests of earlier requests, which can give the value away. They are
-//! *scrubbed* in bounded steps, once f+1 replicas have asked for that. A correct replica waits [`SCRUB_DELAY`] before it
-//! asks, so that a client which is just repeating a request still gets its result. No state after the last step has a
-//! trace of the value, and each replica then purges its own files.
+//! *scrubbed* in bounded steps, once f+1 replicas have asked for that. A correct replica waits [`SCRUB_DELAY`] before
+//! it asks, so that a client which is just repeating a request still gets its result. No state after the last step has
+//! a trace of the value, and each replica then purges its own files.
 //!
 //! Only the last erasure has a record, under the second byte 30. A further erasure begins anew, and covers the earlier
 //! ones.

@@ -101,7 +101,8 @@ pub enum SystemOperation {
         /// Where the page before has ended; empty for the first page.
         after: Bytes,
     },
-    /// Under a retention without an edition, the client of a replica says that the audit log had so many records at some time.
+    /// Under a retention without an edition, the client of a replica says that the audit log had so many records at
+    /// some time.
     Report {
         /// The records that the replica has seen.
         records: u64,

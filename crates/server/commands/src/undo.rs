@@ -85,8 +85,8 @@ pub struct Erase {
 }
 
 /// What becomes of the other copies of an erased value, under an edition and without one.
-const PURGED: &str = "It leaves the replicas' sessions and files in about a minute, or in a minute more for each GiB of \
-                      state. `synod status` names the replicas that have not finished.";
+const PURGED: &str = "The replicas now remove it from their sessions and files, and `synod status` names those that \
+                      have not finished.";
 const NOT_PURGED: &str = "Without the edition, the replicas' sessions and files may keep it for any time.";
 
 /// Shows what an undo would do, and proposes it.

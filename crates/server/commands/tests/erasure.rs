@@ -40,7 +40,8 @@ fn traces(site: &Site, replica: usize) -> Vec<String> {
     kinds
 }
 
-/// The segments, checkpoints and records of a replica with their parity. They stay open, whatever becomes of their names.
+/// The segments, checkpoints and records of a replica with their parity. They stay open, whatever becomes of their
+/// names.
 fn open_data(site: &Site, replica: usize) -> Vec<(PathBuf, File)> {
     let paths = files(site.path(&format!("replica-{replica}/data"))).into_iter();
     let numbered = paths.filter(|path| path.to_str().unwrap().ends_with(|last: char| last.is_ascii_digit()));

@@ -75,8 +75,8 @@ pub(super) fn own_client(folder: &ReplicaFolder) -> Option<ClientFolder> {
 }
 
 /// Has requests ordered that change nothing, while the disk is full only of what checkpoints remove, or a state on disk
-/// has far too many obsolete records, or an erasure is not finished. If [`CHECKPOINTS_MAX`] have not helped a full disk,
-/// it goes on only after the state has lost a quarter. A purge that does not end goes on slowly. Never returns.
+/// has far too many obsolete records, or an erasure is not finished. If [`CHECKPOINTS_MAX`] have not helped a full
+/// disk, it goes on only after the state has lost a quarter. A purge that does not end goes on slowly. Never returns.
 pub(super) async fn bring_checkpoints_about(space: Arc<DiskSpace>, folder: ClientFolder) {
     let descriptor = folder.cluster().contents();
     // The page after the last client is empty. Whether this client may see it does not matter.

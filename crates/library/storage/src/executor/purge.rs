@@ -1,7 +1,7 @@
 //! Purges the files of a replica after an erasure, by having all of them written anew.
 //!
-//! From some batch on, the state has [no trace](synod_governance::Erasure::scrubbed) of the value. A purge begins when no
-//! earlier checkpoint has to be kept and no transfer is under way, so whatever is written from then on is clean:
+//! From some batch on, the state has [no trace](synod_governance::Erasure::scrubbed) of the value. A purge begins when
+//! no earlier checkpoint has to be kept and no transfer is under way, so whatever is written from then on is clean:
 //!
 //! * The next compaction of the log takes a new file, and removes all other segments and the spares.
 //! * A state in memory gets a new base. A draft of a base, or a copy to the disk, that was begun earlier is given up.

@@ -169,19 +169,19 @@ impl Budgets {
         reference: &Reference,
     ) -> Verdict {
         let usages = reference.usages();
-        for now in usages.iter().filter(|_| plan.shapes[agreed.epoch].government.edition.is_some()) {
-            let client = ClientId::new(now.client.key);
+        for after in usages.iter().filter(|_| plan.shapes[agreed.epoch].government.edition.is_some()) {
+            let client = ClientId::new(after.client.key);
             // A key that goes with a lease which nobody else has touched is the client's own doing.
             let is_own = |change: &Change| change.displacer(client).is_none();
             let has_sent = agreed.batch.requests().iter().any(|request| request.key().client == client);
-            let has_same_budget = |before: &&Usage| before.live.budget_bytes == now.live.budget_bytes;
+            let has_same_budget = |before: &&Usage| before.live.budget_bytes == after.live.budget_bytes;
             let before = self.usage(client).filter(has_same_budget).filter(|_| !has_sent && !made.iter().any(is_own));
             let Some(before) = before else { continue };
             // What the client's last operation has written beyond its live budget has to count somewhere.
             let counted = |it: &Usage| it.history.used_bytes + it.live.used_bytes.saturating_sub(it.live.budget_bytes);
-            let has_room = now.live.used_bytes <= before.live.used_bytes && counted(now) <= counted(before);
-            ensure!(has_room, Budgets, "a client sends nothing, and its budgets go from {before:?} to {now:?}");
-            let is_displaced = now.live.used_bytes < before.live.used_bytes;
+            let has_room = after.live.used_bytes <= before.live.used_bytes && counted(after) <= counted(before);
+            ensure!(has_room, Budgets, "a client sends nothing, and its budgets go from {before:?} to {after:?}");
+            let is_displaced = after.live.used_bytes < before.live.used_bytes;
             self.events.extend(is_displaced.then_some("values displaced at no cost to their writers"));
         }
         self.usages = usages;

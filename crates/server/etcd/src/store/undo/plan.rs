@@ -186,8 +186,8 @@ impl Store<'_, '_> {
         *lease == LeaseId::NONE || self.lease(*lease).is_some() && granted < *mod_revision
     }
 
-    /// Plans to end the leases that the client has granted, unless a key that the undo leaves depends on them. It begins
-    /// at one key of one lease, and returns where it goes on.
+    /// Plans to end the leases that the client has granted, unless a key that the undo leaves depends on them. It
+    /// begins at one key of one lease, and returns where it goes on.
     fn plan_leases(&self, coverage: &Coverage<'_>, first: LeaseId, first_key: &[u8], plan: &mut Plan) -> Place {
         for (entry, owner) in self.tables.range(&tables::owner(first), &[OWNERS + 1]) {
             let (lease, Owner { client, granted }) = (tables::lease_in(&entry), tables::read(owner));
