@@ -126,6 +126,7 @@ pub enum SystemOperation {
 
 /// The result of a [`SystemOperation`].
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[expect(clippy::large_enum_variant, reason = "an answer is encoded or read at once, and never stored")]
 pub enum SystemAnswer {
     /// It was carried out.
     Done,

@@ -193,7 +193,8 @@ impl Recorder {
     pub fn user(&self, event: &Event) -> Option<String> {
         let (user, is_short) =
             (self.user.as_ref()?, self.tariff == Tariff::Prepaid && matches!(event, Event::Delete { .. }));
-        Some(user[..user.floor_char_boundary(if is_short { DELETER_NAME_BYTES } else { usize::MAX })].into())
+        let fits = |(at, letter): &(usize, char)| !is_short || at + letter.len_utf8() <= DELETER_NAME_BYTES;
+        Some(user.char_indices().take_while(fits).map(|(_, letter)| letter).collect())
     }
 
     /// A new salt. Nobody can compute it from the state after a later record.

@@ -49,7 +49,8 @@ impl Store for Disk {
     }
 
     fn read(&self, pointer: &Pointer) -> Option<Bytes> {
-        let record = self.file.lock().unwrap()[pointer.position as usize..][..pointer.length as usize].to_vec();
+        let start = usize::try_from(pointer.position).unwrap();
+        let record = self.file.lock().unwrap()[start..][..pointer.length as usize].to_vec();
         self.peak_bytes.fetch_max(self.held_bytes.fetch_add(record.len(), Relaxed) + record.len(), Relaxed);
         Some(Bytes::from_owner(Held { record, held_bytes: self.held_bytes.clone() }))
     }

@@ -234,8 +234,9 @@ impl Changes {
             }
             _ => {}
         }
-        let ended: BTreeMap<_, _> =
-            self.leases.extract_if(.., |id, _| !self.contents.leases.contains_key(id)).collect();
+        let (leases, ended): (BTreeMap<_, _>, _) =
+            std::mem::take(&mut self.leases).into_iter().partition(|(id, _)| self.contents.leases.contains_key(id));
+        self.leases = leases;
         for change in self.keys.values_mut().flatten() {
             change.has_lost_its_lease |= change.held.as_ref().is_some_and(|held| ended.contains_key(&held.lease));
         }
