@@ -141,6 +141,8 @@ pub enum Effect {
     EndLease,
     /// Such a lease stays, because a key that the undo leaves is attached to it.
     KeepLease,
+    /// A conflict whose key is still on the lease to which an undone change has attached it.
+    KeepAttachment,
 }
 
 /// One line of a preview.
@@ -272,7 +274,7 @@ impl HistoryAnswer {
 
 impl Effect {
     /// All of them, in order.
-    pub const ALL: [Self; 8] = [
+    pub const ALL: [Self; 9] = [
         Self::Restore,
         Self::Delete,
         Self::LeaseEnded,
@@ -281,6 +283,7 @@ impl Effect {
         Self::Setting,
         Self::EndLease,
         Self::KeepLease,
+        Self::KeepAttachment,
     ];
 }
 
@@ -333,6 +336,7 @@ wire!(enum Effect("effect") {
     5 => Setting,
     6 => EndLease,
     7 => KeepLease,
+    8 => KeepAttachment,
 });
 wire!(struct Planned { subject: bytes("subject", MAX_KEY_BYTES), effect, overwrites });
 wire!(struct Progress { undo, begun, counts: list("counts", Effect::ALL.len()), is_finished });

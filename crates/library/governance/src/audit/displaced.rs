@@ -55,7 +55,8 @@ impl Log<'_> {
     /// The client that has displaced most of a writer's values, and their bytes.
     pub(super) fn chief_displacer(self, writer: ClientId) -> Option<(ClientId, u64)> {
         let tallies = self.0.scan_prefix(&key(DISPLACED_BY, writer.as_bytes())).take(COMPARED_MAX);
-        let chief = tallies.map(|(_, tally)| super::read::<Tally>(tally)).max_by_key(|tally| tally.bytes)?;
+        let of_clients = tallies.map(|(_, tally)| super::read::<Tally>(tally)).filter(|tally| tally.by != OPERATORS);
+        let chief = of_clients.max_by_key(|tally| tally.bytes)?;
         (chief.bytes > 0).then_some((chief.by, chief.bytes))
     }
 

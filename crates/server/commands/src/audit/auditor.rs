@@ -9,6 +9,7 @@ use crate::ceremony::names::Names;
 use crate::failure::{Cause, Failure};
 use crate::genesis::is_etcd;
 use bytes::Bytes;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use synod_client::Client;
 use synod_etcd::history::{HistoryAnswer, HistoryError, HistoryRequest, Progress};
@@ -151,6 +152,22 @@ impl Auditor {
 
     pub(crate) async fn accounts(&self) -> Result<Vec<Account>, Failure> {
         read_accounts(async |question| self.ask(question).await).await
+    }
+
+    /// Under an edition, the bytes that count for each client's budget of history. Displaced values may not count.
+    pub(super) async fn counted_history(&self) -> Result<BTreeMap<ClientId, u64>, Failure> {
+        let mut all = BTreeMap::new();
+        while self.cluster().contents().edition().is_some() {
+            let after = all.keys().next_back().copied();
+            let AuditAnswer::Usage(page) = self.ask(AuditQuestion::Usage { after, now_ms: 0 }).await? else {
+                return Err(unexpected_answer());
+            };
+            all.extend(page.iter().map(|usage| (ClientId::new(usage.client.key), usage.history.used_bytes)));
+            if all.keys().next_back().copied() == after {
+                break;
+            }
+        }
+        Ok(all)
     }
 
     /// The clients that are served. Of the replicas, only an operator learns of other clients than itself.

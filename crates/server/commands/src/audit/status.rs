@@ -50,7 +50,11 @@ pub(super) async fn run(auditor: &Auditor, is_json: bool) -> Result<(), Failure>
     let floor = status.floor.map(|floor| format!(" {reach} revision {floor}.")).unwrap_or_default();
     let retention = review::duration(auditor.retention);
     say(format_args!("Changes are retained for {retention}. Records in the log: {retained}{since}.{floor}"))?;
-    let rows = accounts.iter().map(|account| row(account, budget_of(account), &names));
+    let counted = auditor.counted_history().await?;
+    let rows = accounts.iter().map(|account| {
+        let history_bytes = counted.get(&ClientId::new(account.client.key)).copied().unwrap_or(account.history_bytes);
+        row(&Account { history_bytes, ..account.clone() }, budget_of(account), &names)
+    });
     let heading = ["CLIENT", "FINGERPRINT", "LIVE", "HISTORY"].map(str::to_owned).to_vec();
     output::print(&format!("\n{}", output::table(&[heading].into_iter().chain(rows).collect::<Vec<_>>())))?;
     let cluster = auditor.cluster();

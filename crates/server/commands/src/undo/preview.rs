@@ -64,7 +64,8 @@ impl Preview {
     }
 
     fn changes_nothing(&self) -> bool {
-        self.groups.keys().all(|effect| matches!(effect, Effect::Conflict | Effect::Erased | Effect::KeepLease))
+        let stays = [Effect::Conflict, Effect::Erased, Effect::KeepLease, Effect::KeepAttachment];
+        self.groups.keys().all(|effect| stays.contains(effect))
     }
 
     pub(super) fn print(&self) -> Result<(), Failure> {
@@ -80,6 +81,7 @@ impl Preview {
             let more = if *count > LISTED as u64 { "    and more, which --dry-run --json lists\n" } else { "" };
             output::print(&format!("  {meaning}: {count}\n{listed}{more}"))?;
         }
+        self.advice().try_for_each(say)?;
         if self.releases {
             say(
                 "The other clients no longer pay for the values that this client has deleted or overwritten, and later \
@@ -87,6 +89,28 @@ impl Preview {
             )?;
         }
         say("No undo brings back a lease that has ended, or the events that a compaction has taken from watches.")
+    }
+
+    /// What the operators have to decide or to do about leases.
+    fn advice(&self) -> impl Iterator<Item = &'static str> {
+        let has = |effect| self.groups.contains_key(&effect);
+        let advice = [
+            (has(Effect::LeaseEnded), "With --without-leases, the keys whose lease has ended come back for good."),
+            (
+                has(Effect::Restore) && self.undo.drops_leases,
+                "A key whose lease has ended comes back FOR GOOD. If it is a lock or names a leader, delete it.",
+            ),
+            (
+                has(Effect::KeepLease),
+                "A lease that stays has the time that this client has chosen, so a lock on it may never end. Look at it \
+                 with `etcdctl lease timetolive --keys`, and revoke it.",
+            ),
+            (
+                has(Effect::KeepAttachment),
+                "A key that stays on a lease goes with that lease. To keep it, write it again.",
+            ),
+        ];
+        advice.into_iter().filter_map(|(applies, sentence)| applies.then_some(sentence))
     }
 
     pub(super) fn print_json(&self) -> Result<(), Failure> {

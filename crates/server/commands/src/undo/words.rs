@@ -12,14 +12,15 @@ pub(super) fn effect(effect: Effect) -> (&'static str, &'static str) {
     match effect {
         Effect::Restore => ("restored", "keys that get an earlier value back"),
         Effect::Delete => ("deleted", "keys that are deleted, because they did not exist"),
-        Effect::LeaseEnded => {
-            ("lease_ended", "keys that stay away, because their lease has ended (see --without-leases)")
-        }
+        Effect::LeaseEnded => ("lease_ended", "keys that go or stay away, because their earlier lease has ended"),
         Effect::Erased => ("erased", "keys that stay as they are, because their earlier value was erased"),
-        Effect::Conflict => ("conflicts", "conflicts, which stay as somebody else has written them since"),
+        Effect::Conflict => ("conflicts", "conflicts, which somebody else has written or deleted since"),
         Effect::Setting => ("settings", "changes of users and roles that are reversed, unless changed since"),
         Effect::EndLease => ("ended_leases", "leases of that client that are revoked"),
         Effect::KeepLease => ("kept_leases", "leases of that client that STAY, because other keys depend on them"),
+        Effect::KeepAttachment => {
+            ("kept_attachments", "conflicts that STAY on a lease that an undone put has given them")
+        }
     }
 }
 

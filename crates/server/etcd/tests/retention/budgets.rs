@@ -54,6 +54,14 @@ fn a_producer_cannot_use_up_the_budget_of_a_consumer() {
 }
 
 #[test]
+fn an_undo_is_not_named_as_the_cause_of_a_full_budget() {
+    let (mut it, value) = (Cluster::of_edition(), "x".repeat(10_000));
+    while it.put(THIEF, "junk", &value) {}
+    it.undo(undo_of(id(THIEF), 1));
+    assert_eq!(it.usage(THIEF).displacer, None);
+}
+
+#[test]
 fn no_change_of_one_client_brings_another_closer_to_its_budgets() {
     for seed in 0..10 {
         let (mut it, mut dice) = (Cluster::of_edition(), Seeded::new(seed));

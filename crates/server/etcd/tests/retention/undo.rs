@@ -155,6 +155,30 @@ fn an_undo_can_be_undone_and_then_counts_no_longer() {
 }
 
 #[test]
+fn a_key_that_has_gone_when_an_undo_was_taken_back_returns_with_the_next_undo() {
+    let mut it = Cluster::of_edition();
+    it.put(HONEST, "key", "good");
+    let good = it.revision();
+    it.grant(THIEF, 7);
+    attach(&mut it, THIEF, "key", 7);
+    it.undo(undo_of(id(THIEF), good));
+    assert_eq!(it.undo(undo_of(OPERATORS, good + 1)), [(Effect::LeaseEnded, text("key"))]);
+    assert_eq!(it.undo(undo_of(id(THIEF), good)), [(Effect::Restore, text("key"))]);
+    assert_eq!(it.get("key").unwrap(), "good");
+}
+
+#[test]
+fn the_preview_names_a_key_that_stays_on_the_lease_to_which_the_thief_has_attached_it() {
+    let mut it = Cluster::of_edition();
+    it.put(HONEST, "key", "good");
+    it.grant(HONEST, 7);
+    let good = it.revision();
+    attach(&mut it, THIEF, "key", 7);
+    it.write(HONEST, PutRequest { key: text("key"), value: text("newer"), ignore_lease: true, ..Default::default() });
+    assert_eq!(it.undo(undo_of(id(THIEF), good)), [(Effect::KeepAttachment, text("key"))]);
+}
+
+#[test]
 fn without_the_edition_a_preview_from_any_place_has_the_result_that_it_had_in_0_8_0() {
     let mut it = Cluster::before_edition(5000);
     ["first", "second"].into_iter().for_each(|value| assert!(it.put(HONEST, "key", value)));

@@ -54,7 +54,9 @@ impl Coverage<'_> {
         let stands_for = |index: usize| if let Cause::Undo(it) = changes[index].cause { it } else { Some(index) };
         let (held, restored) = match kept.map(|index| &changes[index]) {
             Some(earlier) if earlier.is_erased => return None,
-            Some(earlier) if earlier.has_lost_its_lease && !self.undo.drops_leases => (None, stands_for(latest)),
+            Some(earlier) if earlier.has_lost_its_lease && !self.undo.drops_leases => {
+                (None, if self.undo.client == Some(OPERATORS) { kept } else { Some(latest) }.and_then(stands_for))
+            }
             Some(earlier) if earlier.has_lost_its_lease => {
                 (earlier.held.clone().map(|held| Held { lease: LeaseId::NONE, ..held }), kept.and_then(stands_for))
             }

@@ -46,7 +46,7 @@ impl Undo {
     }
 
     /// Whether it takes back what a client has done that has made this revision.
-    fn covers(&self, client: Option<ClientId>, revision: Revision) -> bool {
+    pub(super) fn covers(&self, client: Option<ClientId>, revision: Revision) -> bool {
         revision > self.to && self.reaches(client, revision)
     }
 

@@ -16,6 +16,7 @@ use crate::tables::{self, Act, Cause, Change, OWNERS, Owner, Setting};
 use alloc::format;
 use alloc::vec::Vec;
 use bytes::Bytes;
+use synod_governance::audit::OPERATORS;
 
 /// What an undo has to write for a line of its preview.
 pub(super) enum Work {
@@ -163,6 +164,8 @@ impl Store<'_, '_> {
             Some(Change { author: Some(author), .. }) if author.salt.is_none() => (Effect::Erased, Work::Nothing),
             Some(Change { kv, .. }) if self.has_its_lease(&kv) => put(kv.value, kv.lease),
             Some(Change { kv, .. }) if undo.drops_leases => put(kv.value, LeaseId::NONE),
+            // An undo that is taken back gives the key to the changes that it had covered, for the next undo to find.
+            Some(_) if undo.client == Some(OPERATORS) => (Effect::LeaseEnded, Work::Write { value: None, restored }),
             // This deletion restores nothing, so a later undo can still bring the key back without its lease.
             Some(_) => (Effect::LeaseEnded, Work::Write { value: None, restored: stands_for(latest, &current) }),
         };
@@ -173,9 +176,15 @@ impl Store<'_, '_> {
             }
             _ => effect == Effect::Delete && !exists,
         };
+        let conflict = match current.cause() {
+            Cause::KeptLease(attached) if undo.covers(Some(attached.client), attached.revision) => {
+                Effect::KeepAttachment
+            }
+            _ => Effect::Conflict,
+        };
         match (is_as_it_was, is_conflict && !undo.overwrites) {
             (true, _) => {}
-            (_, true) => plan.add(Planned { subject: key, effect: Effect::Conflict, overwrites: false }, Work::Nothing),
+            (_, true) => plan.add(Planned { subject: key, effect: conflict, overwrites: false }, Work::Nothing),
             (_, false) => plan.add(Planned { subject: key, effect, overwrites: is_conflict }, work),
         }
     }
