@@ -137,7 +137,11 @@ impl Undos {
         let left = owed_leases.keys().find(is_idle);
         ensure!(left.is_none(), Undo, "{undo:?} ends, and has left the lease {left:?}");
         ensure!(owed.is_empty(), Undo, "{undo:?} ends, and has not written {owed:?}");
-        ensure!(users.as_ref().is_none_or(|it| *it == changes.contents.users), Undo, "{undo:?} leaves other users");
+        // The operators may have made root and then have turned logins on. No undo leaves such a store without root.
+        let is_compared = |(name, _): &(&String, &Account)| *name != "root" || undo.client != Some(OPERATORS);
+        let left = || changes.contents.users.iter().filter(is_compared);
+        let are_back = users.as_ref().is_none_or(|users| users.iter().filter(is_compared).eq(left()));
+        ensure!(are_back, Undo, "{undo:?} leaves other users");
         let events = [
             (target(undo).is_some(), "undos of one client"),
             (undo.client == Some(OPERATORS), "undos of undos"),
