@@ -110,14 +110,18 @@ fn includes(report: &Value, released: &Value) -> bool {
     }
 }
 
-fn opens_whole(archive: &str) -> Released {
-    let cluster = Released::start(archive);
-    let client = cluster.client();
-    let mut read = cluster.kv(client, &["--json", "range", ""]).expect(0, &[]).json();
+fn has_all_keys(cluster: &Released) {
+    let mut read = cluster.kv(cluster.client(), &["--json", "range", ""]).expect(0, &[]).json();
     let last = read["entries"].as_array_mut().unwrap().remove(0);
     assert_eq!((&last["key"], &last["value"]), (&"after-a-kill".into(), &"yes".into()));
     assert_eq!(read["entries"], cluster.read("expected.json")["entries"]);
     assert_eq!(read["revision"], last["mod_revision"]);
+}
+
+fn opens_whole(archive: &str) -> Released {
+    let cluster = Released::start(archive);
+    let client = cluster.client();
+    has_all_keys(&cluster);
     if archive.contains("etcd") {
         let gateway = Gateway::start(text(&cluster.dir.join(client)));
         for check in cluster.read("expected-etcd.json")["checks"].as_array().unwrap() {
@@ -414,9 +418,7 @@ fn cluster_with_a_retention_of_bde20156() {
 #[test]
 fn recommended_cluster_of_3232305a() {
     let cluster = Released::start("3232305a/etcd-recommended");
-    let (read, released) = (cluster.kv("client", &["--json", "range", ""]), cluster.read("expected.json"));
-    let read = read.expect(0, &[]).json();
-    assert!(read["revision"] == released["revision"] && read["entries"] == released["entries"]);
+    has_all_keys(&cluster);
     cluster.reports("audit log --key balance --values --json --dir client", "expected-history.json");
     adopts_the_edition_under_load(&cluster, "balance", "expected-history.json");
     // This undo has the rules of the edition, and takes back what an undo has written with the earlier rules.
@@ -424,13 +426,17 @@ fn recommended_cluster_of_3232305a() {
         cluster.run(&format!("undo --to 14006 --prefix balance --dir {operator} --timeout 1m")).expect(0, &[]);
     }
     assert_eq!(cluster.kv("client", &["get", "--raw", "balance"]).expect(0, &[]).output, "0");
-    cluster.run("audit witness cluster.witness --dir client --timeout 1m").expect(0, &["extends"]);
+    witness_goes_on(&cluster);
+}
+
+fn witness_goes_on(cluster: &Released) {
+    let verdict = cluster.run("audit witness cluster.witness --dir client --timeout 1m").expect(0, &[]).output;
+    assert!(verdict.starts_with("The history extends"), "{verdict}");
 }
 
 /// The history of a key stays as the release has reported it into a file, and the release's witness goes on.
 fn adopts_the_edition_under_load(cluster: &Released, key: &str, file: &str) {
-    let witness = || cluster.run("audit witness cluster.witness --dir client --timeout 1m").expect(0, &["extends"]);
-    witness();
+    witness_goes_on(cluster);
     cluster.run("change propose --edition 2027 --dir alice --out adopt").expect(0, &[]);
     for operator in ["alice", "bob", "carol"] {
         cluster.run(&format!("change approve adopt --dir {operator}")).expect(0, &[]);
@@ -449,5 +455,5 @@ fn adopts_the_edition_under_load(cluster: &Released, key: &str, file: &str) {
     let load = cluster.run("audit log --key load --limit 10000 --json --dir client").expect(0, &[]).json();
     assert_eq!(load["changes"].as_array().unwrap().len(), puts + 1);
     cluster.reports(&format!("audit log --key {key} --values --json --dir client"), file);
-    witness();
+    witness_goes_on(cluster);
 }
