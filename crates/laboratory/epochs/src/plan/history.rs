@@ -45,7 +45,7 @@ impl Plan {
 
     /// Gives the cluster the edition from some epoch on, or never. No successor drops it.
     pub(super) fn draw_edition(&mut self, dice: &mut Dice) {
-        let adoption = if self.is_recommended && dice.percent(80) { 0 } else { dice.below(2 * CHANGES) };
+        let adoption = if self.is_recommended && dice.percent(60) { 0 } else { dice.below(2 * CHANGES) };
         let governments = self.shapes.iter_mut().skip(adoption).map(|shape| &mut shape.government);
         governments.filter(|it| it.form != Form::Early).for_each(|it| it.edition = Some(Edition::NEWEST));
     }
