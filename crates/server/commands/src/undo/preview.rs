@@ -102,8 +102,8 @@ impl Preview {
             ),
             (
                 has(Effect::KeepLease),
-                "A lease that stays has the time that this client has chosen, so a lock on it may never end. Look at it \
-                 with `etcdctl lease timetolive --keys`, and revoke it.",
+                "A lease that stays has the time that this client has chosen, so a lock on it may never end. Look at \
+                 it with `etcdctl lease timetolive --keys`, and revoke it.",
             ),
             (
                 has(Effect::KeepAttachment),
