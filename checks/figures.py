@@ -128,7 +128,7 @@ def origin(figures: Figures) -> str:
         ("synod's clusters", figures["cluster"]),
         ("peers", f"{run['etcd'].replace(' Version:', '')} and CometBFT {run['cometbft']}"),
         ("machine", f"{run['processor']}, with {run['file_system'].split()[0]}"),
-        ("each round of a load", f"{run['turns']} turns of `{run['load']}`"),
+        ("turns in each round of a load", f"{run['turns']}, with `{run['load']}`"),
     ]
     return table(["condition", "value"], rows)
 
