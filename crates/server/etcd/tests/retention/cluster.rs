@@ -128,12 +128,17 @@ impl Cluster {
 
     /// Has two operators vote for a request, and the replicas finish it.
     pub(crate) fn order(&mut self, request: HistoryRequest) {
+        self.begin(request);
+        self.finish_work();
+    }
+
+    /// Has two operators vote for a request, of which that takes the first step.
+    pub(crate) fn begin(&mut self, request: HistoryRequest) {
         let action = Action::Execute { operations: vec![request.to_bytes().into()] };
         self.propose(ALICE, action.clone());
         let SystemAnswer::Executed { results } = self.propose(BOB, action) else { panic!() };
         let answer = HistoryAnswer::parse(&results[0]).unwrap();
         assert!(!matches!(answer, HistoryAnswer::Refused(_)), "{answer:?}");
-        self.finish_work();
     }
 
     /// Carries an undo out, and returns the lines of its preview.

@@ -209,3 +209,17 @@ fn the_size_of_its_steps_does_not_change_what_an_undo_does() {
         assert_eq!(small, large, "seed {seed}");
     }
 }
+
+#[test]
+fn the_end_of_a_lease_hides_no_put_that_was_made_while_the_undo_was_at_its_key() {
+    let mut it = Cluster::before_edition(1).adopt_edition();
+    assert!(it.put(HONEST, "key", "first"));
+    let undo = Undo { drops_leases: true, ..undo_of(id(THIEF), it.revision()) };
+    it.grant(THIEF, 7);
+    (0..5).for_each(|_| assert!(it.put(THIEF, "key", "stolen")));
+    it.begin(HistoryRequest::Undo(undo));
+    assert!(it.put_with(HONEST, "key", "second", 7));
+    expire(&mut it, 7);
+    it.finish_work();
+    assert_eq!(it.get("key").as_deref(), Some("second"));
+}

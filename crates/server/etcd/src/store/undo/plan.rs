@@ -103,7 +103,8 @@ impl Store<'_, '_> {
                 return Some(Place::Keys { key, change: None, has_undone: false });
             }
             let fresh = Walk { next: Some(latest), has_undone: false, is_blocked: false, latest: Some(latest) };
-            let mut walk = begun.take().filter(|_| key == from).unwrap_or(fresh);
+            let goes_on = |walk: &Walk| key == from && !self.is_overtaken(coverage, walk, latest);
+            let mut walk = begun.take().filter(goes_on).unwrap_or(fresh);
             plan.visit(0);
             if let Some(change) = self.walk(coverage, &key, &mut walk, plan) {
                 let Walk { has_undone, is_blocked, latest, .. } = walk;
@@ -117,6 +118,15 @@ impl Store<'_, '_> {
             }
         }
         None
+    }
+
+    /// Whether a walk has to begin again, because the key has since gone with a lease whose end the undo covers. That
+    /// deletion could hide a put that the undo must not overwrite. A walk that meets such a put ends there, so nobody
+    /// can keep an undo at one key in this way.
+    fn is_overtaken(&self, coverage: &Coverage<'_>, walk: &Walk, latest: Position) -> bool {
+        self.edition().is_some()
+            && walk.latest != Some(latest)
+            && self.undoes(coverage.undo, latest, &self.change(latest))
     }
 
     /// Walks back through the changes of a key. Returns the next change if the plan is full before the walk has ended.
