@@ -19,6 +19,7 @@ mod operators;
 mod reads;
 mod reports;
 mod theft;
+mod traps;
 
 use crate::campaign::{Failure, SeedReport};
 use crate::checker::{Checker, Rule, Verdict, ensure};
@@ -42,6 +43,7 @@ use synod_sim::schedule::Schedule;
 use synod_storage::{Disk, UNREADABLE_RECORD};
 use synod_testkit::symbolic::Referee;
 use theft::Theft;
+use traps::Trap;
 
 /// How long after the healing everything has to be complete.
 const PATIENCE: u64 = 120 * SECOND;
@@ -142,6 +144,7 @@ pub(crate) struct World {
     posted: BTreeMap<ClientId, u64>,
     operators: Operators,
     theft: Theft,
+    trap: Trap,
     erasures: erasures::Erasures,
     backups: Backups,
     /// The longest chain that a correct replica has.
@@ -179,6 +182,7 @@ impl World {
             posted: BTreeMap::new(),
             operators: Operators::default(),
             theft: Theft::default(),
+            trap: Trap::default(),
             erasures: erasures::Erasures::default(),
             backups: Backups::default(),
             checker: Checker::new(&plan, chain.current()),

@@ -89,6 +89,11 @@ impl History {
         self.undos.is_running()
     }
 
+    /// How many undos have ended.
+    pub(crate) fn undos_ended(&self) -> u64 {
+        self.undos.ended
+    }
+
     /// Says what of the history is still there. All of it has to go by itself when the clients have stopped writing.
     pub(crate) fn remainder(&self) -> Option<String> {
         let undo = self.is_undoing().then(|| "an undo does not end".to_owned());

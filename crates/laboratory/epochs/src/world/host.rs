@@ -28,6 +28,8 @@ use synod_testkit::disk::MemoryDisk;
 
 /// Small segments, so that a log has several.
 const LOG: LogOptions = LogOptions { segment_bytes: 16 << 10, spares_max: 2 };
+/// Segments that are seldom filled, so that a segment that is used again keeps old records in its tail.
+const ROOMY_LOG: LogOptions = LogOptions { segment_bytes: 256 << 10, ..LOG };
 const POLICY: Policy = Policy { shows_all_to_readers: false, checks_migrations: true };
 /// Bytes of a chunk of state. States are small here, and a transfer has to take several chunks.
 pub(super) const CHUNK_BYTES: usize = 4 << 10;
@@ -348,10 +350,11 @@ impl World {
             (machine.memory, start) = (Memory::Lost, Start::Resumed(Memory::Lost));
             self.note(End::Host(host), "refused starts", "");
         }
+        let options = if self.seed.is_multiple_of(2) { LOG } else { ROOMY_LOG };
         if !past.has_log {
-            return Ok(OpenLog { log: Log::create(disk, identity, LOG)?, records: Vec::new(), start, is_lost });
+            return Ok(OpenLog { log: Log::create(disk, identity, options)?, records: Vec::new(), start, is_lost });
         }
-        let (log, recovered) = Log::open(disk, identity, LOG)?;
+        let (log, recovered) = Log::open(disk, identity, options)?;
         if recovered.torn_bytes > 0 {
             self.count("torn logs");
         }

@@ -20,8 +20,8 @@ use synod_kernel::Encode;
 /// The turns after the last change and the last fault, so that a retention of the last epoch is used, too.
 const LAST_TURNS: u32 = 30;
 /// Bytes of an ordinary value, and of one with which the thief fills its budgets.
-const SHORT: usize = 20;
-const LONG: usize = 1500;
+pub(super) const SHORT: usize = 20;
+pub(super) const LONG: usize = 1500;
 const ROOT: &str = "root";
 
 /// How far the parties are.
@@ -48,24 +48,31 @@ impl World {
             self.report_falsely();
         }
         self.theft.last_turns += u32::from(self.is_healed() && self.checker.model.epoch() == CHANGES);
+        if self.plan.can_undo(epoch) && !self.theft.is_over() {
+            if self.theft.last_turns == 1 && self.dice.percent(50) {
+                self.begin_last_erasure();
+            }
+            self.go_on_with_trap();
+        }
         match self.dice.below(100) {
             _ if !self.plan.can_undo(epoch) => {}
             _ if self.theft.is_over() && self.plan.shapes[epoch].government.edition.is_some() => {}
             _ if self.theft.is_over() => self.clean_up(),
             0..28 => self.steal(),
-            28..35 => self.lay_trap(),
+            28..35 => self.attach_keys(),
             35..55 => self.use_store(),
             55..70 => self.respond(),
+            70..85 => self.lay_trap(),
             _ => {}
         }
     }
 
-    fn changes(&self) -> &Changes {
+    pub(super) fn changes(&self) -> &Changes {
         &self.checker.history.as_ref().expect("the plan has a retention").changes
     }
 
     /// Sends operations of etcd's data model as one request. The thief sometimes claims to act for a user.
-    fn call(&mut self, client: usize, operations: Vec<Operation>) {
+    pub(super) fn call(&mut self, client: usize, operations: Vec<Operation>) {
         let caller =
             (client == THIEF && self.dice.percent(30)).then(|| Caller::User { name: ROOT.into(), login: None });
         let encode = |operation| Request { caller: caller.clone(), operation }.to_bytes().into();
@@ -83,12 +90,12 @@ impl World {
     }
 
     /// A value that no other put has.
-    fn draw_value(&mut self, bytes: usize) -> Bytes {
+    pub(super) fn draw_value(&mut self, bytes: usize) -> Bytes {
         self.theft.values += 1;
         store::unique_value(self.theft.values, bytes)
     }
 
-    fn put(&mut self, key: Bytes, bytes: usize, lease: LeaseId) -> Operation {
+    pub(super) fn put(&mut self, key: Bytes, bytes: usize, lease: LeaseId) -> Operation {
         Operation::Put(PutRequest { key, value: self.draw_value(bytes), lease, ..PutRequest::default() })
     }
 
@@ -151,7 +158,7 @@ impl World {
 
     /// The thief attaches the keys of others to a lease, which may be a new one with the id of the tenant's. The tenant
     /// may then write such a key, and revokes the lease as it always does.
-    fn lay_trap(&mut self) {
+    fn attach_keys(&mut self) {
         let (id, mut operations) = (draw_lease(&mut self.dice), Vec::new());
         if self.dice.percent(50) {
             operations.extend([Operation::LeaseRevoke { id }, Operation::LeaseGrant { id, ttl: Seconds::new(10) }]);

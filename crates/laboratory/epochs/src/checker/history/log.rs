@@ -27,6 +27,8 @@ pub(super) struct Log {
     clock: Option<Timing>,
     /// The most by which that clock has been behind the date at the end of a tick.
     lag_ms: Option<i128>,
+    /// How many records there were before the batch in which the current tick began.
+    records_before_tick: u64,
     /// For each client, how many entries it has ever sent or caused.
     pub(super) entries: BTreeMap<ClientId, u64>,
     /// What has happened, for the counts of a run.
@@ -78,13 +80,14 @@ impl Log {
         let AuditAnswer::Status(status) = reference.ask(AuditQuestion::Status { seal, after: Digest::ZERO }) else {
             panic!("a question for the status has another answer");
         };
-        let records = list(reference, self.records.len() as u64, &status, self.records.last());
+        let known = self.records.len() as u64;
+        let records = list(reference, known, &status, self.records.last());
         records.iter().try_for_each(|record| self.append(agreed, record, begun_ms))?;
         let is_whole = (status.records, status.last) == (self.records.len() as u64, self.last());
         ensure!(is_whole, Attribution, "the log lists {} records, and its status is {status:?}", self.records.len());
         let before = self.clock;
         if plan.shapes[agreed.epoch].government.edition.is_some() {
-            self.check_clock(agreed, reference, begun_ms)?;
+            self.check_clock(agreed, reference, begun_ms, known)?;
         }
         self.check_seals(agreed, reference, &status, before)?;
         let has_expiry = status.expired != self.expired as u64;
@@ -114,8 +117,9 @@ impl Log {
         Ok(())
     }
 
-    /// Between the ends of two ticks, the cluster's clock advances by at most the time that has really passed.
-    fn check_clock(&mut self, agreed: &Agreed<'_>, reference: &Reference, begun_ms: u64) -> Verdict {
+    /// Between the ends of two ticks, the cluster's clock advances by at most the time that has really passed. The end
+    /// of a tick dates all records from before its beginning. There were `known` records before this batch.
+    fn check_clock(&mut self, agreed: &Agreed<'_>, reference: &Reference, begun_ms: u64, known: u64) -> Verdict {
         let question = AuditQuestion::Timed { seal: 0, after: Digest::ZERO, sighting: Sighting::default() };
         let AuditAnswer::Timed(_, clock) = reference.ask(question) else {
             panic!("a question for the clock has another answer");
@@ -124,6 +128,8 @@ impl Log {
             let lag_at = |date_ms: u64| i128::from(date_ms) - i128::from(clock.time_ms);
             let gained_ms = self.lag_ms.map_or(0, |lag_ms| lag_ms - lag_at(agreed.date_ms));
             ensure!(gained_ms <= 0, Attribution, "the cluster's clock gains {gained_ms} ms in tick {}", self.tick());
+            let (dated, due) = (clock.dated, std::mem::replace(&mut self.records_before_tick, known));
+            ensure!(dated >= due, Attribution, "tick {} dates only {dated} of {due} older records", self.tick());
             (self.clock, self.lag_ms) = (Some(clock), self.lag_ms.max(Some(lag_at(begun_ms))));
             self.events.push("ticks");
         }

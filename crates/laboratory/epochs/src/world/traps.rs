@@ -1,0 +1,149 @@
+//! Thefts in several moves, each with the answer of the operators that fits it.
+//!
+//! Random turns seldom bring a theft, the habit of the tenant that it exploits, and a fitting undo together. A trap
+//! plays them in order, on keys and a lease of its own. The other turns and all faults go on in between, so any move
+//! may fail, and the model checks whatever comes of it.
+
+use super::World;
+use super::theft::{LONG, SHORT};
+use crate::checker::History;
+use crate::plan::{TENANT, THIEF, client_id};
+use bytes::Bytes;
+use std::collections::VecDeque;
+use synod_etcd::history::{HistoryRequest, Undo};
+use synod_etcd::{LeaseId, Operation, PutRequest, Revision, Seconds};
+use synod_governance::Action;
+use synod_kernel::Encode;
+
+/// The turns for which a trap waits until a move has been executed.
+const PATIENCE: u32 = 8;
+
+/// The trap that is being played.
+#[derive(Default)]
+pub(super) struct Trap {
+    /// How many traps there have been. The number names the key and the lease.
+    number: i64,
+    moves: VecDeque<Move>,
+    /// The revision of the key after each of the thief's moves, and before the first of them.
+    marks: Vec<Revision>,
+    /// The last change of the key, and the number of undos that had ended, when the last move was made.
+    seen: (Option<Revision>, u64),
+    waited: u32,
+}
+
+#[derive(Clone, Copy)]
+enum Move {
+    /// The tenant grants the lease and writes the key.
+    Write,
+    /// The tenant grants the lease and writes the key with it.
+    WriteWithLease,
+    /// The thief attaches the key to the tenant's lease.
+    Attach,
+    Overwrite {
+        client: usize,
+    },
+    /// The tenant writes the key so often that the log grows further than it usually does.
+    Flood,
+    /// The tenant writes the key, and leaves its lease as it is.
+    KeepLease,
+    Revoke {
+        client: usize,
+    },
+    /// The operators undo what the thief has done after the mark with this index.
+    Undo {
+        mark: usize,
+    },
+    /// The operators erase the value that the key had at the first mark.
+    Erase,
+}
+
+const TRAPS: &[&[Move]] = &[
+    &[Move::Write, Move::Attach, Move::Revoke { client: TENANT }, Move::Undo { mark: 0 }],
+    &[Move::Write, Move::Attach, Move::KeepLease, Move::Revoke { client: TENANT }, Move::Undo { mark: 0 }],
+    &[Move::WriteWithLease, Move::Revoke { client: THIEF }, Move::Undo { mark: 0 }],
+    &[
+        Move::Write,
+        Move::Overwrite { client: THIEF },
+        Move::Overwrite { client: THIEF },
+        Move::Undo { mark: 1 },
+        Move::Undo { mark: 0 },
+    ],
+    ERASURE,
+];
+const ERASURE: &[Move] = &[Move::Flood, Move::Overwrite { client: TENANT }, Move::Erase];
+
+impl World {
+    /// Chooses a trap, unless one is being played.
+    pub(super) fn lay_trap(&mut self) {
+        if self.trap.moves.is_empty() {
+            let moves = self.dice.pick(TRAPS);
+            self.begin_trap(moves);
+        }
+    }
+
+    /// Has a value written and erased. Each restart and each epoch removes the old segments of a log, so only an
+    /// erasure after the last of them shows that a purge does.
+    pub(super) fn begin_last_erasure(&mut self) {
+        self.begin_trap(ERASURE);
+    }
+
+    fn begin_trap(&mut self, moves: &[Move]) {
+        let (number, moves) = (self.trap.number + 1, moves.iter().copied().collect());
+        self.trap = Trap { number, moves, waited: PATIENCE, ..Trap::default() };
+    }
+
+    /// Makes the next move once the last one has had its effect, or has had time enough.
+    pub(super) fn go_on_with_trap(&mut self) {
+        let key = Bytes::from(format!("b{}", self.trap.number));
+        let changed = self.changes().latest().find(|change| change.key == key).map(|change| change.revision);
+        let seen = (changed, self.checker.history.as_ref().map_or(0, History::undos_ended));
+        self.trap.waited += 1;
+        if (seen == self.trap.seen || self.checker.is_undoing()) && self.trap.waited < PATIENCE {
+            return;
+        }
+        let Some(next) = self.trap.moves.pop_front() else { return };
+        (self.trap.seen, self.trap.waited) = (seen, 0);
+        let is_first = self.trap.marks.is_empty() && changed.is_none();
+        if !is_first {
+            self.trap.marks.push(changed.unwrap_or(self.changes().contents.revision));
+        }
+        self.make(next, key);
+    }
+
+    fn make(&mut self, next: Move, key: Bytes) {
+        let id = LeaseId::new(100 + self.trap.number);
+        let grant = Operation::LeaseGrant { id, ttl: Seconds::new(10) };
+        let mark = |index: usize| self.trap.marks.get(index).copied();
+        let (client, operations) = match next {
+            Move::Write => (TENANT, vec![grant, self.put(key, SHORT, LeaseId::NONE)]),
+            Move::WriteWithLease => (TENANT, vec![grant, self.put(key, SHORT, id)]),
+            Move::Attach => {
+                (THIEF, vec![Operation::Put(PutRequest { key, lease: id, ignore_value: true, ..Default::default() })])
+            }
+            Move::Overwrite { client } => (client, vec![self.put(key, SHORT, LeaseId::NONE)]),
+            Move::Flood => (TENANT, (0..12).map(|_| self.put(key.clone(), LONG, LeaseId::NONE)).collect()),
+            Move::KeepLease => {
+                let value = self.draw_value(SHORT);
+                (TENANT, vec![Operation::Put(PutRequest { key, value, ignore_lease: true, ..Default::default() })])
+            }
+            Move::Revoke { client } => (client, vec![Operation::LeaseRevoke { id }]),
+            Move::Undo { mark: index } => {
+                let Some(to) = mark(index) else { return };
+                // The operators may have seen the theft, and have voted, before the lease has ended.
+                let until = mark(index + 1).filter(|_| self.dice.percent(50));
+                let (prefix, client) = (Bytes::new(), Some(client_id(THIEF)));
+                let undo = Undo { to, until, prefix, client, overwrites: false, drops_leases: true };
+                return self.order(&HistoryRequest::Undo(undo));
+            }
+            Move::Erase => {
+                let Some(revision) = mark(0) else { return };
+                return self.order(&HistoryRequest::Erase { key, revision });
+            }
+        };
+        self.call(client, operations);
+    }
+
+    fn order(&mut self, request: &HistoryRequest) {
+        self.decide(&Action::Execute { operations: vec![request.to_bytes().into()] });
+    }
+}
