@@ -13,6 +13,8 @@ AWAY = 3  # The replica that fetches. It is not the first primary.
 BACK_MAX = 900  # Seconds until it must be back.
 MIB = 1 << 20
 HISTORY = 64 * MIB  # Bytes of batches that replicas keep for one that lags.
+FILLER = 4 * MIB  # Bytes of the writes that bring the next checkpoints about, at most.
+ENTRY_FACTOR = 1.1  # How much more than its value a change takes.
 
 
 def disk_speed(folder, size):
@@ -50,9 +52,9 @@ def come_back(cluster, what, size, load=None):
 def transfer(run, keys=1 << 18, value_size=4096):
     """Measure how a replica comes back to a large state: with a hundredth of the keys missed, and without its disk.
 
-    It may receive three hundredths of the state for what it has missed, also if those keys were written so often that
-    nobody has the batches any more. The second time that it loses its disk, a client writes as fast as it can. Speeds
-    are reported, and not judged.
+    It may receive what it has missed and two hundredths of the state, also if those keys were written so often that
+    nobody has the batches any more. Under the edition, each version that it has missed is a part of the history. The
+    second time that it loses its disk, a client writes as fast as it can. Speeds are reported, and not judged.
 
     The default state has 1 GiB, and the cluster needs 12 GiB of memory for it."""
     size = keys * value_size
@@ -77,8 +79,10 @@ def transfer(run, keys=1 << 18, value_size=4096):
                 cluster.fill(missed, value_size)
             pass_checkpoints()
             rows.append(come_back(cluster, what, size))
-            if not 0.01 <= rows[-1]["received / state"] <= 0.03:
-                run.failures.append(f"it did not receive 1 to 3% of the state ({what})")
+            least = (times if run.edition else 1) / 100
+            most = least * ENTRY_FACTOR + 0.02 + FILLER / size
+            if not least <= rows[-1]["received / state"] <= most:
+                run.failures.append(f"it did not receive {least:.0%} to {most:.0%} of the state ({what})")
 
         cluster.kill_replicas([AWAY])
         lose_disk(cluster, data, run.random)
