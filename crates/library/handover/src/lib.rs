@@ -332,6 +332,8 @@ impl Handover {
             return drop(self.reports.remove(address));
         }
         let vote = report.vote.filter(|vote| !self.votes.contains_key(&vote.position));
+        // A late answer from the address that a member has had before its move must not hide its newer reports.
+        self.reports.retain(|_, (known, _)| *known != key);
         self.reports.insert(address.into(), (key, report));
         // A strong quorum without a closed state shares a correct member with that of any link, so there is none yet.
         let is_open = |report: &&Report| report.epoch == cluster.epoch() && report.state_epoch <= cluster.epoch();

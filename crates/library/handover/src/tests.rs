@@ -72,6 +72,18 @@ fn a_departed_replica_serves_until_a_strong_quorum_has_a_state_of_the_new_epoch(
 }
 
 #[test]
+fn a_late_report_from_an_earlier_address_of_a_member_keeps_no_departed_replica_from_leaving() {
+    let (governed, first) = switched();
+    let closed = states(&governed);
+    let chain = proved(&first, &closed);
+    let mut departed = handover(&chain, 13, &closed);
+    let late = answer(&handover(&first, 10, &empty()), &departed.question("0"));
+    departed.hear("0", Some((public(110), late)));
+    [10, 11, 14].into_iter().for_each(|key| ask(&mut departed, &chain, key, &closed));
+    assert_eq!(departed.duty(), Duty::Leave);
+}
+
+#[test]
 fn a_member_whose_closed_state_differs_fetches_the_one_that_the_link_proves() {
     let (mut governed, first) = switched();
     let closed = states(&governed);
