@@ -10,9 +10,11 @@
 // In a browser the simulator has only its own disks.
 #[cfg(unix)]
 mod real;
+mod untouched;
 
 #[cfg(unix)]
 pub use real::{RealDisk, RealFile, RealLock, Relief, SyncCounter};
+pub use untouched::{Untouched, UntouchedFile};
 
 use std::fmt;
 

@@ -47,7 +47,16 @@ pub trait Store: Debug + Send + Sync {
 
     /// Begins to append records. This may wait for another writer.
     fn writer(&self) -> Box<dyn Writer + '_>;
+
+    /// The same for a merge that only frees memory. This writer fails where it would take the room that the next
+    /// checkpoint needs.
+    fn early_writer(&self) -> Box<dyn Writer + '_> {
+        self.writer()
+    }
 }
+
+/// Chooses one of the writers of a store.
+pub(crate) type OpenWriter = for<'a> fn(&'a dyn Store) -> Box<dyn Writer + 'a>;
 
 /// Appends the records of one base. They cannot be read before [`Writer::finish`], and are dropped without it.
 pub trait Writer {

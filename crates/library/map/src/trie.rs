@@ -20,6 +20,7 @@ const LEAF_BYTES: usize = 256;
 pub(super) struct Trie {
     top: Option<Node>,
     memory_bytes: usize,
+    leaves: usize,
 }
 
 fn memory_bytes(leaf: &Leaf) -> usize {
@@ -35,6 +36,11 @@ impl Trie {
     /// The memory that it takes, about.
     pub(super) fn memory_bytes(&self) -> usize {
         self.memory_bytes
+    }
+
+    /// How many leaves it has.
+    pub(super) fn len(&self) -> usize {
+        self.leaves
     }
 
     /// The leaf of `key`.
@@ -67,6 +73,7 @@ impl Trie {
             }
         };
         self.memory_bytes -= replaced.as_deref().map_or(0, memory_bytes);
+        self.leaves += usize::from(replaced.is_none());
         replaced
     }
 
@@ -78,6 +85,7 @@ impl Trie {
             Some(Node::Leaf(_)) | None => self.top = None,
         }
         self.memory_bytes -= memory_bytes(&leaf);
+        self.leaves -= 1;
         Some(leaf)
     }
 

@@ -22,9 +22,11 @@ mod purge;
 mod renewal;
 mod saver;
 mod serial;
+mod shrinking;
 mod speculation;
 
 use crate::checkpoint::CheckpointError;
+use crate::records::RecordStore;
 use crate::{Disk, Identity, RECORDS_PREFIX, ReadGuard};
 use bytes::Bytes;
 use incoming::Incoming;
@@ -41,7 +43,6 @@ use std::mem;
 use std::sync::Arc;
 use synod_kernel::process::{KeyRange, Transfer};
 use synod_kernel::{Completion, Digest, ReplicaId, Seq, Task};
-use synod_state::map::stored::Store;
 use synod_state::map::{MerkleMap, Snapshot, fetch};
 use synod_state::{Service, StateMachine};
 
@@ -83,7 +84,7 @@ pub struct Executor<M, D: Disk> {
     /// The panic of the service in the last batch, if any.
     panicked: Option<ServicePanic>,
     /// Where states go that are too large for memory.
-    store: Option<Arc<dyn Store>>,
+    store: Option<Arc<dyn RecordStore>>,
     guard: ReadGuard,
     /// What can still be read of a damaged checkpoint, until another state is durable.
     salvaged: Option<Snapshot>,
@@ -293,7 +294,7 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
     /// # Panics
     /// If states are not saved in the requested order.
     pub fn saved(&mut self, saved: Saved) -> Result<Completion, ExecutorError> {
-        let Saved { seq, state, root, purpose, lineage, rewritten } = saved;
+        let Saved { seq, state, root, purpose, lineage, rewritten, is_shrinking } = saved;
         assert!(self.saving.pop_front() == Some((seq, purpose)), "states are saved in the order asked");
         if purpose == Purpose::Installation {
             // Our own later checkpoints, if there were any, have been removed from the disk, too.
@@ -302,6 +303,7 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
         self.durable.insert(seq, state.clone());
         self.salvaged = None;
         self.count_checkpoint();
+        self.checkpoints_wanted = self.checkpoints_wanted.max(is_shrinking.into());
         self.trim();
         if purpose == Purpose::Checkpoint {
             self.guard().run(|| {
@@ -407,7 +409,7 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
     }
 
     fn return_to(&mut self, seq: Seq, mut map: MerkleMap) {
-        self.store.iter().for_each(|store| map.overflow_into(store));
+        self.let_overflow(&mut map);
         self.service = self.service.with_state(Some(map));
         self.executed = seq;
         self.speculation = Speculation::default();

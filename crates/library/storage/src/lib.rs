@@ -24,6 +24,6 @@ pub use executor::{ServicePanic, is_service_panic, migrate, panic_message, read,
 pub use identity::Identity;
 pub use inspection::{Damage, Inspected, Inspector};
 pub use records::{RECORDS_PREFIX, ReadGuard, StateOptions, UNREADABLE_RECORD, scratch_map};
-pub use synod_disk::{Disk, DiskError, DiskFile, Failure, Operation};
+pub use synod_disk::{Disk, DiskError, DiskFile, Failure, Operation, Untouched};
 #[cfg(unix)]
 pub use synod_disk::{RealDisk, RealFile, RealLock, Relief, SyncCounter};

@@ -88,6 +88,9 @@ pub(crate) trait RecordStore: Store {
     /// Whether the disk is short of space, so that merges tolerate fewer obsolete records.
     fn set_tight(&self, is_tight: bool);
 
+    /// Lets [early merges](Store::early_writer) go on only while all files together have at most so many bytes.
+    fn limit_early_merges(&self, bytes: u64);
+
     /// Why a record could not be read, if one could not.
     fn failure(&self) -> Option<CheckpointError>;
 
@@ -115,6 +118,7 @@ pub(crate) struct Records<D: Disk> {
     cache: Mutex<Cache>,
     options: StateOptions,
     expired_before: AtomicU64,
+    early_bytes_max: AtomicU64,
     is_tight: AtomicBool,
     is_closed: AtomicBool,
     failure: OnceLock<CheckpointError>,
@@ -188,6 +192,7 @@ impl<D: Disk> Records<D> {
             cache: Mutex::new(Cache::new(options.cache_bytes)),
             options,
             expired_before: AtomicU64::new(0),
+            early_bytes_max: AtomicU64::new(u64::MAX),
             is_tight: AtomicBool::new(false),
             is_closed: AtomicBool::new(false),
             failure: OnceLock::new(),
@@ -287,7 +292,11 @@ impl<D: Disk> Store for Records<D> {
     }
 
     fn writer(&self) -> Box<dyn Writer + '_> {
-        Box::new(Appender::new(self))
+        Box::new(Appender::within(self, u64::MAX))
+    }
+
+    fn early_writer(&self) -> Box<dyn Writer + '_> {
+        Box::new(Appender::within(self, self.early_bytes_max.load(Ordering::Relaxed)))
     }
 }
 
@@ -334,6 +343,10 @@ impl<D: Disk> RecordStore for Records<D> {
 
     fn set_tight(&self, is_tight: bool) {
         self.is_tight.store(is_tight, Ordering::Relaxed);
+    }
+
+    fn limit_early_merges(&self, bytes: u64) {
+        self.early_bytes_max.store(bytes, Ordering::Relaxed);
     }
 
     fn failure(&self) -> Option<CheckpointError> {

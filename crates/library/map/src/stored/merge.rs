@@ -6,8 +6,9 @@
 
 use super::builder::{BuildError, Builder};
 use super::walker::Walker;
-use super::{Base, Content, Manifest, Part, Pointer, WriteError, Writer};
+use super::{Base, Content, Manifest, OpenWriter, Part, Pointer, WriteError, Writer};
 use crate::trie::Trie;
+use alloc::boxed::Box;
 use alloc::vec::Vec;
 use bytes::Bytes;
 use core::cmp::Ordering;
@@ -115,18 +116,19 @@ impl BuildError {
 impl Base {
     /// The base with the changes of a layer. Its keys and values have `bytes` bytes. On a disk without room for a
     /// merge, the changes come before the cleaning.
-    pub(crate) fn merged(&self, layer: &Trie, bytes: u64) -> Result<Self, WriteError> {
-        let moving = |moved_max| self.merged_moving(layer.changes(), bytes, moved_max);
+    pub(crate) fn merged(&self, layer: &Trie, bytes: u64, open: OpenWriter) -> Result<Self, WriteError> {
+        let moving = |moved_max| self.merged_moving(open(&*self.store), layer.changes(), bytes, moved_max);
         moving(u64::MAX).or_else(|_| moving(self.store.layout().slack_bytes)).or_else(|_| moving(0))
     }
 
     fn merged_moving(
         &self,
+        mut writer: Box<dyn Writer + '_>,
         changes: impl Iterator<Item = (Bytes, Option<Bytes>)>,
         bytes: u64,
         moved_max: u64,
     ) -> Result<Self, WriteError> {
-        let (mut writer, mut walker) = (self.store.writer(), self.walk(&[], None));
+        let mut walker = self.walk(&[], None);
         let mut cleaning = Cleaning::plan(self, &*writer, moved_max);
         let mut builder = Builder::new(&*self.store, Some(&mut *writer));
         let top = merge(&mut walker, changes, &mut builder, &mut cleaning).and_then(|()| builder.finish());

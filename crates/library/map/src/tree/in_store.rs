@@ -2,9 +2,13 @@
 
 use super::MerkleMap;
 use crate::pins::Pins;
-use crate::stored::{Base, Manifest, Pointer, Store, WriteError};
+use crate::stored::{Base, Manifest, OpenWriter, Pointer, Store, WriteError};
 use crate::trie::Trie;
 use alloc::sync::Arc;
+
+/// A layer with more bytes is merged even into the room that its store keeps for the next checkpoint. A full disk stops
+/// a replica until there is room again, but a lack of memory would end it at every start.
+const POSTPONED_BYTES_MAX: usize = 128 << 20;
 
 impl MerkleMap {
     /// The map that a manifest names. Nothing is read yet.
@@ -57,6 +61,12 @@ impl MerkleMap {
         self.layer.memory_bytes()
     }
 
+    /// The entries that were written or removed since the last merge.
+    #[doc(hidden)]
+    pub fn unmerged_entries(&self) -> usize {
+        self.layer.len()
+    }
+
     /// What finds the map in its store again, if nothing was written since it was merged.
     #[doc(hidden)]
     pub fn manifest(&self) -> Option<Manifest> {
@@ -78,12 +88,21 @@ impl MerkleMap {
     /// Writes what is only in memory to the store, if there is a store. The content stays the same.
     #[doc(hidden)]
     pub fn merge(&mut self) -> Result<(), WriteError> {
+        self.merge_by(|store| store.writer())
+    }
+
+    /// The same before a checkpoint needs it, only to free memory.
+    pub(super) fn merge_early(&mut self) -> Result<(), WriteError> {
+        if self.memory_bytes() > POSTPONED_BYTES_MAX { self.merge() } else { self.merge_by(|it| it.early_writer()) }
+    }
+
+    fn merge_by(&mut self, open: OpenWriter) -> Result<(), WriteError> {
         let base = match (&self.base, self.store()) {
             (Some(base), _) => base.clone(),
             (None, Some(store)) => Arc::new(Base::open(store.clone(), Manifest::default())?),
             (None, None) => return Ok(()),
         };
-        self.replace_base(Arc::new(base.merged(&self.layer, self.bytes as u64)?), Trie::default());
+        self.replace_base(Arc::new(base.merged(&self.layer, self.bytes as u64, open)?), Trie::default());
         Ok(())
     }
 

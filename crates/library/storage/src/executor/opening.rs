@@ -107,7 +107,7 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
             incoming: None,
             chunk_bytes: CHUNK_BYTES,
             panicked: None,
-            store: on_disk.as_ref().map(OnDisk::store),
+            store: on_disk.as_ref().map(|on_disk| on_disk.records.clone()),
             guard: on_disk.as_ref().map(OnDisk::guard).unwrap_or_default(),
             salvaged: None,
             checkpoints_wanted: 0,
@@ -128,8 +128,19 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
     #[doc(hidden)]
     pub fn empty_map(&self) -> MerkleMap {
         let mut map = MerkleMap::new();
-        self.store.iter().for_each(|store| map.overflow_into(store));
+        self.let_overflow(&mut map);
         map
+    }
+
+    pub(super) fn let_overflow(&self, map: &mut MerkleMap) {
+        self.store.iter().for_each(|store| map.overflow_into(&(store.clone() as _)));
+    }
+
+    /// Lets merges between checkpoints go on only while all records together take at most so many bytes. Further
+    /// writes then stay in memory, and the rest of the disk is left to the next checkpoint.
+    #[doc(hidden)]
+    pub fn limit_early_merges(&self, bytes: u64) {
+        self.store.iter().for_each(|store| store.limit_early_merges(bytes));
     }
 
     /// What can still be read of the newest checkpoint, if that is damaged and no state has replaced it yet.
@@ -157,7 +168,7 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
         let is_wasteful = |map: &MerkleMap| {
             let (span, live) = map.stored_bytes();
             span > live / 100 * (150 + layout.obsolete_percent) + 2 * layout.slack_bytes
-                || map.is_stored() && map.bytes() as u64 > bytes + bytes / 3 + layout.slack_bytes
+                || map.bytes() as u64 > bytes + bytes / 3 + layout.slack_bytes
         };
         self.durable.values().rev().take(1 + SERVED_BESIDES).any(|state| is_wasteful(state.map()))
     }

@@ -13,6 +13,7 @@ use super::ExecutorError;
 use super::on_disk::OnDisk;
 use super::partial::Partial;
 use super::renewal::Renewal;
+use super::shrinking::Shrinking;
 use crate::checkpoint::{CheckpointError, CheckpointStore};
 use crate::{Disk, Inspector, ReadGuard};
 use std::fmt;
@@ -38,6 +39,7 @@ pub struct Saver<D: Disk> {
     part_bytes: u64,
     /// The [purge](super::purge) that is under way.
     purge: Option<Purge>,
+    shrinking: Shrinking,
     /// The owner of the log beside the checkpoints, if it is another one than theirs.
     log: Option<crate::Identity>,
     pub(super) repaired: Vec<String>,
@@ -105,6 +107,8 @@ pub struct Saved {
     pub(super) lineage: Lineage,
     /// The purge that is under way, if no checkpoint and no record from before it is left.
     pub(super) rewritten: Option<Seq>,
+    /// Whether further checkpoints will remove the files of a much larger state.
+    pub(super) is_shrinking: bool,
 }
 
 /// Why a state is saved.
@@ -121,6 +125,7 @@ impl<D: Disk> Saver<D> {
         on_disk.iter().zip(&newest).for_each(|(on_disk, (seq, state))| on_disk.show(*seq, state));
         Self {
             on_disk,
+            shrinking: Shrinking::of(&store),
             replaces_damaged: false,
             partial: None,
             store,
@@ -168,8 +173,9 @@ impl<D: Disk> Saver<D> {
     pub fn save(&mut self, save: Save) -> Result<Saved, ExecutorError> {
         self.on_disk.iter().for_each(|on_disk| on_disk.records.set_tight(false));
         self.follow_purge(&save)?;
+        self.shrinking.note(&save);
         let is_due = self.store.should_rebase() && !self.store.is_compact(self.state_bytes());
-        let is_due = (is_due || self.must_purge_base()) && !self.is_large() && !save.is_awaited;
+        let is_due = (is_due || self.must_renew_base()) && !self.is_large() && !save.is_awaited;
         match self.save_as(save.clone(), is_due) {
             Err(ExecutorError::Checkpoint(CheckpointError::Disk(error)))
                 if error.is_for_want_of_room() && self.renewal.is_some() =>
@@ -192,6 +198,16 @@ impl<D: Disk> Saver<D> {
             Some(moved) => moved?,
             None => self.renew_base()?,
         }
+        self.protect()
+    }
+
+    /// Writes only the parity, as far as there is space. Call this in place of [`Saver::renew`] on a disk that is short
+    /// of space.
+    ///
+    /// # Errors
+    /// As [`Saver::renew`].
+    #[doc(hidden)]
+    pub fn protect(&mut self) -> Result<(), ExecutorError> {
         self.on_disk.iter().try_for_each(|on_disk| on_disk.records.protect()).map_err(CheckpointError::Disk)?;
         Ok(self.store.protect()?)
     }
@@ -251,7 +267,7 @@ impl<D: Disk> Saver<D> {
         let is_worthwhile = || self.store.should_begin_draft() && !self.store.is_compact(size(state));
         let renewal = match self.renewal.take() {
             Some(renewal) => renewal,
-            None if !self.is_large() || !(is_worthwhile() || self.must_purge_base()) => return Ok(()),
+            None if !self.is_large() || !(is_worthwhile() || self.must_renew_base()) => return Ok(()),
             None if self.postponed > 0 => {
                 self.postponed -= 1;
                 return Ok(());
@@ -278,9 +294,10 @@ impl<D: Disk> Saver<D> {
         Ok(())
     }
 
-    /// Whether the newest checkpoint builds on a base from before the purge.
-    fn must_purge_base(&self) -> bool {
-        self.purge.is_some_and(|purge| self.store.newest_base() < Some(purge.first))
+    /// Whether the newest checkpoint builds on a base from before the purge, or from before the state has shrunk.
+    fn must_renew_base(&self) -> bool {
+        let first = self.purge.map(|purge| purge.first).max(self.shrinking.since());
+        first.is_some() && self.store.newest_base() < first
     }
 
     /// Whether no checkpoint and no record from before a purge is left.
@@ -316,12 +333,13 @@ impl<D: Disk> Saver<D> {
         self.stop_renewal()?;
         self.on_disk.iter().for_each(|on_disk| on_disk.records.set_tight(true));
         self.follow_purge(&save)?;
+        self.shrinking.note(&save);
         // An installed state makes the older ones superfluous only once it is durable.
         if save.keep_from < save.seq {
             self.prune(save.keep_from)?;
         }
         let is_due = self.store.should_rebase() || size(&save.state) <= self.store.newest_bytes() / 4 * 3;
-        self.save_as(save, is_due || self.must_purge_base())
+        self.save_as(save, is_due || self.must_renew_base())
     }
 
     /// The bytes of the files from which the last state is loaded. It may itself have less than half of that.
@@ -367,7 +385,8 @@ impl<D: Disk> Saver<D> {
         drop(retired);
         let lineage = self.on_disk.as_ref().filter(|_| state.map().is_stored()).map(|it| it.lineage.clone());
         let rewritten = self.purge.filter(|purge| self.is_rewritten(purge)).map(|purge| purge.seq);
-        Ok(Saved { seq, root: state.root(), state, purpose, lineage: lineage.unwrap_or_default(), rewritten })
+        let (lineage, is_shrinking) = (lineage.unwrap_or_default(), self.shrinking.goes_on(&self.store));
+        Ok(Saved { seq, root: state.root(), state, purpose, lineage, rewritten, is_shrinking })
     }
 
     fn prune(&mut self, keep_from: Seq) -> Result<(), CheckpointError> {
@@ -440,7 +459,7 @@ fn save_base<D: Disk>(store: &mut CheckpointStore<D>, seq: Seq, state: &Snapshot
 }
 
 /// The bytes of all entries, each with its lengths.
-fn size(state: &Snapshot) -> u64 {
+pub(super) fn size(state: &Snapshot) -> u64 {
     (2 * size_of::<u32>() * state.len() + state.map().bytes()) as u64
 }
 

@@ -70,6 +70,11 @@ impl<F: DiskFile> Head<F> {
 }
 
 impl<D: Disk> Records<D> {
+    /// The bytes of all files.
+    fn file_bytes(&self) -> u64 {
+        lock(&self.files).values().map(|file| file.length).sum()
+    }
+
     pub(super) fn remove_unneeded(&self, head: &mut Head<D::File>) -> Result<(), DiskError> {
         head.retained.retain(|span| span.strong_count() > 0);
         if !head.may_free || self.is_closed() {
@@ -104,20 +109,25 @@ pub(super) struct Appender<'a, D: Disk> {
     buffer: Vec<u8>,
     /// The length from which on a file takes no more records.
     file_bytes: u64,
+    /// No record is appended beyond this position.
+    position_max: u64,
     /// The position of its first record, from that record until it is finished.
     begun: Option<u64>,
 }
 
 impl<'a, D: Disk> Appender<'a, D> {
-    pub(super) fn new(records: &'a Records<D>) -> Self {
-        let mut appender = Self { records, head: lock(&records.head), buffer: Vec::new(), file_bytes: 0, begun: None };
+    /// An appender that lets all files together grow to `bytes_max`, and then fails as on a full disk.
+    pub(super) fn within(records: &'a Records<D>, bytes_max: u64) -> Self {
+        let head = lock(&records.head);
+        let position_max = head.end.saturating_add(bytes_max.saturating_sub(records.file_bytes()));
+        let mut appender = Self { records, head, buffer: Vec::new(), file_bytes: 0, position_max, begun: None };
         appender.size_files();
         appender
     }
 
     fn size_files(&mut self) {
-        let total: u64 = lock(&self.records.files).values().map(|file| file.length).sum();
-        self.file_bytes = (total / FILE_SHARE).min(FILE_BYTES_MAX).max(self.records.options.file_bytes);
+        let share = self.records.file_bytes() / FILE_SHARE;
+        self.file_bytes = share.min(FILE_BYTES_MAX).max(self.records.options.file_bytes);
     }
 
     fn flush(&mut self) -> Result<(), DiskError> {
@@ -178,10 +188,12 @@ impl<D: Disk> Writer for Appender<'_, D> {
 
     fn append(&mut self, digest: &Digest, record: &[u8]) -> Result<(u64, u32), WriteError> {
         let position = self.position();
+        let refuse = |failure| Err(DiskError { file: name_of(position), operation: Operation::Write, failure }.into());
         if self.records.is_closed() {
-            return Err(
-                DiskError { file: name_of(position), operation: Operation::Write, failure: Failure::Locked }.into()
-            );
+            return refuse(Failure::Locked);
+        }
+        if position + record.len() as u64 > self.position_max {
+            return refuse(Failure::Full);
         }
         self.begun.get_or_insert(position);
         if self.head.file.as_ref().is_none_or(|(start, _)| position - start >= self.file_bytes) {

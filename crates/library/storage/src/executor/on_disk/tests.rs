@@ -368,3 +368,39 @@ fn a_newcomer_gains_on_a_peer_that_goes_on_writing() {
     }
     assert!(replica.is_stored() && rounds[3] < rounds[0] / 8, "{rounds:?}");
 }
+
+#[test]
+fn merges_between_checkpoints_leave_the_room_that_the_next_checkpoint_needs() {
+    let fits = |keeps_room: bool| {
+        let disk = MemoryDisk::new();
+        let mut replica = Replica::filled(&disk, 0);
+        let live = replica.executor.service().seal().map().stored_bytes().1;
+        disk.set_capacity(Some(disk.used() + live * 3 / 2));
+        keeps_room.then(|| replica.executor.limit_early_merges(disk.used()));
+        (1..4).for_each(|value| drop(replica.execute([PUT, 1, value])));
+        replica.step([PUT, 1, 4]).is_ok()
+    };
+    assert!(fits(true) && !fits(false));
+}
+
+#[test]
+fn an_untouched_disk_stays_as_it_is_while_its_damage_is_repaired_in_memory() {
+    let contents = |disk: &MemoryDisk| {
+        let mut all = Vec::new();
+        disk.list().unwrap().iter().for_each(|name| drop(disk.edit(name, |it| all.push((name.clone(), it.clone())))));
+        all
+    };
+    for memory_bytes in [0, usize::MAX] {
+        let disk = MemoryDisk::new();
+        let root = Replica::filled(&disk, memory_bytes).root();
+        let file = record_files(&disk).pop().unwrap_or_else(|| format!("checkpoint-{:020}", 1));
+        assert!(disk.edit(&file, |bytes| bytes[200] ^= 1));
+        disk.create(crate::checkpoint::TEMPORARY).unwrap();
+        let (before, untouched) = (contents(&disk), crate::Untouched::new(disk.clone()));
+        let opened = Executor::open_within(untouched, IDENTITY, Arc::new(Keys), options(usize::MAX)).unwrap();
+        assert!(opened.state == root && opened.executor.service().seal().map().is_readable());
+        assert_eq!(opened.saver.repaired().len() + opened.saver.guard().take_repaired().len(), 1);
+        drop(opened);
+        assert!(contents(&disk) == before);
+    }
+}

@@ -489,3 +489,20 @@ fn damage_is_still_damage_when_its_repair_fails() {
     let error = Executor::open(disk, IDENTITY, Arc::new(Shelf)).map(drop).unwrap_err();
     assert!(matches!(error, ExecutorError::Checkpoint(CheckpointError::Damaged { .. })), "{error}");
 }
+
+#[test]
+fn the_files_of_a_state_that_has_shrunk_go_within_the_checkpoints_that_the_saver_asks_for() {
+    let disk = MemoryDisk::new();
+    let (mut saver, mut map) = (opened(&disk).saver, MerkleMap::new());
+    (0..20_u8).for_each(|key| drop(map.insert(&[key], &vec![key; 1 << 20])));
+    let mut save = |seq: u64, map: &MerkleMap| {
+        let save = Save { keep_from: Seq::new(seq - 1), ..checkpoint(Seq::new(seq), map.seal()) };
+        let saved = saver.save(save).unwrap();
+        saver.renew().unwrap();
+        saved.is_shrinking
+    };
+    assert!(!save(1, &map) && disk.used() > 20 << 20);
+    (4..20).for_each(|key| drop(map.remove(&[key])));
+    assert!((1..20).contains(&(2..).take_while(|seq| save(*seq, &map)).count()));
+    assert!(disk.used() < 6 << 20, "{}", disk.used());
+}
