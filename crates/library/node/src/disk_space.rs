@@ -15,8 +15,12 @@
 //! 3. If not even that is enough, the write waits for space. A replica that waits is as good as one that is switched
 //!    off, and goes on by itself.
 //!
-//! A replica also refuses such requests while f+1 others say that their disks are full. They accept what the rest
-//! orders, so their disks would fill up further, until too few replicas are left.
+//! A deletion in a state on disk first needs space, and frees it only some checkpoints later. So merges between
+//! checkpoints leave room to write all live records once more. And after a large deletion, a replica with a full disk
+//! takes no further operation until it has brought these checkpoints about.
+//!
+//! A replica also refuses requests that may grow the state while f+1 others say that their disks are full. They accept
+//! what the rest orders, so their disks would fill up further, until too few replicas are left.
 //!
 //! Nothing here is part of a protocol: a request that is refused looks like one that was lost in the network.
 
@@ -91,9 +95,11 @@ pub(crate) struct DiskSpace {
     ending: Condvar,
     /// Whether requests that may grow the state are taken.
     takes_growth: AtomicBool,
+    /// Whether no operation of the service is taken, until checkpoints have freed space.
+    is_settling: AtomicBool,
     /// Whether the log is only preparing for later, which need not succeed.
     is_preparing: AtomicBool,
-    /// Whether checkpoints would free much of a state on disk.
+    /// Whether checkpoints would free much of the disk.
     wants_checkpoints: AtomicBool,
     /// An erasure needs checkpoints, too.
     pub(crate) erasure: ErasureProgress,
@@ -152,6 +158,7 @@ impl DiskSpace {
             state: Mutex::new(state),
             ending: Condvar::new(),
             takes_growth: AtomicBool::new(true),
+            is_settling: AtomicBool::new(false),
             is_preparing: AtomicBool::new(false),
             wants_checkpoints: AtomicBool::new(false),
             erasure: ErasureProgress::default(),
@@ -189,6 +196,17 @@ impl DiskSpace {
         self.takes_growth.load(Ordering::Relaxed)
     }
 
+    /// Whether even deletions have to wait, because the next checkpoints free the space that they would need.
+    pub(crate) fn is_settling(&self) -> bool {
+        self.is_settling.load(Ordering::Relaxed)
+    }
+
+    /// The bytes that all records may take before merges have to wait for a checkpoint.
+    pub(crate) fn early_record_bytes_max(&self) -> u64 {
+        let state = self.state();
+        if state.measured.total > 0 { state.budget().early_record_bytes_max() } else { u64::MAX }
+    }
+
     /// Whether the disk would stop being full if enough keys were deleted.
     pub(crate) fn can_deletion_help(&self) -> bool {
         self.state().can_deletion_help()
@@ -200,9 +218,9 @@ impl DiskSpace {
         state.report.is_full && state.budget().suffices_after_checkpoints()
     }
 
-    /// Whether checkpoints would free much of a state on disk, however full the disk is.
+    /// Whether checkpoints would free much of the disk, however full the disk is.
     pub(crate) fn wants_checkpoints(&self) -> bool {
-        self.wants_checkpoints.load(Ordering::Relaxed)
+        self.wants_checkpoints.load(Ordering::Relaxed) || self.is_settling()
     }
 
     /// Whether this replica is bringing those checkpoints about.
@@ -228,7 +246,7 @@ impl DiskSpace {
         let has_moved = demand.state.abs_diff(before.state).max(demand.written.abs_diff(before.written)) > step;
         let is_measured = state.measured.total > 0;
         drop(state);
-        if is_measured && (has_moved || demand.sealed != before.sealed) {
+        if is_measured && (has_moved || (demand.sealed, demand.is_settling) != (before.sealed, before.is_settling)) {
             self.update();
         }
     }
@@ -341,6 +359,7 @@ impl DiskSpace {
         let DiskReport { free_bytes, needed_bytes, is_full, .. } = state.report;
         let others_are_full = state.others.len() >= state.setting.witnesses;
         self.takes_growth.store(!state.has_no_space() && !others_are_full, Ordering::Relaxed);
+        self.is_settling.store(state.is_settling(), Ordering::Relaxed);
         self.metrics.disk_free_bytes.set(i64::try_from(free_bytes).unwrap_or(i64::MAX));
         self.metrics.disk_needed_bytes.set(i64::try_from(needed_bytes).unwrap_or(i64::MAX));
         self.metrics.disk_full.set(i64::from(is_full));
@@ -371,12 +390,21 @@ impl State {
         self.report.is_full && (is_over() || !budget.has_reserve || is_tight)
     }
 
+    /// Whether a write waits for space.
+    fn is_waiting(&self) -> bool {
+        self.waited.is_some_and(|waited| waited.elapsed() < 4 * INTERVAL)
+    }
+
+    /// Where no checkpoint can come, nothing is gained by refusing reads.
+    fn is_settling(&self) -> bool {
+        self.report.is_full && self.setting.has_client && !self.is_waiting() && self.budget().must_settle()
+    }
+
     fn can_deletion_help(&self) -> bool {
         // A replica whose log waits executes no deletion, and a checkpoint that waits does not shrink.
-        let is_waiting = self.waited.is_some_and(|waited| waited.elapsed() < 4 * INTERVAL);
         let budget = self.budget();
         let helps_later = self.setting.has_client && budget.emptied().suffices_after_checkpoints();
-        !is_waiting && (helps_later || budget.suffices_at_once_if_emptied())
+        !self.is_waiting() && (helps_later || budget.suffices_at_once_if_emptied())
     }
 
     /// Assesses a measurement. Makes the reserve if it is missing and there is plenty of space.

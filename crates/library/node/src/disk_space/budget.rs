@@ -27,6 +27,8 @@ pub(crate) struct Demand {
     pub(crate) sealed: u64,
     /// What was written since the last of them. The next checkpoint takes that much, or `state` if that is less.
     pub(crate) written: u64,
+    /// Whether a state on disk has had a large change, whose obsolete records only the next checkpoints remove.
+    pub(crate) is_settling: bool,
 }
 
 /// A disk, and what is to be stored on it.
@@ -47,7 +49,7 @@ impl Budget {
 
     /// Bytes that the checkpoints up to the next one have yet to write. The log is shortened only after that.
     pub(super) fn unsaved(&self) -> u64 {
-        let Demand { state, sealed, written } = self.demand;
+        let Demand { state, sealed, written, .. } = self.demand;
         sealed.saturating_sub(self.measured.unfinished) + written.min(state)
     }
 
@@ -59,6 +61,19 @@ impl Budget {
     /// With fewer free bytes the disk is short of space.
     pub(super) fn comfortable(&self) -> u64 {
         self.lacking(COMFORTABLE_THIRDS).max(self.unsaved()) + 2 * self.margin()
+    }
+
+    /// The bytes that all records may take before merges have to wait for a checkpoint. However much is deleted then,
+    /// that checkpoint writes each live record at most once, and finds room for that.
+    pub(super) fn early_record_bytes_max(&self) -> u64 {
+        let kept = self.demand.state + self.demand.sealed + self.margin() + self.slack();
+        (self.measured.records + self.measured.free).saturating_sub(kept)
+    }
+
+    /// Whether a further deletion has to wait until checkpoints have removed what the last large change has replaced.
+    /// A deletion can rewrite all records, and frees nothing before the checkpoints after it.
+    pub(super) fn must_settle(&self) -> bool {
+        self.demand.is_settling && self.usable() < self.unsaved() + self.demand.state + self.margin()
     }
 
     /// Whether there is space for the checkpoints that are sealed, if the reserve is given back.

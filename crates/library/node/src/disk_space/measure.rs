@@ -5,6 +5,7 @@ use rustix::fs::{StatVfs, statvfs};
 use std::fs;
 use std::io::{self, ErrorKind};
 use std::path::Path;
+use synod_storage::RECORDS_PREFIX;
 use synod_storage::checkpoint::TEMPORARY;
 
 /// Measures the disk of a data folder: the system does, or a test.
@@ -21,13 +22,33 @@ pub struct Measured {
     pub(crate) data: u64,
     /// The part of that which belongs to the checkpoint that is being saved.
     pub(crate) unfinished: u64,
+    /// The part of the data that the records of a state on disk take.
+    pub(crate) records: u64,
+}
+
+impl Measured {
+    /// Counts a file of the data folder.
+    fn count(&mut self, name: &str, bytes: u64) {
+        self.data += if name == reserve::NAME { 0 } else { bytes };
+        self.unfinished += if name == TEMPORARY { bytes } else { 0 };
+        self.records += if name.starts_with(RECORDS_PREFIX) { bytes } else { 0 };
+    }
 }
 
 /// Measures the disk of a data folder.
 pub fn measure(folder: &Path) -> io::Result<Measured> {
     let (total, free) = disk(folder)?;
-    let unfinished = fs::metadata(folder.join(TEMPORARY)).map_or(0, |metadata| metadata.len());
-    Ok(Measured { total, free, data: data(folder)?, unfinished })
+    let mut measured = Measured { total, free, ..Measured::default() };
+    for entry in fs::read_dir(folder)? {
+        let entry = entry?;
+        match entry.metadata() {
+            Ok(metadata) => measured.count(&entry.file_name().to_string_lossy(), metadata.len()),
+            // It was removed or renamed meanwhile.
+            Err(error) if error.kind() == ErrorKind::NotFound => {}
+            Err(error) => return Err(error),
+        }
+    }
+    Ok(measured)
 }
 
 /// The size of the disk on which `folder` is, and how much of it is free.
@@ -37,20 +58,4 @@ pub(super) fn disk(folder: &Path) -> io::Result<(u64, u64)> {
         return Err(io::Error::other("this file system does not say how large it is"));
     }
     Ok((blocks.saturating_mul(unit), available.saturating_mul(unit)))
-}
-
-/// The bytes of all files in a folder, without the reserve.
-fn data(folder: &Path) -> io::Result<u64> {
-    let mut sum = 0;
-    for entry in fs::read_dir(folder)? {
-        let entry = entry?;
-        match entry.metadata() {
-            Ok(metadata) if entry.file_name() != reserve::NAME => sum += metadata.len(),
-            Ok(_) => {}
-            // It was removed or renamed meanwhile.
-            Err(error) if error.kind() == ErrorKind::NotFound => {}
-            Err(error) => return Err(error),
-        }
-    }
-    Ok(sum)
 }

@@ -27,8 +27,9 @@ impl Site {
     fn new() -> Self {
         let (folder, free) = (TempDir::new().unwrap(), Arc::new(Mutex::new(TOTAL)));
         let measured = free.clone();
-        let gauge =
-            move |_: &Path| Ok(Measured { total: TOTAL, free: *measured.lock().unwrap(), data: DATA, unfinished: 0 });
+        let gauge = move |_: &Path| {
+            Ok(Measured { total: TOTAL, free: *measured.lock().unwrap(), data: DATA, ..Measured::default() })
+        };
         let space = DiskSpace::new(folder.path().to_owned(), Box::new(gauge), SETTING, Arc::default());
         let space = Arc::new(space);
         space.update();
@@ -69,7 +70,7 @@ fn it_does_not_matter_how_many_checkpoints_are_on_the_disk_now() {
     let mut is_full = |state_bytes, data| {
         state.demand.state = state_bytes;
         state.report.is_full = false;
-        state.assess(Measured { total: TOTAL, free: TOTAL - MARGIN - data, data, unfinished: 0 }).is_full
+        state.assess(Measured { total: TOTAL, free: TOTAL - MARGIN - data, data, ..Measured::default() }).is_full
     };
     for data in [3 << 20, 8 << 20, 12 << 20] {
         assert!(!is_full(5 << 20, data) && is_full(6 << 20, data), "{data}");
@@ -97,9 +98,9 @@ fn a_replica_stops_while_what_is_only_in_its_log_still_fits_into_a_checkpoint() 
         assert!(site.takes_growth_with(4 * TOTAL));
         site.takes_growth_with(free)
     };
-    let large = Demand { state: 0, sealed: 10 * MARGIN, written: 0 };
+    let large = Demand { state: 0, sealed: 10 * MARGIN, ..Demand::default() };
     assert!(takes_growth(large, 11 * MARGIN) && !takes_growth(large, 11 * MARGIN - 1));
-    let overwritten = Demand { state: MARGIN, sealed: 5 * MARGIN, written: 100 * MARGIN };
+    let overwritten = Demand { state: MARGIN, sealed: 5 * MARGIN, written: 100 * MARGIN, is_settling: false };
     assert!(takes_growth(overwritten, 7 * MARGIN) && !takes_growth(overwritten, 7 * MARGIN - 1));
 }
 
@@ -109,8 +110,10 @@ fn deleting_keys_is_advised_only_if_it_can_help() {
     let state = Arc::get_mut(&mut site.space).unwrap().state.get_mut().unwrap();
     // In MiB. Returns the advice without and with a client that brings checkpoints about.
     let mut helps = |[size, sealed, free, data]: [u64; 4]| {
-        state.demand = Demand { state: size << 20, sealed: sealed << 20, written: 0 };
-        assert!(state.assess(Measured { total: TOTAL, free: free << 20, data: data << 20, unfinished: 0 }).is_full);
+        state.demand = Demand { state: size << 20, sealed: sealed << 20, ..Demand::default() };
+        assert!(
+            state.assess(Measured { total: TOTAL, free: free << 20, data: data << 20, ..Measured::default() }).is_full
+        );
         [false, true].map(|has_client| {
             state.setting.has_client = has_client;
             state.can_deletion_help()
@@ -120,6 +123,22 @@ fn deleting_keys_is_advised_only_if_it_can_help() {
     assert_eq!(helps([6, 0, 0, 7]), [false, true], "the space is free only after checkpoints");
     assert_eq!(helps([1, 0, 0, 2]), [false, false], "other files fill the disk");
     assert_eq!(helps([0, 8, 6, 9]), [false, false], "a checkpoint is due that does not fit");
+}
+
+#[test]
+fn after_a_large_change_deletions_wait_for_checkpoints_unless_there_is_room_to_write_the_state_again() {
+    let site = Site::new();
+    let waits = |is_settling, free| {
+        site.space.expect(Demand { state: 6 * MARGIN, sealed: 0, written: 2 * MARGIN, is_settling });
+        assert!(!site.takes_growth_with(free));
+        assert_eq!(site.space.wants_checkpoints(), site.space.is_settling());
+        site.space.is_settling()
+    };
+    assert!(!waits(true, MARGIN), "without a client, the replica cannot bring checkpoints about");
+    site.space.state().setting.has_client = true;
+    assert!(waits(true, 8 * MARGIN - 1) && !waits(true, 8 * MARGIN) && !waits(false, MARGIN));
+    site.space.state().waited = Some(Instant::now());
+    assert!(!waits(true, MARGIN), "no checkpoint can be saved");
 }
 
 #[test]
@@ -179,8 +198,9 @@ fn the_disks_of_others_count_when_one_of_them_is_honest() {
 fn the_reserve_of_an_earlier_process_is_found_and_does_not_count_as_data() {
     let site = Site::new();
     fs::write(site.folder.path().join("log-1"), [0; 1000]).unwrap();
+    fs::write(site.folder.path().join("records-1"), [0; 200]).unwrap();
     let measured = measure(site.folder.path()).unwrap();
-    assert_eq!(measured.data, 1000);
+    assert_eq!((measured.data, measured.records), (1200, 200));
     assert!(measured.free <= measured.total && measured.total > 0);
     assert!(Reserve::find(site.folder.path()).is_made());
     assert!(measure(&site.folder.path().join("missing")).is_err());

@@ -32,11 +32,12 @@ impl Admission {
         Self { machine, space, directory, metrics }
     }
 
-    /// A panic of the service must not end the replica here, either.
-    fn may_grow(&self, operation: &Bytes) -> bool {
+    /// Whether an operation has to wait while the disk is full. A panic of the service must not end the replica here, either.
+    fn needs_room(&self, operation: &Bytes) -> bool {
         match SystemOperation::parse(operation) {
             // Operators must be able to replace a replica whose disk is full, and to revoke the client that fills it.
             Some(operation) => matches!(operation, SystemOperation::Register { .. }),
+            None if self.space.is_settling() => true,
             None => catch_unwind(AssertUnwindSafe(|| self.machine.may_grow(operation))).unwrap_or(true),
         }
     }
@@ -48,9 +49,9 @@ impl Admission {
             return false;
         }
         // Requests with the id 0 are never executed: with these, clients ask about their sessions.
-        let takes = self.space.takes_growth()
+        let takes = self.space.takes_growth() && !self.space.is_settling()
             || request.key().id == RequestId::default()
-            || !request.operations().any(|operation| self.may_grow(&operation));
+            || !request.operations().any(|operation| self.needs_room(&operation));
         if !takes {
             self.metrics.requests_without_room.inc();
         }

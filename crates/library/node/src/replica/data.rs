@@ -29,7 +29,7 @@ use synod_state::map::{MerkleMap, Snapshot};
 use synod_storage::checkpoint::CheckpointError;
 use synod_storage::log::{Log, LogError, LogOptions};
 use synod_storage::{
-    Executor, ExecutorError, Opened, RECORDS_PREFIX, ReadGuard, RealDisk, Saver, StateOptions, SyncCounter,
+    Executor, ExecutorError, Opened, RECORDS_PREFIX, ReadGuard, RealDisk, Saver, StateOptions, SyncCounter, Untouched,
 };
 
 /// All durable data, open and locked.
@@ -133,8 +133,8 @@ fn load_first_state(path: &Path, origin: Origin, empty: MerkleMap) -> Result<Sna
     reader.load_into(empty).map_err(|error| refuse(error.to_string()))
 }
 
-/// The durable states in the folder of a replica that does not run, by their sequence numbers. Like a start, this
-/// repairs a damaged checkpoint from its parity. It moves no state to the disk. The guard is for reading them.
+/// The durable states in the folder of a replica that does not run, by their sequence numbers. This changes nothing
+/// in the folder: what parity repairs is repaired only in memory. The guard is for reading the states.
 ///
 /// # Errors
 /// If the data is missing or damaged.
@@ -143,7 +143,7 @@ pub fn stored_states(folder: &ReplicaFolder) -> Result<(BTreeMap<Seq, Snapshot>,
     let disk = RealDisk::open(&path).map_err(|error| RunError::log(path.clone(), error.into()))?;
     let options = StateOptions::within(budget(folder), u64::MAX);
     let options = StateOptions { layout: Layout { memory_bytes: usize::MAX, ..options.layout }, ..options };
-    let opened = Executor::open_within(disk, folder.identity(), Arc::new(Machine::idle()), options);
+    let opened = Executor::open_within(Untouched::new(disk), folder.identity(), Arc::new(Machine::idle()), options);
     let executor = opened.map_err(|error| RunError::executor(path, error))?.executor;
     if executor.salvaged().is_some() {
         Err(damaged_records(folder))

@@ -356,6 +356,7 @@ impl<M: StateMachine, D: Disk + 'static> Worker<M, D> {
         let (state, gauge) = (self.executor.service().seal(), |count| i64::try_from(count).unwrap_or(i64::MAX));
         self.unsaved.see(&state);
         self.space.expect(self.unsaved.demand());
+        self.executor.limit_early_merges(self.space.early_record_bytes_max());
         if state.map().is_stored() && self.space.report().is_full {
             self.executor.release_records();
         }

@@ -17,10 +17,13 @@ use std::time::Duration;
 use synod_net::metrics::Metrics;
 use synod_storage::{Disk, Inspected, Inspector, ReadGuard};
 
+/// The first round begins after this time at the latest, so that a replica which restarts every day is read, too.
+const FIRST_PAUSE_MAX: Duration = Duration::from_secs(60 * 60);
+
 /// How often and how fast a replica reads its files again, to learn of damage in time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct InspectionOptions {
-    /// The time from the start, or from the end of one round, to the next.
+    /// The time from the end of one round to the next. The first round begins within an hour of the start.
     pub interval: Duration,
     /// Bytes that are read in a second, at most.
     pub bytes_per_second: u32,
@@ -66,7 +69,8 @@ struct Reader<D: Disk> {
 impl<D: Disk> Reader<D> {
     fn run(mut self) {
         lower_priority();
-        while self.pause(self.options.interval) {
+        let mut pause = self.options.interval.min(FIRST_PAUSE_MAX);
+        while self.pause(std::mem::replace(&mut pause, self.options.interval)) {
             forget_cached(&self.path);
             if !self.read_all() {
                 break;

@@ -76,8 +76,9 @@ where
             metrics.save_checkpoint_seconds.observe(saved_at.duration_since(begun).as_secs_f64());
             // Sending fails only when the executor has ended.
             let _ = done.0.send(Work::Saved(saved));
-            if !space.report().is_nearly_full && !save.is_awaited() {
-                saver.renew()?;
+            let disk = space.report();
+            if !disk.is_full && !save.is_awaited() {
+                if disk.is_nearly_full { saver.protect() } else { saver.renew() }?;
                 meter.worked(saved_at);
             }
             report_repairs(&saver.guard(), &path, &metrics);

@@ -1,7 +1,7 @@
-//! Estimates what checkpoints will have to hold, from the batches that are executed.
+//! Estimates what checkpoints will have to hold. The exact changes are known only when they are written.
 //!
-//! A batch is taken to change as many bytes as it has, or as it adds to the state if that is more. The exact changes
-//! are known only when they are written. In a state on disk, each operation also rewrites the records around its keys.
+//! For a state in memory, a batch is taken to change as many bytes as it has, or as it adds to the state if that is
+//! more. In a state on disk, each entry that is written or removed rewrites the records around it.
 
 use crate::disk_space::Demand;
 use std::collections::BTreeMap;
@@ -10,8 +10,17 @@ use synod_state::map::Snapshot;
 
 /// Bytes that an entry takes in a checkpoint besides its key and its value.
 const ENTRY_BYTES: usize = 9;
-/// Bytes of records that an operation on a state on disk has rewritten, about: two buckets and their branches.
-const OPERATION_BYTES: usize = 12 << 10;
+/// Bytes of records that the change of one entry on disk rewrites, about: a bucket and a share of its branches.
+const REWRITTEN_BYTES: usize = 6 << 10;
+/// Bytes for each entry on disk that count towards the state, because a store records each deletion before a compaction
+/// frees anything.
+const DELETION_BYTES: usize = 64;
+/// A change of a state on disk is large if it rewrites one of so many parts of the state, and so many bytes besides.
+const LARGE_SHARE: u64 = 8;
+const LARGE_BYTES_MIN: u64 = 2 << 20;
+/// The checkpoints after which the records that a large change has replaced are gone: one has the change, one moves
+/// the records between them, three drop the earlier states, and one removes the files.
+const CHECKPOINTS_TO_SETTLE: u32 = 6;
 
 /// The changes that no durable checkpoint has.
 #[derive(Debug)]
@@ -21,49 +30,62 @@ pub(super) struct Unsaved {
     demand: Demand,
     /// Bytes of the batch that is being executed.
     batch: u64,
-    /// What each operation adds to that.
-    operation_bytes: usize,
+    /// What it takes to merge a state on disk now, and what it took when the last state was sealed.
+    unmerged: u64,
+    unmerged_at_seal: u64,
+    /// The checkpoints that it still takes until the last large change has settled.
+    checkpoints_left: u32,
 }
 
 impl Unsaved {
     /// This state is durable.
     pub(super) fn after(state: &Snapshot) -> Self {
-        Self {
-            sealed: BTreeMap::new(),
-            demand: Demand { state: size(state), ..Demand::default() },
-            batch: 0,
-            operation_bytes: 0,
-        }
+        let demand = Demand { state: size(state), ..Demand::default() };
+        Self { sealed: BTreeMap::new(), demand, batch: 0, unmerged: 0, unmerged_at_seal: 0, checkpoints_left: 0 }
     }
 
     /// What checkpoints will have to hold.
     pub(super) fn demand(&self) -> Demand {
-        Demand { sealed: self.sealed.values().sum(), ..self.demand }
+        Demand { sealed: self.sealed.values().sum(), is_settling: self.checkpoints_left > 0, ..self.demand }
     }
 
     /// This task is about to be performed.
     pub(super) fn note(&mut self, task: &Task) {
         if let Task::Execute { batch, .. } = task {
-            let bytes = |request: &Request| request.size() + self.operation_bytes * request.operations().len();
-            self.batch = batch.requests().iter().map(bytes).sum::<usize>() as u64;
+            self.batch = batch.requests().iter().map(Request::size).sum::<usize>() as u64;
         } else if let Task::Seal { seq } = task {
+            self.unmerged_at_seal = self.unmerged;
             *self.sealed.entry(*seq).or_default() += std::mem::take(&mut self.demand.written).min(self.demand.state);
         }
     }
 
     /// The service has this state now.
     pub(super) fn see(&mut self, state: &Snapshot) {
-        self.operation_bytes = if state.map().is_stored() { OPERATION_BYTES } else { 0 };
-        let before = std::mem::replace(&mut self.demand.state, size(state));
+        let (map, before) = (state.map(), std::mem::replace(&mut self.demand.state, size(state)));
         self.demand.written += std::mem::take(&mut self.batch).max(self.demand.state.saturating_sub(before));
+        if map.is_stored() {
+            self.unmerged = (map.memory_bytes() + REWRITTEN_BYTES * map.unmerged_entries()) as u64;
+            // The changes of a sealed state stay unmerged until that state is saved, unless a merge comes early.
+            let sealed = if self.sealed.is_empty() { 0 } else { self.unmerged_at_seal };
+            self.demand.written = self.unmerged.checked_sub(sealed).unwrap_or(self.unmerged);
+            if self.demand.written > self.demand.state / LARGE_SHARE + LARGE_BYTES_MIN {
+                self.checkpoints_left = CHECKPOINTS_TO_SETTLE;
+            }
+        }
     }
 
     /// The state after this batch is durable.
     pub(super) fn saved(&mut self, seq: Seq) {
         self.sealed = self.sealed.split_off(&seq.next());
+        self.checkpoints_left = self.checkpoints_left.saturating_sub(1);
     }
 }
 
+/// The bytes that it takes to save a state anew.
 fn size(state: &Snapshot) -> u64 {
-    (ENTRY_BYTES * state.len() + state.map().bytes()) as u64
+    let entries = (ENTRY_BYTES * state.len() + state.map().bytes()) as u64;
+    match state.map().is_stored() {
+        true => entries.max(state.map().stored_bytes().1) + (DELETION_BYTES * state.len()) as u64,
+        false => entries,
+    }
 }
