@@ -33,8 +33,8 @@ pub enum StateCommand {
 #[command(after_help = "\
 A folder holds several checkpoints. The newest one that both sides have is
 compared, or else the newest of each. The exit code is 1 if the states differ.
-No signature is verified; `synod snapshot verify` does that. Like a start,
-the command repairs a damaged checkpoint, so copy a folder that is evidence.
+No signature is verified; `synod snapshot verify` does that. The command reads
+both states completely, and changes nothing in a folder.
 
 Examples:
   synod state diff cluster/replica-0 cluster/replica-2
@@ -71,6 +71,8 @@ fn compare(Diff { left, right, limit, json }: &Diff, sides: &[States; 2]) -> Res
         state.expect("each side has a state")
     });
     let (seqs, states) = (chosen.map(|(seq, _)| seq.get()), chosen.map(|(_, (state, _))| state));
+    // Equal digests say nothing about records that are not read. Reading a damaged record ends the command.
+    states.into_iter().for_each(|state| state.map().scan(&[], None).for_each(drop));
     let [store, other] = chosen.map(|(_, (_, service))| Store::of_service(service.as_ref()));
     let (differences, is_same) =
         (Differences::between(store.filter(|_| store == other), states, *limit), states[0] == states[1]);
