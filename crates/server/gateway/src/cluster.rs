@@ -161,6 +161,11 @@ impl Cluster {
         let before = history.begin()?;
         let outcome = match request.operation {
             Operation::LeaseRenew { .. } => self.renewals.call(operation.clone()).await,
+            // These are the way out of a full disk, and may be what fills it for a moment. So they share no request.
+            Operation::Compact { .. } | Operation::Sweep => return self.order_alone(before, operation).await,
+            Operation::DeleteRange(ref deletion) if !deletion.range.is_one() => {
+                return self.order_alone(before, operation).await;
+            }
             _ => tokio::select! {
                 biased;
                 // Replicas drop a request with one operation that may grow the state, and all others in it. Once its
@@ -183,6 +188,11 @@ impl Cluster {
                 (answer, _) => return Ok(answer),
             }
         }
+        self.order_alone(before, operation).await
+    }
+
+    /// Has an operation ordered in a request of its own. `before` is what the gateway had seen when the call began.
+    async fn order_alone(&self, before: Proved, operation: Bytes) -> Result<Answer, CallError> {
         let outcome = self.replicas.client.call(vec![operation]).await.map_err(not_sent)?;
         self.replicas.check_revocation(&outcome).await?;
         self.replicas.accept(before, &outcome, 0).map(|(answer, _)| answer)

@@ -215,7 +215,7 @@ async fn a_cluster_that_was_put_back_is_refused_until_the_operator_accepts_it() 
 }
 
 #[tokio::test]
-async fn a_write_that_waits_when_the_disks_fill_ends_in_doubt_and_a_renewal_waits_on() {
+async fn a_write_that_waits_when_the_disks_fill_ends_in_doubt_and_a_renewal_and_a_compaction_wait_on() {
     let mut site = Site::start();
     let cluster = site.connect().await;
     site.replicas.drain(..).for_each(stop);
@@ -224,6 +224,7 @@ async fn a_write_that_waits_when_the_disks_fill_ends_in_doubt_and_a_renewal_wait
     tokio::select! {
         biased;
         renewed = cluster.call(renewal.into()) => panic!("{renewed:?}"),
+        swept = cluster.call(Operation::Sweep.into()) => panic!("{swept:?}"),
         (put, ()) = async { tokio::join!(biased; cluster.call(put.into()), async { cluster.fill_disks() }) } => {
             assert_eq!(put, Err(CallError::Unknown));
         }
