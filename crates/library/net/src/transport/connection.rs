@@ -1,8 +1,8 @@
 //! Sends and receives frames on one connection after its handshake, until either side closes it.
 //!
-//! Reading waits until the received frame is taken, which slows the sender down. Writing combines many small frames
-//! into one write. A peer that is silent or reads too slowly for too long, or sends what no correct peer sends, is cut
-//! off.
+//! Reading waits until the received frame is taken, and while a client has many answers left to read. That slows the
+//! sender down. Writing combines many small frames into one write. A peer that is silent or reads too slowly for too
+//! long, or sends what no correct peer sends, is cut off.
 
 use super::frames::{CHUNK_BYTES, FrameError, FrameReader};
 use super::limits::Limits;
@@ -192,6 +192,7 @@ where
     K: Sink,
 {
     loop {
+        origin.queue.caught_up().await;
         let (frame, permits) = match read_frame(&mut reader, origin, sink, terms).await {
             Ok(read) => read,
             Err(End::Frames(FrameError::Io(error))) if is_peer_gone(&error) => return End::Gone,

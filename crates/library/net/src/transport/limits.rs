@@ -39,7 +39,7 @@ pub struct Limits {
     pub replica_queue_bytes: usize,
     /// Frames queued for one replica.
     pub replica_queue_frames: usize,
-    /// Bytes queued on one client connection. Beyond that, the connection is closed.
+    /// Bytes queued on one client connection. Beyond that, the connection is not read.
     pub client_queue_bytes: usize,
     /// Bytes queued on all client connections together. Beyond that, the connection with the most is closed.
     pub clients_queue_bytes: usize,

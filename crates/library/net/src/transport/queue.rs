@@ -1,8 +1,9 @@
 //! The bounded queue of frames to be sent to one peer.
 //!
 //! What happens when the queue is full depends on the peer. Between replicas the oldest expendable frame is dropped,
-//! because the protocol recovers from losses. For a client the queue is closed, because a client that does not read its
-//! replies only costs memory. A single frame is always admitted to an empty queue, however large it is.
+//! because the protocol recovers from losses. A client's queue takes further frames within the quota of all clients, and
+//! its connection is not read until the client has caught up. A single frame is always admitted to an empty queue,
+//! however large it is.
 
 use super::quota::SendQuota;
 use bytes::Bytes;
@@ -27,6 +28,8 @@ pub(crate) enum Overflow {
     DropOldest,
     /// Close the queue.
     Close,
+    /// Take the frame, and have the peer wait with what it sends. Only too many frames close the queue.
+    SlowDown,
 }
 
 /// Why a queue accepts no more frames.
@@ -55,6 +58,8 @@ pub struct SendQueue {
     inner: Mutex<Inner>,
     /// Wakes the reader.
     changed: Notify,
+    /// Wakes whoever waits until frames have left.
+    drained: Notify,
     closing: watch::Sender<Option<Closing>>,
     bytes_max: usize,
     frames_max: usize,
@@ -108,7 +113,7 @@ impl SendQueue {
     pub(crate) fn new(bytes_max: usize, frames_max: usize, overflow: Overflow) -> Self {
         let closing = watch::Sender::new(None);
         let (inner, changed, held) = (Mutex::default(), Notify::new(), AtomicUsize::new(0));
-        Self { inner, changed, closing, bytes_max, frames_max, overflow, quota: None, held }
+        Self { inner, changed, drained: Notify::new(), closing, bytes_max, frames_max, overflow, quota: None, held }
     }
 
     /// Makes the queue share `quota`. Must be called by the quota, which keeps a list of its queues.
@@ -170,7 +175,8 @@ impl SendQueue {
                     self.give_back(inner.drop_oldest());
                     dropped += 1;
                 }
-                Overflow::Close => refused = true,
+                Overflow::SlowDown if inner.frames() < self.frames_max => break,
+                Overflow::Close | Overflow::SlowDown => refused = true,
             }
         }
         if refused {
@@ -233,10 +239,22 @@ impl SendQueue {
                 }
                 if !batch.is_empty() {
                     inner.leaving = taken;
+                    self.drained.notify_waiters();
                     return Ok(());
                 }
             }
             changed.await;
+        }
+    }
+
+    /// Waits while the peer has to read more before anything further is taken from it. Cancel-safe.
+    pub(crate) async fn caught_up(&self) {
+        loop {
+            let drained = self.drained.notified();
+            if self.overflow != Overflow::SlowDown || self.inner().bytes <= self.bytes_max {
+                return;
+            }
+            drained.await;
         }
     }
 

@@ -2,7 +2,7 @@
 //!
 //! Replies for a client that does not read them are kept in memory, and there may be many such clients. When the shared
 //! quota is used up, the connection that uses most of it is closed, until the new frame fits. A client that reads its
-//! replies has almost nothing queued, so its connection is never the one.
+//! replies has much queued only for a moment, after it has asked for many large results at once.
 
 use super::queue::{Closing, Overflow, SendQueue};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
@@ -31,9 +31,9 @@ impl SendQuota {
         self.inner.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Creates a queue that shares this quota and is closed when it is full.
+    /// Creates a queue that shares this quota and slows its peer down when it is full.
     pub(crate) fn queue(self: &Arc<Self>, bytes_max: usize, frames_max: usize) -> Arc<SendQueue> {
-        let queue = Arc::new(SendQueue::new(bytes_max, frames_max, Overflow::Close).within(self.clone()));
+        let queue = Arc::new(SendQueue::new(bytes_max, frames_max, Overflow::SlowDown).within(self.clone()));
         let mut inner = self.inner();
         inner.queues.retain(|other| other.strong_count() > 0);
         inner.queues.push(Arc::downgrade(&queue));

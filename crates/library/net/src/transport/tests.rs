@@ -257,7 +257,7 @@ async fn a_frame_that_never_ends_is_cut_off() {
 
 #[tokio::test]
 async fn a_client_that_does_not_read_is_cut_off() {
-    let limits = Limits { client_queue_bytes: 100_000, ..Limits::default() };
+    let limits = Limits { clients_queue_bytes: 100_000, ..Limits::default() };
     let mut site = site(limits).await;
     let id = ClientId::new(site.made.cluster.contents().clients[0].key);
     let mut client = site.dial(&site.key_of_client(), 0).await.unwrap();

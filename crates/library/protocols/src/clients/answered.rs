@@ -3,16 +3,23 @@
 //! What is no longer here the service still knows, as far as its sessions remember results.
 //!
 //! What it takes up: of each client at most [`OF_CLIENT`] replies, one for each request that its sessions can have
-//! in flight, and [`OF_CLIENT_BYTES`] or one reply; of all clients [`OF_ALL_BYTES`]. A reply counts as
-//! its result and [`REPLY_BYTES`]. Entries of clients without replies do not stay, so there is nothing else.
+//! in flight; of all clients [`OF_ALL_BYTES`]. A reply counts as its result and [`REPLY_BYTES`]. Entries of clients
+//! without replies do not stay, so there is nothing else.
+//!
+//! A client that has asked for many large results needs a while to read them, and asks again meanwhile. If replicas had
+//! forgotten a result by then, they would say so, and the client would believe them. So a client's replies are cut down
+//! to [`OF_CLIENT_BYTES`] only when they are old.
 
 use crate::config::Config;
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
+use alloc::vec::Vec;
 use synod_kernel::{AnswerKind, ClientId, Digest, Reply, Request, RequestKey};
 
 /// Replies kept per client, at most: of 64 sessions 64 each, as many as the service remembers.
 const OF_CLIENT: usize = 64 * 64;
-/// Bytes of them, at most (one reply is always kept).
+/// Status intervals after which a reply is old: ten seconds, with the default interval.
+const OLD_AFTER: u64 = 40;
+/// Bytes of a client's replies beyond which old ones are forgotten. One reply is always kept.
 const OF_CLIENT_BYTES: usize = 16 << 20;
 /// Bytes of the replies to all clients, at most. The replies of the client that takes up most are evicted first.
 pub(crate) const OF_ALL_BYTES: usize = 128 << 20;
@@ -27,6 +34,8 @@ struct Kept {
     /// Which of the client's replies this is: an older one under the same key is no longer meant by its entry in the
     /// order.
     number: u64,
+    /// The status interval in which it was given.
+    interval: u64,
 }
 
 /// The replies to one client.
@@ -40,13 +49,13 @@ struct Replies {
 }
 
 impl Replies {
-    fn keep(&mut self, request: Digest, reply: Reply) {
+    fn keep(&mut self, request: Digest, reply: Reply, interval: u64) {
         let key = reply.answer().request;
         self.remove(&key);
         self.bytes += size(&reply);
         self.given += 1;
         self.order.push_back((self.given, key));
-        self.kept.insert(key, Kept { request, reply, number: self.given });
+        self.kept.insert(key, Kept { request, reply, number: self.given, interval });
     }
 
     fn remove(&mut self, key: &RequestKey) {
@@ -56,6 +65,12 @@ impl Replies {
                 self.order.remove(position);
             }
         }
+    }
+
+    /// Whether the oldest reply is to be forgotten in this status interval.
+    fn has_surplus(&self, interval: u64) -> bool {
+        let is_old = |(_, key): &(u64, RequestKey)| self.kept[key].interval + OLD_AFTER <= interval;
+        self.bytes > OF_CLIENT_BYTES && self.order.len() > 1 && self.order.front().is_some_and(is_old)
     }
 
     fn remove_oldest(&mut self) {
@@ -72,6 +87,8 @@ pub(crate) struct Answered {
     /// The clients by what their replies take up.
     by_bytes: BTreeSet<(usize, ClientId)>,
     bytes: usize,
+    /// The status intervals that have passed while some client had more than [`OF_CLIENT_BYTES`].
+    interval: u64,
 }
 
 fn size(reply: &Reply) -> usize {
@@ -102,15 +119,31 @@ impl Answered {
 
     /// Keeps the reply to the request with this digest, in place of any other under the same key.
     pub(crate) fn keep(&mut self, request: Digest, reply: Reply) {
+        let interval = self.interval;
         self.change(reply.answer().request.client, |replies| {
-            replies.keep(request, reply);
-            while replies.order.len() > OF_CLIENT || (replies.bytes > OF_CLIENT_BYTES && replies.order.len() > 1) {
+            replies.keep(request, reply, interval);
+            if replies.order.len() > OF_CLIENT {
                 replies.remove_oldest();
             }
         });
         while self.bytes > OF_ALL_BYTES {
             let Some(&(_, largest)) = self.by_bytes.last() else { break };
             self.change(largest, Replies::remove_oldest);
+        }
+    }
+
+    /// A status interval has passed: forgets the old replies of clients that have many.
+    pub(crate) fn forget_old(&mut self) {
+        let largest = self.by_bytes.iter().rev().take_while(|(bytes, _)| *bytes > OF_CLIENT_BYTES);
+        let clients: Vec<ClientId> = largest.map(|(_, client)| *client).collect();
+        self.interval += u64::from(!clients.is_empty());
+        let interval = self.interval;
+        for client in clients {
+            self.change(client, |replies| {
+                while replies.has_surplus(interval) {
+                    replies.remove_oldest();
+                }
+            });
         }
     }
 

@@ -104,6 +104,7 @@ impl Answers {
     where
         P::Rule: From<Rule>,
     {
+        self.answered.forget_old();
         for key in self.repeats.renew() {
             if self.repeat(key, view, config, out) {
                 self.repeats.serve(key.client);

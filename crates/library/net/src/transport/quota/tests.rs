@@ -96,3 +96,15 @@ fn one_frame_larger_than_the_quota_gets_in() {
     assert_eq!(quota.queue(1000, 10).push(frame(1), Weight::Essential), 0);
     assert_eq!(queue.closing(), Some(Closing::TooSlow));
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_client_that_has_asked_for_much_keeps_its_answers_and_waits_until_it_has_read_them() {
+    let queue = SendQuota::new(1000).queue(100, 10);
+    let has_caught_up = || tokio::time::timeout(std::time::Duration::from_secs(1), queue.caught_up());
+    assert_eq!((0..5).map(|_| queue.push(frame(60), Weight::Essential)).sum::<usize>(), 0);
+    assert!(has_caught_up().await.is_err() && !queue.has_capacity(1));
+    let read = async { queue.next_batch(240, &mut Vec::new()).await };
+    assert_eq!(tokio::join!(has_caught_up(), read), (Ok(()), Ok(())));
+    (0..10).for_each(|_| _ = queue.push(frame(1), Weight::Essential));
+    assert_eq!(queue.closing(), Some(Closing::TooSlow), "the number of frames is bounded");
+}

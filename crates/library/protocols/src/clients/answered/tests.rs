@@ -106,11 +106,14 @@ fn a_reply_takes_up_no_more_than_it_counts_for() {
 }
 
 #[test]
-fn large_replies_take_the_space_of_many() {
+fn large_replies_take_the_space_of_many_once_their_client_has_had_time_to_read_them() {
     let mut world = World::new();
     (1..=10).for_each(|number| world.answer(1, number, 4 << 20));
-    assert_eq!(world.kept(1), 3);
     world.answer(2, 1, OF_CLIENT_BYTES + 1);
+    (1..OLD_AFTER).for_each(|_| world.answered.forget_old());
+    assert_eq!(world.kept(1), 10);
+    world.answered.forget_old();
+    assert_eq!(world.kept(1), 3);
     assert_eq!(world.kept(2), 1, "one is always kept");
 }
 
