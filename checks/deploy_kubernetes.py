@@ -23,7 +23,7 @@ FOLDER = "/mnt/volume"  # In the guest.
 ADJUSTMENTS = {
     "image: synod-server": f"image: {IMAGE}",
     "image: application": f"image: {APPLICATION}",
-    "17Gi": "1Gi",
+    "8Gi": "1Gi",
     'cpu: "2"': "cpu: 100m",
 }
 # What a provider of storage would make.

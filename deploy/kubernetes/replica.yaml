@@ -54,10 +54,10 @@ spec:
             httpGet: {path: /readyz, port: admin}
             periodSeconds: 5
             timeoutSeconds: 3
-          # The worst case with the default parameters and quota. docs/operating/README.md has the calculation.
+          # The worst case of four replicas of the edition, and a quarter for the state: see docs/operating/README.md.
           resources:
-            requests: {cpu: "2", memory: 17Gi}
-            limits: {memory: 17Gi}
+            requests: {cpu: "2", memory: 8Gi}
+            limits: {memory: 8Gi}
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

@@ -2,13 +2,19 @@
 //! the replica's metrics all use these figures.
 
 use synod_governance::audit::Usage;
+use synod_kernel::Protocol;
+use synod_kernel::descriptor::Descriptor;
 
-/// The log under attack, with four replicas and the default parameters.
-pub const LOG_BYTES: u64 = 10 << 30;
 /// How many times its size a store takes, with its checkpoints and with a state that is being fetched.
 const STORE_FACTOR: u64 = 5;
 /// How many times its size history takes, in the files of a state on disk.
 const HISTORY_FACTOR: u64 = 3;
+
+/// The bytes of the log under attack, with four replicas and the default parameters.
+pub fn log_bytes(descriptor: &Descriptor) -> u64 {
+    let is_paxos = matches!(descriptor.protocol, Protocol::Paxos | Protocol::GuardedPaxos);
+    if descriptor.edition().is_some() && !is_paxos { 2 << 30 } else { 10 << 30 }
+}
 
 /// The bytes of the files for a store and a history of these sizes.
 pub fn growth_bytes(store_bytes: u64, history_bytes: u64) -> u64 {

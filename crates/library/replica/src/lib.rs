@@ -83,13 +83,17 @@ pub fn run_epoch(instance: Instance<'_>, stance: Stance) -> Result<(), RunError>
 pub fn pbft(cluster: &Cluster, signer: Arc<dyn Signer>) -> pbft::Replica {
     let config =
         pbft::Config::of(*cluster.scope(), cluster.contents().parameters, signer).in_mode(cluster.contents().protocol);
-    pbft::Replica::new(config.with_replica_clients(&replica_clients(cluster.contents())))
+    replica_of(cluster, config)
 }
 
 /// An honest replica of Byzantine Paxos in this cluster.
 pub fn byzantine_paxos(cluster: &Cluster, signer: Arc<dyn Signer>) -> pbft::Replica {
-    let config = byzantine_paxos::config(*cluster.scope(), cluster.contents().parameters, signer);
-    pbft::Replica::new(config.with_replica_clients(&replica_clients(cluster.contents())))
+    replica_of(cluster, byzantine_paxos::config(*cluster.scope(), cluster.contents().parameters, signer))
+}
+
+fn replica_of(cluster: &Cluster, config: pbft::Config) -> pbft::Replica {
+    let bounds = cluster.contents().edition().map(|_| pbft::ByteBounds::of(&cluster.contents().parameters));
+    pbft::Replica::new(config.with_replica_clients(&replica_clients(cluster.contents())).within(bounds))
 }
 
 /// An honest replica of Paxos in this cluster.
@@ -128,6 +132,11 @@ pub fn log_start(cluster: &Cluster) {
 fn memory_max(cluster: &Cluster) -> u64 {
     let (descriptor, members) = (cluster.contents(), &cluster.scope().membership);
     let protocol = match descriptor.protocol {
+        Protocol::Pbft | Protocol::SpeculativePbft | Protocol::ByzantinePaxos | Protocol::LinearPbft
+            if descriptor.edition().is_some() =>
+        {
+            pbft::bounded_memory_max(&descriptor.parameters, members)
+        }
         Protocol::Pbft | Protocol::ByzantinePaxos | Protocol::LinearPbft => {
             pbft::memory_max(&descriptor.parameters, members)
         }

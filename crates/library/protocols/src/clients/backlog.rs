@@ -252,6 +252,13 @@ impl<W: Copy> Backlog<W> {
         self.queue.size()
     }
 
+    /// How many requests the [next batch](Self::next_batch) has, and their bytes, at most.
+    pub(crate) fn next_size(&self, bytes_max: usize) -> (usize, usize) {
+        let (count, bytes) = self.queue.size();
+        let first = self.queue.first().map_or(0, |key| self.entries[&key].request.size());
+        (count.min(MAX_BATCH_REQUESTS), bytes.min(bytes_max.max(first)))
+    }
+
     /// Whether enough waits for a large batch.
     pub(crate) fn has_large_batch(&self, bytes_max: usize) -> bool {
         let (count, bytes) = self.queue.size();

@@ -1,11 +1,12 @@
 //! What a replica is told when it is made, and how one view follows another.
 
+use super::normal::bytes::ByteBounds;
 use super::view_change::succession::{Spontaneous, Succession};
 use crate::config;
 use alloc::sync::Arc;
 use core::ops::Deref;
 use synod_kernel::descriptor::Parameters;
-use synod_kernel::{ClientId, Executed, ExecutionOutcome, Protocol, Scope, Signer};
+use synod_kernel::{Batch, ClientId, Digest, Executed, ExecutionOutcome, Protocol, Scope, Signer};
 
 /// Everything about a replica that does not change while it runs.
 #[derive(Clone)]
@@ -14,6 +15,7 @@ pub struct Config {
     succession: &'static dyn Succession,
     replica_clients: Arc<[ClientId]>,
     protocol: Protocol,
+    byte_bounds: Option<ByteBounds>,
 }
 
 impl Config {
@@ -24,7 +26,8 @@ impl Config {
     #[doc(hidden)]
     pub fn of(scope: Scope, parameters: Parameters, signer: Arc<dyn Signer>) -> Self {
         let common = config::Config::of(scope, parameters, signer);
-        Self { common, succession: &Spontaneous, replica_clients: Arc::default(), protocol: Protocol::Pbft }
+        let (replica_clients, protocol) = (Arc::default(), Protocol::Pbft);
+        Self { common, succession: &Spontaneous, replica_clients, protocol, byte_bounds: None }
     }
 
     /// Keeps so many bytes of what was decided lately, in place of [`HISTORY_BYTES`](super::HISTORY_BYTES).
@@ -48,6 +51,22 @@ impl Config {
         Self { protocol, ..self }
     }
 
+    /// Bounds the window in bytes, if bounds are given. All replicas of a cluster need the same bounds.
+    #[must_use]
+    #[doc(hidden)]
+    pub fn within(self, byte_bounds: Option<ByteBounds>) -> Self {
+        Self { byte_bounds, ..self }
+    }
+
+    pub(crate) fn byte_bounds(&self) -> Option<ByteBounds> {
+        self.byte_bounds
+    }
+
+    /// Whether the primary may not offer the batch with this digest. It needs the null request only to fill an interval.
+    pub(crate) fn refuses_offer_of(&self, digest: Digest) -> bool {
+        self.byte_bounds.is_none() && digest == Batch::null().digest()
+    }
+
     /// Whether replicas answer before they vote.
     pub(crate) fn speculates(&self) -> bool {
         self.protocol.speculates()
@@ -64,7 +83,7 @@ impl Config {
     }
 
     /// Whether a batch has a request that is not a replica's own.
-    pub(crate) fn has_work(&self, batch: &synod_kernel::Batch) -> bool {
+    pub(crate) fn has_work(&self, batch: &Batch) -> bool {
         batch.requests().iter().any(|request| !self.replica_clients.contains(&request.key().client))
     }
 

@@ -3,7 +3,8 @@
 //! The parts are the bounds that the other modules state; docs/reference/limits.md explains them.
 
 use super::message::CHUNK_MAX;
-use super::normal::early::EARLY_MAX;
+use super::normal::bytes::ByteBounds;
+use super::normal::early::EARLY_BYTES_MAX;
 use crate::clients::{ANSWERED_BYTES, waiting_bytes_max};
 use crate::config::HISTORY_BYTES;
 use synod_kernel::Membership;
@@ -24,20 +25,35 @@ const VOTE_BYTES: usize = 256;
 /// twice the window and in view-change messages, votes that came early, pieces of state, and
 /// decisions that are kept for replicas that lag.
 pub fn memory_max(parameters: &Parameters, members: &Membership) -> u64 {
-    let replicas = usize::from(members.size());
-    let window = usize::try_from(parameters.window).unwrap_or(usize::MAX);
-    let (slots, batch) = (2 * window, batch_bytes(parameters));
     // What slots name, and what view-change messages name: one message of each replica, a window in each.
-    let bodies = (slots * OF_SLOT).saturating_add(window * replicas).saturating_mul(batch);
+    let batches = parameters.window.saturating_mul(2 * OF_SLOT as u64 + u64::from(members.size()));
+    besides_batches(parameters, members).saturating_add(batches.saturating_mul(batch_bytes(parameters) as u64))
+}
+
+/// The same in every mode if the window is [bounded in bytes](ByteBounds::of).
+pub fn bounded_memory_max(parameters: &Parameters, members: &Membership) -> u64 {
+    let (bounds, batch) = (ByteBounds::of(parameters), batch_bytes(parameters) as u64);
+    // One batch at each distance. The first may always have the largest size.
+    let undecided = batch + (2..=parameters.window).map(|it| batch.min(bounds.reach / it)).sum::<u64>();
+    let intervals = 2 * parameters.window / parameters.checkpoint_interval.max(1);
+    let decided = intervals.saturating_mul(bounds.interval.saturating_add(undecided));
+    // What slots name besides their decisions, and what O lacks for each set of view-change messages.
+    let versions = (OF_SLOT - 1 + OF_SPECULATION) as u64 + u64::from(members.size());
+    besides_batches(parameters, members).saturating_add(decided).saturating_add(versions * undecided)
+}
+
+fn besides_batches(parameters: &Parameters, members: &Membership) -> u64 {
+    let replicas = usize::from(members.size());
+    let slots = usize::try_from(parameters.window).unwrap_or(usize::MAX).saturating_mul(2);
     let votes = slots.saturating_mul((OF_SLOT + 2) * replicas * VOTE_BYTES);
     // One view-change message of each replica, and the proof of the view.
     let view_changes = 2 * parameters.frame_max(members);
-    let early = replicas.saturating_mul(EARLY_MAX).saturating_mul(batch);
+    let early = replicas * (usize::try_from(EARLY_BYTES_MAX).unwrap_or(usize::MAX) + batch_bytes(parameters));
     // One that is read for each peer, and what each peer sent. Ours are shorter, which leaves space for fingerprints.
     let pieces = replicas * (2 + CHECKING_MAX) * CHUNK_MAX;
     // However small the requests in it are.
     let history = HISTORY_BYTES + HISTORY_BYTES / REQUEST_MIN * REQUEST_MEMORY;
-    let parts = [waiting_bytes_max(replicas), ANSWERED_BYTES, bodies, votes, view_changes, early, pieces, history];
+    let parts = [waiting_bytes_max(replicas), ANSWERED_BYTES, votes, view_changes, early, pieces, history];
     parts.into_iter().fold(0_u64, |sum, part| sum.saturating_add(part as u64))
 }
 

@@ -31,6 +31,7 @@
 //! | What does a replica do with a PRE-PREPARE, a PREPARE, a COMMIT? | §4.2 | `normal::phases` |
 //! | Where is a vote counted? When is a batch prepared, when committed? | §4.2 | `normal::slot` |
 //! | Where are h and H, and what is kept between them? | §4.2 | `normal::slots` |
+//! | How many bytes may the window hold? | | `normal::bytes` |
 //! | When is a batch executed? | §4.2 | `normal::execution` |
 //! | When is a checkpoint stable, and what is forgotten then? | §4.3 | `checkpoints` |
 //! | When does a replica leave its view? | §4.4 | `view_change::suspicion`, `view_change::leave` |
@@ -93,8 +94,9 @@ pub(crate) use view_change::succession::Succession;
 pub use crate::config::HISTORY_BYTES;
 pub use config::Config;
 pub use evidence::{Evidence, Members};
-pub use memory::{memory_max, speculation_memory_max};
+pub use memory::{bounded_memory_max, memory_max, speculation_memory_max};
 pub use message::{Fact, Hint, Inquiry, PrePrepare, Progress, Vow};
+pub use normal::bytes::ByteBounds;
 pub use proofs::{promises, proofs};
 pub use replica::Replica;
 pub use rule::{Rule, Timer};

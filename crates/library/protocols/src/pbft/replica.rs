@@ -15,6 +15,7 @@ use super::config::Config;
 use super::evidence::Accusations;
 use super::message::{Fact, Hint, Vow};
 use super::normal::batches::Batches;
+use super::normal::bytes::Bytes;
 use super::normal::collector::Collector;
 use super::normal::early::EarlyVotes;
 use super::normal::execution::Execution;
@@ -56,6 +57,8 @@ pub struct Replica {
     pub(super) slots: Slots,
     /// The batches that they name.
     pub(super) batches: Batches,
+    /// How many bytes of batches it has ordered, and which batches have to wait.
+    pub(super) bytes: Bytes,
     /// Votes for later views.
     pub(super) early_votes: EarlyVotes,
     /// Whom the next proposal waits for.
@@ -113,6 +116,7 @@ impl Replica {
             view: CurrentView::default(),
             slots: Slots::new(config.window()),
             batches: Batches::default(),
+            bytes: Bytes::default(),
             early_votes: EarlyVotes::default(),
             gathering: Gathering::default(),
             execution: Execution::default(),
@@ -254,6 +258,7 @@ impl Process for Replica {
             Input::Timeout(timer) => self.on_timeout(timer, out),
             Input::Done(completion) => self.on_completion(completion, out),
         }
+        self.keep_within_bounds(out);
         self.make_up(out);
         self.note_signed(out);
     }

@@ -5,6 +5,7 @@ mod amnesia;
 mod ballots;
 mod batches;
 mod boot;
+mod bytes;
 mod catch_up;
 mod checkpoint;
 mod early_answers;

@@ -138,6 +138,17 @@ impl Cluster {
         Self::of(configure, 4, 1, parameters, 0)
     }
 
+    /// The window is bounded in bytes, as under the edition, with or without speculation.
+    pub fn bounded(parameters: Parameters) -> [Self; 2] {
+        fn plain(scope: Scope, parameters: Parameters, signer: Arc<dyn synod_kernel::Signer>) -> Config {
+            Config::of(scope, parameters, signer).within(Some(synod_protocols::pbft::ByteBounds::of(&parameters)))
+        }
+        let speculative: Configure = |scope, parameters, signer| {
+            plain(scope, parameters, signer).in_mode(synod_kernel::Protocol::SpeculativePbft)
+        };
+        [plain, speculative].map(|configure| Self::of(configure, 4, 1, parameters, 0))
+    }
+
     fn of(configure: Configure, n: u16, f: u16, parameters: Parameters, history_bytes: usize) -> Self {
         let membership = Membership::new(n, Faults::Byzantine(f)).unwrap();
         let domain = Domain { cluster: Digest::of("test", b"cluster"), epoch: Epoch::new(1) };

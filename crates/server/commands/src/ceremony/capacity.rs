@@ -19,7 +19,7 @@ const LISTED_MAX: usize = 10;
 pub(crate) fn describe(Draft { descriptor, service }: &Draft) -> String {
     let quota_bytes = StoreName::parse(service.as_ref()).and_then(StoreName::quota).map(|quota| quota.bytes());
     let Some(retention) = descriptor.retention() else {
-        let sentence = |quota| format!("Each replica needs up to {} of disk.\n", disk(quota, 0));
+        let sentence = |quota| format!("Each replica needs up to {} of disk.\n", disk(descriptor, quota, 0));
         return quota_bytes.map(sentence).unwrap_or_default();
     };
     let mut text =
@@ -31,7 +31,7 @@ pub(crate) fn describe(Draft { descriptor, service }: &Draft) -> String {
     // A store without a quota holds what the live budgets allow.
     let budgets = || writers().map(|grant| budget_of(&grant.rights, retention));
     let sum = |part: fn(Budget) -> u64| budgets().map(part).fold(0, u64::saturating_add);
-    let needed = disk(quota_bytes.unwrap_or(sum(|it| it.live_bytes)), sum(|it| it.history_bytes));
+    let needed = disk(descriptor, quota_bytes.unwrap_or(sum(|it| it.live_bytes)), sum(|it| it.history_bytes));
     let (further, count) = (size(disk_plan::growth_bytes(0, retention.budget.history_bytes)), writers().count());
     text += &match count {
         0 => format!(
@@ -58,8 +58,8 @@ pub(crate) fn describe_change(before: Budget, after: Budget, retention: Retentio
 }
 
 /// The disk for the log, for a store and for its history, in whole gibibytes.
-fn disk(store_bytes: u64, history_bytes: u64) -> String {
-    let bytes = disk_plan::growth_bytes(store_bytes, history_bytes).saturating_add(disk_plan::LOG_BYTES);
+fn disk(descriptor: &Descriptor, store_bytes: u64, history_bytes: u64) -> String {
+    let bytes = disk_plan::growth_bytes(store_bytes, history_bytes).saturating_add(disk_plan::log_bytes(descriptor));
     format!("{}GiB", bytes.div_ceil(1 << 30))
 }
 

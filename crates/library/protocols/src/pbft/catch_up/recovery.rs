@@ -16,6 +16,7 @@ impl Replica {
     /// Writes the log anew, with what it still has to hold.
     pub(crate) fn compact(&mut self, out: &mut Out) {
         self.view_changes.note_compacted(self.config.id());
+        self.bytes.obsolete = 0;
         out.compact(self.records());
     }
 

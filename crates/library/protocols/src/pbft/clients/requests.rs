@@ -65,6 +65,11 @@ impl Requests {
         self.backlog.queued()
     }
 
+    /// How many requests the next batch has, and their bytes, at most.
+    pub(crate) fn next_size(&self, bytes_max: usize) -> (usize, usize) {
+        self.backlog.next_size(bytes_max)
+    }
+
     /// Whether enough waits for a large batch.
     pub(crate) fn has_large_batch(&self, bytes_max: usize) -> bool {
         self.backlog.has_large_batch(bytes_max)

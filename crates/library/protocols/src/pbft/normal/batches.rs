@@ -1,5 +1,6 @@
 //! The batches that votes name by digest: they come with a PRE-PREPARE, or are asked for.
 
+use super::bytes::bytes_of;
 use super::slot::Slot;
 use crate::pbft::message::{Fact, Hint};
 use crate::pbft::replica::{Out, Replica};
@@ -42,9 +43,11 @@ impl Batches {
         self.by_digest.insert(batch.digest(), batch);
     }
 
-    /// Forgets every batch but these.
-    fn retain(&mut self, named: &BTreeSet<Digest>) {
+    /// Forgets every batch but these, and returns the bytes of the forgotten batches.
+    fn retain(&mut self, named: &BTreeSet<Digest>) -> u64 {
+        let forgotten = self.by_digest.values().filter(|batch| !named.contains(&batch.digest())).map(bytes_of).sum();
         self.by_digest.retain(|digest, _| named.contains(digest));
+        forgotten
     }
 }
 
@@ -53,8 +56,10 @@ impl Replica {
     pub(crate) fn bring_batch(&mut self, seq: Seq, batch: Batch, out: &mut Out) {
         if self.batches.contain(batch.digest()) {
             self.advance(seq, out);
-        } else {
+        } else if self.may_hold(seq, &batch) {
             self.take_batch(batch, out);
+        } else {
+            self.postpone(seq, &batch, out);
         }
     }
 
@@ -74,12 +79,17 @@ impl Replica {
             return out.applied(Rule::IgnoreBadBatch);
         }
         let digest = batch.digest();
-        let is_named = || !self.slots.naming(digest).is_empty();
-        let is_in_view_change = || self.named_in_view_changes().any(|named| named == digest);
-        if self.batches.contain(digest) || !(is_named() || is_in_view_change()) {
+        if self.batches.contain(digest) {
             return out.applied(Rule::IgnoreUnwanted);
         }
-        self.take_batch(batch, out);
+        let naming = self.slots.naming(digest);
+        if naming.iter().any(|seq| self.may_hold(*seq, &batch)) || self.wants_for_new_view(digest) {
+            self.take_batch(batch, out);
+        } else if naming.is_empty() {
+            out.applied(Rule::IgnoreUnwanted);
+        } else {
+            naming.into_iter().for_each(|seq| self.postpone(seq, &batch, out));
+        }
     }
 
     /// Asks for a batch that was just committed and is not durable here: of those who proved to have it, so many that
@@ -111,8 +121,10 @@ impl Replica {
     /// Forgets batches that nothing names any more. A batch that this replica prepared without a certificate may go
     /// when its view is left: whoever puts a certificate into a view-change message holds the batch.
     pub(crate) fn forget_batches(&mut self) {
-        let mut named: BTreeSet<Digest> = self.slots.range(..).flat_map(|(_, slot)| slot.digests()).collect();
+        let named = self.slots.range(..).flat_map(|(seq, slot)| slot.digests().map(move |digest| (seq, digest)));
+        let held = named.filter(|(seq, digest)| self.batches.stored(*digest).is_some_and(|it| self.may_hold(*seq, it)));
+        let mut named: BTreeSet<Digest> = held.map(|(_, digest)| digest).collect();
         named.extend(self.named_in_view_changes());
-        self.batches.retain(&named);
+        self.bytes.obsolete += self.batches.retain(&named);
     }
 }

@@ -1,5 +1,6 @@
 //! Votes for a view that this replica has not entered yet: they can overtake the new-view message.
 
+use super::bytes::bytes_of;
 use crate::pbft::message::Vow;
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::vec::Vec;
@@ -7,6 +8,8 @@ use synod_kernel::{ReplicaId, View};
 
 /// Votes for later views kept per sender, at most.
 pub(crate) const EARLY_MAX: usize = 64;
+/// Bytes of the batches among them, from which on no further vote of that sender is kept.
+pub(crate) const EARLY_BYTES_MAX: u64 = 8 << 20;
 
 /// Votes for later views, in a bounded queue per sender.
 #[derive(Clone, Debug, Default, Hash)]
@@ -19,10 +22,10 @@ impl EarlyVotes {
     /// whether it has.
     pub(crate) fn keep(&mut self, vote: Vow, current: View) -> bool {
         let queue = self.queues.entry(vote.signer()).or_default();
-        if queue.len() >= EARLY_MAX {
+        if is_full(queue) {
             queue.retain(|kept| is_of(kept, current));
         }
-        if queue.len() >= EARLY_MAX {
+        if is_full(queue) {
             return false;
         }
         queue.push_back(vote);
@@ -39,6 +42,11 @@ impl EarlyVotes {
     pub(crate) fn clear(&mut self) {
         self.queues.clear();
     }
+}
+
+fn is_full(queue: &VecDeque<Vow>) -> bool {
+    let bytes = |vote: &Vow| if let Vow::PrePrepare(message) = vote { bytes_of(message.batch()) } else { 0 };
+    queue.len() >= EARLY_MAX || queue.iter().map(bytes).sum::<u64>() >= EARLY_BYTES_MAX
 }
 
 /// Whether this is a vote in `view` or a later one.

@@ -8,9 +8,11 @@
 //! * [`collector`]: votes that go through the primary.
 //! * [`early`]: votes that arrive before the new-view message of their view.
 //! * [`batches`]: the batches that votes name by digest.
+//! * [`bytes`]: under an edition, how many bytes these batches may have.
 //! * [`execution`]: committed batches go to the service.
 
 pub(crate) mod batches;
+pub(crate) mod bytes;
 pub(crate) mod collector;
 pub(crate) mod early;
 pub(crate) mod execution;

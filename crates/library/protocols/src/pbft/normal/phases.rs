@@ -144,6 +144,7 @@ impl Replica {
 
     /// Applies every rule whose condition holds at `seq`, until none does.
     pub(crate) fn advance(&mut self, seq: Seq, out: &mut Out) {
+        self.postpone_if_beyond(seq);
         self.accept(seq, out);
         self.count_votes(seq, out);
         self.slots.rounds_over(seq).into_iter().for_each(|last| self.count_votes(last, out));
@@ -171,7 +172,7 @@ impl Replica {
             Some(round) => round.batches().collect(),
             None => Vec::from([(seq, slot.signed()?)]),
         };
-        batches.iter().all(|(_, digest)| self.batches.contain(*digest)).then_some(batches)
+        batches.iter().all(|(seq, digest)| self.has_batch_for(*seq, *digest)).then_some(batches)
     }
 
     /// Whether another batch is committed at one of these numbers.

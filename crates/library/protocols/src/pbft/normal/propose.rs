@@ -5,6 +5,7 @@
 //! high one, many requests share their votes and syncs. Only batches that are large by then use the pipeline to its
 //! depth. [PBFT-TOCS02 "batching"]
 
+use super::bytes::Allowed;
 use super::slot::Slot;
 use crate::pbft::message::{PrePrepare, Vow};
 use crate::pbft::replica::{Out, Replica};
@@ -52,7 +53,21 @@ impl Replica {
         while self.is_active_primary() {
             self.start_round(out);
             let seq = self.next_free();
-            if seq > self.slots.high() || !self.may_propose(seq.minus(1)) || self.waits_for_clients(out) {
+            if seq > self.slots.high() {
+                return;
+            }
+            match self.allowed_at(seq) {
+                Allowed::Requests => {}
+                Allowed::Null => {
+                    self.propose_null(seq, out);
+                    continue;
+                }
+                Allowed::Nothing => {
+                    self.rounds.want_if(self.puts_round_off());
+                    return self.start_round(out);
+                }
+            }
+            if !self.may_propose(seq.minus(1)) || self.waits_for_clients(out) {
                 return;
             }
             let Some(batch) = self.requests.next_batch(self.config.batch_bytes()) else { return };

@@ -14,6 +14,8 @@ pub(crate) struct Slot {
     proposal: Option<Signed<Prepare>>,
     /// The batch that it offered here without a signature, by itself or in a round.
     offered: Option<Digest>,
+    /// Whether f+1 peers have accepted that batch.
+    is_offered_late: bool,
     /// Its round that ends here: the proposal, and the votes, may name that in place of a batch.
     round: Option<Round>,
     /// Prepares of the current view, the proposal among them.
@@ -57,6 +59,11 @@ impl Slot {
         *self.offered.get_or_insert(accepted.unwrap_or(digest)) == digest
     }
 
+    /// Notes that f+1 peers have accepted the batch that is offered.
+    pub(crate) fn note_late_offer(&mut self) {
+        self.is_offered_late = true;
+    }
+
     /// Notes the round that ends here.
     pub(crate) fn note_round(&mut self, round: Round) {
         self.round = Some(round);
@@ -95,6 +102,7 @@ impl Slot {
     /// Forgets what belonged to the view that was left. Certificates stay, and so does what was accepted.
     pub(crate) fn leave_view(&mut self) {
         (self.proposal, self.offered, self.round, self.unknown) = (None, None, None, None);
+        self.is_offered_late = false;
         self.prepares = Tally::default();
         self.commits = Tally::default();
     }
@@ -194,6 +202,19 @@ impl Slot {
     pub(crate) fn stale_commits(&self) -> Option<Digest> {
         let digest = self.committed.as_ref()?.voted_here()?;
         self.commits.votes().all(|vote| vote.statement().digest == digest).then_some(digest)
+    }
+
+    /// What a strong quorum has committed, if this replica has neither a batch nor a round with that digest.
+    pub(crate) fn unknown(&self) -> Option<Digest> {
+        self.unknown
+    }
+
+    /// Whether this replica has accepted a batch here, has voted for it or has a certificate for it, or may have
+    /// answered for it before it lost a part of its log.
+    pub(crate) fn is_bound_to(&self, own: ReplicaId, digest: Digest) -> bool {
+        let (prepared, accepted) = (self.prepared.as_ref().map(Certified::batch), self.accepted.map(|it| it.digest));
+        let voted = self.prepare_of(own).map(|vote| vote.statement().digest);
+        [accepted, voted, prepared, self.offered.filter(|_| self.is_offered_late)].contains(&Some(digest))
     }
 
     /// Every batch that something here names.

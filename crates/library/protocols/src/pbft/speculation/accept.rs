@@ -32,7 +32,7 @@ impl Replica {
         if let Err(rule) = self.check_offer(from, view, seq) {
             return out.applied(rule);
         }
-        if batch.is_null() || self.config.is_oversized(&batch) {
+        if self.config.refuses_offer_of(batch.digest()) || self.config.is_oversized(&batch) {
             return out.applied(Rule::IgnoreBadBatch);
         }
         match self.slots.at(seq).offer(view, batch.digest()) {
@@ -61,7 +61,7 @@ impl Replica {
     pub(crate) fn accept(&mut self, seq: Seq, out: &mut Out) {
         let view = self.view();
         let Some(slot) = self.slots.get(seq).filter(|_| self.config.speculates() && self.may_vote(seq)) else { return };
-        let Some(digest) = slot.proposed().filter(|digest| self.batches.contain(*digest)) else { return };
+        let Some(digest) = slot.proposed().filter(|digest| self.has_batch_for(seq, *digest)) else { return };
         if slot.accepted_in(view).is_some() || slot.is_decided_otherwise(digest) {
             return;
         }

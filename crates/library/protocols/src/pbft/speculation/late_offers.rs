@@ -77,14 +77,19 @@ impl Replica {
 
     /// Takes the late offers where nothing else stands, and asks for their batches.
     pub(crate) fn take_late_offers(&mut self, out: &mut Out) {
-        let (view, primary, null) = (self.view(), self.config.primary(self.view()), Batch::null().digest());
-        let offers: Vec<(Seq, Digest)> = self.late_offers().map(|(seq, batch, _)| (seq, batch)).collect();
+        let (view, primary) = (self.view(), self.config.primary(self.view()));
+        let offers = self.late_offers().filter(|(_, batch, _)| !self.config.refuses_offer_of(*batch));
+        let offers: Vec<(Seq, Digest)> = offers.map(|(seq, batch, _)| (seq, batch)).collect();
         let mut taken = BTreeSet::new();
-        for (seq, batch) in offers.into_iter().filter(|(_, batch)| *batch != null) {
+        for (seq, batch) in offers {
             let slot = self.slots.at(seq);
+            if slot.offered() == Some(batch) {
+                slot.note_late_offer();
+            }
             let is_free = slot.offered().is_none() && slot.prepare_of(self.config.id()).is_none();
             if is_free && self.check_offer(primary, view, seq).is_ok() && self.slots.at(seq).offer(view, batch) {
                 out.applied(Rule::TakeLateOffer);
+                self.slots.at(seq).note_late_offer();
                 taken.insert(seq);
                 if !self.is_asking() {
                     self.advance(seq, out);

@@ -12,7 +12,7 @@ use crate::pbft::statement::Prepare;
 use alloc::vec::Vec;
 use core::time::Duration;
 use synod_kernel::descriptor::MAX_ROUND;
-use synod_kernel::{Batch, Digest, ReplicaId, Seq, Signed, Target};
+use synod_kernel::{Digest, ReplicaId, Seq, Signed, Target};
 
 /// The longest time from an offer to its round, and the part of the view timeout that it takes at most.
 const WAIT_MAX: Duration = Duration::from_millis(50);
@@ -100,8 +100,8 @@ impl Replica {
         if let Err(rule) = self.check_offer(from, view, first).and(self.check_offer(vote.signer(), view, last)) {
             return out.applied(rule);
         }
-        let null = Batch::null().digest();
-        if round.batches().any(|(seq, batch)| batch == null || (seq < last && self.config.is_checkpoint(seq))) {
+        let is_bad = |(seq, batch)| self.config.refuses_offer_of(batch) || seq < last && self.config.is_checkpoint(seq);
+        if round.batches().any(is_bad) {
             return out.applied(Rule::IgnoreBadBatch);
         }
         self.latest_votes.note(&Vow::Prepare(vote.clone()));
@@ -119,6 +119,7 @@ impl Replica {
                 // If each backup lacks another batch, none can vote, and the primary may be withholding them.
                 out.hint(Target::Others, Hint::Fetch(batch));
             }
+            self.postpone_if_beyond(seq);
             self.accept(seq, out);
         }
         self.advance(last, out);

@@ -4,6 +4,7 @@
 //! view starts only when a strong quorum asks for it, so that all correct replicas are in the same view long enough.
 //! [PBFT-TOCS02]
 
+use super::justified::JustifiedViewChange;
 use super::new_view;
 use super::notes::{Cause, Reason};
 use super::view::{Mode, Wait};
@@ -55,6 +56,17 @@ impl Replica {
         let named = messages().flat_map(ViewChange::proved).map(|it| (it.seq, it.digest));
         let named = named.chain(accepted.into_iter().map(|it| (it.seq, it.digest)));
         named.filter(|(seq, _)| self.needs_batch_at(*seq)).map(|(_, digest)| digest)
+    }
+
+    /// Whether the new primary takes a batch for the view that it is about to start. Where the window is bounded in
+    /// bytes, it takes only what O lacks, because a faulty replica can name many batches that were prepared once. And
+    /// it takes nothing while it lags by more than a window, because it would then hold several windows.
+    pub(crate) fn wants_for_new_view(&self, digest: Digest) -> bool {
+        let is_lacking = || self.usable_view_changes(self.view()).is_err_and(|it| it.iter().any(|it| it.1 == digest));
+        let is_near = |message: &JustifiedViewChange| message.vote().statement().stable_seq() <= self.slots.high();
+        self.named_in_view_changes().any(|named| named == digest)
+            && (self.config.byte_bounds().is_none()
+                || self.view_changes.asking_for(self.view()).all(is_near) && is_lacking())
     }
 
     /// Whether the new primary has to hold the batch that it proposes at this number. Up to h it needs none for itself.

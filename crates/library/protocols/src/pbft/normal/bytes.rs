@@ -1,0 +1,217 @@
+//! Bounds the window in bytes, so that it cannot hold a batch of the largest size at every sequence number.
+//!
+//! # The rules
+//! The *distance* of a sequence number is how far it lies above the last batch that a replica has ordered.
+//!
+//! 1. **Reach.** A backup takes a batch, and votes for it, only if its bytes times its distance are within the reach.
+//!    The next batch in order is always within the reach, and no batch at a distance of more than a window. A batch
+//!    beyond the reach is dropped, and fetched later.
+//! 2. **Interval.** Once the ordered batches of a checkpoint interval have their bytes, a backup takes no further batch
+//!    in that interval but the null request. This does not apply to the batches that a view begins with.
+//! 3. **Decisions.** A replica always takes a batch that is decided, and then keeps no other batch for that number.
+//! 4. **The primary** uses half of the reach, because backups may lag. It counts its own proposals towards the
+//!    interval, and fills the rest of a full interval with null requests.
+//!
+//! A replica that does not take a batch behaves as if the batch had been lost, so safety does not depend on these
+//! rules. docs/auditing/protocol.md has the arguments for the bound and for progress.
+//!
+//! Deviation: [PBFT-OSDI99 §4.2] bounds only the sequence numbers.
+
+use crate::pbft::message::{Hint, Vow};
+use crate::pbft::replica::{Out, Replica};
+use crate::pbft::rule::Rule;
+use crate::pbft::statement::Prepare;
+use alloc::collections::BTreeMap;
+use synod_kernel::descriptor::Parameters;
+use synod_kernel::request::REQUEST_MEMORY;
+use synod_kernel::{Batch, Digest, Seq, Target};
+
+/// The two bounds. Each request counts with the memory that it takes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ByteBounds {
+    /// The bytes of the batches in one checkpoint interval, after which only null requests follow.
+    pub interval: u64,
+    /// The bytes of a batch times its distance from the last ordered batch, at most.
+    pub reach: u64,
+}
+
+impl ByteBounds {
+    /// The bounds of the edition for a cluster with these parameters.
+    pub fn of(parameters: &Parameters) -> Self {
+        Self::for_pipeline(parameters.pipeline.saturating_mul(parameters.batch_bytes.into()))
+    }
+
+    /// The bounds for a pipeline of so many bytes.
+    pub fn for_pipeline(bytes: u64) -> Self {
+        Self { interval: bytes.saturating_mul(4), reach: bytes.saturating_add(bytes / 2) }
+    }
+
+    fn reaches(&self, bytes: u64, distance: u64) -> bool {
+        distance <= 1 || bytes.saturating_mul(distance) <= self.reach
+    }
+}
+
+/// The bytes of memory that so many requests take, which have these bytes together.
+fn bytes_of_requests(count: usize, bytes: usize) -> u64 {
+    (bytes + count * REQUEST_MEMORY) as u64
+}
+
+/// The bytes of memory that a batch takes.
+pub(crate) fn bytes_of(batch: &Batch) -> u64 {
+    bytes_of_requests(batch.requests().len(), batch.requests().iter().map(synod_kernel::Request::size).sum())
+}
+
+/// What a replica has to remember for these rules.
+#[derive(Clone, Debug, Default, Hash)]
+pub(crate) struct Bytes {
+    /// The last batch that was counted, and the bytes of the ordered batches in its interval.
+    counted: (Seq, u64),
+    /// The numbers whose batches were beyond the bounds, each with the bytes of its batch. At most one for each slot.
+    postponed: BTreeMap<Seq, u64>,
+    /// How far this replica had ordered when it last looked at these.
+    reviewed: Seq,
+    /// The bytes of the batches that are forgotten and still in the log.
+    pub(crate) obsolete: u64,
+}
+
+/// What the bounds let the primary propose next.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Allowed {
+    /// The requests that wait.
+    Requests,
+    /// Only the null request, because the interval is full.
+    Null,
+    /// Nothing, until more batches are ordered.
+    Nothing,
+}
+
+impl Replica {
+    /// The batch at the next number was handed to the service.
+    pub(crate) fn count_ordered(&mut self, seq: Seq, batch: &Batch) {
+        if self.config.byte_bounds().is_none() {
+            return;
+        }
+        self.bytes.counted = (seq, self.ordered_bytes_before(seq) + bytes_of(batch));
+        let is_rival = |digest: Digest| digest != batch.digest() && self.batches.stored(digest).is_some();
+        if self.slots.get(seq).is_some_and(|slot| slot.digests().any(is_rival)) {
+            self.forget_batches();
+        }
+    }
+
+    /// The first number of the checkpoint interval that has this number.
+    fn interval_of(&self, seq: Seq) -> Seq {
+        seq.minus(seq.minus(1).get() % self.config.checkpoint_interval())
+    }
+
+    /// The bytes of the ordered batches in the interval of a number that is not ordered yet.
+    fn ordered_bytes_before(&self, seq: Seq) -> u64 {
+        let (last, bytes) = self.bytes.counted;
+        if (self.interval_of(seq)..seq).contains(&last) { bytes } else { 0 }
+    }
+
+    fn distance(&self, seq: Seq) -> u64 {
+        seq.get().saturating_sub(self.execution.ordered().get())
+    }
+
+    /// Whether the first two rules allow a batch of so many bytes at this number.
+    fn has_room(&self, bounds: ByteBounds, seq: Seq, bytes: u64) -> bool {
+        let is_free = || self.distance(seq) > 0 && self.ordered_bytes_before(seq) < bounds.interval;
+        let is_near = self.distance(seq) <= self.config.window() && bounds.reaches(bytes, self.distance(seq));
+        is_near && (seq <= self.view.max_s() || is_free())
+    }
+
+    /// Whether the bounds let this replica vote for a batch at this number.
+    fn is_within_bounds(&self, seq: Seq, batch: &Batch) -> bool {
+        let Some((bounds, slot)) = self.config.byte_bounds().zip(self.slots.get(seq)) else { return true };
+        batch.is_null()
+            || slot.is_bound_to(self.config.id(), batch.digest())
+            || self.has_room(bounds, seq, bytes_of(batch))
+    }
+
+    /// Whether the batch with this digest is here, and the bounds let this replica vote for it at this number.
+    pub(crate) fn has_batch_for(&self, seq: Seq, digest: Digest) -> bool {
+        let stored = self.batches.stored(digest);
+        stored.map_or_else(|| self.batches.contain(digest), |batch| self.is_within_bounds(seq, batch))
+    }
+
+    /// Whether this replica may hold a batch for this number.
+    pub(crate) fn may_hold(&self, seq: Seq, batch: &Batch) -> bool {
+        let Some(slot) = self.slots.get(seq).filter(|_| self.config.byte_bounds().is_some()) else { return true };
+        match slot.decided() {
+            Some(decided) => decided == batch.digest(),
+            None => slot.unknown() == Some(batch.digest()) || self.is_within_bounds(seq, batch),
+        }
+    }
+
+    /// Notes that the batch for this number is beyond the bounds.
+    pub(crate) fn postpone(&mut self, seq: Seq, batch: &Batch, out: &mut Out) {
+        out.applied(Rule::IgnoreOutsideWindow);
+        self.bytes.postponed.insert(seq, bytes_of(batch));
+    }
+
+    /// The same if the proposed batch is here all the same: because it is decided, because another number names it, or
+    /// since before a restart.
+    pub(crate) fn postpone_if_beyond(&mut self, seq: Seq) {
+        let proposed = self.config.byte_bounds().and_then(|_| self.batches.stored(self.slots.get(seq)?.proposed()?));
+        if let Some(bytes) = proposed.filter(|batch| !self.is_within_bounds(seq, batch)).map(bytes_of) {
+            self.bytes.postponed.insert(seq, bytes);
+        }
+    }
+
+    /// Ends each step. Writes the log anew if it has an interval's bytes of forgotten batches.
+    pub(crate) fn keep_within_bounds(&mut self, out: &mut Out) {
+        let Some(bounds) = self.config.byte_bounds() else { return };
+        self.resume_postponed(bounds, out);
+        if self.bytes.obsolete >= bounds.interval {
+            self.compact(out);
+        }
+    }
+
+    /// Votes for the postponed batches that have come within the bounds, or asks the primary for them.
+    fn resume_postponed(&mut self, bounds: ByteBounds, out: &mut Out) {
+        while core::mem::replace(&mut self.bytes.reviewed, self.execution.ordered()) != self.execution.ordered() {
+            for (seq, bytes) in core::mem::take(&mut self.bytes.postponed) {
+                let Some(slot) = self.slots.get(seq) else { continue };
+                match slot.proposed() {
+                    None => {}
+                    Some(_) if !self.has_room(bounds, seq, bytes) => _ = self.bytes.postponed.insert(seq, bytes),
+                    Some(digest) if self.batches.contain(digest) => self.advance(seq, out),
+                    // The signers of the decision have been asked.
+                    Some(_) if slot.decided().is_some() => {}
+                    Some(_) if self.config.is_primary(self.view()) => self.fetch_missing(seq, out),
+                    Some(digest) => out.hint(Target::One(self.config.primary(self.view())), Hint::Fetch(digest)),
+                }
+            }
+        }
+    }
+
+    /// What the primary may propose at the next free number.
+    pub(crate) fn allowed_at(&self, seq: Seq) -> Allowed {
+        let Some(bounds) = self.config.byte_bounds() else { return Allowed::Requests };
+        let (count, bytes) = self.requests.next_size(self.config.batch_bytes());
+        if count == 0 {
+            return Allowed::Requests;
+        }
+        let first = self.interval_of(seq).max(self.execution.ordered().next()).min(seq);
+        let in_flight = self.slots.range(first..seq).filter_map(|(_, slot)| slot.decided().or(slot.proposed()));
+        let in_flight: u64 = in_flight.filter_map(|digest| self.batches.stored(digest)).map(bytes_of).sum();
+        if self.ordered_bytes_before(seq) + in_flight >= bounds.interval {
+            return Allowed::Null;
+        }
+        let is_near = bounds.reaches(2 * bytes_of_requests(count, bytes), self.distance(seq));
+        if is_near { Allowed::Requests } else { Allowed::Nothing }
+    }
+
+    /// The primary proposes the null request. Where replicas speculate, many of them share one round of votes.
+    pub(crate) fn propose_null(&mut self, seq: Seq, out: &mut Out) {
+        if self.config.speculates() {
+            return self.offer(seq, Batch::null(), out);
+        }
+        let vote = self.config.sign(Prepare { view: self.view(), seq, digest: Batch::null().digest() });
+        self.slots.at(seq).accept(vote.clone());
+        out.applied(Rule::Propose);
+        out.bind(Vow::Prepare(vote.clone()));
+        out.hint(Target::Others, Hint::Proposal(vote));
+        self.advance(seq, out);
+    }
+}
