@@ -172,6 +172,10 @@ impl<S: Subject> Scenario for Cluster<S> {
         self.subject.weight_max(setting, &self.sizes, asked)
     }
 
+    fn interval_bounds(&self) -> Option<synod_sim::checkers::IntervalBounds> {
+        self.subject.interval_bounds(&self.sizes)
+    }
+
     fn log_max(&self, setting: &Setting) -> u64 {
         self.subject.log_max(setting, &self.sizes)
     }

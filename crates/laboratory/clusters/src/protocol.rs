@@ -132,6 +132,11 @@ pub(crate) trait Subject {
     /// The largest size of a replica's state after `asked` requests.
     fn weight_max(&self, setting: &Setting, sizes: &Sizes, asked: u64) -> u64;
 
+    /// What the batches of one checkpoint interval may take, if the window is bounded in bytes.
+    fn interval_bounds(&self, _: &Sizes) -> Option<synod_sim::checkers::IntervalBounds> {
+        None
+    }
+
     /// The largest size of its log.
     fn log_max(&self, setting: &Setting, sizes: &Sizes) -> u64;
 

@@ -8,7 +8,7 @@ use std::sync::{Arc, LazyLock};
 use synod_attacks::Attacker;
 use synod_kernel::Membership;
 use synod_kernel::descriptor::{DescriptorError, Parameters};
-use synod_protocols::pbft::HISTORY_BYTES;
+use synod_protocols::pbft::{ByteBounds, HISTORY_BYTES};
 use synod_sim::draw::pick;
 use synod_sim::options::{Lower, Number, NumberError, SECOND};
 use synod_sim::run::{run_and_tell, run_with};
@@ -32,6 +32,8 @@ pub struct Sizes {
     pub parameters: Parameters,
     /// Bytes of decided batches that replicas remember.
     pub history_bytes: usize,
+    /// If this is not 0, the window is bounded in bytes as under the edition, for a pipeline of so many bytes.
+    pub pipeline_bytes: u64,
 }
 
 impl Sizes {
@@ -50,7 +52,9 @@ impl Sizes {
         };
         // None, that of a few batches, or the default.
         let history_bytes = pick(choose, "history", &[0, 6 << 10, HISTORY_BYTES]);
-        Self { parameters, history_bytes }
+        // One batch fills an interval, or only the largest batches do.
+        let pipeline_bytes = if seed % 8 == 5 { pick(choose, "pipeline bytes", &[100, 250, 1000]) } else { 0 };
+        Self { parameters, history_bytes, pipeline_bytes }
     }
 
     /// Draws the sizes for a run with little load: those of an ordinary cluster.
@@ -66,12 +70,12 @@ impl Sizes {
             status_interval_ms: pick(choose, "status interval", &[5_000, 20_000, 60_000]),
         };
         let history_bytes = pick(choose, "history", &[0, 64 << 10]);
-        Self { parameters, history_bytes }
+        Self { parameters, history_bytes, pipeline_bytes: 0 }
     }
 
     /// Every size by name. None of them makes a run calmer if it is lower.
     fn numbers(&self) -> Vec<Number> {
-        let Self { parameters, history_bytes } = self;
+        let Self { parameters, history_bytes, pipeline_bytes } = self;
         let Parameters { checkpoint_interval, window, pipeline, batch_bytes, view_timeout_ms, status_interval_ms } =
             *parameters;
         let number = |(name, value)| Number { name, value, bounds: (0, SIZE_MAX), lower: Lower::Different };
@@ -83,6 +87,7 @@ impl Sizes {
             ("view timeout in ms", view_timeout_ms.into()),
             ("status interval in ms", status_interval_ms.into()),
             ("history bytes", *history_bytes as u64),
+            ("pipeline bytes", *pipeline_bytes),
         ];
         sizes.map(number).to_vec()
     }
@@ -91,7 +96,7 @@ impl Sizes {
         let bounds = (0, SIZE_MAX);
         let short = u32::try_from(value).ok().filter(|_| value <= SIZE_MAX);
         let short = short.ok_or(NumberError::OutOfBounds { bounds });
-        let Self { parameters, history_bytes } = self;
+        let Self { parameters, history_bytes, pipeline_bytes } = self;
         match name {
             "checkpoint interval" => parameters.checkpoint_interval = short?.into(),
             "window" => parameters.window = short?.into(),
@@ -100,9 +105,15 @@ impl Sizes {
             "view timeout in ms" => parameters.view_timeout_ms = short?,
             "status interval in ms" => parameters.status_interval_ms = short?,
             "history bytes" => *history_bytes = usize::try_from(short?).unwrap_or(usize::MAX),
+            "pipeline bytes" => *pipeline_bytes = short?.into(),
             _ => return Err(NumberError::Unknown),
         }
         Ok(())
+    }
+
+    /// The bounds of the window in bytes, if it has any.
+    pub(crate) fn byte_bounds(&self) -> Option<ByteBounds> {
+        (self.pipeline_bytes > 0).then(|| ByteBounds::for_pipeline(self.pipeline_bytes))
     }
 }
 
@@ -129,7 +140,15 @@ impl Setup {
     pub fn draw(protocol: Protocol, membership: Membership, attack: Attack, corrupt: u16, seed: u64) -> Self {
         let corrupt = if attack == Attack::NONE { 0 } else { corrupt };
         let (mut sizes, mut options) = (Sizes::draw(seed), Options::draw(seed, membership, corrupt));
+        let drawn = sizes.parameters;
         attack.prepare(&mut options, &mut sizes.parameters);
+        if sizes.parameters.window != drawn.window {
+            // In long intervals, so few bytes would leave little but null requests.
+            sizes.pipeline_bytes = 0;
+        } else if sizes.pipeline_bytes > 0 {
+            // A replica drops a batch that is beyond the bounds, so the same message can rightly bring a vote later.
+            options.redeliver_every = 0;
+        }
         Self { protocol, service: NamedService::DEFAULT, attack, clients: Attack::NONE, sizes, options }.bounded()
     }
 
@@ -197,7 +216,7 @@ impl Setup {
         (options.load.widen, options.load.deadline) = (SECOND / 10, 30 * SECOND);
         (options.heal_at, options.audit_every) = (u64::MAX, 1);
         (options.trial_restart_every, options.redeliver_every) = (0, 0);
-        Self { sizes: Sizes { parameters, history_bytes: 0 }, ..setup }
+        Self { sizes: Sizes { parameters, history_bytes: 0, pipeline_bytes: 0 }, ..setup }
     }
 
     /// Every number by name: the sizes of the protocol, then the options.

@@ -385,11 +385,13 @@ pub(crate) fn alone(action: Action) -> Option<SystemOperation> {
 
 fn draw_parameters(dice: &mut Dice) -> Parameters {
     let checkpoint_interval = dice.pick(&[2, 3, 8, 16]);
+    let (window, pipeline) = (checkpoint_interval * dice.pick(&[2, 4]), dice.pick(&[1, 2, 4]));
     Parameters {
         checkpoint_interval,
-        window: checkpoint_interval * dice.pick(&[2, 4]),
-        pipeline: dice.pick(&[1, 2, 4]),
-        batch_bytes: 1 << 13,
+        window,
+        pipeline,
+        // With the smaller batches, a few requests fill the bytes of an interval under the edition.
+        batch_bytes: if pipeline == 2 { 1 << 11 } else { 1 << 13 },
         view_timeout_ms: dice.pick(&[100, 300]),
         status_interval_ms: dice.pick(&[50, 100]),
     }

@@ -19,6 +19,7 @@ mod evidence;
 #[allow(clippy::unwrap_used)]
 mod fixture;
 mod history;
+mod intervals;
 mod late_offers;
 mod latency;
 mod memory;
@@ -46,6 +47,7 @@ pub use determinism::repeats;
 pub use disk::Disks;
 pub use evidence::{Testimony, accuses};
 pub use history::History;
+pub use intervals::{IntervalBounds, Intervals};
 pub use late_offers::LateOffers;
 pub use latency::Latency;
 pub use memory::{weigh, weight};

@@ -185,6 +185,11 @@ pub trait Scenario {
     /// The largest size of its log, in the same measure, by an independent formula.
     fn log_max(&self, setting: &Setting) -> u64;
 
+    /// What the batches of one checkpoint interval may take, if the window is bounded in bytes.
+    fn interval_bounds(&self) -> Option<crate::checkers::IntervalBounds> {
+        None
+    }
+
     /// How many files the service may have on the disk of a replica at once.
     fn files_max(&self, setting: &Setting) -> u64;
 

@@ -41,8 +41,9 @@ pub(crate) use watching::{LIES, Sighting, TRIES};
 
 use crate::agent::{Agent, agent_id};
 use crate::checkers::{
-    Agreement, Beliefs, Clients, Damage, Disks, History, LateOffers, Latency, Model, OldCopies, Prerequisites, Proofs,
-    Proposals, Reference, Rule, States, Testimony, Validator, ViewChanges, Views, Violation, Violations, Vows,
+    Agreement, Beliefs, Clients, Damage, Disks, History, Intervals, LateOffers, Latency, Model, OldCopies,
+    Prerequisites, Proofs, Proposals, Reference, Rule, States, Testimony, Validator, ViewChanges, Views, Violation,
+    Violations, Vows,
 };
 use crate::counters::{Count, Counters};
 use crate::network::Network;
@@ -132,6 +133,7 @@ struct Checkers<M> {
     reference: Reference<M>,
     clients: Clients,
     history: History,
+    intervals: Intervals,
     latency: Latency,
     old_copies: OldCopies,
     late_offers: LateOffers,
@@ -162,6 +164,7 @@ impl<M: Model> Checkers<M> {
             reference: Reference::new(scenario.model(setting)),
             clients: Clients::default(),
             history: History::default(),
+            intervals: Intervals::new(scenario.interval_bounds()),
             latency: Latency::default(),
             old_copies: OldCopies::new(members),
             late_offers: LateOffers::new(members),

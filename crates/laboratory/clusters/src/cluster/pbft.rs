@@ -13,7 +13,7 @@ use synod_kernel::process::{Binding, Message, Proof, Question, Record, Shown, St
 use synod_kernel::{Digest, Membership, Protocol, ReplicaId, Seq, Signer};
 use synod_protocols::byzantine_paxos;
 use synod_protocols::pbft::{Config, Fact, Hint, Inquiry, Replica, Rule, Timer, Vow, promises, proofs};
-use synod_sim::checkers::{Acceptance, Account, Prerequisite};
+use synod_sim::checkers::{Acceptance, Account, IntervalBounds, Prerequisite};
 use synod_sim::transcript::Meaning;
 use synod_sim::{Count, Setting};
 
@@ -97,7 +97,9 @@ impl Subject for Pbft {
             Self::ByzantinePaxos => byzantine_paxos::config(setting.scope, sizes.parameters, signer),
         };
         let of_replicas: Vec<_> = setting.hosted.iter().map(|(client, _)| *client).collect();
-        Replica::new(config.with_history(sizes.history_bytes).with_replica_clients(&of_replicas))
+        Replica::new(
+            config.with_history(sizes.history_bytes).with_replica_clients(&of_replicas).within(sizes.byte_bounds()),
+        )
     }
 
     fn proofs(shown: Shown<'_, Replica>) -> Vec<Proof> {
@@ -149,6 +151,11 @@ impl Subject for Pbft {
 
     fn weight_max(&self, setting: &Setting, sizes: &Sizes, asked: u64) -> u64 {
         weight::max(setting, sizes, asked) + u64::from(self.speculates()) * weight::of_speculation(setting, sizes)
+    }
+
+    fn interval_bounds(&self, sizes: &Sizes) -> Option<IntervalBounds> {
+        let batches = sizes.parameters.checkpoint_interval;
+        sizes.byte_bounds().map(|bounds| IntervalBounds { batches, bytes: bounds.interval, reach: bounds.reach })
     }
 
     fn log_max(&self, setting: &Setting, sizes: &Sizes) -> u64 {

@@ -21,7 +21,7 @@ fn sizes(seed: u64) -> Sizes {
         view_timeout_ms: pick(choose, "view timeout", &[40, 100]),
         status_interval_ms: 20,
     };
-    Sizes { parameters, history_bytes: Sizes::draw(seed).history_bytes }
+    Sizes { parameters, ..Sizes::draw(seed) }
 }
 
 /// The attack with this name.

@@ -15,8 +15,8 @@ const BLOCKS_MAX: u64 = 8;
 const REQUESTS_MAX: u64 = 100_000;
 
 /// Numbers that are missing in traces written before these options existed. They are zero there.
-pub const ADDED_LATER: [&str; 9] =
-    [LYING_CLIENTS, CHECKPOINTS, CHURN_EVERY, CHURN_MAX, PROGRAMS, QUERIES, TOLD, LOST_LOG, OLD_LOG];
+pub const ADDED_LATER: [&str; 10] =
+    ["pipeline bytes", LYING_CLIENTS, CHECKPOINTS, CHURN_EVERY, CHURN_MAX, PROGRAMS, QUERIES, TOLD, LOST_LOG, OLD_LOG];
 const LYING_CLIENTS: &str = "lying clients";
 const CHECKPOINTS: &str = "stable checkpoints";
 const CHURN_EVERY: &str = "view churn every";

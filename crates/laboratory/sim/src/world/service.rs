@@ -168,6 +168,7 @@ impl<M: Model> Checkers<M> {
             counters.add(Count::Batches);
             counters.add_many(Count::NullRequests, u64::from(batch.is_null()));
             counters.add_many(Count::Repetitions, self.reference.extend(seq, batch)?);
+            self.intervals.decided(seq, batch)?;
         }
         Ok(())
     }
