@@ -35,7 +35,7 @@ pub fn bounded_memory_max(parameters: &Parameters, members: &Membership) -> u64 
     let (bounds, batch) = (ByteBounds::of(parameters), batch_bytes(parameters) as u64);
     // One batch at each distance. The first may always have the largest size.
     let undecided = batch + (2..=parameters.window).map(|it| batch.min(bounds.reach / it)).sum::<u64>();
-    let intervals = 2 * parameters.window / parameters.checkpoint_interval.max(1);
+    let intervals = (2 * parameters.window).div_ceil(parameters.checkpoint_interval.max(1));
     let decided = intervals.saturating_mul(bounds.interval.saturating_add(undecided));
     // What slots name besides their decisions, and what O lacks for each set of view-change messages.
     let versions = (OF_SLOT - 1 + OF_SPECULATION) as u64 + u64::from(members.size());

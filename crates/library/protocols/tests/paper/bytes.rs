@@ -3,7 +3,7 @@
 use crate::support::{CLIENT, Cluster, vow};
 use synod_kernel::descriptor::Parameters;
 use synod_kernel::{Address, Batch, Effect, Input, Message, Record, Seq, View};
-use synod_protocols::pbft::{Commit, Fact, Hint, Replica, Rule, Vow};
+use synod_protocols::pbft::{Commit, Fact, Hint, Prepare, Replica, Rule, ViewChange, Vow};
 
 const LARGE: &[u8] = &[7; 3000];
 
@@ -83,6 +83,16 @@ fn batches_that_were_shown_to_one_backup_and_never_decided_leave_its_memory_and_
 }
 
 #[test]
+fn a_backup_votes_for_a_batch_that_it_has_ordered_already_because_others_may_need_its_vote() {
+    for mut cluster in with_lying_primary() {
+        learn_small_decision(&mut cluster, 1);
+        let message = cluster.pre_prepare(0, 0, 1, cluster.batch(&[1]));
+        cluster.deliver_now(0, 1, &message);
+        assert!(cluster.vows(1).iter().any(|vow| matches!(vow, Vow::Prepare(_))));
+    }
+}
+
+#[test]
 fn a_new_view_carries_a_prepared_batch_over_into_a_full_interval() {
     for mut cluster in with_lying_primary() {
         for seq in 1..=9 {
@@ -100,6 +110,27 @@ fn a_new_view_carries_a_prepared_batch_over_into_a_full_interval() {
         cluster.time_out(1..4);
         cluster.assert_executed(1..4, &Vec::from_iter(1..=13));
     }
+}
+
+#[test]
+fn a_forgotten_batch_that_a_liar_names_at_another_number_keeps_no_correct_replica_out_of_a_new_view() {
+    let [mut cluster, _] = with_lying_primary();
+    let forgotten = Batch::new(vec![cluster.request_with(9, LARGE)]);
+    let prepare =
+        |view, seq, batch: &Batch| Prepare { view: View::new(view), seq: Seq::new(seq), digest: batch.digest() };
+    let report = |cluster: &Cluster, from, view, seq, batch: &Batch| {
+        let prepared = vec![cluster.certificate(&[0, 1, 3], prepare(view, seq, batch))];
+        cluster.justify(from, ViewChange::new(View::new(2), None, prepared, &cluster.scope.membership).unwrap())
+    };
+    // Replica 1 has prepared that batch at the first number, where view 1 has decided another one.
+    let decided = cluster.batch(&[1]);
+    let reports = [(0, 0, 2, &forgotten), (1, 0, 1, &forgotten), (3, 1, 1, &decided)];
+    for (from, view, seq, batch) in reports {
+        let message = report(&cluster, from, view, seq, batch);
+        cluster.deliver_now(from, 2, &message);
+    }
+    cluster.deliver_now(3, 2, &Message::Hint(Hint::Body(decided)));
+    assert_eq!(cluster.applied(2, Rule::SendNewView), 1);
 }
 
 #[test]

@@ -119,7 +119,8 @@ impl Replica {
     }
 
     /// Forgets batches that nothing names any more. A batch that this replica prepared without a certificate may go
-    /// when its view is left: whoever puts a certificate into a view-change message holds the batch.
+    /// when its view is left: whoever puts a certificate into a view-change message holds the batch, unless another
+    /// batch is decided at that number.
     pub(crate) fn forget_batches(&mut self) {
         let named = self.slots.range(..).flat_map(|(seq, slot)| slot.digests().map(move |digest| (seq, digest)));
         let held = named.filter(|(seq, digest)| self.batches.stored(*digest).is_some_and(|it| self.may_hold(*seq, it)));

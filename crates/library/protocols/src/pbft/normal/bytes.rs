@@ -8,7 +8,8 @@
 //!    beyond the reach is dropped, and fetched later.
 //! 2. **Interval.** Once the ordered batches of a checkpoint interval have their bytes, a backup takes no further batch
 //!    in that interval but the null request. This does not apply to the batches that a view begins with.
-//! 3. **Decisions.** A replica always takes a batch that is decided, and then keeps no other batch for that number.
+//! 3. **Decisions.** A replica always takes a batch that is decided. Once it has ordered that batch, it keeps no
+//!    other batch for that number.
 //! 4. **The primary** uses half of the reach, because backups may lag. It counts its own proposals towards the
 //!    interval, and fills the rest of a full interval with null requests.
 //!
@@ -124,6 +125,7 @@ impl Replica {
     fn is_within_bounds(&self, seq: Seq, batch: &Batch) -> bool {
         let Some((bounds, slot)) = self.config.byte_bounds().zip(self.slots.get(seq)) else { return true };
         batch.is_null()
+            || slot.decided() == Some(batch.digest())
             || slot.is_bound_to(self.config.id(), batch.digest())
             || self.has_room(bounds, seq, bytes_of(batch))
     }
@@ -149,8 +151,7 @@ impl Replica {
         self.bytes.postponed.insert(seq, bytes_of(batch));
     }
 
-    /// The same if the proposed batch is here all the same: because it is decided, because another number names it, or
-    /// since before a restart.
+    /// The same if the proposed batch is here all the same: because another number names it, or since before a restart.
     pub(crate) fn postpone_if_beyond(&mut self, seq: Seq) {
         let proposed = self.config.byte_bounds().and_then(|_| self.batches.stored(self.slots.get(seq)?.proposed()?));
         if let Some(bytes) = proposed.filter(|batch| !self.is_within_bounds(seq, batch)).map(bytes_of) {
@@ -202,16 +203,22 @@ impl Replica {
         if is_near { Allowed::Requests } else { Allowed::Nothing }
     }
 
-    /// The primary proposes the null request. Where replicas speculate, many of them share one round of votes.
-    pub(crate) fn propose_null(&mut self, seq: Seq, out: &mut Out) {
+    /// The primary proposes the null request at the next free number. Where replicas speculate, many of them share one
+    /// round of votes. Otherwise this goes on to the end of the interval.
+    pub(crate) fn propose_null(&mut self, first: Seq, out: &mut Out) {
         if self.config.speculates() {
-            return self.offer(seq, Batch::null(), out);
+            return self.offer(first, Batch::null(), out);
         }
-        let vote = self.config.sign(Prepare { view: self.view(), seq, digest: Batch::null().digest() });
-        self.slots.at(seq).accept(vote.clone());
-        out.applied(Rule::Propose);
-        out.bind(Vow::Prepare(vote.clone()));
-        out.hint(Target::Others, Hint::Proposal(vote));
-        self.advance(seq, out);
+        let mut seq = first;
+        while self.interval_of(seq) == self.interval_of(first) && seq <= self.slots.high() {
+            let vote = self.config.sign(Prepare { view: self.view(), seq, digest: Batch::null().digest() });
+            self.slots.at(seq).accept(vote.clone());
+            out.applied(Rule::Propose);
+            out.bind(Vow::Prepare(vote.clone()));
+            out.hint(Target::Others, Hint::Proposal(vote));
+            self.count_votes(seq, out);
+            seq = self.next_free();
+        }
+        self.execute_ready(out);
     }
 }

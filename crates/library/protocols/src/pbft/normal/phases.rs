@@ -156,7 +156,7 @@ impl Replica {
         self.is_active() && self.floor() < seq && seq <= self.slots.high()
     }
 
-    fn count_votes(&mut self, seq: Seq, out: &mut Out) {
+    pub(super) fn count_votes(&mut self, seq: Seq, out: &mut Out) {
         if self.may_vote(seq) {
             self.prepare(seq, out);
             self.note_prepared(seq, out);

@@ -82,10 +82,15 @@ impl Replica {
         let offers: Vec<(Seq, Digest)> = offers.map(|(seq, batch, _)| (seq, batch)).collect();
         let mut taken = BTreeSet::new();
         for (seq, batch) in offers {
-            let slot = self.slots.at(seq);
-            if slot.offered() == Some(batch) {
-                slot.note_late_offer();
+            if self.config.byte_bounds().is_some() && self.slots.at(seq).offered() == Some(batch) {
+                // The primary's own offer may have been beyond the bounds.
+                self.slots.at(seq).note_late_offer();
+                taken.insert(seq);
+                if !self.is_asking() {
+                    self.advance(seq, out);
+                }
             }
+            let slot = self.slots.at(seq);
             let is_free = slot.offered().is_none() && slot.prepare_of(self.config.id()).is_none();
             if is_free && self.check_offer(primary, view, seq).is_ok() && self.slots.at(seq).offer(view, batch) {
                 out.applied(Rule::TakeLateOffer);

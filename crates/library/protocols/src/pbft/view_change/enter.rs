@@ -88,14 +88,16 @@ impl Replica {
             let proposals = NewView::wanted_of(view, &view_changes, self.config.membership())
                 .expect("genuine certificates lie within three windows");
             let is_missing = |p: &&Prepare| self.needs_batch_at(p.seq) && !self.batches.contain(p.digest);
-            let missing: BTreeSet<Digest> = proposals.iter().filter(is_missing).map(|p| p.digest).collect();
+            // A correct replica may report a missing batch at another number, where it was not decided and is forgotten.
+            let missing: BTreeSet<(Seq, Digest)> =
+                proposals.iter().filter(is_missing).map(|p| (p.seq, p.digest)).collect();
             if missing.is_empty() {
                 return Ok(view_changes);
             }
             view_changes.retain(|message| {
-                let accepted = message.statement().reports().accepted.iter().map(|accepted| accepted.digest);
-                let named = message.statement().proved().map(|proved| proved.digest).chain(accepted);
-                let unbacked: BTreeSet<Digest> = named.filter(|digest| missing.contains(digest)).collect();
+                let accepted = message.statement().reports().accepted.iter().map(|it| (it.seq, it.digest));
+                let named = message.statement().proved().map(|it| (it.seq, it.digest)).chain(accepted);
+                let unbacked: BTreeSet<Digest> = named.filter(|it| missing.contains(it)).map(|it| it.1).collect();
                 lacking.extend(unbacked.iter().take(FETCH_MAX).map(|&digest| (message.signer(), digest)));
                 unbacked.is_empty()
             });
