@@ -124,9 +124,11 @@ impl Store<'_, '_> {
     /// deletion could hide a put that the undo must not overwrite. A walk that meets such a put ends there, so nobody
     /// can keep an undo at one key in this way.
     fn is_overtaken(&self, coverage: &Coverage<'_>, walk: &Walk, latest: Position) -> bool {
-        self.edition().is_some()
-            && walk.latest != Some(latest)
-            && self.undoes(coverage.undo, latest, &self.change(latest))
+        let is_covered_end = |change: Change| {
+            matches!(change.cause(), Cause::Expiry | Cause::LeaseEnd { .. })
+                && self.undoes(coverage.undo, latest, &change)
+        };
+        self.edition().is_some() && walk.latest != Some(latest) && is_covered_end(self.change(latest))
     }
 
     /// Walks back through the changes of a key. Returns the next change if the plan is full before the walk has ended.
