@@ -59,6 +59,9 @@ pub struct Cluster {
     bundler: Bundler,
     /// The same for renewals, which must not wait behind writes that replicas do not take.
     renewals: Bundler,
+    /// The same for compactions and deletions of ranges. They are the way out of a full disk, and may themselves fill
+    /// it for a moment.
+    removals: Bundler,
     id: u64,
     client: ClientId,
     secret: [u8; 32],
@@ -110,6 +113,7 @@ impl Cluster {
             replicas,
             folder: folder.clone(),
             bundler: Bundler::new(client.clone(), Bundler::USUAL_REQUESTS),
+            removals: Bundler::new(client.clone(), Bundler::USUAL_REQUESTS),
             renewals: Bundler::new(client, Bundler::USUAL_REQUESTS),
             id: u64::from_le_bytes(*id),
             client: folder.id(),
@@ -161,11 +165,8 @@ impl Cluster {
         let before = history.begin()?;
         let outcome = match request.operation {
             Operation::LeaseRenew { .. } => self.renewals.call(operation.clone()).await,
-            // These are the way out of a full disk, and may be what fills it for a moment. So they share no request.
-            Operation::Compact { .. } | Operation::Sweep => return self.order_alone(before, operation).await,
-            Operation::DeleteRange(ref deletion) if !deletion.range.is_one() => {
-                return self.order_alone(before, operation).await;
-            }
+            Operation::Compact { .. } | Operation::Sweep => self.removals.call(operation.clone()).await,
+            Operation::DeleteRange(ref it) if !it.range.is_one() => self.removals.call(operation.clone()).await,
             _ => tokio::select! {
                 biased;
                 // Replicas drop a request with one operation that may grow the state, and all others in it. Once its
@@ -188,11 +189,6 @@ impl Cluster {
                 (answer, _) => return Ok(answer),
             }
         }
-        self.order_alone(before, operation).await
-    }
-
-    /// Has an operation ordered in a request of its own. `before` is what the gateway had seen when the call began.
-    async fn order_alone(&self, before: Proved, operation: Bytes) -> Result<Answer, CallError> {
         let outcome = self.replicas.client.call(vec![operation]).await.map_err(not_sent)?;
         self.replicas.check_revocation(&outcome).await?;
         self.replicas.accept(before, &outcome, 0).map(|(answer, _)| answer)
