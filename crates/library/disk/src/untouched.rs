@@ -94,8 +94,18 @@ impl<F: DiskFile> DiskFile for UntouchedFile<F> {
             return Err(DiskError { file: self.name.clone(), operation: Operation::Read, failure: Failure::PastEnd });
         }
         let (present, missing) = buffer.split_at_mut(before(self.file.length()?, offset, buffer.len()));
-        if !present.is_empty() {
-            self.file.read_at(offset, present)?;
+        let (mut at, mut rest) = (offset, present);
+        while !rest.is_empty() {
+            // What was written over is not read, because the disk may have lost it.
+            let ranges = changes.writes.iter().map(|(from, bytes)| *from..from + bytes.len() as u64);
+            let written = ranges.clone().find(|range| range.contains(&at));
+            let next = ranges.map(|range| range.start).filter(|start| *start > at).min().unwrap_or(u64::MAX);
+            let end = written.as_ref().map_or(next, |range| range.end);
+            let (piece, later) = rest.split_at_mut(before(end, at, rest.len()));
+            if written.is_none() {
+                self.file.read_at(at, piece)?;
+            }
+            (at, rest) = (end, later);
         }
         missing.fill(0);
         for (at, bytes) in &changes.writes {

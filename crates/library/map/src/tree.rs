@@ -121,7 +121,7 @@ impl MerkleMap {
         self.unpin();
         let size = self.layer.memory_bytes();
         if self.overflow.as_ref().is_some_and(|(_, limit)| size > *limit) && self.merge_early().is_err() {
-            self.overflow.iter_mut().for_each(|(_, limit)| *limit = size.saturating_mul(2));
+            self.overflow.iter_mut().for_each(|(_, limit)| *limit = in_store::next_attempt(size));
         }
     }
 

@@ -17,7 +17,7 @@
 //!
 //! A deletion in a state on disk first needs space, and frees it only some checkpoints later. So merges between
 //! checkpoints leave room to write all live records once more. And after a large deletion, a replica with a full disk
-//! takes no further operation until it has brought these checkpoints about.
+//! takes no further deletion until it has brought these checkpoints about.
 //!
 //! A replica also refuses requests that may grow the state while f+1 others say that their disks are full. They accept
 //! what the rest orders, so their disks would fill up further, until too few replicas are left.
@@ -95,7 +95,7 @@ pub(crate) struct DiskSpace {
     ending: Condvar,
     /// Whether requests that may grow the state are taken.
     takes_growth: AtomicBool,
-    /// Whether no operation of the service is taken, until checkpoints have freed space.
+    /// Whether no deletion is taken, until checkpoints have freed space.
     is_settling: AtomicBool,
     /// Whether the log is only preparing for later, which need not succeed.
     is_preparing: AtomicBool,
@@ -395,7 +395,7 @@ impl State {
         self.waited.is_some_and(|waited| waited.elapsed() < 4 * INTERVAL)
     }
 
-    /// Where no checkpoint can come, nothing is gained by refusing reads.
+    /// Where no checkpoint can come, nothing is gained by waiting.
     fn is_settling(&self) -> bool {
         self.report.is_full && self.setting.has_client && !self.is_waiting() && self.budget().must_settle()
     }

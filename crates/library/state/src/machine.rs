@@ -56,6 +56,14 @@ pub trait StateMachine: Send + Sync + 'static {
         true
     }
 
+    /// Whether an operation that cannot grow the state may remove entries. On a full disk such an operation may have to
+    /// wait until checkpoints have freed the space that it needs.
+    #[doc(hidden)]
+    fn may_remove(&self, operation: &Bytes) -> bool {
+        let _ = operation;
+        true
+    }
+
     /// Answers a [local question](crate::local) of a client with at most
     /// [`MAX_LOCAL_BYTES`](crate::local::MAX_LOCAL_BYTES). None for a question that it does not know, and by default.
     ///
@@ -106,6 +114,10 @@ impl StateMachine for Box<dyn StateMachine> {
 
     fn may_grow(&self, operation: &Bytes) -> bool {
         (**self).may_grow(operation)
+    }
+
+    fn may_remove(&self, operation: &Bytes) -> bool {
+        (**self).may_remove(operation)
     }
 
     fn answer_locally(&self, question: &Bytes) -> Option<Bytes> {

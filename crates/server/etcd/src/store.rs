@@ -243,6 +243,12 @@ impl StateMachine for EtcdStore {
         }
         Request::parse(operation).is_ok_and(|request| request.operation.may_grow())
     }
+
+    /// A lease must not end because its renewals have had to wait.
+    fn may_remove(&self, operation: &Bytes) -> bool {
+        let keeps_all = |it: &Operation| it.is_read_only() || matches!(it, Operation::LeaseRenew { .. });
+        !Request::parse(operation).is_ok_and(|request| keeps_all(&request.operation))
+    }
 }
 
 /// Bytes of a list of leases for a replica, at most: some 250 leases.

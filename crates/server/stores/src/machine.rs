@@ -105,6 +105,10 @@ impl StateMachine for EtcdMachine {
         self.store.may_grow(operation)
     }
 
+    fn may_remove(&self, operation: &Bytes) -> bool {
+        self.store.may_remove(operation)
+    }
+
     fn answer_locally(&self, question: &Bytes) -> Option<Bytes> {
         let answer = match Question::parse(question)? {
             Question::Consent { level } => self.consents.get(&level)?.to_bytes(),

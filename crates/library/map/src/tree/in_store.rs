@@ -10,6 +10,11 @@ use alloc::sync::Arc;
 /// a replica until there is room again, but a lack of memory would end it at every start.
 const POSTPONED_BYTES_MAX: usize = 128 << 20;
 
+/// The size at which a layer is merged whose merge has failed at this size.
+pub(super) fn next_attempt(bytes: usize) -> usize {
+    bytes.saturating_mul(2).min(if bytes > POSTPONED_BYTES_MAX { usize::MAX } else { POSTPONED_BYTES_MAX })
+}
+
 impl MerkleMap {
     /// The map that a manifest names. Nothing is read yet.
     #[doc(hidden)]

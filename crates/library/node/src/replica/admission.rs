@@ -37,8 +37,10 @@ impl Admission {
         match SystemOperation::parse(operation) {
             // Operators must be able to replace a replica whose disk is full, and to revoke the client that fills it.
             Some(operation) => matches!(operation, SystemOperation::Register { .. }),
-            None if self.space.is_settling() => true,
-            None => catch_unwind(AssertUnwindSafe(|| self.machine.may_grow(operation))).unwrap_or(true),
+            None => {
+                let must_wait = || self.space.is_settling() && self.machine.may_remove(operation);
+                catch_unwind(AssertUnwindSafe(|| self.machine.may_grow(operation) || must_wait())).unwrap_or(true)
+            }
         }
     }
 

@@ -21,6 +21,10 @@ impl StateMachine for Machine {
         self.0.may_grow(operation)
     }
 
+    fn may_remove(&self, operation: &Bytes) -> bool {
+        self.0.may_remove(operation)
+    }
+
     fn answer_locally(&self, question: &Bytes) -> Option<Bytes> {
         self.0.answer_locally(question)
     }

@@ -15,15 +15,17 @@ const REWRITTEN_BYTES: usize = 6 << 10;
 /// Bytes for each entry on disk that count towards the state, because a store records each deletion before a compaction
 /// frees anything.
 const DELETION_BYTES: usize = 64;
-/// A change of a state on disk is large if it rewrites one of so many parts of the state, and so many bytes besides.
+/// A change of a state on disk is large if the entries that it adds or removes rewrite one of so many parts of the state.
 const LARGE_SHARE: u64 = 8;
-const LARGE_BYTES_MIN: u64 = 2 << 20;
+/// Entries that a request adds to the sessions or removes from them, as a rule. These do not count, or the empty
+/// requests that settle a change would be a large change themselves.
+const SESSION_ENTRIES: usize = 4;
 /// The checkpoints after which the records that a large change has replaced are gone: one has the change, one moves
 /// the records between them, three drop the earlier states, and one removes the files.
 const CHECKPOINTS_TO_SETTLE: u32 = 6;
 
 /// The changes that no durable checkpoint has.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct Unsaved {
     /// Those up to each sealed state. The executor bounds the number of these states.
     sealed: BTreeMap<Seq, u64>,
@@ -33,6 +35,11 @@ pub(super) struct Unsaved {
     /// What it takes to merge a state on disk now, and what it took when the last state was sealed.
     unmerged: u64,
     unmerged_at_seal: u64,
+    /// The entries of the state, and how many of their additions and removals the last batch may owe to sessions.
+    entries: usize,
+    session_entries: usize,
+    /// The other entries that were added or removed since the last state was sealed.
+    moved_entries: usize,
     /// The checkpoints that it still takes until the last large change has settled.
     checkpoints_left: u32,
 }
@@ -41,7 +48,7 @@ impl Unsaved {
     /// This state is durable.
     pub(super) fn after(state: &Snapshot) -> Self {
         let demand = Demand { state: size(state), ..Demand::default() };
-        Self { sealed: BTreeMap::new(), demand, batch: 0, unmerged: 0, unmerged_at_seal: 0, checkpoints_left: 0 }
+        Self { demand, entries: state.len(), ..Self::default() }
     }
 
     /// What checkpoints will have to hold.
@@ -53,8 +60,9 @@ impl Unsaved {
     pub(super) fn note(&mut self, task: &Task) {
         if let Task::Execute { batch, .. } = task {
             self.batch = batch.requests().iter().map(Request::size).sum::<usize>() as u64;
+            self.session_entries = SESSION_ENTRIES * batch.requests().len();
         } else if let Task::Seal { seq } = task {
-            self.unmerged_at_seal = self.unmerged;
+            (self.unmerged_at_seal, self.moved_entries) = (self.unmerged, 0);
             *self.sealed.entry(*seq).or_default() += std::mem::take(&mut self.demand.written).min(self.demand.state);
         }
     }
@@ -63,12 +71,15 @@ impl Unsaved {
     pub(super) fn see(&mut self, state: &Snapshot) {
         let (map, before) = (state.map(), std::mem::replace(&mut self.demand.state, size(state)));
         self.demand.written += std::mem::take(&mut self.batch).max(self.demand.state.saturating_sub(before));
+        let moved = std::mem::replace(&mut self.entries, state.len()).abs_diff(state.len());
+        let moved = moved.saturating_sub(std::mem::take(&mut self.session_entries));
+        self.moved_entries += moved;
         if map.is_stored() {
             self.unmerged = (map.memory_bytes() + REWRITTEN_BYTES * map.unmerged_entries()) as u64;
             // The changes of a sealed state stay unmerged until that state is saved, unless a merge comes early.
             let sealed = if self.sealed.is_empty() { 0 } else { self.unmerged_at_seal };
             self.demand.written = self.unmerged.checked_sub(sealed).unwrap_or(self.unmerged);
-            if self.demand.written > self.demand.state / LARGE_SHARE + LARGE_BYTES_MIN {
+            if moved > 0 && (self.moved_entries * REWRITTEN_BYTES) as u64 > self.demand.state / LARGE_SHARE {
                 self.checkpoints_left = CHECKPOINTS_TO_SETTLE;
             }
         }
@@ -89,3 +100,6 @@ fn size(state: &Snapshot) -> u64 {
         false => entries,
     }
 }
+
+#[cfg(test)]
+mod tests;

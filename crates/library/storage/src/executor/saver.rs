@@ -173,7 +173,10 @@ impl<D: Disk> Saver<D> {
     pub fn save(&mut self, save: Save) -> Result<Saved, ExecutorError> {
         self.on_disk.iter().for_each(|on_disk| on_disk.records.set_tight(false));
         self.follow_purge(&save)?;
-        self.shrinking.note(&save);
+        if self.shrinking.note(&save) {
+            // A draft keeps the entries that were removed after it had written them.
+            self.stop_renewal()?;
+        }
         let is_due = self.store.should_rebase() && !self.store.is_compact(self.state_bytes());
         let is_due = (is_due || self.must_renew_base()) && !self.is_large() && !save.is_awaited;
         match self.save_as(save.clone(), is_due) {

@@ -27,13 +27,15 @@ impl Shrinking {
         Self { largest_bytes: store.newest_bytes() / 2, since: None, checkpoints_left: 0 }
     }
 
-    /// Looks at the state that is saved next.
-    pub(super) fn note(&mut self, save: &Save) {
+    /// Looks at the state that is saved next, and returns whether it has shrunk.
+    pub(super) fn note(&mut self, save: &Save) -> bool {
         let bytes = size(&save.state);
-        if self.largest_bytes > bytes + bytes / 3 + SLACK_BYTES && !save.state.map().is_stored() {
+        let has_shrunk = self.largest_bytes > bytes + bytes / 3 + SLACK_BYTES && !save.state.map().is_stored();
+        if has_shrunk {
             *self = Self { largest_bytes: bytes, since: Some(save.seq.get()), checkpoints_left: CHECKPOINTS_MAX };
         }
         self.largest_bytes = self.largest_bytes.max(bytes);
+        has_shrunk
     }
 
     /// The checkpoint from which on a base is wanted.

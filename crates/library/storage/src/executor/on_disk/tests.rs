@@ -376,18 +376,18 @@ fn merges_between_checkpoints_leave_the_room_that_the_next_checkpoint_needs() {
         let mut replica = Replica::filled(&disk, 0);
         let live = replica.executor.service().seal().map().stored_bytes().1;
         disk.set_capacity(Some(disk.used() + live * 3 / 2));
-        keeps_room.then(|| replica.executor.limit_early_merges(disk.used()));
-        (1..4).for_each(|value| drop(replica.execute([PUT, 1, value])));
-        replica.step([PUT, 1, 4]).is_ok()
+        keeps_room.then(|| replica.executor.limit_early_merges(live));
+        (1..9).for_each(|value| drop(replica.execute([PUT, 3, value])));
+        replica.step([PUT, 3, 9]).is_ok()
     };
-    assert!(fits(true) && !fits(false));
+    assert_eq!([true, false].map(fits), [true, false]);
 }
 
 #[test]
 fn an_untouched_disk_stays_as_it_is_while_its_damage_is_repaired_in_memory() {
     let contents = |disk: &MemoryDisk| {
         let mut all = Vec::new();
-        disk.list().unwrap().iter().for_each(|name| drop(disk.edit(name, |it| all.push((name.clone(), it.clone())))));
+        disk.list().unwrap().iter().for_each(|name| _ = disk.edit(name, |it| all.push((name.clone(), it.clone()))));
         all
     };
     for memory_bytes in [0, usize::MAX] {
