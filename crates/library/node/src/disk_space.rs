@@ -71,6 +71,8 @@ pub(crate) struct Setting {
     pub(crate) log_bytes_max: u64,
     /// Whether the replica has a client of its own, with which it can bring the next checkpoints about.
     pub(crate) has_client: bool,
+    /// Whether a retention keeps what is deleted, so that a deletion frees nothing until it has expired.
+    pub(crate) has_retention: bool,
 }
 
 impl Setting {
@@ -82,6 +84,7 @@ impl Setting {
             // Two windows of batches, and one more while it is written anew.
             log_bytes_max: 3 * window * u64::from(batch_bytes),
             has_client: client.is_some(),
+            has_retention: cluster.contents().retention().is_some(),
         }
     }
 }
@@ -169,7 +172,7 @@ impl DiskSpace {
     #[cfg(test)]
     pub(crate) fn unknown(metrics: &Arc<Metrics>) -> Arc<Self> {
         let gauge = |_: &Path| Err(io::Error::other("as the test wants it"));
-        let setting = Setting { witnesses: 1, log_bytes_max: 0, has_client: false };
+        let setting = Setting { witnesses: 1, log_bytes_max: 0, has_client: false, has_retention: false };
         Arc::new(Self::new(PathBuf::new(), Box::new(gauge), setting, metrics.clone()))
     }
 
@@ -404,7 +407,7 @@ impl State {
         // A replica whose log waits executes no deletion, and a checkpoint that waits does not shrink.
         let budget = self.budget();
         let helps_later = self.setting.has_client && budget.emptied().suffices_after_checkpoints();
-        !self.is_waiting() && (helps_later || budget.suffices_at_once_if_emptied())
+        !self.is_waiting() && !self.setting.has_retention && (helps_later || budget.suffices_at_once_if_emptied())
     }
 
     /// Assesses a measurement. Makes the reserve if it is missing and there is plenty of space.

@@ -15,7 +15,7 @@ const DATA: u64 = 3 << 20;
 /// What must be free with this state and a log of 2 MiB.
 const NEEDED: u64 = (7 << 20) + (2 << 20) - DATA + MARGIN;
 
-const SETTING: Setting = Setting { witnesses: 2, log_bytes_max: 2 << 20, has_client: false };
+const SETTING: Setting = Setting { witnesses: 2, log_bytes_max: 2 << 20, has_client: false, has_retention: false };
 
 struct Site {
     folder: TempDir,
@@ -123,6 +123,9 @@ fn deleting_keys_is_advised_only_if_it_can_help() {
     assert_eq!(helps([6, 0, 0, 7]), [false, true], "the space is free only after checkpoints");
     assert_eq!(helps([1, 0, 0, 2]), [false, false], "other files fill the disk");
     assert_eq!(helps([0, 8, 6, 9]), [false, false], "a checkpoint is due that does not fit");
+    assert_eq!(helps([6, 0, 8, 7]), [true, true]);
+    state.setting.has_retention = true;
+    assert!(!state.can_deletion_help(), "the history keeps what is deleted");
 }
 
 #[test]
