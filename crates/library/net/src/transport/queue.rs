@@ -1,8 +1,8 @@
 //! The bounded queue of frames to be sent to one peer.
 //!
 //! What happens when the queue is full depends on the peer. Between replicas the oldest expendable frame is dropped,
-//! because the protocol recovers from losses. A client's queue takes further frames within the quota of all clients, and
-//! its connection is not read until the client has caught up. A single frame is always admitted to an empty queue,
+//! because the protocol recovers from losses. A client's queue takes further frames within the quota of all clients,
+//! and its connection is not read until the client has caught up. A single frame is always admitted to an empty queue,
 //! however large it is.
 
 use super::quota::SendQuota;

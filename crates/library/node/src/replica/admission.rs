@@ -32,7 +32,8 @@ impl Admission {
         Self { machine, space, directory, metrics }
     }
 
-    /// Whether an operation has to wait while the disk is full. A panic of the service must not end the replica here, either.
+    /// Whether an operation has to wait while the disk is full. A panic of the service must not end the replica here,
+    /// either.
     fn needs_room(&self, operation: &Bytes) -> bool {
         match SystemOperation::parse(operation) {
             // Operators must be able to replace a replica whose disk is full, and to revoke the client that fills it.

@@ -74,9 +74,9 @@ pub(super) fn own_client(folder: &ReplicaFolder) -> Option<ClientFolder> {
     folder.own_client().ok().filter(|client| folder.cluster().contents().replica_clients().contains(&client.id()))
 }
 
-/// Has requests ordered that change nothing, while the disk is full only of what checkpoints remove, or the files are far
-/// larger than the state, or an erasure is not finished. If [`CHECKPOINTS_MAX`] have not helped a full
-/// disk, it goes on only after the state has lost a quarter. A purge that does not end goes on slowly. Never returns.
+/// Has requests ordered that change nothing, while the disk is full only of what checkpoints remove, or the files are
+/// far larger than the state, or an erasure is not finished. If [`CHECKPOINTS_MAX`] have not helped a full disk, it
+/// goes on only after the state has lost a quarter. A purge that does not end goes on slowly. Never returns.
 pub(super) async fn bring_checkpoints_about(space: Arc<DiskSpace>, folder: ClientFolder) {
     let descriptor = folder.cluster().contents();
     // The page after the last client is empty. Whether this client may see it does not matter.

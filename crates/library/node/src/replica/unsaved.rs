@@ -15,7 +15,8 @@ const REWRITTEN_BYTES: usize = 6 << 10;
 /// Bytes for each entry on disk that count towards the state, because a store records each deletion before a compaction
 /// frees anything.
 const DELETION_BYTES: usize = 64;
-/// A change of a state on disk is large if the entries that it adds or removes rewrite one of so many parts of the state.
+/// A change of a state on disk is large if the entries that it adds or removes rewrite one of so many parts of the
+/// state.
 const LARGE_SHARE: u64 = 8;
 /// Entries that a request adds to the sessions or removes from them, as a rule. These do not count, or the empty
 /// requests that settle a change would be a large change themselves.

@@ -62,7 +62,8 @@ impl Config {
         self.byte_bounds
     }
 
-    /// Whether the primary may not offer the batch with this digest. It needs the null request only to fill an interval.
+    /// Whether the primary may not offer the batch with this digest. It needs the null request only to fill an
+    /// interval.
     pub(crate) fn refuses_offer_of(&self, digest: Digest) -> bool {
         self.byte_bounds.is_none() && digest == Batch::null().digest()
     }

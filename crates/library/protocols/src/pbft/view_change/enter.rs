@@ -88,7 +88,8 @@ impl Replica {
             let proposals = NewView::wanted_of(view, &view_changes, self.config.membership())
                 .expect("genuine certificates lie within three windows");
             let is_missing = |p: &&Prepare| self.needs_batch_at(p.seq) && !self.batches.contain(p.digest);
-            // A correct replica may report a missing batch at another number, where it was not decided and is forgotten.
+            // A correct replica may report a missing batch at another number, where it was not decided and is
+            // forgotten.
             let missing: BTreeSet<(Seq, Digest)> =
                 proposals.iter().filter(is_missing).map(|p| (p.seq, p.digest)).collect();
             if missing.is_empty() {
