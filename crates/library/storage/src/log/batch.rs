@@ -48,9 +48,9 @@ pub(super) struct Batch {
 }
 
 impl Batch {
-    /// How many blocks a batch with these records takes.
-    pub(super) fn blocks_for(records: &[Vec<u8>]) -> usize {
-        let payload: usize = records.iter().map(|record| record.len() + PREFIX_BYTES).sum();
+    /// How many blocks a batch with records of these lengths takes.
+    pub(super) fn blocks_for(lengths: &[usize]) -> usize {
+        let payload: usize = lengths.iter().map(|length| length + PREFIX_BYTES).sum();
         payload.div_ceil(PAYLOAD_BYTES).max(1)
     }
 

@@ -129,7 +129,7 @@ impl<D: Disk> Log<D> {
             first_position: 0,
             previous: Tag::default(),
         };
-        let (file, cursor, parity, live) = write_base(&disk, &mut spares, header, &[])?;
+        let (file, cursor, parity, live) = write_base(&disk, &mut spares, header, &[], Vec::<Vec<u8>>::new())?;
         Ok(Log {
             disk,
             identity,
@@ -203,7 +203,7 @@ impl<D: Disk> Log<D> {
     /// [`LogError::RecordTooLarge`], which changes nothing; the first error, once the log is poisoned.
     pub fn append(&mut self, record: &[u8]) -> Result<Position, LogError> {
         self.guarded(|log| {
-            check_length(record)?;
+            check_length(record.len())?;
             if log.pending.bytes() + record.len() > MAX_PENDING && !log.pending.is_empty() {
                 log.commit()?;
             }
@@ -260,8 +260,24 @@ impl<D: Disk> Log<D> {
     /// # Errors
     /// [`LogError::RecordTooLarge`], which changes nothing; any other error poisons the log.
     pub fn replace_all(&mut self, records: &[Vec<u8>]) -> Result<Position, LogError> {
+        self.replace_from(&records.iter().map(Vec::len).collect::<Vec<_>>(), records)
+    }
+
+    /// The same for records that are made one after the other, and have these lengths.
+    ///
+    /// # Errors
+    /// As [`Log::replace_all`].
+    ///
+    /// # Panics
+    /// If the records do not fill the blocks that their lengths call for.
+    #[doc(hidden)]
+    pub fn replace_from(
+        &mut self,
+        lengths: &[usize],
+        records: impl IntoIterator<Item: AsRef<[u8]>>,
+    ) -> Result<Position, LogError> {
         self.guarded(|log| {
-            records.iter().try_for_each(|record| check_length(record))?;
+            lengths.iter().copied().try_for_each(check_length)?;
             let wipe = log.wipe.pending();
             if wipe.is_some() {
                 log.spares.remove_all()?;
@@ -276,7 +292,7 @@ impl<D: Disk> Log<D> {
                 first_position: log.appended,
                 previous: Tag::default(),
             };
-            let (file, cursor, parity, live) = write_base(&log.disk, &mut log.spares, header, records)?;
+            let (file, cursor, parity, live) = write_base(&log.disk, &mut log.spares, header, lengths, records)?;
             (log.file, log.cursor, log.parity, log.base) = (file, cursor, parity, sequence);
             log.pending.clear();
             log.durable = log.appended;
@@ -396,8 +412,8 @@ impl<D: Disk> Log<D> {
     }
 }
 
-fn check_length(record: &[u8]) -> Result<(), LogError> {
-    if record.len() > MAX_RECORD { Err(LogError::RecordTooLarge { length: record.len() }) } else { Ok(()) }
+fn check_length(length: usize) -> Result<(), LogError> {
+    if length > MAX_RECORD { Err(LogError::RecordTooLarge { length }) } else { Ok(()) }
 }
 
 /// Writes a base segment with `records` as its first batch, and makes it the new log.
@@ -405,9 +421,10 @@ fn write_base<D: Disk>(
     disk: &D,
     spares: &mut Spares<D>,
     mut header: SegmentHeader,
-    records: &[Vec<u8>],
+    lengths: &[usize],
+    records: impl IntoIterator<Item: AsRef<[u8]>>,
 ) -> Result<(D::File, Cursor, Parity, Live), LogError> {
-    let blocks = u32::try_from(Batch::blocks_for(records) + 1).unwrap_or(u32::MAX);
+    let blocks = u32::try_from(Batch::blocks_for(lengths) + 1).unwrap_or(u32::MAX);
     let mut candidate = spares.take(blocks, blocks)?;
     header.blocks = candidate.blocks;
     let written = fill_base(&mut candidate.file, header, records);
@@ -422,7 +439,7 @@ fn write_base<D: Disk>(
 fn fill_base(
     file: &mut impl DiskFile,
     header: SegmentHeader,
-    records: &[Vec<u8>],
+    records: impl IntoIterator<Item: AsRef<[u8]>>,
 ) -> Result<(Cursor, Parity), DiskError> {
     let (block, tag, key) = header.encode();
     file.write_at(0, &block)?;
@@ -431,7 +448,7 @@ fn fill_base(
     let mut batch = Batch::default();
     batch.open_block();
     for record in records {
-        batch.push(record);
+        batch.push(record.as_ref());
         if batch.bytes() > STREAM_BYTES {
             let offset = segment::offset_of(cursor.position);
             let blocks = batch.finish_full(&mut cursor);
