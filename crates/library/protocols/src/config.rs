@@ -3,6 +3,7 @@
 use alloc::sync::Arc;
 use core::{fmt, hash, time::Duration};
 use synod_kernel::descriptor::Parameters;
+use synod_kernel::request::REQUEST_MEMORY;
 use synod_kernel::signature::Author;
 use synod_kernel::{Batch, Domain, Membership, ReplicaId, Request, Scope, Seq, Signed, Signer, Statement, View};
 
@@ -12,6 +13,29 @@ const DOUBLINGS_MAX: u32 = 10;
 /// Bytes of decided batches below the last stable checkpoint that are kept in memory for replicas that lag, at most:
 /// some seconds of a busy cluster, so that a replica that fetched a state finds what was decided meanwhile.
 pub const HISTORY_BYTES: usize = 64 << 20;
+/// Bytes of replies that are kept in memory to be given again, at most.
+const REPLY_BYTES: usize = 128 << 20;
+/// The smallest request, in bytes: one operation of none.
+const REQUEST_MIN: usize = 122;
+
+/// The sizes of what a replica keeps only to help others. Replicas of one cluster may have different sizes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Caches {
+    /// Bytes of decided batches, for replicas that lag.
+    pub history_bytes: usize,
+    /// Bytes of replies, for clients that have missed them.
+    pub reply_bytes: usize,
+}
+
+impl Caches {
+    /// The sizes where memory is ample.
+    pub const FULL: Self = Self { history_bytes: HISTORY_BYTES, reply_bytes: REPLY_BYTES };
+
+    /// The bytes of memory that both take at most, however small the requests are.
+    pub fn memory_max(&self) -> usize {
+        self.reply_bytes + self.history_bytes + self.history_bytes / REQUEST_MIN * REQUEST_MEMORY
+    }
+}
 
 /// Everything about a replica that does not change while it runs.
 #[derive(Clone)]
@@ -20,7 +44,7 @@ pub struct Config {
     scope: Scope,
     parameters: Parameters,
     signer: Arc<dyn Signer>,
-    history_bytes: usize,
+    caches: Caches,
 }
 
 impl Config {
@@ -32,17 +56,27 @@ impl Config {
     pub fn of(scope: Scope, parameters: Parameters, signer: Arc<dyn Signer>) -> Self {
         let Author::Replica(id) = signer.author() else { panic!("a replica signs with its voting key") };
         assert!(scope.membership.contains(id), "a replica is a member");
-        Self { id, scope, parameters, signer, history_bytes: HISTORY_BYTES }
+        Self { id, scope, parameters, signer, caches: Caches::FULL }
     }
 
     /// Keeps so many bytes of what was decided lately, in place of [`HISTORY_BYTES`].
     #[must_use]
     pub fn with_history(self, history_bytes: usize) -> Self {
-        Self { history_bytes, ..self }
+        Self { caches: Caches { history_bytes, ..self.caches }, ..self }
+    }
+
+    /// Keeps caches of these sizes.
+    #[must_use]
+    #[doc(hidden)]
+    pub fn with_caches(self, caches: Caches) -> Self {
+        Self { caches, ..self }
     }
 
     pub(crate) fn history_bytes(&self) -> usize {
-        self.history_bytes
+        self.caches.history_bytes
+    }
+    pub(crate) fn reply_bytes(&self) -> usize {
+        self.caches.reply_bytes
     }
 
     pub(crate) fn id(&self) -> ReplicaId {

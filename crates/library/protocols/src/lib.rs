@@ -16,3 +16,5 @@ pub mod guard;
 pub mod paxos;
 pub mod pbft;
 mod rules;
+
+pub use config::Caches;

@@ -3,7 +3,7 @@
 //! What is no longer here the service still knows, as far as its sessions remember results.
 //!
 //! What it takes up: of each client at most [`OF_CLIENT`] replies, one for each request that its sessions can have
-//! in flight; of all clients [`OF_ALL_BYTES`]. A reply counts as its result and [`REPLY_BYTES`]. Entries of clients
+//! in flight; of all clients a given size. A reply counts as its result and [`REPLY_BYTES`]. Entries of clients
 //! without replies do not stay, so there is nothing else.
 //!
 //! A client that has asked for many large results needs a while to read them, and asks again meanwhile. If replicas had
@@ -21,8 +21,6 @@ const OF_CLIENT: usize = 64 * 64;
 const OLD_AFTER: u64 = 40;
 /// Bytes of a client's replies beyond which old ones are forgotten. One reply is always kept.
 const OF_CLIENT_BYTES: usize = 16 << 20;
-/// Bytes of the replies to all clients, at most. The replies of the client that takes up most are evicted first.
-pub(crate) const OF_ALL_BYTES: usize = 128 << 20;
 /// Bytes of a reply besides its result, at most: its longest path is ten digests, and it stands in two indexes.
 const REPLY_BYTES: usize = 1024;
 
@@ -81,12 +79,14 @@ impl Replies {
 }
 
 /// The replies to all clients: at most one entry per registered client.
-#[derive(Clone, Debug, Default, Hash)]
+#[derive(Clone, Debug, Hash)]
 pub(crate) struct Answered {
     clients: BTreeMap<ClientId, Replies>,
     /// The clients by what their replies take up.
     by_bytes: BTreeSet<(usize, ClientId)>,
     bytes: usize,
+    /// Beyond so many bytes, the replies of the client that takes up most are evicted first.
+    bytes_max: usize,
     /// The status intervals that have passed while some client had more than [`OF_CLIENT_BYTES`].
     interval: u64,
 }
@@ -96,6 +96,11 @@ fn size(reply: &Reply) -> usize {
 }
 
 impl Answered {
+    /// Keeps at most so many bytes of replies.
+    pub(crate) fn within(bytes_max: usize) -> Self {
+        Self { clients: BTreeMap::new(), by_bytes: BTreeSet::new(), bytes: 0, bytes_max, interval: 0 }
+    }
+
     /// The reply that this very request was given.
     pub(crate) fn reply_to(&self, request: &Request) -> Option<&Reply> {
         let kept = self.clients.get(&request.key().client)?.kept.get(&request.key())?;
@@ -126,7 +131,7 @@ impl Answered {
                 replies.remove_oldest();
             }
         });
-        while self.bytes > OF_ALL_BYTES {
+        while self.bytes > self.bytes_max {
             let Some(&(_, largest)) = self.by_bytes.last() else { break };
             self.change(largest, Replies::remove_oldest);
         }

@@ -12,13 +12,18 @@ use alloc::vec::Vec;
 use synod_kernel::{Executed, ExecutionOutcome, Outbox, Process, Reply, Request, RequestKey, View};
 
 /// The answers that were given, and how much of them was given again.
-#[derive(Clone, Debug, Default, Hash)]
+#[derive(Clone, Debug, Hash)]
 pub(crate) struct Answers {
     answered: Answered,
     repeats: Repeats,
 }
 
 impl Answers {
+    /// Before any answer is given.
+    pub(crate) fn new(config: &Config) -> Self {
+        Self { answered: Answered::within(config.reply_bytes()), repeats: Repeats::default() }
+    }
+
     /// Remembers the answer to a request that was executed just now. An early answer is signed when it is given again.
     pub(crate) fn keep(&mut self, request: &Request, reply: Reply) {
         self.answered.keep(request.digest(), reply);

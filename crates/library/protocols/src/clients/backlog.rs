@@ -6,7 +6,7 @@
 //!
 //! Bounds: what waits, per client and in total ([`Loads`]).
 
-use super::{Asked, Loads, Path, Position, Purpose, Questions, Queue, Rule};
+use super::{Asked, Load, Loads, Path, Position, Purpose, Questions, Queue, Rule};
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use synod_kernel::request::MAX_BATCH_REQUESTS;
@@ -79,7 +79,14 @@ pub(crate) struct Backlog<W> {
 
 impl<W> Default for Backlog<W> {
     fn default() -> Self {
-        let (loads, queue, questions) = (Loads::default(), Queue::default(), Questions::default());
+        Self::within(Load::USUAL)
+    }
+}
+
+impl<W> Backlog<W> {
+    /// An empty backlog with this capacity for each path.
+    pub(crate) fn within(capacity: Load) -> Self {
+        let (loads, queue, questions) = (Loads::within(capacity), Queue::default(), Questions::default());
         Self { entries: BTreeMap::new(), loads, queue, questions }
     }
 }

@@ -15,9 +15,7 @@ use synod_kernel::{ClientId, ReplicaId};
 
 /// How much of one client may wait that arrived on one path.
 const OF_CLIENT: Load = Load { requests: 128, bytes: 8 << 20 };
-/// How much of all clients together may wait that arrived on one path.
-const OF_ALL: Load = Load { requests: 1 << 14, bytes: 32 << 20 };
-/// How much more capacity than that the primary has for each backup. A backup forwards what clients send to it and what
+/// How many times the capacity of a path the primary has for each backup. A backup forwards what clients send to it and what
 /// other replicas relay to it, hence twice the capacity of one path; and it may be ahead of the primary in what was
 /// executed, hence twice that.
 const OF_BACKUP: usize = 4;
@@ -45,13 +43,26 @@ impl Path {
     }
 }
 
+/// An amount of requests.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
-struct Load {
+pub(crate) struct Load {
     requests: usize,
     bytes: usize,
 }
 
 impl Load {
+    /// The capacity of one path for all clients together. All replicas of a cluster need the same, whatever memory
+    /// they have, or a correct primary could turn away what a backup waits for.
+    pub(crate) const USUAL: Self = Self { requests: 1 << 14, bytes: 32 << 20 };
+    /// The capacity where the window is bounded in bytes.
+    pub(crate) const BOUNDED: Self = Self { requests: 1 << 13, bytes: 16 << 20 };
+
+    /// The bytes of memory that all paths take at one of so many replicas, if each is filled to this capacity.
+    pub(crate) fn memory_max(self, replicas: usize) -> usize {
+        let of_path = self.bytes + self.requests * (REQUEST_MEMORY + WAITING_BYTES);
+        (2 + OF_BACKUP * replicas.saturating_sub(1)) * of_path
+    }
+
     fn plus(self, bytes: usize) -> Self {
         Self { requests: self.requests + 1, bytes: self.bytes + bytes }
     }
@@ -61,8 +72,8 @@ impl Load {
     }
 
     /// Whether at least as much as this is still free when all have taken up so much.
-    fn leaves_as_much(self, of_all: Self) -> bool {
-        self.requests + of_all.requests <= OF_ALL.requests && self.bytes + of_all.bytes <= OF_ALL.bytes
+    fn leaves_as_much(self, of_all: Self, capacity: Self) -> bool {
+        self.requests + of_all.requests <= capacity.requests && self.bytes + of_all.bytes <= capacity.bytes
     }
 
     fn fits(self, limit: Self, path: Path) -> bool {
@@ -70,25 +81,30 @@ impl Load {
     }
 }
 
-/// What waits. There are n + 1 paths: two with capacity for [`OF_ALL`], and one per backup with [`OF_BACKUP`] times
-/// that.
-#[derive(Clone, Debug, Default, Hash)]
+/// What waits. There are n + 1 paths: two with the capacity, and one for each backup with [`OF_BACKUP`] times that.
+#[derive(Clone, Debug, Hash)]
 pub(crate) struct Loads {
+    capacity: Load,
     of_client: BTreeMap<(ClientId, Path), Load>,
     of_all: BTreeMap<Path, Load>,
 }
 
 impl Loads {
+    /// Nothing waits, and each path has this capacity.
+    pub(crate) fn within(capacity: Load) -> Self {
+        Self { capacity, of_client: BTreeMap::new(), of_all: BTreeMap::new() }
+    }
+
     /// Takes up capacity for a request of so many bytes. False if there is none.
     pub(crate) fn admit(&mut self, client: ClientId, path: Path, bytes: usize) -> bool {
         let of_client = self.of_client.get(&(client, path)).copied().unwrap_or_default().plus(bytes);
         let of_all = self.of_all.get(&path).copied().unwrap_or_default().plus(bytes);
-        if !of_client.fits(OF_CLIENT, path) || !of_all.fits(OF_ALL, path) {
+        if !of_client.fits(OF_CLIENT, path) || !of_all.fits(self.capacity, path) {
             return false;
         }
         // A correct backup forwards no more than it had capacity for, so at the primary its capacity is not divided
         // again.
-        if !matches!(path, Path::Forwarded(_)) && !of_client.leaves_as_much(of_all) {
+        if !matches!(path, Path::Forwarded(_)) && !of_client.leaves_as_much(of_all, self.capacity) {
             return false;
         }
         self.of_client.insert((client, path), of_client);
@@ -109,11 +125,6 @@ fn lighten<K: Ord + Copy>(loads: &mut BTreeMap<K, Load>, key: K, bytes: usize) {
         Some(load) => drop(loads.insert(key, load)),
         None => drop(loads.remove(&key)),
     }
-}
-
-/// Bytes of requests that wait at one of so many replicas, at most: every path of [`Loads`] filled.
-pub(crate) fn bytes_max(replicas: usize) -> usize {
-    (2 + OF_BACKUP * replicas.saturating_sub(1)) * (OF_ALL.bytes + OF_ALL.requests * (REQUEST_MEMORY + WAITING_BYTES))
 }
 
 #[cfg(test)]

@@ -10,10 +10,9 @@ mod queue;
 mod repeats;
 mod rule;
 
-pub(crate) use answered::OF_ALL_BYTES as ANSWERED_BYTES;
 pub(crate) use answers::{Answers, sign as sign_answers};
 pub(crate) use backlog::{Arrival, Backlog, Stage, is_large};
-pub(crate) use load::{Loads, Path, bytes_max as waiting_bytes_max};
+pub(crate) use load::{Load, Loads, Path};
 pub(crate) use questions::{Purpose, Questions};
 pub(crate) use queue::{Position, Queue};
 pub(crate) use rule::{Asked, Rule, client_rules};

@@ -3,14 +3,12 @@
 //! The parts are the bounds that the other modules state; docs/reference/limits.md explains them.
 
 use super::message::{CHUNK_MAX, WINDOWS};
-use crate::clients::{ANSWERED_BYTES, waiting_bytes_max};
-use crate::config::HISTORY_BYTES;
+use crate::clients::Load;
+use crate::config::Caches;
 use synod_kernel::Membership;
 use synod_kernel::descriptor::Parameters;
 use synod_kernel::request::{MAX_BATCH_REQUESTS, MAX_REQUEST_SIZE, REQUEST_MEMORY};
 
-/// The smallest request, in bytes: one operation of none.
-const REQUEST_MIN: usize = 122;
 /// Values that one slot can have: what was accepted, and what is chosen.
 const OF_SLOT: usize = 2;
 /// Bytes of something that was reported as accepted, and perhaps asked for, in memory, about.
@@ -30,8 +28,7 @@ pub fn memory_max(parameters: &Parameters, members: &Membership) -> u64 {
     let promises = (replicas + 1) * slots * ACCEPTED_BYTES;
     // One that is read for each peer, and one that came.
     let pieces = (replicas + 1) * CHUNK_MAX;
-    let history = HISTORY_BYTES + HISTORY_BYTES / REQUEST_MIN * REQUEST_MEMORY;
-    let parts = [waiting_bytes_max(replicas), ANSWERED_BYTES, values, promises, pieces, history];
+    let parts = [Load::USUAL.memory_max(replicas), Caches::FULL.memory_max(), values, promises, pieces];
     parts.into_iter().fold(0_u64, |sum, part| sum.saturating_add(part as u64))
 }
 

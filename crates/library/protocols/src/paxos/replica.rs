@@ -140,6 +140,7 @@ impl Replica {
     /// A replica that has not started: its first input is `Start`.
     pub fn new(config: Config) -> Self {
         Self {
+            answers: Answers::new(&config),
             config,
             promised: None,
             ballots: 0,
@@ -168,7 +169,6 @@ impl Replica {
             served: BTreeMap::new(),
             reading: BTreeSet::new(),
             requests: Backlog::default(),
-            answers: Answers::default(),
             tells_execution: false,
             amnesia: None,
         }

@@ -36,6 +36,13 @@ impl Config {
         Self { common: self.common.with_history(history_bytes), ..self }
     }
 
+    /// Keeps caches of these sizes.
+    #[must_use]
+    #[doc(hidden)]
+    pub fn with_caches(self, caches: config::Caches) -> Self {
+        Self { common: self.common.with_caches(caches), ..self }
+    }
+
     /// Names the clients whose keys belong to replicas. What a primary does for them does not count as work: a faulty
     /// one could keep itself busy.
     #[must_use]

@@ -5,15 +5,13 @@
 use super::message::CHUNK_MAX;
 use super::normal::bytes::ByteBounds;
 use super::normal::early::EARLY_BYTES_MAX;
-use crate::clients::{ANSWERED_BYTES, waiting_bytes_max};
-use crate::config::HISTORY_BYTES;
+use crate::clients::Load;
+use crate::config::Caches;
 use synod_kernel::Membership;
 use synod_kernel::descriptor::Parameters;
 use synod_kernel::request::{MAX_BATCH_REQUESTS, MAX_REQUEST_SIZE, REQUEST_MEMORY};
 use synod_kernel::scheduler::CHECKING_MAX;
 
-/// The smallest request, in bytes: one operation of none.
-const REQUEST_MIN: usize = 122;
 /// Batches that one slot can name: what was proposed, what was prepared before, what was decided.
 const OF_SLOT: usize = 3;
 /// Those that it can name besides where replicas speculate: what was offered, and what was accepted before.
@@ -27,7 +25,8 @@ const VOTE_BYTES: usize = 256;
 pub fn memory_max(parameters: &Parameters, members: &Membership) -> u64 {
     // What slots name, and what view-change messages name: one message of each replica, a window in each.
     let batches = parameters.window.saturating_mul(2 * OF_SLOT as u64 + u64::from(members.size()));
-    besides_batches(parameters, members).saturating_add(batches.saturating_mul(batch_bytes(parameters) as u64))
+    let batches = batches.saturating_mul(batch_bytes(parameters) as u64);
+    besides_batches(parameters, members, Load::USUAL).saturating_add(batches)
 }
 
 /// The same in every mode if the window is [bounded in bytes](ByteBounds::of).
@@ -39,10 +38,10 @@ pub fn bounded_memory_max(parameters: &Parameters, members: &Membership) -> u64 
     let decided = intervals.saturating_mul(bounds.interval.saturating_add(undecided));
     // What slots name besides their decisions, and what O lacks for each set of view-change messages.
     let versions = (OF_SLOT - 1 + OF_SPECULATION) as u64 + u64::from(members.size());
-    besides_batches(parameters, members).saturating_add(decided).saturating_add(versions * undecided)
+    besides_batches(parameters, members, Load::BOUNDED).saturating_add(decided).saturating_add(versions * undecided)
 }
 
-fn besides_batches(parameters: &Parameters, members: &Membership) -> u64 {
+fn besides_batches(parameters: &Parameters, members: &Membership, capacity: Load) -> u64 {
     let replicas = usize::from(members.size());
     let slots = usize::try_from(parameters.window).unwrap_or(usize::MAX).saturating_mul(2);
     let votes = slots.saturating_mul((OF_SLOT + 2) * replicas * VOTE_BYTES);
@@ -51,9 +50,7 @@ fn besides_batches(parameters: &Parameters, members: &Membership) -> u64 {
     let early = replicas * (usize::try_from(EARLY_BYTES_MAX).unwrap_or(usize::MAX) + batch_bytes(parameters));
     // One that is read for each peer, and what each peer sent. Ours are shorter, which leaves space for fingerprints.
     let pieces = replicas * (2 + CHECKING_MAX) * CHUNK_MAX;
-    // However small the requests in it are.
-    let history = HISTORY_BYTES + HISTORY_BYTES / REQUEST_MIN * REQUEST_MEMORY;
-    let parts = [waiting_bytes_max(replicas), ANSWERED_BYTES, votes, view_changes, early, pieces, history];
+    let parts = [capacity.memory_max(replicas), Caches::FULL.memory_max(), votes, view_changes, early, pieces];
     parts.into_iter().fold(0_u64, |sum, part| sum.saturating_add(part as u64))
 }
 

@@ -8,6 +8,8 @@ use synod_kernel::signature::Author;
 use synod_kernel::{Domain, Epoch, Faults, Membership, ReplicaId, RequestId, Seq, SessionId, View};
 use synod_testkit::symbolic::Referee;
 
+const OF_ALL_BYTES: usize = crate::Caches::FULL.reply_bytes;
+
 struct World {
     domain: Domain,
     referee: Referee,
@@ -19,7 +21,7 @@ impl World {
         let membership = Membership::new(4, Faults::Byzantine(1)).unwrap();
         let domain = Domain { cluster: Digest::of("test", b"cluster"), epoch: Epoch::new(1) };
         let clients = (0..20).map(client);
-        Self { domain, referee: Referee::new(1, membership, clients), answered: Answered::default() }
+        Self { domain, referee: Referee::new(1, membership, clients), answered: Answered::within(OF_ALL_BYTES) }
     }
 
     fn request(&self, of: u8, number: u64, operation: &'static [u8]) -> Request {

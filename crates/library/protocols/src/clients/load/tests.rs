@@ -2,6 +2,8 @@
 
 use super::*;
 
+const CAPACITIES: [Load; 2] = [Load::USUAL, Load::BOUNDED];
+
 fn client(number: u8) -> ClientId {
     ClientId::new([number; 32])
 }
@@ -14,9 +16,9 @@ fn fill(loads: &mut Loads, client: ClientId, path: Path, bytes: usize) -> usize 
 #[test]
 fn a_few_hogs_leave_a_share_for_everybody_else() {
     for (path, bytes) in [(Path::Sent, 64 << 10), (Path::Relayed, 64 << 10), (Path::Sent, 1)] {
-        let mut loads = Loads::default();
+        let mut loads = Loads::within(Load::USUAL);
         let taken: usize = (1..=6).map(|hog| fill(&mut loads, client(hog), path, bytes)).sum();
-        assert!(taken * bytes < OF_ALL.bytes);
+        assert!(taken * bytes < Load::USUAL.bytes);
         assert!(loads.admit(client(99), path, bytes), "who has nothing yet gets in");
     }
 }
@@ -24,7 +26,7 @@ fn a_few_hogs_leave_a_share_for_everybody_else() {
 #[test]
 fn what_becomes_free_goes_to_those_who_have_least() {
     let (path, bytes) = (Path::Sent, 64 << 10);
-    let mut loads = Loads::default();
+    let mut loads = Loads::within(Load::USUAL);
     for hog in 1..=100 {
         fill(&mut loads, client(hog), path, bytes);
     }
@@ -39,18 +41,18 @@ fn what_becomes_free_goes_to_those_who_have_least() {
 
 #[test]
 fn one_client_alone_has_all_that_a_client_may_have() {
-    let mut loads = Loads::default();
-    assert_eq!(fill(&mut loads, client(1), Path::Sent, 100), OF_CLIENT.requests);
-    let mut loads = Loads::default();
-    assert_eq!(fill(&mut loads, client(1), Path::Sent, 1 << 20), OF_CLIENT.bytes >> 20);
+    for capacity in CAPACITIES {
+        assert_eq!(fill(&mut Loads::within(capacity), client(1), Path::Sent, 100), OF_CLIENT.requests);
+        assert_eq!(fill(&mut Loads::within(capacity), client(1), Path::Sent, 1 << 20), OF_CLIENT.bytes >> 20);
+    }
 }
 
 /// Whatever a correct backup has capacity for, sent and relayed, the primary has capacity for, twice.
 #[test]
 fn what_a_backup_waits_for_fits_at_the_primary() {
     let backup = Path::Forwarded(ReplicaId::new(2));
-    for bytes in [1, 3000, 1 << 20] {
-        let (mut at_backup, mut at_primary) = (Loads::default(), Loads::default());
+    for (capacity, bytes) in CAPACITIES.into_iter().flat_map(|it| [1, 3000, 1 << 20].map(|bytes| (it, bytes))) {
+        let (mut at_backup, mut at_primary) = (Loads::within(capacity), Loads::within(capacity));
         for number in 0..=255 {
             let taken: usize =
                 [Path::Sent, Path::Relayed].map(|path| fill(&mut at_backup, client(number), path, bytes)).iter().sum();
@@ -61,7 +63,7 @@ fn what_a_backup_waits_for_fits_at_the_primary() {
 
 #[test]
 fn what_is_released_is_free_again() {
-    let mut loads = Loads::default();
+    let mut loads = Loads::within(Load::USUAL);
     let taken = fill(&mut loads, client(1), Path::Sent, 1000);
     (0..taken).for_each(|_| loads.release(client(1), Path::Sent, 1000));
     assert!(loads.of_client.is_empty() && loads.of_all.is_empty(), "nothing is kept of who has nothing");

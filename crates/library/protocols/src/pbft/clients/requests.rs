@@ -11,7 +11,7 @@
 //! primary of it, ever more rarely, whether its client repeats itself or not.
 
 use super::timeout::RequestTimer;
-use crate::clients::{Arrival, Asked, Backlog, Path, Purpose, Stage, is_large};
+use crate::clients::{Arrival, Asked, Backlog, Load, Path, Purpose, Stage, is_large};
 use crate::pbft::config::Config;
 use crate::pbft::normal::slot::Slot;
 use crate::pbft::replica::{Out, Replica};
@@ -32,6 +32,12 @@ pub(crate) struct Requests {
 }
 
 impl Requests {
+    /// Before any request has come.
+    pub(crate) fn new(config: &Config) -> Self {
+        let capacity = if config.byte_bounds().is_some() { Load::BOUNDED } else { Load::USUAL };
+        Self { backlog: Backlog::within(capacity), ..Self::default() }
+    }
+
     /// How many requests wait.
     pub(crate) fn waiting(&self) -> usize {
         self.backlog.count()

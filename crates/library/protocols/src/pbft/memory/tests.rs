@@ -11,7 +11,7 @@ fn members(size: u16, faults: u16) -> Membership {
 #[test]
 fn the_default_for_four_is_published() {
     assert_eq!(memory_max(&Parameters::default(), &members(4, 1)) >> 20, 5027);
-    assert_eq!(bounded_memory_max(&Parameters::default(), &members(4, 1)) >> 20, 1939);
+    assert_eq!(bounded_memory_max(&Parameters::default(), &members(4, 1)) >> 20, 1624);
 }
 
 #[test]
