@@ -22,6 +22,8 @@ type call struct {
 	interval time.Duration
 	replies  map[int]*reply // At most one of each replica.
 	wake     signal
+	// The last batch that has postponed the request, as far as the request was sent again for that.
+	postponedAt uint64
 }
 
 // Call has one operation ordered and executed, and returns its result.
@@ -120,7 +122,11 @@ func (c *Client) exchange(ctx context.Context, pending *call, operations [][]byt
 		overdue, err := c.wait(ctx, pending.wake, timer.C)
 		c.mutex.Lock()
 		done := decided()
-		if overdue && !done {
+		if !done && pending.takePostponement(c.epoch.weakQuorum()) {
+			pending.begin(c.epoch)
+			pending.interval = firstRepeat
+			timer.Reset(pending.interval)
+		} else if overdue && !done {
 			for _, p := range c.epoch.peers {
 				pending.repeatTo(p)
 				if pending.interval > firstRepeat {
@@ -179,12 +185,28 @@ func (pending *call) agreement(quorum int) *resolution {
 	}
 	for _, r := range pending.replies {
 		if r.resolution != nil && counts[r.answer] >= quorum {
-			if !r.resolution.refused || r.resolution.reason != tooFarAhead {
+			if !r.resolution.postponed && (!r.resolution.refused || r.resolution.reason != tooFarAhead) {
 				return r.resolution
 			}
 		}
 	}
 	return nil
+}
+
+// takePostponement tells whether a quorum has postponed the request in a later batch than before. That answer arrives
+// behind the large results that have caused it, so the request can be sent again at once.
+func (pending *call) takePostponement(quorum int) bool {
+	var batches []uint64
+	for _, r := range pending.replies {
+		if r.resolution != nil && r.resolution.postponed && r.sequence > pending.postponedAt {
+			batches = append(batches, r.sequence)
+		}
+	}
+	if len(batches) < quorum {
+		return false
+	}
+	pending.postponedAt = largest(batches, quorum)
+	return true
 }
 
 func (c *Client) receiveReply(e *epoch, p *peer, body []byte) error {

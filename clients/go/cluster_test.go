@@ -126,6 +126,26 @@ func expect(t *testing.T, what string, got, want any) {
 	}
 }
 
+func TestCallersOfManyLargeResultsAllGetThem(t *testing.T) {
+	const callers = 24
+	c := newCluster(t, 1, -1, "--edition 2027 --faults 0").open("client")
+	ctx, key, large := within(t, 120*time.Second), []byte("large"), bytes.Repeat([]byte("x"), 1_000_000)
+	must(c.Store().Put(ctx, key, large))
+	failures := make(chan error, callers)
+	for range callers {
+		go func() {
+			result, err := c.Call(ctx, keyOperation(tagGet, key))
+			if err == nil && !bytes.Contains(result, large) {
+				err = errors.New("the result lacks the value")
+			}
+			failures <- err
+		}()
+	}
+	for range callers {
+		expect(t, "a large result", <-failures, nil)
+	}
+}
+
 func TestStore(t *testing.T) {
 	for _, test := range []struct {
 		options        string

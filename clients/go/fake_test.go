@@ -251,6 +251,7 @@ func TestOutcomes(t *testing.T) {
 		{"evicted", 0x20, all(resolving(refused(sessionEvicted, 5))), Unknown},
 		{"stale", 0x20, all(resolving(refused(stale, 5))), Unknown},
 		{"too far ahead", 0x20, all(resolving(refused(tooFarAhead, 0))), Unknown},
+		{"postponed for ever", 0x20, all(resolving([]byte{bodyPostponed})), Unknown},
 		{"forgotten", 0x20, all(resolving(refused(resultForgotten, 5))), ResultLost},
 	} {
 		t.Run(test.name, func(t *testing.T) {

@@ -180,14 +180,31 @@ type resolution struct {
 	refused bool
 	reason  uint8
 	number  uint64 // The field of the refusal, if it has one.
+	// The request was not executed, because of the client's other large results. That resolves nothing.
+	postponed bool
 }
+
+// The tag of a resolution's body.
+const (
+	bodyExecuted = iota
+	bodyRefused
+	bodyPostponed
+)
 
 func decodeResolution(content []byte) (*resolution, error) {
 	d := decoder{rest: content}
-	r := &resolution{request: d.digest(), refused: d.flag()}
-	if !r.refused {
+	r := &resolution{request: d.digest()}
+	switch d.u8() {
+	case bodyExecuted:
 		r.results = decodeList(&d, maxOperations, func() []byte { return d.bytes(maxResult) })
 		return r, d.finish()
+	case bodyPostponed:
+		r.postponed = true
+		return r, d.finish()
+	case bodyRefused:
+		r.refused = true
+	default:
+		d.fail()
 	}
 	switch r.reason = d.u8(); r.reason {
 	case sessionEvicted, sessionNeverOpened, stale, resultForgotten:

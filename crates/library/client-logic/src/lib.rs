@@ -24,6 +24,7 @@
 //!   digest. If f+1 replicas have signed a digest and the result does not arrive soon, the client asks all replicas,
 //!   which then answer in full. A replica that failed to send a result loses its turn for a while, so a faulty one
 //!   causes only a few delays. [PBFT-TOCS02 "digest replies"]
+//! * A request that f+1 replicas have postponed, because of the client's other large results, is sent again at once.
 //!
 //! At most [`WINDOW`] requests are held at once, with one answer from each replica, and with large results of at most
 //! f+1 different answers. So whatever faulty replicas send, the memory of a client is bounded by about
@@ -379,9 +380,18 @@ impl Client {
                 out.push(ClientEffect::Arm { timer, after: self.timeouts.result.min(self.timeouts.widen) });
             }
             Heard::ResultWithheld if is_active => self.ask_everyone(ticket, out),
+            Heard::Postponed if is_active => self.begin_again(ticket, out),
             // Nobody waits for the outcome now; a retry will ask all replicas.
-            Heard::ResultMissing | Heard::ResultWithheld => {}
+            Heard::ResultMissing | Heard::ResultWithheld | Heard::Postponed => {}
         }
+    }
+
+    /// Sends a postponed request as if for the first time. The client has read the results that it had to make way for.
+    fn begin_again(&mut self, ticket: Ticket, out: &mut Vec<ClientEffect>) {
+        let targets = self.targets(self.pending[&ticket].destination);
+        let pending = self.pending.get_mut(&ticket).expect("it was there just now");
+        pending.attempt = 0;
+        pending.send(ticket, &targets, &self.timeouts, out);
     }
 
     /// Sends a request to all replicas again. If its result is missing, the replica that had to send it has failed.

@@ -17,8 +17,8 @@ use bytes::Bytes;
 use core::time::Duration;
 use synod_kernel::plain;
 use synod_kernel::reply::{Answer, AnswerCertificate, INLINE_RESULT_BYTES};
-use synod_kernel::{Membership, ReplicaId, Reply, Request, SessionId};
-use synod_state::{ReplyBody, Resolution};
+use synod_kernel::{Membership, ReplicaId, Reply, Request, Seq, SessionId};
+use synod_state::{ReplyBody, Resolution, is_postponement};
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Pending {
@@ -44,6 +44,8 @@ pub(super) struct Pending {
     lacking: Option<Answer>,
     /// Whether all replicas were asked for the result.
     asked_in_full: bool,
+    /// The last batch in which each replica has postponed the request.
+    postponements: BTreeMap<ReplicaId, Seq>,
 }
 
 /// What follows from an answer.
@@ -56,6 +58,8 @@ pub(super) enum Heard {
     ResultMissing,
     /// The same, but that replica has answered without the result, or differently.
     ResultWithheld,
+    /// f+1 replicas have postponed the request in a later batch than before.
+    Postponed,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -91,6 +95,7 @@ impl Pending {
             replies: BTreeMap::new(),
             lacking: None,
             asked_in_full: false,
+            postponements: BTreeMap::new(),
         }
     }
 
@@ -116,6 +121,7 @@ impl Pending {
     pub(super) fn forget_answers(&mut self) {
         self.attempt = 0;
         self.replies.clear();
+        self.postponements.clear();
         self.early = EarlyAnswers::new(self.request.asks_for());
         self.lacking = None;
         self.asked_in_full = false;
@@ -141,6 +147,9 @@ impl Pending {
     /// Processes an answer.
     pub(super) fn hear(&mut self, reply: Reply, members: &Membership) -> Heard {
         if let Some(result) = reply.result() {
+            if is_postponement(result, &self.request) {
+                return self.hear_postponement(reply.signer(), reply.answer().seq, members);
+            }
             // One of f+1 signers is correct, and its results are well-formed, so a malformed one need not be counted.
             let Ok(resolution) = plain::decode::<Resolution>(result.clone()) else { return Heard::Nothing };
             if resolution.request != self.request.digest() {
@@ -169,6 +178,20 @@ impl Pending {
             Some(body) => Heard::Agreed(certificate, body),
             None => self.lack(answer),
         }
+    }
+
+    /// Each postponement that a correct replica vouches for counts once, so faulty replicas cause no repetitions.
+    fn hear_postponement(&mut self, from: ReplicaId, seq: Seq, members: &Membership) -> Heard {
+        let vouched = |postponements: &BTreeMap<ReplicaId, Seq>| {
+            let mut seqs: Vec<Seq> = postponements.values().copied().collect();
+            seqs.sort_unstable();
+            seqs.into_iter().nth_back(members.weak() - 1)
+        };
+        let before = vouched(&self.postponements);
+        let last = self.postponements.entry(from).or_default();
+        *last = seq.max(*last);
+        self.heard = true;
+        if vouched(&self.postponements) > before { Heard::Postponed } else { Heard::Nothing }
     }
 
     /// Stores an answer as the latest of its signer, with its result unless that is known already or known to be wrong.

@@ -9,7 +9,7 @@
 
 use crate::machine::{Context, MIN_RESULT_ROOM, StateMachine};
 use crate::map::{MerkleMap, Snapshot};
-use crate::reply::{ReplyBody, Resolution};
+use crate::reply::{ReplyBody, Resolution, postponement};
 use crate::sessions::{self, Execution, MAX_CACHED_RESULT, Slot, Verdict};
 use crate::space::{End, Journal, Space};
 use alloc::collections::BTreeMap;
@@ -22,7 +22,7 @@ use synod_governance::{Access, Allowed, Authority, MAX_VOTED_BYTES, Records, Sys
 use synod_kernel::descriptor::{Cluster, Edition, ServiceName};
 use synod_kernel::process::{Executed, ExecutionOutcome, Recalled};
 use synod_kernel::request::{MAX_BATCH_REQUESTS, MAX_OPERATIONS, MAX_RESULT_BYTES};
-use synod_kernel::{Batch, ClientId, Digest, Request, Seq};
+use synod_kernel::{Batch, ClientId, Digest, Request, RequestId, Seq};
 
 /// Bytes of encoded results that every request may have, whatever else is in its batch.
 pub const ROOM_PER_REQUEST: usize = MAX_CACHED_RESULT;
@@ -30,6 +30,9 @@ pub const ROOM_PER_REQUEST: usize = MAX_CACHED_RESULT;
 pub const ROOM_PER_BATCH: usize = 64 << 20;
 /// Bytes of all results of one batch, at most.
 pub const MAX_BATCH_RESULTS: usize = MAX_BATCH_REQUESTS * ROOM_PER_REQUEST + ROOM_PER_BATCH;
+/// Under an edition, a client's further requests in a batch are postponed once its large results have more bytes. The
+/// client learns that only after it has read these results, so it cannot ask for results faster than it reads them.
+const RESULTS_OF_CLIENT: usize = MAX_RESULT_BYTES;
 
 /// Bytes of an encoded [`Resolution`] without its results, and of an encoded result without its content.
 const BODY_BYTES: usize = 32 + 5;
@@ -170,8 +173,9 @@ impl<M: StateMachine> Service<M> {
         migrate: &mut Migration<'_, M>,
     ) -> Vec<Executed> {
         self.writes = self.writes.and(Some(0));
-        let (journal, served, allowed, recorder) = Default::default();
-        let mut course = Course { seq, index: 0, spare: ROOM_PER_BATCH, served, journal, allowed, recorder, apply };
+        let (journal, served, answered, allowed, recorder) = Default::default();
+        let mut course =
+            Course { seq, index: 0, spare: ROOM_PER_BATCH, served, answered, journal, allowed, recorder, apply };
         let mut outcomes = Vec::with_capacity(batch.requests().len());
         for request in batch.requests() {
             if self.is_closed {
@@ -303,7 +307,12 @@ impl<M: StateMachine> Service<M> {
     ) -> Executed {
         let verdict;
         (verdict, course.allowed) = self.check(request);
+        let has_had_share = course.answered.get(&request.key().client).is_some_and(|bytes| *bytes > RESULTS_OF_CLIENT);
         let (outcome, Execution { seq, result, floor }) = match verdict {
+            Verdict::Execute(_) if has_had_share && self.edition().is_some() => {
+                let (result, floor) = (postponement(request), RequestId::default());
+                (ExecutionOutcome::Deferred, Execution { seq: course.seq, result, floor })
+            }
             Verdict::Execute(slot) => match self.govern(course, request, &slot, migrate) {
                 Some(execution) => (ExecutionOutcome::Executed, execution),
                 None => (ExecutionOutcome::Executed, self.run(course, request, slot)),
@@ -363,7 +372,10 @@ impl<M: StateMachine> Service<M> {
             None => sessions::forgotten(request, seq),
         };
         course.recorder.take().into_iter().for_each(|recorder| recorder.finish(&mut self.map, seq, request));
-        course.spare -= result.len().saturating_sub(ROOM_PER_REQUEST);
+        if result.len() > ROOM_PER_REQUEST {
+            course.spare -= result.len() - ROOM_PER_REQUEST;
+            *course.answered.entry(request.key().client).or_default() += result.len();
+        }
         let floor = sessions::record(&mut self.map, slot, seq, &result);
         Execution { seq, result, floor }
     }
@@ -446,6 +458,8 @@ struct Course<'c, 'a, M> {
     spare: usize,
     /// The clients that have had an operation, and the [work](Space::work) that was counted for each.
     served: BTreeMap<ClientId, u64>,
+    /// The bytes of each client's results that exceed [`ROOM_PER_REQUEST`].
+    answered: BTreeMap<ClientId, usize>,
     /// The values that the current operation has overwritten.
     journal: Journal,
     /// What the current request may ask of the service.

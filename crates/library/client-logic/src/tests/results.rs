@@ -266,3 +266,20 @@ fn a_retry_asks_for_the_result() {
     assert_eq!(targets(&out), [0, 1, 2, 3]);
     assert!(is_done(&asked.in_full(asked.others()[0], &executed(&LARGE))));
 }
+
+#[test]
+fn a_postponed_request_is_sent_again_once_for_each_postponement_that_a_correct_replica_has_told_of() {
+    let mut asked = Asked::new();
+    let (key, result) = (asked.request.key(), synod_state::postponement(&asked.request));
+    let mut postpone = |from, seq| {
+        let (seq, signer) = (Seq::new(seq), replica_signer(from));
+        asked.hear(Reply::sign(View::default(), key, seq, result.clone(), &scope().domain, &signer))
+    };
+    assert!((1..4).all(|seq| postpone(3, seq * 100).is_empty()), "one replica may lie");
+    let again = postpone(1, 5);
+    assert_eq!((targets(&again), sent_key(&again), outcomes(&again)), (vec![0], key, Vec::new()));
+    assert_eq!([postpone(2, 5), postpone(0, 5), postpone(1, 4)], [[], [], []]);
+    assert_eq!(targets(&postpone(2, 6)), [0]);
+    assert_eq!(asked.in_full(0, &executed(b"r")), []);
+    let [(_, Outcome::Committed { .. })] = outcomes(&asked.in_full(1, &executed(b"r")))[..] else { panic!("not done") };
+}

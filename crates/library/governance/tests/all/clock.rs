@@ -11,13 +11,13 @@ const DAY: u64 = 24 * 3600;
 const LIAR: u8 = CLOCKS[3];
 
 impl Governed {
-    fn retaining_for(seconds: u64) -> Self {
+    pub(crate) fn retaining_for(seconds: u64) -> Self {
         let (mut it, budget) = (Self::joint(), Budget { live_bytes: 0, history_bytes: 1 << 30 });
         it.change_rules(|rules| rules.retention = Some(Retention { seconds, budget }));
         it
     }
 
-    fn with_edition(mut self) -> Self {
+    pub(crate) fn with_edition(mut self) -> Self {
         self.change_rules(|rules| rules.edition = Some(Edition::E2027));
         self
     }

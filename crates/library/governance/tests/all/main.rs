@@ -14,5 +14,6 @@ mod governed;
 mod joint;
 mod operations;
 mod proposals;
+mod results;
 mod retention;
 mod usage;
