@@ -56,8 +56,8 @@ spec:
             timeoutSeconds: 3
           # The worst case of four replicas of the edition, and a quarter for the state: see docs/operating/README.md.
           resources:
-            requests: {cpu: "2", memory: 8Gi}
-            limits: {memory: 8Gi}
+            requests: {cpu: "2", memory: 5Gi}
+            limits: {memory: 5Gi}
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

@@ -424,6 +424,23 @@ tests:
               summary: Replica a lacks a quorum, recovers, diverges or runs twice.
               runbook: docs/operating/failures.md#check-the-cluster
 
+  - name: memory counts from nine tenths of the limit on, if there is a limit
+    interval: 1m
+    input_series:
+      - {series: 'process_resident_memory_bytes{job="synod-replica", instance="a"}', values: 90 91x5}
+      - {series: 'synod_memory_limit_bytes{job="synod-replica", instance="a"}', values: 100x6}
+      - {series: 'process_resident_memory_bytes{job="synod-replica", instance="b"}', values: 91x6}
+      - {series: 'synod_memory_limit_bytes{job="synod-replica", instance="b"}', values: 0x6}
+    alert_rule_test:
+      - {alertname: SynodMemoryNearlyFull, eval_time: 1m}
+      - alertname: SynodMemoryNearlyFull
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: synod-replica, instance: a}
+            exp_annotations:
+              summary: Replica a uses more than nine tenths of its limit of memory.
+              runbook: docs/operating/README.md#memory
+
   - name: a disk counts that the budgets can fill
     interval: 1m
     input_series:

@@ -157,6 +157,14 @@ groups:
           summary: Replica {{ $labels.instance }} has found damaged files.
           runbook: docs/operating/failures.md#files-are-damaged
 
+      - alert: SynodMemoryNearlyFull
+        expr: process_resident_memory_bytes{job="synod-replica"} > 0.9 * (synod_memory_limit_bytes{job="synod-replica"} > 0)
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: Replica {{ $labels.instance }} uses more than nine tenths of its limit of memory.
+          runbook: docs/operating/README.md#memory
+
       - alert: SynodDiskNearlyFull
         expr: synod_disk_free_bytes{job="synod-replica"} < 2 * synod_disk_needed_bytes{job="synod-replica"}
         for: 10m

@@ -200,6 +200,7 @@ impl<P: Process> Driven<P> {
     fn translate(&mut self, output: synod_driver::Output<P>) -> Option<Output> {
         let (effect, position) = match output {
             synod_driver::Output::Log(command) => return Some(Output::Log(command)),
+            synod_driver::Output::Rewrite(rewrite) => return Some(Output::Log(rewrite.to_command())),
             synod_driver::Output::Effect { effect, position } => (effect, position),
         };
         match effect {

@@ -8,7 +8,7 @@ use synod_attacks::{Attack, Attacker};
 use synod_folders::ReplicaFolder;
 use synod_kernel::descriptor::Cluster;
 use synod_kernel::{Process, Protocol, ReplicaId, Signer, frozen};
-use synod_node::{Instance, OneService, ReplicaOptions, RunError, Services, Shutdown, run_member};
+use synod_node::{Instance, MemoryPlan, OneService, ReplicaOptions, RunError, Services, Shutdown, run_member};
 use synod_protocols::guard::Stance;
 use synod_replica as run;
 use synod_state::StateMachine;
@@ -105,19 +105,23 @@ fn run_epoch(instance: Instance<'_>, role: &Role, harmful: &[Bytes]) -> Result<(
     let Some(name) = attack.as_deref().filter(|_| may_lie && role.exists_for(protocol)) else {
         return run::run_epoch(instance, *stance);
     };
-    run::log_start(folder.cluster());
+    run::log_start(folder);
+    let plan = MemoryPlan::of(folder);
     tracing::warn!("THIS REPLICA LIES ({name}): what it says is not to be believed");
     let client = folder.own_client().ok().map(|client| client.signer().clone());
     let loot = Loot { client, harmful: harmful.to_vec() };
     match protocol {
-        Protocol::Pbft | Protocol::SpeculativePbft | Protocol::LinearPbft => {
-            instance.run(corrupted(run::pbft, pbft_attacks(protocol), name, loot))
+        Protocol::Pbft | Protocol::SpeculativePbft | Protocol::LinearPbft | Protocol::ByzantinePaxos => {
+            let make = |cluster: &Cluster, signer| run::pbft(cluster, &plan, signer);
+            instance.run(corrupted(make, pbft_attacks(protocol), name, loot))
         }
-        Protocol::ByzantinePaxos => instance.run(corrupted(run::byzantine_paxos, pbft_attacks(protocol), name, loot)),
-        Protocol::Paxos => instance.run(corrupted(run::paxos, on_trusting(), name, loot)),
+        Protocol::Paxos => {
+            let make = |cluster: &Cluster, signer| run::paxos(cluster, &plan, signer);
+            instance.run(corrupted(make, on_trusting(), name, loot))
+        }
         Protocol::GuardedPaxos => {
             // A replica that carries out an attack does not check others.
-            let make = |cluster: &Cluster, signer| run::guarded(cluster, signer, Stance::Trusting);
+            let make = |cluster: &Cluster, signer| run::guarded(cluster, &plan, signer, Stance::Trusting);
             instance.run(corrupted(make, on_guarded(), name, loot))
         }
     }

@@ -15,7 +15,7 @@ use crate::trace::{Event, Tracer};
 use alloc::vec::Vec;
 use synod_kernel::gate::{Admitted, Gate, LogCommand};
 use synod_kernel::process::{Memory, MemoryNote, Record};
-use synod_kernel::{Completion, Effect, Input, Outbox, Process, ReplicaState, Seq, Status, Task};
+use synod_kernel::{Completion, Effect, Encode, Input, Outbox, Process, ReplicaState, Seq, Status, Task};
 use synod_state::query::waiting::Visible;
 
 /// A protocol, and all that stands between it and the world.
@@ -58,6 +58,8 @@ pub struct News {
 pub enum Output<P: Process> {
     /// The next command to the log.
     Log(LogCommand),
+    /// The next command to the log, if that replaces all records.
+    Rewrite(Rewrite<P>),
     /// Any effect but a record or a compaction.
     Effect {
         /// The effect.
@@ -65,6 +67,23 @@ pub enum Output<P: Process> {
         /// How many commands to the log came before it.
         position: u64,
     },
+}
+
+/// The records that replace a log. They share their batches with the protocol, and encoding all of them at once would
+/// double its memory.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Rewrite<P: Process> {
+    /// The records, in order.
+    pub records: Vec<Record<P>>,
+    /// The length of each record when it is encoded.
+    pub lengths: Vec<usize>,
+}
+
+impl<P: Process> Rewrite<P> {
+    /// The command with all records encoded.
+    pub fn to_command(&self) -> LogCommand {
+        LogCommand::Replace(self.records.iter().map(Encode::to_bytes).collect())
+    }
 }
 
 impl<P: Process> Driver<P> {
@@ -130,7 +149,11 @@ impl<P: Process> Driver<P> {
         let effect = if let Effect::Ask(task) = effect { Effect::Ask(self.numbering.task(task)) } else { effect };
         let output = self.pass(effect);
         if let Some(tracer) = &mut self.tracer {
-            tracer.admitted(if let Some(Output::Log(command)) = &output { Some(command) } else { None });
+            match &output {
+                Some(Output::Log(command)) => tracer.admitted(Some(command)),
+                Some(Output::Rewrite(rewrite)) => tracer.admitted(Some(&rewrite.to_command())),
+                Some(Output::Effect { .. }) | None => tracer.admitted(None),
+            }
         }
         output
     }
@@ -189,6 +212,10 @@ impl<P: Process> Driver<P> {
     }
 
     fn pass(&mut self, effect: Effect<P>) -> Option<Output<P>> {
+        if let Effect::Compact(records) = effect {
+            let lengths = self.gate.replace(&records);
+            return Some(Output::Rewrite(Rewrite { records, lengths }));
+        }
         match self.gate.admit(effect) {
             Admitted::Now(effect) => Some(self.let_out(effect, self.gate.commanded())),
             Admitted::Log(command) => Some(Output::Log(command)),

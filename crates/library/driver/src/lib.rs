@@ -24,6 +24,6 @@ pub mod trace;
 pub use coordinator::{Asker, EpochCoordinator, Observation, Observer, Policy, Round, Situation};
 pub use coordinator::{MigrationTrial, TrialError};
 pub use directory::{Directory, Role};
-pub use driver::{Driver, News, Output, Recovered};
+pub use driver::{Driver, News, Output, Recovered, Rewrite};
 pub use reporter::{Due, Reporter, Time};
 pub use start::{Markers, OwnPast, Start};

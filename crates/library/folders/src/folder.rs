@@ -80,6 +80,9 @@ struct SettingsFile {
     /// The budget of memory for the state, in bytes.
     #[serde(default, deserialize_with = "memory_budget")]
     memory: Option<u64>,
+    /// The limit of memory for the whole process, in bytes.
+    #[serde(default, deserialize_with = "memory_budget")]
+    memory_limit: Option<u64>,
 }
 
 /// A replica's folder, read and checked.
@@ -309,6 +312,12 @@ impl ReplicaFolder {
     #[doc(hidden)]
     pub fn memory_budget(&self) -> Option<u64> {
         self.settings.memory
+    }
+
+    /// The bytes of memory that the whole process may use; `None` to follow the container, the unit or the machine.
+    #[doc(hidden)]
+    pub fn memory_limit(&self) -> Option<u64> {
+        self.settings.memory_limit
     }
 }
 

@@ -47,6 +47,8 @@ pub struct Gate<P: Process> {
     /// How many of them are installations, and tasks that wait behind one. While there are any, later tasks wait, too:
     /// a batch would be executed on the state that is being replaced, or before the batches ahead of it.
     waiting_tasks: usize,
+    /// The bytes of the results in the replies among them.
+    result_bytes: usize,
     /// How many log commands were given out.
     commanded: u64,
     /// How many of them are durable.
@@ -67,13 +69,18 @@ fn leads_tasks<P: Process>(effect: &Effect<P>) -> bool {
     matches!(effect, Effect::Ask(task) if !matches!(task, Task::Checkpoint { .. } | Task::Discard { .. }))
 }
 
+fn result_bytes<P: Process>(effect: &Effect<P>) -> usize {
+    if let Effect::Reply { reply, .. } = effect { reply.result().map_or(0, bytes::Bytes::len) } else { 0 }
+}
+
 impl<P: Process> Gate<P> {
     /// A gate in front of a log in which these records are durable. What was merely read back is not enough: a
     /// repeated vow is not recorded again, so a driver syncs a recovered log before it makes its gate.
     pub fn new(records: &[Record<P>]) -> Self {
         let vows = records.iter().filter(|record| matches!(record, Record::Vow(_)));
         let recorded = vows.map(|record| fingerprint(&record.to_bytes())).collect();
-        Self { waiting: VecDeque::new(), waiting_tasks: 0, commanded: 0, durable: 0, recorded, latest: None }
+        let waiting = VecDeque::new();
+        Self { waiting, waiting_tasks: 0, result_bytes: 0, commanded: 0, durable: 0, recorded, latest: None }
     }
 
     /// Takes the next effect of a step.
@@ -88,12 +95,8 @@ impl<P: Process> Gate<P> {
                 if let Admitted::Log(_) = recorded { recorded } else { sent }
             }
             Effect::Compact(records) => {
-                let kept: Vec<Vec<u8>> = records.iter().map(Encode::to_bytes).collect();
-                let vows = records.iter().zip(&kept).filter(|(record, _)| matches!(record, Record::Vow(_)));
-                self.recorded = vows.map(|(_, bytes)| fingerprint(bytes)).collect();
-                self.latest = None;
-                self.commanded += 1;
-                Admitted::Log(LogCommand::Replace(kept))
+                self.replace(&records);
+                Admitted::Log(LogCommand::Replace(records.iter().map(Encode::to_bytes).collect()))
             }
             Effect::Send { .. } | Effect::Reply { .. } | Effect::Forward { .. } => self.outward(effect),
             Effect::Ask(ref task) if task.is_outward() || self.waiting_tasks > 0 => self.outward(effect),
@@ -101,6 +104,21 @@ impl<P: Process> Gate<P> {
                 Admitted::Now(effect)
             }
         }
+    }
+
+    /// Takes a compaction like [`Gate::admit`], for a caller that encodes one record after the other while it writes
+    /// them. That is the next command to the log. Returns the length of each record.
+    #[doc(hidden)]
+    pub fn replace(&mut self, records: &[Record<P>]) -> Vec<usize> {
+        self.recorded.clear();
+        self.latest = None;
+        self.commanded += 1;
+        let note = |record: &Record<P>| {
+            let bytes = record.to_bytes();
+            self.recorded.extend(matches!(record, Record::Vow(_)).then(|| fingerprint(&bytes)));
+            bytes.len()
+        };
+        records.iter().map(note).collect()
     }
 
     /// The command that appends a record, unless it is a vow that the log holds.
@@ -123,6 +141,7 @@ impl<P: Process> Gate<P> {
             return Admitted::Now(effect);
         }
         self.waiting_tasks += usize::from(leads_tasks(&effect));
+        self.result_bytes += result_bytes(&effect);
         self.waiting.push_back((self.commanded, effect));
         Admitted::Held
     }
@@ -146,6 +165,7 @@ impl<P: Process> Gate<P> {
         }
         let (position, effect) = self.waiting.pop_front()?;
         self.waiting_tasks -= usize::from(leads_tasks(&effect));
+        self.result_bytes -= result_bytes(&effect);
         Some((position, effect))
     }
 
@@ -162,6 +182,12 @@ impl<P: Process> Gate<P> {
     /// How many effects wait for the log.
     pub fn held(&self) -> usize {
         self.waiting.len()
+    }
+
+    /// The bytes of the results that wait for the log.
+    #[doc(hidden)]
+    pub fn held_result_bytes(&self) -> usize {
+        self.result_bytes
     }
 }
 

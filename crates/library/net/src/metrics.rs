@@ -232,6 +232,8 @@ metrics! {
     transfer_entries: Gauge = Gauge::default(),
     /// How many of them it has.
     transfer_entries_fetched: Gauge = Gauge::default(),
+    /// Bytes of memory that this process may use; 0 if the system tells of no limit.
+    memory_limit_bytes: Gauge = Gauge::default(),
     /// Bytes that this replica can still write to the disk of its data.
     disk_free_bytes: Gauge = Gauge::default(),
     /// With fewer free bytes on that disk, it takes no requests that may grow its state.

@@ -33,7 +33,7 @@ mod twins;
 pub use clock::RunningClock;
 #[doc(hidden)]
 pub use disk_space::{Gauge, Measured, measure};
-pub use memory::{MemoryMax, memory_max};
+pub use memory::{MemoryMax, MemoryPlan, memory_max};
 #[doc(hidden)]
 pub use replica::run_measured;
 pub use replica::{InspectionOptions, ReplicaOptions, RunError, Shutdown, ShutdownHandle, run_replica, shutdown};

@@ -4,6 +4,7 @@ mod groups;
 
 pub use groups::group_memory;
 
+use crate::MemoryPlan;
 use std::fs;
 
 /// The memory of this machine in bytes. This process may be allowed less: see [`group_memory`].
@@ -13,7 +14,7 @@ pub fn machine_memory() -> Option<u64> {
 
 /// The memory that a state may take unless its operator says otherwise: a quarter of what this process may have.
 pub fn default_memory_budget() -> u64 {
-    machine_memory().into_iter().chain(group_memory()).min().map_or(1 << 30, |bytes| bytes / 4)
+    MemoryPlan::within(None, group_memory(), machine_memory(), None).state_bytes()
 }
 
 /// How many files and sockets this process may have open at once.

@@ -8,15 +8,13 @@ pub mod evidence;
 use std::sync::Arc;
 use synod_folders::ReplicaFolder;
 use synod_folders::genesis::replica_clients;
-use synod_kernel::descriptor::Cluster;
-use synod_kernel::{Protocol, Signer};
+use synod_kernel::descriptor::{Cluster, Parameters};
+use synod_kernel::{Membership, Protocol, Signer};
 use synod_net::transport::Limits;
-use synod_node::{
-    Instance, OneService, ReplicaOptions, RunError, Services, Shutdown, group_memory, machine_memory, run_member,
-};
+use synod_node::{Instance, MemoryPlan, OneService, ReplicaOptions, RunError, Services, Shutdown, run_member};
 pub use synod_protocols::guard::Stance;
 use synod_protocols::guard::{self, Guarded};
-use synod_protocols::{byzantine_paxos, paxos, pbft};
+use synod_protocols::{Caches, byzantine_paxos, paxos, pbft};
 use synod_state::StateMachine;
 
 /// Runs a replica with a state machine on this thread, until `shutdown` is triggered or something fails.
@@ -68,51 +66,58 @@ pub fn run_services(
 /// # Errors
 /// As [`Instance::run`].
 pub fn run_epoch(instance: Instance<'_>, stance: Stance) -> Result<(), RunError> {
-    log_start(instance.folder().cluster());
+    log_start(instance.folder());
+    let plan = MemoryPlan::of(instance.folder());
     match instance.folder().cluster().contents().protocol {
-        Protocol::Pbft | Protocol::SpeculativePbft | Protocol::LinearPbft => {
-            instance.run(|cluster, _, signer| pbft(cluster, signer))
+        Protocol::Pbft | Protocol::SpeculativePbft | Protocol::LinearPbft | Protocol::ByzantinePaxos => {
+            instance.run(|cluster, _, signer| pbft(cluster, &plan, signer))
         }
-        Protocol::ByzantinePaxos => instance.run(|cluster, _, signer| byzantine_paxos(cluster, signer)),
-        Protocol::Paxos => instance.run(|cluster, _, signer| paxos(cluster, signer)),
-        Protocol::GuardedPaxos => instance.run(|cluster, _, signer| guarded(cluster, signer, stance)),
+        Protocol::Paxos => instance.run(|cluster, _, signer| paxos(cluster, &plan, signer)),
+        Protocol::GuardedPaxos => instance.run(|cluster, _, signer| guarded(cluster, &plan, signer, stance)),
     }
 }
 
-/// An honest replica of PBFT in this cluster, in the mode that its descriptor names.
-pub fn pbft(cluster: &Cluster, signer: Arc<dyn Signer>) -> pbft::Replica {
-    let config =
-        pbft::Config::of(*cluster.scope(), cluster.contents().parameters, signer).in_mode(cluster.contents().protocol);
-    replica_of(cluster, config)
-}
-
-/// An honest replica of Byzantine Paxos in this cluster.
-pub fn byzantine_paxos(cluster: &Cluster, signer: Arc<dyn Signer>) -> pbft::Replica {
-    replica_of(cluster, byzantine_paxos::config(*cluster.scope(), cluster.contents().parameters, signer))
-}
-
-fn replica_of(cluster: &Cluster, config: pbft::Config) -> pbft::Replica {
-    let bounds = cluster.contents().edition().map(|_| pbft::ByteBounds::of(&cluster.contents().parameters));
-    pbft::Replica::new(config.with_replica_clients(&replica_clients(cluster.contents())).within(bounds))
+/// An honest replica of Byzantine Paxos or of a mode of PBFT, as the descriptor of this cluster says.
+pub fn pbft(cluster: &Cluster, plan: &MemoryPlan, signer: Arc<dyn Signer>) -> pbft::Replica {
+    let (scope, descriptor) = (*cluster.scope(), cluster.contents());
+    let config = if descriptor.protocol == Protocol::ByzantinePaxos {
+        byzantine_paxos::config(scope, descriptor.parameters, signer)
+    } else {
+        pbft::Config::of(scope, descriptor.parameters, signer).in_mode(descriptor.protocol)
+    };
+    let bounds = descriptor.edition().map(|_| pbft::ByteBounds::of(&descriptor.parameters));
+    let config = config.with_replica_clients(&replica_clients(descriptor)).with_caches(caches(plan));
+    pbft::Replica::new(config.within(bounds))
 }
 
 /// An honest replica of Paxos in this cluster.
-pub fn paxos(cluster: &Cluster, signer: Arc<dyn Signer>) -> paxos::Replica {
-    paxos::Replica::new(paxos_config(cluster, signer))
+pub fn paxos(cluster: &Cluster, plan: &MemoryPlan, signer: Arc<dyn Signer>) -> paxos::Replica {
+    paxos::Replica::new(paxos_config(cluster, plan, signer))
 }
 
 /// An honest replica of Paxos behind its guard in this cluster.
-pub fn guarded(cluster: &Cluster, signer: Arc<dyn Signer>, stance: Stance) -> Guarded<paxos::Replica> {
-    let config = paxos_config(cluster, signer);
+pub fn guarded(
+    cluster: &Cluster,
+    plan: &MemoryPlan,
+    signer: Arc<dyn Signer>,
+    stance: Stance,
+) -> Guarded<paxos::Replica> {
+    let config = paxos_config(cluster, plan, signer);
     Guarded::new(paxos::Replica::new(config.clone()), config, stance)
 }
 
-fn paxos_config(cluster: &Cluster, signer: Arc<dyn Signer>) -> paxos::Config {
-    paxos::Config::of(*cluster.scope(), cluster.contents().parameters, signer)
+fn paxos_config(cluster: &Cluster, plan: &MemoryPlan, signer: Arc<dyn Signer>) -> paxos::Config {
+    paxos::Config::of(*cluster.scope(), cluster.contents().parameters, signer).with_caches(caches(plan))
+}
+
+fn caches(plan: &MemoryPlan) -> Caches {
+    let Caches { history_bytes, reply_bytes } = Caches::FULL;
+    Caches { history_bytes: plan.share(history_bytes), reply_bytes: plan.share(reply_bytes) }
 }
 
 /// Logs what the operator of a replica should know before it starts.
-pub fn log_start(cluster: &Cluster) {
+pub fn log_start(folder: &ReplicaFolder) {
+    let cluster = folder.cluster();
     if cluster.contents().dev && cluster.epoch().get() > 0 {
         tracing::warn!("DEVELOPMENT CLUSTER: {} of its keys were made on one machine", cluster.dev_keys().len());
     } else if cluster.contents().dev {
@@ -120,44 +125,59 @@ pub fn log_start(cluster: &Cluster) {
             "DEVELOPMENT CLUSTER: all its keys were made on one machine; never keep anything of value in it"
         );
     }
-    let max = memory_max(cluster);
-    let needed = max.div_ceil(1 << 20);
-    tracing::info!("memory: at most {needed} MiB even under attack, in addition to the data of the service");
-    if let Some(less) = less_memory(max, machine_memory(), group_memory()) {
-        tracing::warn!("{less}; a smaller window or batch_bytes in the descriptor takes less");
+    let (plan, terms) = (MemoryPlan::of(folder), Terms::of(cluster));
+    let (worst, state) = (terms.memory_max(&plan).div_ceil(1 << 20), plan.state_bytes() >> 20);
+    tracing::info!("memory: at most {worst} MiB even under attack, and a budget of {state} MiB for the state; {plan}");
+    if let Some(shortage) = terms.shortage(&plan) {
+        tracing::warn!("{shortage}");
     }
 }
 
-/// Bytes of memory that a replica takes, at most, besides the state of the service.
-fn memory_max(cluster: &Cluster) -> u64 {
-    let (descriptor, members) = (cluster.contents(), &cluster.scope().membership);
-    let protocol = match descriptor.protocol {
-        Protocol::Pbft | Protocol::SpeculativePbft | Protocol::ByzantinePaxos | Protocol::LinearPbft
-            if descriptor.edition().is_some() =>
-        {
-            pbft::bounded_memory_max(&descriptor.parameters, members)
-        }
-        Protocol::Pbft | Protocol::ByzantinePaxos | Protocol::LinearPbft => {
-            pbft::memory_max(&descriptor.parameters, members)
-        }
-        Protocol::SpeculativePbft => pbft::memory_max(&descriptor.parameters, members)
-            .saturating_add(pbft::speculation_memory_max(&descriptor.parameters, members)),
-        Protocol::Paxos => paxos::memory_max(&descriptor.parameters, members),
-        Protocol::GuardedPaxos => guard::memory_max(&descriptor.parameters, members),
-    };
-    let (limits, clients) = (Limits::default(), descriptor.clients.len());
-    synod_node::memory_max(&descriptor.parameters, &limits, members, clients, protocol).total()
+/// All that the memory of a replica depends on in a descriptor.
+struct Terms {
+    protocol: Protocol,
+    parameters: Parameters,
+    members: Membership,
+    clients: usize,
+    has_edition: bool,
 }
 
-/// Describes what limits the memory to less than `max`, if anything does: the machine, or the control group of this
-/// process, whose processes the system kills when they exceed their limit.
-fn less_memory(max: u64, machine: Option<u64>, group: Option<u64>) -> Option<String> {
-    let (machine, group) = (machine.unwrap_or(u64::MAX), group.unwrap_or(u64::MAX));
-    let mebibytes = machine.min(group) >> 20;
-    match machine.min(group) {
-        least if least >= max => None,
-        least if least == machine => Some(format!("this machine has {mebibytes} MiB of memory")),
-        _ => Some(format!("this container or service is allowed {mebibytes} MiB of memory")),
+impl Terms {
+    fn of(cluster: &Cluster) -> Self {
+        let (descriptor, members) = (cluster.contents(), cluster.scope().membership);
+        let (clients, has_edition) = (descriptor.clients.len(), descriptor.edition().is_some());
+        Self { protocol: descriptor.protocol, parameters: descriptor.parameters, members, clients, has_edition }
+    }
+
+    /// Bytes of memory that a replica takes, at most, besides the state of the service.
+    fn memory_max(&self, plan: &MemoryPlan) -> u64 {
+        let Self { parameters, members, .. } = self;
+        let with_full_caches = match self.protocol {
+            Protocol::Pbft | Protocol::SpeculativePbft | Protocol::ByzantinePaxos | Protocol::LinearPbft
+                if self.has_edition =>
+            {
+                pbft::bounded_memory_max(parameters, members)
+            }
+            Protocol::Pbft | Protocol::ByzantinePaxos | Protocol::LinearPbft => pbft::memory_max(parameters, members),
+            Protocol::SpeculativePbft => {
+                pbft::memory_max(parameters, members).saturating_add(pbft::speculation_memory_max(parameters, members))
+            }
+            Protocol::Paxos => paxos::memory_max(parameters, members),
+            Protocol::GuardedPaxos => guard::memory_max(parameters, members),
+        };
+        let protocol = with_full_caches - (Caches::FULL.memory_max() - caches(plan).memory_max()) as u64;
+        plan.memory_max(parameters, &Limits::default(), members, self.clients, protocol).total()
+    }
+
+    /// Says that the limit is too small for the worst case, if it is, and which limit would do.
+    fn shortage(&self, plan: &MemoryPlan) -> Option<String> {
+        plan.limit_bytes().filter(|limit| *limit < self.memory_max(plan).saturating_add(plan.state_bytes()))?;
+        let least = plan.least_limit_bytes(|plan| self.memory_max(plan)) >> 20;
+        let remedy = if self.has_edition { "a smaller `memory`" } else { "a smaller `memory`, or the edition," };
+        Some(format!(
+            "{plan}, which faulty replicas and clients may be able to exceed; {least} MiB would do, and with {remedy} \
+             less would"
+        ))
     }
 }
 

@@ -1,20 +1,42 @@
-//! Which memory limit is reported as too low.
+//! The worst case of a replica's memory, and what an operator is told of it.
+#![allow(clippy::unwrap_used)]
 
 use super::*;
+use synod_kernel::Faults;
+
+const MIB: u64 = 1 << 20;
+
+/// The terms of a development cluster of the edition, which has one client and one for each replica.
+fn edition(faults: u16) -> Terms {
+    let (protocol, members) = (Protocol::SpeculativePbft, Membership::new(3 * faults + 1, Faults::Byzantine(faults)));
+    let members = members.unwrap();
+    let (parameters, clients) = (Parameters::suited_to(protocol, &members), usize::from(members.size()) + 1);
+    Terms { protocol, parameters, members, clients, has_edition: true }
+}
+
+fn least(terms: &Terms, budget: Option<u64>) -> u64 {
+    MemoryPlan::within(None, None, None, budget).least_limit_bytes(|plan| terms.memory_max(plan))
+}
+
+/// The figures that docs/reference/limits.md states.
+#[test]
+fn the_least_limits_are_published() {
+    let figures = [None, Some(256 * MIB)].map(|budget| [1, 2, 4].map(|faults| least(&edition(faults), budget) / MIB));
+    assert_eq!(figures, [[0, 0, 0], [0, 0, 0]]);
+}
 
 #[test]
-fn the_one_with_the_least_memory_is_named_if_it_is_too_little() {
-    let less = |machine: Option<u64>, group: Option<u64>| {
-        less_memory(1000 << 20, machine.map(|mebibytes| mebibytes << 20), group.map(|mebibytes| mebibytes << 20))
-    };
-    let (machine, group) = (
-        Some("this machine has 500 MiB of memory".to_owned()),
-        Some("this container or service is allowed 300 MiB of memory".to_owned()),
-    );
-    assert_eq!(less(Some(500), None), machine);
-    assert_eq!(less(Some(500), Some(900)), machine);
-    assert_eq!(less(Some(500), Some(300)), group);
-    assert_eq!(less(Some(2000), Some(300)), group);
-    assert_eq!(less(Some(2000), Some(1000)), None);
-    assert_eq!(less(None, None), None);
+fn a_limit_that_is_too_small_is_named_with_the_least_that_would_do() {
+    let terms = edition(1);
+    for budget in [None, Some(16 * MIB), Some(8192 * MIB)] {
+        let least = least(&terms, budget);
+        let shortage = |limit| terms.shortage(&MemoryPlan::within(Some(limit), None, None, budget));
+        assert_eq!(shortage(least), None);
+        for limit in [256 * MIB, least - 64 * MIB] {
+            let said = shortage(limit).unwrap();
+            assert!(said.starts_with(&format!("`memory_limit` is {} MiB,", limit / MIB)), "{said}");
+            assert!(said.contains(&format!("; {} MiB would do", least / MIB)), "{said}");
+        }
+    }
+    assert_eq!(terms.shortage(&MemoryPlan::UNLIMITED), None);
 }

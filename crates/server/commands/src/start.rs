@@ -9,12 +9,20 @@ use crate::stderr;
 use crate::store::Stores;
 use crate::store::store_of;
 use clap::Args;
+use std::env;
 use std::io::{self, Read};
+use std::os::unix::process::CommandExt;
 use std::path::PathBuf;
+use std::process::Command;
 use std::sync::Arc;
 use std::thread;
 use synod_folders::ReplicaFolder;
-use synod_node::{ReplicaOptions, RunError, Services, Shutdown, ShutdownHandle, shutdown};
+use synod_node::{MemoryPlan, ReplicaOptions, RunError, Services, Shutdown, ShutdownHandle, shutdown};
+
+/// Below this limit, the free memory that the allocator keeps matters more than its speed.
+const TIGHT_BYTES: u64 = 1 << 30;
+/// Has mimalloc give free memory back after 20 ms instead of a second, and do without huge pages.
+const THRIFTY: [(&str, &str); 2] = [("MIMALLOC_PURGE_DELAY", "20"), ("MIMALLOC_ALLOW_THP", "0")];
 
 /// Run one replica until it is told to end
 ///
@@ -36,9 +44,28 @@ pub struct Start {
 
 /// Runs an honest replica.
 pub fn run(arguments: &Start) -> Result<(), Failure> {
-    arguments.run_by(&arguments.open()?, |folder, services, options, shutdown| {
+    let folder = arguments.open()?;
+    if MemoryPlan::of(&folder).limit_bytes().is_some_and(|limit| limit < TIGHT_BYTES) {
+        start_anew_with_thrifty_allocator();
+    }
+    arguments.run_by(&folder, |folder, services, options, shutdown| {
         synod_replica::run_services(folder, synod_replica::Stance::Guarding, services, options, shutdown)
     })
+}
+
+/// Replaces this process with the same command and [`THRIFTY`], unless one of these variables is set already. The
+/// allocator reads them before `main` begins, and has no other settings without unsafe code.
+fn start_anew_with_thrifty_allocator() {
+    if THRIFTY.iter().any(|(name, _)| env::var_os(name).is_some()) {
+        return;
+    }
+    let mut words = env::args_os();
+    let name = words.next().unwrap_or_default();
+    let start = |program| Command::new(program).arg0(name).args(words).envs(THRIFTY).exec();
+    let (Ok(error) | Err(error)) = env::current_exe().map(start);
+    tracing::warn!(
+        "the allocator may keep up to 100 MiB that are free, because this program cannot start anew: {error}"
+    );
 }
 
 impl Start {

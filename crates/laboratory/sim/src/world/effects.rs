@@ -140,24 +140,24 @@ impl<S: Scenario> World<S> {
         let output = running.driver.admit(effect);
         self.observe_trace(at)?;
         let Some(running) = self.nodes[at.index()].running() else { return Ok(()) };
-        match output {
-            Some(Output::Effect { effect, .. }) => self.act(at, effect, choose),
-            Some(Output::Log(command)) => {
-                running.accounts.extend(summary.accounts);
-                match command {
-                    LogCommand::Append(_) => {
-                        self.checkers.disks.written(at, summary.weight);
-                        self.checkers.prerequisites.written(at, summary.prerequisites);
-                    }
-                    LogCommand::Replace(_) => {
-                        self.checkers.disks.replaced(at, summary.weight);
-                        self.checkers.prerequisites.replacing(at, summary.prerequisites);
-                    }
-                }
-                self.write_log(at, command, choose)
+        let command = match output {
+            Some(Output::Effect { effect, .. }) => return self.act(at, effect, choose),
+            Some(Output::Log(command)) => command,
+            Some(Output::Rewrite(rewrite)) => rewrite.to_command(),
+            None => return Ok(()),
+        };
+        running.accounts.extend(summary.accounts);
+        match command {
+            LogCommand::Append(_) => {
+                self.checkers.disks.written(at, summary.weight);
+                self.checkers.prerequisites.written(at, summary.prerequisites);
             }
-            None => Ok(()),
+            LogCommand::Replace(_) => {
+                self.checkers.disks.replaced(at, summary.weight);
+                self.checkers.prerequisites.replacing(at, summary.prerequisites);
+            }
         }
+        self.write_log(at, command, choose)
     }
 
     fn write_log(&mut self, at: ReplicaId, command: LogCommand, choose: &mut dyn Chooser) -> Result<(), Violation> {

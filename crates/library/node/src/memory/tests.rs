@@ -18,8 +18,8 @@ fn four_replicas_with_default_limits() {
     let max = of(4, 1, 1);
     let MemoryMax { replica_channels, client_channels, signatures, protocol, log, results, sessions } = max;
     let parts = [replica_channels, client_channels, signatures, protocol, log, results, sessions];
-    assert_eq!(parts.map(|bytes| bytes >> 20), [196, 480, 34, 5027, 5155, 512, 92]);
-    assert_eq!(max.total() >> 20, 11_498);
+    assert_eq!(parts.map(|bytes| bytes >> 20), [196, 480, 34, 5027, 128, 328, 92]);
+    assert_eq!(max.total() >> 20, 6287);
 }
 
 #[test]
@@ -38,4 +38,31 @@ fn connections_of_clients_are_cheap() {
     };
     // Frames that wait have a bound for all clients together.
     assert!(with(2000) - with(1000) < 1000 * (256 << 10));
+}
+
+const MIB: u64 = 1 << 20;
+
+#[test]
+fn the_least_limit_counts_and_is_named() {
+    let plan = |limits: [Option<u64>; 3]| {
+        let [setting, group, machine] = limits.map(|limit| limit.map(|mebibytes| mebibytes * MIB));
+        MemoryPlan::within(setting, group, machine, None)
+    };
+    for (limits, said, state) in [
+        ([Some(400), Some(800), Some(1600)], "`memory_limit` is 400 MiB", 100),
+        ([Some(1600), Some(800), Some(1600)], "this container or service is allowed 800 MiB", 200),
+        ([None, Some(3200), Some(1600)], "this machine has 1600 MiB", 400),
+        ([None, None, None], "the system tells of no limit", 1024),
+    ] {
+        assert_eq!((plan(limits).to_string().as_str(), plan(limits).state_bytes()), (said, state * MIB));
+    }
+}
+
+#[test]
+fn queues_shrink_with_what_the_state_leaves_but_keep_a_quarter() {
+    let share = |limit: u64, budget: Option<u64>| {
+        MemoryPlan::within(Some(limit * MIB), None, None, budget.map(|mebibytes| mebibytes * MIB)).share(1024)
+    };
+    assert_eq!([256, 1024, 2048, 4096, 1 << 20].map(|limit| share(limit, None)), [256, 256, 512, 1024, 1024]);
+    assert_eq!([1024, 2560, 8192].map(|budget| share(4096, Some(budget))), [1024, 512, 256]);
 }

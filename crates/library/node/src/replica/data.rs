@@ -8,7 +8,7 @@ use super::aside::put_aside;
 use super::error::RunError;
 use super::executor_thread::ExecutorThread;
 use super::machine::Machine;
-use crate::default_memory_budget;
+use crate::MemoryPlan;
 use crate::disk_space::DiskSpace;
 use bytes::Bytes;
 use std::collections::BTreeMap;
@@ -153,7 +153,7 @@ pub fn stored_states(folder: &ReplicaFolder) -> Result<(BTreeMap<Seq, Snapshot>,
 }
 
 fn budget(folder: &ReplicaFolder) -> u64 {
-    folder.memory_budget().unwrap_or_else(default_memory_budget)
+    MemoryPlan::of(folder).state_bytes()
 }
 
 /// Takes the checkpoints from the threads of an epoch that has ended.

@@ -6,6 +6,7 @@
 
 use super::answering::Answering;
 use super::checks::{Checks, check_state};
+use super::completions::{self, Completions, Done};
 use super::error::RunError;
 use super::notifier::Notifier;
 use super::queries::{PendingRead, Queries};
@@ -26,14 +27,11 @@ use std::thread::{self, JoinHandle};
 use std::time::Instant;
 use synod_driver::{Observation, Observer};
 use synod_folders::FileError;
-use synod_kernel::{Completion, Executed, ExecutionOutcome, Seq, Task};
+use synod_kernel::{Completion, Executed, ExecutionOutcome, Task};
 use synod_net::metrics::{Meter, Metrics, Stage, count};
 use synod_state::StateMachine;
 use synod_storage::{Disk, Erasing, Executor, ExecutorError, Performed, Saved, Saver};
 use tokio::sync::mpsc as async_mpsc;
-
-/// Completions that wait for the protocol, at most; beyond that the thread waits. The results of a batch may be large.
-pub(crate) const RESULTS_MAX: usize = 2;
 
 /// The messages to the thread.
 pub(super) enum Work {
@@ -47,16 +45,6 @@ pub(super) enum Work {
     Saved(Saved),
     /// Stop, because the replica or the thread that saves checkpoints ends.
     End,
-}
-
-/// The end of a task.
-#[derive(Debug)]
-pub(super) struct Done {
-    /// Some tasks have none.
-    pub(super) completion: Option<Completion>,
-    /// The state after the task, if that state has closed the epoch.
-    pub(super) closed: Option<Seq>,
-    pub(super) at: Instant,
 }
 
 /// All that the threads work with besides the executor and the saver.
@@ -119,7 +107,7 @@ impl ExecutorThread {
         queries.open(work.clone());
         // That state is a durable checkpoint.
         queries.show(executor.executed());
-        let (results, done) = async_mpsc::channel(RESULTS_MAX);
+        let (results, done) = completions::channel()?;
         let stop = Arc::new(AtomicBool::new(false));
         let inspector = saver.inspector();
         let (saves, saver) =
@@ -223,7 +211,7 @@ fn ended(
 struct Worker<M, D: Disk> {
     executor: Executor<M, D>,
     saves: Saves,
-    results: async_mpsc::Sender<Done>,
+    results: Completions,
     /// A task that must wait until a state is saved, and the tasks after it. The handle counts them as pending.
     held: VecDeque<(Instant, Task)>,
     stop: Arc<AtomicBool>,
@@ -391,8 +379,7 @@ impl<M: StateMachine, D: Disk + 'static> Worker<M, D> {
     fn complete(&mut self, completion: Option<Completion>, done: Instant) {
         self.observer.look(&self.executor, completion.as_ref()).into_iter().for_each(&self.observe);
         self.measure();
-        // Sending fails only when the replica ends.
-        let _ = self.results.blocking_send(Done { completion, closed: self.executor.closed(), at: done });
+        self.results.send(Done { completion, closed: self.executor.closed(), at: done });
     }
 
     /// Counts what a batch has executed. Repeated requests were counted before, and refused ones are not executed.

@@ -15,7 +15,9 @@ use std::sync::Arc;
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
+use synod_driver::Rewrite;
 use synod_kernel::gate::LogCommand;
+use synod_kernel::{Encode, Process};
 use synod_net::metrics::{Meter, Metrics, Stage, count};
 use synod_storage::log::{Log, LogError};
 use synod_storage::{Disk, Failure};
@@ -23,17 +25,49 @@ use tokio::sync::watch;
 
 /// Commands in one group, at most, so that the first ones do not wait too long.
 const GROUP_MAX: usize = 4096;
-/// Bytes of pending commands, at most, before the replica takes no more inputs.
-const QUEUED_BYTES_MAX: u64 = 128 << 20;
 
 /// How long what was written last may lack parity, unless the thread is busy. Parity takes a sync, so it is not written
 /// for each group.
 const EXPOSED_MAX: Duration = Duration::from_secs(1);
 
+/// A command to the log.
+pub(super) enum Command {
+    /// Append a record.
+    Append(Vec<u8>),
+    /// Replace all records by records of these lengths, each of which is encoded only when it is written.
+    Replace(Vec<usize>, Box<dyn Iterator<Item = Vec<u8>> + Send>),
+}
+
+impl Command {
+    /// The bytes that it writes, and so the memory that it keeps in use, at most.
+    fn size(&self) -> u64 {
+        let bytes = match self {
+            Self::Append(record) => record.len(),
+            Self::Replace(lengths, _) => lengths.iter().sum(),
+        };
+        bytes as u64
+    }
+}
+
+impl From<LogCommand> for Command {
+    fn from(command: LogCommand) -> Self {
+        match command {
+            LogCommand::Append(record) => Self::Append(record),
+            LogCommand::Replace(all) => Self::Replace(all.iter().map(Vec::len).collect(), Box::new(all.into_iter())),
+        }
+    }
+}
+
+impl<P: Process> From<Rewrite<P>> for Command {
+    fn from(Rewrite { records, lengths }: Rewrite<P>) -> Self {
+        Self::Replace(lengths, Box::new(records.into_iter().map(|record| record.to_bytes())))
+    }
+}
+
 /// A handle to the thread.
 pub(super) struct LogThread {
     /// Each command, with the time at which it was given.
-    commands: Option<mpsc::Sender<(Instant, LogCommand)>>,
+    commands: Option<mpsc::Sender<(Instant, Command)>>,
     durable: watch::Receiver<Durable>,
     /// Bytes of all commands that were given.
     given: u64,
@@ -62,8 +96,9 @@ impl LogThread {
     }
 
     /// Sends a command to the thread. The n-th command has position n.
-    pub(super) fn command(&mut self, command: LogCommand) {
-        self.given += size(&command);
+    pub(super) fn command(&mut self, command: impl Into<Command>) {
+        let command = command.into();
+        self.given += command.size();
         // If the thread has ended, `changed` returns the reason.
         let _ = self.commands.as_ref().map(|commands| commands.send((Instant::now(), command)));
     }
@@ -76,10 +111,10 @@ impl LogThread {
         }
     }
 
-    /// Whether so many bytes are pending that the replica must not take more inputs. A compaction may write a large log
-    /// again, and a faulty replica can cause many of them in a short time.
-    pub(super) fn is_full(&self) -> bool {
-        self.given - self.durable.borrow().bytes >= QUEUED_BYTES_MAX
+    /// The bytes of the commands that are not durable yet. A compaction may write a large log again, and a faulty
+    /// replica can cause many of them in a short time.
+    pub(super) fn pending_bytes(&self) -> u64 {
+        self.given - self.durable.borrow().bytes
     }
 
     /// Finishes all commands and closes the log.
@@ -101,15 +136,6 @@ struct Durable {
     bytes: u64,
 }
 
-/// The memory that a command takes, in bytes.
-fn size(command: &LogCommand) -> u64 {
-    let bytes = match command {
-        LogCommand::Append(record) => record.len(),
-        LogCommand::Replace(records) => records.iter().map(Vec::len).sum(),
-    };
-    bytes as u64
-}
-
 struct Writer<D: Disk> {
     log: Log<D>,
     position: watch::Sender<Durable>,
@@ -123,7 +149,7 @@ struct Writer<D: Disk> {
 }
 
 impl<D: Disk> Writer<D> {
-    fn run(mut self, waiting: &mpsc::Receiver<(Instant, LogCommand)>) -> Result<(), LogError> {
+    fn run(mut self, waiting: &mpsc::Receiver<(Instant, Command)>) -> Result<(), LogError> {
         let mut done = Durable::default();
         while let Some((since, first)) = self.next(waiting)? {
             // The first command has waited longest.
@@ -132,8 +158,8 @@ impl<D: Disk> Writer<D> {
             let others = std::iter::from_fn(|| waiting.try_recv().ok()).map(|(_, command)| command);
             for command in std::iter::once(first).chain(others.take(GROUP_MAX - 1)) {
                 done.commands += 1;
-                done.bytes += size(&command);
-                self.execute(&command, done.commands)?;
+                done.bytes += command.size();
+                self.execute(command, done.commands)?;
             }
             self.sync()?;
             self.exposed.get_or_insert_with(Instant::now);
@@ -146,10 +172,7 @@ impl<D: Disk> Writer<D> {
     }
 
     /// The next command; `None` after the last one. While there is none, this prepares and protects the log.
-    fn next(
-        &mut self,
-        waiting: &mpsc::Receiver<(Instant, LogCommand)>,
-    ) -> Result<Option<(Instant, LogCommand)>, LogError> {
+    fn next(&mut self, waiting: &mpsc::Receiver<(Instant, Command)>) -> Result<Option<(Instant, Command)>, LogError> {
         if let Ok(next) = waiting.try_recv() {
             return Ok(Some(next));
         }
@@ -202,17 +225,17 @@ impl<D: Disk> Writer<D> {
         }
     }
 
-    fn execute(&mut self, command: &LogCommand, position: u64) -> Result<(), LogError> {
+    fn execute(&mut self, command: Command, position: u64) -> Result<(), LogError> {
         match command {
-            LogCommand::Append(record) => {
-                self.log.append(record)?;
+            Command::Append(record) => {
+                self.log.append(&record)?;
                 durability::appended(position);
                 self.metrics.log_records.inc();
                 self.metrics.log_bytes.inc_by(record.len() as u64);
             }
-            LogCommand::Replace(records) => {
+            Command::Replace(lengths, records) => {
                 durability::replaces(position);
-                self.log.replace_all(records)?;
+                self.log.replace_from(&lengths, records)?;
                 self.metrics.log_compactions.inc();
             }
         }

@@ -3,16 +3,17 @@
 //!
 //! The loop never blocks on an effect: slow work is done by other threads and comes back as an input. When many
 //! effects, log commands or tasks are pending, it takes no more requests, so that there is capacity for messages of
-//! replicas; when there are too many, it takes nothing from the network. Timers, completions of tasks and the log are
-//! always served, so it cannot deadlock.
+//! replicas; when there are too many, it takes nothing from the network. Timers and the log are always served, and
+//! completions of tasks wait for nothing but the log, so it cannot deadlock.
 
 use super::admission::Admission;
 use super::audience::Audience;
+use super::completions::Done;
 use super::coordination::SharedCoordinator;
 use super::durability;
 use super::error::RunError;
 use super::evidence_writer::EvidenceWriter;
-use super::executor_thread::{Done, ExecutorThread};
+use super::executor_thread::ExecutorThread;
 use super::leave::{Leave, Successors};
 use super::log_thread::LogThread;
 use super::narration::{Lines, Narration};
@@ -22,6 +23,7 @@ use super::shutdown::Shutdown;
 use super::stages::Stages;
 use super::trace_writer::TraceWriter;
 use super::waiting::Questions;
+use crate::MemoryPlan;
 use prometheus_client::metrics::counter::Counter;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -73,6 +75,7 @@ pub(super) struct MainLoop<P: Process> {
     pub(super) inputs: Inputs<P>,
     pub(super) inline: InlineVerifier<P>,
     pub(super) admission: Admission,
+    pub(super) memory: MemoryPlan,
     pub(super) status: watch::Sender<Status>,
     pub(super) metrics: Arc<Metrics>,
     pub(super) timers: Timers<P::Timer>,
@@ -115,6 +118,7 @@ impl<P: Process> MainLoop<P> {
                 alarm.as_mut().reset(next);
             }
             let Intake { for_messages, for_requests } = self.intake();
+            let takes_results = self.driver.gate().held_result_bytes() < self.memory.held_result_bytes();
             tokio::select! {
                 () = shutdown.requested(), if leave.is_none() => {
                     if shutdown.is_crash() {
@@ -124,7 +128,7 @@ impl<P: Process> MainLoop<P> {
                 }
                 () = &mut switch => return Ok(()),
                 durable = self.log.changed() => self.on_durable(durable?),
-                done = self.executor.done() => self.on_done(done?)?,
+                done = self.executor.done(), if takes_results => self.on_done(done?)?,
                 () = &mut alarm, if next.is_some() => {
                     if self.audience.take_due(Instant::now()) {
                         self.hurry();
@@ -173,7 +177,7 @@ impl<P: Process> MainLoop<P> {
             }
             self.step(input)?;
             drop(permits);
-            while self.log.is_full() {
+            while self.log.pending_bytes() >= self.memory.log_queue_bytes() {
                 let durable = tokio::select! {
                     durable = self.log.changed() => durable?,
                     () = shutdown.requested() => return Ok(()),
@@ -288,6 +292,7 @@ impl<P: Process> MainLoop<P> {
         self.write_trace();
         match output {
             Output::Log(command) => self.log.command(command),
+            Output::Rewrite(rewrite) => self.log.command(rewrite),
             Output::Effect { effect, position } => self.perform(effect, position),
         }
     }

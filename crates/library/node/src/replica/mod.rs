@@ -14,6 +14,7 @@ mod answering;
 mod aside;
 mod audience;
 mod checks;
+mod completions;
 mod coordination;
 mod data;
 mod durability;
@@ -46,9 +47,9 @@ mod unsaved;
 mod waiting;
 
 pub(crate) use aside::DAMAGED_FOLDER;
+pub(crate) use completions::RESULT_BYTES_MAX;
 pub use data::stored_states;
 pub use error::RunError;
-pub(crate) use executor_thread::RESULTS_MAX;
 pub use member::{OneService, Services, run_member};
 pub use options::ReplicaOptions;
 pub use reader_thread::InspectionOptions;

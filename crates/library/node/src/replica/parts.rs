@@ -19,8 +19,8 @@ use super::queries::Queries;
 use super::shortage::{bring_checkpoints_about, own_client, show_shortage, tell_of_shortage};
 use crate::admin::{self, Admin};
 use crate::disk_space::{DiskSpace, Gauge, Setting, Watch, segment_bytes_max};
-use crate::resources;
 use crate::status::{ClientMetrics, Reporter, Sources};
+use crate::{MemoryPlan, resources};
 use bytes::Bytes;
 use std::collections::BTreeMap;
 use std::io;
@@ -56,6 +56,7 @@ pub(super) struct Base<'a> {
     pub(super) folder: &'a ReplicaFolder,
     pub(super) metrics: Arc<Metrics>,
     pub(super) space: Arc<DiskSpace>,
+    pub(super) memory: MemoryPlan,
     pub(super) connectivity: Connectivity,
     pub(super) roster: Arc<Roster>,
     /// That of the protocol's thread. `None` only while this is dropped.
@@ -101,12 +102,15 @@ impl<'a> Base<'a> {
         let cluster = folder.cluster();
         let setting = Setting::of(cluster, own_client(folder).as_ref());
         let space = Arc::new(DiskSpace::new(folder.data(), gauge, setting, metrics.clone()));
-        let limits = affordable(with_idle_timeout(options.limits.clone(), cluster), resources::open_files_max());
+        let memory = MemoryPlan::of(folder);
+        metrics.memory_limit_bytes.set(memory.limit_bytes().unwrap_or(0).cast_signed());
+        let limits =
+            affordable(with_idle_timeout(memory.confine(&options.limits), cluster), resources::open_files_max());
         let connectivity = Connectivity::new(&cluster.scope().membership);
         let roster = Arc::new(Roster::new(limits, connectivity.clone(), metrics.clone()));
         let network = Network::start("network").map_err(failed("start the network thread"))?;
         let runtime = Builder::new_current_thread().enable_all().build().map_err(failed("start the runtime"))?;
-        Ok(Self { folder, metrics, space, connectivity, roster, runtime: Some(runtime), network })
+        Ok(Self { folder, metrics, space, memory, connectivity, roster, runtime: Some(runtime), network })
     }
 
     /// The options of the log, with segments that the disk can afford.

@@ -168,6 +168,7 @@ fn run_core<P: Process>(
         inputs,
         inline,
         admission,
+        memory: base.memory,
         status,
         stages: Stages::new(metrics),
         metrics: metrics.clone(),

@@ -152,17 +152,19 @@ async fn a_failure_ends_the_replica() {
 }
 
 #[tokio::test]
-async fn what_waits_to_be_written_is_bounded_in_bytes() {
+async fn a_replacement_takes_one_record_at_a_time_and_counts_until_it_is_durable() {
     let folder = TempDir::new().unwrap();
     let (mut thread, _) = started(&folder);
-    let records = vec![vec![0; 1 << 20]; 128];
-    thread.command(append(1));
-    assert!(!thread.is_full());
-    thread.command(LogCommand::Replace(records));
-    assert!(thread.is_full());
+    let (records, to_be_written) = mpsc::sync_channel(0);
+    thread.command(Command::Replace(vec![1 << 20; 3], Box::new(to_be_written.into_iter())));
     thread.command(append(2));
-    wait_for(&mut thread, 3).await;
-    assert!(!thread.is_full());
-    assert_eq!(thread.durable.borrow().bytes, thread.given);
+    for number in 0..3 {
+        assert_eq!(thread.pending_bytes(), (3 << 20) + 4);
+        records.send(vec![number; 1 << 20]).unwrap();
+    }
+    drop(records);
+    wait_for(&mut thread, 2).await;
+    assert_eq!(thread.pending_bytes(), 0);
     thread.end().unwrap();
+    assert_eq!(recovered(&folder).iter().map(|record| record[0]).collect::<Vec<_>>(), [0, 1, 2, 2]);
 }
