@@ -176,6 +176,10 @@ impl<S: Subject> Scenario for Cluster<S> {
         self.subject.interval_bounds(&self.sizes)
     }
 
+    fn batch_in<'r>(&self, record: &'r Record<S::Process>) -> Option<&'r synod_kernel::Batch> {
+        S::batch_in(record)
+    }
+
     fn log_max(&self, setting: &Setting) -> u64 {
         self.subject.log_max(setting, &self.sizes)
     }

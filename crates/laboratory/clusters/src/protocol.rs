@@ -137,6 +137,11 @@ pub(crate) trait Subject {
         None
     }
 
+    /// The batch that a record holds, where the window can be bounded in bytes.
+    fn batch_in(_: &Record<Self::Process>) -> Option<&synod_kernel::Batch> {
+        None
+    }
+
     /// The largest size of its log.
     fn log_max(&self, setting: &Setting, sizes: &Sizes) -> u64;
 

@@ -18,6 +18,7 @@ mod evidence;
 #[cfg(test)]
 #[allow(clippy::unwrap_used)]
 mod fixture;
+mod held_batches;
 mod history;
 mod intervals;
 mod late_offers;
@@ -46,8 +47,9 @@ pub use damage::Damage;
 pub use determinism::repeats;
 pub use disk::Disks;
 pub use evidence::{Testimony, accuses};
+pub use held_batches::HeldBatches;
 pub use history::History;
-pub use intervals::{IntervalBounds, Intervals};
+pub use intervals::{IntervalBounds, Intervals, bytes_of};
 pub use late_offers::LateOffers;
 pub use latency::Latency;
 pub use memory::{weigh, weight};

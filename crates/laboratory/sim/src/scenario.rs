@@ -190,6 +190,11 @@ pub trait Scenario {
         None
     }
 
+    /// The batch that a record holds, where the window can be bounded in bytes.
+    fn batch_in<'r>(&self, _: &'r Record<Self::Process>) -> Option<&'r synod_kernel::Batch> {
+        None
+    }
+
     /// How many files the service may have on the disk of a replica at once.
     fn files_max(&self, setting: &Setting) -> u64;
 

@@ -41,7 +41,7 @@ pub(crate) use watching::{LIES, Sighting, TRIES};
 
 use crate::agent::{Agent, agent_id};
 use crate::checkers::{
-    Agreement, Beliefs, Clients, Damage, Disks, History, Intervals, LateOffers, Latency, Model, OldCopies,
+    Agreement, Beliefs, Clients, Damage, Disks, HeldBatches, History, Intervals, LateOffers, Latency, Model, OldCopies,
     Prerequisites, Proofs, Proposals, Reference, Rule, States, Testimony, Validator, ViewChanges, Views, Violation,
     Violations, Vows,
 };
@@ -134,6 +134,7 @@ struct Checkers<M> {
     clients: Clients,
     history: History,
     intervals: Intervals,
+    held_batches: HeldBatches,
     latency: Latency,
     old_copies: OldCopies,
     late_offers: LateOffers,
@@ -165,6 +166,7 @@ impl<M: Model> Checkers<M> {
             clients: Clients::default(),
             history: History::default(),
             intervals: Intervals::new(scenario.interval_bounds()),
+            held_batches: HeldBatches::new(scenario.interval_bounds(), replicas),
             latency: Latency::default(),
             old_copies: OldCopies::new(members),
             late_offers: LateOffers::new(members),

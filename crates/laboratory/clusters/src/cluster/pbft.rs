@@ -154,8 +154,17 @@ impl Subject for Pbft {
     }
 
     fn interval_bounds(&self, sizes: &Sizes) -> Option<IntervalBounds> {
-        let batches = sizes.parameters.checkpoint_interval;
-        sizes.byte_bounds().map(|bounds| IntervalBounds { batches, bytes: bounds.interval, reach: bounds.reach })
+        let (batches, window, bounds) =
+            (sizes.parameters.checkpoint_interval, sizes.parameters.window, sizes.byte_bounds()?);
+        Some(IntervalBounds { batches, window, bytes: bounds.interval, reach: bounds.reach })
+    }
+
+    fn batch_in(record: &Record<Self::Process>) -> Option<&synod_kernel::Batch> {
+        match record {
+            Record::Vow(Vow::PrePrepare(message)) => Some(message.batch()),
+            Record::Fact(Fact::Body(batch)) => Some(batch),
+            Record::Vow(_) | Record::Fact(_) => None,
+        }
     }
 
     fn log_max(&self, setting: &Setting, sizes: &Sizes) -> u64 {

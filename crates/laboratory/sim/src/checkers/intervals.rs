@@ -12,10 +12,17 @@ use synod_kernel::{Batch, Seq};
 pub struct IntervalBounds {
     /// The sequence numbers in an interval.
     pub batches: u64,
+    /// The sequence numbers in a window.
+    pub window: u64,
     /// The bytes with which an interval is full.
     pub bytes: u64,
     /// The bytes of a batch times its distance from the last batch that its voters have ordered, at most.
     pub reach: u64,
+}
+
+/// The bytes of memory with which a batch counts.
+pub fn bytes_of(batch: &Batch) -> u64 {
+    batch.requests().iter().map(|request| (request.size() + REQUEST_MEMORY) as u64).sum()
 }
 
 /// The checker, which follows the decided batches in order.
@@ -40,7 +47,7 @@ impl Intervals {
     /// If no correct replica can have voted for so large a batch there.
     pub fn decided(&mut self, seq: Seq, batch: &Batch) -> Result<(), Violation> {
         let Some(bounds) = self.bounds else { return Ok(()) };
-        let bytes: u64 = batch.requests().iter().map(|request| (request.size() + REQUEST_MEMORY) as u64).sum();
+        let bytes = bytes_of(batch);
         let before = if seq.minus(1).get().is_multiple_of(bounds.batches) { 0 } else { self.bytes };
         self.bytes = before + bytes;
         if before < bounds.bytes {

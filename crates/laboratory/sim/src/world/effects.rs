@@ -147,16 +147,19 @@ impl<S: Scenario> World<S> {
             None => return Ok(()),
         };
         running.accounts.extend(summary.accounts);
-        match command {
+        let finding = match command {
             LogCommand::Append(_) => {
                 self.checkers.disks.written(at, summary.weight);
                 self.checkers.prerequisites.written(at, summary.prerequisites);
+                self.checkers.held_batches.written(at, &summary.batches)
             }
             LogCommand::Replace(_) => {
                 self.checkers.disks.replaced(at, summary.weight);
                 self.checkers.prerequisites.replacing(at, summary.prerequisites);
+                self.checkers.held_batches.replaced(at, &summary.batches)
             }
-        }
+        };
+        self.violations.record(finding)?;
         self.write_log(at, command, choose)
     }
 

@@ -11,6 +11,8 @@ use synod_kernel::{ReplicaId, View};
 #[derive(Default)]
 pub(super) struct RecordSummary {
     pub(super) weight: u64,
+    /// The bytes of each batch in them.
+    pub(super) batches: Vec<u64>,
     pub(super) accounts: Vec<Account>,
     pub(super) prerequisites: Vec<Prerequisite>,
 }
@@ -103,6 +105,11 @@ impl<S: Scenario> World<S> {
         });
         RecordSummary {
             weight: records.iter().map(weight).sum(),
+            batches: records
+                .iter()
+                .filter_map(|record| self.scenario.batch_in(record))
+                .map(crate::checkers::bytes_of)
+                .collect(),
             accounts: accounts.collect(),
             prerequisites: records.iter().flat_map(|record| self.scenario.prerequisites(record)).collect(),
         }

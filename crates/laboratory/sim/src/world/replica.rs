@@ -84,7 +84,8 @@ impl<S: Scenario> World<S> {
         });
         if self.is_honest(at) {
             self.check_boot(at, executed, state, &opened.raw)?;
-            let RecordSummary { weight, accounts, prerequisites } = self.summarize(&opened.records);
+            let RecordSummary { weight, batches, accounts, prerequisites } = self.summarize(&opened.records);
+            self.checkers.held_batches.recovered(at, &batches);
             self.checkers.disks.recovered(at, opened.records.len(), weight);
             self.checkers.prerequisites.recovered(at, prerequisites);
             for record in &opened.records {
