@@ -2,6 +2,7 @@
 
 mod crowd;
 mod frames;
+pub(crate) mod hoards;
 mod requests;
 mod slow;
 mod strangers;

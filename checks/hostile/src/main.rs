@@ -21,8 +21,9 @@ mod request;
 mod status;
 mod tls;
 
+use attack::hoards::{self, Hoard};
 use attack::{Attack, Bounds};
-use clap::{Parser, Subcommand, ValueEnum};
+use clap::{Args, Parser, Subcommand, ValueEnum};
 use client::Client;
 use folder::Folder;
 use kv::Answer;
@@ -71,18 +72,40 @@ enum Command {
     Attack {
         /// The attack.
         attack: Attack,
-        /// The folder of a client of a development cluster.
-        #[arg(long)]
-        dir: PathBuf,
-        /// How long to attack, in seconds.
-        #[arg(long, value_name = "N", default_value_t = 10, value_parser = clap::value_parser!(u64).range(1..=3600))]
-        seconds: u64,
-        /// The processor time that the attacker may use, in percent of one core.
-        #[arg(long, value_name = "N", default_value_t = 10, value_parser = clap::value_parser!(u32).range(1..=100))]
-        processor: u32,
+        #[command(flatten)]
+        target: Target,
+    },
+    /// Make the replicas hold much memory for a while, and report the counts as JSON.
+    Hoard {
+        /// What they are to hold.
+        hoard: Hoard,
+        #[command(flatten)]
+        target: Target,
     },
     /// List the attacks, one per line: the name, the share of its rate that an honest client must keep, and why.
     Attacks,
+}
+
+/// Whom to attack, and within which bounds.
+#[derive(Debug, Args)]
+struct Target {
+    /// The folder of a client of a development cluster.
+    #[arg(long)]
+    dir: PathBuf,
+    /// How long to attack, in seconds.
+    #[arg(long, value_name = "N", default_value_t = 10, value_parser = clap::value_parser!(u64).range(1..=3600))]
+    seconds: u64,
+    /// The processor time that the attacker may use, in percent of one core.
+    #[arg(long, value_name = "N", default_value_t = 10, value_parser = clap::value_parser!(u32).range(1..=100))]
+    processor: u32,
+}
+
+impl Target {
+    fn open(&self) -> io::Result<(Arc<Folder>, Bounds)> {
+        let folder = Arc::new(Folder::open(&self.dir)?);
+        folder.descriptor.check_that_it_may_be_attacked()?;
+        Ok((folder, Bounds { time: Duration::from_secs(self.seconds), processor: f64::from(self.processor) / 100.0 }))
+    }
 }
 
 fn main() -> ExitCode {
@@ -109,10 +132,12 @@ fn run(command: Command) -> io::Result<()> {
             let status = runtime()?.block_on(status::ask(&Folder::open(&dir)?, replica))?;
             writeln!(io::stdout(), "{status:?}")
         }
-        Command::Attack { attack, dir, seconds, processor } => {
-            let folder = Arc::new(Folder::open(&dir)?);
-            folder.descriptor.check_that_it_may_be_attacked()?;
-            let bounds = Bounds { time: Duration::from_secs(seconds), processor: f64::from(processor) / 100.0 };
+        Command::Hoard { hoard, target } => {
+            let (folder, bounds) = target.open()?;
+            writeln!(io::stdout(), "{}", runtime()?.block_on(hoards::run(hoard, &folder, bounds)))
+        }
+        Command::Attack { attack, target } => {
+            let (folder, bounds) = target.open()?;
             let report = runtime()?.block_on(attack::run(attack, folder, bounds))?;
             writeln!(io::stdout(), "{report}")
         }
