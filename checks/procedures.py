@@ -34,6 +34,13 @@ def overwrite(paths: Iterable[pathlib.Path], offset: int, length: int) -> None:
             file.write(b"\xa5" * min(length, path.stat().st_size // 2))
 
 
+def fill_disk(path: pathlib.Path) -> None:
+    """Appends to a file until its disk has no space left."""
+    with contextlib.suppress(OSError), path.open("ab", buffering=0) as filler:
+        while True:
+            filler.write(bytes(1 << 20))
+
+
 def keep_data(site: Deployment, machine: str) -> None:
     """Copies a stopped replica's data to where the procedures find it again."""
     found = site.root(machine) / "mnt/found/data"
@@ -209,12 +216,15 @@ def disk_full(site: Deployment) -> None:
         site.wait_until_healthy()
         site.expect("A disk is too small", "more of each disk")
         fillers = [site.root(machine) / "disk/filler" for machine in machines]
-        for path in fillers:
-            with contextlib.suppress(OSError), path.open("wb", buffering=0) as filler:
-                while True:
-                    filler.write(bytes(1 << 20))
-        site.expect(heading, "DISK FULL")
-        site.expect(heading, "no write is taken")
+
+        def status_of_full_disks() -> str:
+            # At any checkpoint a replica may give back its reserve or old parts of its log, and then has space again.
+            for path in fillers:
+                fill_disk(path)
+            return site.status()
+
+        site.expect(heading, "DISK FULL", status_of_full_disks)
+        site.expect(heading, "no write is taken", status_of_full_disks)
         site.follow(heading, machines)
         for path in fillers:
             path.unlink()
