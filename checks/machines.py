@@ -6,6 +6,7 @@ machine's folder, ports are free ones, `sudo -u synod` is dropped, and this modu
 with the command lines of the units in deploy/. The host's own services and paths are never touched.
 """
 
+import enum
 import json
 import os
 import pathlib
@@ -16,7 +17,19 @@ import textwrap
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any, NamedTuple
 
-from cluster import START_MAX, Bad, CannotTry, Folder, free_ports, leave_out, output, page, wait_for
+from cluster import (
+    MEMORY_MIN,
+    START_MAX,
+    Bad,
+    CannotTry,
+    Folder,
+    free_ports,
+    leave_out,
+    limit_memory,
+    output,
+    page,
+    wait_for,
+)
 from manual import COMMAND_MAX, FOREIGN, REPLICAS, Run
 
 PAGES = ("failures.md", "backup.md", "upgrades.md")
@@ -26,11 +39,19 @@ OPERATORS = ("alice", "bob")  # The machines of two operators.
 EVERY_REPLICA = tuple(map(str, range(REPLICAS)))
 CHECKPOINT_INTERVAL = 8  # Small, so that a few writes lead to a checkpoint.
 QUOTA_MIB = 1
+VALUE_BYTES = 128 << 10  # The size of the values that make a state large.
 PATHS = re.compile(r"(?<![\w/])/(var/lib/synod|var/backups/synod|mnt/found)\b")
 # What would reach beyond the machine's folder, if a command still had it after the known forms were replaced.
 ESCAPES = re.compile(r"""\b(sudo|systemctl|journalctl)\b|(^|[\s=<>])/|\.\.|~|127\.0\.0\.1:\d{1,4}\b""")
 
 Machines = Sequence[str]
+
+
+class State(enum.Enum):
+    """Where the replicas keep their state."""
+
+    IN_MEMORY = "in memory"
+    ON_DISK = "on disk"
 
 
 class Block(NamedTuple):
@@ -87,8 +108,8 @@ def lean_program(run: Run) -> pathlib.Path:
 class Deployment(Folder):
     """Four machines with a replica each, one with a client's folder and a gateway, and two of operators."""
 
-    def __init__(self, run: Run) -> None:
-        self.synod, lean = run.program("synod"), lean_program(run)
+    def __init__(self, run: Run, state: State = State.IN_MEMORY) -> None:
+        self.synod, lean, self.state = run.program("synod"), lean_program(run), state
         texts = ((run.root / "docs/operating" / name).read_text(encoding="utf-8") for name in PAGES)
         self.sections = {heading: section for text in texts for heading, section in sections(text).items()}
         self.blocks = [block for heading, text in self.sections.items() for block in blocks(heading, text)]
@@ -115,6 +136,8 @@ class Deployment(Folder):
             self.home(machine).mkdir(parents=True)
         for machine in EVERY_REPLICA:
             shutil.move(f"{made}/replica-{machine}", self.replica(machine))
+            if self.state is State.ON_DISK:
+                limit_memory(self.replica(machine), MEMORY_MIN)
         for machine in OPERATORS:
             shutil.move(f"{made}/{machine}", self.root(machine) / "operator")
         self.start(EVERY_REPLICA)
@@ -123,6 +146,17 @@ class Deployment(Folder):
         output([self.synod, "client", "init", *keys])
         self.decide("client", "add", client / "gateway.card", "--write", "", "--snapshots", "--timeout", "60s")
         self.start([CLIENT])
+        if self.state is State.ON_DISK:
+            shutil.move(f"{made}/client", self.home(CLIENT) / "other")
+            self.outgrow_memory()
+
+    def outgrow_memory(self) -> None:
+        """Has another client overwrite a key and delete it. The retention keeps the values, so the state is too large
+        for memory, while the keys, the quota and the gateway's budgets are as in a small state."""
+        kv = "synod-server kv --dir /var/lib/synod/other --timeout 60s"
+        count = (MEMORY_MIN << 20) // 2 // VALUE_BYTES + 1
+        lines = "".join(f"large\t{os.urandom(VALUE_BYTES // 2).hex()}\n" for _ in range(count))
+        self.succeed(CLIENT, [f"{kv} import", f"{kv} del large"], lines)
 
     def decide(self, *words: object, voters: Machines = OPERATORS) -> None:
         """Has these operators run a command."""
@@ -140,6 +174,10 @@ class Deployment(Folder):
     def replica(self, machine: str) -> pathlib.Path:
         """The replica's folder on a machine."""
         return self.home(machine) / "replica"
+
+    def admin_port(self, machine: str) -> int:
+        """Where the replica on a machine serves its admin pages."""
+        return self.base_port + REPLICAS + int(machine)
 
     @staticmethod
     def unit(machine: str) -> str:
@@ -192,7 +230,7 @@ class Deployment(Folder):
         """Runs commands of the manual on a machine, until one fails."""
         ports = {2379: self.gateway_port, 7900: self.twin_port}
         if machine in EVERY_REPLICA:
-            ports[7601] = self.base_port + REPLICAS + int(machine)
+            ports[7601] = self.admin_port(machine)
         script = "\n".join(localize(command, ports) for command in commands)
         options: dict[str, Any] = {
             "cwd": self.root(machine),
@@ -305,6 +343,23 @@ class Deployment(Folder):
             key, value = f"key-{self.writes}", f"value-{self.writes}"
             self.kv(f"--all put {key} {value}")
             self.acknowledged[key] = value
+
+    def states(self) -> set[State]:
+        """Where the replicas say that they keep their states."""
+        pages = (page(f"127.0.0.1:{self.admin_port(machine)}", "/metrics") or "" for machine in EVERY_REPLICA)
+        has_records = (re.search(r"(?m)^synod_state_record_bytes [1-9]", text) for text in pages)
+        return {State.ON_DISK if found else State.IN_MEMORY for found in has_records}
+
+    def reach_state(self) -> None:
+        """Writes until every replica keeps its state where it should. A state moves to the disk at checkpoints."""
+
+        def is_reached() -> bool:
+            if self.states() == {self.state}:
+                return True
+            self.write()
+            return False
+
+        wait_for(is_reached, START_MAX, f"not every state was {self.state.value}")
 
     def wait_until_healthy(self) -> None:
         """Waits until the status begins as the page shows it for a healthy cluster, without a warning."""

@@ -1,7 +1,7 @@
-"""The tutorial and the operators' procedures, followed on real clusters.
+"""The operators' procedures, followed on real clusters.
 
 Each function below causes one failure, waits for the symptom that the manual quotes, and follows the procedure. It also
-does what a step leaves to the operator, such as repairing the network. One cluster suffers all failures in turn.
+does what a step leaves to the operator, such as repairing the network.
 """
 
 import contextlib
@@ -10,16 +10,15 @@ import pathlib
 import shutil
 import signal
 import subprocess
-import time
 from collections.abc import Callable, Iterable
 
-from cluster import START_MAX, Bad, CannotTry, Cluster, leave_out, output, say, wait_for
-from machines import CHECKPOINT_INTERVAL, CLIENT, EVERY_REPLICA, OPERATORS, QUOTA_MIB, TWIN, Deployment
-from manual import Run
-from tutorial import follow_tutorial
+from cluster import START_MAX, Bad, Cluster, output, wait_for
+from machines import CHECKPOINT_INTERVAL, CLIENT, EVERY_REPLICA, OPERATORS, QUOTA_MIB, TWIN, Deployment, State
 
 BLOCK = 4096  # Bytes that a disk loses at once.
 DISK_MIB = 256  # The size of a disk that the check fills.
+
+Failure = Callable[[Deployment], None]
 
 
 class LeftOut(Exception):
@@ -32,6 +31,12 @@ def overwrite(paths: Iterable[pathlib.Path], offset: int, length: int) -> None:
         with path.open("r+b") as file:
             file.seek(min(offset, path.stat().st_size // 2))
             file.write(b"\xa5" * min(length, path.stat().st_size // 2))
+
+
+def destroy(paths: Iterable[pathlib.Path]) -> None:
+    """Damages files beyond any repair."""
+    for path in paths:
+        path.write_bytes(b"\xa5" * path.stat().st_size)
 
 
 def fill_disk(path: pathlib.Path) -> None:
@@ -85,11 +90,13 @@ def cut_off(site: Deployment) -> None:
 
 
 def damaged(site: Deployment) -> None:
-    """One replica has a damaged block in its checkpoints, and another has a log that is cut short."""
+    """One replica has a damaged block in its checkpoints, and another has a log that is cut short. Of a state on disk,
+    a third replica then loses all records."""
     heading, data = "Files are damaged", site.replica("2") / "data"
     reach_checkpoint(site)
     site.stop(["1", "2"])
-    overwrite((site.replica("1") / "data").glob("checkpoint-0*"), BLOCK, 64)
+    for files in ("checkpoint-0*", "records-0*"):
+        overwrite((site.replica("1") / "data").glob(files), BLOCK, 64)
     os.truncate(max(data.glob("log-0*")), 2 * BLOCK)
     logs = [site.log("1"), site.log("2")]
     site.start(["1", "2"])
@@ -100,6 +107,16 @@ def damaged(site: Deployment) -> None:
     site.follow(heading, ["2"], steps=[1])
     site.wait_until_healthy()
     site.follow(heading, ["2"], steps=[4])
+    if site.state is State.ON_DISK:
+        site.stop(["3"])
+        destroy((site.replica("3") / "data").glob("records-0*"))
+        log = site.log("3")
+        site.start(["3"])
+        site.wait_until(log, lambda text: "the state is damaged" in text, "the replica did not miss its records")
+        site.expect(heading, "check the disk", log)
+        site.follow(heading, ["3"], steps=[1])
+        site.wait_until_healthy()
+        site.follow(heading, ["3"], steps=[4])
 
 
 def data_lost(site: Deployment) -> None:
@@ -150,14 +167,22 @@ def logs_lost(site: Deployment) -> None:
 
 
 def state_missing(site: Deployment) -> None:
-    """All checkpoints are damaged beyond repair, and those of one replica turn up again."""
+    """All checkpoints are damaged beyond repair, and those of one replica turn up again. Then the same happens to the
+    records of a state on disk."""
+    lose_states(site, ["checkpoint-0*", "parity-0*"])
+    if site.state is State.ON_DISK:
+        site.verify()
+        lose_states(site, ["records-0*"])
+
+
+def lose_states(site: Deployment, patterns: list[str]) -> None:
+    """Destroys these files of all replicas, and follows the procedure with a copy of one replica's data."""
     heading = "No replica has the state"
     reach_checkpoint(site)
     site.stop(EVERY_REPLICA)
     keep_data(site, "2")
     for machine in EVERY_REPLICA:
-        data = site.replica(machine) / "data"
-        overwrite([*data.glob("checkpoint-0*"), *data.glob("parity-0*")], BLOCK, 64)
+        destroy(path for pattern in patterns for path in (site.replica(machine) / "data").glob(pattern))
     site.start(EVERY_REPLICA)
     site.expect(
         heading, "STATE MISSING", lambda: site.shell(OPERATORS[0], ["synod-server status --dir operator"]).stdout
@@ -335,11 +360,13 @@ def accused(site: Deployment) -> None:
     """A replica signs contradictory votes, so the data moves to a new cluster."""
     heading, victim = "A replica is accused", "3"
     site.stop([victim])
+    log = site.log("0")
     site.start([victim], lie="double-commit")
 
     def status_after_write() -> str:
         site.write()
-        return site.status()
+        # Two replicas suffice for the accusation, but the procedure reads the log of replica 0.
+        return site.status() if "contradictory" in log() else log()
 
     site.expect(heading, "ACCUSED", status_after_write)
     site.follow(heading, [victim])
@@ -356,59 +383,8 @@ def accused(site: Deployment) -> None:
 
 
 # `accused` leaves no cluster behind, so it comes last, and verifies the outcome itself.
-FAILURES: tuple[Callable[[Deployment], None], ...] = (
+FAILURES: tuple[Failure, ...] = (
     *(down, cut_off, damaged, data_lost, machine_lost, older_copy, logs_lost, state_missing, rolled_back, runs_twice),
     *(disk_full, store_full, budget_full, alarm, suspended, diverges, view_changes, keys_deleted, drill),
     *(piped_backups, upgrades, accused),
 )
-
-
-def part(failure: Callable[[Deployment], None]) -> str:
-    """The name of a failure for --only."""
-    return failure.__name__.replace("_", "-")
-
-
-def follow_procedures(run: Run, failures: list[Callable[[Deployment], None]], rows: list[dict[str, object]]) -> None:
-    """Causes each failure, and verifies the cluster after its procedure."""
-    with Deployment(run) as site:
-        site.install()
-        site.verify()
-        for failure in failures:
-            say(f"{part(failure)}: {failure.__doc__}")
-            began, outcome = time.monotonic(), "passed"
-            try:
-                failure(site)
-                if failure is not accused:
-                    site.verify()
-            except LeftOut as reason:
-                why, heading = reason.args
-                leave_out(f"`{heading}`", why)
-                outcome = "left out"
-                site.not_run = {block for block in site.not_run if block.heading != heading}
-            except Bad as error:
-                raise Bad(f"{part(failure)}: {error}") from None
-            rows.append({"part": part(failure), "outcome": outcome, "seconds": round(time.monotonic() - began, 1)})
-        if len(failures) == len(FAILURES):
-            run.failures += [f"nothing runs step {block.step} of `{block.heading}`" for block in sorted(site.not_run)]
-        logs = (path.read_text(errors="replace") for path in pathlib.Path(site.path).glob("machine-*/*.log"))
-        run.failures += [line for log in logs for line in log.splitlines() if "panicked at" in line]
-
-
-def manual(run: Run, only: str | None = None) -> None:
-    """Run the commands of the tutorial and of the operators' procedures, after causing each failure.
-
-    The pages are docs/tutorial.md, and failures.md, backup.md and upgrades.md in docs/operating. After each procedure
-    the cluster has to be healthy and to hold exactly the acknowledged keys. A block of commands that no part runs is
-    an error. Parts that lack etcdctl, jq or the right to mount a small disk are left out with a message."""
-    parts = ["tutorial", *map(part, FAILURES)]
-    if only not in (None, *parts):
-        raise CannotTry(f"there is no part `{only}`; there are {', '.join(parts)}")
-    if not shutil.which("curl"):
-        raise CannotTry("curl is not installed")
-    rows = run.report["parts"] = []
-    if only in (None, "tutorial"):
-        began = time.monotonic()
-        follow_tutorial(run)
-        rows.append({"part": "tutorial", "outcome": "passed", "seconds": round(time.monotonic() - began, 1)})
-    if only != "tutorial":
-        follow_procedures(run, [failure for failure in FAILURES if only in (None, part(failure))], rows)
