@@ -40,7 +40,8 @@ use synod_sim::Count;
 use synod_sim::options::{MILLISECOND, SECOND};
 use synod_sim::panics::caught;
 use synod_sim::schedule::Schedule;
-use synod_storage::{Disk, UNREADABLE_RECORD};
+use synod_storage::checkpoint::CheckpointError;
+use synod_storage::{Disk, try_read};
 use synod_testkit::symbolic::Referee;
 use theft::Theft;
 use traps::Trap;
@@ -260,7 +261,10 @@ impl World {
                     self.crash(liar);
                     Ok(())
                 })?,
-                None => caught(|| Ok(self.handle(event))).unwrap_or_else(|panic| self.on_unwinding(panic.sentence))?,
+                None => match caught(|| Ok(try_read(|| self.handle(event)))) {
+                    Ok(handled) => handled.unwrap_or_else(|error| self.on_unreadable(&error))?,
+                    Err(panic) => return Err((Rule::Assertions, panic.sentence)),
+                },
             }
         }
         self.counts.insert("histories that have expired", self.plan.has_retention().into());
@@ -269,12 +273,12 @@ impl World {
         Ok(())
     }
 
-    /// Reading a state on disk unwinds when the power has gone off. That ends the host, and anything else the run.
-    fn on_unwinding(&mut self, sentence: String) -> Verdict {
+    /// The world and its checkers look into the states of hosts, whose power may go off. That ends the host.
+    fn on_unreadable(&mut self, error: &CheckpointError) -> Verdict {
         let is_off = |host: &Host| host.is_disk_doomed && host.disk.list().is_err();
-        match self.hosts.iter().position(is_off).filter(|_| sentence.ends_with(UNREADABLE_RECORD)) {
-            Some(host) => self.on_disk_error(host, &sentence),
-            None => Err((Rule::Assertions, sentence)),
+        match self.hosts.iter().position(is_off) {
+            Some(host) => self.on_disk_error(host, error),
+            None => Err((Rule::Assertions, error.to_string())),
         }
     }
 
@@ -292,7 +296,7 @@ impl World {
             Event::Adopt(host) => self.adopt(host),
             Event::Poll(host) => {
                 if self.hosts[host].process.as_ref().is_some_and(|process| process.polls_at == self.now) {
-                    self.poll(host);
+                    self.poll(host)?;
                 }
                 Ok(())
             }

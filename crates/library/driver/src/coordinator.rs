@@ -23,11 +23,16 @@ use synod_kernel::change::Chain;
 use synod_kernel::ed25519::SecretKey;
 use synod_kernel::{Epoch, ReplicaId, Seq};
 use synod_state::map::{MerkleMap, Snapshot};
+use synod_storage::checkpoint::CheckpointError;
+use synod_storage::try_read;
 use trial::Trials;
 
 /// All that one replica knows and decides about epochs.
 ///
 /// After each call, whoever does the I/O looks at the [`Situation`], and acts on what has changed.
+///
+/// A call that reads a state fails if a record cannot be read. The replica then has to open its folder again, and to
+/// tell the coordinator with [`reopen`](Self::reopen). Until then further calls may fail, too.
 ///
 /// # A change, step by step
 /// 1. `synod change apply` (`change::apply` in the server's commands) has the *announcement* ordered, and drives the
@@ -101,9 +106,17 @@ pub struct Situation {
 impl EpochCoordinator {
     /// A replica with this durable chain, these voting keys and these durable states. It admits nobody until it is
     /// told to [`rest`](Self::rest).
-    pub fn new(chain: Chain, keys: Vec<SecretKey>, states: BTreeMap<Seq, Snapshot>, policy: Policy) -> Self {
-        Self {
-            handover: Handover::new(chain.clone(), keys, states),
+    ///
+    /// # Errors
+    /// If a record cannot be read.
+    pub fn new(
+        chain: Chain,
+        keys: Vec<SecretKey>,
+        states: BTreeMap<Seq, Snapshot>,
+        policy: Policy,
+    ) -> Result<Self, CheckpointError> {
+        Ok(Self {
+            handover: try_read(|| Handover::new(chain.clone(), keys, states))?,
             policy,
             durable_chain: chain,
             transport_key: [0; 32],
@@ -112,7 +125,7 @@ impl EpochCoordinator {
             fetched: None,
             schedule: Schedule::default(),
             backups: Backups::default(),
-        }
+        })
     }
 
     /// What the replica has to do now.
@@ -147,21 +160,39 @@ impl EpochCoordinator {
     }
 
     /// No protocol runs. The chain and the states are durable, and the replica shows this transport key.
-    pub fn rest(&mut self, chain: &Chain, transport_key: [u8; 32], states: BTreeMap<Seq, Snapshot>) {
+    ///
+    /// # Errors
+    /// If a record cannot be read.
+    pub fn rest(
+        &mut self,
+        chain: &Chain,
+        transport_key: [u8; 32],
+        states: BTreeMap<Seq, Snapshot>,
+    ) -> Result<(), CheckpointError> {
         (self.durable_chain, self.transport_key, self.running) = (chain.clone(), transport_key, None);
-        match states.last_key_value() {
-            Some((_, newest)) => self.refresh_directory(newest.map()),
-            None => self.refresh_directory(&MerkleMap::new()),
-        }
-        self.handover.hold(states);
+        try_read(|| {
+            match states.last_key_value() {
+                Some((_, newest)) => self.refresh_directory(newest.map()),
+                None => self.refresh_directory(&MerkleMap::new()),
+            }
+            self.handover.hold(states);
+        })
     }
 
     /// The replica has opened its checkpoints. If they are damaged or a fetch was interrupted, only what `salvaged`
     /// lacks has to be fetched.
-    pub fn reopen(&mut self, states: BTreeMap<Seq, Snapshot>, salvaged: Option<Snapshot>) {
+    ///
+    /// # Errors
+    /// If a record cannot be read.
+    pub fn reopen(
+        &mut self,
+        states: BTreeMap<Seq, Snapshot>,
+        salvaged: Option<Snapshot>,
+    ) -> Result<(), CheckpointError> {
         self.fetched = None;
-        self.handover.hold(states);
+        try_read(|| self.handover.hold(states))?;
         self.handover.reopen(salvaged);
+        Ok(())
     }
 
     /// What the disk has so far of a large state that is being fetched. The replica keeps it for its next start.
@@ -188,7 +219,14 @@ impl EpochCoordinator {
 
     /// Takes what an [`Observer`] has seen of the executor. Returns the states that were durable before, if they are
     /// replaced, because freeing a state can take long.
-    pub fn observe(&mut self, observation: Observation) -> BTreeMap<Seq, Snapshot> {
+    ///
+    /// # Errors
+    /// If a record cannot be read.
+    pub fn observe(&mut self, observation: Observation) -> Result<BTreeMap<Seq, Snapshot>, CheckpointError> {
+        try_read(|| self.follow(observation))
+    }
+
+    fn follow(&mut self, observation: Observation) -> BTreeMap<Seq, Snapshot> {
         self.running.iter_mut().for_each(|running| running.due.tick = observation.tick);
         if let Some((executed, state)) = observation.governed {
             self.follow_governance(executed, state);

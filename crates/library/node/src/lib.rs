@@ -37,6 +37,6 @@ pub use memory::{MemoryMax, MemoryPlan, memory_max};
 #[doc(hidden)]
 pub use replica::run_measured;
 pub use replica::{InspectionOptions, ReplicaOptions, RunError, Shutdown, ShutdownHandle, run_replica, shutdown};
-pub use replica::{Instance, OneService, Services, closed_state, run_member, stored_states, undo_switch};
+pub use replica::{Instance, OneService, Services, StoredStates, closed_state, run_member, undo_switch};
 pub use replica::{Questions, WaitingRequests, waiting_requests};
 pub use resources::{default_memory_budget, group_memory, machine_memory};

@@ -26,8 +26,8 @@ mod shrinking;
 mod speculation;
 
 use crate::checkpoint::CheckpointError;
-use crate::records::RecordStore;
-use crate::{Disk, Identity, RECORDS_PREFIX, ReadGuard};
+use crate::records::{ReadGuard, RecordStore};
+use crate::{Disk, Identity, RECORDS_PREFIX, try_read};
 use bytes::Bytes;
 use incoming::Incoming;
 pub use panics::{ServicePanic, is_service_panic, migrate, panic_message, read, survive};
@@ -278,7 +278,7 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
             Task::Rollback { to } => {
                 let state = self.sealed.get(&to).or_else(|| self.durable.get(&to));
                 let map = state.expect("a state to return to is sealed").to_map();
-                self.return_to(to, map);
+                self.return_to(to, map)?;
                 Some(Completion::RolledBack { to })
             }
         };
@@ -319,7 +319,7 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
         Ok(match purpose {
             Purpose::Checkpoint => Completion::CheckpointTaken { seq, state: root },
             Purpose::Installation => {
-                self.return_to(seq, state.to_map());
+                self.return_to(seq, state.to_map())?;
                 Completion::Installed { seq, state: root }
             }
         })
@@ -335,7 +335,7 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
         self.incoming.as_ref().map_or((0, 0), Incoming::fetched)
     }
 
-    /// The service, for reading.
+    /// The service, for what needs no entry of its state. Entries of a state on disk are [read](Self::read) instead.
     pub fn service(&self) -> &Service<M> {
         &self.service
     }
@@ -408,12 +408,13 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
         self.save(seq, incoming.finish().seal(), Purpose::Installation)
     }
 
-    fn return_to(&mut self, seq: Seq, mut map: MerkleMap) {
+    fn return_to(&mut self, seq: Seq, mut map: MerkleMap) -> Result<(), CheckpointError> {
         self.let_overflow(&mut map);
-        self.service = self.service.with_state(Some(map));
+        self.service = try_read(|| self.service.with_state(Some(map)))?;
         self.executed = seq;
         self.speculation = Speculation::default();
         self.sealed.retain(|&sealed, _| sealed <= seq);
+        Ok(())
     }
 }
 

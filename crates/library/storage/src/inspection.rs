@@ -10,7 +10,8 @@
 use crate::checkpoint::{self, CheckpointError};
 use crate::executor::on_disk::Shown;
 use crate::log::{self, LogError};
-use crate::{Disk, DiskError, Failure, Identity, ReadGuard};
+use crate::records::ReadGuard;
+use crate::{Disk, DiskError, Failure, Identity};
 use std::collections::VecDeque;
 use std::fmt;
 use std::sync::PoisonError;
@@ -98,10 +99,10 @@ impl<D: Disk> Inspector<D> {
         Self { records, ..self }
     }
 
-    /// Guards its reads of records, and knows which were mended.
+    /// The files of records that were mended from their parity since anybody last asked.
     #[doc(hidden)]
-    pub fn guard(&self) -> ReadGuard {
-        self.records.as_ref().map(|(_, guard)| guard.clone()).unwrap_or_default()
+    pub fn take_repaired(&self) -> Vec<String> {
+        self.records.as_ref().map(|(_, guard)| guard.take_repaired()).unwrap_or_default()
     }
 
     /// Reads the next piece, of some ten kilobytes. After the end of a round the next one begins.

@@ -5,14 +5,15 @@
 //!
 //! Each record ends with a tag whose key is the digest of its subtree, which the reader knows from the parent. So a
 //! damaged, stale or misplaced record is never accepted. It is mended from the parity of its file if possible.
-//! Otherwise the read unwinds to a [`ReadGuard`], and the store counts as failed until it is opened again.
+//! Otherwise the read unwinds to [`try_read`], and the store counts as failed until it is opened again.
 
 mod appending;
 mod cache;
 mod guard;
 mod parity;
 
-pub use guard::{ReadGuard, UNREADABLE_RECORD};
+pub use guard::try_read;
+pub(crate) use guard::{ReadGuard, Unreadable};
 
 use crate::checkpoint::{CheckpointError, number_of, numbered};
 use crate::tag::{Tag, TagKey};
@@ -157,16 +158,16 @@ pub(crate) fn write_error(error: WriteError) -> DiskError {
     *error.downcast().expect("this store has no other errors")
 }
 
-/// An empty map that moves into files on this disk when it outgrows its budget, and the guard for reading it. Nothing
-/// is made durable, so this is for a temporary folder.
+/// An empty map that moves into files on this disk when it outgrows its budget. Nothing is made durable, so this is
+/// for a temporary folder.
 ///
 /// # Errors
 /// If the folder cannot be listed.
-pub fn scratch_map<D: Disk + 'static>(disk: D, options: StateOptions) -> Result<(MerkleMap, ReadGuard), DiskError> {
+pub fn scratch_map<D: Disk + 'static>(disk: D, options: StateOptions) -> Result<MerkleMap, DiskError> {
     let (records, mut map) = (Arc::new(Records::open(disk, options)?), MerkleMap::new());
     records.free()?;
-    map.overflow_into(&(records.clone() as Arc<dyn Store>));
-    Ok((map, ReadGuard::of(Some(records))))
+    map.overflow_into(&(records as Arc<dyn Store>));
+    Ok(map)
 }
 
 impl<D: Disk> Records<D> {
@@ -278,12 +279,12 @@ impl<D: Disk> Store for Records<D> {
             let disk = self.disk();
             let _ = disk.create(MARKER).and_then(|_| disk.sync_dir());
         }
-        guard::unwind()
+        guard::unwind(failure)
     }
 
     fn check(&self) {
-        if self.failure.get().is_some() {
-            guard::unwind();
+        if let Some(failure) = self.failure.get() {
+            guard::unwind(failure);
         }
     }
 

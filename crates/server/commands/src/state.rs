@@ -5,20 +5,19 @@ pub(crate) mod differences;
 use crate::ceremony::folders::Role;
 use crate::ceremony::text::{say, unusable};
 use crate::failure::{Cause, Failure};
-use crate::files::scratch::{guarded, with_empty_map};
+use crate::files::scratch::with_empty_map;
 use crate::files::{input, is_standard};
 use crate::output;
 use crate::snapshot;
 use clap::{Args, Subcommand};
 use differences::{Differences, USUAL_LIMIT};
 use serde_json::json;
-use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use synod_folders::ReplicaFolder;
 use synod_kernel::Seq;
 use synod_kernel::descriptor::ServiceName;
+use synod_node::StoredStates;
 use synod_state::map::{MerkleMap, Snapshot};
-use synod_storage::ReadGuard;
 use synod_stores::name::Store;
 
 /// Examine the states in snapshots and in the folders of stopped replicas
@@ -52,28 +51,47 @@ pub struct Diff {
     json: bool,
 }
 
-/// The states of one side by their sequence numbers, each with its service. There is at least one.
-type States = BTreeMap<Seq, (Snapshot, Option<ServiceName>)>;
+/// The states of one side. There is at least one.
+enum States {
+    Snapshot(Seq, Snapshot),
+    Folder(Box<StoredStates>),
+}
+
+/// One side of the comparison.
+struct Side {
+    states: States,
+    service: Option<ServiceName>,
+}
+
+impl Side {
+    fn seqs(&self) -> Vec<Seq> {
+        match &self.states {
+            States::Snapshot(seq, _) => vec![*seq],
+            States::Folder(states) => states.seqs(),
+        }
+    }
+
+    /// The state with this number, or else the newest, when it was read completely.
+    fn read(&self, seq: Option<Seq>) -> Result<(u64, Snapshot), Failure> {
+        let seq = seq.or(self.seqs().pop()).expect("each side has a state");
+        let state = match &self.states {
+            States::Snapshot(_, state) => state.clone(),
+            States::Folder(states) => states.read(seq).map_err(|error| Failure::new(Cause::Disk, error))?,
+        };
+        Ok((seq.get(), state))
+    }
+}
 
 /// Runs the command.
 pub fn run(StateCommand::Diff(arguments): &StateCommand) -> Result<(), Failure> {
-    with_empty_map(|empty| {
-        let ((left, left_guard), (right, right_guard)) =
-            (read(&arguments.left, empty)?, read(&arguments.right, empty)?);
-        guarded(&left_guard, || guarded(&right_guard, || compare(arguments, &[left, right])))
-    })
+    with_empty_map(|empty| compare(arguments, &[open(&arguments.left, empty)?, open(&arguments.right, empty)?]))
 }
 
-fn compare(Diff { left, right, limit, json }: &Diff, sides: &[States; 2]) -> Result<(), Failure> {
-    let common = sides[0].keys().rfind(|seq| sides[1].contains_key(seq));
-    let chosen = sides.each_ref().map(|side| {
-        let state = common.and_then(|seq| side.get_key_value(seq)).or(side.last_key_value());
-        state.expect("each side has a state")
-    });
-    let (seqs, states) = (chosen.map(|(seq, _)| seq.get()), chosen.map(|(_, (state, _))| state));
-    // Equal digests say nothing about records that are not read. Reading a damaged record ends the command.
-    states.into_iter().for_each(|state| state.map().scan(&[], None).for_each(drop));
-    let [store, other] = chosen.map(|(_, (_, service))| Store::of_service(service.as_ref()));
+fn compare(Diff { left, right, limit, json }: &Diff, sides: &[Side; 2]) -> Result<(), Failure> {
+    let common = sides[0].seqs().into_iter().rfind(|seq| sides[1].seqs().contains(seq));
+    let chosen = [sides[0].read(common)?, sides[1].read(common)?];
+    let (seqs, states) = (chosen.each_ref().map(|(seq, _)| *seq), chosen.each_ref().map(|(_, state)| state));
+    let [store, other] = sides.each_ref().map(|side| Store::of_service(side.service.as_ref()));
     let (differences, is_same) =
         (Differences::between(store.filter(|_| store == other), states, *limit), states[0] == states[1]);
     if *json {
@@ -106,12 +124,12 @@ fn compare(Diff { left, right, limit, json }: &Diff, sides: &[States; 2]) -> Res
     if is_same { Ok(()) } else { Err(Failure::told(Cause::Failed)) }
 }
 
-fn read(path: &Path, empty: &MerkleMap) -> Result<(States, ReadGuard), Failure> {
+fn open(path: &Path, empty: &MerkleMap) -> Result<Side, Failure> {
     if is_standard(path) || !path.is_dir() {
         let reader = snapshot::open(path)?;
         let (seq, service) = (reader.header().name().seq, reader.header().service().cloned());
         let state = reader.load_into(empty.clone()).map_err(snapshot::refusal(path))?;
-        return Ok((States::from([(seq, (state, service))]), ReadGuard::default()));
+        return Ok(Side { states: States::Snapshot(seq, state), service });
     }
     let why = "it is no folder of a replica; give such a folder, or a snapshot";
     let folder = ReplicaFolder::open(&Role::Replica.find(path).ok_or_else(|| unusable(path, why))?)?;
@@ -121,6 +139,6 @@ fn read(path: &Path, empty: &MerkleMap) -> Result<(States, ReadGuard), Failure> 
     if folder.is_running() {
         return Err(unusable(path, "this replica runs; stop it, or save a snapshot of the cluster instead"));
     }
-    let (states, guard) = synod_node::stored_states(&folder).map_err(|error| Failure::new(Cause::Disk, error))?;
-    Ok((states.into_iter().map(|(seq, state)| (seq, (state, folder.cluster().service().cloned()))).collect(), guard))
+    let states = StoredStates::open(&folder).map_err(|error| Failure::new(Cause::Disk, error))?;
+    Ok(Side { states: States::Folder(Box::new(states)), service: folder.cluster().service().cloned() })
 }

@@ -164,7 +164,7 @@ impl World {
             Chore::Sync => self.on_sync(host)?,
             Chore::Work => self.on_work(host)?,
             Chore::Save => self.on_save(host)?,
-            Chore::Try => self.on_trial(host),
+            Chore::Try => self.on_trial(host)?,
             Chore::ExpireReads | Chore::Report => {}
         }
         self.wake_reporter(host)?;
@@ -269,8 +269,9 @@ impl World {
             return Ok(());
         };
         running.reads.note(&completion, executor.service());
-        if let Some(observation) = running.observer.look(executor, Some(&completion)) {
-            coordinator.observe(observation);
+        let seen = running.observer.look(executor, Some(&completion));
+        if let Err(error) = seen.and_then(|seen| seen.map(|seen| coordinator.observe(seen)).transpose()) {
+            return self.on_disk_error(host, &error);
         }
         let closed = executor.closed();
         if matches!(completion, Completion::Installed { .. }) {

@@ -33,9 +33,10 @@ impl World {
         let Some(process) = self.hosts[host].process.as_mut().filter(|it| it.running.is_some()) else { return Ok(()) };
         process.askers.retain(|asker, _| process.asked.get(asker).is_some_and(|asked| self.now < asked + SILENCE_MAX));
         let operation = match process.executor.erasing() {
-            None => return self.search_disk(host),
-            Some(Erasing::Files(_)) => SystemOperation::Clients { after: None },
-            Some(Erasing::Sessions(erasure)) => {
+            Err(error) => return self.on_disk_error(host, &error),
+            Ok(None) => return self.search_disk(host),
+            Ok(Some(Erasing::Files(_))) => SystemOperation::Clients { after: None },
+            Ok(Some(Erasing::Sessions(erasure))) => {
                 if erasure > self.erasures.last.0 {
                     self.erasures.last = (erasure, self.now + time::when(SCRUB_DELAY));
                 }

@@ -6,7 +6,7 @@ use crate::checker::{Verdict, Violation, ensure};
 use crate::plan::Owner;
 use bytes::Bytes;
 use std::time::Duration;
-use synod_driver::{Asker, Role, Round};
+use synod_driver::{Asker, Role, Round, TrialError};
 use synod_handover::{Answer, Consent, Objection, Question};
 use synod_kernel::Encode;
 use synod_kernel::change::{Endorsement, Successor};
@@ -25,11 +25,14 @@ impl World {
     }
 
     /// Sends the questions that are due, and plans the next poll.
-    pub(super) fn poll(&mut self, host: usize) {
+    pub(super) fn poll(&mut self, host: usize) -> Verdict {
         let (me, key, epoch) = (End::Host(host), self.transport_key(host), epoch_of(&self.hosts[host].chain));
         let (connected, machine) = (self.connected(me, epoch), &mut self.hosts[host]);
-        let Some(process) = machine.process.as_mut().filter(|_| !machine.is_stubborn) else { return };
-        let Round { questions, pause } = process.coordinator.poll(Duration::from_micros(self.now), connected);
+        let Some(process) = machine.process.as_mut().filter(|_| !machine.is_stubborn) else { return Ok(()) };
+        let Round { questions, pause } = match process.coordinator.poll(Duration::from_micros(self.now), connected) {
+            Ok(round) => round,
+            Err(error) => return self.on_disk_error(host, &error),
+        };
         let pause = u64::try_from(pause.as_micros()).expect("a pause is short");
         if process.polls_at <= self.now || process.polls_at > self.now + pause {
             process.polls_at = self.now + pause;
@@ -37,11 +40,12 @@ impl World {
         }
         for (address, question) in questions {
             let (ticket, survives) = (self.ticket(), self.survives_effect(host));
-            let Some(process) = self.hosts[host].process.as_mut().filter(|_| survives) else { return };
+            let Some(process) = self.hosts[host].process.as_mut().filter(|_| survives) else { break };
             process.asking.insert(address.clone(), ticket);
             self.put_question(me, key, ticket, &address, &question);
             self.after(TIMEOUT, Event::GiveUp { host, address, ticket });
         }
+        Ok(())
     }
 
     /// Sends a question from an end that shows this transport key.
@@ -64,8 +68,10 @@ impl World {
         let Some(process) = self.hosts[host].process.as_mut().filter(is_awaited) else { return Ok(()) };
         process.asking.remove(address);
         let answer = answer.and_then(|(key, bytes)| Some((key, plain::decode(bytes).ok()?)));
-        process.coordinator.hear(Duration::from_micros(self.now), address, answer);
-        self.settle(host)
+        match process.coordinator.hear(Duration::from_micros(self.now), address, answer) {
+            Ok(()) => self.settle(host),
+            Err(error) => self.on_disk_error(host, &error),
+        }
     }
 
     pub(super) fn on_question(
@@ -119,19 +125,25 @@ impl World {
         let mut once = Asker::new(key);
         let asker = if role == Role::Saver { &mut once } else { askers.entry(from).or_insert_with(|| Asker::new(key)) };
         asked.insert(from, self.now);
-        coordinator.admit(asker, role);
+        if let Err(error) = coordinator.admit(asker, role) {
+            return self.on_disk_error(host, &error).map(|()| None);
+        }
         let answer = match question {
             Question::Survey { epoch, wants_states } => {
                 false_states.remove(&from);
-                coordinator.survey(asker, *epoch, *wants_states)
+                Ok(coordinator.survey(asker, *epoch, *wants_states))
             }
             Question::Chunk { seq, range } => match false_states.get_mut(&from) {
-                Some(states) => Answer::chunk(states, *seq, range, CHUNK_BYTES),
+                Some(states) => Ok(Answer::chunk(states, *seq, range, CHUNK_BYTES)),
                 None => asker.chunk(*seq, range, CHUNK_BYTES),
             },
             Question::Vouch { at_least } => coordinator.vouch(asker, *at_least),
             Question::Consent(successor) => return self.consent(host, successor),
             Question::ClientKeys | Question::Evidence(_) => return Ok(None),
+        };
+        let answer = match answer {
+            Ok(answer) => answer,
+            Err(error) => return self.on_disk_error(host, &error).map(|()| None),
         };
         if let Answer::Report(report) = &answer {
             report.vote.iter().try_for_each(|vote| self.audit_closing(host, vote))?;
@@ -165,14 +177,18 @@ impl World {
     }
 
     /// The trial of a migration ends.
-    pub(super) fn on_trial(&mut self, host: usize) {
+    pub(super) fn on_trial(&mut self, host: usize) -> Verdict {
         let service = self.plan.service.machine(self.hosts[host].chain.current());
         if let Some(Process { coordinator, running: Some(running), .. }) = &mut self.hosts[host].process
             && let Some(trial) = running.trial.take()
         {
-            coordinator.end_trial(&trial, trial.run(&service).ok());
+            match trial.run(&service) {
+                Err(TrialError::Unreadable(error)) => return self.on_disk_error(host, &error),
+                root => coordinator.end_trial(&trial, root.ok()),
+            }
             self.count("trials of a migration");
         }
+        Ok(())
     }
 
     /// Checks that a correct replica signs the true closing statement, and would have that state after a power cut.

@@ -188,8 +188,13 @@ impl World {
         let mut coordinator = EpochCoordinator::new(chain, self.keys(host), executor.durable_states(), POLICY);
         if let Some(part) = saver.partly_fetched() {
             self.count("fetches that go on after a restart");
-            coordinator.reopen(executor.durable_states(), Some(part.clone()));
+            coordinator =
+                coordinator.and_then(|mut it| it.reopen(executor.durable_states(), Some(part.clone())).map(|()| it));
         }
+        let coordinator = match coordinator {
+            Ok(coordinator) => coordinator,
+            Err(error) => return self.on_disk_error(host, &error),
+        };
         self.hosts[host].process = Some(Process {
             coordinator,
             executor: executor.with_chunk_bytes(CHUNK_BYTES),
@@ -244,8 +249,10 @@ impl World {
     /// Tells the coordinator that no protocol runs, and what is durable.
     fn rest(&mut self, host: usize) -> Verdict {
         let key = self.transport_key(host);
-        if let Host { chain, process: Some(process), .. } = &mut self.hosts[host] {
-            process.coordinator.rest(chain, key, process.executor.durable_states());
+        if let Host { chain, process: Some(process), .. } = &mut self.hosts[host]
+            && let Err(error) = process.coordinator.rest(chain, key, process.executor.durable_states())
+        {
+            return self.on_disk_error(host, &error);
         }
         self.audit_states(host)
     }
@@ -265,8 +272,7 @@ impl World {
             }
             Duty::Run(_) | Duty::Fetch | Duty::Serve | Duty::Leave => {}
         }
-        self.poll(host);
-        Ok(())
+        self.poll(host)
     }
 
     /// Ends the instance and writes the chain, if the coordinator has a new link.
@@ -364,7 +370,9 @@ impl World {
     fn start(&mut self, host: usize, id: ReplicaId) -> Verdict {
         let (cluster, epoch) = (self.hosts[host].chain.current().clone(), epoch_of(&self.hosts[host].chain));
         let Some(Process { executor, coordinator, .. }) = &mut self.hosts[host].process else { return Ok(()) };
-        executor.enter(cluster.clone(), Arc::new(self.plan.service.machine(&cluster)));
+        if let Err(error) = executor.enter(cluster.clone(), Arc::new(self.plan.service.machine(&cluster))) {
+            return self.on_disk_error(host, &error);
+        }
         let (executed, state, is_witness) =
             (executor.executed(), executor.service().root(), coordinator.has_witnessed_switch());
         let OpenLog { log, records, start, is_lost } = match self.open_log(host, executed, is_witness) {
@@ -394,8 +402,10 @@ impl World {
         executor.purge_with(&log);
         let mut observer = Observer::default();
         coordinator.run(id);
-        if let Some(observation) = observer.look(executor, None) {
-            coordinator.observe(observation);
+        if let Err(error) =
+            observer.look(executor, None).and_then(|it| it.map(|it| coordinator.observe(it)).transpose())
+        {
+            return self.on_disk_error(host, &error);
         }
         *running = Some(Running {
             number,
@@ -417,11 +427,8 @@ impl World {
         });
         if attack.is_none() {
             self.checker.believes(host, executed, state)?;
-            ensure!(
-                executed >= cluster.start(),
-                Agreement,
-                "host {host} starts epoch {epoch} with the state at {executed}"
-            );
+            let is_recent = executed >= cluster.start();
+            ensure!(is_recent, Agreement, "host {host} starts epoch {epoch} with the state at {executed}");
             self.audit_clients(host)?;
             self.start_own_client(host);
             self.start_clock(host);

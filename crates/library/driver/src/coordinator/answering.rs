@@ -12,7 +12,8 @@ use synod_kernel::descriptor::ReplicaKeys;
 use synod_kernel::process::{KeyRange, Memory};
 use synod_kernel::{Epoch, Seq};
 use synod_state::map::{Snapshot, fetch};
-use synod_storage::is_superseded;
+use synod_storage::checkpoint::CheckpointError;
+use synod_storage::{is_superseded, try_read};
 
 /// Backups at a time, at most: of one key, and in all. Each keeps an old state, which may come to be a whole copy.
 const BACKUPS_OF_KEY: usize = 2;
@@ -51,7 +52,14 @@ impl Asker {
     }
 
     /// The answer to its question for a range of a state, in about so many bytes.
-    pub fn chunk(&mut self, seq: Seq, range: &KeyRange, bytes: usize) -> Answer {
+    ///
+    /// # Errors
+    /// If a record cannot be read.
+    pub fn chunk(&mut self, seq: Seq, range: &KeyRange, bytes: usize) -> Result<Answer, CheckpointError> {
+        try_read(|| self.read_chunk(seq, range, bytes))
+    }
+
+    fn read_chunk(&mut self, seq: Seq, range: &KeyRange, bytes: usize) -> Answer {
         let (root, state) = (fetch::named_root(range), self.kept.get(&seq).filter(|it| it.map().is_stored()).cloned());
         let earlier = root.and_then(|root| self.fetched.iter().chain(self.kept.values()).find(|it| it.root() == root));
         let difference = state.as_ref().zip(earlier).and_then(|(state, it)| state.difference_for(it, range, bytes));
@@ -77,15 +85,19 @@ impl Backups {
 impl EpochCoordinator {
     /// Comes before each question, with the role that the asker's key has in the directory now. An asker that has lost
     /// the right to a state loses that state. No old state is kept for anybody if it holds an erasure up.
-    pub fn admit(&self, asker: &mut Asker, role: Role) {
+    ///
+    /// # Errors
+    /// If a record cannot be read.
+    pub fn admit(&self, asker: &mut Asker, role: Role) -> Result<(), CheckpointError> {
         asker.role = role;
         if role != Role::Replica && !(self.may_back_up(role) && asker.is_backing_up()) {
             (asker.kept, asker.fetched, asker.backup) = (BTreeMap::new(), Vec::new(), None);
         }
-        if let Some((_, newest)) = self.handover.newest() {
+        let Some((_, newest)) = self.handover.newest() else { return Ok(()) };
+        try_read(|| {
             asker.kept.retain(|seq, state| Some(*seq) >= self.handover.oldest() || !is_superseded(state, newest));
             asker.fetched.retain(|state| !is_superseded(state, newest));
-        }
+        })
     }
 
     /// Keeps no state on disk for an asker that this replica does not keep for itself, because the space is needed.
@@ -104,17 +116,20 @@ impl EpochCoordinator {
     }
 
     /// The answer to somebody who wants to back up a state that has the batch `at_least`.
-    pub fn vouch(&mut self, asker: &mut Asker, at_least: Seq) -> Answer {
+    ///
+    /// # Errors
+    /// If a record cannot be read.
+    pub fn vouch(&mut self, asker: &mut Asker, at_least: Seq) -> Result<Answer, CheckpointError> {
         if !self.may_back_up(asker.role) {
-            return Answer::Withheld(Withheld::NotAllowed);
+            return Ok(Answer::Withheld(Withheld::NotAllowed));
         }
         asker.backup = asker.backup.take().or_else(|| self.backups.begin(asker.transport_key));
         if !asker.is_backing_up() {
-            return Answer::Withheld(Withheld::Busy);
+            return Ok(Answer::Withheld(Withheld::Busy));
         }
-        let (vouchers, states) = self.handover.vouch(at_least);
+        let (vouchers, states) = try_read(|| self.handover.vouch(at_least))?;
         asker.kept = states;
-        Answer::Vouchers(vouchers)
+        Ok(Answer::Vouchers(vouchers))
     }
 
     /// Signs this replica's consent. `own` has each set of keys with which it could start, and `now_ms` is its clock,

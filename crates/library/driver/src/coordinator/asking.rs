@@ -8,6 +8,8 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::time::Duration;
 use synod_handover::{Answer, Question};
+use synod_storage::checkpoint::CheckpointError;
+use synod_storage::try_read;
 
 /// The pause between two surveys of one replica while clients wait, and otherwise.
 const URGENT_PAUSE: Duration = Duration::from_millis(5);
@@ -52,7 +54,10 @@ pub struct Round {
 impl EpochCoordinator {
     /// Begins the questions that are due. `connected` is the number of other members to which the protocol has
     /// connections.
-    pub fn poll(&mut self, now: Duration, connected: usize) -> Round {
+    ///
+    /// # Errors
+    /// If a record cannot be read. No question is in flight then that was not before.
+    pub fn poll(&mut self, now: Duration, connected: usize) -> Result<Round, CheckpointError> {
         let has_reason = self.suspects_a_later_epoch(now, connected) || self.handover.is_curious();
         let addresses = if has_reason { self.handover.addresses() } else { Vec::new() };
         let pause = if self.handover.is_urgent() { URGENT_PAUSE } else { PAUSE };
@@ -69,25 +74,34 @@ impl EpochCoordinator {
                 }
             };
             if is_due {
-                schedule.insert(address.clone(), Asked::InFlight);
-                let question = self.handover.question(&address);
+                let question = try_read(|| self.handover.question(&address))?;
                 questions.push((address, question));
             }
         }
-        Round { questions, pause }
+        schedule.extend(questions.iter().map(|(address, _)| (address.clone(), Asked::InFlight)));
+        Ok(Round { questions, pause })
     }
 
     /// The end of a question: the transport key that has answered and its answer, or none after an error or a timeout.
-    pub fn hear(&mut self, now: Duration, address: &str, answer: Option<([u8; 32], Answer)>) {
+    ///
+    /// # Errors
+    /// If a record cannot be read. The question has ended all the same.
+    pub fn hear(
+        &mut self,
+        now: Duration,
+        address: &str,
+        answer: Option<([u8; 32], Answer)>,
+    ) -> Result<(), CheckpointError> {
         let epoch = self.chain().epoch();
         self.schedule.addresses.insert(address.into(), Asked::Ended { at: now, was_answered: answer.is_some() });
-        self.handover.hear(address, answer);
+        try_read(|| self.handover.hear(address, answer))?;
         self.fetched = self.handover.take_fetched().or(self.fetched.take());
         if self.chain().epoch() > epoch {
             // The next link, or the state, can be asked for at once.
             let ended = self.schedule.addresses.values_mut().filter(|asked| !matches!(asked, Asked::InFlight));
             ended.for_each(|asked| *asked = Asked::Due);
         }
+        Ok(())
     }
 
     /// Somebody has sent a frame of a later epoch. That proves nothing, but is a reason to ask.

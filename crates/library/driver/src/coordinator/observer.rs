@@ -4,6 +4,7 @@ use alloc::collections::BTreeMap;
 use synod_kernel::{Completion, Seq};
 use synod_state::StateMachine;
 use synod_state::map::Snapshot;
+use synod_storage::checkpoint::CheckpointError;
 use synod_storage::{Disk, Executor};
 
 /// Looks at the executor of one epoch: when it starts, and after each task, before the protocol learns of that task.
@@ -28,21 +29,24 @@ pub struct Observation {
 
 impl Observer {
     /// What is new after a task with this completion, if anything is.
+    ///
+    /// # Errors
+    /// If a record cannot be read.
     pub fn look<M: StateMachine, D: Disk + 'static>(
         &mut self,
         executor: &Executor<M, D>,
         completion: Option<&Completion>,
-    ) -> Option<Observation> {
-        let version = Some(executor.service().records().version());
+    ) -> Result<Option<Observation>, CheckpointError> {
+        let (version, tick) =
+            executor.read(|service| (Some(service.records().version()), service.audit_log().tick()))?;
         // A closed state is left out, so that a client that leaves with the switch still gets its answers.
         let is_new = core::mem::replace(&mut self.version, version) != version && executor.closed().is_none();
         let has_saved = matches!(completion, Some(Completion::CheckpointTaken { .. } | Completion::Installed { .. }));
-        let tick = executor.service().audit_log().tick();
         let has_ticked = core::mem::replace(&mut self.tick, tick) != tick;
-        (is_new || has_saved || has_ticked).then(|| Observation {
+        Ok((is_new || has_saved || has_ticked).then(|| Observation {
             tick,
             governed: is_new.then(|| (executor.executed(), executor.service().seal())),
             durable: has_saved.then(|| executor.durable_states()),
-        })
+        }))
     }
 }

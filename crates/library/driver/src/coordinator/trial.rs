@@ -7,6 +7,8 @@ use synod_kernel::descriptor::ServiceName;
 use synod_kernel::{Digest, Seq};
 use synod_state::map::Snapshot;
 use synod_state::{Space, StateMachine};
+use synod_storage::checkpoint::CheckpointError;
+use synod_storage::try_read;
 
 /// The trials of one epoch. At most one runs at a time.
 #[derive(Debug, Default)]
@@ -33,12 +35,14 @@ pub struct MigrationTrial {
 }
 
 /// Why a trial has failed.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub enum TrialError {
     /// The service cannot migrate, or has panicked.
     Failed,
     /// Two migrations of the same state have given different results.
     NotDeterministic,
+    /// A record of the state cannot be read. That says nothing about the migration, so the trial has no end.
+    Unreadable(CheckpointError),
 }
 
 impl Trials {
@@ -68,9 +72,10 @@ impl MigrationTrial {
             let mut space = Space::new(&mut map).for_trial();
             synod_storage::migrate(machine, &mut space, self.service.as_ref()).then(|| map.root())
         };
-        let root = migrate().ok_or(TrialError::Failed)?;
+        let migrate = || try_read(migrate).map_err(TrialError::Unreadable);
+        let root = migrate()?.ok_or(TrialError::Failed)?;
         // Any client can collect consents and order the switch, without comparing the trials of the replicas.
-        if self.is_repeated && migrate() != Some(root) { Err(TrialError::NotDeterministic) } else { Ok(root) }
+        if self.is_repeated && migrate()? != Some(root) { Err(TrialError::NotDeterministic) } else { Ok(root) }
     }
 }
 

@@ -16,6 +16,8 @@ use synod_kernel::request::MAX_RESULT_BYTES;
 use synod_state::query::waiting::Waiting;
 use synod_state::query::{SHORT_RESULT, Seen, Shown};
 use synod_state::{Service, StateMachine};
+use synod_storage::checkpoint::CheckpointError;
+use synod_storage::try_read;
 
 /// Bytes that each result takes in a frame besides its own.
 const RESULT_BYTES: usize = 8;
@@ -91,9 +93,9 @@ impl<M: StateMachine> Answering<M> {
     }
 
     /// Refuses the questions whose time is over, and works on the next one for a moment.
-    pub(super) fn go_on(&mut self) {
+    pub(super) fn go_on(&mut self) -> Result<(), CheckpointError> {
         if self.idle_for() != Some(Duration::ZERO) {
-            return;
+            return Ok(());
         }
         let now = self.queries.now();
         if self.waiting.deadline().is_some_and(|deadline| deadline <= now) {
@@ -102,16 +104,17 @@ impl<M: StateMachine> Answering<M> {
         while self.ready.front().is_some_and(|ready| ready.results.is_empty() && ready.question.need.deadline <= now) {
             self.ready.pop_front().into_iter().for_each(|late| late.question.answer(None));
         }
-        let Some(ready) = self.ready.front_mut() else { return };
-        if !ready.go_on() {
-            return;
+        let Some(ready) = self.ready.front_mut() else { return Ok(()) };
+        if !try_read(|| ready.go_on())? {
+            return Ok(());
         }
-        let Some(Ready { question, seq, results, .. }) = self.ready.pop_front() else { return };
+        let Some(Ready { question, seq, results, .. }) = self.ready.pop_front() else { return Ok(()) };
         let client = question.client;
         question.answer(Some(Seen { seq, results }));
         if let Some(other) = self.ready.iter().position(|ready| ready.question.client != client) {
             self.ready.rotate_left(other);
         }
+        Ok(())
     }
 }
 

@@ -4,6 +4,9 @@
 //! One lock guards the coordinator, and its [`Situation`] is published whenever the lock is released. A thread that
 //! outlasts the epochs asks other replicas (`asking`) and serves handover connections (`answering`). The threads of an
 //! epoch take the lock only when governance changes, the cluster's clock ticks or a state is saved.
+//!
+//! A record that cannot be read fails only the question that needs it. The store remembers the failure, so the thread
+//! that owns the states learns of it, and repairs them.
 
 mod answering;
 mod asking;
@@ -14,13 +17,13 @@ use crate::clock::now_ms;
 use std::collections::BTreeMap;
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, PoisonError};
-use std::time::Duration;
 use synod_driver::{EpochCoordinator, Observation, Policy, Situation};
 use synod_folders::ReplicaFolder;
 use synod_kernel::Seq;
 use synod_kernel::ed25519::SecretKey;
 use synod_net::transport::{Connectivity, HandoverListener, PeerDirectory, TlsIdentity};
 use synod_state::map::Snapshot;
+use synod_storage::checkpoint::CheckpointError;
 use tokio::net::TcpStream;
 use tokio::runtime::Handle;
 use tokio::sync::{Notify, mpsc, watch};
@@ -63,10 +66,10 @@ impl SharedCoordinator {
         folder: Arc<ReplicaFolder>,
         states: BTreeMap<Seq, Snapshot>,
         services: Arc<dyn Services>,
-    ) -> Arc<Self> {
+    ) -> Result<Arc<Self>, CheckpointError> {
         let policy =
             Policy { shows_all_to_readers: services.shows_all_to_readers(), checks_migrations: services.is_checked() };
-        let coordinator = EpochCoordinator::new(folder.chain().clone(), voting_keys(&folder), states, policy);
+        let coordinator = EpochCoordinator::new(folder.chain().clone(), voting_keys(&folder), states, policy)?;
         let (arrivals, arrived) = mpsc::channel(ARRIVALS_MAX);
         let shared = Arc::new(Self {
             situation: watch::Sender::new(coordinator.situation()),
@@ -78,9 +81,9 @@ impl SharedCoordinator {
             arrivals,
             runtime: Handle::current(),
         });
-        tokio::spawn(keep_running(shared.clone(), asking::run));
+        tokio::spawn(asking::run(shared.clone()));
         tokio::spawn(answering::run(shared.clone(), arrived));
-        shared
+        Ok(shared)
     }
 
     /// Calls the coordinator.
@@ -94,13 +97,17 @@ impl SharedCoordinator {
     }
 
     /// No protocol runs, and these are the folder and the durable states.
-    pub(super) fn rest(&self, folder: Arc<ReplicaFolder>, states: BTreeMap<Seq, Snapshot>) -> Situation {
+    pub(super) fn rest(
+        &self,
+        folder: Arc<ReplicaFolder>,
+        states: BTreeMap<Seq, Snapshot>,
+    ) -> Result<Situation, CheckpointError> {
         let keys = voting_keys(&folder);
         self.locked(|locked| {
             locked.coordinator.use_keys(keys);
-            locked.coordinator.rest(folder.chain(), folder.entry().transport_key, states);
+            let rested = locked.coordinator.rest(folder.chain(), folder.entry().transport_key, states);
             (locked.folder, locked.running) = (folder, None);
-            locked.coordinator.situation()
+            rested.map(|()| locked.coordinator.situation())
         })
     }
 
@@ -113,9 +120,10 @@ impl SharedCoordinator {
     }
 
     /// Takes what the executor's thread has seen. States that nobody needs any more are freed on the other thread.
-    pub(super) fn observe(&self, observation: Observation) {
-        let replaced = self.with(|coordinator| coordinator.observe(observation));
+    pub(super) fn observe(&self, observation: Observation) -> Result<(), CheckpointError> {
+        let replaced = self.with(|coordinator| coordinator.observe(observation))?;
         self.runtime.spawn(async move { drop(replaced) });
+        Ok(())
     }
 
     /// Where an acceptor passes handover connections.
@@ -136,16 +144,6 @@ impl SharedCoordinator {
         let situation = locked.coordinator.situation();
         self.situation.send_if_modified(|known| std::mem::replace(known, situation) != situation);
         result
-    }
-}
-
-/// Starts a task again that has unwound because a record could not be read. The replica repairs its state meanwhile.
-async fn keep_running<F>(shared: Arc<SharedCoordinator>, task: fn(Arc<SharedCoordinator>) -> F)
-where
-    F: Future<Output: Send> + Send + 'static,
-{
-    while tokio::spawn(task(shared.clone())).await.is_err_and(|error| error.is_panic()) {
-        tokio::time::sleep(Duration::from_secs(1)).await;
     }
 }
 

@@ -11,7 +11,6 @@ use super::machine::Machine;
 use crate::MemoryPlan;
 use crate::disk_space::DiskSpace;
 use bytes::Bytes;
-use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
 use std::sync::Arc;
@@ -24,12 +23,12 @@ use synod_kernel::codec::decode_own;
 use synod_kernel::descriptor::Origin;
 use synod_kernel::process::{Memory, Record};
 use synod_kernel::{Digest, Epoch, Process, Seq};
-use synod_state::map::stored::Layout;
+use synod_state::Service;
 use synod_state::map::{MerkleMap, Snapshot};
 use synod_storage::checkpoint::CheckpointError;
 use synod_storage::log::{Log, LogError, LogOptions};
 use synod_storage::{
-    Executor, ExecutorError, Opened, RECORDS_PREFIX, ReadGuard, RealDisk, Saver, StateOptions, SyncCounter, Untouched,
+    Executor, ExecutorError, Opened, RECORDS_PREFIX, RealDisk, Saver, StateOptions, SyncCounter, try_read,
 };
 
 /// All durable data, open and locked.
@@ -50,9 +49,9 @@ pub(super) struct States {
 
 impl States {
     /// Tells a coordinator that these are the checkpoints of its replica from now on.
-    pub(super) fn show_to(&self, coordinator: &mut EpochCoordinator) {
+    pub(super) fn show_to(&self, coordinator: &mut EpochCoordinator) -> Result<(), CheckpointError> {
         let donor = self.executor.salvaged().or(self.saver.partly_fetched());
-        coordinator.reopen(self.executor.durable_states(), donor.cloned());
+        coordinator.reopen(self.executor.durable_states(), donor.cloned())
     }
 }
 
@@ -108,8 +107,7 @@ pub(super) fn open_states(folder: &ReplicaFolder) -> Result<States, RunError> {
         && executor.salvaged().is_none()
         && exists(&first)?
     {
-        let loaded = executor.guard().run(|| load_first_state(&first, origin, executor.empty_map()));
-        let state = loaded.map_err(|error| RunError::executor(path.clone(), error.into()))??;
+        let state = load_first_state(folder, origin, executor.empty_map())?;
         tracing::info!("loaded the first state from {}: {} entries", first.display(), state.len());
         let adopted = executor.adopt(&mut saver, origin.seq, state).and_then(|()| saver.renew());
         adopted.map_err(|error| RunError::executor(path, error))?;
@@ -117,42 +115,30 @@ pub(super) fn open_states(folder: &ReplicaFolder) -> Result<States, RunError> {
     Ok(States { executor, saver, syncs: disk.syncs().clone() })
 }
 
-fn damaged_records(folder: &ReplicaFolder) -> RunError {
+pub(super) fn damaged_records(folder: &ReplicaFolder) -> RunError {
     let place = "records of its state are damaged beyond their parity".to_owned();
     let why = "only other replicas can repair that; without any, restore a snapshot";
     FileError { path: folder.data(), problem: FileProblem::Value { place, why } }.into()
 }
 
-fn load_first_state(path: &Path, origin: Origin, empty: MerkleMap) -> Result<Snapshot, FileError> {
+fn load_first_state(folder: &ReplicaFolder, origin: Origin, empty: MerkleMap) -> Result<Snapshot, RunError> {
+    let path = &folder.path().join(FIRST_STATE_FILE);
     let why = "put the right file there, or remove it, so that the state is fetched from the other replicas";
     let refuse = |place| FileError { path: path.to_owned(), problem: FileProblem::Value { place, why } };
     let reader = snapshot::open(path)?.map_err(|error| refuse(error.to_string()))?;
     if reader.header().name().root != origin.state {
-        return Err(refuse("it is not the state that the descriptor names".to_owned()));
+        return Err(refuse("it is not the state that the descriptor names".to_owned()).into());
     }
-    reader.load_into(empty).map_err(|error| refuse(error.to_string()))
+    let loaded = try_read(|| reader.load_into(empty)).map_err(unreadable(folder))?;
+    Ok(loaded.map_err(|error| refuse(error.to_string()))?)
 }
 
-/// The durable states in the folder of a replica that does not run, by their sequence numbers. This changes nothing
-/// in the folder: what parity repairs is repaired only in memory. The guard is for reading the states.
-///
-/// # Errors
-/// If the data is missing or damaged.
-pub fn stored_states(folder: &ReplicaFolder) -> Result<(BTreeMap<Seq, Snapshot>, ReadGuard), RunError> {
-    let path = folder.data();
-    let disk = RealDisk::open(&path).map_err(|error| RunError::log(path.clone(), error.into()))?;
-    let options = StateOptions::within(budget(folder), u64::MAX);
-    let options = StateOptions { layout: Layout { memory_bytes: usize::MAX, ..options.layout }, ..options };
-    let opened = Executor::open_within(Untouched::new(disk), folder.identity(), Arc::new(Machine::idle()), options);
-    let executor = opened.map_err(|error| RunError::executor(path, error))?.executor;
-    if executor.salvaged().is_some() {
-        Err(damaged_records(folder))
-    } else {
-        Ok((executor.durable_states(), executor.guard()))
-    }
+/// The error of a replica that cannot read a record of its state.
+pub(super) fn unreadable(folder: &ReplicaFolder) -> impl FnOnce(CheckpointError) -> RunError {
+    |error| RunError::executor(folder.data(), error.into())
 }
 
-fn budget(folder: &ReplicaFolder) -> u64 {
+pub(super) fn budget(folder: &ReplicaFolder) -> u64 {
     MemoryPlan::of(folder).state_bytes()
 }
 
@@ -195,7 +181,8 @@ pub(super) fn open(
     let lost = || RunError::VotesLost { path: path.clone() };
     let log_failed = |error| RunError::log(path.clone(), error);
     let disk = RealDisk::open(&path).map_err(|error| log_failed(error.into()))?.relieved_by(space.clone());
-    let (executed, state) = (states.executor.executed(), states.executor.service().root());
+    let (executed, state) =
+        (states.executor.executed(), states.executor.read(Service::root).map_err(unreadable(folder))?);
     let markers = Markers { entered, memory, executed, has_witnessed_switch };
     let past = OwnPast::find(&disk, folder.chain(), identity, markers).map_err(log_failed)?;
     let (start, log_syncs) = (past.start(epoch), disk.syncs().clone());

@@ -9,6 +9,7 @@ use super::checks::{Checks, check_state};
 use super::completions::{self, Completions, Done};
 use super::error::RunError;
 use super::notifier::Notifier;
+use super::parts::failed;
 use super::queries::{PendingRead, Queries};
 use super::reader_thread::{self, InspectionOptions, Reading};
 use super::replay::Replay;
@@ -18,7 +19,6 @@ use crate::disk_space::DiskSpace;
 use crate::status::{ClientMetrics, Differences};
 use std::any::Any;
 use std::collections::VecDeque;
-use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -30,6 +30,7 @@ use synod_folders::FileError;
 use synod_kernel::{Completion, Executed, ExecutionOutcome, Task};
 use synod_net::metrics::{Meter, Metrics, Stage, count};
 use synod_state::StateMachine;
+use synod_storage::checkpoint::CheckpointError;
 use synod_storage::{Disk, Erasing, Executor, ExecutorError, Performed, Saved, Saver};
 use tokio::sync::mpsc as async_mpsc;
 
@@ -59,9 +60,10 @@ pub(super) struct Surroundings {
     pub(super) queries: Arc<Queries>,
     pub(super) space: Arc<DiskSpace>,
     /// Takes what concerns epochs.
-    pub(super) observe: Box<dyn Fn(Observation) + Send>,
+    pub(super) observe: Observe,
 }
 
+type Observe = Box<dyn Fn(Observation) -> Result<(), CheckpointError> + Send>;
 /// The result of a step of a thread.
 type Ended = Result<(), Stop>;
 /// The result of a thread: the executor or the saver that it had.
@@ -74,6 +76,12 @@ pub(super) enum Stop {
     Executor(#[from] ExecutorError),
     #[error(transparent)]
     Check(#[from] FileError),
+}
+
+impl From<CheckpointError> for Stop {
+    fn from(error: CheckpointError) -> Self {
+        Self::Executor(error.into())
+    }
 }
 
 /// A handle to the thread.
@@ -92,7 +100,11 @@ pub(super) struct ExecutorThread {
 
 impl ExecutorThread {
     /// Starts both threads, and the one that reads the files of the data folder again.
-    pub(super) fn start<M, D>(executor: Executor<M, D>, saver: Saver<D>, surroundings: Surroundings) -> io::Result<Self>
+    pub(super) fn start<M, D>(
+        executor: Executor<M, D>,
+        saver: Saver<D>,
+        surroundings: Surroundings,
+    ) -> Result<Self, RunError>
     where
         M: StateMachine,
         D: Disk + 'static,
@@ -102,17 +114,21 @@ impl ExecutorThread {
         let Surroundings { path, checks, inspection, metrics, clients, notifier, queries, space, observe } =
             surroundings;
         let mut observer = Observer::default();
-        observer.look(&executor, None).into_iter().for_each(&observe);
+        let observed = observer.look(&executor, None).and_then(|seen| seen.map_or(Ok(()), &observe));
+        observed.map_err(|error| RunError::executor(path.clone(), error.into()))?;
+        let no_thread = || failed("start the threads of the service");
         let (work, given) = mpsc::channel();
         queries.open(work.clone());
         // That state is a durable checkpoint.
         queries.show(executor.executed());
-        let (results, done) = completions::channel()?;
+        let (results, done) = completions::channel().map_err(no_thread())?;
         let stop = Arc::new(AtomicBool::new(false));
         let inspector = saver.inspector();
         let (saves, saver) =
-            saver_thread::start(saver, path.clone(), work.clone(), stop.clone(), metrics.clone(), space.clone())?;
-        let reading = reader_thread::start(inspector, path.clone(), inspection, &saves, metrics.clone())?;
+            saver_thread::start(saver, path.clone(), work.clone(), stop.clone(), metrics.clone(), space.clone())
+                .map_err(no_thread())?;
+        let reading =
+            reader_thread::start(inspector, path.clone(), inspection, &saves, metrics.clone()).map_err(no_thread())?;
         let meter = metrics.stage(Stage::Execute);
         let (held, stopped) = (VecDeque::new(), stop.clone());
         // Nobody knows what has changed in the state that was loaded.
@@ -138,8 +154,8 @@ impl ExecutorThread {
             checks,
             path: path.clone(),
         };
-        let run = move || worker.executor.guard().run(|| worker.run(&given)).map_err(ExecutorError::from)?;
-        let executor = thread::Builder::new().name("executor".to_owned()).spawn(run)?;
+        let run = move || worker.run(&given);
+        let executor = thread::Builder::new().name("executor".to_owned()).spawn(run).map_err(no_thread())?;
         let (work, executor, saver) = (Some(work), Some(executor), Some(saver));
         Ok(Self { work, done, pending: 0, stop, executor, saver, returned: Vec::new(), _reading: reading, path })
     }
@@ -224,18 +240,18 @@ struct Worker<M, D: Disk> {
     unsaved: Unsaved,
     space: Arc<DiskSpace>,
     observer: Observer,
-    observe: Box<dyn Fn(Observation) + Send>,
+    observe: Observe,
     checks: Option<Checks>,
     path: PathBuf,
 }
 
 impl<M: StateMachine, D: Disk + 'static> Worker<M, D> {
     fn run(mut self, given: &mpsc::Receiver<Work>) -> Returned {
-        check_state(self.executor.service(), &self.path)?;
+        self.check_state()?;
         self.metrics.service_gauge.clear();
-        self.measure();
+        self.measure()?;
         loop {
-            self.clients.look(self.executor.service(), &self.metrics);
+            self.executor.read(|service| self.clients.look(service, &self.metrics))?;
             let work = match self.answering.idle_for().into_iter().chain(self.clients.idle_for()).min() {
                 None => given.recv().map_err(RecvTimeoutError::from),
                 Some(time) => given.recv_timeout(time),
@@ -243,7 +259,7 @@ impl<M: StateMachine, D: Disk + 'static> Worker<M, D> {
             match work {
                 Ok(Work::Task(since, task)) => self.held.push_back((since, task)),
                 Ok(Work::Answer(question)) => {
-                    self.answering.take(question, self.executor.service());
+                    self.executor.read(|service| self.answering.take(question, service))?;
                     // However many questions come, they are worked on between tasks only.
                     continue;
                 }
@@ -253,8 +269,12 @@ impl<M: StateMachine, D: Disk + 'static> Worker<M, D> {
                 Err(RecvTimeoutError::Timeout) => {}
             }
             self.perform_held()?;
-            self.answering.go_on();
+            self.answering.go_on()?;
         }
+    }
+
+    fn check_state(&self) -> Ended {
+        Ok(self.executor.read(|service| check_state(service, &self.path))??)
     }
 
     /// Performs the tasks that no longer need to wait.
@@ -303,15 +323,15 @@ impl<M: StateMachine, D: Disk + 'static> Worker<M, D> {
                     tracing::error!("{panic}");
                 }
                 if let Some((Completion::Executed { seq, outcomes }, batch)) = completion.as_ref().zip(decided) {
-                    check_state(self.executor.service(), &self.path)?;
+                    self.check_state()?;
                     if let Some(checks) = &mut self.checks {
-                        checks.executed(*seq, batch, outcomes, self.executor.service())?;
+                        self.executor.read(|service| checks.executed(*seq, batch, outcomes, service))??;
                     }
                     self.metrics.execute_batch_seconds.observe(done.duration_since(begun).as_secs_f64());
                     self.count(outcomes, &sizes);
-                    self.answering.advance(self.executor.executed(), self.executor.service());
+                    self.executor.read(|service| self.answering.advance(self.executor.executed(), service))?;
                 }
-                self.complete(completion, done);
+                self.complete(completion, done)?;
             }
             Performed::Save(save) => {
                 // If that thread has ended, we get [`Work::End`].
@@ -326,21 +346,20 @@ impl<M: StateMachine, D: Disk + 'static> Worker<M, D> {
         let begun = Instant::now();
         let completion = self.executor.saved(saved)?;
         if let Completion::Installed { seq, .. } = &completion {
-            check_state(self.executor.service(), &self.path)?;
+            self.check_state()?;
             self.notifier.changed(*seq);
-            self.answering.replace(*seq, self.executor.service());
+            self.executor.read(|service| self.answering.replace(*seq, service))?;
             self.unsaved = Unsaved::after(&self.executor.service().seal());
         } else if let Completion::CheckpointTaken { seq, .. } = &completion {
             self.unsaved.saved(*seq);
         }
         let done = self.meter.worked(begun);
-        self.complete(Some(completion), done);
-        Ok(())
+        self.complete(Some(completion), done)
     }
 
     /// Shows in the metrics how large the state is, and how much of another one is fetched. Tells the disk what
     /// to expect.
-    fn measure(&mut self) {
+    fn measure(&mut self) -> Ended {
         let (state, gauge) = (self.executor.service().seal(), |count| i64::try_from(count).unwrap_or(i64::MAX));
         self.unsaved.see(&state);
         self.space.expect(self.unsaved.demand());
@@ -349,7 +368,7 @@ impl<M: StateMachine, D: Disk + 'static> Worker<M, D> {
             self.executor.release_records();
         }
         self.space.set_wants_checkpoints(self.executor.wants_checkpoints());
-        self.follow_erasure();
+        self.follow_erasure()?;
         let (before, record_bytes) = (self.metrics.state_record_bytes.get(), state.map().stored_bytes().1);
         if before == 0 && record_bytes > 0 {
             tracing::info!("the state is on disk: {} entries in {} MiB of records", state.len(), record_bytes >> 20);
@@ -357,29 +376,32 @@ impl<M: StateMachine, D: Disk + 'static> Worker<M, D> {
         self.metrics.state_record_bytes.set(record_bytes.cast_signed());
         self.metrics.state_entries.set(gauge(state.len()));
         self.metrics.state_bytes.set(gauge(state.map().bytes()));
-        let machine = self.executor.service().machine();
-        self.metrics.show_service(&machine.measure(&synod_state::Space::new(&mut state.to_map())));
+        let measured = self.executor.read(|it| it.machine().measure(&synod_state::Space::new(&mut state.to_map())))?;
+        self.metrics.show_service(&measured);
         let (entries, total) = self.executor.fetched();
         self.metrics.transfer_entries_fetched.set(entries.cast_signed());
         self.metrics.transfer_entries.set(total.cast_signed());
         self.space.erasure.note_transfer(total);
+        Ok(())
     }
 
     /// Shows how far an erasure is. The digests of results are the only file that the executor does not purge.
-    fn follow_erasure(&mut self) {
-        let erasing = self.executor.erasing();
+    fn follow_erasure(&mut self) -> Ended {
+        let erasing = self.executor.erasing()?;
         self.metrics.erasure_pending.set(erasing.is_some().into());
         if self.space.erasure.note(erasing, &self.path)
             && let Some(Erasing::Files(seq)) = erasing
         {
             self.checks.iter_mut().flat_map(|checks| &mut checks.replay).for_each(|replay| replay.forget_up_to(seq));
         }
+        Ok(())
     }
 
-    fn complete(&mut self, completion: Option<Completion>, done: Instant) {
-        self.observer.look(&self.executor, completion.as_ref()).into_iter().for_each(&self.observe);
-        self.measure();
+    fn complete(&mut self, completion: Option<Completion>, done: Instant) -> Ended {
+        self.observer.look(&self.executor, completion.as_ref())?.map_or(Ok(()), &self.observe)?;
+        self.measure()?;
         self.results.send(Done { completion, closed: self.executor.closed(), at: done });
+        Ok(())
     }
 
     /// Counts what a batch has executed. Repeated requests were counted before, and refused ones are not executed.

@@ -15,7 +15,7 @@
 //! before a key is destroyed.
 
 use super::coordination::SharedCoordinator;
-use super::data::{self, States, without_advice};
+use super::data::{self, States, unreadable, without_advice};
 use super::error::RunError;
 use super::network::Network;
 use super::options::ReplicaOptions;
@@ -36,7 +36,6 @@ use synod_net::metrics::Metrics;
 use synod_net::transport::warn_if_heard_here_only;
 use synod_net::transport::{Acceptor, Connectivity, Origin, Permits, Refusal, Roster, Sink, TlsIdentity};
 use synod_state::StateMachine;
-use synod_storage::ReadGuard;
 use tokio::runtime::Handle;
 use tokio::sync::watch;
 use tokio::time::sleep;
@@ -47,7 +46,7 @@ const LINGER: Duration = Duration::from_secs(5);
 /// operator.
 const REOPENINGS_MAX: u32 = 8;
 /// How often a replica without a protocol looks whether a record could not be read.
-const GUARD_INTERVAL: Duration = Duration::from_secs(1);
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The services that a program can run.
 pub trait Services: Send + Sync {
@@ -165,9 +164,8 @@ impl Member {
         let thread = Network::start("epochs").map_err(failed("start a thread"))?;
         let held = states.executor.durable_states();
         let start = || thread.enter(async { SharedCoordinator::start(folder.clone(), held, services.clone()) });
-        let coordinator = states.executor.guard().run(start);
-        let coordinator = coordinator.map_err(|error| RunError::executor(folder.data(), error.into()))?;
-        coordinator.with(|coordinator| states.show_to(coordinator));
+        let coordinator = start().map_err(unreadable(&folder))?;
+        coordinator.with(|coordinator| states.show_to(coordinator)).map_err(unreadable(&folder))?;
         Ok((states, thread, coordinator))
     }
 
@@ -179,9 +177,7 @@ impl Member {
     ) -> Result<(), RunError> {
         let (mut gauge, mut reopenings) = (Some(gauge), 0);
         loop {
-            let (guard, path) = (self.guard()?, self.folder.data());
-            let lived = guard.run(|| self.live_with_states(&mut gauge, run));
-            match lived.map_err(|error| RunError::executor(path, error.into())).and_then(|ended| ended) {
+            match self.live_with_states(&mut gauge, run) {
                 Err(error) if error.is_damaged_record() && reopenings < REOPENINGS_MAX => {
                     tracing::error!(
                         "{}; this replica reads its whole state now; check the disk",
@@ -197,12 +193,8 @@ impl Member {
             // The old states have the lock of the folder.
             self.states = None;
             let states = self.states.insert(data::open_states(&self.folder)?);
-            self.coordinator.with(|coordinator| states.show_to(coordinator));
+            self.coordinator.with(|coordinator| states.show_to(coordinator)).map_err(unreadable(&self.folder))?;
         }
-    }
-
-    fn guard(&self) -> Result<ReadGuard, RunError> {
-        Ok(self.states.as_ref().ok_or(RunError::ThreadEnded("executor"))?.executor.guard())
     }
 
     fn live_with_states(
@@ -212,7 +204,8 @@ impl Member {
     ) -> Result<(), RunError> {
         let mut told = None;
         loop {
-            self.guard()?.check().map_err(|error| RunError::executor(self.folder.data(), error.into()))?;
+            let states = self.states.as_ref().ok_or(RunError::ThreadEnded("executor"))?;
+            states.saver.check_records().map_err(unreadable(&self.folder))?;
             let duty = self.settle()?;
             let is_news = told.replace((self.folder.chain().epoch(), duty)) != told;
             match duty {
@@ -260,7 +253,8 @@ impl Member {
                 adopted.map_err(|error| RunError::executor(path, error))?;
                 tracing::info!("fetched the state at {seq}: {entries} entries");
             }
-            let Situation { epoch, duty, .. } = self.coordinator.rest(self.folder.clone(), executor.durable_states());
+            let rested = self.coordinator.rest(self.folder.clone(), executor.durable_states());
+            let Situation { epoch, duty, .. } = rested.map_err(unreadable(&self.folder))?;
             if epoch == cluster.epoch() {
                 return Ok(duty);
             }
@@ -322,12 +316,12 @@ impl Member {
 
     /// Serves handover connections until there is something else to do. Returns whether the replica may leave.
     fn wait(&mut self, duty: Duty) -> Result<bool, RunError> {
-        let (guard, listener, cluster) = (self.guard()?, self.listener()?, self.folder.cluster());
+        let (listener, cluster) = (self.listener()?, self.folder.cluster());
         let States { saver, .. } = self.states.as_mut().ok_or(RunError::ThreadEnded("executor"))?;
         // This ends only if the disk fails.
         let keep_progress = async {
-            while guard.check().is_ok() {
-                sleep(GUARD_INTERVAL).await;
+            while saver.check_records().is_ok() {
+                sleep(CHECK_INTERVAL).await;
                 let part = self.coordinator.with(|coordinator| coordinator.partly_fetched());
                 let kept = part.map_or(Ok(()), |part| saver.keep_partly_fetched(part));
                 kept.map_err(|error| RunError::executor(self.folder.data(), error))?;

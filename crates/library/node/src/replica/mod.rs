@@ -41,6 +41,7 @@ mod saver_thread;
 mod shortage;
 mod shutdown;
 mod stages;
+mod stored;
 mod trace_writer;
 mod undo;
 mod unsaved;
@@ -48,13 +49,13 @@ mod waiting;
 
 pub(crate) use aside::DAMAGED_FOLDER;
 pub(crate) use completions::RESULT_BYTES_MAX;
-pub use data::stored_states;
 pub use error::RunError;
 pub use member::{OneService, Services, run_member};
 pub use options::ReplicaOptions;
 pub use reader_thread::InspectionOptions;
 pub use run::{Instance, run_measured, run_replica};
 pub use shutdown::{Shutdown, ShutdownHandle, shutdown};
+pub use stored::StoredStates;
 pub use undo::{closed_state, undo_switch};
 pub use waiting::{Questions, WaitingRequests, waiting_requests};
 

@@ -209,8 +209,7 @@ impl<'a> Base<'a> {
             audience,
             log: LogThread::start(log, folder.data(), metrics.clone(), space.clone())
                 .map_err(failed("start the log thread"))?,
-            executor: ExecutorThread::start(executor, saver.with_log_of(folder.log_identity()), surroundings)
-                .map_err(failed("start the threads of the service"))?,
+            executor: ExecutorThread::start(executor, saver.with_log_of(folder.log_identity()), surroundings)?,
             queries,
             outgoing: Outgoing::new(scope.domain, protocol, origins, roster.clone()),
         };

@@ -15,7 +15,7 @@ use std::sync::{Arc, Weak};
 use std::thread;
 use std::time::Duration;
 use synod_net::metrics::Metrics;
-use synod_storage::{Disk, Inspected, Inspector, ReadGuard};
+use synod_storage::{Disk, Inspected, Inspector};
 
 /// The first round begins after this time at the latest, so that a replica which restarts every day is read, too.
 const FIRST_PAUSE_MAX: Duration = Duration::from_secs(60 * 60);
@@ -88,7 +88,7 @@ impl<D: Disk> Reader<D> {
         loop {
             match self.inspector.read_on() {
                 Inspected::Intact(bytes) => {
-                    report_repairs(&self.inspector.guard(), &self.path, &self.metrics);
+                    report_repairs(self.inspector.take_repaired(), &self.path, &self.metrics);
                     self.metrics.inspected_bytes.inc_by(bytes as u64);
                     let seconds = bytes as f64 / f64::from(self.options.bytes_per_second.max(1));
                     if !self.pause(Duration::from_secs_f64(seconds)) {
@@ -116,8 +116,8 @@ impl<D: Disk> Reader<D> {
 }
 
 /// Logs and counts the files of records that were mended when they were read.
-pub(super) fn report_repairs(guard: &ReadGuard, folder: &Path, metrics: &Metrics) {
-    for file in guard.take_repaired() {
+pub(super) fn report_repairs(files: Vec<String>, folder: &Path, metrics: &Metrics) {
+    for file in files {
         tracing::warn!("{} was damaged, and is repaired from its parity; check the disk", folder.join(file).display());
         metrics.damaged_files.inc();
     }

@@ -123,7 +123,7 @@ fn open_data(
     resume: &mut dyn FnMut(Memory) -> bool,
 ) -> Result<(Data, Past), RunError> {
     let mut states = member.states.take().ok_or(RunError::ThreadEnded("executor"))?;
-    states.executor.enter(base.folder.cluster().clone(), service);
+    states.executor.enter(base.folder.cluster().clone(), service).map_err(data::unreadable(base.folder))?;
     if member.services.is_checked() {
         states.executor.digest_writes();
     }

@@ -81,7 +81,7 @@ where
                 if disk.is_nearly_full { saver.protect() } else { saver.renew() }?;
                 meter.worked(saved_at);
             }
-            report_repairs(&saver.guard(), &path, &metrics);
+            report_repairs(saver.take_repaired(), &path, &metrics);
         }
         Returned::Ok(Box::new(saver))
     })?;

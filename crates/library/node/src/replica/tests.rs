@@ -7,6 +7,7 @@ mod full_disks;
 mod handover;
 mod peers;
 mod queries;
+mod records;
 mod stuck_reads;
 
 use super::*;

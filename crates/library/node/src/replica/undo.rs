@@ -4,23 +4,23 @@
 //! first signature can be part of no link, which the caller has to establish from the digests of all closed states.
 
 use super::aside::put_aside;
-use super::data::{self, States};
+use super::data::{self, States, unreadable};
 use super::error::RunError;
 use super::replay;
+use super::stored::StoredStates;
 use std::{fs, io};
 use synod_folders::{FileError, FileProblem, ReplicaFolder, note_undone};
 use synod_governance::Records;
 use synod_kernel::{Digest, Seq};
 use synod_state::map::Snapshot;
+use synod_storage::try_read;
 
 /// The digest of the closed state in a folder, if the replica has executed a switch and has no proof of it.
 ///
 /// # Errors
 /// If the data is missing or damaged.
 pub fn closed_state(folder: &ReplicaFolder) -> Result<Option<Digest>, RunError> {
-    let (mut states, guard) = data::stored_states(folder)?;
-    let closed = guard.run(|| states.pop_last().filter(|(_, state)| is_closed(folder, state)));
-    Ok(closed.map_err(|error| RunError::executor(folder.data(), error.into()))?.map(|(_, state)| state.root()))
+    StoredStates::open(folder)?.newest_root_if(|state| is_closed(folder, state))
 }
 
 /// Drops the closed state. At its next start the replica replays its log, and so executes the switch again. It will
@@ -37,7 +37,7 @@ pub fn undo_switch(folder: &ReplicaFolder, signed: &[Digest]) -> Result<(), RunE
         return Err(FileError { path, problem: FileProblem::System { action: "remove it", source } }.into());
     }
     let mut open = executor.durable_states().into_iter().filter(|(_, state)| !is_closed(folder, state));
-    match open.next_back().filter(|(seq, _)| *seq > Seq::default()) {
+    match try_read(|| open.next_back()).map_err(unreadable(folder))?.filter(|(seq, _)| *seq > Seq::default()) {
         Some((seq, state)) => executor.adopt(&mut saver, seq, state).map_err(|error| RunError::executor(data, error)),
         None => Ok(put_aside(&data, "checkpoint-", false).map(drop)?),
     }

@@ -2,7 +2,8 @@
 
 use super::saver::Purpose;
 use super::{Executor, ExecutorError, Performed, Save, Saver, incoming};
-use crate::Disk;
+use crate::checkpoint::CheckpointError;
+use crate::{Disk, try_read};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use synod_kernel::Seq;
@@ -40,7 +41,7 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
         let (seq, state) = saver.newest_state().unwrap_or_else(|| (Seq::default(), MerkleMap::new().seal()));
         self.durable.retain(|&kept, _| kept < seq);
         self.durable.extend((seq > Seq::default()).then(|| (seq, state.clone())));
-        self.return_to(seq, state.to_map());
+        self.return_to(seq, state.to_map())?;
         Ok(incoming::discard_up_to(&self.disk, Seq::new(u64::MAX))?)
     }
 
@@ -57,8 +58,7 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
         self.saved(saver.save(Save { is_awaited: true, ..save })?)?;
         // The saver may have moved it to the disk.
         let saved = saver.newest_state().map_or(state, |(_, saved)| saved);
-        self.return_to(seq, saved.to_map());
-        Ok(())
+        Ok(self.return_to(seq, saved.to_map())?)
     }
 
     /// Has the service of this epoch compute a [digest of the writes](Service::writes) of each batch.
@@ -68,11 +68,15 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
     }
 
     /// Executes the batches of this cluster's epoch from now on, with this state machine.
+    ///
+    /// # Errors
+    /// As [`Executor::read`].
     #[doc(hidden)]
-    pub fn enter(&mut self, cluster: Arc<Cluster>, machine: Arc<M>) {
+    pub fn enter(&mut self, cluster: Arc<Cluster>, machine: Arc<M>) -> Result<(), CheckpointError> {
         self.keep_from = cluster.start();
         self.speculation = super::Speculation::default();
-        self.service = Service::restore(machine, self.service.seal().to_map()).in_epoch(cluster);
+        self.service = try_read(|| Service::restore(machine, self.service.seal().to_map()).in_epoch(cluster))?;
         self.trim();
+        Ok(())
     }
 }

@@ -49,7 +49,7 @@ impl OnDisk {
     }
 
     pub(super) fn guard(&self) -> ReadGuard {
-        ReadGuard::of(Some(self.records.clone()))
+        ReadGuard::of(self.records.clone())
     }
 
     /// Whether a state is on disk, or should move there.

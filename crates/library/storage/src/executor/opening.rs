@@ -5,8 +5,8 @@ use super::on_disk::OnDisk;
 use super::partial::Partial;
 use super::{CHUNK_BYTES, Executor, ExecutorError, Opened, Purges, SERVED_BESIDES, Saver, Speculation};
 use crate::checkpoint::{CheckpointError, CheckpointStore};
-use crate::records::Records;
-use crate::{Disk, Identity, ReadGuard, StateOptions};
+use crate::records::{ReadGuard, Records};
+use crate::{Disk, Identity, StateOptions};
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use synod_kernel::Seq;
@@ -113,14 +113,22 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
             checkpoints_wanted: 0,
             purges: Purges::open(disk, executed).map_err(CheckpointError::Disk)?,
         };
-        executor.return_to(executed, map);
-        let state = executor.service.root();
+        executor.return_to(executed, map)?;
+        let state = executor.read(Service::root)?;
         Ok(Opened { executor, saver: Saver::new(store, newest, on_disk), executed, state })
     }
 
-    /// Guards whatever reads the states of this executor outside its own methods.
+    /// Reads the current state.
+    ///
+    /// # Errors
+    /// If a record could not be read, by this work or by anybody before. That is final: the folder has to be opened
+    /// again.
     #[doc(hidden)]
-    pub fn guard(&self) -> ReadGuard {
+    pub fn read<T>(&self, work: impl FnOnce(&Service<M>) -> T) -> Result<T, CheckpointError> {
+        self.guard.run(|| work(&self.service))
+    }
+
+    pub(super) fn guard(&self) -> ReadGuard {
         self.guard.clone()
     }
 

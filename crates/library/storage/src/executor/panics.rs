@@ -11,6 +11,7 @@
 //! Only the panic hook knows the location of a panic. It is recorded when the program's hook calls
 //! [`is_service_panic`].
 
+use crate::records::Unreadable;
 use bytes::Bytes;
 use std::any::Any;
 use std::cell::{Cell, RefCell};
@@ -154,6 +155,9 @@ fn apply<M: StateMachine>(
 /// The message of a panic, shortened and without control characters.
 #[doc(hidden)]
 pub fn panic_message(payload: &(dyn Any + Send)) -> String {
+    if let Some(Unreadable(error)) = payload.downcast_ref() {
+        return error.to_string();
+    }
     let text = payload.downcast_ref::<String>().map(String::as_str);
     let text = text.or_else(|| payload.downcast_ref::<&str>().copied()).unwrap_or("without a message");
     text.chars().take(MESSAGE_MAX).map(|letter| if letter.is_control() { ' ' } else { letter }).collect()

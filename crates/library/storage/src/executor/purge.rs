@@ -87,13 +87,16 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
     }
 
     /// Where this replica still has traces of an erased value, if it has any.
+    ///
+    /// # Errors
+    /// As [`Executor::read`].
     #[doc(hidden)]
-    pub fn erasing(&self) -> Option<Erasing> {
-        let erasure = self.service.records().erasure()?;
-        match erasure.scrubbed() {
+    pub fn erasing(&self) -> Result<Option<Erasing>, CheckpointError> {
+        let erasure = self.read(|service| service.records().erasure())?;
+        Ok(erasure.and_then(|erasure| match erasure.scrubbed() {
             None => Some(Erasing::Sessions(erasure.seq)),
             Some(seq) => (Some(seq) > self.purges.finished).then_some(Erasing::Files(seq)),
-        }
+        }))
     }
 
     /// A state is durable, and the stored chunks of earlier states are gone unless a transfer is under way. `rewritten`

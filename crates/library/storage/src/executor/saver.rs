@@ -15,7 +15,8 @@ use super::partial::Partial;
 use super::renewal::Renewal;
 use super::shrinking::Shrinking;
 use crate::checkpoint::{CheckpointError, CheckpointStore};
-use crate::{Disk, Inspector, ReadGuard};
+use crate::records::ReadGuard;
+use crate::{Disk, Inspector};
 use std::fmt;
 use synod_kernel::{Digest, Seq};
 use synod_state::map::Snapshot;
@@ -259,9 +260,22 @@ impl<D: Disk> Saver<D> {
         self.partial.as_ref()?.part()
     }
 
-    /// Guards whatever reads the saved states.
+    /// Tells of a failed read that anybody has made of the saved states.
+    ///
+    /// # Errors
+    /// As [`Executor::read`](super::Executor::read).
     #[doc(hidden)]
-    pub fn guard(&self) -> ReadGuard {
+    pub fn check_records(&self) -> Result<(), CheckpointError> {
+        self.guard().check()
+    }
+
+    /// The files of records that were mended from their parity since anybody last asked.
+    #[doc(hidden)]
+    pub fn take_repaired(&self) -> Vec<String> {
+        self.guard().take_repaired()
+    }
+
+    fn guard(&self) -> ReadGuard {
         self.on_disk.as_ref().map(OnDisk::guard).unwrap_or_default()
     }
 
@@ -441,7 +455,7 @@ impl<D: Disk> Saver<D> {
     /// As [`Saver::save`], but a full disk changes nothing, and is not final. A damaged record is final: there is no
     /// other copy of it here.
     pub fn replace(&mut self, damaged: Seq) -> Result<bool, ExecutorError> {
-        self.guard().check()?;
+        self.check_records()?;
         let is_there = self.store.sequences().any(|sequence| sequence == damaged.get());
         self.stop_renewal()?;
         let Some((seq, state)) = self.newest.as_ref().filter(|_| is_there) else { return Ok(false) };

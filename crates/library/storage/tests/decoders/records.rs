@@ -63,7 +63,7 @@ pub(crate) fn files(input: &[u8]) -> Verdict {
         let state = executor.salvaged().cloned().unwrap_or_else(|| executor.service().seal());
         let is_saved = |(key, value): (&Bytes, &Bytes)| saved.get(key) == Some(value);
         let (count, is_right) =
-            executor.guard().run(|| (state.map().iter().count(), state.map().iter().all(is_saved))).ok()?;
+            executor.read(|_| (state.map().iter().count(), state.map().iter().all(is_saved))).ok()?;
         let is_whole = count == saved.len() || executor.executed() == Seq::default();
         assert!(is_right && is_whole || is_sealed_anew, "only what was saved");
         Some(count)

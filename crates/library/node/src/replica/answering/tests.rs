@@ -54,10 +54,10 @@ impl Site {
 
     /// The state that the client is told of, if it is answered by now; none in it if the replica cannot tell.
     async fn answer(&mut self) -> Option<Option<u64>> {
-        self.answering.go_on();
+        self.answering.go_on().unwrap();
         // On a busy machine a slice of time can pass before any work is done in it.
         while !self.answering.ready.is_empty() {
-            self.answering.go_on();
+            self.answering.go_on().unwrap();
         }
         if self.origin.queue.is_empty() {
             return None;
@@ -137,7 +137,7 @@ async fn reads_beyond_their_budget_are_refused_at_once_and_the_others_after_thei
     assert_eq!(site.answer().await, Some(None));
     while let Some(time) = site.answering.idle_for() {
         assert!(site.asked.recv_timeout(time).is_err());
-        site.answering.go_on();
+        site.answering.go_on().unwrap();
     }
     assert_eq!(site.answer().await, Some(None));
     site.ask(None);

@@ -21,6 +21,7 @@ use synod_kernel::process::Memory;
 use synod_net::handover::{SILENCE_MAX, receive, send};
 use synod_net::transport::adopt_socket;
 use synod_storage::CHUNK_BYTES;
+use synod_storage::checkpoint::CheckpointError;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::mpsc;
 use tokio::task::{AbortHandle, JoinSet};
@@ -68,14 +69,14 @@ async fn serve(shared: Arc<SharedCoordinator>, mut stream: TlsStream<TcpStream>,
         let (role, begun) = (shared.directory.role(&key).ok_or(io::ErrorKind::PermissionDenied)?, Instant::now());
         // States that the asker gives up are freed with this copy, outside the lock. That can take long.
         let kept = asker.states().clone();
-        shared.with(|coordinator| coordinator.admit(&mut asker, role));
+        shared.with(|coordinator| coordinator.admit(&mut asker, role)).map_err(io::Error::other)?;
         if shared.is_disk_full.load(Ordering::Relaxed) {
             shared.with(|coordinator| coordinator.release_records(&mut asker));
         }
         if asker.is_backing_up() && matches!(&question, Question::Chunk { range, .. } if range.from().is_empty()) {
             tracing::info!("sending a backup to the transport key {}", hex::encode(&key[..8]));
         }
-        let answer = answer(&shared, &mut asker, question).await;
+        let answer = answer(&shared, &mut asker, question).await.map_err(io::Error::other)?;
         drop(kept);
         // A backup gets at most half of this thread's time.
         let pause = if matches!(answer, Answer::Chunk(Some(_))) { begun.elapsed() } else { PAUSE };
@@ -84,13 +85,17 @@ async fn serve(shared: Arc<SharedCoordinator>, mut stream: TlsStream<TcpStream>,
     }
 }
 
-async fn answer(shared: &Arc<SharedCoordinator>, asker: &mut Asker, question: Question) -> Answer {
-    match question {
+async fn answer(
+    shared: &Arc<SharedCoordinator>,
+    asker: &mut Asker,
+    question: Question,
+) -> Result<Answer, CheckpointError> {
+    Ok(match question {
         Question::Survey { epoch, wants_states } => {
             shared.with(|coordinator| coordinator.survey(asker, epoch, wants_states))
         }
-        Question::Vouch { at_least } => shared.with(|coordinator| coordinator.vouch(asker, at_least)),
-        Question::Chunk { seq, range } => asker.chunk(seq, &range, CHUNK_BYTES),
+        Question::Vouch { at_least } => shared.with(|coordinator| coordinator.vouch(asker, at_least))?,
+        Question::Chunk { seq, range } => asker.chunk(seq, &range, CHUNK_BYTES)?,
         Question::Consent(successor) => {
             consent(shared, &successor).await.map_or_else(Answer::Objection, Answer::Consent)
         }
@@ -100,7 +105,7 @@ async fn answer(shared: &Arc<SharedCoordinator>, asker: &mut Asker, question: Qu
             Answer::ClientKeys { key, transport_key }
         }
         Question::Evidence(question) => Answer::Evidence(evidence(shared.folder().path(), question).await),
-    }
+    })
 }
 
 async fn consent(shared: &Arc<SharedCoordinator>, successor: &Successor) -> Result<Consent, Objection> {
@@ -151,8 +156,12 @@ fn try_migration(shared: &Arc<SharedCoordinator>, successor: &Successor) -> Resu
         let shared = shared.clone();
         tokio::task::spawn_blocking(move || {
             let root = trial.run(&*running.machine);
-            if root == Err(TrialError::NotDeterministic) {
-                tracing::error!("the migration is not deterministic: two trials on the same state differ");
+            match root {
+                Err(TrialError::NotDeterministic) => {
+                    tracing::error!("the migration is not deterministic: two trials on the same state differ");
+                }
+                Err(TrialError::Unreadable(_)) => return,
+                Ok(_) | Err(TrialError::Failed) => {}
             }
             shared.with(|coordinator| coordinator.end_trial(&trial, root.ok()));
         });

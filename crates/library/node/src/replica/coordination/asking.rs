@@ -15,6 +15,8 @@ use tokio::time::{Instant, sleep, timeout};
 const QUESTION_MAX: Duration = Duration::from_secs(20);
 /// Frames of a later epoch wake this task at most so often, however many arrive.
 const LATER_EPOCH_PAUSE: Duration = Duration::from_millis(100);
+/// How long no further question is asked after a record could not be read.
+const REPAIR_PAUSE: Duration = Duration::from_secs(1);
 
 /// A connection, and the transport key that this replica has shown on it.
 struct Connection {
@@ -39,14 +41,16 @@ pub(super) async fn run(shared: Arc<SharedCoordinator>) {
             let connected = running.as_ref().map_or(0, |running| running.connectivity.connected().len());
             let round = coordinator.poll(begun.elapsed(), connected);
             idle.retain(|address, _| coordinator.is_asking(address));
-            round
+            round.unwrap_or(Round { questions: Vec::new(), pause: REPAIR_PAUSE })
         });
         for (address, question) in questions {
             asked.spawn(ask(shared.clone(), idle.remove(&address), question, address));
         }
         tokio::select! {
             Some(Ok(Asked { address, connection, answer })) = asked.join_next() => {
-                shared.with(|coordinator| coordinator.hear(begun.elapsed(), &address, answer));
+                if shared.with(|coordinator| coordinator.hear(begun.elapsed(), &address, answer)).is_err() {
+                    sleep(REPAIR_PAUSE).await;
+                }
                 idle.extend(connection.map(|connection| (address, connection)));
             }
             _ = situations.changed() => {}

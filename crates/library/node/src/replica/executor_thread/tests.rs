@@ -106,7 +106,7 @@ fn started_with<M: StateMachine>(disk: &SlowDisk, machine: M) -> (ExecutorThread
         notifier,
         queries: Arc::new(Queries::new(domain, 1, ReplicaId::new(0))),
         space: DiskSpace::unknown(&metrics),
-        observe: Box::new(drop),
+        observe: Box::new(|_| Ok(())),
     };
     (ExecutorThread::start(executor, saver, surroundings).unwrap(), metrics)
 }

@@ -7,7 +7,7 @@ use synod_storage::{RealDisk, StateOptions, scratch_map};
 #[test]
 fn a_large_deletion_settles_within_six_checkpoints_and_rewritten_entries_do_not_prolong_that() {
     let folder = tempfile::tempdir().unwrap();
-    let (mut map, _) = scratch_map(RealDisk::open(folder.path()).unwrap(), StateOptions::within(1 << 30, 0)).unwrap();
+    let mut map = scratch_map(RealDisk::open(folder.path()).unwrap(), StateOptions::within(1 << 30, 0)).unwrap();
     (0..1000_u16).for_each(|key| drop(map.insert(&key.to_be_bytes(), &[1; 1000])));
     map.merge().unwrap();
     let mut unsaved = Unsaved::after(&map.seal());

@@ -247,7 +247,7 @@ fn parity_mends_a_record_when_it_is_read() {
             let replica = Replica::open(&disk, 0).unwrap();
             let mut inspector = replica.saver.inspector();
             let last = std::iter::repeat_with(|| inspector.read_on()).find(|it| !matches!(it, Inspected::Intact(_)));
-            assert_eq!((last, replica.executor.guard().take_repaired()), (Some(Inspected::Finished), repaired));
+            assert_eq!((last, inspector.take_repaired()), (Some(Inspected::Finished), repaired));
         }
     }
 }
@@ -256,7 +256,7 @@ fn parity_mends_a_record_when_it_is_read() {
 fn mending_a_record_leaves_its_neighbours_alone() {
     let disk = MemoryDisk::new();
     let options = StateOptions { file_bytes: 1 << 20, ..options(0) };
-    let (mut map, _) = crate::scratch_map(disk.clone(), options).unwrap();
+    let mut map = crate::scratch_map(disk.clone(), options).unwrap();
     map.never_merge();
     (0..3000_u16).for_each(|key| drop(map.insert(&key.to_be_bytes(), &[0; 100])));
     map.merge().unwrap();
@@ -399,7 +399,7 @@ fn an_untouched_disk_stays_as_it_is_while_its_damage_is_repaired_in_memory() {
         let (before, untouched) = (contents(&disk), crate::Untouched::new(disk.clone()));
         let opened = Executor::open_within(untouched, IDENTITY, Arc::new(Keys), options(usize::MAX)).unwrap();
         assert!(opened.state == root && opened.executor.service().seal().map().is_readable());
-        assert_eq!(opened.saver.repaired().len() + opened.saver.guard().take_repaired().len(), 1);
+        assert_eq!(opened.saver.repaired().len() + opened.saver.take_repaired().len(), 1);
         drop(opened);
         assert!(contents(&disk) == before);
     }

@@ -105,7 +105,7 @@ impl Replica {
             false => Log::create(disk.clone(), IDENTITY, options)?,
         };
         let cluster = cluster();
-        executor.enter(cluster.clone(), Arc::new(Vault));
+        executor.enter(cluster.clone(), Arc::new(Vault)).unwrap();
         executor.purge_with(&log);
         Ok(Self { executor, saver: saver.with_part_bytes(2000), log, cluster })
     }
@@ -155,7 +155,7 @@ impl Replica {
 
     /// Goes on until the replica says that it is rid of the secret. Calls `meanwhile` before each batch.
     fn purge(&mut self, mut meanwhile: impl FnMut(&mut Self)) -> Ended<()> {
-        while self.executor.erasing().is_some() {
+        while self.executor.erasing().unwrap().is_some() {
             assert!(self.executor.executed().get() < 100, "the purge does not end");
             meanwhile(self);
             self.step()?;
@@ -194,11 +194,11 @@ fn a_purge_leaves_no_trace_in_any_kind_of_file_and_is_not_repeated() {
         let before = traces(&disk, request);
         assert!(before.iter().any(|kind| kind.starts_with("log")), "{before:?}");
         assert!(kinds.iter().all(|kind| before.iter().any(|it| it == kind)), "{before:?}");
-        assert_eq!(replica.executor.erasing(), Some(Erasing::Files(Seq::new(SCRUBBED))));
+        assert_eq!(replica.executor.erasing().unwrap(), Some(Erasing::Files(Seq::new(SCRUBBED))));
         replica.purge(|_| ()).unwrap();
         assert_eq!(traces(&disk, request), [""; 0]);
         drop(replica);
-        assert_eq!(Replica::open(&disk, memory_bytes).unwrap().executor.erasing(), None);
+        assert_eq!(Replica::open(&disk, memory_bytes).unwrap().executor.erasing().unwrap(), None);
     }
 }
 
@@ -269,7 +269,7 @@ fn a_purge_does_not_end_while_any_state_needs_an_old_file() {
     let (mut replica, disk, request) = scrubbed_replica(ON_DISK);
     let held = replica.executor.service().seal();
     replica.step_to(60);
-    assert!(replica.executor.erasing().is_some() && !traces(&disk, request).is_empty());
+    assert!(replica.executor.erasing().unwrap().is_some() && !traces(&disk, request).is_empty());
     assert!(is_superseded(&held, &replica.executor.service().seal()));
     drop(held);
     replica.purge(|_| ()).unwrap();
