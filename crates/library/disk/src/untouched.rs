@@ -53,7 +53,7 @@ impl<D> Untouched<D> {
 
 impl<D: Disk> Disk for Untouched<D> {
     type File = UntouchedFile<D::File>;
-    type Lock = D::Lock;
+    type Lock = Option<D::Lock>;
 
     fn create(&self, name: &str) -> Result<Self::File, DiskError> {
         Err(refusal(name, Operation::Create))
@@ -80,9 +80,10 @@ impl<D: Disk> Disk for Untouched<D> {
         Ok(())
     }
 
-    /// The real lock keeps a replica from starting meanwhile.
+    /// The real lock keeps a replica from starting meanwhile. Where its file is missing, nobody holds it, and taking it
+    /// would create that file.
     fn lock(&self, name: &str) -> Result<Self::Lock, DiskError> {
-        self.disk.lock(name)
+        self.list()?.iter().any(|file| file == name).then(|| self.disk.lock(name)).transpose()
     }
 }
 

@@ -29,7 +29,7 @@ use synod_kernel::process::Memory;
 use synod_kernel::signature::Author;
 use synod_kernel::{ClientId, Epoch, ReplicaId, Signer};
 use synod_storage::log::Log;
-use synod_storage::{Identity, RealDisk};
+use synod_storage::{Identity, RealDisk, Untouched};
 
 /// The name of the descriptor in every folder.
 pub const DESCRIPTOR_FILE: &str = "descriptor.toml";
@@ -270,7 +270,7 @@ impl ReplicaFolder {
 
     /// Whether a process runs with the data of this replica.
     pub fn is_running(&self) -> bool {
-        RealDisk::open(&self.data()).is_ok_and(|disk| Log::is_open(&disk))
+        RealDisk::open(&self.data()).is_ok_and(|disk| Log::is_open(&Untouched::new(disk)))
     }
 
     /// The cluster that the replica belongs to.

@@ -140,5 +140,8 @@ fn open(path: &Path, empty: &MerkleMap) -> Result<Side, Failure> {
         return Err(unusable(path, "this replica runs; stop it, or save a snapshot of the cluster instead"));
     }
     let states = StoredStates::open(&folder).map_err(|error| Failure::new(Cause::Disk, error))?;
+    if states.seqs() == [Seq::default()] {
+        return Err(unusable(path, "this replica has no checkpoint, so there is no state to compare"));
+    }
     Ok(Side { states: States::Folder(Box::new(states)), service: folder.cluster().service().cloned() })
 }

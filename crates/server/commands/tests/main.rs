@@ -8,6 +8,7 @@ mod erasure;
 mod governance;
 mod history;
 mod import;
+mod inspection;
 mod operators;
 mod proofs;
 mod readiness;
