@@ -8,12 +8,11 @@
 
 use super::saver_thread::{Order, Saves};
 use std::convert::Infallible;
-use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::sync::{Arc, Weak};
-use std::thread;
 use std::time::Duration;
+use std::{io, iter, thread};
 use synod_net::metrics::Metrics;
 use synod_storage::{Disk, Inspected, Inspector};
 
@@ -69,8 +68,10 @@ struct Reader<D: Disk> {
 impl<D: Disk> Reader<D> {
     fn run(mut self) {
         lower_priority();
-        let mut pause = self.options.interval.min(FIRST_PAUSE_MAX);
-        while self.pause(std::mem::replace(&mut pause, self.options.interval)) {
+        for pause in pauses(self.options.interval) {
+            if !self.pause(pause) {
+                break;
+            }
             forget_cached(&self.path);
             if !self.read_all() {
                 break;
@@ -115,6 +116,11 @@ impl<D: Disk> Reader<D> {
     }
 }
 
+/// The pause before each round.
+fn pauses(interval: Duration) -> impl Iterator<Item = Duration> {
+    iter::once(interval.min(FIRST_PAUSE_MAX)).chain(iter::repeat(interval))
+}
+
 /// Logs and counts the files of records that were mended when they were read.
 pub(super) fn report_repairs(files: Vec<String>, folder: &Path, metrics: &Metrics) {
     for file in files {
@@ -143,3 +149,6 @@ fn forget_cached(folder: &Path) {
     #[cfg(not(target_os = "linux"))]
     let _ = folder;
 }
+
+#[cfg(test)]
+mod tests;
