@@ -285,6 +285,8 @@ def budget_full(site: Deployment) -> None:
         return site.status()
 
     site.expect(heading, "BUDGET FULL", status_after_writes)
+    # A gateway that nobody calls looks at its budgets only once a minute, which is as long as the check waits.
+    site.expect(heading, "NOSPACE", site.health)
     site.expect(heading, "budget of this gateway's key is full", log)
     site.follow(heading)
 
