@@ -109,7 +109,7 @@ def damaged(site: Deployment) -> None:
     site.follow(heading, ["2"], steps=[4])
     if site.state is State.ON_DISK:
         site.stop(["3"])
-        destroy((site.replica("3") / "data").glob("records-0*"))
+        destroy((site.replica("3") / "data").glob("records-*"))
         log = site.log("3")
         site.start(["3"])
         site.wait_until(log, lambda text: "the state is damaged" in text, "the replica did not miss its records")
@@ -172,7 +172,7 @@ def state_missing(site: Deployment) -> None:
     lose_states(site, ["checkpoint-0*", "parity-0*"])
     if site.state is State.ON_DISK:
         site.verify()
-        lose_states(site, ["records-0*"])
+        lose_states(site, ["records-*"])
 
 
 def lose_states(site: Deployment, patterns: list[str]) -> None:
