@@ -150,8 +150,13 @@ impl Member {
     ) -> Result<Self, RunError> {
         // The first reads may come to a damaged record. The second start then reads all records first.
         let open = || Self::start_coordinator(folder, &services);
-        let (states, thread, coordinator) =
-            open().or_else(|error| if error.is_damaged_record() { open() } else { Err(error) })?;
+        let (states, thread, coordinator) = match open() {
+            Err(error) if error.is_damaged_record() => {
+                tell_of_damage(&error);
+                open()?
+            }
+            opened => opened?,
+        };
         let (address, folder) = (folder.listen_address().to_owned(), Arc::new(folder.clone()));
         Ok(Self { folder, options, shutdown, coordinator, states: Some(states), services, address, thread })
     }
@@ -179,10 +184,7 @@ impl Member {
         loop {
             match self.live_with_states(&mut gauge, run) {
                 Err(error) if error.is_damaged_record() && reopenings < REOPENINGS_MAX => {
-                    tracing::error!(
-                        "{}; this replica reads its whole state now; check the disk",
-                        without_advice(&error)
-                    );
+                    tell_of_damage(&error);
                     reopenings += 1;
                 }
                 ended => return ended,
@@ -357,6 +359,10 @@ impl Member {
             }
         })
     }
+}
+
+fn tell_of_damage(error: &RunError) {
+    tracing::error!("{}; this replica reads its whole state now; check the disk", without_advice(error));
 }
 
 /// Takes the frames of peers while no protocol runs. No peer is admitted then.
