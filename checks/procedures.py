@@ -196,7 +196,9 @@ def rolled_back(site: Deployment) -> None:
     site.follow("Back up the whole cluster")
     backed_up = dict(site.acknowledged)
     site.verify()
-    site.write(CHECKPOINT_INTERVAL)
+    # The restored replicas must not use the lost sequence numbers again before the status has missed them. With a state
+    # on disk they may order some checkpoints of empty requests by themselves, to free space.
+    site.write(CHECKPOINT_INTERVAL * (5 if site.state is State.ON_DISK else 1))
     log = site.log(CLIENT)
     site.stop(EVERY_REPLICA)
     site.follow(restore, steps=[2, 3])
