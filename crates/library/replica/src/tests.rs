@@ -6,11 +6,11 @@ use synod_kernel::Faults;
 
 const MIB: u64 = 1 << 20;
 
-/// The terms of a development cluster of the edition, which has one client and one for each replica.
+/// The terms of a development cluster of the edition, which lists a client for each of four operators and each replica.
 fn edition(faults: u16) -> Terms {
     let (protocol, members) = (Protocol::SpeculativePbft, Membership::new(3 * faults + 1, Faults::Byzantine(faults)));
     let members = members.unwrap();
-    let (parameters, clients) = (Parameters::suited_to(protocol, &members), usize::from(members.size()) + 1);
+    let (parameters, clients) = (Parameters::suited_to(protocol, &members), usize::from(members.size()) + 4);
     Terms { protocol, parameters, members, clients, has_edition: true }
 }
 
@@ -22,7 +22,7 @@ fn least(terms: &Terms, budget: Option<u64>) -> u64 {
 #[test]
 fn the_least_limits_are_published() {
     let figures = [None, Some(256 * MIB)].map(|budget| [1, 2, 4].map(|faults| least(&edition(faults), budget) / MIB));
-    assert_eq!(figures, [[0, 0, 0], [0, 0, 0]]);
+    assert_eq!(figures, [[4736, 6464, 10_624], [3840, 5120, 8256]]);
 }
 
 #[test]
