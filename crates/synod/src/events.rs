@@ -122,7 +122,7 @@ impl<E: Serialize + DeserializeOwned> Events<E> {
         let (name, begun) = (self.name, Location::caller());
         Stream(name.as_str())
             .after(space, number)
-            .map(move |(number, event)| (number, decode(event).unwrap_or_else(|| name.fail_in(begun))))
+            .map(move |(number, event)| (number, decode(&event).unwrap_or_else(|| name.fail_in(begun))))
     }
 }
 

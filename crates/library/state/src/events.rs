@@ -12,6 +12,7 @@
 //! | a number, big-endian | the event |
 
 use crate::Space;
+use alloc::borrow::Cow;
 use alloc::vec::Vec;
 use bytes::Bytes;
 use synod_kernel::plain;
@@ -75,12 +76,12 @@ impl Stream<'_> {
     }
 
     /// The events after a number that are kept, with their numbers.
-    pub fn after<'s>(self, space: &'s Space<'_>, number: u64) -> impl Iterator<Item = (u64, &'s Bytes)> + use<'s> {
+    pub fn after<'s>(self, space: &'s Space<'_>, number: u64) -> impl Iterator<Item = (u64, Cow<'s, Bytes>)> + use<'s> {
         let Head { dropped, last, .. } = self.head(space);
         let first = number.max(dropped).saturating_add(1);
         let (from, to) = (self.key(&first.to_be_bytes()), self.key(&last.saturating_add(1).to_be_bytes()));
         let space: &'s Space<'s> = space;
-        (first..=last).zip(space.range(&from, Some(&to)).map(|(_, event)| event))
+        (first..=last).zip(space.scan(&from, Some(&to)).map(|(_, event)| event))
     }
 
     /// The events after a number, with at most `room` bytes unless the first event alone has more.
@@ -95,7 +96,7 @@ impl Stream<'_> {
                     if bytes > room.min(PAGE_BYTES) && !events.is_empty() {
                         break;
                     }
-                    events.push(event.clone());
+                    events.push(event.into_owned());
                 }
                 Page::Events(events)
             }
@@ -104,7 +105,7 @@ impl Stream<'_> {
 
     fn head(self, space: &Space<'_>) -> Head {
         let stored: Head =
-            space.get(&self.key(&[])).and_then(|head| plain::decode(head.clone()).ok()).unwrap_or_default();
+            space.value(&self.key(&[])).and_then(|head| plain::decode(head.into_owned()).ok()).unwrap_or_default();
         let first = space.past().restored_at;
         if stored.dropped < first { Head { dropped: first, last: first, bytes: 0 } } else { stored }
     }

@@ -34,6 +34,9 @@ pub const MAX_BATCH_RESULTS: usize = MAX_BATCH_REQUESTS * ROOM_PER_REQUEST + ROO
 /// client learns that only after it has read these results, so it cannot ask for results faster than it reads them.
 const RESULTS_OF_CLIENT: usize = MAX_RESULT_BYTES;
 
+/// Bytes that a read may write before its writes go to the disk, although they will be thrown away.
+const UNMERGED_READ_BYTES: usize = 32 << 20;
+
 /// Bytes of an encoded [`Resolution`] without its results, and of an encoded result without its content.
 const BODY_BYTES: usize = 32 + 5;
 const RESULT_BYTES: usize = 4;
@@ -238,7 +241,7 @@ impl<M: StateMachine> Service<M> {
             return Some(result);
         }
         let (mut map, mut journal) = (self.map.clone(), Journal::default());
-        map.never_merge();
+        map.postpone_merge(UNMERGED_READ_BYTES);
         let context = Context { client, seq, index: 0, room: MAX_RESULT_BYTES - BODY_BYTES - RESULT_BYTES };
         let mut recorder = self.recorder(client, Digest::ZERO);
         let space = Space::journaled(&mut map, &mut journal).in_edition(self.edition()).recorded_by(recorder.as_mut());

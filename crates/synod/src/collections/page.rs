@@ -5,7 +5,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use synod_state::Space;
 
-/// Entries that [`Map::for_each`] has in memory at a time, at most.
+/// Entries that [`Map::for_each`] reads from one copy of the state. Earlier migrations have to replay with this number.
 const AT_ONCE: usize = 100;
 
 /// Some entries of a map, in order, for an answer.
@@ -35,18 +35,18 @@ impl<K: OwnedKey, V: Serialize + DeserializeOwned> Map<K, V> {
 
     /// Calls `visit` with each entry in order, and lets it write. So a migration needs little memory for a large map.
     ///
-    /// The entries are read a hundred at a time. `visit` may therefore change or remove the entry that it is given, and
-    /// write to other collections, but should leave the other entries of this map alone.
+    /// One entry is in memory at a time, but each hundred are read as they were before the first of them was visited.
+    /// `visit` may therefore change or remove the entry that it is given, and write to other collections, but should
+    /// leave the other entries of this map alone.
     #[track_caller]
     pub fn for_each(&self, space: &mut Space<'_>, mut visit: impl FnMut(&mut Space<'_>, K, V)) {
-        let mut cursor = None;
-        loop {
-            let Page { entries, next } = self.page(space, cursor.as_ref(), AT_ONCE);
-            entries.into_iter().for_each(|(key, value)| visit(space, key, value));
-            cursor = next;
-            if cursor.is_none() {
-                return;
-            }
+        let mut next = Some(self.name.prefix());
+        while let Some(from) = next {
+            let mut before = space.to_map();
+            let before = Space::new(&mut before);
+            let mut entries = self.between(&before, from, self.name.end());
+            entries.by_ref().take(AT_ONCE).for_each(|(key, value)| visit(space, key, value));
+            next = entries.next().map(|(key, _)| self.name.of(&key));
         }
     }
 }

@@ -3,6 +3,7 @@
 
 use super::*;
 use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use synod_state::map::MerkleMap;
 
 const WORDS: Map<String, u64> = Map::new("words");
@@ -117,6 +118,25 @@ fn pages_and_a_visit_cover_a_map_once_while_its_entries_are_removed() {
         visited.push(number);
     });
     assert!(visited.into_iter().eq(0..250) && NUMBERS.iter(&space).next().is_none());
+}
+
+#[test]
+fn a_visit_has_one_value_in_memory_at_a_time() {
+    static DECODED: AtomicU64 = AtomicU64::new(0);
+    #[derive(serde::Serialize, serde::Deserialize)]
+    #[serde(from = "String")]
+    struct Counted(String);
+    impl From<String> for Counted {
+        fn from(text: String) -> Self {
+            DECODED.fetch_add(1, Relaxed);
+            Self(text)
+        }
+    }
+    let mut map = MerkleMap::new();
+    let mut space = Space::new(&mut map);
+    (0..10).for_each(|number| NUMBERS.insert(&mut space, &number, &String::new()));
+    Map::<u64, Counted>::new("word").for_each(&mut space, |_, number, _| assert_eq!(DECODED.load(Relaxed), number + 1));
+    assert_eq!(DECODED.load(Relaxed), 10);
 }
 
 #[test]

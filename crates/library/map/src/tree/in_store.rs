@@ -36,10 +36,11 @@ impl MerkleMap {
         self.overflow.get_or_insert_with(|| (store.clone(), store.layout().memory_bytes));
     }
 
-    /// Has this clone keep all its writes in memory, because it will be dropped.
+    /// Has this clone keep so many more bytes of writes in memory before it is merged, because it will be dropped.
     #[doc(hidden)]
-    pub fn never_merge(&mut self) {
-        self.overflow.iter_mut().for_each(|(_, limit)| *limit = usize::MAX);
+    pub fn postpone_merge(&mut self, bytes: usize) {
+        let size = self.memory_bytes();
+        self.overflow.iter_mut().for_each(|(_, limit)| *limit = size.max(*limit).saturating_add(bytes));
     }
 
     /// Frees the entries that the map has read from its store and lent out by reference.

@@ -257,7 +257,7 @@ fn mending_a_record_leaves_its_neighbours_alone() {
     let disk = MemoryDisk::new();
     let options = StateOptions { file_bytes: 1 << 20, ..options(0) };
     let mut map = crate::scratch_map(disk.clone(), options).unwrap();
-    map.never_merge();
+    map.postpone_merge(usize::MAX);
     (0..3000_u16).for_each(|key| drop(map.insert(&key.to_be_bytes(), &[0; 100])));
     map.merge().unwrap();
     let records = crate::records::Records::open(disk.clone(), options).unwrap();
