@@ -342,7 +342,7 @@ impl<M: StateMachine> Service<M> {
         let (mut answer, after) = authority
             .execute(&mut self.map, request, seq, &mut |map, to| migrate(machine, &mut Space::new(map), to))?;
         if !after.voted.is_empty() {
-            course.recorder = self.recorder(OPERATORS, request.digest());
+            course.recorder = self.recorder(OPERATORS, request.digest()).map(|it| it.for_request(seq, request));
             answer = SystemAnswer::Executed { results: self.apply_voted(course, request.key().client, &after.voted) };
             course.recorder.take().into_iter().for_each(|recorder| recorder.finish(&mut self.map, seq, request));
         }
@@ -369,7 +369,7 @@ impl<M: StateMachine> Service<M> {
 
     fn run(&mut self, course: &mut Course<'_, '_, M>, request: &Request, slot: Slot) -> Execution {
         let seq = course.seq;
-        course.recorder = self.recorder(request.key().client, request.digest());
+        course.recorder = self.recorder(request.key().client, request.digest()).map(|it| it.for_request(seq, request));
         let result = match self.apply(course, request) {
             Some(results) => Resolution::encoded(request, ReplyBody::Executed(results)),
             None => sessions::forgotten(request, seq),

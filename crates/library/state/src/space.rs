@@ -184,6 +184,20 @@ impl<'a> Space<'a> {
         self.recorder.as_deref_mut()
     }
 
+    /// Has the recorder write what it has noted, if that is much. A service that describes its changes calls this after
+    /// each of them, and not within an [attempt](Space::attempt).
+    #[doc(hidden)]
+    pub fn relieve_recorder(&mut self) {
+        let recorder = self.recorder.as_deref_mut().filter(|recorder| recorder.is_full());
+        if let Some((recorder, journal)) = recorder.zip(self.journal.as_deref_mut()) {
+            // The journal does not list these writes, so only its copy can take them back.
+            journal.copy.get_or_insert_with(|| self.map.clone());
+            journal.is_writing = true;
+            recorder.write_early(self.map);
+            journal.is_writing = false;
+        }
+    }
+
     /// The audit log before this request.
     #[doc(hidden)]
     pub fn audit_log(&self) -> Log<'_> {
@@ -428,7 +442,8 @@ pub(crate) struct Journal {
     /// The keys that the operation has written to, with the values that they had before.
     before: BTreeMap<Vec<u8>, Before>,
     held_bytes: usize,
-    /// The map as it was when the operation went on beyond [`JOURNAL_ENTRIES`] or [`JOURNAL_BYTES`].
+    /// The map as it was when the operation went on beyond [`JOURNAL_ENTRIES`] or [`JOURNAL_BYTES`], or when it first
+    /// had records of the audit log written.
     copy: Option<MerkleMap>,
     /// Whether a write is in progress.
     is_writing: bool,

@@ -324,6 +324,13 @@ impl KeyValue {
     pub(crate) fn size(&self) -> usize {
         4 + self.key.len() + 4 + self.value.len() + 4 * 8
     }
+
+    /// A copy that does not keep the record or the message in memory from which the key was read.
+    #[must_use]
+    pub fn detached(&self) -> Self {
+        let mut value = Bytes::from([&self.key[..], &self.value].concat());
+        Self { key: value.split_to(self.key.len()), value, ..*self }
+    }
 }
 
 impl Event {

@@ -17,6 +17,10 @@
 //! }
 //! ```
 
+mod rank;
+
+pub(crate) use rank::Source;
+
 use crate::answer::{KeyValue, RangeResponse};
 use crate::number::Revision;
 use crate::operation::{RangeRequest, SortOrder, SortTarget};
@@ -24,7 +28,7 @@ use crate::range::KeyRange;
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use bytes::Bytes;
-use core::cmp::Reverse;
+use rank::Rank;
 
 /// Puts the answer to a range together. A piece takes time for its own keys only.
 pub struct Pieces<'r> {
@@ -37,7 +41,9 @@ impl<'r> Pieces<'r> {
     /// Begins with the response to [`RangeRequest::first`].
     pub fn new(request: &'r RangeRequest, first: RangeResponse) -> Self {
         let so_far = RangeResponse { revision: first.revision, ..RangeResponse::default() };
-        let page = Page { drops_values: request.first().keys_only, ..Page::new(request, usize::MAX) };
+        // The few keys that stay of a piece must not keep all of it in memory.
+        let detaches = request.limit > 0 && !request.is_in_key_order();
+        let page = Page { drops_values: request.first().keys_only, detaches, ..Page::new(request, usize::MAX) };
         let mut pieces = Self { page, so_far };
         pieces.add(first);
         pieces
@@ -51,7 +57,7 @@ impl<'r> Pieces<'r> {
     /// Adds the response to [`Pieces::rest`].
     pub fn add(&mut self, piece: RangeResponse) {
         for kv in piece.kvs {
-            self.page.offer(kv);
+            self.page.offer(kv, None);
         }
         self.so_far.more |= piece.more || self.page.more;
         self.so_far.count += piece.count;
@@ -106,31 +112,6 @@ impl RangeRequest {
         is_within(kv.mod_revision, self.min_mod_revision, self.max_mod_revision)
             && is_within(kv.create_revision, self.min_create_revision, self.max_create_revision)
     }
-
-    /// What comes first. Keys with equal ranks are in key order.
-    fn rank(&self, kv: &KeyValue) -> Rank {
-        let number = match self.sort_target {
-            SortTarget::Key | SortTarget::Value => {
-                let bytes = if self.sort_target == SortTarget::Key { &kv.key } else { &kv.value };
-                return match self.sort_order {
-                    SortOrder::Descend => Rank::Greatest(Reverse(bytes.clone())),
-                    SortOrder::None | SortOrder::Ascend => Rank::Least(bytes.clone()),
-                };
-            }
-            SortTarget::Version => kv.version.get(),
-            SortTarget::Create => kv.create_revision.get(),
-            SortTarget::Mod => kv.mod_revision.get(),
-        };
-        Rank::Number(if self.sort_order == SortOrder::Descend { !number } else { number })
-    }
-}
-
-/// What a key is sorted by. All keys of one page have the same variant.
-#[derive(PartialEq, Eq, PartialOrd, Ord)]
-enum Rank {
-    Number(i64),
-    Least(Bytes),
-    Greatest(Reverse<Bytes>),
 }
 
 /// The first keys of those that were offered, as many as the request's limit allows. Keys are offered in key order,
@@ -139,10 +120,12 @@ pub(crate) struct Page<'r> {
     request: &'r RangeRequest,
     limit: usize,
     drops_values: bool,
+    /// Whether it keeps [copies](KeyValue::detached) of the keys and values that it is offered.
+    pub(crate) detaches: bool,
     /// The keys, if the request wants them in key order.
     listed: Vec<KeyValue>,
     /// The keys, if it wants another order.
-    ranked: BTreeMap<(Rank, Bytes), KeyValue>,
+    ranked: BTreeMap<(Rank<'r>, Bytes), KeyValue>,
     /// Whether a key was left out for the limit.
     more: bool,
     /// Bytes that further keys may take.
@@ -157,6 +140,7 @@ impl<'r> Page<'r> {
             request,
             limit,
             drops_values: request.keys_only,
+            detaches: false,
             listed: Vec::new(),
             ranked: BTreeMap::new(),
             more: false,
@@ -174,15 +158,19 @@ impl<'r> Page<'r> {
     }
 
     /// Adds a key if it belongs to the page. Returns whether it fits; if not, the page stays as it is.
-    pub(crate) fn offer(&mut self, mut kv: KeyValue) -> bool {
+    /// With a `source`, a page that is sorted by values which it does not show need not keep them either.
+    pub(crate) fn offer(&mut self, mut kv: KeyValue, source: Option<Source<'r>>) -> bool {
         if !self.request.is_met(&kv) {
             return true;
         }
         if self.drops_values {
             // The key is a part of the record that has the value, and would keep that record in memory.
             kv.key = Bytes::copy_from_slice(&kv.key);
+        } else if self.detaches {
+            kv = kv.detached();
         }
-        let sort_key = (!self.request.is_in_key_order()).then(|| (self.request.rank(&kv), kv.key.clone()));
+        let rank = || Rank::of(self.request, &kv, source.filter(|_| self.drops_values));
+        let sort_key = (!self.request.is_in_key_order()).then(|| (rank(), kv.key.clone()));
         if self.drops_values {
             kv.value = Bytes::new();
         }

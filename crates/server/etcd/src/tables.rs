@@ -313,6 +313,11 @@ impl<'s, 'a> Tables<'s, 'a> {
         self.space.recorder_mut()
     }
 
+    /// Lets the recorder write what it has noted of a large operation.
+    pub(crate) fn relieve_recorder(&mut self) {
+        self.space.relieve_recorder();
+    }
+
     /// Counts work for the client of the operation.
     pub(crate) fn count_work(&mut self, work: usize) {
         self.space.count_work(work as u64);

@@ -1,22 +1,21 @@
 //! Records what one request changes, and charges the budgets.
 //!
-//! What an operation notes counts only if the operation is kept. The log is written once, after the whole request.
+//! What an operation notes counts only if the operation is kept. `writing` puts it into the state.
 
-use super::displaced::{self, Displacement, counted_history};
-use super::record::digest_of;
-use super::{Account, Entry, Event, HEAD, Head, Log, MAX_NOTED_BYTES, OPERATORS, RECORDS, Record, Salt};
-use super::{settle, write};
+mod writing;
+
+use super::displaced::{Displacement, counted_history};
+use super::{Account, Entry, Event, Head, Log, MAX_NOTED_BYTES, OPERATORS, Record, Salt};
 use crate::{Authority, Records};
 use alloc::collections::BTreeMap;
 use alloc::string::String;
 use alloc::vec::Vec;
 use bytes::Bytes;
 use synod_kernel::descriptor::{Budget, ClientEntry, Retention, Rights};
-use synod_kernel::{ClientId, Digest, Encode, Request, Seq};
+use synod_kernel::{ClientId, Digest, Encode, RequestKey, Seq};
 use synod_map::MerkleMap;
+use writing::Written;
 
-/// A record takes no further entry once it has so many bytes.
-const RECORD_BYTES: usize = 3 << 10;
 /// Bytes that a record takes in the state besides its encoding, about.
 const OVERHEAD_BYTES: usize = 100;
 /// Bytes of a user's name that a prepaid deletion records, at most.
@@ -56,6 +55,8 @@ struct Notes {
     has_removed_expired: bool,
     retained_bytes: i64,
     task: Option<Option<Bytes>>,
+    /// What is in the state already of these notes and all earlier ones. Such entries and displacements are gone here.
+    written: Option<Written>,
 }
 
 /// The audit log as the operations of one request see it.
@@ -75,6 +76,8 @@ pub struct Recorder {
     is_described: bool,
     current: Notes,
     kept: Notes,
+    /// The batch and the request, if records may be written before the request ends.
+    request: Option<(Seq, RequestKey)>,
 }
 
 /// The budget of a client with these rights.
@@ -114,6 +117,7 @@ impl Authority {
             is_described: false,
             current: Notes::default(),
             kept: Notes::default(),
+            request: None,
         })
     }
 }
@@ -264,6 +268,9 @@ impl Recorder {
             self.note(0, None, Event::Call { operation: first, bytes: operation.len() as u64 });
         }
         let (current, kept) = (&mut self.current, &mut self.kept);
+        if let Some(written) = current.written.take() {
+            (kept.written, kept.entries, kept.displacements) = (Some(written), Vec::new(), Vec::new());
+        }
         kept.entries.append(&mut current.entries);
         kept.entry_bytes += current.entry_bytes;
         current.charges.iter().for_each(|(client, charge)| kept.charges.entry(*client).or_default().add(*charge));
@@ -278,46 +285,6 @@ impl Recorder {
     /// An operation has ended, and is undone.
     pub fn discard(&mut self) {
         (self.current, self.user, self.is_described) = (Notes::default(), None, false);
-    }
-
-    /// Writes the records and the accounts of the request, if it has changed anything.
-    pub fn finish(self, map: &mut MerkleMap, seq: Seq, request: &Request) {
-        let (client, key) = (self.client(), request.key());
-        let Self { mut head, account, kept, tariff, .. } = self;
-        let Notes { entries, mut charges, displacements, released, has_removed_expired, retained_bytes, task, .. } =
-            kept;
-        if has_removed_expired {
-            let mut clock = Log::of(map).clock();
-            clock.has_expired_history = false;
-            clock.write(map);
-        }
-        displacements.into_iter().for_each(|displacement| displaced::count(map, displacement, &mut charges));
-        released.into_iter().for_each(|by| displaced::release(map, by, head.records, &mut charges));
-        if entries.is_empty() && charges.is_empty() && retained_bytes == 0 && task.is_none() {
-            return;
-        }
-        let mut entries = entries.into_iter().peekable();
-        while entries.peek().is_some() {
-            let (mut taken, mut bytes) = (Vec::new(), 0);
-            while let Some((entry, length)) = entries.next_if(|_| bytes < RECORD_BYTES) {
-                head.revision = head.revision.max(entry.revision);
-                taken.push(Entry { revision: head.revision, ..entry });
-                bytes += length;
-            }
-            let record =
-                Record { previous: head.digest, seq, client, session: key.session, id: key.id, entries: taken };
-            let encoded = record.to_bytes();
-            write(map, RECORDS, &head.records.to_be_bytes(), &encoded);
-            (head.records, head.digest) = (head.records + 1, digest_of(&encoded));
-            charges.entry(client).or_default().history_bytes += tariff.cost(&record, encoded.len());
-        }
-        for (charged, charge) in charges {
-            let known = if charged == client { Some(account.clone()) } else { Log::of(map).account(charged) };
-            known.into_iter().for_each(|account| settle(map, account, charge));
-        }
-        head.retained_bytes = head.retained_bytes.saturating_add_signed(retained_bytes);
-        head.task = task.unwrap_or(head.task);
-        write(map, HEAD, &[], &head.to_bytes());
     }
 }
 

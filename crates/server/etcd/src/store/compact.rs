@@ -121,6 +121,7 @@ impl Store<'_, '_> {
             };
             self.tables.totals.swept = Position { index: position.index + 1, ..position };
             self.retaining(change.is_recorded(), |store| store.sweep_change(position, &change));
+            self.tables.relieve_recorder();
             read_bytes += change.kv.value.len() as u64;
             if read_bytes + (stored_bytes - self.tables.totals.bytes) >= most_bytes {
                 return;

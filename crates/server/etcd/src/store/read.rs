@@ -7,9 +7,9 @@ use crate::answer::{Answer, Event, EventKind, EventsResponse, RangeResponse};
 use crate::error::Error;
 use crate::number::Revision;
 use crate::operation::{EventsRequest, Position, RangeRequest, SortTarget};
-use crate::pages::Page;
+use crate::pages::{Page, Source};
 use crate::range::KeyRange;
-use crate::tables::{self, Change, DELETED, KEYS, entry};
+use crate::tables::{self, Change, DELETED, KEYS, Tables, entry};
 use crate::{MAX_KEY_BYTES, MAX_VISITED};
 use alloc::borrow::Cow;
 use alloc::boxed::Box;
@@ -58,8 +58,12 @@ impl<'s, 'a> Store<'s, 'a> {
 
     fn range_at(&mut self, at: Option<Revision>, request: &RangeRequest) -> Result<RangeResponse, Error> {
         let capacity = self.bytes_left.saturating_sub(RANGE_BYTES);
+        let tables = &self.tables;
+        let read = |position| change_in(tables, position).kv.value;
         // The key to continue from needs some, too.
         let mut page = Page::new(request, capacity - (4 + MAX_KEY_BYTES).min(capacity / 4));
+        // A hundred thousand tiny keys could each keep a whole record in memory.
+        page.detaches = self.may_visit_many;
         let pays_for_values = self.may_visit_many && request.sort_target == SortTarget::Value;
         let (mut visits, mut count, mut next) = (self.visits, 0, None);
         for (key, written) in self.keys(&request.range, at) {
@@ -68,9 +72,10 @@ impl<'s, 'a> Store<'s, 'a> {
             let fits = left.is_some()
                 && match &written {
                     Some(written) if page.is_open() => {
-                        let kv = self.change(written.position()).kv;
+                        let position = written.position();
+                        let kv = self.change(position).kv;
                         ranking = if pays_for_values { kv.value.len() / RANKED_BYTES * VISIT } else { 0 };
-                        page.offer(kv)
+                        page.offer(kv, Some(Source { position, read: &read }))
                     }
                     Some(_) | None => true,
                 };
@@ -81,14 +86,13 @@ impl<'s, 'a> Store<'s, 'a> {
             visits = left.unwrap_or(0).saturating_sub(ranking + self.searched.take() * VISIT);
             count += u64::from(written.is_some());
         }
-        let has_not_begun = visits == self.visits;
+        let (has_not_begun, (kvs, more)) = (visits == self.visits, page.finish());
         self.leave_visits(visits);
         // Without their values, the parts could not be sorted by them.
         let cannot_be_joined = request.keys_only && request.sort_target == SortTarget::Value;
         if next.is_some() && (has_not_begun || cannot_be_joined) {
             return Err(Error::AnswerTooLarge);
         }
-        let (kvs, more) = page.finish();
         kvs.iter().try_for_each(|kv| self.show(kv))?;
         Ok(RangeResponse { revision: self.revision(), kvs, more, count, next })
     }
@@ -158,7 +162,7 @@ impl<'s, 'a> Store<'s, 'a> {
 
     /// What was changed at a position.
     pub(super) fn change(&self, position: Position) -> Change {
-        tables::read(self.tables.get(&tables::change(position)).expect("what is referred to is there"))
+        change_in(&self.tables, position)
     }
 
     /// All changes from a position on, in order.
@@ -232,4 +236,8 @@ impl<'s, 'a> Store<'s, 'a> {
         let position = previous.filter(|_| is_shown).and_then(at_before);
         Event { kind, kv, prev_kv: position.map(|position| self.change(position).kv) }
     }
+}
+
+fn change_in(tables: &Tables<'_, '_>, position: Position) -> Change {
+    tables::read(tables.get(&tables::change(position)).expect("what is referred to is there"))
 }

@@ -119,7 +119,7 @@ impl Store<'_, '_> {
         let (mut kvs, mut bytes) = (Vec::new(), 0);
         for kv in self.positions(range).map(|position| self.change(position).kv) {
             bytes += kv.size();
-            kvs.push(kv);
+            kvs.push(kv.detached());
             if bytes > self.bytes_left {
                 break;
             }
@@ -151,5 +151,6 @@ impl Store<'_, '_> {
         self.charge_change(&mut change, old);
         let is_history = change.kind == EventKind::Delete;
         self.retaining(is_history, |store| store.tables.set(&tables::change(position), &change.to_bytes()));
+        self.tables.relieve_recorder();
     }
 }

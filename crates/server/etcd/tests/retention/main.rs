@@ -5,6 +5,8 @@ extern crate alloc;
 
 mod budgets;
 mod cluster;
+#[path = "../../../../library/state/tests/memory/disk.rs"]
+mod disk;
 #[path = "../../../../library/state/src/fixture.rs"]
 #[allow(dead_code, reason = "other crates use the rest")]
 mod fixture;

@@ -1,0 +1,136 @@
+//! Puts what a request has noted into the state.
+//!
+//! Most requests are written once, when they have ended. A request that notes much has its full records and its
+//! displacements written while it runs, so that they do not fill the memory. No operation can see these: the head of
+//! the log and the accounts change only at the end. The state after the request is the same either way.
+
+use super::{Charge, Notes, Recorder};
+use crate::audit::record::digest_of;
+use crate::audit::{Entry, HEAD, Head, Log, RECORDS, Record, displaced, settle, write};
+use alloc::collections::BTreeMap;
+use alloc::vec::Vec;
+use synod_kernel::{ClientId, Digest, Encode, Request, RequestKey, Seq};
+use synod_map::MerkleMap;
+
+/// A record takes no further entry once it has so many bytes.
+const RECORD_BYTES: usize = 3 << 10;
+/// Entries and displacements that a request keeps in memory, about. That is many more than fill a record.
+const UNWRITTEN_MAX: usize = 1024;
+
+/// How far the notes of a request are in the state.
+#[derive(Clone, Debug)]
+pub(super) struct Written {
+    /// What the head of the log will have.
+    records: u64,
+    digest: Digest,
+    revision: u64,
+    /// What the records and the displacements cost.
+    charges: BTreeMap<ClientId, Charge>,
+}
+
+impl Written {
+    fn nothing(head: &Head) -> Self {
+        Self { records: head.records, digest: head.digest, revision: head.revision, charges: BTreeMap::new() }
+    }
+}
+
+impl Recorder {
+    /// The same for an ordered request, whose records may be [written early](Self::write_early).
+    #[must_use]
+    pub fn for_request(self, seq: Seq, request: &Request) -> Self {
+        Self { request: Some((seq, request.key())), ..self }
+    }
+
+    /// Whether so much is noted that it should be [written early](Self::write_early).
+    pub fn is_full(&self) -> bool {
+        let count = |notes: &Notes| notes.entries.len() + notes.displacements.len();
+        let earlier = if self.current.written.is_some() { 0 } else { count(&self.kept) };
+        self.request.is_some() && earlier + count(&self.current) >= UNWRITTEN_MAX
+    }
+
+    /// Writes the displacements and the full records that are noted so far. If the current operation is
+    /// [discarded](Self::discard), the caller has to take these writes back.
+    pub fn write_early(&mut self, map: &mut MerkleMap) {
+        let Some(request) = self.request else { return };
+        let Self { head, current, kept, .. } = self;
+        let mut written = current.written.take().unwrap_or_else(|| {
+            // The notes of earlier operations stay as they are until this one is kept.
+            current.entries.splice(..0, kept.entries.iter().cloned());
+            current.displacements.splice(..0, kept.displacements.iter().copied());
+            kept.written.clone().unwrap_or_else(|| Written::nothing(head))
+        });
+        current.displacements.drain(..).for_each(|it| displaced::count(map, it, &mut written.charges));
+        let entries = core::mem::take(&mut current.entries);
+        self.current.entries = self.write_full_records(map, request, entries, &mut written);
+        self.current.written = Some(written);
+    }
+
+    /// Writes the records and the accounts of the request, if it has changed anything.
+    pub fn finish(mut self, map: &mut MerkleMap, seq: Seq, request: &Request) {
+        let (client, request, kept) = (self.client(), (seq, request.key()), core::mem::take(&mut self.kept));
+        let Notes { entries, charges, displacements, released, retained_bytes, task, .. } = kept;
+        if kept.has_removed_expired {
+            let mut clock = Log::of(map).clock();
+            clock.has_expired_history = false;
+            clock.write(map);
+        }
+        let mut written = kept.written.unwrap_or_else(|| Written::nothing(&self.head));
+        charges.into_iter().for_each(|(client, charge)| written.charges.entry(client).or_default().add(charge));
+        displacements.into_iter().for_each(|it| displaced::count(map, it, &mut written.charges));
+        released.into_iter().for_each(|by| displaced::release(map, by, self.head.records, &mut written.charges));
+        if entries.is_empty() && written.charges.is_empty() && retained_bytes == 0 && task.is_none() {
+            return;
+        }
+        let rest = self.write_full_records(map, request, entries, &mut written);
+        if !rest.is_empty() {
+            self.write_record(map, request, rest, &mut written);
+        }
+        let (Self { head, account, .. }, Written { records, digest, revision, charges }) = (self, written);
+        for (charged, charge) in charges {
+            let known = if charged == client { Some(account.clone()) } else { Log::of(map).account(charged) };
+            known.into_iter().for_each(|account| settle(map, account, charge));
+        }
+        let (retained_bytes, task) =
+            (head.retained_bytes.saturating_add_signed(retained_bytes), task.unwrap_or(head.task));
+        write(map, HEAD, &[], &Head { records, digest, revision, retained_bytes, task, ..head }.to_bytes());
+    }
+
+    /// Returns the last entries, which do not fill a record.
+    fn write_full_records(
+        &self,
+        map: &mut MerkleMap,
+        request: (Seq, RequestKey),
+        entries: Vec<(Entry, usize)>,
+        written: &mut Written,
+    ) -> Vec<(Entry, usize)> {
+        let (mut taken, mut bytes) = (Vec::new(), 0);
+        for (entry, length) in entries {
+            taken.push((entry, length));
+            bytes += length;
+            if bytes >= RECORD_BYTES {
+                self.write_record(map, request, core::mem::take(&mut taken), written);
+                bytes = 0;
+            }
+        }
+        taken
+    }
+
+    fn write_record(
+        &self,
+        map: &mut MerkleMap,
+        (seq, key): (Seq, RequestKey),
+        entries: Vec<(Entry, usize)>,
+        written: &mut Written,
+    ) {
+        let in_order = |(entry, _): (Entry, usize)| {
+            written.revision = written.revision.max(entry.revision);
+            Entry { revision: written.revision, ..entry }
+        };
+        let (client, entries) = (self.client(), entries.into_iter().map(in_order).collect());
+        let record = Record { previous: written.digest, seq, client, session: key.session, id: key.id, entries };
+        let encoded = record.to_bytes();
+        write(map, RECORDS, &written.records.to_be_bytes(), &encoded);
+        (written.records, written.digest) = (written.records + 1, digest_of(&encoded));
+        written.charges.entry(client).or_default().history_bytes += self.tariff.cost(&record, encoded.len());
+    }
+}
