@@ -54,7 +54,7 @@ pub use operation::{
 };
 pub use pages::Pieces;
 pub use question::Question;
-pub use range::KeyRange;
+pub use range::{KeyRange, Ranges};
 pub use request::{Caller, Request};
 pub use rights::KeyRights;
 pub use store::{

@@ -37,7 +37,7 @@ impl KeyRange {
     }
 
     /// Whether its end is not behind its beginning, so that no key can be in it.
-    pub(crate) fn is_inverted(&self) -> bool {
+    pub fn is_inverted(&self) -> bool {
         !self.is_one() && self.end().is_some_and(|end| end <= &self.key[..])
     }
 }
@@ -45,7 +45,7 @@ impl KeyRange {
 /// The keys of several ranges, as ranges that do not touch: their first keys, and the first key behind each, if there
 /// is one.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Ranges(BTreeMap<Bytes, Option<Bytes>>);
+pub struct Ranges(BTreeMap<Bytes, Option<Bytes>>);
 
 impl Ranges {
     /// The keys that begin with one of these prefixes.
@@ -60,7 +60,7 @@ impl Ranges {
     }
 
     /// Adds the keys of a range that is not inverted.
-    pub(crate) fn add(&mut self, range: &KeyRange) {
+    pub fn add(&mut self, range: &KeyRange) {
         let (mut first, mut end) = (range.key.clone(), range.end().map(Bytes::copy_from_slice));
         if range.is_one() {
             end = Some([&range.key[..], &[0]].concat().into());
@@ -88,7 +88,7 @@ impl Ranges {
     }
 
     /// Whether all keys of a range are in them.
-    pub(crate) fn contain(&self, range: &KeyRange) -> bool {
+    pub fn contain(&self, range: &KeyRange) -> bool {
         if range.is_one() { self.end_at(&range.key).is_some() } else { self.span(&range.key, range.end()) }
     }
 

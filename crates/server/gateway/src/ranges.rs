@@ -66,17 +66,16 @@ impl Gateway {
         mut pieces: Pieces<'_>,
         ask: fn(RangeRequest) -> Operation,
     ) -> Result<(RangeResponse, Option<Share>), Status> {
-        let (mut share, (keys, bytes)) = (None, pieces.size());
-        let mut uncounted = memory::taken_by_keys(keys, bytes);
+        let (mut share, mut counted) = (None, 0);
         while let Some(rest) = pieces.rest() {
-            let piece = self.piece(consistency, ask(rest)).await?;
-            // Keys that are sorted out later count, too: those that stay keep their whole piece in memory.
-            uncounted += memory::taken_by(&piece);
-            if share.is_some() || uncounted > SHORT_BYTES_MAX {
-                self.long_answers.add(share.get_or_insert_default(), std::mem::take(&mut uncounted))?;
+            pieces.add(self.piece(consistency, ask(rest)).await?);
+            let (keys, bytes) = pieces.size();
+            let taken = memory::taken_by_keys(keys, bytes);
+            if taken > counted.max(SHORT_BYTES_MAX) {
+                self.long_answers.add(share.get_or_insert_default(), taken - counted)?;
+                counted = taken;
             }
-            pieces.add(piece);
-            if pieces.size().1 > ANSWER_BYTES_MAX {
+            if bytes > ANSWER_BYTES_MAX {
                 return Err(long::too_long());
             }
         }

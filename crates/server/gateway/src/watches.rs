@@ -5,6 +5,7 @@
 //! feed does not have it any more. So a slow client needs no memory: it continues from the store, until that has
 //! forgotten the events and the watch is cancelled.
 
+mod batch;
 mod delivery;
 mod feed;
 mod follow;

@@ -4,7 +4,7 @@ use super::Served;
 use super::maintenance::compare_stream;
 use super::store::Memory;
 use super::watches::{Watching, prefix};
-use crate::api::etcdserverpb as pb;
+use crate::api::{etcdserverpb as pb, mvccpb};
 use crate::{Answered, Backend, CallError, Options};
 use bytes::Bytes;
 use std::sync::Arc;
@@ -138,6 +138,77 @@ async fn a_watch_gets_a_large_revision_in_one_message_or_in_fragments() {
         let fragment = fragmented.next().await;
         assert!(fragment.events == [event.clone()] && fragment.fragment == (index < 11), "{index}");
     }
+}
+
+#[tokio::test]
+async fn a_revision_beyond_the_memory_for_long_answers_reaches_the_watches_that_need_little_of_it_at_once() {
+    let options = Options { long_answers_bytes: 48 * MIB, ..Options::default() };
+    let gateway = Served::with_options(Arc::new(Memory::default()), options).await;
+    gateway.store.fill(60, 2, MIB, 0);
+    let start = async |request| {
+        let mut watching = Watching::start(&gateway).await;
+        watching.create(request).await;
+        watching
+    };
+    let in_fragments = pb::WatchCreateRequest { prev_kv: true, fragment: true, ..prefix("k", "l") };
+    let (mut fragmented, mut keys) = (start(in_fragments.clone()).await, start(prefix("k", "l")).await);
+    let mut last = start(pb::WatchCreateRequest { prev_kv: true, ..prefix("k58", "l") }).await;
+    let filters = vec![pb::watch_create_request::FilterType::Nodelete.into()];
+    let mut puts = start(pb::WatchCreateRequest { prev_kv: true, filters, ..prefix("k", "l") }).await;
+    let start_revision = delete_all(&gateway, false).await.unwrap().header.unwrap().revision;
+    let later = gateway.put("k99", "later").await;
+    let mut late = start(pb::WatchCreateRequest { start_revision, ..in_fragments }).await;
+    let has_value = |event: &mvccpb::Event| event.prev_kv.as_ref().is_some_and(|kv| kv.value.len() == MIB);
+    for watching in [&mut fragmented, &mut late] {
+        for number in 0..60 {
+            let answer = watching.next().await;
+            assert!(
+                has_value(&answer.events[0]) && answer.events[0].kv.as_ref().unwrap().key == format!("k{number:02}")
+            );
+            assert!(answer.events.len() == 1 && answer.fragment == (number < 59), "{number}");
+        }
+        assert_eq!(watching.events().await.1[0].2, later);
+    }
+    assert!(keys.next().await.events.len() >= 60);
+    assert_eq!(last.next().await.events.iter().filter(|event| has_value(event)).count(), 2);
+    assert_eq!(puts.events().await.1[0].2, later);
+}
+
+#[tokio::test]
+async fn a_stream_ends_if_a_compaction_takes_the_rest_of_a_revision_of_which_it_has_had_fragments() {
+    let gateway = Served::start().await;
+    gateway.store.fill(60, 2, MIB, 0);
+    let mut watching = Watching::start(&gateway).await;
+    watching.create(pb::WatchCreateRequest { prev_kv: true, fragment: true, ..prefix("k", "l") }).await;
+    delete_all(&gateway, false).await.unwrap();
+    assert!(watching.next().await.fragment);
+    gateway.store.run(Operation::Compact { revision: Revision::new(gateway.put("z", "").await) });
+    let status = loop {
+        match watching.answers.message().await {
+            Ok(answer) => assert!(answer.unwrap().fragment, "a client would take a part for the whole"),
+            Err(status) => break status,
+        }
+    };
+    assert_eq!(status.code(), Code::Unavailable);
+}
+
+#[tokio::test]
+async fn a_sorted_range_with_a_limit_needs_memory_only_for_the_keys_that_stay() {
+    let options = Options { long_answers_bytes: 8 * MIB, ..Options::default() };
+    let gateway = Served::with_options(Arc::new(Memory::default()), options).await;
+    gateway.store.fill(30, 2, MIB, 0);
+    let (sort_order, sort_target) = (pb::range_request::SortOrder::Descend, pb::range_request::SortTarget::Mod);
+    let (sort_order, sort_target) = (sort_order.into(), sort_target.into());
+    let newest = pb::RangeRequest {
+        key: "k".into(),
+        range_end: "l".into(),
+        limit: 5,
+        sort_order,
+        sort_target,
+        ..Default::default()
+    };
+    let listed: pb::RangeResponse = gateway.call("KV/Range", newest).await.unwrap();
+    assert!(listed.kvs.iter().map(|kv| &kv.key).eq(["k29", "k28", "k27", "k26", "k25"]));
 }
 
 #[tokio::test]

@@ -1,6 +1,6 @@
 //! Turns the events for one watch into one message, or into fragments if its client has asked for that.
 
-use super::feed::size;
+use super::batch::size;
 use crate::api::{etcdserverpb as pb, mvccpb};
 use crate::calls::framing::Encoded;
 use crate::long::{Pool, SHORT_BYTES_MAX};

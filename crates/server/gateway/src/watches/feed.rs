@@ -4,15 +4,14 @@
 //! these, and says in the same answer which keys the gateway may read. A batch serves only watches within those keys,
 //! so a watch whose right is taken away ends before it misses an event.
 
+use super::batch::{Batch, Needs, Omissions, Wanted, hull, size};
 use crate::backend::{Answered, Backend, CallError, LONGEST_PAUSE};
 use crate::long::{Pool, SHORT_BYTES_MAX, Share};
-use bytes::Bytes;
 use std::collections::{BTreeMap, VecDeque};
-use std::ops::Range;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
-use synod_etcd::{Answer, Error, Event, EventsRequest, KeyRange, KeyRights, Operation, Position, Revision};
+use synod_etcd::{Answer, Error, EventsRequest, EventsResponse, KeyRights, Operation, Position, Revision};
 use synod_kernel::Seq;
 use tokio::sync::{Notify, watch};
 use tokio::time::{sleep, timeout};
@@ -21,8 +20,8 @@ use tokio::time::{sleep, timeout};
 const BATCHES_MAX: usize = 1024;
 /// Bytes of events that it keeps, at most, besides the last answer.
 const KEPT_BYTES_MAX: usize = 16 << 20;
-/// A batch with more events has an index of them.
-const UNINDEXED_MAX: usize = 64;
+/// Bytes of events after which a batch takes only those of a revision that watches need in one message.
+const UNSIFTED_BYTES_MAX: usize = 16 << 20;
 /// How long one question may take.
 const TIMEOUT: Duration = Duration::from_secs(7);
 /// Watches of one gateway, at most.
@@ -55,26 +54,12 @@ pub(super) struct Head {
     pub(super) next: Revision,
 }
 
-/// Which events somebody wants.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Wanted {
-    pub(super) range: KeyRange,
-    pub(super) prev_kv: bool,
-}
-
-/// The events of a range between two revisions.
-#[derive(Debug)]
-pub(crate) struct Batch {
-    wanted: Wanted,
+/// One answer of the store.
+pub(super) struct Piece {
+    pub(super) response: EventsResponse,
     /// The events of other keys are left out. `None` if no keys are left out.
-    readable: Option<KeyRights>,
-    from: Revision,
-    /// The first revision after them.
-    pub(super) next: Revision,
-    events: Vec<Event>,
-    /// The positions of the events in the order of their keys; empty if there are few.
-    by_key: Vec<usize>,
-    _share: Share,
+    pub(super) readable: Option<KeyRights>,
+    seq: Seq,
 }
 
 /// Why there is no batch.
@@ -237,7 +222,8 @@ impl Feed {
                 (Head { question, revision, next: revision.next() }, seq)
             }
             Some(next) => {
-                let (batch, revision, seq) = self.fetch(next, wanted).await?;
+                let needs = || Some(Needs::of(self.state().watches.values()));
+                let (batch, revision, seq) = self.fetch(next, wanted, needs).await?;
                 let head = Head { question, revision, next: batch.next };
                 if std::mem::replace(&mut self.state().readable, batch.readable.clone()) != batch.readable {
                     self.rights.send_replace(());
@@ -259,46 +245,59 @@ impl Feed {
     }
 
     /// Asks the store for the events of whole revisions from `from` on. Returns the revision of the store, too, and the
-    /// batch of the answer.
-    pub(super) async fn fetch(&self, from: Revision, wanted: Wanted) -> Result<(Batch, Revision, Seq), NoBatch> {
+    /// batch of the answer. `needs` says what to keep of a very long revision; without any, that is too large.
+    pub(super) async fn fetch(
+        &self,
+        from: Revision,
+        wanted: Wanted,
+        needs: impl Fn() -> Option<Needs>,
+    ) -> Result<(Batch, Revision, Seq), NoBatch> {
         let (mut events, mut position, mut bytes) = (Vec::new(), Position::first(from), 0);
-        let (mut share, mut readable_before) = (Share::default(), None);
+        let (mut share, mut readable_before, mut omissions) = (Share::default(), None, None);
         loop {
-            let Wanted { range, prev_kv } = wanted.clone();
-            let (answer, seq) = self.ask_for_events(EventsRequest { range, from: position, prev_kv }).await?;
-            let (answer, readable) = match answer {
-                Answer::ReadableEvents { response, prefixes } => {
-                    (Answer::Events(response), Some(KeyRights::to_read(&prefixes)))
-                }
-                answer => (answer, None),
-            };
+            let Piece { mut response, readable, seq } = self.piece(position, &wanted).await?;
             if std::mem::replace(&mut readable_before, readable.clone()) != readable && position.index > 0 {
                 // The parts of this revision are about different keys.
-                (events, position, bytes, share) = (Vec::new(), Position::first(from), 0, Share::default());
+                (events, position, bytes) = (Vec::new(), Position::first(from), 0);
+                (share, omissions) = (Share::default(), None);
                 continue;
             }
-            match answer {
-                Answer::Events(response) => {
-                    let more = response.events.iter().map(size).sum::<usize>();
-                    bytes += more;
-                    // The message for a client needs as much again.
-                    if !self.long_answers.could_hold(2 * bytes) && position.index > 0 {
-                        return Err(NoBatch::TooLarge);
-                    }
-                    if position.index > 0 && bytes > SHORT_BYTES_MAX {
-                        self.long_answers.add(&mut share, more).map_err(|_| NoBatch::NoMemory)?;
-                    }
-                    events.extend(response.events);
-                    position = response.next;
-                    if position.index == 0 {
-                        let batch = Batch { readable, ..Batch::new(wanted, from..position.revision, events, share) };
-                        return Ok((batch, response.revision, seq));
-                    }
-                }
-                Answer::EventsCompacted { compact_revision, .. } => return Err(NoBatch::Compacted(compact_revision)),
-                Answer::Refused(Error::AnswerTooLarge) => return Err(NoBatch::TooLarge),
-                _ => return Err(odd()),
+            if omissions.is_none() && bytes > UNSIFTED_BYTES_MAX {
+                omissions = Some(Omissions::new(needs().ok_or(NoBatch::TooLarge)?));
             }
+            if let Some(omissions) = &mut omissions {
+                response.events = response.events.iter().filter_map(|event| omissions.sift(event)).collect();
+            }
+            let more = response.events.iter().map(size).sum::<usize>();
+            bytes += more;
+            // The message for a client needs as much again.
+            if !self.long_answers.could_hold(2 * bytes) && position.index > 0 {
+                return Err(NoBatch::TooLarge);
+            }
+            if position.index > 0 && bytes > SHORT_BYTES_MAX {
+                self.long_answers.add(&mut share, more).map_err(|_| NoBatch::NoMemory)?;
+            }
+            events.extend(response.events);
+            position = response.next;
+            if position.index == 0 {
+                let mut batch = Batch::new(wanted, from..position.revision, events, share);
+                (batch.readable, batch.omissions) = (readable, omissions);
+                return Ok((batch, response.revision, seq));
+            }
+        }
+    }
+
+    /// Asks the store once for the events from a position on.
+    pub(super) async fn piece(&self, from: Position, wanted: &Wanted) -> Result<Piece, NoBatch> {
+        let request = EventsRequest { range: wanted.range.clone(), from, prev_kv: wanted.prev_kv };
+        match self.ask_for_events(request).await? {
+            (Answer::Events(response), seq) => Ok(Piece { response, readable: None, seq }),
+            (Answer::ReadableEvents { response, prefixes }, seq) => {
+                Ok(Piece { response, readable: Some(KeyRights::to_read(&prefixes)), seq })
+            }
+            (Answer::EventsCompacted { compact_revision, .. }, _) => Err(NoBatch::Compacted(compact_revision)),
+            (Answer::Refused(Error::AnswerTooLarge), _) => Err(NoBatch::TooLarge),
+            _ => Err(odd()),
         }
     }
 
@@ -337,81 +336,4 @@ impl State {
             self.bytes -= oldest.size();
         }
     }
-}
-
-impl Batch {
-    fn new(wanted: Wanted, revisions: Range<Revision>, events: Vec<Event>, share: Share) -> Self {
-        let mut by_key: Vec<usize> = (0..if events.len() > UNINDEXED_MAX { events.len() } else { 0 }).collect();
-        by_key.sort_by(|one, other| events[*one].kv.key.cmp(&events[*other].kv.key));
-        Self { wanted, readable: None, from: revisions.start, next: revisions.end, events, by_key, _share: share }
-    }
-
-    /// The events of a range from a revision on, in order. Thousands of watches ask for theirs, and most have none.
-    pub(super) fn events_of(&self, range: &KeyRange, from: Revision) -> Vec<&Event> {
-        let is_new = |event: &&Event| event.kv.mod_revision >= from;
-        if self.by_key.is_empty() {
-            return self.events.iter().filter(|event| range.contains(&event.kv.key)).filter(is_new).collect();
-        }
-        let first = self.by_key.partition_point(|position| self.events[*position].kv.key < range.key);
-        let within = self.by_key[first..].iter().take_while(|position| range.contains(&self.events[**position].kv.key));
-        let mut positions: Vec<usize> = within.copied().collect();
-        positions.sort();
-        positions.into_iter().map(|position| &self.events[position]).filter(is_new).collect()
-    }
-
-    /// Whether a watch that has come to `next` can continue in this batch.
-    pub(super) fn serves(&self, next: Revision, wanted: &Wanted) -> bool {
-        self.from <= next && next < self.next && self.wanted.covers(wanted) && self.permits(wanted)
-    }
-
-    /// Whether the gateway's key could read all these keys when the batch was fetched.
-    pub(super) fn permits(&self, wanted: &Wanted) -> bool {
-        self.readable.as_ref().is_none_or(|readable| readable.may_read(&wanted.range))
-    }
-
-    fn size(&self) -> usize {
-        self.events.iter().map(size).sum()
-    }
-}
-
-/// Bytes that an event takes in memory, roughly.
-pub(super) fn size(event: &Event) -> usize {
-    let kvs = [Some(&event.kv), event.prev_kv.as_ref()];
-    size_of::<Event>() + kvs.into_iter().flatten().map(|kv| kv.key.len() + kv.value.len()).sum::<usize>()
-}
-
-impl Wanted {
-    /// The end of its range: the first key that is not in it, if there is one.
-    fn end(&self) -> Option<Bytes> {
-        if self.range.is_one() {
-            return Some([&*self.range.key, b"\0"].concat().into());
-        }
-        (self.range.range_end != b"\0"[..]).then(|| self.range.range_end.clone())
-    }
-
-    fn covers(&self, other: &Self) -> bool {
-        let is_long_enough = match (self.end(), other.end()) {
-            (None, _) => true,
-            (Some(_), None) => false,
-            (Some(end), Some(other)) => end >= other,
-        };
-        self.range.key <= other.range.key && is_long_enough && (self.prev_kv || !other.prev_kv)
-    }
-}
-
-/// The smallest range that contains all these.
-pub(super) fn hull<'a>(wanted: impl IntoIterator<Item = &'a Wanted>) -> Option<Wanted> {
-    let mut wanted = wanted.into_iter();
-    let first = wanted.next()?;
-    let (mut key, mut end, mut prev_kv) = (&first.range.key, first.end(), first.prev_kv);
-    let mut is_alone = true;
-    for other in wanted {
-        is_alone &= other.range == first.range;
-        key = key.min(&other.range.key);
-        end = end.zip(other.end()).map(|(end, other)| end.max(other));
-        prev_kv |= other.prev_kv;
-    }
-    let range_end = end.unwrap_or(Bytes::from_static(b"\0"));
-    let range = if is_alone { first.range.clone() } else { KeyRange { key: key.clone(), range_end } };
-    Some(Wanted { range, prev_kv })
 }

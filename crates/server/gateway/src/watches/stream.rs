@@ -1,9 +1,11 @@
 //! The watches of one stream of a client.
 
+mod catch_up;
+
+use super::batch::{Batch, Wanted};
 use super::delivery::Delivery;
-use super::feed::{Batch, Head, NoBatch, Registration, Wanted, hull};
+use super::feed::{Head, Registration};
 use crate::api::etcdserverpb as pb;
-use crate::backend::LONGEST_PAUSE;
 use crate::calls::framing::Encoded;
 use crate::gateway::Gateway;
 use crate::limits::beyond;
@@ -85,8 +87,6 @@ struct Watch {
     /// Whether it begins in the past and has had no batch yet. The feed's batches may be older than a compaction, so
     /// only the store can say whether those events may still be shown.
     needs_store: bool,
-    without: Vec<EventKind>,
-    fragment: bool,
     progress_notify: bool,
     /// Whether there were no events since the last progress notification.
     is_quiet: bool,
@@ -169,7 +169,13 @@ impl Watches {
             request.key = Bytes::from_static(b"\0");
         }
         let range = KeyRange { key: request.key.clone(), range_end: request.range_end.clone() };
-        let wanted = Wanted { range, prev_kv: request.prev_kv };
+        let without = request.filters.iter().filter_map(|filter| {
+            Some(match pb::watch_create_request::FilterType::try_from(*filter).ok()? {
+                pb::watch_create_request::FilterType::Noput => EventKind::Put,
+                pb::watch_create_request::FilterType::Nodelete => EventKind::Delete,
+            })
+        });
+        let wanted = Wanted { range, prev_kv: request.prev_kv, without: without.collect(), fragment: request.fragment };
         match self.gateway.feed.register(wanted.clone()) {
             Some(registration) => {
                 let (gateway, range, mut right) = (self.gateway.clone(), wanted.range.clone(), JoinSet::new());
@@ -227,20 +233,12 @@ impl Watches {
             }
             id => id,
         };
-        let without = request.filters.iter().filter_map(|filter| {
-            Some(match pb::watch_create_request::FilterType::try_from(*filter).ok()? {
-                pb::watch_create_request::FilterType::Noput => EventKind::Put,
-                pb::watch_create_request::FilterType::Nodelete => EventKind::Delete,
-            })
-        });
         let next =
             if request.start_revision == 0 { head.revision.next() } else { Revision::new(request.start_revision) };
         let watch = Watch {
             wanted,
             next,
             needs_store: next <= head.revision,
-            without: without.collect(),
-            fragment: request.fragment,
             progress_notify: request.progress_notify,
             is_quiet: true,
             _registration: registration,
@@ -323,39 +321,6 @@ impl Watches {
         Ok(true)
     }
 
-    /// Fetches older events for one watch, and for those that can use them as well. Each has its turn.
-    async fn catch_up(&mut self, behind: &[i64]) -> Result<(), Status> {
-        let turn = behind.iter().find(|id| **id > self.turn).or(behind.first());
-        let Some((id, from)) = turn.and_then(|id| Some((*id, self.watches.get(id)?.next))) else { return Ok(()) };
-        self.turn = id;
-        let together = behind.iter().filter_map(|id| self.watches.get(id)).filter(|watch| watch.next >= from);
-        let Some(wanted) = hull(together.map(|watch| &watch.wanted)) else { return Ok(()) };
-        match self.gateway.feed.fetch(from, wanted).await {
-            Ok((batch, ..)) => {
-                for id in behind {
-                    let Some(Watch { next, wanted, .. }) = self.watches.get(id) else { continue };
-                    if batch.serves(*next, wanted) {
-                        self.deliver(*id, &batch).await?;
-                    } else if !batch.permits(wanted) {
-                        self.deny(*id, Revision::default(), &refused(Error::PermissionDenied)).await?;
-                    }
-                }
-            }
-            Err(NoBatch::Compacted(oldest)) => {
-                for late in behind {
-                    if *late == id || self.watches.get(late).is_some_and(|watch| watch.next < oldest) {
-                        let why = pb::WatchResponse { compact_revision: oldest.get(), ..pb::WatchResponse::default() };
-                        self.cancel(*late, Revision::default(), why).await?;
-                    }
-                }
-            }
-            Err(NoBatch::TooLarge) => self.give_up(id, &self.gateway.long_answers.is_full()).await?,
-            // The next attempt is soon enough.
-            Err(NoBatch::Unanswered(_) | NoBatch::NoMemory) => sleep(LONGEST_PAUSE).await,
-        }
-        Ok(())
-    }
-
     async fn cancel(&mut self, watch_id: i64, revision: Revision, why: pb::WatchResponse) -> Result<(), Status> {
         self.watches.remove(&watch_id);
         self.send(revision, pb::WatchResponse { watch_id, canceled: true, ..why }).await
@@ -377,7 +342,7 @@ impl Watches {
     async fn deliver(&mut self, watch_id: i64, batch: &Batch) -> Result<(), Status> {
         let Some(watch) = self.watches.get_mut(&watch_id) else { return Ok(()) };
         let mut events = batch.events_of(&watch.wanted.range, watch.next);
-        events.retain(|event| !watch.without.contains(&event.kind));
+        events.retain(|event| !watch.wanted.without.contains(&event.kind));
         (watch.next, watch.needs_store) = (batch.next, false);
         if events.is_empty() {
             return Ok(());
@@ -386,7 +351,7 @@ impl Watches {
         let delivery = Delivery { events, prev_kv: watch.wanted.prev_kv };
         let header = Some(self.gateway.header(Revision::new(batch.next.get() - 1)));
         let answer = pb::WatchResponse { header, watch_id, ..pb::WatchResponse::default() };
-        if watch.fragment {
+        if watch.wanted.fragment {
             for fragment in delivery.fragments(answer, self.gateway.options.request_bytes_max) {
                 self.send_encoded(fragment.into()).await?;
             }

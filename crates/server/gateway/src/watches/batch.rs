@@ -1,0 +1,200 @@
+//! The events of some revisions, which many watches share.
+//!
+//! A batch is fetched for one range that contains those of all these watches. Of a very long revision it keeps only
+//! what watches [need](Needs) in one message. A watch that takes fragments reads such a revision by itself.
+
+use crate::long::Share;
+use bytes::Bytes;
+use std::ops::Range;
+use synod_etcd::{Event, EventKind, KeyRange, KeyRights, KeyValue, Ranges, Revision};
+
+/// A batch with more events has an index of them.
+const UNINDEXED_MAX: usize = 64;
+
+/// Which events somebody wants.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Wanted {
+    pub(super) range: KeyRange,
+    pub(super) prev_kv: bool,
+    pub(super) without: Vec<EventKind>,
+    /// Whether the events of one revision may come in several messages.
+    pub(super) fragment: bool,
+}
+
+/// The events of a range between two revisions.
+#[derive(Debug)]
+pub(crate) struct Batch {
+    wanted: Wanted,
+    /// The events of other keys are left out. `None` if no keys are left out.
+    pub(super) readable: Option<KeyRights>,
+    /// `None` unless it begins with a very long revision.
+    pub(super) omissions: Option<Omissions>,
+    from: Revision,
+    /// The first revision after them.
+    pub(super) next: Revision,
+    events: Vec<Event>,
+    /// The positions of the events in the order of their keys; empty if there are few.
+    by_key: Vec<usize>,
+    _share: Share,
+}
+
+/// The events that watches without fragments want.
+#[derive(Debug, Default)]
+pub(super) struct Needs([Needed; KINDS.len()]);
+
+const KINDS: [EventKind; 2] = [EventKind::Put, EventKind::Delete];
+
+/// The keys whose events of one kind are needed, and those whose earlier values are needed, too.
+#[derive(Debug, Default)]
+struct Needed {
+    events: Ranges,
+    prev_kvs: Ranges,
+}
+
+/// Leaves out of a batch what nobody needs.
+#[derive(Debug)]
+pub(super) struct Omissions {
+    needs: Needs,
+    /// The least and the greatest key of which something was left out.
+    keys: Option<(Bytes, Bytes)>,
+}
+
+impl Batch {
+    pub(super) fn new(wanted: Wanted, revisions: Range<Revision>, events: Vec<Event>, share: Share) -> Self {
+        let mut by_key: Vec<usize> = (0..if events.len() > UNINDEXED_MAX { events.len() } else { 0 }).collect();
+        by_key.sort_by(|one, other| events[*one].kv.key.cmp(&events[*other].kv.key));
+        let (from, next) = (revisions.start, revisions.end);
+        Self { wanted, readable: None, omissions: None, from, next, events, by_key, _share: share }
+    }
+
+    /// The events of a range from a revision on, in order. Thousands of watches ask for theirs, and most have none.
+    pub(super) fn events_of(&self, range: &KeyRange, from: Revision) -> Vec<&Event> {
+        let is_new = |event: &&Event| event.kv.mod_revision >= from;
+        if self.by_key.is_empty() {
+            return self.events.iter().filter(|event| range.contains(&event.kv.key)).filter(is_new).collect();
+        }
+        let first = self.by_key.partition_point(|position| self.events[*position].kv.key < range.key);
+        let within = self.by_key[first..].iter().take_while(|position| range.contains(&self.events[**position].kv.key));
+        let mut positions: Vec<usize> = within.copied().collect();
+        positions.sort();
+        positions.into_iter().map(|position| &self.events[position]).filter(is_new).collect()
+    }
+
+    /// Whether a watch that has come to `next` can continue in this batch.
+    pub(super) fn serves(&self, next: Revision, wanted: &Wanted) -> bool {
+        let is_complete = self.wanted.covers(wanted) && !self.omissions.as_ref().is_some_and(|it| it.concern(wanted));
+        self.from <= next && next < self.next && is_complete && self.permits(wanted)
+    }
+
+    /// Whether the gateway's key could read all these keys when the batch was fetched.
+    pub(super) fn permits(&self, wanted: &Wanted) -> bool {
+        self.readable.as_ref().is_none_or(|readable| readable.may_read(&wanted.range))
+    }
+
+    pub(super) fn size(&self) -> usize {
+        self.events.iter().map(size).sum()
+    }
+}
+
+/// Bytes that an event takes in memory, roughly.
+pub(super) fn size(event: &Event) -> usize {
+    let kvs = [Some(&event.kv), event.prev_kv.as_ref()];
+    size_of::<Event>() + kvs.into_iter().flatten().map(|kv| kv.key.len() + kv.value.len()).sum::<usize>()
+}
+
+impl Wanted {
+    /// The events of all kinds, with each revision in one message.
+    pub(super) fn all(range: KeyRange) -> Self {
+        Self { range, prev_kv: false, without: Vec::new(), fragment: false }
+    }
+
+    /// Whether it reads a very long revision by itself. One key has few events in a revision.
+    pub(super) fn reads_in_parts(&self) -> bool {
+        self.fragment && !self.range.is_one()
+    }
+
+    /// The end of its range: the first key that is not in it, if there is one.
+    fn end(&self) -> Option<Bytes> {
+        if self.range.is_one() {
+            return Some([&*self.range.key, b"\0"].concat().into());
+        }
+        (self.range.range_end != b"\0"[..]).then(|| self.range.range_end.clone())
+    }
+
+    fn covers(&self, other: &Self) -> bool {
+        let is_long_enough = match (self.end(), other.end()) {
+            (None, _) => true,
+            (Some(_), None) => false,
+            (Some(end), Some(other)) => end >= other,
+        };
+        self.range.key <= other.range.key && is_long_enough && (self.prev_kv || !other.prev_kv)
+    }
+}
+
+/// The smallest range that contains all these.
+pub(super) fn hull<'a>(wanted: impl IntoIterator<Item = &'a Wanted>) -> Option<Wanted> {
+    let mut wanted = wanted.into_iter();
+    let first = wanted.next()?;
+    let (mut key, mut end, mut prev_kv) = (&first.range.key, first.end(), first.prev_kv);
+    let mut is_alone = true;
+    for other in wanted {
+        is_alone &= other.range == first.range;
+        key = key.min(&other.range.key);
+        end = end.zip(other.end()).map(|(end, other)| end.max(other));
+        prev_kv |= other.prev_kv;
+    }
+    let range_end = end.unwrap_or(Bytes::from_static(b"\0"));
+    let range = if is_alone { first.range.clone() } else { KeyRange { key: key.clone(), range_end } };
+    Some(Wanted { prev_kv, ..Wanted::all(range) })
+}
+
+impl Needs {
+    pub(super) fn of<'a>(wanted: impl IntoIterator<Item = &'a Wanted>) -> Self {
+        let mut needs = Self::default();
+        for wanted in wanted.into_iter().filter(|it| !it.reads_in_parts() && !it.range.is_inverted()) {
+            for (_, needed) in KINDS.iter().zip(&mut needs.0).filter(|(kind, _)| !wanted.without.contains(kind)) {
+                needed.events.add(&wanted.range);
+                if wanted.prev_kv {
+                    needed.prev_kvs.add(&wanted.range);
+                }
+            }
+        }
+        needs
+    }
+
+    fn of_kind(&self, kind: EventKind) -> &Needed {
+        &self.0[usize::from(kind == KINDS[1])]
+    }
+
+    fn cover(&self, wanted: &Wanted) -> bool {
+        let needed = KINDS.into_iter().filter(|kind| !wanted.without.contains(kind)).map(|kind| self.of_kind(kind));
+        needed.map(|it| if wanted.prev_kv { &it.prev_kvs } else { &it.events }).all(|it| it.contain(&wanted.range))
+    }
+}
+
+impl Omissions {
+    pub(super) fn new(needs: Needs) -> Self {
+        Self { needs, keys: None }
+    }
+
+    /// What is needed of an event, as a copy that does not keep the answer of the store in memory.
+    pub(super) fn sift(&mut self, Event { kind, kv, prev_kv }: &Event) -> Option<Event> {
+        let (needed, key) = (self.needs.of_kind(*kind), KeyRange::one(kv.key.clone()));
+        let (has_event, has_prev_kv) = (needed.events.contain(&key), needed.prev_kvs.contain(&key));
+        if !has_event || prev_kv.is_some() && !has_prev_kv {
+            let key = Bytes::copy_from_slice(&kv.key);
+            let (least, greatest) = self.keys.take().unwrap_or_else(|| (key.clone(), key.clone()));
+            self.keys = Some((least.min(key.clone()), greatest.max(key)));
+        }
+        let prev_kv = prev_kv.as_ref().filter(|_| has_prev_kv).map(KeyValue::detached);
+        has_event.then(|| Event { kind: *kind, kv: kv.detached(), prev_kv })
+    }
+
+    /// Whether something may have been left out that a watch wants.
+    fn concern(&self, wanted: &Wanted) -> bool {
+        let is_within = |(least, greatest): &(Bytes, Bytes)| {
+            wanted.range.key <= greatest && wanted.end().is_none_or(|end| end > least)
+        };
+        self.keys.as_ref().is_some_and(is_within) && !self.needs.cover(wanted)
+    }
+}
