@@ -6,9 +6,11 @@
 pub(crate) mod input;
 pub(crate) mod scratch;
 mod sink;
+mod spool;
 mod target;
 
 pub(crate) use sink::{Sink, open_existing, unwritable};
+pub(crate) use spool::Spool;
 pub(crate) use target::{Place, Target};
 
 use crate::output::typed;

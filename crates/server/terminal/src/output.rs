@@ -12,11 +12,13 @@ pub use terminal::{Layout, escaped};
 
 use crate::failure::{Cause, Failure};
 use serde::{Serialize, Serializer};
+use std::borrow::Cow;
 use std::fmt::Write as _;
-use std::io::{self, ErrorKind, Write};
+use std::io::{self, BufWriter, ErrorKind, Write};
 use std::sync::atomic::{AtomicBool, Ordering};
 
 const SAYABLE: &str = "our reports have nothing that JSON cannot say";
+const BUFFER_BYTES: usize = 64 << 10;
 
 static IS_TAKEN_BY_FILE: AtomicBool = AtomicBool::new(false);
 
@@ -57,33 +59,56 @@ pub fn show_bytes(bytes: &[u8]) -> Result<Reader, Failure> {
 }
 
 fn write(pieces: &[&[u8]]) -> Result<Reader, Failure> {
+    write_by(|output| pieces.iter().try_for_each(|piece| output.write_all(piece)))
+}
+
+fn write_by(write: impl FnOnce(&mut dyn Write) -> io::Result<()>) -> Result<Reader, Failure> {
     let mut output: Box<dyn Write> = match IS_TAKEN_BY_FILE.load(Ordering::Relaxed) {
         true => Box::new(io::stderr().lock()),
         false => Box::new(io::stdout().lock()),
     };
-    let written = pieces.iter().try_for_each(|piece| output.write_all(piece)).and_then(|()| output.flush());
-    match written {
+    match write(&mut output).and_then(|()| output.flush()) {
         Err(error) if error.kind() == ErrorKind::BrokenPipe => Ok(Reader::Gone),
         Err(error) => Err(Failure::new(Cause::Disk, format_args!("cannot write to standard output: {error}"))),
         Ok(()) => Ok(Reader::Listens),
     }
 }
 
-/// Prints a value as JSON.
+/// Prints a value as JSON, without having the whole text in memory.
 pub fn print_json(value: &impl Serialize) -> Result<(), Failure> {
-    print(&harmless(serde_json::to_string_pretty(value).expect(SAYABLE)))
+    write_by(|output| write_json(value, output)).map(drop)
+}
+
+fn write_json(value: &impl Serialize, output: &mut dyn Write) -> io::Result<()> {
+    let mut output = Harmless(BufWriter::with_capacity(BUFFER_BYTES, output));
+    serde_json::to_writer_pretty(&mut output, value)?;
+    output.write_all(b"\n").and_then(|()| output.flush())
+}
+
+/// Makes JSON [`harmless`] while it is written. The serializer never divides a character.
+struct Harmless<W>(W);
+
+impl<W: Write> Write for Harmless<W> {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        let json = str::from_utf8(bytes).map_err(io::Error::other)?;
+        self.0.write_all(harmless(json).as_bytes()).map(|()| bytes.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        self.0.flush()
+    }
 }
 
 /// Formats a value as JSON on one line.
 pub fn json_line(value: &impl Serialize) -> String {
-    harmless(serde_json::to_string(value).expect(SAYABLE)) + "\n"
+    harmless(&serde_json::to_string(value).expect(SAYABLE)).into_owned() + "\n"
 }
 
 /// Writes all characters that could control a terminal as `\uXXXX`. JSON itself escapes only some of them; outside of
 /// strings it has none.
-fn harmless(json: String) -> String {
+fn harmless(json: &str) -> Cow<'_, str> {
     if !json.chars().any(terminal::is_active) {
-        return json;
+        return Cow::Borrowed(json);
     }
     let mut text = String::with_capacity(json.len());
     for letter in json.chars() {
@@ -94,7 +119,7 @@ fn harmless(json: String) -> String {
             text.push(letter);
         }
     }
-    text
+    Cow::Owned(text)
 }
 
 /// A table with its first column aligned to the left, and the others to the right. All rows have as many cells.

@@ -7,8 +7,10 @@ use crate::ceremony::connection::unexpected_answer;
 use crate::ceremony::names::Names;
 use crate::ceremony::text::{date, label, misuse, quoted, say};
 use crate::failure::{Cause, Failure};
-use crate::output::{self, Text};
+use crate::files::Spool;
+use crate::output::{self, Reader, Text};
 use bytes::Bytes;
+use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use std::ffi::OsString;
 use synod_etcd::MAX_KEY_BYTES;
@@ -17,25 +19,37 @@ use synod_governance::audit::{AuditAnswer, AuditQuestion, Entry, Event, Filter, 
 use synod_kernel::ClientId;
 
 /// One change, or in a table the changes of one kind that one client has made at one revision.
+#[derive(Serialize, Deserialize)]
 struct Row {
     revision: u64,
     time_ms: Option<u64>,
-    author: ClientId,
+    author: [u8; 32],
     user: Option<String>,
     phrase: String,
     fields: Value,
-    /// For changes of keys: the verb, the last key, and how many keys the row stands for.
-    keys: Option<(String, Bytes, u64)>,
+    /// For changes of keys: the verb, the last key in quotes, and how many keys the row stands for.
+    keys: Option<(String, String, u64)>,
 }
 
 /// The rows so far.
 struct Listing {
     names: Names,
-    rows: Vec<Row>,
-    limit: usize,
+    /// The rows before the last one, as JSON.
+    earlier: Spool,
+    last: Option<Row>,
+    /// How many more rows may be added.
+    room: u32,
     is_table: bool,
     /// Whether a further row was found.
     has_more: bool,
+}
+
+/// The report in JSON.
+#[derive(Serialize)]
+struct Report<L> {
+    changes: L,
+    more: bool,
+    oldest_revision: Option<u64>,
 }
 
 pub(super) fn run(arguments: &Log) -> Result<(), Failure> {
@@ -51,11 +65,13 @@ pub(super) fn run(arguments: &Log) -> Result<(), Failure> {
         let names = auditor.names().await?;
         let client = client.as_deref().map(|name| names.find(name)).transpose()?;
         let filter = Filter { client, prefix, from: from.unwrap_or(0), to: to.unwrap_or(u64::MAX) };
-        let mut listing = Listing { names, rows: Vec::new(), limit: *limit as usize, is_table: !json, has_more: false };
+        let (earlier, room) = (Spool::default(), *limit);
+        let mut listing = Listing { names, earlier, last: None, room, is_table: !json, has_more: false };
         match key {
             Some(key) => listing.read_key(auditor, key, *values, &filter).await?,
             None => listing.read_log(auditor, &filter).await?,
         }
+        listing.put_last_away()?;
         let floor = auditor.status(0).await?.floor;
         if *json { listing.print_json(floor) } else { listing.print(floor) }
     })
@@ -76,34 +92,35 @@ impl Listing {
             let page = page.map_err(refuse)?;
             let AuditAnswer::Records { records, next: rest } = page else { return Err(unexpected_answer()) };
             for found in &records {
-                let entries = found.record.entries.iter().rev();
-                entries.filter(|entry| filter.passes(&found.record, entry)).for_each(|it| self.add_entry(found, it));
+                let mut entries = found.record.entries.iter().rev().filter(|entry| filter.passes(&found.record, entry));
+                entries.try_for_each(|entry| self.add_entry(found, entry))?;
             }
             next = rest;
         }
         Ok(())
     }
 
-    fn add_entry(&mut self, Found { number, time_ms, record }: &Found, entry: &Entry) {
-        let (Entry { revision, cause, user, event }, author) = (entry, entry.cause.unwrap_or(record.client));
+    fn add_entry(&mut self, Found { number, time_ms, record }: &Found, entry: &Entry) -> Result<(), Failure> {
+        let (Entry { revision, cause, user, event }, author) =
+            (entry, *entry.cause.unwrap_or(record.client).as_bytes());
         let verb = match event {
             Event::Put { .. } => "put".to_owned(),
             Event::LeaseEnd { causes, .. } => words::lease_end(*causes, &self.names) + ":",
             _ => words::deletion(cause.is_some()).to_owned(),
         };
-        let last = self.rows.last_mut().filter(|last| (last.revision, last.author) == (*revision, author));
+        let last = self.last.as_mut().filter(|last| (last.revision, last.author) == (*revision, author));
         let same = last.and_then(|last| last.keys.as_mut()).filter(|(other, ..)| *other == verb);
         if let Some(((_, _, count), key)) = same.zip(event.key()).filter(|_| self.is_table && !self.has_more) {
             *count += 1;
-            self.rows.last_mut().into_iter().for_each(|last| last.phrase = quoted(key));
-            return;
+            self.last.iter_mut().for_each(|last| last.phrase = quoted(key));
+            return Ok(());
         }
         let mut fields = words::fields(event, cause.is_some(), &self.names);
         (fields["record"], fields["seq"]) = (json!(number), json!(record.seq.get()));
         fields["request"] = json!({ "session": record.session.get().to_string(), "id": record.id.get() });
-        let (phrase, keys) = (words::phrase(event, cause.is_some(), &self.names), event.key().cloned());
-        let keys = keys.map(|key| (verb, key, 1));
-        self.add(Row { revision: *revision, time_ms: *time_ms, author, user: user.clone(), phrase, fields, keys });
+        let (phrase, keys) = (words::phrase(event, cause.is_some(), &self.names), event.key());
+        let keys = keys.map(|key| (verb, quoted(key), 1));
+        self.add(Row { revision: *revision, time_ms: *time_ms, author, user: user.clone(), phrase, fields, keys })
     }
 
     async fn read_key(&mut self, auditor: &Auditor, key: Bytes, values: bool, filter: &Filter) -> Result<(), Failure> {
@@ -113,7 +130,7 @@ impl Listing {
             let HistoryAnswer::Key { changes, next } = auditor.ask_store(&request).await? else {
                 return Err(unexpected_answer());
             };
-            changes.into_iter().for_each(|change| self.add_change(&key, change, filter));
+            changes.into_iter().try_for_each(|change| self.add_change(&key, change, filter))?;
             from = next.filter(|next| !self.has_more && next.revision.get().unsigned_abs() >= filter.from);
             if from.is_none() {
                 return Ok(());
@@ -121,12 +138,13 @@ impl Listing {
         }
     }
 
-    fn add_change(&mut self, key: &Bytes, Revised { revision, by, deed }: Revised, filter: &Filter) {
+    fn add_change(&mut self, key: &Bytes, change: Revised, filter: &Filter) -> Result<(), Failure> {
+        let Revised { revision, by, deed } = change;
         let (revision, author) = (revision.get().unsigned_abs(), ClientId::new(by.client.key));
         let is_cause = |client| matches!(deed, Deed::LeaseEnd(causes) if causes.clients().any(|it| it == client));
         let is_wanted = filter.client.is_none_or(|client| client == author || is_cause(client));
         if !(filter.from..=filter.to).contains(&revision) || !is_wanted {
-            return;
+            return Ok(());
         }
         self.names.add([by.client]);
         let (phrase, mut fields) = match &deed {
@@ -146,46 +164,71 @@ impl Listing {
             }
         };
         fields["key"] = json!(Text(key));
-        self.add(Row { revision, time_ms: by.time_ms, author, user: by.user, phrase, fields, keys: None });
+        let author = *author.as_bytes();
+        self.add(Row { revision, time_ms: by.time_ms, author, user: by.user, phrase, fields, keys: None })
     }
 
-    fn add(&mut self, row: Row) {
-        self.has_more = self.rows.len() == self.limit;
-        self.rows.extend((!self.has_more).then_some(row));
+    fn add(&mut self, row: Row) -> Result<(), Failure> {
+        self.has_more = self.room == 0;
+        if !self.has_more {
+            self.put_last_away()?;
+            // Each form shows only one of the two, and both may have a long value.
+            let row =
+                if self.is_table { Row { fields: Value::Null, ..row } } else { Row { phrase: String::new(), ..row } };
+            (self.last, self.room) = (Some(row), self.room - 1);
+        }
+        Ok(())
+    }
+
+    fn put_last_away(&mut self) -> Result<(), Failure> {
+        self.last.take().map_or(Ok(()), |row| self.earlier.push(&serde_json::to_vec(&row).expect("a row is JSON")))
     }
 
     fn print_json(self, floor: Option<u64>) -> Result<(), Failure> {
-        let change = |Row { revision, time_ms, author, user, mut fields, .. }| {
-            let name = self.names.name(author);
+        let changes = self.earlier.listed(|row| {
+            let Row { revision, time_ms, author: key, user, mut fields, .. } = serde_json::from_slice(&row).ok()?;
+            let author = ClientId::new(key);
             (fields["revision"], fields["time"]) = (json!(revision), json!(time_ms.map(date)));
-            (fields["client"], fields["client_key"]) = (json!(name), json!(hex::encode(author.as_bytes())));
+            (fields["client"], fields["client_key"]) = (json!(self.names.name(author)), json!(hex::encode(key)));
             (fields["by_vote"], fields["claimed_user"]) = (json!(author == OPERATORS), json!(user));
-            fields
-        };
-        let changes: Vec<Value> = self.rows.into_iter().map(change).collect();
-        output::print_json(&json!({ "changes": changes, "more": self.has_more, "oldest_revision": floor }))
+            Some(fields)
+        });
+        output::print_json(&Report { changes, more: self.has_more, oldest_revision: floor })
+    }
+
+    /// The cells of the table, with its heading.
+    fn cells(&self) -> impl Iterator<Item = Result<[String; 4], Failure>> {
+        let rows = self.earlier.items().map(|row| {
+            let row: Row = serde_json::from_slice(&row?).map_err(|error| Failure::new(Cause::Disk, error))?;
+            let time = row.time_ms.map_or("just now".to_owned(), date);
+            let user = row.user.map(|user| format!(", claimed for the user {}", label(&user)));
+            let phrase = match row.keys {
+                Some((verb, last, count @ 2..)) => format!("{verb} {count} keys, {} to {last}", row.phrase),
+                Some(_) | None => row.phrase,
+            };
+            let client = self.names.label(ClientId::new(row.author));
+            Ok([row.revision.to_string(), time, client, phrase + &user.unwrap_or_default()])
+        });
+        [Ok(["REVISION", "TIME", "CLIENT", "CHANGE"].map(str::to_owned))].into_iter().chain(rows)
+    }
+
+    fn print_table(&self) -> Result<(), Failure> {
+        let widen = |widths: [usize; 3], cells: [String; 4]| [0, 1, 2].map(|at| widths[at].max(cells[at].len()));
+        let [first, second, third] =
+            self.cells().try_fold([0; 3], |widths, cells| cells.map(|it| widen(widths, it)))?;
+        for cells in self.cells() {
+            let [revision, time, client, change] = cells?;
+            if output::show(&format!("{revision:>first$}  {time:second$}  {client:third$}  {change}\n"))?
+                == Reader::Gone
+            {
+                break;
+            }
+        }
+        Ok(())
     }
 
     fn print(self, floor: Option<u64>) -> Result<(), Failure> {
-        let cells = |row: &Row| {
-            let time = row.time_ms.map_or("just now".to_owned(), date);
-            let user = row.user.as_ref().map(|user| format!(", claimed for the user {}", label(user)));
-            let phrase = match &row.keys {
-                Some((verb, last, count @ 2..)) => format!("{verb} {count} keys, {} to {}", row.phrase, quoted(last)),
-                Some(_) | None => row.phrase.clone(),
-            };
-            [row.revision.to_string(), time, self.names.label(row.author), phrase + &user.unwrap_or_default()]
-        };
-        let heading = ["REVISION", "TIME", "CLIENT", "CHANGE"].map(str::to_owned);
-        let rows: Vec<[String; 4]> = [heading].into_iter().chain(self.rows.iter().map(cells)).collect();
-        let [first, second, third] = [0, 1, 2].map(|at| rows.iter().map(|row| row[at].len()).max().unwrap_or(0));
-        let line = |[revision, time, client, change]: &[String; 4]| {
-            format!("{revision:>first$}  {time:second$}  {client:third$}  {change}\n")
-        };
-        match self.rows.is_empty() {
-            true => say("No such change is retained.")?,
-            false => output::print(&rows.iter().map(line).collect::<String>())?,
-        }
+        if self.earlier.items().next().is_some() { self.print_table() } else { say("No such change is retained.") }?;
         match (self.has_more, floor) {
             (true, _) => say("\nThere are older changes. A higher --limit shows more, and --to begins earlier."),
             (false, Some(floor)) => say(format_args!("\nAll changes after revision {floor} are retained.")),

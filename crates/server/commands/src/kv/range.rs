@@ -7,9 +7,10 @@
 //! each of its lines would be parsed as the same key and value.
 
 use super::arguments::RangeArguments;
-use super::report::{KvReport, Style, Verified, quoted};
+use super::report::{KvReport, Range, Style, Verified, quoted, tell_range};
 use super::{Kv, ask, ask_in, bytes, check, json, nonsense, text};
 use crate::failure::{Cause, Failure};
+use crate::files::Spool;
 use crate::output::{self, Layout, Reader};
 use crate::session::{self, Session};
 use crate::stderr::tell;
@@ -46,7 +47,7 @@ struct Reading<'a> {
     /// How many keys were printed so far.
     printed: u64,
     /// The entries for the report at the end.
-    kept: Vec<KeyValue>,
+    kept: Spool,
 }
 
 /// Reads and prints the range, or as many keys as the limit allows.
@@ -72,7 +73,7 @@ pub(super) fn run(arguments: &Kv, wanted: &RangeArguments) -> Result<(), Failure
         at: synod_etcd::Revision::default(),
         wanted,
         printed: 0,
-        kept: Vec::new(),
+        kept: Spool::default(),
     };
     check(&reading.page())?;
     if reading.from.is_empty() && reading.to.is_none() && wanted.is_none() && form != Form::KvReport {
@@ -120,8 +121,8 @@ impl Reading<'_> {
             }
             let mixed = first.filter(|first| *first != revision).map(|first| mixed(first, revision));
             if self.form == Form::KvReport {
-                let answer = Answer::Range { entries: self.kept, more, revision };
-                return report.tell(Verified { answer, seq, replicas }, mixed);
+                let answer = Range { entries: &self.kept, more, revision: revision.get() };
+                return tell_range(Verified { answer, seq, replicas }, mixed);
             }
             if more {
                 tell!("there is more, after {}", quoted(&self.from[..self.from.len() - 1]));
@@ -195,7 +196,7 @@ impl Reading<'_> {
             }
         }
         if self.form == Form::KvReport {
-            self.kept.extend(entries);
+            entries.iter().try_for_each(|entry| self.kept.push(&entry.to_bytes()))?;
             return Ok(Reader::Listens);
         }
         let reader = output::show_bytes(&page)?;

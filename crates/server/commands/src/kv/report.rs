@@ -2,10 +2,12 @@
 
 use super::Kv;
 use crate::failure::{Cause, Failure};
+use crate::files::Spool;
 use crate::output::{self, Layout, Text};
-use serde::Serialize;
+use serde::{Serialize, Serializer};
 use std::borrow::Cow;
 use std::io::{self, IsTerminal};
+use synod_kernel::plain;
 use synod_kv::{Answer, KeyValue, Operation};
 use synod_state::Refusal;
 
@@ -48,8 +50,30 @@ enum ResultJson<'a> {
     Put { revision: u64 },
     Get { entry: Option<EntryJson<'a>>, revision: u64 },
     Del { existed: bool, revision: u64 },
-    Range { entries: Vec<EntryJson<'a>>, more: bool, revision: u64 },
+    Range(Range<'a>),
     Cas { swapped: bool, current: Option<EntryJson<'a>>, revision: u64 },
+}
+
+/// All pages of a range.
+#[derive(Serialize)]
+pub(super) struct Range<'a> {
+    /// Each is an encoded [`KeyValue`].
+    #[serde(serialize_with = "list_entries")]
+    pub(super) entries: &'a Spool,
+    pub(super) more: bool,
+    pub(super) revision: u64,
+}
+
+fn list_entries<S: Serializer>(entries: &Spool, serializer: S) -> Result<S::Ok, S::Error> {
+    entries.listed(|entry| plain::decode(entry.into()).ok().map(Entry)).serialize(serializer)
+}
+
+struct Entry(KeyValue);
+
+impl Serialize for Entry {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        EntryJson::new(&self.0).serialize(serializer)
+    }
 }
 
 /// A key with its value and its revisions, in JSON.
@@ -75,7 +99,7 @@ impl<'a> EntryJson<'a> {
 }
 
 impl<'a> ResultJson<'a> {
-    /// `None` for an operation that was not carried out.
+    /// `None` for an operation that was not carried out, and for a page of a range.
     fn new(answer: &'a Answer) -> Option<Self> {
         Some(match answer {
             Answer::Put { revision } => Self::Put { revision: revision.get() },
@@ -83,16 +107,11 @@ impl<'a> ResultJson<'a> {
                 Self::Get { entry: entry.as_ref().map(EntryJson::new), revision: revision.get() }
             }
             Answer::Deleted { existed, revision } => Self::Del { existed: *existed, revision: revision.get() },
-            Answer::Range { entries, more, revision } => Self::Range {
-                entries: entries.iter().map(EntryJson::new).collect(),
-                more: *more,
-                revision: revision.get(),
-            },
             Answer::Swapped { revision } => Self::Cas { swapped: true, current: None, revision: revision.get() },
             Answer::NotSwapped { current, revision } => {
                 Self::Cas { swapped: false, current: current.as_ref().map(EntryJson::new), revision: revision.get() }
             }
-            Answer::Invalid(_) => return None,
+            Answer::Range { .. } | Answer::Invalid(_) => return None,
         })
     }
 }
@@ -102,15 +121,18 @@ pub(super) fn quoted(bytes: &[u8]) -> String {
     format!("`{}`", output::escaped(bytes, Layout::Cell))
 }
 
+/// Reports a whole range as JSON, with the failure that its caller has found in it.
+pub(super) fn tell_range(verified: Verified<Range<'_>>, failure: Option<Failure>) -> Result<(), Failure> {
+    let (Verified { answer, seq, replicas }, message) = (verified, failure.as_ref().and_then(Failure::message));
+    let (result, message) = (Some(ResultJson::Range(answer)), message.map(str::to_owned));
+    output::print_json(&Json { outcome: "committed", result, message, seq: Some(seq), replicas })?;
+    failure.map_or(Ok(()), Err)
+}
+
 impl KvReport<'_> {
     /// Reports an answer that enough replicas have signed.
     pub(super) fn verified(&self, verified: Verified) -> Result<(), Failure> {
         let failure = self.failure(&verified.answer);
-        self.tell(verified, failure)
-    }
-
-    /// The same, where the caller has already decided whether the answer is a failure.
-    pub(super) fn tell(&self, verified: Verified, failure: Option<Failure>) -> Result<(), Failure> {
         let Verified { answer, seq, replicas } = verified;
         if self.arguments.json {
             let message = failure.as_ref().and_then(Failure::message).map(str::to_owned);

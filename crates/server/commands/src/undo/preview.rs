@@ -5,22 +5,22 @@ use crate::audit::auditor::Auditor;
 use crate::ceremony::connection::unexpected_answer;
 use crate::ceremony::text::{quoted, say};
 use crate::failure::Failure;
+use crate::files::Spool;
 use crate::output::{self, Text};
-use bytes::Bytes;
-use serde_json::{Map, json};
+use serde_json::json;
 use std::collections::BTreeMap;
 use synod_etcd::history::{Effect, HistoryAnswer, HistoryRequest, Planned, Undo};
 use synod_governance::audit::OPERATORS;
 
 /// How many keys of each kind the text lists.
-const LISTED: usize = 10;
+const LISTED: u64 = 10;
 
 /// The keys on which an undo has one effect.
 #[derive(Default)]
 struct Group {
     count: u64,
     /// The first of them, or all.
-    subjects: Vec<Bytes>,
+    subjects: Spool,
 }
 
 pub(super) struct Preview {
@@ -47,9 +47,9 @@ impl Preview {
                 let group = preview.groups.entry(effect).or_default();
                 for group in [group].into_iter().chain(overwrites.then_some(&mut preview.overwritten)) {
                     group.count += 1;
-                    // A copy does not keep its whole page in memory.
-                    let is_listed = lists_all || group.subjects.len() < LISTED;
-                    group.subjects.extend(is_listed.then(|| Bytes::copy_from_slice(&subject)));
+                    if lists_all || group.count <= LISTED {
+                        group.subjects.push(&subject)?;
+                    }
                 }
             }
             from = next;
@@ -77,8 +77,9 @@ impl Preview {
         let overwritten = Some(("later changes of others that are OVERWRITTEN", &self.overwritten));
         let groups = self.groups.iter().map(|(effect, group)| (words::effect(*effect).1, group));
         for (meaning, Group { count, subjects }) in groups.chain(overwritten.filter(|(_, group)| group.count > 0)) {
-            let listed: String = subjects.iter().map(|subject| format!("    {}\n", quoted(subject))).collect();
-            let more = if *count > LISTED as u64 { "    and more, which --dry-run --json lists\n" } else { "" };
+            let lines = subjects.items().map(|subject| Ok(format!("    {}\n", quoted(&subject?))));
+            let listed = lines.collect::<Result<String, Failure>>()?;
+            let more = if *count > LISTED { "    and more, which --dry-run --json lists\n" } else { "" };
             output::print(&format!("  {meaning}: {count}\n{listed}{more}"))?;
         }
         self.advice().try_for_each(say)?;
@@ -114,10 +115,10 @@ impl Preview {
     }
 
     pub(super) fn print_json(&self) -> Result<(), Failure> {
-        let listed = |group: &Group| json!(group.subjects.iter().map(|subject| Text(subject)).collect::<Vec<_>>());
-        let group = |it| (words::effect(it).0.to_owned(), self.groups.get(&it).map_or(json!([]), listed));
-        let mut report: Map<_, _> = Effect::ALL.into_iter().map(group).collect();
-        report.insert("overwritten".to_owned(), listed(&self.overwritten));
-        output::print_json(&report)
+        let empty = Group::default();
+        let groups = Effect::ALL.map(|it| (words::effect(it).0, self.groups.get(&it).unwrap_or(&empty)));
+        let groups = groups.into_iter().chain([("overwritten", &self.overwritten)]);
+        let lists = groups.map(|(name, group)| (name, group.subjects.listed(|it| Some(json!(Text(&it))))));
+        output::print_json(&lists.collect::<BTreeMap<_, _>>())
     }
 }
