@@ -7,7 +7,7 @@
 //! each of its lines would be parsed as the same key and value.
 
 use super::arguments::RangeArguments;
-use super::report::{KvReport, Range, Style, Verified, quoted, tell_range};
+use super::report::{Entry, KvReport, Range, Style, Verified, quoted, tell_range};
 use super::{Kv, ask, ask_in, bytes, check, json, nonsense, text};
 use crate::failure::{Cause, Failure};
 use crate::files::Spool;
@@ -196,7 +196,7 @@ impl Reading<'_> {
             }
         }
         if self.form == Form::KvReport {
-            entries.iter().try_for_each(|entry| self.kept.push(&entry.to_bytes()))?;
+            entries.into_iter().try_for_each(|entry| self.kept.push(&Entry(entry).to_bytes()))?;
             return Ok(Reader::Listens);
         }
         let reader = output::show_bytes(&page)?;

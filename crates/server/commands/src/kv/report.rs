@@ -7,7 +7,8 @@ use crate::output::{self, Layout, Text};
 use serde::{Serialize, Serializer};
 use std::borrow::Cow;
 use std::io::{self, IsTerminal};
-use synod_kernel::plain;
+use synod_kernel::request::MAX_RESULT_BYTES;
+use synod_kernel::{Decode, Encode, Malformed, Reader, Writer, plain, wire};
 use synod_kv::{Answer, KeyValue, Operation};
 use synod_state::Refusal;
 
@@ -57,7 +58,7 @@ enum ResultJson<'a> {
 /// All pages of a range.
 #[derive(Serialize)]
 pub(super) struct Range<'a> {
-    /// Each is an encoded [`KeyValue`].
+    /// Each is an encoded [`Entry`].
     #[serde(serialize_with = "list_entries")]
     pub(super) entries: &'a Spool,
     pub(super) more: bool,
@@ -65,10 +66,27 @@ pub(super) struct Range<'a> {
 }
 
 fn list_entries<S: Serializer>(entries: &Spool, serializer: S) -> Result<S::Ok, S::Error> {
-    entries.listed(|entry| plain::decode(entry.into()).ok().map(Entry)).serialize(serializer)
+    entries.listed(|entry| plain::decode::<Entry>(entry.into()).ok()).serialize(serializer)
 }
 
-struct Entry(KeyValue);
+/// A key in a spool. In etcd's data model it can be longer than the encoding of a [`KeyValue`] allows.
+pub(super) struct Entry(pub(super) KeyValue);
+
+wire!(struct Entry(entry: with(write_entry, read_entry)));
+
+fn write_entry(entry: &KeyValue, writer: &mut Writer) {
+    writer.bytes(&entry.key);
+    writer.bytes(&entry.value);
+    entry.create_revision.encode(writer);
+    entry.mod_revision.encode(writer);
+    entry.version.encode(writer);
+}
+
+fn read_entry(reader: &mut Reader<'_>) -> Result<KeyValue, Malformed> {
+    let (key, value) = (reader.bytes("key", MAX_RESULT_BYTES)?, reader.bytes("value", MAX_RESULT_BYTES)?);
+    let (create_revision, mod_revision) = (Decode::decode(reader)?, Decode::decode(reader)?);
+    Ok(KeyValue { key, value, create_revision, mod_revision, version: Decode::decode(reader)? })
+}
 
 impl Serialize for Entry {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
@@ -283,3 +301,6 @@ impl Style {
         }
     }
 }
+
+#[cfg(test)]
+mod tests;
