@@ -352,8 +352,7 @@ def plain_calls(run: Run, mebibytes: int, budget: int) -> None:
 
 def replay(run: Run, earlier: str, part: str, sizes: tuple[int, int], budget: int) -> None:
     """Has an earlier release execute large calls, and this program replay its log."""
-    retention = ("--governance", "joint", "--retention", "7days")
-    with Cluster(run, replicas=1, genesis=TERMS + retention, program=earlier_program(run, earlier)) as cluster:
+    with Cluster(run, replicas=1, genesis=TERMS, program=earlier_program(run, earlier)) as cluster:
         it = Trial(cluster, part, budget)
         it.fill(*sizes)
         checkpoint = it.checkpoint()
