@@ -138,6 +138,11 @@ impl<P: Process> Driver<P> {
         self.process.hurry(out);
     }
 
+    /// A replica needs the next checkpoint to free its disk.
+    pub fn fill_interval(&mut self, out: &mut Outbox<P>) {
+        self.process.fill_interval(out);
+    }
+
     /// The replica is about to be shut down. Returns whether the protocol has handed its duties over.
     pub fn hand_over(&mut self, out: &mut Outbox<P>) -> bool {
         self.process.hand_over(out)

@@ -141,6 +141,11 @@ pub trait Process: Clone + Debug + Hash + Send + 'static {
     #[doc(hidden)]
     fn hurry(&mut self, _out: &mut Outbox<Self>) {}
 
+    /// A replica needs the next checkpoint to free its disk. A leader that is idle proposes batches without requests up
+    /// to there. Nothing may depend on being told.
+    #[doc(hidden)]
+    fn fill_interval(&mut self, _out: &mut Outbox<Self>) {}
+
     /// Leadership transfer. This replica is about to shut down: the method writes what lets the others go on without a
     /// pause, and returns whether they can do without it now.
     ///

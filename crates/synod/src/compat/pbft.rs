@@ -185,6 +185,10 @@ impl Process for Replica {
         translating(out, |out| self.0.step(grown_input(input), out));
     }
 
+    fn fill_interval(&mut self, out: &mut Outbox<Self>) {
+        translating(out, |out| self.0.fill_interval(out));
+    }
+
     fn hand_over(&mut self, out: &mut Outbox<Self>) -> bool {
         translating(out, |out| self.0.hand_over(out))
     }

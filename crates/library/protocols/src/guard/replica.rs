@@ -408,6 +408,12 @@ impl<P: PaxosLike> Process for Guarded<P> {
         matches!(hint, Hint::Plain(plain) if P::later_kind(plain).is_some()).then_some(frame::DELTA_HINT)
     }
 
+    fn fill_interval(&mut self, out: &mut Outbox<Self>) {
+        let mut inner = Outbox::default();
+        self.core.fill_interval(&mut inner);
+        inner.take().into_iter().for_each(|effect| self.utter(effect, out));
+    }
+
     fn hand_over(&mut self, out: &mut Outbox<Self>) -> bool {
         let mut inner = Outbox::default();
         let is_done = self.core.hand_over(&mut inner);

@@ -261,6 +261,21 @@ impl Replica {
         }
     }
 
+    /// The leader proposes no-ops up to the next checkpoint, unless requests wait or values are in flight.
+    pub(super) fn propose_no_ops_if_idle(&mut self, out: &mut Out) {
+        let (&Role::Leader { proposed }, Some(ballot)) = (&self.role, self.latest) else { return };
+        let (mut seq, is_idle) = (self.learned, proposed <= self.learned && self.requests.count() == 0);
+        while is_idle && seq < self.checkpoint.plus(self.config.window()) {
+            seq = seq.next();
+            self.role = Role::Leader { proposed: seq };
+            out.applied(Rule::ProposeNoOp);
+            self.propose_at(ballot, seq, Batch::null(), out);
+            if self.config.is_checkpoint(seq) {
+                return;
+            }
+        }
+    }
+
     /// Nothing was learned for a while: asks those again who have not accepted.
     pub(super) fn repeat_proposals(&self, out: &mut Out) {
         let (true, Some(latest)) = (self.is_leader(), self.latest) else { return };

@@ -299,6 +299,10 @@ impl Process for Replica {
         if has_base { Some(frame::DELTA_HINT) } else { Self::is_later(hint).then_some(frame::RECOVERY_HINT) }
     }
 
+    fn fill_interval(&mut self, out: &mut Out) {
+        self.propose_no_ops_if_idle(out);
+    }
+
     fn hand_over(&mut self, out: &mut Out) -> bool {
         self.transfer_leadership(out)
     }

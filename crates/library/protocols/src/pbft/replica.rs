@@ -335,6 +335,13 @@ impl Process for Replica {
         }
     }
 
+    fn fill_interval(&mut self, out: &mut Out) {
+        if !self.is_asking() {
+            self.propose_null_if_idle(out);
+            self.note_signed(out);
+        }
+    }
+
     fn hand_over(&mut self, out: &mut Out) -> bool {
         let is_done = self.transfer_leadership(out);
         self.note_signed(out);

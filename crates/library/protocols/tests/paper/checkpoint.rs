@@ -359,3 +359,26 @@ fn pbft_4_3_the_log_does_not_grow_with_crashes() {
     let records = cluster.nodes[1].records.len();
     assert!(records <= 2 * written + 4, "{records} records, and {written} at first");
 }
+
+#[test]
+fn only_a_primary_that_is_idle_fills_the_interval_with_null_requests() {
+    let parameters = Parameters { checkpoint_interval: 4, window: 8, pipeline: 4, ..Parameters::default() };
+    let unbounded = [Cluster::with(4, 1, parameters), Cluster::speculative(parameters)];
+    for mut cluster in unbounded.into_iter().chain(Cluster::bounded(parameters)) {
+        cluster.submit(0, 1);
+        cluster.fill_interval(0);
+        cluster.deliver_all();
+        cluster.fill_interval(1);
+        cluster.deliver_all();
+        assert_eq!(cluster.status(1).executed, Seq::new(1));
+        for checkpoint in [4, 8, 12].map(Seq::new) {
+            cluster.fill_interval(0);
+            cluster.fill_interval(0);
+            cluster.deliver_all();
+            assert!(cluster.positions().map(|at| cluster.status(at)).all(|it| it.checkpoint == checkpoint));
+            assert_eq!(cluster.status(0).executed, checkpoint);
+        }
+        cluster.run([2]);
+        cluster.assert_executed(0..4, &[1, 2]);
+    }
+}

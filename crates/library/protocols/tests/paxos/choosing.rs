@@ -164,3 +164,23 @@ fn paxos_2_2_numbers_that_nobody_honest_says_make_nobody_panic() {
     // There is no ballot left: this is what one liar can do to a cluster that only expects crashes.
     assert_eq!(cluster.leader(), None);
 }
+
+#[test]
+fn only_a_leader_that_is_idle_fills_the_interval_with_no_ops() {
+    let mut cluster = Cluster::new(3);
+    cluster.submit(0, 1);
+    cluster.fill_interval(0);
+    cluster.deliver_all();
+    cluster.fill_interval(1);
+    cluster.deliver_all();
+    assert_eq!(cluster.status(1).executed, Seq::new(1));
+    for checkpoint in [4, 8, 12].map(Seq::new) {
+        cluster.fill_interval(0);
+        cluster.fill_interval(0);
+        cluster.deliver_all();
+        assert!(cluster.positions().map(|at| cluster.status(at)).all(|it| it.checkpoint == checkpoint));
+        assert_eq!(cluster.status(0).executed, checkpoint);
+    }
+    cluster.run(0, [2]);
+    cluster.assert_executed(0..3, &[1, 2]);
+}

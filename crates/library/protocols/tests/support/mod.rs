@@ -253,6 +253,13 @@ impl Cluster {
         is_done
     }
 
+    /// Tells a replica that the next checkpoint is needed.
+    pub fn fill_interval(&mut self, at: u16) {
+        let mut out = Outbox::default();
+        self.node(at).core.fill_interval(&mut out);
+        assert!(self.perform(at, out.take()).is_empty(), "nothing is decided yet");
+    }
+
     /// What one input makes a replica want, before any of it happens.
     pub fn effects_of(&mut self, at: u16, input: Input<Replica>) -> Vec<Effect<Replica>> {
         let mut out = Outbox::default();

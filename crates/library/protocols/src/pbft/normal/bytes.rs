@@ -209,6 +209,12 @@ impl Replica {
         if self.config.speculates() {
             return self.offer(first, Batch::null(), out);
         }
+        self.sign_null_requests(first, out);
+    }
+
+    /// The primary proposes the null request from the next free number to the end of its interval, each with a vote of
+    /// its own. Backups of every release take that, also where they take no offer of the null request.
+    pub(super) fn sign_null_requests(&mut self, first: Seq, out: &mut Out) {
         let mut seq = first;
         while self.interval_of(seq) == self.interval_of(first) && seq <= self.slots.high() {
             let vote = self.config.sign(Prepare { view: self.view(), seq, digest: Batch::null().digest() });

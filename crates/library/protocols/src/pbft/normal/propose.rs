@@ -86,6 +86,14 @@ impl Replica {
         }
     }
 
+    /// The primary brings the next checkpoint about, unless requests wait or batches are in flight.
+    pub(crate) fn propose_null_if_idle(&mut self, out: &mut Out) {
+        let seq = self.next_free();
+        if self.is_active_primary() && seq == self.execution.ordered().next() && self.requests.waiting() == 0 {
+            self.sign_null_requests(seq, out);
+        }
+    }
+
     /// Whether the votes for a batch can be put off, or had better be shared with offered batches before it.
     fn is_to_be_offered(&self, seq: Seq, batch: &Batch) -> bool {
         self.config.speculates()
