@@ -121,6 +121,16 @@ impl Base {
         moving(u64::MAX).or_else(|_| moving(self.store.layout().slack_bytes)).or_else(|_| moving(0))
     }
 
+    /// The same without any cleaning.
+    pub(crate) fn merged_without_cleaning(
+        &self,
+        layer: &Trie,
+        bytes: u64,
+        open: OpenWriter,
+    ) -> Result<Self, WriteError> {
+        self.merged_moving(open(&*self.store), layer.changes(), bytes, 0)
+    }
+
     fn merged_moving(
         &self,
         mut writer: Box<dyn Writer + '_>,
@@ -146,6 +156,20 @@ impl Base {
             .and_then(|()| builder.close())
             .expect("the parts are in order, and nothing is written")
             .map(|top| top.digest)
+    }
+
+    /// The bytes of the key that has so many entries before it. This reads one record on each level.
+    pub(crate) fn key_bytes_at(&self, mut rank: u64) -> Option<usize> {
+        let mut part = Part::top(self.manifest.top?);
+        while part.pointer().is_some() {
+            let mut parts = Vec::new();
+            part.try_open(&*self.store, &mut parts)?;
+            part = parts.into_iter().find(|part| {
+                let entries = part.pointer().map_or(1, |pointer| pointer.entries);
+                rank.checked_sub(entries).map(|rest| rank = rest).is_none()
+            })?;
+        }
+        Some(part.path.bytes.len())
     }
 
     /// Whether all records can be read.

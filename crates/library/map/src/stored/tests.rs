@@ -244,6 +244,31 @@ fn obsolete_records_are_freed_whether_keys_are_hot_or_cold() {
 }
 
 #[test]
+fn a_merge_into_the_room_of_the_next_checkpoint_moves_no_record() {
+    let content = scattered(3000);
+    let moves = |merge: fn(&mut MerkleMap) -> Result<(), WriteError>| {
+        let mut map = Records::new(400, usize::MAX).holding(&content);
+        let oldest = map.base_top().unwrap().oldest;
+        for round in 0..4 {
+            content.iter().skip(1000).for_each(|(key, _)| drop(map.insert(key, &[round; 3])));
+            merge(&mut map).unwrap();
+        }
+        map.base_top().unwrap().oldest > oldest
+    };
+    assert!(moves(MerkleMap::merge) && !moves(MerkleMap::merge_sparingly));
+}
+
+#[test]
+fn the_mean_length_of_the_keys_is_known_from_a_sample() {
+    let mut content = MerkleMap::new();
+    assert_eq!(content.mean_key_bytes(), 0);
+    (0..3000_u16).for_each(|key| drop(content.insert(&key.to_be_bytes(), b"short")));
+    (3000..4000_u16).for_each(|key| drop(content.insert(&key.to_be_bytes().repeat(201), b"long")));
+    let stored = Records::new(400, usize::MAX).holding(&content);
+    assert_eq!([content.mean_key_bytes(), stored.mean_key_bytes()], [102, 102]);
+}
+
+#[test]
 fn a_full_store_loses_nothing() {
     let (random, store) = (&mut Random::new(3), Records::new(100, 1000));
     let (mut oracle, mut map) = (MerkleMap::new(), store.holding(&MerkleMap::new()));

@@ -9,6 +9,8 @@ use alloc::sync::Arc;
 /// A layer with more bytes is merged even into the room that its store keeps for the next checkpoint. A full disk stops
 /// a replica until there is room again, but a lack of memory would end it at every start.
 const POSTPONED_BYTES_MAX: usize = 128 << 20;
+/// The keys of a stored map that are read to estimate their mean length.
+const SAMPLED_KEYS: usize = 256;
 
 /// The size at which a layer is merged whose merge has failed at this size.
 pub(super) fn next_attempt(bytes: usize) -> usize {
@@ -73,6 +75,17 @@ impl MerkleMap {
         self.layer.len()
     }
 
+    /// The mean length of the keys. A stored map reads a sample of its records, and any other goes through all keys.
+    #[doc(hidden)]
+    pub fn mean_key_bytes(&self) -> usize {
+        let Some((base, top)) = self.base.as_ref().zip(self.base_top()) else {
+            return self.scan(&[], None).map(|(key, _)| key.len()).sum::<usize>() / self.len().max(1);
+        };
+        let samples = SAMPLED_KEYS as u64;
+        let ranks = (0..samples).map(|sample| top.entries.saturating_mul(2 * sample + 1) / (2 * samples));
+        ranks.filter_map(|rank| base.key_bytes_at(rank)).sum::<usize>() / SAMPLED_KEYS
+    }
+
     /// What finds the map in its store again, if nothing was written since it was merged.
     #[doc(hidden)]
     pub fn manifest(&self) -> Option<Manifest> {
@@ -99,7 +112,16 @@ impl MerkleMap {
 
     /// The same before a checkpoint needs it, only to free memory.
     pub(super) fn merge_early(&mut self) -> Result<(), WriteError> {
-        if self.memory_bytes() > POSTPONED_BYTES_MAX { self.merge() } else { self.merge_by(|it| it.early_writer()) }
+        let merged = self.merge_by(|it| it.early_writer());
+        if merged.is_err() && self.memory_bytes() > POSTPONED_BYTES_MAX { self.merge_sparingly() } else { merged }
+    }
+
+    /// Merges into the room of the next checkpoint. Cleaning would use that room up, and free nothing before then.
+    pub(crate) fn merge_sparingly(&mut self) -> Result<(), WriteError> {
+        let Some(base) = &self.base else { return self.merge() };
+        let merged = base.merged_without_cleaning(&self.layer, self.bytes as u64, |store| store.writer())?;
+        self.replace_base(Arc::new(merged), Trie::default());
+        Ok(())
     }
 
     fn merge_by(&mut self, open: OpenWriter) -> Result<(), WriteError> {

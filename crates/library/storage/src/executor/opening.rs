@@ -181,11 +181,19 @@ impl<M: StateMachine, D: Disk> Executor<M, D> {
         self.durable.values().rev().take(1 + SERVED_BESIDES).any(|state| is_wasteful(state.map()))
     }
 
+    /// The oldest checkpoint that the protocol needs.
+    #[doc(hidden)]
+    pub fn keep_from(&self) -> Seq {
+        self.keep_from
+    }
+
     /// Keeps no checkpoint on disk for peers any more, because its space is needed.
     #[doc(hidden)]
     pub fn release_records(&mut self) {
         let is_stored = |seq: &Seq| self.durable.get(seq).is_some_and(|state| state.map().is_stored());
         self.served.retain(|_, served| !served.iter().any(is_stored));
+        let kept = self.durable.keys().next_back().map_or(self.keep_from, |newest| self.keep_from.min(*newest));
+        self.durable.retain(|seq, state| *seq >= kept || !state.map().is_stored());
         self.trim();
     }
 }

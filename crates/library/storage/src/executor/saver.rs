@@ -359,6 +359,25 @@ impl<D: Disk> Saver<D> {
         self.save_as(save, is_due || self.must_renew_base())
     }
 
+    /// Prepares another attempt at a checkpoint that has found no space. It then needs no records but those of the
+    /// newest checkpoint, and keeps no checkpoint that the protocol has [discarded](super::Executor::keep_from) since.
+    ///
+    /// # Errors
+    /// As [`Saver::save`].
+    #[doc(hidden)]
+    pub fn make_room(&mut self, save: &mut Save, keep_from: Seq) -> Result<(), ExecutorError> {
+        let Some((newest, _)) = self.newest.as_ref().filter(|_| save.purpose == Purpose::Checkpoint) else {
+            return Ok(());
+        };
+        save.keep_from = save.keep_from.max(keep_from.min(*newest));
+        if let Some(on_disk) = &self.on_disk {
+            let mut map = save.state.to_map();
+            self.guard().run(|| on_disk.lineage.follow(&mut map))?;
+            save.state = map.seal();
+        }
+        Ok(self.prune(save.keep_from.min(*newest))?)
+    }
+
     /// The bytes of the files from which the last state is loaded. It may itself have less than half of that.
     #[must_use]
     pub fn newest_bytes(&self) -> u64 {

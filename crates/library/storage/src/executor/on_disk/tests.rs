@@ -384,6 +384,31 @@ fn merges_between_checkpoints_leave_the_room_that_the_next_checkpoint_needs() {
 }
 
 #[test]
+fn a_checkpoint_that_finds_no_space_gets_that_of_the_checkpoints_which_were_discarded_meanwhile() {
+    let disk = MemoryDisk::new();
+    let mut replica = Replica::filled(&disk, 0);
+    replica.executor.limit_early_merges(0);
+    let [earlier, mut later] = [1, 2].map(|value| {
+        let seq = replica.execute([PUT, 1, value]).unwrap();
+        replica.perform(Task::Seal { seq }).unwrap();
+        let Ok(Performed::Save(save)) = replica.executor.carry_out(Task::Checkpoint { seq }) else { panic!("{seq}") };
+        save
+    });
+    replica.executor.saved(replica.saver.save(earlier).unwrap()).unwrap();
+    let live = replica.executor.service().seal().map().stored_bytes().1;
+    disk.set_capacity(Some(disk.used() + live / 2));
+    assert!(replica.saver.save_compactly(later.clone()).unwrap_err().is_for_want_of_room());
+
+    replica.perform(Task::Discard { before: Seq::new(2) }).unwrap();
+    replica.executor.release_records();
+    replica.saver.make_room(&mut later, replica.executor.keep_from()).unwrap();
+    replica.executor.saved(replica.saver.save_compactly(later).unwrap()).unwrap();
+    let root = replica.root();
+    drop(replica);
+    assert_eq!(Replica::open(&disk, 0).unwrap().root(), root);
+}
+
+#[test]
 fn an_untouched_disk_stays_as_it_is_while_its_damage_is_repaired_in_memory() {
     let contents = |disk: &MemoryDisk| {
         let mut all = Vec::new();
