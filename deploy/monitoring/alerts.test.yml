@@ -265,6 +265,20 @@ tests:
               summary: Replica a takes no writes, because its disk is full.
               runbook: docs/operating/failures.md#a-disk-is-full
 
+  - name: deletions that wait for checkpoints count after ten minutes
+    interval: 1m
+    input_series:
+      - {series: 'synod_disk_settling{job="synod-replica", instance="a"}', values: 1x12}
+      - {series: 'synod_disk_settling{job="synod-replica", instance="b"}', values: 1x4 0 1x6}
+    alert_rule_test:
+      - alertname: SynodDeletionsWait
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: synod-replica, instance: a}
+            exp_annotations:
+              summary: Replica a takes no deletions, because checkpoints have not freed its disk yet.
+              runbook: docs/operating/failures.md#a-disk-is-full
+
   - name: one slow sync in ten counts, and one in a thousand does not
     interval: 1m
     input_series:

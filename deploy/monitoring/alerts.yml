@@ -181,6 +181,14 @@ groups:
           summary: Replica {{ $labels.instance }} takes no writes, because its disk is full.
           runbook: docs/operating/failures.md#a-disk-is-full
 
+      - alert: SynodDeletionsWait
+        expr: synod_disk_settling{job="synod-replica"} == 1
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: Replica {{ $labels.instance }} takes no deletions, because checkpoints have not freed its disk yet.
+          runbook: docs/operating/failures.md#a-disk-is-full
+
       - alert: SynodDiskTooSmall
         expr: synod_disk_free_bytes{job="synod-replica"} < synod_disk_growth_bytes{job="synod-replica"}
         for: 10m

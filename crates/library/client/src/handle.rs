@@ -427,6 +427,12 @@ impl Client {
         self.flag(replica, REMEDY).await
     }
 
+    /// Whether it said then that it is freeing the space of deleted data.
+    #[doc(hidden)]
+    pub async fn is_cleaning(&self, replica: ReplicaId) -> bool {
+        self.flag(replica, CLEANING).await
+    }
+
     /// Whether it said then that its sessions or its files may still have a value that was erased.
     #[doc(hidden)]
     pub async fn is_erasing(&self, replica: ReplicaId) -> bool {

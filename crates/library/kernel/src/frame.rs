@@ -61,6 +61,9 @@ pub const CLEANING: u8 = 18;
 /// The number of the kind by which a client asks a replica whether it may still have a value that was erased, with an
 /// empty body, and by which the replica answers with a [`bool`].
 pub const ERASING: u8 = 19;
+/// The number of the kind by which a replica tells the others that it needs the next checkpoint to free its disk, with
+/// an empty body. Releases up to 0.8.0 drop frames of this kind.
+pub const FILL: u8 = 20;
 
 /// What a frame carries.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

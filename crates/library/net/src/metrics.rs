@@ -240,6 +240,8 @@ metrics! {
     disk_needed_bytes: Gauge = Gauge::default(),
     /// Whether it takes none now because that disk is full: 1 or 0.
     disk_full: Gauge = Gauge::default(),
+    /// Whether deletions wait, too, until checkpoints have freed space on that disk: 1 or 0.
+    disk_settling: Gauge = Gauge::default(),
     /// Under a retention, bytes by which the files can still grow until the quota and all budgets are full.
     disk_growth_bytes: Gauge = Gauge::default(),
     /// The `live` or `history` budget of a client, in bytes, for the 100 clients with the fullest budgets.

@@ -37,16 +37,16 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
-use synod_folders::ClientFolder;
 use synod_kernel::ReplicaId;
 use synod_kernel::descriptor::{Cluster, Parameters};
 use synod_net::metrics::Metrics;
 use synod_net::status::DiskReport;
 use synod_storage::Relief;
+use tokio::sync::Notify;
 
 /// How often the disk is measured, and how often a write that waits for space is repeated.
 const INTERVAL: Duration = Duration::from_millis(250);
@@ -69,21 +69,18 @@ pub(crate) struct Setting {
     pub(crate) witnesses: usize,
     /// Bytes of the log, at most, without faulty replicas.
     pub(crate) log_bytes_max: u64,
-    /// Whether the replica has a client of its own, with which it can bring the next checkpoints about.
-    pub(crate) has_client: bool,
     /// Whether a retention keeps what is deleted, so that a deletion frees nothing until it has expired.
     pub(crate) has_retention: bool,
 }
 
 impl Setting {
-    /// The setting of a cluster, for a replica with this client of its own.
-    pub(crate) fn of(cluster: &Cluster, client: Option<&ClientFolder>) -> Self {
+    /// The setting of a cluster.
+    pub(crate) fn of(cluster: &Cluster) -> Self {
         let Parameters { window, batch_bytes, .. } = cluster.contents().parameters;
         Self {
             witnesses: usize::from(cluster.scope().membership.tolerated()) + 1,
             // Two windows of batches, and one more while it is written anew.
             log_bytes_max: 3 * window * u64::from(batch_bytes),
-            has_client: client.is_some(),
             has_retention: cluster.contents().retention().is_some(),
         }
     }
@@ -104,8 +101,14 @@ pub(crate) struct DiskSpace {
     is_preparing: AtomicBool,
     /// Whether checkpoints would free much of the disk.
     wants_checkpoints: AtomicBool,
+    /// The number of the oldest checkpoint that the protocol needs, for a checkpoint that waits for space.
+    pub(crate) keep_from: AtomicU64,
     /// An erasure needs checkpoints, too.
     pub(crate) erasure: ErasureProgress,
+    /// Tells the protocol to fill the checkpoint interval.
+    pub(crate) fill: Notify,
+    /// Another replica has asked for that.
+    pub(crate) fill_for_peer: Notify,
 }
 
 #[derive(Debug)]
@@ -126,6 +129,8 @@ struct State {
     waited: Option<Instant>,
     /// Whether the log has last advised deleting keys.
     advised_deletion: bool,
+    /// Whether the replica has asked for a checkpoint in vain, and none has come since.
+    is_stalled: bool,
 }
 
 /// Whether a write may wait for space.
@@ -153,6 +158,7 @@ impl DiskSpace {
             phase: Phase::Starting,
             waited: None,
             advised_deletion: false,
+            is_stalled: false,
         };
         Self {
             folder,
@@ -164,7 +170,10 @@ impl DiskSpace {
             is_settling: AtomicBool::new(false),
             is_preparing: AtomicBool::new(false),
             wants_checkpoints: AtomicBool::new(false),
+            keep_from: AtomicU64::new(0),
             erasure: ErasureProgress::default(),
+            fill: Notify::new(),
+            fill_for_peer: Notify::new(),
         }
     }
 
@@ -172,7 +181,7 @@ impl DiskSpace {
     #[cfg(test)]
     pub(crate) fn unknown(metrics: &Arc<Metrics>) -> Arc<Self> {
         let gauge = |_: &Path| Err(io::Error::other("as the test wants it"));
-        let setting = Setting { witnesses: 1, log_bytes_max: 0, has_client: false, has_retention: false };
+        let setting = Setting { witnesses: 1, log_bytes_max: 0, has_retention: false };
         Arc::new(Self::new(PathBuf::new(), Box::new(gauge), setting, metrics.clone()))
     }
 
@@ -210,7 +219,7 @@ impl DiskSpace {
         if state.measured.total > 0 { state.budget().early_record_bytes_max() } else { u64::MAX }
     }
 
-    /// Whether the disk would stop being full if enough keys were deleted.
+    /// Whether the disk would stop being full if enough keys were deleted, and any retention had passed.
     pub(crate) fn can_deletion_help(&self) -> bool {
         self.state().can_deletion_help()
     }
@@ -228,7 +237,14 @@ impl DiskSpace {
 
     /// Whether this replica is bringing those checkpoints about.
     pub(crate) fn is_cleaning(&self) -> bool {
-        self.wants_checkpoints() && self.state().setting.has_client
+        self.wants_checkpoints() && !self.state().is_stalled
+    }
+
+    /// Notes whether a checkpoint that this replica has asked for is overdue. One that is being saved is not.
+    pub(crate) fn set_stalled(&self, is_overdue: bool) {
+        let mut state = self.state();
+        state.is_stalled = is_overdue && state.demand.sealed == 0;
+        self.show(&state);
     }
 
     /// Sets [`DiskSpace::wants_checkpoints`].
@@ -336,9 +352,10 @@ impl DiskSpace {
     fn tell(&self, before: DiskReport, state: &mut State) {
         let (now, can_deletion_help) = (state.report, state.can_deletion_help());
         let (name, free, needed) = (self.name(), now.free_bytes >> 20, now.needed_bytes >> 20);
-        let remedy = match can_deletion_help {
-            true => "enlarge the disk, remove other files, or delete keys and compact their history",
-            false => "enlarge the disk or remove other files; deleting keys is not enough",
+        let remedy = match (can_deletion_help, state.setting.has_retention) {
+            (true, false) => "enlarge the disk, remove other files, or delete keys and compact their history",
+            (true, true) => "enlarge the disk, remove other files, or shorten the retention",
+            (false, _) => "enlarge the disk or remove other files; deleting keys is not enough",
         };
         let is_advice_outdated = state.advised_deletion && !can_deletion_help;
         if now.is_full && (!before.is_full || is_advice_outdated) {
@@ -366,6 +383,7 @@ impl DiskSpace {
         self.metrics.disk_free_bytes.set(i64::try_from(free_bytes).unwrap_or(i64::MAX));
         self.metrics.disk_needed_bytes.set(i64::try_from(needed_bytes).unwrap_or(i64::MAX));
         self.metrics.disk_full.set(i64::from(is_full));
+        self.metrics.disk_settling.set(i64::from(state.is_settling()));
     }
 
     fn name(&self) -> std::path::Display<'_> {
@@ -398,16 +416,16 @@ impl State {
         self.waited.is_some_and(|waited| waited.elapsed() < 4 * INTERVAL)
     }
 
-    /// Where no checkpoint can come, nothing is gained by waiting.
+    /// Where no checkpoint can come, nothing is gained by waiting. Only a request gets a silent primary replaced.
     fn is_settling(&self) -> bool {
-        self.report.is_full && self.setting.has_client && !self.is_waiting() && self.budget().must_settle()
+        self.report.is_full && !self.is_stalled && !self.is_waiting() && self.budget().must_settle()
     }
 
     fn can_deletion_help(&self) -> bool {
         // A replica whose log waits executes no deletion, and a checkpoint that waits does not shrink.
         let budget = self.budget();
-        let helps_later = self.setting.has_client && budget.emptied().suffices_after_checkpoints();
-        !self.is_waiting() && !self.setting.has_retention && (helps_later || budget.suffices_at_once_if_emptied())
+        let helps_later = !self.is_stalled && budget.emptied().suffices_after_checkpoints();
+        !self.is_waiting() && (helps_later || budget.suffices_at_once_if_emptied())
     }
 
     /// Assesses a measurement. Makes the reserve if it is missing and there is plenty of space.

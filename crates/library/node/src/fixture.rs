@@ -52,6 +52,10 @@ impl StateMachine for Counter {
         operation != "look" && operation != "clear"
     }
 
+    fn may_remove(&self, operation: &Bytes) -> bool {
+        operation == "clear"
+    }
+
     /// Repeats the question twice, unless it is empty or `panic`.
     fn answer_locally(&self, question: &Bytes) -> Option<Bytes> {
         assert!(question != "panic", "as the test wants it");
@@ -86,7 +90,12 @@ fn bind() -> TcpListener {
 
 impl Site {
     pub(crate) fn new() -> Self {
-        Self::made_by(8, genesis::dev)
+        Self::without_own_clients(8)
+    }
+
+    /// Replicas that take a checkpoint after so many batches.
+    pub(crate) fn without_own_clients(checkpoint_interval: u64) -> Self {
+        Self::made_by(checkpoint_interval, genesis::dev)
     }
 
     /// Replicas that have clients of their own, and take a checkpoint after so many batches.

@@ -246,6 +246,9 @@ impl StateMachine for EtcdStore {
 
     /// A lease must not end because its renewals have had to wait.
     fn may_remove(&self, operation: &Bytes) -> bool {
+        if operation.first().is_none_or(|tag| *tag < FIRST_TAG) {
+            return synod_kv::KeyValueStore.may_remove(operation);
+        }
         let keeps_all = |it: &Operation| it.is_read_only() || matches!(it, Operation::LeaseRenew { .. });
         !Request::parse(operation).is_ok_and(|request| keeps_all(&request.operation))
     }

@@ -51,6 +51,10 @@ impl StateMachine for KeyValueStore {
     fn may_grow(&self, operation: &Bytes) -> bool {
         Operation::parse(operation).is_ok_and(|operation| operation.may_grow())
     }
+
+    fn may_remove(&self, operation: &Bytes) -> bool {
+        matches!(Operation::parse(operation), Ok(Operation::Delete { .. }))
+    }
 }
 
 /// The revision of the store in a space, and all its keys in order.

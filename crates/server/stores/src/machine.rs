@@ -36,6 +36,10 @@ impl StateMachine for KeyValueMachine {
         KeyValueStore.may_grow(operation)
     }
 
+    fn may_remove(&self, operation: &Bytes) -> bool {
+        KeyValueStore.may_remove(operation)
+    }
+
     fn migrate(&self, space: &mut Space<'_>, successor: Option<&ServiceName>) -> bool {
         migration::migrate(space, self.0, successor)
     }

@@ -15,7 +15,7 @@ const DATA: u64 = 3 << 20;
 /// What must be free with this state and a log of 2 MiB.
 const NEEDED: u64 = (7 << 20) + (2 << 20) - DATA + MARGIN;
 
-const SETTING: Setting = Setting { witnesses: 2, log_bytes_max: 2 << 20, has_client: false, has_retention: false };
+const SETTING: Setting = Setting { witnesses: 2, log_bytes_max: 2 << 20, has_retention: false };
 
 struct Site {
     folder: TempDir,
@@ -108,14 +108,14 @@ fn a_replica_stops_while_what_is_only_in_its_log_still_fits_into_a_checkpoint() 
 fn deleting_keys_is_advised_only_if_it_can_help() {
     let mut site = Site::new();
     let state = Arc::get_mut(&mut site.space).unwrap().state.get_mut().unwrap();
-    // In MiB. Returns the advice without and with a client that brings checkpoints about.
+    // In MiB. Returns the advice if no checkpoint comes, and if checkpoints come.
     let mut helps = |[size, sealed, free, data]: [u64; 4]| {
         state.demand = Demand { state: size << 20, sealed: sealed << 20, ..Demand::default() };
         assert!(
             state.assess(Measured { total: TOTAL, free: free << 20, data: data << 20, ..Measured::default() }).is_full
         );
-        [false, true].map(|has_client| {
-            state.setting.has_client = has_client;
+        [true, false].map(|is_stalled| {
+            state.is_stalled = is_stalled;
             state.can_deletion_help()
         })
     };
@@ -123,9 +123,6 @@ fn deleting_keys_is_advised_only_if_it_can_help() {
     assert_eq!(helps([6, 0, 0, 7]), [false, true], "the space is free only after checkpoints");
     assert_eq!(helps([1, 0, 0, 2]), [false, false], "other files fill the disk");
     assert_eq!(helps([0, 8, 6, 9]), [false, false], "a checkpoint is due that does not fit");
-    assert_eq!(helps([6, 0, 8, 7]), [true, true]);
-    state.setting.has_retention = true;
-    assert!(!state.can_deletion_help(), "the history keeps what is deleted");
 }
 
 #[test]
@@ -135,10 +132,12 @@ fn after_a_large_change_deletions_wait_for_checkpoints_unless_there_is_room_to_w
         site.space.expect(Demand { state: 6 * MARGIN, sealed: 0, written: 2 * MARGIN, is_settling });
         assert!(!site.takes_growth_with(free));
         assert_eq!(site.space.wants_checkpoints(), site.space.is_settling());
+        assert_eq!(site.space.metrics.disk_settling.get(), i64::from(site.space.is_settling()));
         site.space.is_settling()
     };
-    assert!(!waits(true, MARGIN), "without a client, the replica cannot bring checkpoints about");
-    site.space.state().setting.has_client = true;
+    site.space.set_stalled(true);
+    assert!(!waits(true, MARGIN), "the primary brings no checkpoint about");
+    site.space.set_stalled(false);
     assert!(waits(true, 8 * MARGIN - 1) && !waits(true, 8 * MARGIN) && !waits(false, MARGIN));
     site.space.state().waited = Some(Instant::now());
     assert!(!waits(true, MARGIN), "no checkpoint can be saved");

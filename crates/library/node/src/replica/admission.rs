@@ -32,19 +32,6 @@ impl Admission {
         Self { machine, space, directory, metrics }
     }
 
-    /// Whether an operation has to wait while the disk is full. A panic of the service must not end the replica here,
-    /// either.
-    fn needs_room(&self, operation: &Bytes) -> bool {
-        match SystemOperation::parse(operation) {
-            // Operators must be able to replace a replica whose disk is full, and to revoke the client that fills it.
-            Some(operation) => matches!(operation, SystemOperation::Register { .. }),
-            None => {
-                let must_wait = || self.space.is_settling() && self.machine.may_remove(operation);
-                catch_unwind(AssertUnwindSafe(|| self.machine.may_grow(operation) || must_wait())).unwrap_or(true)
-            }
-        }
-    }
-
     /// Whether to pass a request to the protocol.
     pub(super) fn takes(&self, request: &Request) -> bool {
         // A faulty replica can forward requests of any number of keys.
@@ -54,10 +41,28 @@ impl Admission {
         // Requests with the id 0 are never executed: with these, clients ask about their sessions.
         let takes = self.space.takes_growth() && !self.space.is_settling()
             || request.key().id == RequestId::default()
-            || !request.operations().any(|operation| self.needs_room(&operation));
+            || !request.operations().any(|operation| needs_room(&*self.machine, &self.space, &operation));
         if !takes {
             self.metrics.requests_without_room.inc();
         }
         takes
     }
 }
+
+/// Whether an operation has to wait while the disk is full. A panic of the service must not end the replica here,
+/// either.
+fn needs_room(machine: &dyn StateMachine, space: &DiskSpace, operation: &Bytes) -> bool {
+    match SystemOperation::parse(operation) {
+        // Each report of the time may remove a part of the history, and so rewrite as many records as a deletion.
+        Some(SystemOperation::Tick(_) | SystemOperation::Report { .. }) => space.is_settling(),
+        // Operators must be able to replace a replica whose disk is full, and to revoke the client that fills it.
+        Some(operation) => matches!(operation, SystemOperation::Register { .. }),
+        None => {
+            let must_wait = || space.is_settling() && machine.may_remove(operation);
+            catch_unwind(AssertUnwindSafe(|| machine.may_grow(operation) || must_wait())).unwrap_or(true)
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -361,7 +361,11 @@ impl<M: StateMachine, D: Disk + 'static> Worker<M, D> {
     /// to expect.
     fn measure(&mut self) -> Ended {
         let (state, gauge) = (self.executor.service().seal(), |count| i64::try_from(count).unwrap_or(i64::MAX));
+        if self.space.report().is_nearly_full {
+            self.unsaved.measure_keys(&state);
+        }
         self.unsaved.see(&state);
+        self.space.keep_from.store(self.executor.keep_from().get(), Ordering::Relaxed);
         self.space.expect(self.unsaved.demand());
         self.executor.limit_early_merges(self.space.early_record_bytes_max());
         if state.map().is_stored() && self.space.report().is_full {

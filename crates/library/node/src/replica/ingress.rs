@@ -14,7 +14,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant as StdInstant};
 use synod_kernel::frame::{
-    ACCEPTED_HINT, CHANGED, CLEANING, DELTA_HINT, DISK, ERASING, Empty, FETCHED, FOLLOW, Foreign, FrameKind,
+    ACCEPTED_HINT, CHANGED, CLEANING, DELTA_HINT, DISK, ERASING, Empty, FETCHED, FILL, FOLLOW, Foreign, FrameKind,
     HEADER_BYTES, Header, LOCAL, PROCESS, QUERY, RECOVERY_HINT, REMEDY,
 };
 use synod_kernel::plain;
@@ -178,6 +178,10 @@ impl Ingress {
                 }
                 Ok(())
             }
+            (FILL, Address::Replica(_)) if body.is_empty() => {
+                self.shared.reporter.disk().fill_for_peer.notify_one();
+                Ok(())
+            }
             (PROCESS, Address::Replica(replica)) => {
                 let process = <[u8; 8]>::try_from(body).map_err(|_| Refusal("malformed content"))?;
                 if self.shared.reporter.twins().meet(replica, u64::from_le_bytes(process), StdInstant::now()) {
@@ -260,7 +264,9 @@ impl Sink for Ingress {
             }
             Err(Foreign::Kind(QUERY)) => return self.shared.queries.take(origin, frame.slice(HEADER_BYTES..)),
             Err(Foreign::Kind(LOCAL)) => return self.answer_locally(origin, frame.slice(HEADER_BYTES..)),
-            Err(Foreign::Kind(kind @ (FOLLOW | CHANGED | DISK | REMEDY | CLEANING | ERASING | FETCHED | PROCESS))) => {
+            Err(Foreign::Kind(
+                kind @ (FOLLOW | CHANGED | DISK | REMEDY | CLEANING | ERASING | FETCHED | PROCESS | FILL),
+            )) => {
                 return self.take_numbered(origin, kind, &frame[HEADER_BYTES..]);
             }
             Err(foreign) => {

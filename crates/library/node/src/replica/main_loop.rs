@@ -24,6 +24,7 @@ use super::stages::Stages;
 use super::trace_writer::TraceWriter;
 use super::waiting::Questions;
 use crate::MemoryPlan;
+use crate::disk_space::DiskSpace;
 use prometheus_client::metrics::counter::Counter;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -76,6 +77,7 @@ pub(super) struct MainLoop<P: Process> {
     pub(super) inline: InlineVerifier<P>,
     pub(super) admission: Admission,
     pub(super) memory: MemoryPlan,
+    pub(super) space: Arc<DiskSpace>,
     pub(super) status: watch::Sender<Status>,
     pub(super) metrics: Arc<Metrics>,
     pub(super) timers: Timers<P::Timer>,
@@ -138,6 +140,7 @@ impl<P: Process> MainLoop<P> {
                     }
                 }
                 () = self.queries.awaited() => self.hurry(),
+                () = self.space.fill.notified(), if for_requests && leave.is_none() => self.fill_interval(),
                 answer = self.questions.next() => drop(answer.send(self.driver.process().waiting())),
                 Some(()) = self.inline.verify_next(), if for_messages => {
                     // Before the next one is verified, which this one may make needless.
@@ -256,6 +259,14 @@ impl<P: Process> MainLoop<P> {
     fn hurry(&mut self) {
         let mut out = Outbox::default();
         self.driver.hurry(&mut out);
+        self.publish();
+        self.admit(out);
+    }
+
+    /// A replica needs the next checkpoint to free its disk.
+    fn fill_interval(&mut self) {
+        let mut out = Outbox::default();
+        self.driver.fill_interval(&mut out);
         self.publish();
         self.admit(out);
     }

@@ -16,7 +16,9 @@ use super::notifier::Notifier;
 use super::options::ReplicaOptions;
 use super::outgoing::Outgoing;
 use super::queries::Queries;
-use super::shortage::{bring_checkpoints_about, own_client, show_shortage, tell_of_shortage};
+use super::shortage::{
+    ask_for_checkpoints, bring_checkpoints_about, fill_for_peers, own_client, show_shortage, tell_of_shortage,
+};
 use crate::admin::{self, Admin};
 use crate::disk_space::{DiskSpace, Gauge, Setting, Watch, segment_bytes_max};
 use crate::status::{ClientMetrics, Reporter, Sources};
@@ -100,8 +102,7 @@ impl<'a> Base<'a> {
         gauge: Gauge,
     ) -> Result<Self, RunError> {
         let cluster = folder.cluster();
-        let setting = Setting::of(cluster, own_client(folder).as_ref());
-        let space = Arc::new(DiskSpace::new(folder.data(), gauge, setting, metrics.clone()));
+        let space = Arc::new(DiskSpace::new(folder.data(), gauge, Setting::of(cluster), metrics.clone()));
         let memory = MemoryPlan::of(folder);
         metrics.memory_limit_bytes.set(memory.limit_bytes().unwrap_or(0).cast_signed());
         let limits =
@@ -164,7 +165,7 @@ impl<'a> Base<'a> {
         let reporter = Reporter::new(Sources {
             id: folder.id(),
             membership: scope.membership,
-            status,
+            status: status.clone(),
             connectivity: connectivity.clone(),
             metrics: metrics.clone(),
             disk: space.clone(),
@@ -185,11 +186,14 @@ impl<'a> Base<'a> {
         let header = Header { domain: scope.domain, protocol, kind: FrameKind::Status };
         let (dialers, origins) = self.dial_others(&identity, header, &reporter);
         let mut observers = observe(folder, members, connectivity.clone(), notifier.clone());
-        observers.spawn(tell_of_shortage(space.clone(), origins.values().cloned().collect(), header));
+        let others: Vec<_> = origins.values().cloned().collect();
+        observers.spawn(tell_of_shortage(space.clone(), others.clone(), header));
+        observers.spawn(fill_for_peers(space.clone()));
         observers.spawn(show_shortage(space.clone(), coordinator.is_disk_full.clone()));
-        if let Some(client) = own_client(folder) {
-            observers.spawn(bring_checkpoints_about(space.clone(), client));
-        }
+        match own_client(folder) {
+            Some(client) => observers.spawn(bring_checkpoints_about(space.clone(), client)),
+            None => observers.spawn(ask_for_checkpoints(space.clone(), status, others, header)),
+        };
         let admin = Admin::new(folder.id(), scope.membership, reporter, connectivity.clone(), metrics.clone());
         let admin = admin::serve(admin_listener, Arc::new(admin));
 

@@ -169,6 +169,7 @@ fn run_core<P: Process>(
         inline,
         admission,
         memory: base.memory,
+        space: space.clone(),
         status,
         stages: Stages::new(metrics),
         metrics: metrics.clone(),

@@ -21,6 +21,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc;
 use std::thread::{self, JoinHandle};
 use std::time::Instant;
+use synod_kernel::Seq;
 use synod_net::metrics::{Metrics, Stage};
 use synod_storage::checkpoint::CheckpointError;
 use synod_storage::{Damage, Disk, ExecutorError, Save, Saved, Saver};
@@ -63,7 +64,7 @@ where
             if stop.load(Ordering::Relaxed) {
                 break;
             }
-            let (since, save) = match order {
+            let (since, mut save) = match order {
                 Order::Save(since, save) => (since, save),
                 Order::Replace(damage) => {
                     replace(&mut saver, &damage, &path, &metrics)?;
@@ -71,7 +72,7 @@ where
                 }
             };
             let begun = meter.waited(since, Instant::now());
-            let Some(saved) = save_when_there_is_space(&mut saver, &save, &space)? else { break };
+            let Some(saved) = save_when_there_is_space(&mut saver, &mut save, &space)? else { break };
             let saved_at = meter.worked(begun);
             metrics.save_checkpoint_seconds.observe(saved_at.duration_since(begun).as_secs_f64());
             // Sending fails only when the executor has ended.
@@ -116,7 +117,7 @@ fn replace<D: Disk>(
 /// needed to take the checkpoint again.
 fn save_when_there_is_space<D: Disk>(
     saver: &mut Saver<D>,
-    save: &Save,
+    save: &mut Save,
     space: &DiskSpace,
 ) -> Result<Option<Saved>, ExecutorError> {
     loop {
@@ -127,6 +128,7 @@ fn save_when_there_is_space<D: Disk>(
                 if !space.find_space_for_checkpoint() {
                     return Ok(None);
                 }
+                saver.make_room(save, Seq::new(space.keep_from.load(Ordering::Relaxed)))?;
             }
             saved => return saved.map(Some),
         }

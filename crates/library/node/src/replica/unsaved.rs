@@ -15,6 +15,8 @@ const REWRITTEN_BYTES: usize = 6 << 10;
 /// Bytes for each entry on disk that count towards the state, because a store records each deletion before a compaction
 /// frees anything.
 const DELETION_BYTES: usize = 64;
+/// The keys are measured anew when the entries or their bytes have changed by one of so many parts.
+const MEASURED_SHARE: usize = 8;
 /// A change of a state on disk is large if the entries that it adds or removes rewrite one of so many parts of the
 /// state.
 const LARGE_SHARE: u64 = 8;
@@ -43,6 +45,9 @@ pub(super) struct Unsaved {
     moved_entries: usize,
     /// The checkpoints that it still takes until the last large change has settled.
     checkpoints_left: u32,
+    /// The mean length of the keys, and the entries and the bytes of the state in which it was measured.
+    key_bytes: usize,
+    measured: [usize; 2],
 }
 
 impl Unsaved {
@@ -68,9 +73,22 @@ impl Unsaved {
         }
     }
 
+    /// From now on the keys of this state count twice, because the record of a deletion repeats its key. Measuring them
+    /// takes time, so this is only for a disk that is short of space.
+    pub(super) fn measure_keys(&mut self, state: &Snapshot) {
+        let now = [state.len(), state.map().bytes()];
+        if now.iter().zip(self.measured).any(|(now, then)| now.abs_diff(then) > then / MEASURED_SHARE) {
+            let before = std::mem::replace(&mut self.key_bytes, state.map().mean_key_bytes());
+            // Nothing was written for that.
+            let state_bytes = self.demand.state + (self.key_bytes * self.entries) as u64;
+            (self.demand.state, self.measured) = (state_bytes.saturating_sub((before * self.entries) as u64), now);
+        }
+    }
+
     /// The service has this state now.
     pub(super) fn see(&mut self, state: &Snapshot) {
-        let (map, before) = (state.map(), std::mem::replace(&mut self.demand.state, size(state)));
+        let bytes = size(state) + (self.key_bytes * state.len()) as u64;
+        let (map, before) = (state.map(), std::mem::replace(&mut self.demand.state, bytes));
         self.demand.written += std::mem::take(&mut self.batch).max(self.demand.state.saturating_sub(before));
         let moved = std::mem::replace(&mut self.entries, state.len()).abs_diff(state.len());
         let moved = moved.saturating_sub(std::mem::take(&mut self.session_entries));

@@ -32,6 +32,10 @@ pub(crate) struct Assessment {
     fetched: Vec<Option<Fetched>>,
     /// The replicas that say that they may still have a value that was erased.
     pub(crate) erasing: Vec<ReplicaId>,
+    /// The replicas that say that they are freeing space with checkpoints.
+    pub(crate) cleaning: Vec<ReplicaId>,
+    /// Whether a retention keeps what is deleted.
+    pub(crate) has_retention: bool,
 }
 
 /// Whether a write that is sent now would be ordered.
@@ -72,9 +76,23 @@ impl Assessment {
         let links = Links::new(membership, connected);
         let (circle, writes) = (Circle::default(), Writes::Stopped);
         let (membership, disks, helped, fetched) = (*membership, Vec::new(), Vec::new(), Vec::new());
-        let erasing = Vec::new();
-        let mut assessment =
-            Self { membership, window, view, executed, words, links, circle, writes, disks, helped, fetched, erasing };
+        let (erasing, cleaning, has_retention) = (Vec::new(), Vec::new(), false);
+        let mut assessment = Self {
+            membership,
+            window,
+            view,
+            executed,
+            words,
+            links,
+            circle,
+            writes,
+            disks,
+            helped,
+            fetched,
+            erasing,
+            cleaning,
+            has_retention,
+        };
         (assessment.circle, assessment.writes) = assessment.order();
         assessment
     }

@@ -10,7 +10,7 @@ use super::implementations::Implementations;
 use super::overview::Overview;
 use super::rates::Rates;
 use super::releases::Releases;
-use super::sampling::{Answer, sample};
+use super::sampling::{Answer, Said, sample};
 use super::table::{self, Shown, Vitals};
 use crate::clocks::Clocks;
 use crate::failure::Failure;
@@ -122,8 +122,11 @@ impl Observer {
             usages.map(|usage| usage.into_iter().flat_map(table::connected).collect()).collect();
         let scope = self.cluster.scope();
         let mut assessment = Assessment::new(&scope.membership, scope.window, words, &connected);
-        let is_erasing = |id: &synod_kernel::ReplicaId| answers[id.index()].as_ref().is_ok_and(|said| said.is_erasing);
-        assessment.erasing = scope.membership.replicas().filter(is_erasing).collect();
+        let saying = |flag: fn(&Said) -> bool| {
+            scope.membership.replicas().filter(|id| answers[id.index()].as_ref().is_ok_and(flag)).collect()
+        };
+        (assessment.erasing, assessment.cleaning) = (saying(|said| said.is_erasing), saying(|said| said.is_cleaning));
+        assessment.has_retention = self.cluster.contents().retention().is_some();
         assessment.with_disks(disks, helped).with_fetched(fetched)
     }
 

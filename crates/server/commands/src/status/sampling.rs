@@ -24,6 +24,8 @@ pub(super) struct Said {
     pub(super) disk: Option<DiskReport>,
     /// Whether deleting keys can relieve that disk.
     pub(super) can_deletion_help: bool,
+    /// Whether it is freeing space with checkpoints.
+    pub(super) is_cleaning: bool,
     /// Whether it may still have a value that was erased.
     pub(super) is_erasing: bool,
     /// How far it has fetched a state.
@@ -59,7 +61,8 @@ async fn ask(client: &Client, id: ReplicaId, address: &str, until: Instant) -> A
                 let took = asked.elapsed();
                 let (disk, can_deletion_help) = (client.disk(id).await, client.can_deletion_help(id).await);
                 let (is_erasing, fetched) = (client.is_erasing(id).await, client.fetched(id).await);
-                return Ok(Said { disk, can_deletion_help, is_erasing, fetched, status, took });
+                let is_cleaning = client.is_cleaning(id).await;
+                return Ok(Said { disk, can_deletion_help, is_cleaning, is_erasing, fetched, status, took });
             }
             Ok(Err(StatusError::NotConnected(_))) => {}
             Ok(Err(error @ (StatusError::NotAMember(_) | StatusError::Ended))) => return Err(error.to_string()),

@@ -152,12 +152,18 @@ fn full_disks(assessment: &Assessment) -> Option<String> {
     let disks = disks(assessment, |disk| disk.is_full)?;
     let remedy = match (assessment.have_disk_space(), assessment.can_deletion_help()) {
         (true, _) => "Do not delete keys for this: the other replicas take writes",
+        (false, true) if assessment.has_retention => {
+            "Or shorten the retention by a change: overwritten and deleted values keep their space until it has passed"
+        }
         (false, true) => "Or delete keys; a store for etcd's clients also needs `etcdctl compact REVISION` afterwards",
         (false, false) => "Do not delete keys for this: too few replicas say that it would help",
     };
+    let is_settling = assessment.disks().any(|(id, disk)| disk.is_full && assessment.cleaning.contains(&id));
+    let settling =
+        if is_settling { ". Checkpoints are freeing space now, and deletions may wait for them" } else { "" };
     Some(format!(
         "DISK FULL: {disks}. A replica without space serves reads and deletions, and takes writes again by itself. \
-         Enlarge its disk, or remove other files from it. {remedy}"
+         Enlarge its disk, or remove other files from it. {remedy}{settling}"
     ))
 }
 

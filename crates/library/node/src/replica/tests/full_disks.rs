@@ -120,8 +120,13 @@ const VALUE_BYTES: usize = 512 << 10;
 
 /// Starts the replicas on small disks, of which other files take `taken` bytes. No write fails there.
 fn start_small(site: &Site, taken: &Arc<AtomicU64>) -> Vec<Running> {
-    let gauge = || {
-        let taken = taken.clone();
+    start_small_beside(site, [taken; 4])
+}
+
+/// The same with other files for each replica.
+fn start_small_beside(site: &Site, taken: [&Arc<AtomicU64>; 4]) -> Vec<Running> {
+    let gauge = |position: usize| {
+        let taken = taken[position].clone();
         Box::new(move |path: &Path| {
             let measured = measure(path)?;
             let reserve = path.join("reserve").metadata().map_or(0, |reserve| reserve.len());
@@ -129,7 +134,7 @@ fn start_small(site: &Site, taken: &Arc<AtomicU64>) -> Vec<Running> {
             Ok(Measured { total: SMALL, free, ..measured })
         })
     };
-    (0..4).map(|position| site.start_measured(position, gauge())).collect()
+    (0..4).map(|position| site.start_measured(position, gauge(position))).collect()
 }
 
 async fn disk(client: &Client, replica: u16) -> DiskReport {
@@ -186,5 +191,20 @@ async fn space_that_only_checkpoints_free_comes_back_although_no_client_sends_an
     }
     taken.store(disk(&client, 0).await.free_bytes - (1 << 20), Ordering::Relaxed);
     delete_everything(&client).await;
+    end_all(running);
+}
+
+#[tokio::test]
+async fn a_backup_without_a_client_gets_its_space_back_although_no_other_replica_needs_a_checkpoint() {
+    let (site, taken, nothing) = (Site::without_own_clients(16), Arc::new(AtomicU64::new(0)), Arc::default());
+    let running = start_small_beside(&site, [&nothing, &nothing, &nothing, &taken]);
+    let client = connect(&site).await;
+    for key in 0..14 {
+        assert!(store(&client, key).await, "{key}");
+    }
+    taken.store(disk(&client, 0).await.free_bytes - (1 << 20), Ordering::Relaxed);
+    wait_until(&client, 3, |disk| disk.is_full).await;
+    assert!(matches!(soon(client.call(vec![Bytes::from_static(b"clear")])).await, Ok(Outcome::Committed { .. })));
+    wait_until(&client, 3, |disk| !disk.is_full).await;
     end_all(running);
 }

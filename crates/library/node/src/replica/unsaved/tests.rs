@@ -24,3 +24,14 @@ fn a_large_deletion_settles_within_six_checkpoints_and_rewritten_entries_do_not_
     }
     assert!(!unsaved.demand().is_settling);
 }
+
+#[test]
+fn keys_that_are_measured_count_twice_although_nothing_was_written() {
+    let mut map = synod_state::map::MerkleMap::new();
+    (0..100_u8).for_each(|key| drop(map.insert(&[key; 500], b"")));
+    let mut unsaved = Unsaved::after(&map.seal());
+    let before = unsaved.demand();
+    unsaved.measure_keys(&map.seal());
+    unsaved.see(&map.seal());
+    assert_eq!(unsaved.demand(), Demand { state: before.state + 100 * 500, ..before });
+}

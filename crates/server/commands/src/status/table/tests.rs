@@ -35,12 +35,22 @@ fn shown<T>(words: Vec<Word>, show: impl FnOnce(&Shown<'_>) -> T) -> T {
 /// What each replica says of its disk, and whether deleting keys can relieve it.
 type Disks = (Vec<Option<DiskReport>>, Vec<bool>);
 
-fn shown_with<T>(words: Vec<Word>, (disks, helped): Disks, show: impl FnOnce(&Shown<'_>) -> T) -> T {
+fn shown_with<T>(words: Vec<Word>, disks: Disks, show: impl FnOnce(&Shown<'_>) -> T) -> T {
+    shown_after(words, disks, |_| {}, show)
+}
+
+fn shown_after<T>(
+    words: Vec<Word>,
+    (disks, helped): Disks,
+    change: fn(&mut Assessment),
+    show: impl FnOnce(&Shown<'_>) -> T,
+) -> T {
     let members = Membership::new(4, Faults::Byzantine(1)).unwrap();
     let everybody: Vec<ReplicaId> = members.replicas().collect();
     let assessment =
         Assessment::new(&members, 256, words, &[const { Vec::new() }; 4].map(|_: Vec<ReplicaId>| everybody.clone()));
-    let assessment = assessment.with_disks(disks, helped);
+    let mut assessment = assessment.with_disks(disks, helped);
+    change(&mut assessment);
     let addresses: Vec<String> = (0..4).map(|number| format!("10.0.0.{number}:7600")).collect();
     let vitals = [vitals(), vitals(), None, None];
     show(&Shown {
@@ -147,6 +157,18 @@ fn deleting_keys_is_advised_only_if_it_makes_the_replicas_take_writes_again() {
     assert!(is_advised(&[true, true, true, false]), "a liar does not hide the remedy");
     assert!(!is_advised(&[true]) && !is_advised(&[true, false]), "a liar does not make up the remedy");
     assert!(!is_advised(&[false; 4]) && !is_advised(&[true, true, false, false]));
+}
+
+#[test]
+fn the_advice_for_full_disks_knows_of_a_retention_and_of_deletions_that_wait() {
+    let text = |change| {
+        let disks = (vec![Some(FULL); 3], vec![true; 3]);
+        shown_after(vec![status("normal", &[]); 4], disks, change, |shown| to_text(shown, None))
+    };
+    let retained = text(|assessment| assessment.has_retention = true);
+    assert!(retained.contains("Or shorten the retention") && !retained.contains("delete keys"), "{retained}");
+    assert!(text(|assessment| assessment.cleaning = vec![ReplicaId::new(2)]).contains("deletions may wait"));
+    assert!(!text(|assessment| assessment.cleaning = vec![ReplicaId::new(3)]).contains("deletions may wait"));
 }
 
 #[test]

@@ -122,6 +122,17 @@ fn reads_and_operations_that_free_space_do_not_grow_the_state() {
 }
 
 #[test]
+fn reads_and_renewals_of_leases_never_wait_for_checkpoints() {
+    let (machine, id) = (World::default().machine, LeaseId::new(7));
+    let may_remove = |operation: Operation| machine.may_remove(&Bytes::from(operation.to_bytes()));
+    assert!(!may_remove(Operation::Range(read("a", ""))) && !may_remove(Operation::LeaseRenew { ids: vec![id] }));
+    assert!(may_remove(Operation::DeleteRange(delete("a", ""))) && may_remove(Operation::LeaseRevoke { id }));
+    assert!(may_remove(Operation::Compact { revision: Revision::new(2) }) && may_remove(Operation::Sweep));
+    let plain = [synod_kv::Operation::Get { key: text("a") }, synod_kv::Operation::Delete { key: text("a") }];
+    assert_eq!(plain.map(|operation| machine.may_remove(&Bytes::from(operation.to_bytes()))), [false, true]);
+}
+
+#[test]
 fn every_change_is_answered_within_the_least_capacity_and_what_does_not_fit_is_undone() {
     let mut world = World::default();
     world.grant(7, 60);
