@@ -13,3 +13,4 @@ mod paxos_cluster;
 mod pbft_cluster;
 mod regressions;
 mod scripts;
+mod small_disks;

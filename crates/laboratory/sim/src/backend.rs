@@ -11,7 +11,7 @@ use synod_kernel::ReplicaId;
 use synod_kernel::process::{Completion, Task};
 use synod_state::StateMachine;
 use synod_state::map::stored::Layout;
-use synod_storage::{CHUNK_BYTES, Executor, Opened, Performed, Save, Saver, StateOptions};
+use synod_storage::{CHUNK_BYTES, Executor, ExecutorError, Opened, Performed, Save, Saver, StateOptions};
 use synod_testkit::disk::MemoryDisk;
 
 /// Bytes of a chunk of state for every second seed, and of the parts in which full checkpoints are written.
@@ -24,6 +24,10 @@ pub struct Backend<M> {
     executor: Executor<M, MemoryDisk>,
     saver: Saver<MemoryDisk>,
     saves: VecDeque<Save>,
+    /// Whether a state that finds no space is saved later, as in a real process. Otherwise the replica stops.
+    waits_for_space: bool,
+    /// Whether the last attempt has found none.
+    is_short: bool,
 }
 
 impl<M: StateMachine> Engine for Backend<M> {
@@ -51,8 +55,18 @@ impl<M: StateMachine> Engine for Backend<M> {
 
     fn save(&mut self) -> Result<Option<Completion>, EngineError> {
         let Some(save) = self.saves.pop_front() else { return Ok(None) };
-        let completion = self.executor.saved(self.saver.save(save)?)?;
-        self.saver.renew()?;
+        let (was_short, again) = (self.is_short, self.waits_for_space.then(|| save.clone()));
+        let saved = if was_short { self.saver.save_compactly(save) } else { self.saver.save(save) };
+        let again = again.filter(|_| saved.as_ref().is_err_and(ExecutorError::is_for_want_of_room));
+        self.is_short = again.is_some();
+        if let Some(mut save) = again {
+            self.executor.release_records();
+            self.saver.make_room(&mut save, self.executor.keep_from())?;
+            self.saves.push_front(save);
+            return Ok(None);
+        }
+        let completion = self.executor.saved(saved?)?;
+        if was_short { self.saver.protect() } else { self.saver.renew() }?;
         Ok(Some(completion))
     }
 }
@@ -114,6 +128,8 @@ impl Setting {
         } else {
             (executor.with_chunk_bytes(CHUNK_BYTES_SMALL), saver.with_part_bytes(CHUNK_BYTES_SMALL as u64))
         };
-        Ok(Booted { engine: Backend { executor, saver, saves: VecDeque::new() }, executed, state })
+        let waits_for_space = self.options.faults.small_disk > 0;
+        let engine = Backend { executor, saver, saves: VecDeque::new(), waits_for_space, is_short: false };
+        Ok(Booted { engine, executed, state })
     }
 }

@@ -173,6 +173,9 @@ pub struct Faults {
     pub slow_sync: u64,
     /// The average time between two disk failures: a failed sync, a failed read, or a full disk.
     pub disk_every: u64,
+    /// If not zero, each disk failure is a small disk, with at most so many free bytes. It stays small when its replica
+    /// restarts, and checkpoints wait for space. No seed draws this.
+    pub small_disk: u64,
     /// The average time between two flipped bits in the memory of a frail replica.
     pub flip_every: u64,
     /// The average time between two periods in which view follows view while hardly a vote arrives.
@@ -377,6 +380,7 @@ impl Faults {
             slow_max: 0,
             slow_sync: 0,
             disk_every: 0,
+            small_disk: 0,
             flip_every: 0,
             churn_every: 0,
             churn_max: 0,
@@ -401,6 +405,7 @@ impl Faults {
             jump_every,
             slow_every,
             disk_every,
+            small_disk: 0,
             flip_every,
             outage_max: pick(choose, "outage_max", &[2, 50, 400]) * MILLISECOND,
             partition_max: pick(choose, "partition_max", &[20, 200, 800]) * MILLISECOND,

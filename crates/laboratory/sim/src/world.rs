@@ -357,6 +357,7 @@ impl<S: Scenario> World<S> {
                 self.on_slow_disk(choose);
                 Ok(())
             }
+            Action::DiskFailure if self.has_small_disks() => self.on_small_disk(choose),
             Action::DiskFailure => {
                 self.on_disk_failure(choose);
                 Ok(())

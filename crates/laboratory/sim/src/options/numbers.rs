@@ -15,8 +15,19 @@ const BLOCKS_MAX: u64 = 8;
 const REQUESTS_MAX: u64 = 100_000;
 
 /// Numbers that are missing in traces written before these options existed. They are zero there.
-pub const ADDED_LATER: [&str; 10] =
-    ["pipeline bytes", LYING_CLIENTS, CHECKPOINTS, CHURN_EVERY, CHURN_MAX, PROGRAMS, QUERIES, TOLD, LOST_LOG, OLD_LOG];
+pub const ADDED_LATER: [&str; 11] = [
+    "pipeline bytes",
+    LYING_CLIENTS,
+    CHECKPOINTS,
+    CHURN_EVERY,
+    CHURN_MAX,
+    PROGRAMS,
+    QUERIES,
+    TOLD,
+    LOST_LOG,
+    OLD_LOG,
+    SMALL_DISK,
+];
 const LYING_CLIENTS: &str = "lying clients";
 const CHECKPOINTS: &str = "stable checkpoints";
 const CHURN_EVERY: &str = "view churn every";
@@ -26,6 +37,7 @@ const QUERIES: &str = "queries";
 const TOLD: &str = "told to end";
 const LOST_LOG: &str = "lost log";
 const OLD_LOG: &str = "old log";
+const SMALL_DISK: &str = "small disk";
 
 /// One number of a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -244,6 +256,7 @@ impl Faults {
             slow_max,
             slow_sync,
             disk_every,
+            small_disk,
             flip_every,
             churn_every,
             churn_max,
@@ -266,6 +279,7 @@ impl Faults {
             ("slow disk at most", Long(slow_max), (0, TIME_MAX), Calmer),
             ("sync of a slow disk at most", Long(slow_sync), (0, TIME_MAX), Calmer),
             ("disk failure every", Long(disk_every), (0, TIME_MAX), OnlyZeroIsCalmer),
+            (SMALL_DISK, Long(small_disk), (0, 1 << 30), OnlyZeroIsCalmer),
             ("bit flip every", Long(flip_every), (0, TIME_MAX), OnlyZeroIsCalmer),
             (CHURN_EVERY, Long(churn_every), (0, TIME_MAX), OnlyZeroIsCalmer),
             (CHURN_MAX, Long(churn_max), (0, TIME_MAX), Calmer),

@@ -84,6 +84,7 @@ impl Faults {
             jump_every: FAULT_EVERY,
             slow_every: FAULT_EVERY,
             disk_every: FAULT_EVERY,
+            small_disk: hasty.small_disk,
             flip_every: if hasty.flip_every > 0 { FAULT_EVERY } else { 0 },
             outage_max: pick(choose, "outage_max", &[400, 5_000, 60_000]) * MILLISECOND,
             partition_max: pick(choose, "partition_max", &[800, 10_000, 60_000]) * MILLISECOND,

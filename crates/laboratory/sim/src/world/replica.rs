@@ -199,8 +199,10 @@ impl<S: Scenario> World<S> {
         self.perhaps_put_back(at, choose);
         self.perhaps_forget(at, choose);
         let Node::Honest(honest) = &self.nodes[at.index()] else { return Ok(()) };
-        // Its operator has freed disk space before the restart.
-        honest.disk.set_capacity(None);
+        if !self.has_small_disks() {
+            // Its operator has freed disk space before the restart.
+            honest.disk.set_capacity(None);
+        }
         let fails = self.setting.options.faults.disk_every > 0 && !self.healed;
         if fails && chance(choose, "read failure", 200) {
             honest.disk.fail_read_after(between_late(choose, "reads", 0, READS_MAX));

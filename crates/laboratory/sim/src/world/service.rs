@@ -75,6 +75,10 @@ impl<S: Scenario> World<S> {
             Ok(completion) => completion,
             Err(error) => return self.broken(at, error, choose),
         };
+        if completion.is_none() && self.has_small_disks() && self.disk_failed(at) {
+            // As a rule, because every campaign is expected to see each count, and none has small disks.
+            self.counters.add_rule("PostponeSave".to_owned(), 1);
+        }
         self.go_on(at, choose);
         completion.map_or(Ok(()), |completion| self.on_completion(at, 0, None, completion, choose))
     }
