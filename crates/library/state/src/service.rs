@@ -31,7 +31,7 @@ pub const ROOM_PER_BATCH: usize = 64 << 20;
 /// Bytes of all results of one batch, at most.
 pub const MAX_BATCH_RESULTS: usize = MAX_BATCH_REQUESTS * ROOM_PER_REQUEST + ROOM_PER_BATCH;
 /// Under an edition, a client's further requests in a batch are postponed once its large results have more bytes. The
-/// client learns that only after it has read these results, so it cannot ask for results faster than it reads them.
+/// postponement arrives behind these results, so a burst of requests is spread over the time that reading them takes.
 const RESULTS_OF_CLIENT: usize = MAX_RESULT_BYTES;
 
 /// Bytes that a read may write before its writes go to the disk, although they will be thrown away.
@@ -312,12 +312,12 @@ impl<M: StateMachine> Service<M> {
         (verdict, course.allowed) = self.check(request);
         let has_had_share = course.answered.get(&request.key().client).is_some_and(|bytes| *bytes > RESULTS_OF_CLIENT);
         let (outcome, Execution { seq, result, floor }) = match verdict {
-            Verdict::Execute(_) if has_had_share && self.edition().is_some() => {
-                let (result, floor) = (postponement(request), RequestId::default());
-                (ExecutionOutcome::Deferred, Execution { seq: course.seq, result, floor })
-            }
             Verdict::Execute(slot) => match self.govern(course, request, &slot, migrate) {
                 Some(execution) => (ExecutionOutcome::Executed, execution),
+                None if has_had_share && self.edition().is_some() => {
+                    let (result, floor) = (postponement(request), RequestId::default());
+                    (ExecutionOutcome::Deferred, Execution { seq: course.seq, result, floor })
+                }
                 None => (ExecutionOutcome::Executed, self.run(course, request, slot)),
             },
             Verdict::Repeat(execution) => (ExecutionOutcome::Repeated, execution),
