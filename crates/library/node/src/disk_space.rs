@@ -240,10 +240,11 @@ impl DiskSpace {
         self.wants_checkpoints() && !self.state().is_stalled
     }
 
-    /// Notes whether a checkpoint that this replica has asked for is overdue. One that is being saved is not.
+    /// Notes whether a checkpoint that this replica has asked for is overdue. That is not so while the service is busy,
+    /// or a checkpoint is being saved.
     pub(crate) fn set_stalled(&self, is_overdue: bool) {
         let mut state = self.state();
-        state.is_stalled = is_overdue && state.demand.sealed == 0;
+        state.is_stalled = is_overdue && state.demand.sealed == 0 && self.metrics.task_queue.get() == 0;
         self.show(&state);
     }
 

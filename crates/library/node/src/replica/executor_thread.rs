@@ -362,7 +362,7 @@ impl<M: StateMachine, D: Disk + 'static> Worker<M, D> {
     fn measure(&mut self) -> Ended {
         let (state, gauge) = (self.executor.service().seal(), |count| i64::try_from(count).unwrap_or(i64::MAX));
         if self.space.report().is_nearly_full {
-            self.unsaved.measure_keys(&state);
+            self.executor.read(|_| self.unsaved.measure_keys(&state))?;
         }
         self.unsaved.see(&state);
         self.space.keep_from.store(self.executor.keep_from().get(), Ordering::Relaxed);

@@ -188,12 +188,13 @@ impl<'a> Base<'a> {
         let mut observers = observe(folder, members, connectivity.clone(), notifier.clone());
         let others: Vec<_> = origins.values().cloned().collect();
         observers.spawn(tell_of_shortage(space.clone(), others.clone(), header));
-        observers.spawn(fill_for_peers(space.clone()));
         observers.spawn(show_shortage(space.clone(), coordinator.is_disk_full.clone()));
-        match own_client(folder) {
-            Some(client) => observers.spawn(bring_checkpoints_about(space.clone(), client)),
-            None => observers.spawn(ask_for_checkpoints(space.clone(), status, others, header)),
-        };
+        if let Some(client) = own_client(folder) {
+            observers.spawn(bring_checkpoints_about(space.clone(), client));
+        } else {
+            observers.spawn(ask_for_checkpoints(space.clone(), status, others, header));
+            observers.spawn(fill_for_peers(space.clone()));
+        }
         let admin = Admin::new(folder.id(), scope.membership, reporter, connectivity.clone(), metrics.clone());
         let admin = admin::serve(admin_listener, Arc::new(admin));
 

@@ -32,6 +32,10 @@ const OVERDUE: Duration = Duration::from_secs(5);
 /// it waits for something else, such as room on the disk.
 const PURGE_CHECKPOINTS: u64 = 64;
 const PURGED_BYTES_PER_CHECKPOINT: u64 = 4 << 20;
+/// How often a primary fills an interval for its peers in the long run, and how many times it does so at once. The
+/// pause is shorter than [`OVERDUE`].
+const FILLS_APART: Duration = Duration::from_secs(4);
+const FILLS_IN_BURST: u32 = 32;
 /// The pause between two requests to scrub the sessions, which have no effect until f+1 replicas send them.
 const SCRUB_PAUSE: Duration = Duration::from_millis(50);
 
@@ -149,12 +153,16 @@ pub(super) async fn ask_for_checkpoints(
     }
 }
 
-/// Passes on what other replicas ask for. A faulty one can thus cause two checkpoints a second, at most. Never returns.
+/// Passes on what other replicas ask for, but after a burst only slowly, because a faulty replica may ask all the time.
+/// Never returns.
 pub(super) async fn fill_for_peers(space: Arc<DiskSpace>) {
+    let mut repaid = Instant::now();
     loop {
         space.fill_for_peer.notified().await;
         space.fill.notify_one();
-        sleep(REMIND).await;
+        let now = Instant::now();
+        repaid = repaid.max(now) + FILLS_APART;
+        sleep((repaid - now).saturating_sub(FILLS_APART * FILLS_IN_BURST).max(REMIND)).await;
     }
 }
 
