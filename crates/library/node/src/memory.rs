@@ -27,7 +27,9 @@ const STATE_BYTES_UNLIMITED: u64 = 1 << 30;
 /// With so many bytes besides the state, queues and caches have their full sizes.
 const AMPLE_BYTES: u64 = 3 << 30;
 /// They never shrink to less than one of so many parts.
-const SHRINKING_MAX: u64 = 4;
+const SHRINKING_MAX: u64 = 8;
+/// The same for those whose lack can cost a correct client a connection or a result.
+const CLIENTS_SHRINKING_MAX: usize = 4;
 /// The full size of the commands that wait for the log, and of the results that wait until these are durable.
 const LOG_QUEUE_BYTES: usize = 64 << 20;
 const HELD_RESULT_BYTES: usize = 64 << 20;
@@ -82,12 +84,17 @@ impl MemoryPlan {
         usize::try_from((full as u128 * u128::from(left)).div_ceil(AMPLE_BYTES.into())).unwrap_or(full)
     }
 
+    /// The same for what holds the connections and the results of clients.
+    pub fn share_for_clients(&self, full: usize) -> usize {
+        self.share(full).max(full / CLIENTS_SHRINKING_MAX)
+    }
+
     /// The limits of the connections. Those with replicas keep their sizes, which a full pipeline needs.
     pub(crate) fn confine(&self, limits: &Limits) -> Limits {
         Limits {
-            handshakes_max: self.share(limits.handshakes_max),
-            client_connections_max: self.share(limits.client_connections_max),
-            clients_queue_bytes: self.share(limits.clients_queue_bytes),
+            handshakes_max: self.share_for_clients(limits.handshakes_max),
+            client_connections_max: self.share_for_clients(limits.client_connections_max),
+            clients_queue_bytes: self.share_for_clients(limits.clients_queue_bytes),
             clients_budget_bytes: self.share(limits.clients_budget_bytes),
             clients_small_budget_bytes: self.share(limits.clients_small_budget_bytes),
             ..limits.clone()

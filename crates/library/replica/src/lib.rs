@@ -112,7 +112,7 @@ fn paxos_config(cluster: &Cluster, plan: &MemoryPlan, signer: Arc<dyn Signer>) -
 
 fn caches(plan: &MemoryPlan) -> Caches {
     let Caches { history_bytes, reply_bytes } = Caches::FULL;
-    Caches { history_bytes: plan.share(history_bytes), reply_bytes: plan.share(reply_bytes) }
+    Caches { history_bytes: plan.share(history_bytes), reply_bytes: plan.share_for_clients(reply_bytes) }
 }
 
 /// Logs what the operator of a replica should know before it starts.

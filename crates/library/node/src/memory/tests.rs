@@ -59,10 +59,11 @@ fn the_least_limit_counts_and_is_named() {
 }
 
 #[test]
-fn queues_shrink_with_what_the_state_leaves_but_keep_a_quarter() {
+fn queues_shrink_with_what_the_state_leaves_but_keep_an_eighth() {
     let share = |limit: u64, budget: Option<u64>| {
         MemoryPlan::within(Some(limit * MIB), None, None, budget.map(|mebibytes| mebibytes * MIB)).share(1024)
     };
-    assert_eq!([256, 1024, 2048, 4096, 1 << 20].map(|limit| share(limit, None)), [256, 256, 512, 1024, 1024]);
-    assert_eq!([1024, 2560, 8192].map(|budget| share(4096, Some(budget))), [1024, 512, 256]);
+    assert_eq!([256, 1024, 2048, 4096, 1 << 20].map(|limit| share(limit, None)), [128, 256, 512, 1024, 1024]);
+    assert_eq!([1024, 2560, 8192].map(|budget| share(4096, Some(budget))), [1024, 512, 128]);
+    assert_eq!(MemoryPlan::within(Some(256 * MIB), None, None, None).share_for_clients(1024), 256);
 }
