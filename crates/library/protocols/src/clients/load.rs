@@ -15,9 +15,9 @@ use synod_kernel::{ClientId, ReplicaId};
 
 /// How much of one client may wait that arrived on one path.
 const OF_CLIENT: Load = Load { requests: 128, bytes: 8 << 20 };
-/// How many times the capacity of a path the primary has for each backup. A backup forwards what clients send to it and what
-/// other replicas relay to it, hence twice the capacity of one path; and it may be ahead of the primary in what was
-/// executed, hence twice that.
+/// How many times the capacity of a path the primary has for each backup. A backup forwards what clients send to it and
+/// what other replicas relay to it, hence twice the capacity of one path; and it may be ahead of the primary in what
+/// was executed, hence twice that.
 const OF_BACKUP: usize = 4;
 
 /// Bytes that a waiting request takes besides its own, at most: entries in trees, and a timer.
