@@ -14,7 +14,7 @@ import time
 from collections.abc import Iterator
 from typing import Any
 
-from cluster import Bad, CannotTry, Cluster, output, say
+from cluster import Bad, CannotTry, Cluster, output, say, wait_for
 
 HONEST_MIB, ATTACKED_MIB, LOG_MIB = 256, 1024, 2048
 ATTACKERS = 100
@@ -30,6 +30,7 @@ HOARDS = ("large-requests", "small-requests", "large-results", "kept-results")
 LIES = ("flood-later-views", "hoard-suspicions", "equivocate", "split-offers", "odd-batches", "replay")
 # An honest put has to succeed within so many seconds, on a machine that the attackers keep busy.
 SERVED_WITHIN = 60
+DRAINED_WITHIN = 300
 
 
 @contextlib.contextmanager
@@ -125,6 +126,13 @@ def withstand(cluster: Cluster, name: str, attacks: list[list[str]], seconds: in
         log = max(log, log_mib(cluster))
     for process in names:
         cluster.wait_for_end(process, SERVED_WITHIN)
+    # The peak may come while the replicas execute what still waits.
+    wait_for(
+        lambda: not cluster.metric(1, "synod_pending") + cluster.metric(1, "synod_task_queue"),
+        DRAINED_WITHIN,
+        "requests still wait",
+        0.5,
+    )
     row = {"attack": name, "peak MiB": peak_mib(cluster), "log MiB": log, "puts": len(waits), "slowest s": max(waits)}
     say(str(row))
     run.report.setdefault(f"attacks in {ATTACKED_MIB} MiB", []).append(row)

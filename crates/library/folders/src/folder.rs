@@ -432,9 +432,8 @@ fn memory_budget<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<u6
     let text = String::deserialize(deserializer).unwrap_or_default();
     let read = |unit, shift| Some(u64::from(text.strip_suffix(unit)?.trim().parse::<u32>().ok()?) << shift);
     let bytes = read("MiB", 20).or_else(|| read("GiB", 30)).filter(|bytes| *bytes >= MEMORY_BUDGET_MIN);
-    bytes
-        .map(Some)
-        .ok_or_else(|| D::Error::custom("this takes 16MiB or more, in quotes, such as \"512MiB\" or \"4GiB\""))
+    let why = "this takes a whole number of MiB or GiB in quotes, such as \"512MiB\" or \"4GiB\", and at least 16MiB";
+    bytes.map(Some).ok_or_else(|| D::Error::custom(why))
 }
 
 /// Whether the text has the form `host:port`. Only the system can tell whether the host exists.

@@ -17,6 +17,9 @@ use synod_protocols::guard::{self, Guarded};
 use synod_protocols::{Caches, byzantine_paxos, paxos, pbft};
 use synod_state::StateMachine;
 
+/// What honest loads were measured to need besides the budget of the state.
+const HONEST_BYTES: u64 = 192 << 20;
+
 /// Runs a replica with a state machine on this thread, until `shutdown` is triggered or something fails.
 ///
 /// This is what `synod::Replica` does for a `synod::Service`. Use it for a state machine that encodes its operations
@@ -127,7 +130,10 @@ pub fn log_start(folder: &ReplicaFolder) {
     }
     let (plan, terms) = (MemoryPlan::of(folder), Terms::of(cluster));
     let (worst, state) = (terms.memory_max(&plan).div_ceil(1 << 20), plan.state_bytes() >> 20);
-    tracing::info!("memory: at most {worst} MiB even under attack, and a budget of {state} MiB for the state; {plan}");
+    tracing::info!(
+        "memory: at most {worst} MiB even under attack, besides the sessions of registered clients and a budget of \
+         {state} MiB for the state; {plan}"
+    );
     if let Some(shortage) = terms.shortage(&plan) {
         tracing::warn!("{shortage}");
     }
@@ -171,13 +177,15 @@ impl Terms {
 
     /// Says that the limit is too small for the worst case, if it is, and which limit would do.
     fn shortage(&self, plan: &MemoryPlan) -> Option<String> {
-        plan.limit_bytes().filter(|limit| *limit < self.memory_max(plan).saturating_add(plan.state_bytes()))?;
+        let left = plan.limit_bytes()?.saturating_sub(plan.state_bytes());
+        let who = match left {
+            _ if left >= self.memory_max(plan) => return None,
+            HONEST_BYTES.. => "faulty replicas and clients may be able to exceed that",
+            _ => "that leaves so little besides the budget of the state that even honest loads may exceed it",
+        };
         let least = plan.least_limit_bytes(|plan| self.memory_max(plan)) >> 20;
-        let remedy = if self.has_edition { "a smaller `memory`" } else { "a smaller `memory`, or the edition," };
-        Some(format!(
-            "{plan}, which faulty replicas and clients may be able to exceed; {least} MiB would do, and with {remedy} \
-             less would"
-        ))
+        let remedy = if self.has_edition { "a smaller `memory`" } else { "the edition or a smaller `memory`" };
+        Some(format!("{plan}, and {who}; {least} MiB would do, or less with {remedy}"))
     }
 }
 

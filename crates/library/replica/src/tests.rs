@@ -40,3 +40,12 @@ fn a_limit_that_is_too_small_is_named_with_the_least_that_would_do() {
     }
     assert_eq!(terms.shortage(&MemoryPlan::UNLIMITED), None);
 }
+
+#[test]
+fn a_limit_that_honest_loads_may_exceed_has_its_own_warning() {
+    let is_hopeless = |(limit, budget): (u64, Option<u64>)| {
+        let plan = MemoryPlan::within(Some(limit * MIB), None, None, budget.map(|mebibytes| mebibytes * MIB));
+        edition(1).shortage(&plan).unwrap().contains("even honest loads")
+    };
+    assert_eq!([(256, None), (128, None), (1024, Some(4096))].map(is_hopeless), [false, true, true]);
+}

@@ -19,7 +19,7 @@ use std::thread;
 use synod_folders::ReplicaFolder;
 use synod_node::{MemoryPlan, ReplicaOptions, RunError, Services, Shutdown, ShutdownHandle, shutdown};
 
-/// Below this limit, the free memory that the allocator keeps matters more than its speed.
+/// Up to this limit, the free memory that the allocator keeps matters more than its speed.
 const TIGHT_BYTES: u64 = 1 << 30;
 /// Has mimalloc give free memory back after 20 ms instead of a second, and do without huge pages.
 const THRIFTY: [(&str, &str); 2] = [("MIMALLOC_PURGE_DELAY", "20"), ("MIMALLOC_ALLOW_THP", "0")];
@@ -45,7 +45,7 @@ pub struct Start {
 /// Runs an honest replica.
 pub fn run(arguments: &Start) -> Result<(), Failure> {
     let folder = arguments.open()?;
-    if MemoryPlan::of(&folder).limit_bytes().is_some_and(|limit| limit < TIGHT_BYTES) {
+    if MemoryPlan::of(&folder).limit_bytes().is_some_and(|limit| limit <= TIGHT_BYTES) {
         start_anew_with_thrifty_allocator();
     }
     arguments.run_by(&folder, |folder, services, options, shutdown| {
