@@ -1,7 +1,7 @@
 //! Answers reads that are not ordered, on the thread that runs the service.
 //!
 //! [`Waiting`] decides from which state. A state that is kept for that shares all data with the next one, but for what
-//! was written.
+//! was written. So the earlier states are forgotten whenever much has been written.
 //!
 //! Batches do not wait for questions, whatever these ask for: the thread does a little for a question between two of
 //! its tasks, and clients take turns.
@@ -25,6 +25,8 @@ const RESULT_BYTES: usize = 8;
 const SLICE: Duration = Duration::from_micros(200);
 /// How long a question is worked on at all. What is left then has to be ordered.
 const EFFORT_MAX: Duration = Duration::from_millis(100);
+/// Bytes of changes after which the earlier states are forgotten, about.
+const CHANGED_BYTES_MAX: usize = 16 << 20;
 
 /// The questions that wait, and the states that may be asked for.
 pub(super) struct Answering<M> {
@@ -33,6 +35,10 @@ pub(super) struct Answering<M> {
     waiting: Waiting<PendingRead, Service<M>>,
     /// The questions that have their state and wait for their turn.
     ready: VecDeque<Ready<M>>,
+    /// An estimate of the bytes that only the earlier states keep in memory.
+    changed_bytes: usize,
+    /// The memory that the newest state takes.
+    state_bytes: usize,
 }
 
 /// A question, and the state that it is answered from.
@@ -49,7 +55,7 @@ struct Ready<M> {
 impl<M: StateMachine> Answering<M> {
     /// For a service that has executed everything up to `executed`.
     pub(super) fn new(queries: Arc<Queries>, executed: Seq) -> Self {
-        Self { queries, waiting: Waiting::new(executed), ready: VecDeque::new() }
+        Self { queries, waiting: Waiting::new(executed), ready: VecDeque::new(), changed_bytes: 0, state_bytes: 0 }
     }
 
     /// A question has come.
@@ -59,10 +65,17 @@ impl<M: StateMachine> Answering<M> {
         self.go_through();
     }
 
-    /// The service has executed everything up to `executed`, and nothing further.
-    pub(super) fn advance(&mut self, executed: Seq, service: &Service<M>) {
+    /// The service has executed everything up to `executed`, and nothing further. The last batch and its results, which
+    /// the sessions keep, had so many bytes.
+    pub(super) fn advance(&mut self, executed: Seq, service: &Service<M>, batch_bytes: usize) {
         self.waiting.advance(executed, service);
         self.go_through();
+        let before = std::mem::replace(&mut self.state_bytes, service.seal().map().memory_bytes());
+        self.changed_bytes += batch_bytes.max(before.abs_diff(self.state_bytes));
+        if self.changed_bytes > CHANGED_BYTES_MAX {
+            self.changed_bytes = 0;
+            self.waiting.forget_earlier();
+        }
     }
 
     /// The state of the service was replaced by another one.

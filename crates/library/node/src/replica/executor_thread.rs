@@ -27,9 +27,10 @@ use std::thread::{self, JoinHandle};
 use std::time::Instant;
 use synod_driver::{Observation, Observer};
 use synod_folders::FileError;
-use synod_kernel::{Completion, Executed, ExecutionOutcome, Task};
+use synod_kernel::{Completion, Executed, ExecutionOutcome, Request, Task};
 use synod_net::metrics::{Meter, Metrics, Stage, count};
 use synod_state::StateMachine;
+use synod_state::sessions::MAX_CACHED_RESULT;
 use synod_storage::checkpoint::CheckpointError;
 use synod_storage::{Disk, Erasing, Executor, ExecutorError, Performed, Saved, Saver};
 use tokio::sync::mpsc as async_mpsc;
@@ -306,7 +307,7 @@ impl<M: StateMachine, D: Disk + 'static> Worker<M, D> {
             | Task::Install { .. }
             | Task::Rollback { .. } => Vec::new(),
         };
-        let decided = if let Task::Execute { batch, .. } = &task { Some(batch.digest()) } else { None };
+        let decided = if let Task::Execute { batch, .. } = &task { Some(batch.clone()) } else { None };
         if matches!(task, Task::Install { .. } | Task::Rollback { .. }) {
             self.checks.iter_mut().flat_map(|checks| &mut checks.replay).for_each(Replay::forget);
         }
@@ -325,11 +326,13 @@ impl<M: StateMachine, D: Disk + 'static> Worker<M, D> {
                 if let Some((Completion::Executed { seq, outcomes }, batch)) = completion.as_ref().zip(decided) {
                     self.check_state()?;
                     if let Some(checks) = &mut self.checks {
-                        self.executor.read(|service| checks.executed(*seq, batch, outcomes, service))??;
+                        self.executor.read(|service| checks.executed(*seq, batch.digest(), outcomes, service))??;
                     }
                     self.metrics.execute_batch_seconds.observe(done.duration_since(begun).as_secs_f64());
                     self.count(outcomes, &sizes);
-                    self.executor.read(|service| self.answering.advance(self.executor.executed(), service))?;
+                    let results = outcomes.iter().map(|outcome| outcome.result.len().min(MAX_CACHED_RESULT));
+                    let bytes = batch.requests().iter().map(Request::size).chain(results).sum();
+                    self.executor.read(|service| self.answering.advance(self.executor.executed(), service, bytes))?;
                 }
                 self.complete(completion, done)?;
             }

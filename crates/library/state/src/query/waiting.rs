@@ -152,6 +152,12 @@ impl<R, S: Clone> Waiting<R, S> {
         self.states.push_back((executed, state.clone()));
     }
 
+    /// Keeps only the newest state. Reads that ask for an earlier state are refused, and ordered by their clients.
+    #[doc(hidden)]
+    pub fn forget_earlier(&mut self) {
+        self.states.drain(..self.states.len().saturating_sub(1));
+    }
+
     /// The state of the service was replaced by another one.
     pub fn replace(&mut self, executed: Seq, state: &S) {
         self.executed = executed;

@@ -88,7 +88,7 @@ async fn a_question_waits_for_what_was_prepared_when_it_came() {
     site.ask(None);
     assert_eq!(site.answer().await, None);
     site.queries.show(Seq::new(6));
-    site.answering.advance(Seq::new(6), &site.service);
+    site.answering.advance(Seq::new(6), &site.service, 100);
     assert_eq!(site.answer().await, Some(Some(6)));
 }
 
@@ -98,10 +98,23 @@ async fn earlier_states_are_kept_for_a_while_and_absurd_ones_are_not_waited_for(
     site.queries.show(Seq::new(99));
     site.ask(None);
     assert_eq!(site.answer().await, Some(Some(5)));
-    site.answering.advance(Seq::new(6), &site.service);
+    site.answering.advance(Seq::new(6), &site.service, 100);
     for (at, answer) in [(5, Some(5)), (6, Some(6)), (4, None), (7, None)] {
         site.ask(Some(at));
         assert_eq!(site.answer().await, Some(answer), "the state after {at}");
+    }
+}
+
+#[tokio::test]
+async fn earlier_states_are_forgotten_when_much_has_changed() {
+    let mut site = Site::new(5);
+    site.queries.show(Seq::new(99));
+    site.ask(None);
+    assert_eq!(site.answer().await, Some(Some(5)));
+    for (seq, earlier) in [(6, Some(5)), (7, None), (8, Some(7))] {
+        site.answering.advance(Seq::new(seq), &site.service, 10 << 20);
+        site.ask(Some(seq - 1));
+        assert_eq!(site.answer().await, Some(earlier), "the state before {seq}");
     }
 }
 
