@@ -126,6 +126,9 @@ def withstand(cluster: Cluster, name: str, attacks: list[list[str]], seconds: in
         log = max(log, log_mib(cluster))
     for process in names:
         cluster.wait_for_end(process, SERVED_WITHIN)
+    reports = [json.loads(cluster.said(process).splitlines()[-1]) for process in names]
+    if not any(report["actions"] > report["failed"] for report in reports):
+        raise Bad(f"{name}: no attack reached a replica, so the peak of memory shows nothing")
     # The peak may come while the replicas execute what still waits.
     wait_for(
         lambda: not cluster.metric(1, "synod_pending") + cluster.metric(1, "synod_task_queue"),

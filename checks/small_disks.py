@@ -251,3 +251,5 @@ def small_disks(
                 row = {"part": part, "peak MiB": disks.peak // MIB, "files at the end MiB": disks.state_bytes() // MIB}
                 rows.append(row | {"a write waited": waited, "seconds": round(time.time() - began)})
                 say(str(rows[-1]))
+    if not rows:
+        raise CannotTry(f"no part has `{only}` in its name; `--help` explains the names of the parts")
