@@ -86,8 +86,8 @@ pub(crate) struct Origin {
 
 /// A replica of any protocol.
 pub(crate) trait Instance {
-    /// None if a frame is refused.
-    fn step(&mut self, stimulus: Stimulus, referee: &Referee) -> Option<Vec<Output>>;
+    /// None if a frame is refused. `now` is in microseconds.
+    fn step(&mut self, stimulus: Stimulus, now: u64, referee: &Referee) -> Option<Vec<Output>>;
     /// Whether a frame has signatures, and they are valid in the epoch of this instance.
     fn is_convinced_by(&self, bytes: Bytes, referee: &Referee) -> bool;
     fn status(&self) -> Status;
@@ -226,7 +226,8 @@ impl<P: Process> Driven<P> {
 }
 
 impl<P: Process> Instance for Driven<P> {
-    fn step(&mut self, stimulus: Stimulus, referee: &Referee) -> Option<Vec<Output>> {
+    fn step(&mut self, stimulus: Stimulus, now: u64, referee: &Referee) -> Option<Vec<Output>> {
+        self.driver.set_time(std::time::Duration::from_micros(now));
         let mut outputs = self.take(stimulus, referee)?;
         // Nothing counts before the log is durable, so the events may come before the effects.
         outputs.insert(0, Output::Traced(self.driver.take_trace()));

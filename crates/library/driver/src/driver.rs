@@ -7,12 +7,16 @@
 //! 3. Between steps it tells [`Driver::durable`] how far the log is synced, and carries out what [`Driver::release`]
 //!    returns.
 //!
+//! Before the first and the third, it tells [`Driver::set_time`] what its clock shows.
+//!
 //! All sequence numbers in inputs and outputs are those of the cluster, which go on from epoch to epoch.
 
 use crate::frontier::EarlierFrontier;
 use crate::numbering::Numbering;
+use crate::stopwatch::Stopwatch;
 use crate::trace::{Event, Tracer};
 use alloc::vec::Vec;
+use core::time::Duration;
 use synod_kernel::gate::{Admitted, Gate, LogCommand};
 use synod_kernel::process::{Memory, MemoryNote, Record};
 use synod_kernel::{Completion, Effect, Encode, Input, Outbox, Process, ReplicaState, Seq, Status, Task};
@@ -27,6 +31,7 @@ pub struct Driver<P: Process> {
     memory: MemoryNote,
     visible: Visible,
     earlier_frontier: EarlierFrontier,
+    stopwatch: Stopwatch,
     has_begun: bool,
     tracer: Option<Tracer>,
 }
@@ -96,6 +101,7 @@ impl<P: Process> Driver<P> {
             memory: MemoryNote::new(recovered.memory),
             visible: Visible::up_to(recovered.executed),
             earlier_frontier: EarlierFrontier::default(),
+            stopwatch: Stopwatch::default(),
             has_begun: false,
             tracer: None,
         }
@@ -109,6 +115,11 @@ impl<P: Process> Driver<P> {
     /// The events since the last call. They have to be taken after each call of another method that changes the driver.
     pub fn take_trace(&mut self) -> Vec<Event> {
         self.tracer.as_mut().map(|tracer| core::mem::take(&mut tracer.events)).unwrap_or_default()
+    }
+
+    /// Tells the time on a monotonic clock, by which the protocol judges the pace of its peers.
+    pub fn set_time(&mut self, now: Duration) {
+        self.process.set_time(self.stopwatch.set(now));
     }
 
     /// Passes an input to the protocol, which writes its effects to the outbox.
@@ -178,6 +189,10 @@ impl<P: Process> Driver<P> {
     #[must_use]
     pub fn durable(&mut self, position: u64) -> bool {
         self.gate.durable(position);
+        self.stopwatch.end_sync();
+        if self.gate.position() < self.gate.commanded() {
+            self.stopwatch.begin_sync();
+        }
         self.earlier_frontier.durable(position, self.gate.commanded());
         self.tracer.iter_mut().for_each(|tracer| tracer.events.push(Event::Durable(position)));
         self.memory.admitted(self.process.has_forgotten(), self.gate.commanded());
@@ -218,12 +233,16 @@ impl<P: Process> Driver<P> {
 
     fn pass(&mut self, effect: Effect<P>) -> Option<Output<P>> {
         if let Effect::Compact(records) = effect {
+            self.stopwatch.begin_sync();
             let lengths = self.gate.replace(&records);
             return Some(Output::Rewrite(Rewrite { records, lengths }));
         }
         match self.gate.admit(effect) {
             Admitted::Now(effect) => Some(self.let_out(effect, self.gate.commanded())),
-            Admitted::Log(command) => Some(Output::Log(command)),
+            Admitted::Log(command) => {
+                self.stopwatch.begin_sync();
+                Some(Output::Log(command))
+            }
             Admitted::Held | Admitted::Elided => None,
         }
     }

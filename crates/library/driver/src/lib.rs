@@ -19,6 +19,7 @@ mod frontier;
 mod numbering;
 mod reporter;
 mod start;
+mod stopwatch;
 pub mod trace;
 
 pub use coordinator::{Asker, EpochCoordinator, Observation, Observer, Policy, Round, Situation};

@@ -64,6 +64,9 @@ pub const ERASING: u8 = 19;
 /// The number of the kind by which a replica tells the others that it needs the next checkpoint to free its disk, with
 /// an empty body. Releases up to 0.8.0 drop frames of this kind.
 pub const FILL: u8 = 20;
+/// The number of the kind that carries the hints by which replicas measure their round trips. The body is that of
+/// [`FrameKind::Message`]. Releases up to 0.8.0 drop frames of this kind.
+pub const PING_HINT: u8 = 21;
 
 /// What a frame carries.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

@@ -17,7 +17,8 @@
 //! * **C5 Network.** Messages may be lost, duplicated, delayed, reordered; `from` never lies; contents were
 //!   verified before `step` sees them, and may still be lies. A driver may itself lose, before it has verified it,
 //!   what the process says it does not need ([`Process::is_needless`]).
-//! * **C6 Determinism.** Same state and input, same state and effects. No clock, no randomness, no I/O.
+//! * **C6 Determinism.** Same state and input, same state and effects. No randomness, no I/O, and no clock
+//!   but the [`Time`] that the driver tells.
 //! * **C7 Robustness.** No input that a peer can cause makes `step` panic. Asserts are about our own state only.
 //! * **C8 Checkpoints.** `CheckpointTaken` and `Installed` are reported only when that state is durable; a process
 //!   emits `Compact` only after it, and with the strong certificate among the records kept. The store never gets
@@ -76,6 +77,16 @@ pub trait Binding: Wire {
     fn leaves(&self) -> Option<View>;
 }
 
+/// What a driver has measured. Safety never depends on it.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+#[doc(hidden)]
+pub struct Time {
+    /// The time on a monotonic clock. It stays 0 under a driver that has no clock.
+    pub now: Duration,
+    /// How long a sync of the log has taken lately.
+    pub sync: Duration,
+}
+
 /// A replica as a deterministic state machine. `Clone` and `Hash` are what let one implementation be simulated,
 /// model-checked, forked (twins) and rewound (amnesia).
 pub trait Process: Clone + Debug + Hash + Send + 'static {
@@ -95,6 +106,10 @@ pub trait Process: Clone + Debug + Hash + Send + 'static {
 
     /// Takes one input and writes what follows from it.
     fn step(&mut self, input: Input<Self>, out: &mut Outbox<Self>);
+
+    /// Tells the process the time at which its next inputs arrive. Nothing may depend on being told.
+    #[doc(hidden)]
+    fn set_time(&mut self, _time: Time) {}
 
     /// What an operator wants to know of it.
     fn status(&self) -> Status;

@@ -96,7 +96,9 @@ impl FalseHints {
                 }
                 Hint::Accepted { nonce, accepted }
             }
+            Hint::Pong { ping, .. } => Hint::Pong { ping, sync: u64::MAX },
             Hint::Offer { .. }
+            | Hint::Ping(_)
             | Hint::Round { .. }
             | Hint::Prepares(_)
             | Hint::Commits(_)

@@ -41,7 +41,7 @@ fn vow(vow: &Vow) -> Meaning {
 
 fn hint(hint: &Hint) -> Meaning {
     match hint {
-        Hint::Progress(_) | Hint::Inquiry(_) | Hint::Accepted { .. } => routine(),
+        Hint::Progress(_) | Hint::Inquiry(_) | Hint::Accepted { .. } | Hint::Ping(_) | Hint::Pong { .. } => routine(),
         Hint::Proposal(vote) => Meaning::new(Phase::Other, "I was told").of(vote.statement().digest).told(
             format!("show that the primary has signed {}", vote.statement().digest),
             "A replica that sees a vote for another batch shows its own proposal. Two proposals expose the primary.",

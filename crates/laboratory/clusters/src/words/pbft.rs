@@ -64,6 +64,8 @@ fn hint(hint: &Hint) -> String {
             let vote = certificate.statement();
             format!("COMMITs of {} for {}", replicas(certificate.signers()), batch_at(vote.digest, vote.seq, vote.view))
         }
+        Hint::Ping(_) => "answer at once, so that I can measure the round trip".to_owned(),
+        Hint::Pong { sync, .. } => format!("here is my answer, and my syncs take {sync} microseconds"),
         Hint::Bypass => "send me your votes directly".to_owned(),
         Hint::Fetch(digest) => format!("fetch {digest}"),
         Hint::Body(batch) => format!("body of {}", batch.digest()),

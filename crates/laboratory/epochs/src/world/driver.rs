@@ -79,7 +79,7 @@ impl World {
     /// Gives an input to the instance, if there is one, and performs the effects. Returns false if it is refused.
     fn try_step(&mut self, host: usize, stimulus: Stimulus) -> Result<bool, crate::checker::Violation> {
         let Some(running) = self.hosts[host].running_mut() else { return Ok(true) };
-        let Some(outputs) = running.instance.step(stimulus, &self.referee) else { return Ok(false) };
+        let Some(outputs) = running.instance.step(stimulus, self.now, &self.referee) else { return Ok(false) };
         let epoch = running.epoch;
         for output in outputs {
             if !matches!(output, Output::Traced(_)) && !self.survives_effect(host) {

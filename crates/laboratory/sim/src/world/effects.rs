@@ -48,6 +48,7 @@ impl<S: Scenario> World<S> {
         match &mut self.nodes[at.index()] {
             Node::Honest(honest) => {
                 let Some(running) = honest.running.as_mut() else { return Ok(()) };
+                running.driver.set_time(Duration::from_micros(self.now));
                 let had_forgotten = running.driver.process().has_forgotten();
                 let before = is_repeated.then(|| (running.driver.process().clone(), input.clone()));
                 let news = match self.take_step(at, input) {
@@ -259,6 +260,7 @@ impl<S: Scenario> World<S> {
             return self.broken(at, log_error(&error), choose);
         }
         let commanded = running.driver.gate().commanded();
+        running.driver.set_time(Duration::from_micros(self.now));
         let has_recovered = running.driver.durable(commanded);
         self.checkers.vows.synced(at);
         self.checkers.prerequisites.synced(at);

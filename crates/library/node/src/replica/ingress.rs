@@ -15,7 +15,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant as StdInstant};
 use synod_kernel::frame::{
     ACCEPTED_HINT, CHANGED, CLEANING, DELTA_HINT, DISK, ERASING, Empty, FETCHED, FILL, FOLLOW, Foreign, FrameKind,
-    HEADER_BYTES, Header, LOCAL, PROCESS, QUERY, RECOVERY_HINT, REMEDY,
+    HEADER_BYTES, Header, LOCAL, PING_HINT, PROCESS, QUERY, RECOVERY_HINT, REMEDY,
 };
 use synod_kernel::plain;
 use synod_kernel::{Address, ClientId, Domain, Encode, SessionId};
@@ -256,7 +256,7 @@ impl Sink for Ingress {
         let Shared { domain, protocol, .. } = &*self.shared;
         let header = match Header::parse(&frame, domain, *protocol) {
             Ok(header) => header,
-            Err(Foreign::Kind(RECOVERY_HINT | DELTA_HINT | ACCEPTED_HINT))
+            Err(Foreign::Kind(RECOVERY_HINT | DELTA_HINT | ACCEPTED_HINT | PING_HINT))
                 if matches!(origin.peer, Address::Replica(_)) =>
             {
                 self.verify(origin, Content::Message, frame.slice(HEADER_BYTES..), permits);

@@ -70,6 +70,8 @@ impl Intake {
 /// The driver of one epoch, and everything that its effects need.
 pub(super) struct MainLoop<P: Process> {
     pub(super) driver: Driver<P>,
+    /// The origin of the time that the driver is told.
+    pub(super) began: Instant,
     pub(super) log: LogThread,
     pub(super) executor: ExecutorThread,
     pub(super) outgoing: Outgoing,
@@ -201,6 +203,7 @@ impl<P: Process> MainLoop<P> {
     }
 
     fn on_durable(&mut self, durable: u64) {
+        self.driver.set_time(self.began.elapsed());
         let has_recovered = self.driver.durable(durable);
         self.write_trace();
         if has_recovered && let Err(error) = self.marker.remove() {
@@ -235,6 +238,7 @@ impl<P: Process> MainLoop<P> {
 
     fn step(&mut self, input: Input<P>) -> Result<(), RunError> {
         let mut out = Outbox::default();
+        self.driver.set_time(self.began.elapsed());
         let News { has_forgotten, has_begun } = self.stages.order.time(|| self.driver.step(input, &mut out));
         self.inputs.set_stale_filter(self.driver.process().settled());
         // Before any message leaves, so that nobody knows of a decision that this replica helped to make before this.

@@ -160,6 +160,7 @@ fn run_core<P: Process>(
     let Parts { log, executor, queries, audience, outgoing } = parts;
     let mut main_loop = MainLoop {
         driver,
+        began: tokio::time::Instant::now(),
         log,
         executor,
         queries,

@@ -37,6 +37,8 @@ struct Entry<W> {
     /// The path whose capacity it takes up, until it is released.
     path: Option<Path>,
     asked: Asked,
+    /// The backups that have forwarded it, each as the bit of its number.
+    forwarders: u128,
     stage: Stage<W>,
     /// Status intervals for which it has been up to the primary.
     intervals: u32,
@@ -144,13 +146,21 @@ impl<W: Copy> Backlog<W> {
             Some(_) => (Arrival::Refused, Rule::IgnoreDifferentBody),
             None if self.loads.admit(key.client, path, request.size()) => {
                 let (request, path, stage) = (request.clone(), Some(path), Stage::Idle);
-                self.entries.insert(key, Entry { request, path, asked, stage, intervals: 0, remind_after: 1 });
+                let entry = Entry { request, path, asked, forwarders: 0, stage, intervals: 0, remind_after: 1 };
+                self.entries.insert(key, entry);
                 (Arrival::New, Rule::AcceptRequest)
             }
             None => (Arrival::Refused, Rule::IgnoreFlood),
         };
         out.applied(rule.into());
         arrival
+    }
+
+    /// Notes that a backup has forwarded a request that waits. Returns how many have.
+    pub(crate) fn note_forwarded(&mut self, key: &RequestKey, backup: ReplicaId) -> usize {
+        let Some(entry) = self.entries.get_mut(key) else { return 0 };
+        entry.forwarders |= 1_u128.rotate_left(backup.get().into());
+        entry.forwarders.count_ones() as usize
     }
 
     /// Asks the service what became of a request that waits, when its turn comes. Returns the question's number.

@@ -63,6 +63,11 @@ impl Load {
         (2 + OF_BACKUP * replicas.saturating_sub(1)) * of_path
     }
 
+    /// How many requests of one client may wait at the primary of so many replicas.
+    pub(crate) fn requests_of_client(replicas: usize) -> usize {
+        (2 + OF_BACKUP * replicas.saturating_sub(1)) * OF_CLIENT.requests
+    }
+
     fn plus(self, bytes: usize) -> Self {
         Self { requests: self.requests + 1, bytes: self.bytes + bytes }
     }

@@ -6,7 +6,7 @@ use crate::config;
 use alloc::sync::Arc;
 use core::ops::Deref;
 use synod_kernel::descriptor::Parameters;
-use synod_kernel::{Batch, ClientId, Digest, Executed, ExecutionOutcome, Protocol, Scope, Signer};
+use synod_kernel::{Batch, ClientId, Digest, Protocol, Scope, Signer};
 
 /// Everything about a replica that does not change while it runs.
 #[derive(Clone)]
@@ -43,7 +43,7 @@ impl Config {
         Self { common: self.common.with_caches(caches), ..self }
     }
 
-    /// Names the clients whose keys belong to replicas. What a primary does for them does not count as work: a faulty
+    /// Names the clients whose keys belong to replicas. A primary earns no time for sending their requests: a faulty
     /// one could keep itself busy.
     #[must_use]
     #[doc(hidden)]
@@ -85,14 +85,9 @@ impl Config {
         self.protocol == Protocol::LinearPbft
     }
 
-    /// Whether this outcome is work that a primary has done: a request of a real client, executed for the first time.
-    pub(crate) fn is_work(&self, outcome: &Executed) -> bool {
-        outcome.fate == ExecutionOutcome::Executed && !self.replica_clients.contains(&outcome.request.client)
-    }
-
-    /// Whether a batch has a request that is not a replica's own.
-    pub(crate) fn has_work(&self, batch: &Batch) -> bool {
-        batch.requests().iter().any(|request| !self.replica_clients.contains(&request.key().client))
+    /// Whether the key of this client belongs to a replica.
+    pub(crate) fn is_replicas(&self, client: ClientId) -> bool {
+        self.replica_clients.contains(&client)
     }
 
     /// Replaces PBFT's rules by which one view follows another.

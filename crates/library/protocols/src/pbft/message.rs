@@ -113,9 +113,9 @@ impl From<Certified<Commit>> for Fact {
 pub enum Hint {
     /// How far the sender is; others send what it lacks. [PBFT-TOCS02]
     Progress(Progress),
-    /// What the primary signed, shown to somebody who voted for something else.
+    /// What the primary signed, shown to somebody who voted for something else or lacks it.
     Proposal(Signed<Prepare>),
-    /// Asks for a batch.
+    /// Asks for a batch, and for the proposal or the round that has this digest.
     Fetch(Digest),
     /// A batch.
     Body(Batch),
@@ -191,6 +191,15 @@ pub enum Hint {
         nonce: u64,
         /// What the sender has accepted last at each number that is not committed.
         accepted: Vec<Acceptance>,
+    },
+    /// Asks for a [`Hint::Pong`] with this number.
+    Ping(u64),
+    /// The answer to a [`Hint::Ping`].
+    Pong {
+        /// The number of the question.
+        ping: u64,
+        /// The microseconds that a sync of the sender's log has taken lately.
+        sync: u64,
     },
 }
 
@@ -364,6 +373,8 @@ wire!(enum Hint("hint") {
     17 => Commits(certificate),
     18 => Bypass,
     19 => Accepted { nonce, accepted: list("acceptances", ACCEPTED_MAX) },
+    20 => Ping(ping),
+    21 => Pong { ping, sync },
 });
 wire!(enum Inquiry("inquiry") {
     1 => Ask { nonce, view, wanted },

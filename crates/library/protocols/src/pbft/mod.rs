@@ -62,11 +62,11 @@
 //! * A vote that differs from the proposal makes its sender be shown what the primary signed, so that a primary
 //!   that signs two proposals is convicted by its own signatures. Whoever holds such a proof shows it to all.
 //! * A backup also suspects a primary that leaves a prepared batch uncommitted, or behind a gap.
-//! * A backup does not blame the primary for a batch or checkpoint that takes its own service long: see `excuses`.
+//! * A backup suspects a primary that is slower than the network and the work explain: see `view_change::pace`.
 //! * Reads that are not ordered wait for what was prepared, and not only for f+1 equal answers: see `reads`.
 //!
 //! # What this does not do
-//! No I/O, no clock, no execution, no verification: drivers and the service do. No authenticators (MACs), and
+//! No I/O, no clock of its own, no execution, no verification: drivers and the service do. No authenticators (MACs), and
 //! no change of members.
 
 mod catch_up;

@@ -75,6 +75,8 @@ fn of_hint(hint: &Hint, found: &mut Vec<Proof>) {
         Hint::Commits(certificate) => found.push(decided(certificate)),
         Hint::Offer { .. }
         | Hint::Round { .. }
+        | Hint::Ping(_)
+        | Hint::Pong { .. }
         | Hint::Bypass
         | Hint::Accepted { .. }
         | Hint::Progress(_)

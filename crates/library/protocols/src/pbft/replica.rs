@@ -26,19 +26,20 @@ use super::speculation::answer::Speculation;
 use super::speculation::vote::Rounds;
 use super::stale::Settled;
 use super::view_change::deadlines::Deadlines;
-use super::view_change::excuses::Excuses;
 use super::view_change::favours::Favours;
 use super::view_change::justified::JustifiedViewChanges;
 use super::view_change::pace::Pace;
+use super::view_change::round_trips::RoundTrips;
 use super::view_change::stall::Stall;
 use super::view_change::suspicion::Suspicions;
 use super::view_change::view::{CurrentView, Mode};
+use super::view_change::work::Work;
 use crate::clients::Answers;
 use alloc::collections::BTreeSet;
 use alloc::string::ToString;
 use alloc::vec::Vec;
 use core::time::Duration;
-use synod_kernel::process::Memory;
+use synod_kernel::process::{Memory, Time};
 use synod_kernel::{
     Certificate, Completion, Digest, Encode, Input, Message, Outbox, Process, ReplicaId, ReplicaState, RequestKey, Seq,
     Status, View, frame,
@@ -77,14 +78,18 @@ pub struct Replica {
     pub(super) suspicions: Suspicions,
     /// VIEW-CHANGE messages.
     pub(super) view_changes: JustifiedViewChanges,
-    /// What primaries deliver.
+    /// What its driver has measured.
+    pub(super) time: Time,
+    /// How late the primary is with the requests that this replica has forwarded.
     pub(super) pace: Pace,
+    /// How fast the other replicas answer.
+    pub(super) round_trips: RoundTrips,
     /// The prepared batch that it waits for.
     pub(super) stall: Stall,
     /// By when batches have to commit.
     pub(super) deadlines: Deadlines,
-    /// Long tasks of its service, which the primary has as well.
-    pub(super) excuses: Excuses,
+    /// The work that the primary has as well.
+    pub(super) work: Work,
     /// Views that were left because somebody asked for the next.
     pub(super) favours: Favours,
     /// What clients wait for.
@@ -126,10 +131,12 @@ impl Replica {
             checkpoints: Checkpoints::default(),
             suspicions: Suspicions::default(),
             view_changes: JustifiedViewChanges::default(),
+            time: Time::default(),
             pace: Pace::default(),
+            round_trips: RoundTrips::default(),
             stall: Stall::default(),
             deadlines: Deadlines::default(),
-            excuses: Excuses::default(),
+            work: Work::default(),
             favours: Favours::default(),
             requests: Requests::new(&config),
             answers: Answers::new(&config),
@@ -196,7 +203,7 @@ impl Replica {
             }
             Hint::DecidedInRound { proof, batch, more } => self.on_decided(proof, batch, more.then_some(from), out),
             Hint::Offer { view, seq, batch } => self.on_offer(from, view, seq, batch, out),
-            Hint::Round { vote, round } => self.on_round(from, &vote, round, out),
+            Hint::Round { vote, round } => self.on_round(&vote, round, out),
             Hint::Prepares(certificate) => self.on_collected(&certificate, Vow::Prepare, out),
             Hint::Commits(certificate) => self.on_collected(&certificate, Vow::Commit, out),
             Hint::Bypass => self.collector.bypass_for(from),
@@ -208,6 +215,8 @@ impl Replica {
             Hint::Chunk { seq, range, chunk } => self.on_chunk(from, seq, range, chunk, out),
             Hint::Accepted { nonce, accepted } => self.on_accepted(from, nonce, &accepted, out),
             Hint::Inquiry(inquiry) => self.on_inquiry(from, inquiry, out),
+            Hint::Ping(ping) => self.on_ping(from, ping, out),
+            Hint::Pong { ping, sync } => self.on_pong(from, ping, sync),
         }
     }
 
@@ -263,6 +272,10 @@ impl Process for Replica {
         self.note_signed(out);
     }
 
+    fn set_time(&mut self, time: Time) {
+        self.pass_time(time);
+    }
+
     fn resume(&mut self, memory: Memory, nonce: u64) -> bool {
         self.resume_with(memory, nonce)
     }
@@ -272,13 +285,14 @@ impl Process for Replica {
     }
 
     fn is_later(hint: &Hint) -> bool {
-        matches!(hint, Hint::Inquiry(_) | Hint::Accepted { .. })
+        matches!(hint, Hint::Inquiry(_) | Hint::Accepted { .. } | Hint::Ping(_) | Hint::Pong { .. })
     }
 
     fn later_kind(hint: &Hint) -> Option<u8> {
         match hint {
             Hint::FetchChunk { range, .. } | Hint::Chunk { range, .. } if range.has_base() => Some(frame::DELTA_HINT),
             Hint::Accepted { .. } => Some(frame::ACCEPTED_HINT),
+            Hint::Ping(_) | Hint::Pong { .. } => Some(frame::PING_HINT),
             _ => Self::is_later(hint).then_some(frame::RECOVERY_HINT),
         }
     }

@@ -112,6 +112,8 @@ rules! {
         AnswerPrepared,
         /// A replica that has started takes a batch that f+1 peers have accepted, as if the primary offered it.
         TakeLateOffer,
+        /// f+1 backups have voted for a proposal that this replica lacks, so it asks them.
+        Repair,
     }
 }
 

@@ -6,7 +6,7 @@
 //!   wait is a message that is late.
 //! * A vote that came before its view is kept to be taken in when the view is entered. It may as well arrive then: that
 //!   takes as many steps.
-//! * What primaries deliver, and how long tasks take, decides when one is suspected, which may happen at any time.
+//! * How late a primary is, and how much it works, decides when one is suspected, which may happen at any time.
 //! * The latest vote of a peer matters only if its log is replaced by an older copy, which none is there.
 //! * Whom the primary waits for decides only when it proposes.
 
@@ -14,9 +14,9 @@ use super::catch_up::old_copy::LatestVotes;
 use super::normal::gathering::Gathering;
 use super::replica::Replica;
 use super::view_change::deadlines::Deadlines;
-use super::view_change::excuses::Excuses;
 use super::view_change::pace::Pace;
 use super::view_change::stall::Stall;
+use super::view_change::work::Work;
 
 impl Replica {
     /// Forgets all that, between two steps. Whatever the replica could do next it still can, after the same messages.
@@ -27,7 +27,7 @@ impl Replica {
         self.pace = Pace::default();
         self.stall = Stall::default();
         self.deadlines = Deadlines::default();
-        self.excuses = Excuses::default();
+        self.work = Work::default();
         self.latest_votes = LatestVotes::default();
         self.gathering = Gathering::default();
     }

@@ -109,7 +109,12 @@ fn assert_hint(hint: &Hint) {
         }
         Hint::Prepares(certificate) => assert_strong(certificate),
         Hint::Commits(certificate) => assert_strong(certificate),
-        Hint::Inquiry(Inquiry::Ask { .. }) | Hint::Accepted { .. } | Hint::Offer { .. } | Hint::Bypass => {}
+        Hint::Inquiry(Inquiry::Ask { .. })
+        | Hint::Accepted { .. }
+        | Hint::Offer { .. }
+        | Hint::Bypass
+        | Hint::Ping(_)
+        | Hint::Pong { .. } => {}
         Hint::Progress(_) | Hint::Suspect(_) | Hint::Proposal(_) | Hint::Fetch(_) | Hint::Body(_) => {}
     }
 }

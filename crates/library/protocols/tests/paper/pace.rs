@@ -1,216 +1,169 @@
-//! Primaries are compared by what they deliver. [AARDVARK-09]
+//! A primary is judged by how soon it has forwarded requests executed. [PRIME-11]
 
-use crate::support::Cluster;
-use synod_kernel::{Message, Task, View};
+use crate::support::{Cluster, hint};
+use std::time::Duration;
+use synod_kernel::{Message, View};
 use synod_protocols::pbft::{Hint, Inquiry, Suspect};
 
-/// Status intervals until a view is measured, and until its first trial.
-const MEASURED: usize = 12;
-const TRIAL: usize = MEASURED - 1 + 80;
+/// The milliseconds of a status interval.
+const INTERVAL: u64 = 250;
 
-/// A cluster whose clients get what its primaries deliver.
+/// A cluster with one client, which sends each request to all backups.
 struct Load {
     cluster: Cluster,
     request: u64,
+    /// The milliseconds that a round trip takes.
+    round_trip: u64,
+    /// The milliseconds since the last status interval has ended.
+    passed: u64,
 }
 
 impl Load {
-    fn new() -> Self {
-        Self { cluster: Cluster::new(4, 1), request: 0 }
+    fn new(round_trip: u64) -> Self {
+        let mut cluster = Cluster::new(4, 1);
+        cluster.lose_forwards(true);
+        cluster.elapse(1);
+        Self { cluster, request: 0, round_trip, passed: 0 }
     }
 
-    /// Some status intervals pass, in each of which the primary has so many requests executed. Returns the view.
-    fn pass(&mut self, intervals: usize, requests: u64) -> u64 {
-        for _ in 0..intervals {
-            self.cluster.run(self.request + 1..=self.request + requests);
-            self.request += requests;
-            self.cluster.tick(1);
-        }
-        self.view()
+    fn view(&self) -> u64 {
+        self.cluster.status(3).view.get()
     }
 
-    /// The same while the primary holds each request back for three intervals, and its client has told the backups.
-    fn pass_slowly(&mut self, intervals: usize) -> u64 {
-        let view = self.view();
-        for _ in 0..intervals / 3 {
-            self.request += 1;
-            self.cluster.lose_forwards(true);
-            let backups = self.cluster.positions().filter(|at| u64::from(*at) != view % 4);
-            backups.for_each(|at| self.cluster.submit(at, self.request));
-            self.cluster.tick(3);
-            self.cluster.lose_forwards(false);
-            self.cluster.submit_all(self.request);
-            if self.view() != view {
-                break;
+    fn wait(&mut self, milliseconds: u64) {
+        self.cluster.elapse(milliseconds);
+        self.passed += milliseconds;
+        self.cluster.tick(usize::try_from(self.passed / INTERVAL).unwrap());
+        self.passed %= INTERVAL;
+    }
+
+    /// The primary takes so many milliseconds for a request, of which the backups' pings take a round trip.
+    fn serve(&mut self, took: u64) {
+        let primary = u16::try_from(self.view() % 4).unwrap();
+        self.request += 1;
+        (0..4).filter(|at| *at != primary).for_each(|at| self.cluster.submit(at, self.request));
+        self.cluster.elapse(self.round_trip);
+        self.cluster.deliver_all();
+        self.passed += self.round_trip;
+        self.wait(took - self.round_trip);
+        self.cluster.submit(primary, self.request);
+        self.cluster.deliver_all();
+    }
+
+    /// After how many milliseconds the view ends, if within so many seconds, while requests take these times in turn.
+    fn tenure(&mut self, seconds: u64, times: &[u64]) -> Option<u128> {
+        let (view, began) = (self.view(), self.cluster.time.now);
+        for took in times.iter().cycle() {
+            self.serve(*took);
+            let passed = self.cluster.time.now - began;
+            if self.view() != view || passed.as_secs() >= seconds {
+                return (self.view() != view).then_some(passed.as_millis());
             }
         }
-        self.view()
+        None
     }
 
-    /// Replica 0 tells these replicas that it has lost its log and needs the next view, and suspects the primary.
-    fn ask_for_view(&mut self, asked: &[u16]) -> u64 {
+    /// Replica 0 tells one replica that it has lost its log and needs the next view, and suspects the primary.
+    fn ask_for_view(&mut self) -> u64 {
         let view = View::new(self.view());
         let ask = Message::Hint(Hint::Inquiry(Inquiry::Ask { nonce: 0, view, wanted: view.next() }));
-        asked.iter().for_each(|at| self.cluster.deliver_now(0, *at, &ask));
+        self.cluster.deliver_now(0, 1 + u16::try_from(view.get() % 3).unwrap(), &ask);
         let suspicion = Message::Hint(Hint::Suspect(self.cluster.sign(0, Suspect { view })));
         (1..4).for_each(|at| self.cluster.deliver_now(0, at, &suspicion));
         self.cluster.deliver_all();
         self.view()
     }
+}
 
-    /// Replica 0 has lost the lead in the first trial, and deposes its three successors.
-    fn depose_successors(&mut self, asked: &[u16]) {
-        assert_eq!(self.pass(TRIAL, 1), 1);
-        for view in 1..=3 {
-            self.pass(MEASURED - 1, 5);
-            assert_eq!(self.ask_for_view(asked), view, "not before the view is measured");
-            self.pass(2, 5);
-            assert_eq!(self.ask_for_view(asked), view + 1);
+#[test]
+fn the_first_primary_is_replaced_within_seconds_if_it_is_much_slower_than_the_network() {
+    for took in [150, 400, 900] {
+        let tenure = Load::new(10).tenure(10, &[took]);
+        assert!(tenure.is_some_and(|tenure| tenure <= 4000), "{tenure:?} at {took} ms");
+    }
+}
+
+#[test]
+fn a_primary_keeps_its_view_if_round_trips_and_syncs_explain_its_pace() {
+    assert_eq!(Load::new(10).tenure(30, &[44]), None);
+    assert_eq!(Load::new(100).tenure(30, &[400]), None);
+    let mut slow_disks = Load::new(10);
+    slow_disks.cluster.time.sync = Duration::from_millis(45);
+    assert_eq!(slow_disks.tenure(30, &[400]), None);
+}
+
+#[test]
+fn a_primary_may_be_late_for_a_quarter_of_the_time_and_no_more() {
+    let with_a_pause = |prompt: usize| Load::new(10).tenure(30, &[vec![30; prompt], vec![900]].concat());
+    assert_eq!(with_a_pause(100), None);
+    assert!(with_a_pause(40).is_some());
+}
+
+#[test]
+fn a_load_that_falls_ends_or_begins_again_is_no_reason_to_blame_a_primary() {
+    let mut load = Load::new(10);
+    for pause in [0, 100, 3000, 0, 300] {
+        for _ in 0..40 {
+            load.serve(30);
+            load.wait(pause);
         }
     }
+    assert_eq!(load.view(), 0);
+}
 
-    fn view(&self) -> u64 {
-        let view = self.cluster.status(3).view;
-        assert!(
-            self.cluster
-                .positions()
-                .all(|at| !self.cluster.nodes[usize::from(at)].up || self.cluster.status(at).view == view)
-        );
-        view.get()
+#[test]
+fn a_few_requests_are_enough_to_judge_a_primary() {
+    let mut load = Load::new(10);
+    for _ in 0..8 {
+        load.serve(if load.view() == 0 { 200 } else { 30 });
+        load.wait(2000);
     }
+    assert_eq!(load.view(), 1);
 }
 
 #[test]
-fn a_view_with_work_is_left_to_see_what_the_next_primary_delivers() {
-    let mut load = Load::new();
-    assert_eq!(load.pass(TRIAL - 1, 1), 0);
-    assert_eq!(load.pass(1, 1), 1);
-    // The next trial comes after twice the time, also if the first one was of use.
-    assert_eq!(load.pass(TRIAL + 79, 3), 1);
-    assert_eq!(load.pass(1, 3), 2);
+fn a_primary_gains_nothing_by_leaving_pings_unanswered() {
+    let mut load = Load::new(10);
+    load.cluster.lose(|from, _, message| from == 0 && matches!(hint(message), Some(Hint::Pong { .. })));
+    assert!(load.tenure(10, &[150]).is_some());
 }
 
 #[test]
-fn a_primary_that_delivers_less_than_half_is_replaced() {
-    for fast in [0, 30] {
-        let mut load = Load::new();
-        assert_eq!(load.pass(TRIAL, 5), 1);
-        // It is slow at once, or after a while.
-        assert_eq!(load.pass(fast, 5), 1);
-        assert_eq!(load.pass(MEASURED, 2), 2);
-        // One primary can be slow on purpose, and not two.
-        assert_eq!(load.pass(TRIAL, 2), 2);
-    }
+fn among_replicas_that_answer_no_pings_only_the_view_timeout_counts() {
+    let mut load = Load::new(10);
+    load.cluster.lose(|_, _, message| matches!(hint(message), Some(Hint::Ping(_))));
+    assert_eq!(load.tenure(30, &[400]), None);
 }
 
 #[test]
-fn a_batch_that_takes_long_to_execute_does_not_make_its_primary_a_slow_one() {
-    let mut load = Load::new();
-    assert_eq!(load.pass(TRIAL, 5), 1);
-    load.pass(MEASURED, 5);
-    (0..4).for_each(|at| load.cluster.node(at).holds = |task| !matches!(task, Task::Recall { .. }));
-    assert_eq!(load.pass(1, 1), 1);
-    assert_eq!(load.pass(2 * MEASURED, 0), 1);
-    (0..4).for_each(|at| load.cluster.resume(at));
-    assert_eq!(load.pass(4 * MEASURED, 5), 1);
+fn a_cluster_that_is_slow_everywhere_settles_on_one_primary_and_is_strict_again_when_it_is_fast() {
+    let mut load = Load::new(50);
+    let views = (0..20).take_while(|_| load.tenure(60, &[600]).is_some()).count();
+    assert!((2..=6).contains(&views), "{views}");
+    assert_eq!(load.tenure(700, &[600]), None, "half of the allowance would still be too little");
+    assert_eq!(load.tenure(1400, &[150]), None);
+    assert!(load.tenure(10, &[600]).is_some());
 }
 
 #[test]
-fn requests_that_keep_the_service_busy_do_not_make_their_primary_a_slow_one() {
-    for (every, view) in [(1, 1), (3, 1), (5, 2)] {
-        let mut load = Load::new();
-        assert_eq!(load.pass(TRIAL, 5), 1);
-        load.pass(MEASURED, 5);
-        for _ in 0..2 * MEASURED / every {
-            // The services are still executing when one of so many intervals ends.
-            (0..4).for_each(|at| load.cluster.node(at).holds = |task| !matches!(task, Task::Recall { .. }));
-            load.pass(1, 1);
-            (0..4).for_each(|at| load.cluster.resume(at));
-            load.pass(every - 1, 1);
+fn a_primary_that_is_found_slow_again_and_again_does_not_raise_the_allowance() {
+    let mut load = Load::new(10);
+    for turn in 0..2 {
+        assert!(load.tenure(10, &[80]).is_some(), "turn {turn}");
+        for _ in 0..3 {
+            let view = load.view();
+            load.wait(13 * INTERVAL);
+            assert_eq!(load.ask_for_view(), view + 1);
         }
-        assert_eq!(load.view(), view, "busy in one of {every} intervals");
     }
 }
 
 #[test]
-fn a_primary_cannot_make_a_view_look_idle_by_being_slow_enough() {
-    let mut load = Load::new();
-    assert_eq!(load.pass_slowly(TRIAL + 3), 1, "by a trial");
-    assert_eq!(load.pass(2 * TRIAL, 5), 2);
-    assert_eq!(load.pass_slowly(MEASURED + 3), 3, "by comparison");
-}
-
-/// Their timers have nothing to do with each other, and one of them has restarted: it waits for the first trial.
-#[test]
-fn replicas_that_want_a_trial_at_different_times_come_to_agree() {
-    let mut load = Load::new();
-    load.pass(40, 1);
-    load.cluster.reboot(2);
-    load.cluster.reboot(3);
-    assert_eq!(load.pass(TRIAL - 40, 1), 0, "replica 1 is alone with it");
-    assert_eq!(load.pass(40, 1), 1);
-}
-
-#[test]
-fn a_primary_that_is_not_there_is_tried_late() {
-    let mut load = Load::new();
-    load.pass(20, 1);
-    load.cluster.crash(1);
-    assert_eq!(load.pass(2 * TRIAL, 1), 0);
-    assert_eq!(load.cluster.status(0).view, View::new(0));
-}
-
-/// Or a slow primary would only have to keep one other backup idle.
-#[test]
-fn the_next_primary_knows_that_it_is_there() {
-    let mut load = Load::new();
-    load.cluster.crash(2);
-    assert_eq!(load.pass(TRIAL - 1, 1), 0);
-    assert_eq!(load.pass(1, 1), 1);
-}
-
-#[test]
-fn a_load_that_ends_and_begins_again_is_no_reason_to_blame_a_primary() {
-    let mut load = Load::new();
-    assert_eq!(load.pass(TRIAL, 5), 1);
-    assert_eq!(load.pass(MEASURED, 5), 1);
-    for _ in 0..3 {
-        assert_eq!(load.pass(20, 0), 1);
-        assert_eq!(load.pass(10, 5), 1);
-    }
-}
-
-#[test]
-fn without_work_nobody_asks_for_anything() {
-    assert_eq!(Load::new().pass(4 * TRIAL, 0), 0);
-}
-
-#[test]
-fn after_a_favour_turns_are_short_and_double_once_in_a_round() {
-    let mut load = Load::new();
-    assert_eq!(load.pass(TRIAL + MEASURED + 1, 1), 1);
-    assert_eq!(load.ask_for_view(&[2]), 2);
-    for view in 2..=10 {
-        let turn = TRIAL + 80 * ((1 << ((view - 2) / 4)) - 1);
-        assert_eq!(load.pass(turn - 1, 1), view);
-        assert_eq!(load.pass(1, 1), view + 1);
-    }
-}
-
-#[test]
-fn a_replica_that_gets_the_lead_by_asking_only_one_is_compared_and_tried_soon() {
-    let mut load = Load::new();
-    load.depose_successors(&[1]);
-    assert_eq!(load.pass(MEASURED, 1), 5);
-    let mut load = Load::new();
-    load.depose_successors(&[1]);
-    assert_eq!(load.pass(TRIAL, 3), 5);
-}
-
-#[test]
-fn a_slow_primary_is_replaced_also_if_the_load_has_just_halved() {
-    let mut load = Load::new();
-    assert_eq!(load.pass(TRIAL, 12), 1);
-    assert_eq!(load.pass(MEASURED, 5), 2);
-    assert_eq!(load.pass(MEASURED, 2), 3);
+fn a_view_is_not_left_on_request_in_its_first_seconds() {
+    let mut load = Load::new(10);
+    assert_eq!(load.ask_for_view(), 1, "a primary may always resign");
+    load.wait(11 * INTERVAL);
+    assert_eq!(load.ask_for_view(), 1);
+    load.wait(2 * INTERVAL);
+    assert_eq!(load.ask_for_view(), 2);
 }

@@ -254,55 +254,6 @@ fn pbft_4_5_2_a_replica_that_fetches_state_does_not_blame_the_primary() {
     assert!(cluster.vows(3).iter().all(|vow| !matches!(vow, Vow::ViewChange(_))));
 }
 
-/// Has the cluster execute so many batches that are full, of requests that only the primary was sent.
-fn execute_full_batches(cluster: &mut Cluster, first: u64, count: u64) {
-    static HALF: [u8; 1 << 19] = [0; 1 << 19];
-    for number in first..first + count {
-        let request = cluster.request_with(number, &HALF);
-        cluster.step(0, Input::Request { from: Address::Client(CLIENT), request });
-        cluster.deliver_all();
-    }
-}
-
-#[test]
-fn pbft_4_5_2_a_primary_that_works_as_hard_as_it_can_is_given_time() {
-    let mut cluster = Cluster::new(4, 1);
-    cluster.lose_forwards(true);
-    // What the backups wait for has not had its turn at the primary: it never got it.
-    (1..4).for_each(|at| cluster.submit(at, 1));
-    let mut next = 2;
-    for granted in 1..=8 {
-        let mut idle = cluster.clone();
-        execute_full_batches(&mut idle, next, 3);
-        idle.time_out([1, 2, 3]);
-        assert_eq!(
-            (idle.status(1).view, idle.applied(1, Rule::GrantTime)),
-            (View::new(1), granted - 1),
-            "three do not do"
-        );
-        execute_full_batches(&mut cluster, next, 4);
-        next += 4;
-        cluster.time_out([1, 2, 3]);
-        assert_eq!(cluster.applied(1, Rule::GrantTime), granted);
-        assert_eq!((cluster.status(1).view, waits(&cluster, 1)), (View::new(0), 1));
-    }
-    // However hard it works, it does not ignore a request for ever.
-    execute_full_batches(&mut cluster, next, 4);
-    cluster.time_out([1, 2, 3]);
-    assert_eq!(cluster.status(1).view, View::new(1));
-}
-
-#[test]
-fn pbft_4_5_2_a_primary_that_does_less_than_it_can_is_given_no_time() {
-    let mut cluster = Cluster::new(4, 1);
-    cluster.lose_forwards(true);
-    (1..4).for_each(|at| cluster.submit(at, 1));
-    execute_full_batches(&mut cluster, 2, 3);
-    cluster.run(5..=20);
-    cluster.time_out([1, 2, 3]);
-    assert_eq!((cluster.status(1).view, cluster.applied(1, Rule::GrantTime)), (View::new(1), 0));
-}
-
 #[test]
 fn pbft_4_1_replies_name_the_view_and_the_sequence_number() {
     let mut cluster = Cluster::new(4, 1);

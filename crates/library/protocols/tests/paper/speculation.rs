@@ -15,7 +15,7 @@ pub fn parameters() -> Parameters {
     Parameters { checkpoint_interval: 16, window: 32, pipeline: 2, batch_bytes: 4096, ..Parameters::default() }
 }
 
-fn speculative(cluster: &Cluster, number: u64, bytes: usize) -> Request {
+pub fn speculative(cluster: &Cluster, number: u64, bytes: usize) -> Request {
     let (signer, operations) = (cluster.signer(Author::Client(CLIENT)), vec![Bytes::from(vec![0; bytes])]);
     let (session, domain) = (SessionId::new(1), &cluster.scope.domain);
     Request::sign_speculative(id(0), session, RequestId::new(number), operations, domain, &signer).unwrap()
@@ -92,10 +92,10 @@ impl Led {
         self.cluster.deliver_all();
     }
 
-    fn offer(&mut self, batches: usize, bytes: usize) {
+    fn offer(&mut self, batches: usize) {
         for _ in 0..batches {
             let seq = self.offered.len() as u64 + 1;
-            let batch = Batch::new(vec![speculative(&self.cluster, seq, bytes)]);
+            let batch = Batch::new(vec![speculative(&self.cluster, seq, 1)]);
             self.offered.push(batch.clone());
             self.tell(Hint::Offer { view: View::new(0), seq: Seq::new(seq), batch });
         }
@@ -119,8 +119,8 @@ impl Led {
     }
 
     /// The same for a primary that has offered these batches, and has some of them committed in every third interval.
-    fn tenure_after(&mut self, batches: usize, bytes: usize, in_a_round: usize) -> Option<usize> {
-        self.offer(batches, bytes);
+    fn tenure_after(&mut self, batches: usize, in_a_round: usize) -> Option<usize> {
+        self.offer(batches);
         self.tenure(3 * batches / in_a_round, |led, interval| {
             if interval % 3 == 0 {
                 led.commit(in_a_round);
@@ -131,57 +131,25 @@ impl Led {
 
 #[test]
 fn a_batch_has_three_view_timeouts_to_commit_whatever_commits_meanwhile() {
-    assert_eq!(Led::new().tenure_after(4, 1, 1), None);
-    assert_eq!(Led::new().tenure_after(5, 1, 1), Some(14));
+    assert_eq!(Led::new().tenure_after(4, 1), None);
+    assert_eq!(Led::new().tenure_after(5, 1), Some(14));
 }
 
 #[test]
-fn full_rounds_and_large_batches_put_a_deadline_off_but_not_for_ever() {
-    assert_eq!(Led::new().tenure_after(96, 1, 16), None);
-    assert_eq!(Led::new().tenure_after(128, 1, 16), Some(20));
-    assert_eq!(Led::new().tenure_after(30, 3000, 2), None);
-    assert_eq!(Led::new().tenure_after(32, 3000, 2), Some(47));
+fn full_rounds_put_a_deadline_off_but_not_for_ever() {
+    assert_eq!(Led::new().tenure_after(96, 16), None);
+    assert_eq!(Led::new().tenure_after(128, 16), Some(20));
 }
 
 #[test]
 fn batches_that_were_in_the_log_at_the_start_have_no_deadline() {
     let mut led = Led::new();
-    led.offer(20, 1);
+    led.offer(20);
     (1..4).for_each(|at| led.cluster.reboot(at));
     assert_eq!(led.tenure(20, |led, _| led.commit(1)), None);
-    assert_eq!(led.tenure_after(5, 1, 1), Some(14));
+    assert_eq!(led.tenure_after(5, 1), Some(14));
 }
 
-#[test]
-fn a_view_whose_clients_are_answered_all_the_time_has_its_trial_however_rare_its_rounds() {
-    for every in [1, 2, 4] {
-        let tenure = Led::new().tenure(100, |led, interval| {
-            led.offer(1, 1);
-            if interval % every == 0 {
-                led.commit(every);
-            }
-        });
-        assert_eq!(tenure, Some(91), "a round in {every} intervals");
-    }
-}
-
-#[test]
-fn a_view_whose_batches_wait_all_the_time_has_its_trial() {
-    let tenure = Led::new().tenure(100, |led, interval| match interval % 4 {
-        1 => led.offer(1, 1),
-        0 => led.commit(1),
-        _ => {}
-    });
-    assert_eq!(tenure, Some(91));
-}
-
-#[test]
-fn a_request_that_is_answered_in_one_interval_and_committed_in_the_next_is_work_only_once() {
-    let act = |led: &mut Led, interval| if interval % 2 == 1 { led.offer(1, 1) } else { led.commit(1) };
-    assert_eq!(Led::new().tenure(200, act), None);
-}
-
-/// The NEW-VIEW message for view 1 that the faulty replica 1 makes of these messages of the replicas 0, 1 and 2.
 fn new_view(cluster: &Cluster, messages: [ViewChange; 3]) -> Signed<NewView> {
     let (view, members) = (View::new(1), cluster.scope.membership);
     let signed: Vec<_> = (0..).zip(messages).map(|(at, message)| cluster.sign(at, message)).collect();

@@ -103,7 +103,8 @@ impl Storm {
         for round in 0..40 {
             self.cluster.tick(4);
             everything.iter().for_each(|&number| self.cluster.submit_all(number));
-            let done = |at: u16| self.cluster.executed(at).len() == everything.len();
+            // A liar may have had further requests executed.
+            let done = |at: u16| everything.iter().all(|number| self.cluster.executed(at).contains(number));
             if honest.clone().all(done) {
                 return;
             }

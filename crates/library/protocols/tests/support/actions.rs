@@ -34,6 +34,12 @@ impl Cluster {
         numbers.into_iter().for_each(|number| self.submit_all(number));
     }
 
+    /// The clocks move on by so many milliseconds. No timer fires.
+    pub fn elapse(&mut self, milliseconds: u64) {
+        self.time.now += Duration::from_millis(milliseconds);
+        self.nodes.iter_mut().for_each(|node| node.core.set_time(self.time));
+    }
+
     /// Everybody tells how far it is, this many times.
     pub fn tick(&mut self, times: usize) {
         for _ in 0..times {

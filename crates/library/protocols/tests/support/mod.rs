@@ -1,4 +1,4 @@
-//! A cluster in a test: n cores, one queue of messages, no time. Every message goes through the codec and is verified;
+//! A cluster in a test: n cores, one queue of messages, no delays. Every message goes through the codec and is verified;
 //! every record is durable at once. Whatever a test does, this is checked: no replica contradicts itself, whatever it
 //! lost in a crash, and no two execute different batches at one sequence number.
 
@@ -14,7 +14,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use synod_kernel::certificate::Weak;
 use synod_kernel::descriptor::Parameters;
-use synod_kernel::process::{Binding, Completion, Note, Question};
+use synod_kernel::process::{Binding, Completion, Note, Question, Time};
 use synod_kernel::request::Replier;
 use synod_kernel::signature::Author;
 use synod_kernel::{
@@ -81,6 +81,8 @@ type Configure = fn(Scope, Parameters, Arc<dyn Signer>) -> Config;
 pub struct Cluster {
     pub scope: Scope,
     pub parameters: Parameters,
+    /// What the replicas are told of the time.
+    pub time: Time,
     referee: Referee,
     configure: Configure,
     pub nodes: Vec<Node>,
@@ -99,6 +101,7 @@ pub struct Cluster {
 }
 
 pub const CLIENT: ClientId = ClientId::new([7; 32]);
+pub const OTHER_CLIENT: ClientId = ClientId::new([8; 32]);
 
 pub fn id(position: u16) -> ReplicaId {
     ReplicaId::new(position)
@@ -155,7 +158,8 @@ impl Cluster {
         let mut cluster = Self {
             scope: Scope { domain, membership, window: parameters.window },
             parameters,
-            referee: Referee::new(1, membership, [CLIENT]),
+            time: Time::default(),
+            referee: Referee::new(1, membership, [CLIENT, OTHER_CLIENT]),
             configure,
             nodes: Vec::new(),
             wire: VecDeque::new(),

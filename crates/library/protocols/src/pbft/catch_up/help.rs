@@ -140,11 +140,16 @@ impl Replica {
         waiting.into_iter().for_each(|peer| self.read_wanted(peer, out));
     }
 
-    /// A peer asks for a batch that it knows by its digest.
+    /// A peer asks for a batch or a round that it knows by its digest. It may lack the primary's proposal as well.
     pub(crate) fn on_fetch(&mut self, from: ReplicaId, digest: Digest, out: &mut Out) {
         if !self.help.has_share(from) {
             // It asks again, and others as well.
             return out.applied(Rule::DeferHelp);
+        }
+        let proposed = self.slots.range(..).rev().find(|(_, slot)| slot.signed() == Some(digest));
+        let is_backup = from != self.config.primary(self.view());
+        if let Some(proposal) = proposed.filter(|_| is_backup).and_then(|(_, slot)| slot.shown_proposal()) {
+            self.help.send(from, proposal, out);
         }
         match self.batches.stored(digest) {
             Some(batch) => {

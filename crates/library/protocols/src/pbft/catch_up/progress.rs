@@ -145,9 +145,6 @@ impl Replica {
     pub(crate) fn on_progress(&mut self, from: ReplicaId, theirs: Progress, out: &mut Out) {
         self.peers.ordered.insert(from, theirs.ordered);
         self.note_lag();
-        if theirs.active && theirs.ordered.plus(self.config.checkpoint_interval()) >= self.execution.ordered() {
-            self.pace.hear(from);
-        }
         self.help_peer(from, theirs, out);
     }
 }

@@ -11,7 +11,7 @@
 //! primary of it, ever more rarely, whether its client repeats itself or not.
 
 use super::timeout::RequestTimer;
-use crate::clients::{Arrival, Asked, Backlog, Load, Path, Purpose, Stage, is_large};
+use crate::clients::{Arrival, Asked, Backlog, Load, Path, Purpose, Stage};
 use crate::pbft::config::Config;
 use crate::pbft::normal::slot::Slot;
 use crate::pbft::replica::{Out, Replica};
@@ -21,12 +21,10 @@ use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 use synod_kernel::{Address, AnswerKind, Batch, Executed, Recalled, Request, RequestKey};
 
-/// The requests that wait, and how much was done for others.
+/// The requests that wait.
 #[derive(Clone, Debug, Default, Hash)]
 pub(crate) struct Requests {
     pub(super) backlog: Backlog<RequestTimer>,
-    /// Batches executed of which at least half was new work.
-    pub(super) full_batches: u64,
     /// Of what waits, the request of which the primary was reminded last. The others come first next time.
     pub(super) reminded: Option<RequestKey>,
 }
@@ -43,27 +41,9 @@ impl Requests {
         self.backlog.count()
     }
 
-    /// How many large batches were executed.
-    pub(crate) fn full_batches(&self) -> u64 {
-        self.full_batches
-    }
-
     /// Their keys.
     pub(crate) fn keys(&self) -> BTreeSet<RequestKey> {
         self.backlog.keys()
-    }
-
-    /// Notes what was executed. To repeat or to refuse is no work.
-    pub(crate) fn note_work(&mut self, outcomes: &[Executed], batch: Option<&Batch>, config: &Config) {
-        let requests = batch.map_or(&[][..], Batch::requests);
-        let (count, bytes) = outcomes
-            .iter()
-            .zip(requests)
-            .filter(|(outcome, _)| config.is_work(outcome))
-            .fold((0, 0), |(count, bytes), (_, request)| (count + 1, bytes + request.size()));
-        if is_large(count, bytes, config.batch_bytes()) {
-            self.full_batches += 1;
-        }
     }
 
     /// How many requests the primary has yet to propose, and their bytes.
@@ -112,8 +92,13 @@ impl Replica {
         if self.requests.backlog.admit(&request, path, noted, out) == Arrival::Refused {
             return;
         }
-        if is_early && stage == Some(Stage::Proposed) {
-            return self.hurry_round(out);
+        // A correct backup has asked its service, and here the question may wait behind many costly batches.
+        let needed = self.config.membership().weak();
+        if matches!(path, Path::Forwarded(backup) if self.requests.backlog.note_forwarded(&key, backup) >= needed) {
+            self.enqueue(key, out);
+        }
+        if is_early && stage == Some(Stage::Proposed) || matches!(path, Path::Forwarded(_)) {
+            self.hurry_request(key, out);
         }
         if asked == Asked::Here && self.is_active_primary() {
             // If it is an old one, it takes its client's own turns.
@@ -130,6 +115,19 @@ impl Replica {
         self.requests.backlog.enqueue(key);
         self.gathering.note_queued(key);
         self.propose(out);
+    }
+
+    /// A client or a backup waits for this request, so the primary waits neither for other clients nor for a timer.
+    fn hurry_request(&mut self, key: RequestKey, out: &mut Out) {
+        match self.requests.backlog.stage(&key) {
+            Some(Stage::Proposed) => self.hurry_round(out),
+            Some(Stage::Queued(_)) => {
+                self.gathering.stop_waiting();
+                self.rounds.want_next();
+                self.propose(out);
+            }
+            Some(Stage::Idle | Stage::Recalling | Stage::Waiting(_)) | None => {}
+        }
     }
 
     /// The service said what became of a request.
@@ -156,7 +154,8 @@ impl Replica {
                     self.suspect(&Reason::Waited(key), out);
                 }
                 Stage::Idle | Stage::Recalling => self.have_executed(request, out),
-                Stage::Waiting(_) | Stage::Queued(_) | Stage::Proposed => {}
+                Stage::Queued(_) | Stage::Proposed => self.hurry_request(key, out),
+                Stage::Waiting(_) => {}
             },
         }
     }
@@ -168,6 +167,7 @@ impl Replica {
             self.requests.backlog.enter(&key, Stage::Idle);
         } else if self.config.is_primary(self.view()) {
             self.enqueue(key, out);
+            self.hurry_request(key, out);
         } else {
             // The primary must get it before a timer runs against it.
             out.forward(self.config.primary(self.view()), request.clone());
@@ -177,8 +177,12 @@ impl Replica {
 
     /// This request has its outcome, and so have all of its session that will not be executed any more.
     pub(crate) fn stop_waiting_for(&mut self, outcome: &Executed, out: &mut Out) {
-        let view = self.view();
-        self.requests.backlog.complete(outcome, |key| out.disarm(Timer::Request(key, view)));
+        let mut completed = Vec::new();
+        self.requests.backlog.complete(outcome, |key| completed.push(key));
+        for key in completed {
+            out.disarm(Timer::Request(key, self.view()));
+            self.end_watch(key);
+        }
     }
 
     /// The view is left: its timers stop, its proposals are no longer ours to make.
@@ -189,6 +193,7 @@ impl Replica {
             }
         }
         self.requests.backlog.restart();
+        self.pace.forgive();
     }
 
     /// A view was entered: the primary proposes what waits, backups give it time to.
@@ -198,7 +203,7 @@ impl Replica {
             let batches = in_flight.filter_map(Slot::proposed).filter_map(|digest| self.batches.stored(digest));
             let proposed: BTreeSet<RequestKey> = batches.flat_map(Batch::requests).map(Request::key).collect();
             self.requests.backlog.enqueue_all(&proposed);
-            self.gathering.begin_view();
+            self.gathering.stop_waiting();
             return self.propose(out);
         }
         let waiting: Vec<RequestKey> = self.requests.backlog.stages().map(|(key, _)| key).collect();
@@ -211,6 +216,3 @@ impl Replica {
         self.requests.backlog.recall_all(out);
     }
 }
-
-#[cfg(test)]
-mod tests;

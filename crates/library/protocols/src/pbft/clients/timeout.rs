@@ -3,11 +3,13 @@
 use crate::clients::{Purpose, Stage};
 use crate::pbft::replica::{Out, Replica};
 use crate::pbft::rule::{Rule, Timer};
-use synod_kernel::{RequestKey, Seq, View};
+use core::time::Duration;
+use synod_kernel::{RequestKey, View};
 
-/// How often a primary that works as hard as it can is given more time for one request. What a primary has to do before
-/// a request that a correct backup waits for is bounded, so its turn comes (decision 0005).
-pub(crate) const GRANTS_MAX: u8 = 8;
+/// How often a backup that lags gives the primary more time for one request: others may have executed it.
+const GRANTS_MAX: u8 = 8;
+/// A primary is given more time for a request if it has earned one of so many parts of the view timeout.
+const EARNED_PARTS: u32 = 8;
 
 /// What a backup notes about a request that the primary has to have executed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -15,12 +17,10 @@ pub(crate) enum RequestTimer {
     /// A timer runs. It is never started again while it runs, or a client that repeats itself would keep it from
     /// firing.
     Timed {
-        /// How much had been executed when the timer was armed, in full batches.
-        since: u64,
-        /// How often the primary was given more time.
+        /// The time that primaries had earned when the timer was armed.
+        earned: Duration,
+        /// How often the primary was given more time because this replica lags.
         granted: u8,
-        /// The long task for which it was given more time last; 0 if there was none.
-        excused: Seq,
     },
     /// The timer has fired, and the service is asked once more, with the question of this number.
     Confirming(u64),
@@ -33,8 +33,9 @@ const OVERDUE: Stage<RequestTimer> = Stage::Waiting(RequestTimer::Overdue);
 impl Replica {
     /// A backup gives the primary time to have the request executed.
     pub(crate) fn start_timer(&mut self, key: RequestKey, out: &mut Out) {
-        let timed = RequestTimer::Timed { since: self.requests.full_batches, granted: 0, excused: Seq::default() };
+        let timed = RequestTimer::Timed { earned: self.work.earned(), granted: 0 };
         if self.requests.backlog.wait(&key, timed) {
+            self.watch(key, out);
             out.arm(Timer::Request(key, self.view()), self.view_timeout());
         }
     }
@@ -70,7 +71,7 @@ impl Replica {
     pub(crate) fn on_request_timeout(&mut self, key: RequestKey, view: View, out: &mut Out) {
         self.note_lag();
         let is_current = view == self.view() && self.is_active();
-        let Some(Stage::Waiting(RequestTimer::Timed { since, granted, excused })) =
+        let Some(Stage::Waiting(RequestTimer::Timed { earned, granted })) =
             self.requests.backlog.stage(&key).filter(|_| is_current)
         else {
             return out.applied(Rule::IgnoreStaleTimer);
@@ -80,26 +81,17 @@ impl Replica {
             self.requests.backlog.enter(&key, Stage::Idle);
             return self.start_timer(key, out);
         }
-        // One long task counts once, however long it lasts.
-        let (excuse, is_same) = (self.excuse(), self.excuse() == Some(excused));
-        if is_same || self.deserves_time(since, granted) {
-            let (granted, excused) = (granted + u8::from(!is_same), excuse.unwrap_or(excused));
-            let timed = RequestTimer::Timed { since: self.requests.full_batches, granted, excused };
+        // Only work that rightly comes before the request earns time, and that work is bounded (decision 0005).
+        let earned = self.work.earned().saturating_sub(earned);
+        let has_worked = earned >= self.view_timeout() / EARNED_PARTS;
+        if has_worked || (granted < GRANTS_MAX && self.lag() > 0) {
+            let timed = RequestTimer::Timed { earned: self.work.earned(), granted: granted + u8::from(!has_worked) };
             self.requests.backlog.enter(&key, Stage::Waiting(timed));
-            out.arm(Timer::Request(key, self.view()), self.view_timeout());
+            out.arm(Timer::Request(key, self.view()), self.view_timeout().max(earned));
             return out.applied(Rule::GrantTime);
         }
         // A client may have ended its session meanwhile, and what is over the primary need not order.
         let question = self.requests.backlog.recall(key, Purpose::Blame, out);
         self.requests.backlog.enter(&key, Stage::Waiting(RequestTimer::Confirming(question)));
-    }
-
-    /// Whether the primary is given more time for a request: if it worked as hard as it can since the timer was armed,
-    /// because then the request's turn has not come; or if others are ahead of this replica, because then they may have
-    /// executed it; or if it has an [excuse](crate::pbft::view_change::excuses). A primary that is idle, or slow, or
-    /// has been given enough, is not given more.
-    fn deserves_time(&self, since: u64, granted: u8) -> bool {
-        let has_worked = self.requests.full_batches - since >= self.config.pipeline();
-        granted < GRANTS_MAX && (has_worked || self.lag() > 0 || self.excuse().is_some())
     }
 }

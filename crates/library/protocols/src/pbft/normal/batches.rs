@@ -102,6 +102,25 @@ impl Replica {
         }
     }
 
+    /// A vote for this digest has come. If f+1 backups have cast such votes and this replica lacks the proposal, it
+    /// asks them at once: one of them is correct, and a faulty primary would send the proposal too late or never.
+    pub(super) fn repair(&mut self, seq: Seq, digest: Digest, out: &mut Out) {
+        let lacks = |slot: &&Slot| slot.committed().is_none() && !slot.has_asked() && !self.has_proposal(slot);
+        let Some(slot) = self.slots.get(seq).filter(lacks) else { return };
+        let (mut voters, needed) = (slot.voters(digest), self.config.membership().weak());
+        voters.retain(|id| *id != self.config.id() && *id != self.config.primary(self.view()));
+        if voters.len() >= needed {
+            out.applied(Rule::Repair);
+            self.slots.at(seq).note_asked();
+            voters.into_iter().take(needed).for_each(|id| out.hint(Target::One(id), Hint::Fetch(digest)));
+        }
+    }
+
+    /// Whether the primary's proposal is here, with the round or the batch that it names.
+    fn has_proposal(&self, slot: &Slot) -> bool {
+        slot.round().is_some() || slot.signed().is_some_and(|digest| self.batches.contain(digest))
+    }
+
     /// Asks f+1 backups that have signed these commits for a batch.
     pub(crate) fn fetch_from_signers(&self, certificate: &Certificate<Commit>, digest: Digest, out: &mut Out) {
         let (own, primary) = (self.config.id(), self.config.primary(self.view()));

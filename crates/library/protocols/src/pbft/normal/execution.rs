@@ -74,10 +74,11 @@ impl Replica {
 
     /// The service executed a batch.
     pub(crate) fn on_executed(&mut self, seq: Seq, outcomes: Vec<Executed>, out: &mut Out) {
-        let work = outcomes.iter().filter(|outcome| self.config.is_work(outcome)).count();
         let was_speculated = match self.purpose_of(seq) {
             Some(Purpose::Accepted(view, history, batch)) => {
-                self.pace.note_work_if(work > 0);
+                if !outcomes.is_empty() {
+                    self.note_work(seq, &batch, &outcomes);
+                }
                 return self.answer_speculatively(seq, &batch, view, history, &outcomes, out);
             }
             Some(Purpose::Committed { was_speculated }) if seq > self.execution.executed => was_speculated,
@@ -89,12 +90,13 @@ impl Replica {
         self.gather_answered(seq, out);
         if self.is_active() && outcomes.iter().any(|outcome| outcome.fate == ExecutionOutcome::Executed) {
             self.view.note_progress();
-            self.pace.note_executed(work);
-            self.pace.note_work_if(work > 0 && !was_speculated);
         }
         let batch = self.slots.get(seq).and_then(Slot::decided).and_then(|digest| self.batches.get(digest));
-        self.requests.note_work(&outcomes, batch.as_ref(), &self.config);
+        if let Some(batch) = batch.as_ref().filter(|_| !was_speculated || self.speculation.was_declined(seq)) {
+            self.note_work(seq, batch, &outcomes);
+        }
         let history = self.finish_early_answers(seq, batch.as_ref(), &outcomes, was_speculated, out);
         self.answer_batch(batch.as_ref(), outcomes, history, out);
+        self.propose(out);
     }
 }

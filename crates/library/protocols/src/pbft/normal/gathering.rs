@@ -4,7 +4,8 @@
 //! votes and syncs of a batch. If the primary waits for them once, they share one batch from then on.
 //!
 //! * It waits only for *regular* clients of its last batch: twice in a row they have missed at most one batch.
-//! * It waits until seven eighths of them have asked again, or enough waits to be worth the votes, or the timer fires.
+//! * It waits until seven eighths of them have asked again, or enough waits to be worth the votes, or a backup forwards
+//!   a request, or the timer fires.
 //! * The timer starts when the primary has answered all of them, or sooner if it holds a request back. After
 //!   speculative answers it runs twice as long, because these clients still wait for the slowest replica.
 //! * If the timer fires, it pauses: it waits for nobody during the next batches. Each wait in vain doubles the next
@@ -72,8 +73,8 @@ impl Gathering {
         self.awaited.remove(&(key.client, key.session));
     }
 
-    /// A view begins: nobody is waited for.
-    pub(crate) fn begin_view(&mut self) {
+    /// The next batch waits for nobody.
+    pub(crate) fn stop_waiting(&mut self) {
         self.awaited.clear();
     }
 

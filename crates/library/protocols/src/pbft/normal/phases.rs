@@ -103,6 +103,7 @@ impl Replica {
             show_proposal(proposal, from, out);
         }
         self.advance(seq, out);
+        self.repair(seq, digest, out);
     }
 
     /// A peer shows what the primary signed: evidence if the primary told us something else, news if it told us
@@ -116,7 +117,8 @@ impl Replica {
             return out.applied(Rule::IgnoreOutsideWindow);
         }
         if self.accept_proposal(&vote, out) {
-            if !self.batches.contain(digest) && self.slots.at(seq).round().is_none() {
+            let slot = self.slots.at(seq);
+            if !self.batches.contain(digest) && slot.round().is_none() && !slot.has_asked() {
                 out.hint(Target::One(from), Hint::Fetch(digest));
             }
             self.advance(seq, out);
@@ -124,13 +126,14 @@ impl Replica {
     }
 
     fn on_commit(&mut self, vote: Signed<Commit>, out: &mut Out) {
-        let (from, seq) = (vote.signer(), vote.statement().seq);
+        let (from, seq, digest) = (vote.signer(), vote.statement().seq, vote.statement().digest);
         let is_new = self.slots.at(seq).commit_of(from).is_none();
         if let Err(equivocation) = self.slots.at(seq).count_commit(vote) {
             out.applied(Rule::IgnoreConflict);
             return self.evidence.accuse(Evidence::Commit(equivocation), out);
         }
         self.advance(seq, out);
+        self.repair(seq, digest, out);
         if let Some(certificate) = self.slots.at(seq).newly_committed(self.config.membership()) {
             // Something is committed of which this replica does not know whether it is a batch or a round.
             if self.slots.at(seq).note_unknown(certificate.statement().digest) {
@@ -270,9 +273,12 @@ impl Replica {
         if let Some(batch) = offered.and_then(|digest| self.batches.get(digest)) {
             out.hint(to, Hint::Offer { view: self.view(), seq, batch });
         }
-        if let Some((vote, round)) = slot.proposal().zip(slot.round()).filter(|_| self.is_active_primary()) {
-            out.hint(to, Hint::Round { vote: vote.clone(), round: round.clone() });
-        } else if let Some(vote) = slot.prepare_of(own) {
+        let has_proposed_round = self.is_active_primary() && slot.round().is_some();
+        let is_passed_on = !self.is_active_primary() && to != Target::One(self.config.primary(self.view()));
+        if let Some(proposal) = slot.shown_proposal().filter(|_| has_proposed_round || is_passed_on) {
+            out.hint(to, proposal);
+        }
+        if let Some(vote) = slot.prepare_of(own).filter(|_| !has_proposed_round) {
             let is_proposal = slot.proposal() == Some(vote);
             match self.batches.stored(vote.statement().digest).filter(|_| is_proposal) {
                 Some(batch) => out.vow(to, Vow::PrePrepare(PrePrepare::new(vote.clone(), batch.clone()))),

@@ -28,11 +28,12 @@ impl Replica {
     /// pipeline allows, a small one only when everything before it is prepared here. More small ones would cost every
     /// replica the votes and the syncs of a large one each (decision 0006). A batch that was offered is out of the way
     /// as soon as it is answered here, but its bytes count until it is committed, so that slow links slow the primary
-    /// down.
+    /// down. Any other batch counts until it is executed, so that requests wait where their clients take turns, and not
+    /// in front of a slow service.
     fn may_propose(&self, last: Seq) -> bool {
         let answered = self.speculation.answered();
         let has_capacity =
-            last.get().saturating_sub(self.execution.ordered().max(answered).get()) < self.config.pipeline();
+            last.get().saturating_sub(self.execution.executed().max(answered).get()) < self.config.pipeline();
         has_capacity
             && (answered <= self.execution.ordered() || self.has_bytes_left(last))
             && (self.requests.has_large_batch(self.config.batch_bytes())

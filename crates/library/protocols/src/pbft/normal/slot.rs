@@ -3,8 +3,10 @@
 //! Votes are those of the current view; certificates outlive views. The predicates are the paper's, asked anew
 //! whenever something was added, so the order in which messages arrive cannot matter.
 
+use crate::pbft::message::Hint;
 use crate::pbft::speculation::round::{Certified, Round};
 use crate::pbft::statement::{Acceptance, Commit, Prepare};
+use alloc::collections::BTreeSet;
 use synod_kernel::{Certificate, Digest, Equivocation, Membership, ReplicaId, Signed, Tally, View};
 
 /// Everything about one sequence number above the last stable checkpoint.
@@ -24,6 +26,8 @@ pub(crate) struct Slot {
     commits: Tally<Commit>,
     /// What a strong quorum of these names, if this replica has neither a batch nor a round with that digest.
     unknown: Option<Digest>,
+    /// Whether this replica has asked voters for what they have voted for.
+    has_asked: bool,
     /// The prepared certificate of the highest view.
     prepared: Option<Certified<Prepare>>,
     /// Proof that a batch is committed here, in whatever view.
@@ -102,7 +106,7 @@ impl Slot {
     /// Forgets what belonged to the view that was left. Certificates stay, and so does what was accepted.
     pub(crate) fn leave_view(&mut self) {
         (self.proposal, self.offered, self.round, self.unknown) = (None, None, None, None);
-        self.is_offered_late = false;
+        (self.is_offered_late, self.has_asked) = (false, false);
         self.prepares = Tally::default();
         self.commits = Tally::default();
     }
@@ -110,6 +114,15 @@ impl Slot {
     /// What the primary of the current view proposed.
     pub(crate) fn proposal(&self) -> Option<&Signed<Prepare>> {
         self.proposal.as_ref()
+    }
+
+    /// The message that shows the proposal to a peer, with its round if it has one.
+    pub(crate) fn shown_proposal(&self) -> Option<Hint> {
+        let vote = self.proposal.clone()?;
+        Some(match self.round().cloned() {
+            Some(round) => Hint::Round { vote, round },
+            None => Hint::Proposal(vote),
+        })
     }
 
     /// The batch that it has offered or proposed.
@@ -125,6 +138,23 @@ impl Slot {
     /// The COMMIT of one replica in the current view.
     pub(crate) fn commit_of(&self, id: ReplicaId) -> Option<&Signed<Commit>> {
         self.commits.vote_of(id)
+    }
+
+    /// Whose PREPARE or COMMIT in the current view is for this batch or round.
+    pub(crate) fn voters(&self, digest: Digest) -> BTreeSet<ReplicaId> {
+        let prepared = self.prepares.votes().filter(|vote| vote.statement().digest == digest).map(Signed::signer);
+        let committed = self.commits.votes().filter(|vote| vote.statement().digest == digest).map(Signed::signer);
+        prepared.chain(committed).collect()
+    }
+
+    /// Whether this replica has asked the voters for what it lacks here.
+    pub(crate) fn has_asked(&self) -> bool {
+        self.has_asked
+    }
+
+    /// Notes that it has.
+    pub(crate) fn note_asked(&mut self) {
+        self.has_asked = true;
     }
 
     /// Whose PREPARE in the current view is for another batch than this.

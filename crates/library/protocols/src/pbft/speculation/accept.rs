@@ -18,7 +18,7 @@ impl Replica {
         self.requests.release(&batch);
         self.slots.at(seq).offer(view, batch.digest());
         let somebody_waits = batch.speculative_requests() < batch.requests().len() || seq > self.speculation_limit();
-        self.rounds.want_if(somebody_waits);
+        self.rounds.note_offer(somebody_waits);
         if !self.batches.contain(batch.digest()) {
             out.remember(Fact::Body(batch.clone()));
             self.batches.insert(batch);

@@ -34,9 +34,14 @@ pub(crate) struct Speculation {
 }
 
 impl Speculation {
-    /// The batch that the service is executing speculatively, if it is.
-    pub(crate) fn pending(&self) -> Option<&Batch> {
-        if let Some((_, Purpose::Accepted(_, _, batch))) = self.tasks.front() { Some(batch) } else { None }
+    /// Whether the service has a batch to report.
+    pub(crate) fn is_executing(&self) -> bool {
+        !self.tasks.is_empty()
+    }
+
+    /// Whether the service has declined to execute this batch speculatively.
+    pub(crate) fn was_declined(&self, seq: Seq) -> bool {
+        self.reported.get(&seq).is_some_and(|reported| reported.held.is_none())
     }
 }
 

@@ -12,7 +12,7 @@ use crate::pbft::statement::Prepare;
 use alloc::vec::Vec;
 use core::time::Duration;
 use synod_kernel::descriptor::MAX_ROUND;
-use synod_kernel::{Digest, ReplicaId, Seq, Signed, Target};
+use synod_kernel::{Digest, Seq, Signed, Target};
 
 /// The longest time from an offer to its round, and the part of the view timeout that it takes at most.
 const WAIT_MAX: Duration = Duration::from_millis(50);
@@ -23,6 +23,8 @@ const TIMEOUT_PARTS: u32 = 32;
 pub(crate) struct Rounds {
     /// Whether somebody waits for it, or its time is over.
     is_wanted: bool,
+    /// Whether somebody waits for the round of the batch that is offered next.
+    is_next_wanted: bool,
     /// Whether the timer runs.
     is_timed: bool,
 }
@@ -31,6 +33,16 @@ impl Rounds {
     /// The next round is to start as soon as it may, if somebody waits.
     pub(crate) fn want_if(&mut self, somebody_waits: bool) {
         self.is_wanted |= somebody_waits;
+    }
+
+    /// Somebody waits for a request that is not offered yet.
+    pub(crate) fn want_next(&mut self) {
+        self.is_next_wanted = true;
+    }
+
+    /// A batch is offered, for whose round its own clients may wait.
+    pub(crate) fn note_offer(&mut self, somebody_waits: bool) {
+        self.is_wanted |= core::mem::take(&mut self.is_next_wanted) || somebody_waits;
     }
 }
 
@@ -78,7 +90,8 @@ impl Replica {
             }
             return;
         }
-        if core::mem::take(&mut self.rounds).is_timed {
+        self.rounds.is_wanted = false;
+        if core::mem::take(&mut self.rounds.is_timed) {
             out.disarm(Timer::Round);
         }
         let (view, batches) = (self.view(), open.into_iter().map(|(_, batch)| batch).collect());
@@ -94,11 +107,16 @@ impl Replica {
         self.advance(last, out);
     }
 
-    /// The primary starts a round. It offers its batches, too: an offer may have been lost.
-    pub(crate) fn on_round(&mut self, from: ReplicaId, vote: &Signed<Prepare>, round: Round, out: &mut Out) {
+    /// The primary has started a round, which it or a peer shows. That offers the batches, too: an offer may have been
+    /// lost.
+    pub(crate) fn on_round(&mut self, vote: &Signed<Prepare>, round: Round, out: &mut Out) {
         let (view, first, last) = (vote.statement().view, round.first(), round.last());
-        if let Err(rule) = self.check_offer(from, view, first).and(self.check_offer(vote.signer(), view, last)) {
+        if let Err(rule) = self.check_offer(vote.signer(), view, first).and(self.check_offer(vote.signer(), view, last))
+        {
             return out.applied(rule);
+        }
+        if self.config.is_primary(view) {
+            return out.applied(Rule::IgnoreRelayed);
         }
         let is_bad = |(seq, batch)| self.config.refuses_offer_of(batch) || seq < last && self.config.is_checkpoint(seq);
         if round.batches().any(is_bad) {

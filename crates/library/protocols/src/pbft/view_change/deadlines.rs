@@ -9,15 +9,15 @@
 //!   waits for that round and for its own, which makes less than three times the time from one commit to the next.
 //! * Only full rounds leave batches out. So each [`MAX_ROUND`] batches that commit first add a status interval. Lost
 //!   votes are repeated at that rate, too.
-//! * Each pipeline of large batches adds a view timeout, as it does for a request (decision 0005).
+//! * The time that the primary earns by its [work](super::work) is added, as it is for a request.
 //! * No deadline runs until the batches that the view began with, or that were in the log at the start, are committed.
 //!   They may fill the window, and are not the primary's choice.
 //!
 //! Deviation: [PBFT-OSDI99 §4.4] has timers for requests only.
 
-use crate::pbft::clients::timeout::GRANTS_MAX;
 use crate::pbft::replica::Replica;
 use alloc::collections::VecDeque;
+use core::time::Duration;
 use synod_kernel::Seq;
 use synod_kernel::descriptor::MAX_ROUND;
 
@@ -40,9 +40,9 @@ struct Wait {
     last: Seq,
     /// Whole status intervals since then.
     intervals: u32,
-    /// How far the replica was then, and how many large batches it had executed.
+    /// How far the replica was then, and the time that primaries had earned.
     ordered: Seq,
-    full_batches: u64,
+    earned: Duration,
 }
 
 impl Deadlines {
@@ -50,24 +50,19 @@ impl Deadlines {
     pub(crate) fn after(inherited: Seq) -> Self {
         Self { inherited, open: VecDeque::new() }
     }
-
-    /// Whether a batch has waited for the whole of the last status interval.
-    pub(super) fn has_waited(&self) -> bool {
-        self.open.front().is_some_and(|wait| wait.intervals > 0)
-    }
 }
 
 impl Replica {
     /// A status interval has passed. Returns a batch that has missed its deadline.
     pub(super) fn missed_deadline(&mut self) -> Option<Seq> {
-        let (ordered, full_batches) = (self.execution.ordered(), self.requests.full_batches());
+        let (ordered, earned) = (self.execution.ordered(), self.work.earned());
         let is_primarys = ordered >= self.deadlines.inherited.max(self.view.max_s());
         let last = self.awaited_up_to().filter(|last| is_primarys && *last > ordered);
         let open = &mut self.deadlines.open;
         open.retain(|wait| last.is_some() && wait.last > ordered);
         open.iter_mut().for_each(|wait| wait.intervals = wait.intervals.saturating_add(1));
         let news = last.filter(|last| open.back().is_none_or(|wait| wait.last < *last));
-        open.extend(news.map(|last| Wait { last, intervals: 0, ordered, full_batches }));
+        open.extend(news.map(|last| Wait { last, intervals: 0, ordered, earned }));
         // If others have ordered the batch, this replica has only to catch up.
         let known = ordered.plus(self.lag());
         self.deadlines.open.iter().find(|wait| wait.last > known).filter(|wait| self.is_over(wait)).map(|it| it.last)
@@ -76,9 +71,7 @@ impl Replica {
     fn is_over(&self, wait: &Wait) -> bool {
         let rounds = (self.execution.ordered().get().saturating_sub(wait.ordered.get())) / MAX_ROUND as u64;
         let intervals = wait.intervals.saturating_sub(u32::try_from(rounds).unwrap_or(u32::MAX));
-        let pipelines = (self.requests.full_batches() - wait.full_batches) / self.config.pipeline();
-        let granted = u8::try_from(pipelines).unwrap_or(GRANTS_MAX).min(GRANTS_MAX);
-        let allowed = self.view_timeout().saturating_mul(TIMEOUTS + u32::from(granted));
+        let allowed = self.view_timeout().saturating_mul(TIMEOUTS) + self.work.earned().saturating_sub(wait.earned);
         self.config.status_interval().saturating_mul(intervals) > allowed
     }
 }

@@ -139,8 +139,7 @@ impl Replica {
         self.tell_entry(message.statement(), out);
         self.view.tell_decision();
         (self.stall, self.deadlines) = Default::default();
-        self.pace.begin_view(self.config.membership().tolerated());
-        self.note_beginning();
+        self.favours.begin_view();
         self.stop_request_timers(out);
         out.disarm(Timer::NewView(self.view()));
         self.adopt_view(message.clone());

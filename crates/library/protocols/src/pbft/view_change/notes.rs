@@ -37,10 +37,8 @@ pub(crate) enum Reason {
     Late(Seq),
     /// It has signed contradictory statements.
     Convicted,
-    /// It delivers too little beside the primary before it.
-    Slower,
-    /// Nobody knows what the next primary would deliver.
-    Trial,
+    /// It is late with forwarded requests too often.
+    Slow,
 }
 
 /// Why a replica leaves its view.
@@ -84,12 +82,7 @@ impl Replica {
             Reason::Stalled(seq) => format!("batch {seq} is prepared, and could not be executed in {waited:?}"),
             Reason::Late(seq) => format!("it commits too slowly, and batch {seq} has missed its deadline"),
             Reason::Convicted => "it has signed contradictory statements".to_string(),
-            Reason::Slower => "it delivers less than half of what the primary before it did".to_string(),
-            Reason::Trial => {
-                let next = view.next();
-                let sentence = format!("asking for view {next}, to see whether its primary delivers more");
-                return tell(Chapter::GoesOn, sentence, out);
-            }
+            Reason::Slow => "it takes longer for requests than the network and the work explain".to_string(),
             Reason::Ending => {
                 let sentence = format!("this replica, the primary of view {view}, is about to end: it hands over");
                 return tell(Chapter::GoesOn, sentence, out);

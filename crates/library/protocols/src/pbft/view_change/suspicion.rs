@@ -167,9 +167,8 @@ impl Replica {
     pub(crate) fn repeat_suspicion(&mut self, out: &mut Out) {
         self.suspicions.grow_old();
         self.favours.grow_old();
-        self.note_long_tasks();
         let stalled = self.stalled().map(Reason::Stalled).or(self.missed_deadline().map(Reason::Late));
-        let slow = self.compare_primaries();
+        let slow = self.judge_pace();
         let convicted = self.is_led_by_liar().then_some(Reason::Convicted);
         let reason = convicted.or(stalled).or(slow);
         if let Some(reason) = reason.as_ref().filter(|_| self.is_active() && !self.is_suspecting()) {

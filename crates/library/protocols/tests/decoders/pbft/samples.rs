@@ -135,6 +135,8 @@ fn hints() -> Vec<(&'static str, Hint)> {
         ("decided-in-round", Hint::DecidedInRound { proof: decided_in_round(), batch: batch(), more: false }),
         ("prepares", Hint::Prepares(prepared(129))),
         ("bypass", Hint::Bypass),
+        ("ping", Hint::Ping(7)),
+        ("pong", Hint::Pong { ping: 7, sync: 500 }),
         ("stable", Hint::Stable(stable())),
         ("shown-new-view", Hint::NewView(signed(1, new_view()))),
         ("fetch-chunk", Hint::FetchChunk { seq, range: range.clone() }),

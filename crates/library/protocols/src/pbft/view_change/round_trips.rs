@@ -1,0 +1,72 @@
+//! How long one phase of the protocol takes among the backups, which no primary can influence.
+//!
+//! A backup that waits for the primary pings all replicas, once in a status interval. A phase takes the round trip to a
+//! peer, and a sync of the log on both sides. What counts is the slowest member of the fastest strong quorum, so faulty
+//! replicas cannot make a phase look longer than it is among the correct ones. [PRIME-11]
+
+use crate::pbft::message::Hint;
+use crate::pbft::replica::{Out, Replica};
+use alloc::collections::{BTreeMap, VecDeque};
+use alloc::vec::Vec;
+use core::time::Duration;
+use synod_kernel::{ReplicaId, Target};
+
+/// So many pings are remembered.
+const REMEMBERED: usize = 8;
+
+/// The latest pings of this replica.
+#[derive(Clone, Debug, Default, Hash)]
+pub(crate) struct RoundTrips {
+    /// When the last ping was sent, which also names it.
+    sent: Option<Duration>,
+    /// What a phase takes with each peer that has answered that ping.
+    answers: BTreeMap<ReplicaId, Duration>,
+    /// What a phase took at each ping before it; the longest possible time if no quorum answered.
+    phases: VecDeque<Duration>,
+}
+
+impl RoundTrips {
+    /// The time of a phase, which a quarter of the pings exceed. None without answers, as among replicas of 0.8.0.
+    pub(super) fn phase(&self) -> Option<Duration> {
+        let mut phases = Vec::from(self.phases.clone());
+        phases.sort_unstable();
+        phases.iter().rev().nth(phases.len() / 4).copied().filter(|phase| *phase < Duration::MAX)
+    }
+}
+
+fn microseconds(time: Duration) -> u64 {
+    u64::try_from(time.as_micros()).unwrap_or(u64::MAX)
+}
+
+impl Replica {
+    /// Pings the others, unless the last ping is recent. Its answers may take a status interval or a view timeout.
+    pub(super) fn ping(&mut self, out: &mut Out) {
+        let (now, trips) = (self.time.now, &mut self.round_trips);
+        let mut answers: Vec<Duration> = trips.answers.values().copied().collect();
+        answers.sort_unstable();
+        let phase = answers.get(self.config.membership().strong().saturating_sub(2)).copied();
+        let pause = self.config.status_interval().max(phase.map_or(self.config.view_timeout(0), |_| Duration::ZERO));
+        if now.is_zero() || trips.sent.is_some_and(|sent| now < sent + pause) {
+            return;
+        }
+        if trips.sent.replace(now).is_some() {
+            trips.phases.push_front(phase.unwrap_or(Duration::MAX));
+            trips.phases.truncate(REMEMBERED);
+        }
+        trips.answers.clear();
+        out.hint(Target::Others, Hint::Ping(microseconds(now)));
+    }
+
+    /// A peer pings this replica.
+    pub(crate) fn on_ping(&self, from: ReplicaId, ping: u64, out: &mut Out) {
+        out.hint(Target::One(from), Hint::Pong { ping, sync: microseconds(self.time.sync) });
+    }
+
+    /// A peer answers a ping, and says how many microseconds its syncs take.
+    pub(crate) fn on_pong(&mut self, from: ReplicaId, ping: u64, sync: u64) {
+        if let Some(sent) = self.round_trips.sent.filter(|sent| microseconds(*sent) == ping) {
+            let phase = self.time.now - sent + self.time.sync + Duration::from_micros(sync);
+            self.round_trips.answers.entry(from).or_insert(phase);
+        }
+    }
+}
