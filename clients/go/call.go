@@ -19,6 +19,7 @@ type call struct {
 	request  message // Its body is nil until it is signed.
 	digest   digest
 	sent     bool
+	toAll    bool // It goes to all replicas at once.
 	interval time.Duration
 	replies  map[int]*reply // At most one of each replica.
 	wake     signal
@@ -114,15 +115,21 @@ func (c *Client) exchange(ctx context.Context, pending *call, operations [][]byt
 	request, requestDigest := signRequest(c.cluster, c.key, pending.name, operations)
 	c.mutex.Lock()
 	pending.request, pending.digest = request, requestDigest
+	began, patience, isCheck := time.Now(), firstRepeat, pending.name.id == 0
+	if !isCheck {
+		pending.toAll, patience = c.routes.choose(len(request.body), began)
+	}
 	pending.begin(c.epoch)
 	c.mutex.Unlock()
-	timer := time.NewTimer(firstRepeat)
+	timer := time.NewTimer(patience)
 	defer timer.Stop()
 	for {
 		overdue, err := c.wait(ctx, pending.wake, timer.C)
 		c.mutex.Lock()
 		done := decided()
-		if !done && pending.takePostponement(c.epoch.weakQuorum()) {
+		if done && !isCheck {
+			c.routes.note(len(request.body), pending.toAll, time.Since(began))
+		} else if !done && pending.takePostponement(c.epoch.weakQuorum()) {
 			pending.begin(c.epoch)
 			pending.interval = firstRepeat
 			timer.Reset(pending.interval)
@@ -146,11 +153,11 @@ func (c *Client) exchange(ctx context.Context, pending *call, operations [][]byt
 	}
 }
 
-// begin sends a request to the primary, or to all replicas if the primary is out of reach. A check of the session goes
-// to the backups if they are enough, because the primary would have it ordered.
+// begin sends a request to the primary, or to all replicas if it is meant for all or the primary is out of reach. A
+// check of the session goes to the backups if they are enough, because the primary would have it ordered.
 func (pending *call) begin(e *epoch) {
 	primary, isCheck := e.primary(), pending.name.id == 0
-	if !isCheck && pending.sendTo(primary) {
+	if !isCheck && pending.sendTo(primary) && !pending.toAll {
 		return
 	}
 	backups := 0

@@ -38,6 +38,7 @@ type Client struct {
 	mutex     sync.Mutex // It guards what follows, and the state of all peers, calls and reads.
 	epoch     *epoch
 	session   *session
+	routes    watch
 	calls     map[requestName]*call
 	reads     map[uint64]*read
 	lastQuery uint64

@@ -42,7 +42,7 @@ use bytes::Bytes;
 use core::fmt;
 use core::hash::{Hash, Hasher};
 use core::time::Duration;
-pub use paths::{Path, Paths};
+pub use paths::{Path, Paths, Route};
 use pending::{Heard, Pending, Phase};
 pub use repliers::Repliers;
 use session::{INQUIRY, Standing};
@@ -407,7 +407,7 @@ impl Client {
 
     fn on_retransmit(&mut self, ticket: Ticket, out: &mut Vec<ClientEffect>) {
         if let Some(pending) = self.pending.get_mut(&ticket).filter(|pending| !pending.lacks_result()) {
-            // Who has only waited for early answers has not repeated itself yet.
+            // Who has only run out of patience has not repeated itself yet.
             if pending.patience.take().is_none() {
                 pending.attempt += 1;
                 pending.early.expire();

@@ -1,51 +1,51 @@
-//! Chooses for each request which kind of answers to ask for, by what that has gained or lost so far.
+//! Chooses for each request which answers to ask for and which replicas to send it to, by what that has gained so far.
 //!
-//! One replica that is slow, silent or lying spoils speculation, and a faulty one may answer just before any timeout
-//! that it knows of. So no timeout decides. The client keeps an account of time for a fast path instead: a request on
-//! that path is credited with what it took less than a plain request usually does, and charged with what it took more.
-//! While the account is overdrawn all requests are plain, and each repays a small part of its time.
+//! A faulty replica may answer just before any timeout that it knows of, so no timeout decides. The client keeps an
+//! [account](Account) of time for each shortcut instead, and does without the shortcut while its account is overdrawn.
 //!
-//! One account weighs speculative answers against the other two paths. The other account weighs answers when prepared
-//! against signed answers, because a faulty primary or a replica of an earlier release can spoil them, too. So both
-//! together cost a client about a sixteenth of its time at most, unless its results are so large that replicas ration
-//! their repeated answers.
+//! * Speculative answers are weighed against the other two kinds. One slow, silent or lying replica spoils them.
+//! * Answers when prepared are weighed against signed answers. A faulty primary or an earlier release can spoil them.
+//! * Sending a request to the primary alone is weighed against sending it to all replicas. Backups hold the primary to
+//!   its pace only for requests that they see, so the time of those is what the primary cannot stretch. The client
+//!   sends a request to all now and then, which also gives the backups something to judge.
 //!
-//! A plain request right after a speculative one waits for the votes that were put off. So its time says nothing about
-//! the usual time, and what it loses is charged to speculation.
-//!
-//! This choice does not affect which results are accepted. Here is no clock: the driver hands in what it has measured.
+//! One request at a time is measured, and the others take its path. So a pause counts once, however many requests it
+//! holds up. These choices do not affect which results are accepted. Here is no clock: the driver tells the time.
 
+use super::{Destination, Ticket};
+use account::Account;
 use core::time::Duration;
-use synod_kernel::AnswerKind;
+use synod_kernel::{AnswerKind, Protocol};
 
-/// A plain request repays this fraction of its usual time.
-const REPAID: i64 = 64;
+mod account;
 
+/// A request with slower answers repays this fraction of its time, so both kinds of early answers together cost a
+/// client about a sixteenth of its time at most.
+const REPAID: u32 = 64;
 /// An answer when prepared has to save this fraction of its time. It costs the replicas a copy of their state and saves
 /// them no votes, so on busy processors a smaller gain of one client is a loss for all.
 const PREPARED_PRICE: u32 = 8;
+/// A request that goes to the primary alone may take this fraction longer, because it saves the backups work.
+const ALONE_DISCOUNT: u32 = 4;
 
-/// The balance counts in so many parts of the usual time. A debt from a slow period then shrinks with that time.
-const PARTS: i64 = 1024;
+/// The first few of every so many measured requests ask for slower answers in any case, to learn what those take.
+const SLOW_RUN: u32 = 4;
+const SLOW_EVERY: u32 = 256;
 
-/// The account holds the usual time of at most so many plain requests.
-const SAVED_MAX: i64 = 16;
+/// While the primary is prompt, about one of so many measured requests is sent to all replicas, and the average time
+/// between two of them lies in this range.
+const WATCHED_EVERY: u32 = 32;
+const WATCH_PAUSE: (Duration, Duration) = (Duration::from_millis(250), Duration::from_secs(2));
+/// Larger requests go to the primary alone, because each backup would send them on to it.
+const WATCHED_BYTES_MAX: usize = 64 << 10;
 
-/// The first few of every so many requests are plain in any case, to learn what plain requests take by now.
-const PLAIN_RUN: u32 = 4;
-const PLAIN_EVERY: u32 = 256;
-
-/// Microseconds that a client waits for early answers besides twice the usual time: timers are not finer.
-const PATIENCE_MIN: i64 = 2_000;
-
-/// No request counts as longer than this many microseconds, so that no sum overflows.
-const TIME_MAX: i64 = 60_000_000;
-
-/// The answers that a request asks for. It waits so long for early answers before it asks for signed answers.
+/// The answers that a request asks for, and how long it waits for them before it asks all replicas for signed answers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Path {
-    /// Signed answers, after five message delays.
+    /// Signed answers, after five message delays. The request waits as long as the client's timeouts say.
     Signed,
+    /// Signed answers, for which it waits no longer than this.
+    SignedWithin(Duration),
     /// Answers when prepared, after four.
     Prepared(Duration),
     /// Speculative answers, after three.
@@ -55,7 +55,7 @@ pub enum Path {
 impl Path {
     pub(super) fn kind(self) -> AnswerKind {
         match self {
-            Self::Signed => AnswerKind::Signed,
+            Self::Signed | Self::SignedWithin(_) => AnswerKind::Signed,
             Self::Prepared(_) => AnswerKind::Prepared,
             Self::Speculative(_) => AnswerKind::Speculative,
         }
@@ -64,76 +64,129 @@ impl Path {
     pub(super) fn patience(self) -> Option<Duration> {
         match self {
             Self::Signed => None,
-            Self::Prepared(patience) | Self::Speculative(patience) => Some(patience),
+            Self::SignedWithin(patience) | Self::Prepared(patience) | Self::Speculative(patience) => Some(patience),
+        }
+    }
+
+    /// The same answers, with no more patience than this.
+    fn within(self, most: Duration) -> Self {
+        match self {
+            Self::Signed => Self::SignedWithin(most),
+            Self::SignedWithin(patience) => Self::SignedWithin(patience.min(most)),
+            Self::Prepared(patience) => Self::Prepared(patience.min(most)),
+            Self::Speculative(patience) => Self::Speculative(patience.min(most)),
         }
     }
 }
 
-/// What a client knows of its three paths.
-#[derive(Clone, Debug, Default)]
+/// How a request is to be submitted.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Route {
+    /// The answers that it asks for.
+    pub path: Path,
+    /// The replicas that it is sent to first.
+    pub destination: Destination,
+    is_small: bool,
+}
+
+/// What a client knows of its paths. All times are those of one monotonic clock.
+#[derive(Clone, Debug)]
 pub struct Paths {
+    speculates: bool,
+    /// Whether backups judge the pace of the primary.
+    is_judged: bool,
     speculative: Account,
     prepared: Account,
+    alone: Account,
+    /// The request that is being measured, and when it was sent first.
+    measured: Option<(Ticket, Route, Option<Duration>)>,
+    /// Measured requests so far, modulo [`SLOW_EVERY`], and the answers that the last of them has asked for.
+    position: u32,
+    last: Option<AnswerKind>,
+    /// When the next request is to be sent to all replicas, and what varies these times from client to client.
+    watch_at: Duration,
+    seed: u64,
 }
 
 impl Paths {
-    /// The path of the next request. Speculation is tried only if all replicas are connected.
-    pub fn choose(&mut self, are_all_connected: bool) -> Path {
-        let speculative = are_all_connected.then(|| self.speculative.choose()).flatten().map(Path::Speculative);
-        speculative.or_else(|| self.prepared.choose().map(Path::Prepared)).unwrap_or(Path::Signed)
-    }
-
-    /// A request that has asked for this kind of answers had its outcome after this time.
-    pub fn note(&mut self, asked: AnswerKind, took: Duration) {
-        let is_speculative = asked == AnswerKind::Speculative;
-        if !is_speculative && self.speculative.follows_plain {
-            let is_prepared = asked == AnswerKind::Prepared;
-            let price = if is_prepared { took / PREPARED_PRICE } else { Duration::ZERO };
-            self.prepared.note(is_prepared, took.saturating_add(price));
-        }
-        self.speculative.note(is_speculative, took);
-    }
-}
-
-/// What a client knows of a fast path and the plain requests beside it.
-#[derive(Clone, Debug, Default)]
-struct Account {
-    /// The moving average of the microseconds that plain requests took; none until two of them were answered in a row.
-    usual: Option<i64>,
-    balance: i64,
-    /// Requests so far, modulo [`PLAIN_EVERY`].
-    position: u32,
-    /// Whether the last request that was answered was plain.
-    follows_plain: bool,
-}
-
-impl Account {
-    /// For how long the next request should wait for answers on the fast path; none if it should be plain.
-    fn choose(&mut self) -> Option<Duration> {
-        let usual = self.usual.filter(|_| self.balance >= 0 && self.position >= PLAIN_RUN);
-        self.position = (self.position + 1) % PLAIN_EVERY;
-        usual.map(|usual| Duration::from_micros(patience(usual).unsigned_abs()))
-    }
-
-    /// A request was answered after this time.
-    fn note(&mut self, was_fast: bool, took: Duration) {
-        let took = i64::try_from(took.as_micros()).unwrap_or(TIME_MAX).min(TIME_MAX);
-        let is_usual = core::mem::replace(&mut self.follows_plain, !was_fast) && !was_fast;
-        let Some(usual) = self.usual.or(is_usual.then_some(took)) else { return };
-        // Once its patience is over, a request is like a plain one. What it takes then is no loss.
-        let saved = (usual - took).max(-patience(usual));
-        let gain = if is_usual { PARTS / REPAID } else { saved * PARTS / usual.max(1) };
-        self.balance = (self.balance + gain).min(SAVED_MAX * PARTS);
-        if is_usual {
-            // A slow moment must not pass for the usual time, because the fast path would then seem to pay.
-            self.usual =
-                Some(if took < usual { (usual + took) / 2 } else { (3 * usual + took.min(patience(usual))) / 4 });
+    /// For a cluster that runs this protocol. A client that `needs_signatures` asks for no early answers.
+    pub fn new(protocol: Protocol, needs_signatures: bool, seed: u64) -> Self {
+        Self {
+            speculates: protocol.speculates() && !needs_signatures,
+            is_judged: protocol.survives_lies(),
+            speculative: Account::repaying(REPAID),
+            prepared: Account::repaying(REPAID),
+            alone: Account::repaying(ALONE_DISCOUNT),
+            measured: None,
+            position: 0,
+            last: None,
+            watch_at: Duration::ZERO,
+            seed,
         }
     }
-}
 
-fn patience(usual: i64) -> i64 {
-    2 * usual + PATIENCE_MIN
+    /// The route of the next request, whose operations have so many bytes. Speculation needs all replicas.
+    pub fn choose(&self, bytes: usize, are_all_connected: bool, now: Duration) -> Route {
+        let may_hurry = self.speculates && self.position >= SLOW_RUN;
+        let speculative = self.speculative.patience().filter(|_| may_hurry && are_all_connected);
+        // The first half of a slow run asks for signed answers, and the second half for answers when prepared.
+        let prepared = self.prepared.patience().filter(|_| self.speculates && self.position >= SLOW_RUN / 2);
+        let path = speculative.map(Path::Speculative).or(prepared.map(Path::Prepared)).unwrap_or(Path::Signed);
+        let is_small = self.is_judged && bytes <= WATCHED_BYTES_MAX;
+        let is_due = self.measured.is_none() && now >= self.watch_at;
+        let is_watched = is_small && (is_due || self.alone.is_overdrawn());
+        let patience = self.alone.patience().filter(|_| is_small && !is_watched);
+        let destination = if is_watched { Destination::All } else { Destination::Primary };
+        Route { path: patience.map_or(path, |patience| path.within(patience)), destination, is_small }
+    }
+
+    /// A request was submitted by this route.
+    pub fn note_submitted(&mut self, ticket: Ticket, route: Route) {
+        self.measured.get_or_insert((ticket, route, None));
+    }
+
+    /// A request was sent, for the first time or again.
+    pub fn note_sent(&mut self, ticket: Ticket, now: Duration) {
+        if let Some((_, _, sent)) = self.measured.as_mut().filter(|(measured, ..)| *measured == ticket) {
+            sent.get_or_insert(now);
+        }
+    }
+
+    /// A request has ended without being executed, or was given up.
+    pub fn forget(&mut self, ticket: Ticket) {
+        self.measured.take_if(|(measured, ..)| *measured == ticket);
+    }
+
+    /// A request was executed.
+    pub fn note_executed(&mut self, ticket: Ticket, now: Duration) {
+        let Some((_, route, Some(sent))) = self.measured.take_if(|(measured, ..)| *measured == ticket) else { return };
+        let took = now.saturating_sub(sent);
+        self.position = (self.position + 1) % SLOW_EVERY;
+        self.note_answers(route.path.kind(), took);
+        match route.destination {
+            Destination::All => {
+                self.alone.note_usual(took);
+                let pause = took.saturating_mul(WATCHED_EVERY).clamp(WATCH_PAUSE.0, WATCH_PAUSE.1);
+                let eighths = 1 + self.seed.wrapping_add(self.position.into()) % 15;
+                self.watch_at = now + pause * u32::try_from(eighths).unwrap_or(8) / 8;
+            }
+            Destination::Primary if route.is_small => self.alone.note_shortcut(took - took / (ALONE_DISCOUNT + 1)),
+            Destination::Primary => {}
+        }
+    }
+
+    fn note_answers(&mut self, kind: AnswerKind, took: Duration) {
+        // A request right after a speculative one waits for the votes that were put off, which speculation has caused.
+        let follows_speculation = self.last.replace(kind) == Some(AnswerKind::Speculative);
+        if kind == AnswerKind::Speculative || follows_speculation {
+            return self.speculative.note_shortcut(took);
+        }
+        self.speculative.note_usual(took);
+        match kind {
+            AnswerKind::Prepared => self.prepared.note_shortcut(took.saturating_add(took / PREPARED_PRICE)),
+            AnswerKind::Signed | AnswerKind::Speculative => self.prepared.note_usual(took),
+        }
+    }
 }
 
 #[cfg(test)]

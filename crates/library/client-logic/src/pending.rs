@@ -33,7 +33,7 @@ pub(super) struct Pending {
     pub(super) is_sent: bool,
     /// Messages with the request that may have reached a replica.
     pub(super) in_doubt: u64,
-    /// How long it waits for early answers before it asks for signed ones; none once it has.
+    /// How long it waits before it asks all replicas for signed answers; none once it has.
     pub(super) patience: Option<Duration>,
     pub(super) early: EarlyAnswers,
     /// Whether a replica has answered.

@@ -25,7 +25,6 @@ mod queries;
 mod receipts;
 mod replies;
 pub mod snapshot;
-mod speculation;
 mod stale;
 mod worker;
 

@@ -7,14 +7,14 @@ use super::options::ClientOptions;
 use super::queries::{self, Queries};
 use super::receipts::{self, Receipts};
 use super::replies::Heard;
-use super::speculation::Speculation;
 use super::stale::{self, StaleReads};
 use bytes::Bytes;
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use synod_client_logic::{
-    Client as Logic, ClientEffect, ClientInput, ClientTimer, Destination, Outcome, Path, SubmitError, Ticket, Timeouts,
+    Client as Logic, ClientEffect, ClientInput, ClientTimer, Destination, Outcome, Path, Paths, SubmitError, Ticket,
+    Timeouts,
 };
 use synod_folders::ClientFolder;
 use synod_kernel::frame::{CLEANING, DISK, ERASING, Empty, FETCHED, FrameKind, Header, LOCAL, QUERY, REMEDY};
@@ -80,8 +80,9 @@ pub(super) struct Worker {
     stale: StaleReads,
     local: LocalQuestions,
     receipts: Receipts,
-    /// None if the replicas give no early answers, or this client needs their signatures.
-    speculation: Option<Speculation>,
+    /// Chooses the route of each request, by the time since `began`.
+    paths: Paths,
+    began: Instant,
     /// The callers that wait, by the ticket of their request. The client logic bounds the number of requests.
     calls: BTreeMap<Ticket, (Purpose, Answer)>,
     /// When a request was last known to be executed.
@@ -131,8 +132,8 @@ fn new_logic(folder: &ClientFolder, timeouts: Timeouts, metrics: &Metrics) -> Lo
     Logic::new(*folder.cluster().scope(), signer, session, timeouts).with_stride(stride).asking_first()
 }
 
-fn new_speculation(folder: &ClientFolder, proofs: Proofs) -> Option<Speculation> {
-    (folder.cluster().contents().protocol.speculates() && proofs == Proofs::Unchecked).then(Speculation::default)
+fn new_paths(folder: &ClientFolder, proofs: Proofs, session: SessionId) -> Paths {
+    Paths::new(folder.cluster().contents().protocol, proofs != Proofs::Unchecked, session.get())
 }
 
 impl Worker {
@@ -163,7 +164,8 @@ impl Worker {
             stale: StaleReads::new(scope.membership),
             local: LocalQuestions::default(),
             receipts: Receipts::new(folder.chain().clone()),
-            speculation: new_speculation(folder, proofs),
+            paths: new_paths(folder, proofs, session),
+            began: Instant::now(),
             calls: BTreeMap::new(),
             executed: Instant::now(),
             queries: BTreeMap::new(),
@@ -198,7 +200,7 @@ impl Worker {
         self.current.send_replace(connections.current.clone());
         self.connections = connections;
         self.receipts.enter(folder.chain().clone());
-        self.speculation = new_speculation(folder, self.options.1);
+        self.paths = new_paths(folder, self.options.1, session);
         self.logic.enter(scope, out);
     }
 
@@ -275,9 +277,16 @@ impl Worker {
 
     fn on_command(&mut self, command: Command, out: &mut Vec<ClientEffect>) {
         match command {
+            Command::Submit { operations, to: Destination::Primary, purpose, answer } => {
+                let connected = self.connections.current.connectivity.outbound_up().len();
+                let (bytes, now) = (operations.iter().map(Bytes::len).sum(), self.began.elapsed());
+                let route = self.paths.choose(bytes, connected == self.connections.origins.len(), now);
+                if let Some(ticket) = self.on_submit(operations, route.destination, route.path, purpose, answer, out) {
+                    self.paths.note_submitted(ticket, route);
+                }
+            }
             Command::Submit { operations, to, purpose, answer } => {
-                let path = self.path(to);
-                self.on_submit(operations, to, path, purpose, answer, out);
+                self.on_submit(operations, to, Path::Signed, purpose, answer, out);
             }
             Command::SubmitForReceipt { operations, to, answer, receipt } => {
                 if let Some(ticket) = self.on_submit(operations, to, Path::Signed, Purpose::Write, answer, out) {
@@ -300,6 +309,7 @@ impl Worker {
             },
             Command::Forget { ticket } => {
                 self.calls.remove(&ticket);
+                self.paths.forget(ticket);
                 self.logic.forget(ticket, out);
             }
             Command::Status { replica, answer } => self.ask_status(replica, answer),
@@ -313,13 +323,6 @@ impl Worker {
                 self.connections.current.changes.want(self.connections.origins.iter().map(|origin| &*origin.queue))
             }
         }
-    }
-
-    /// The kind of answers that the next request asks for.
-    fn path(&mut self, to: Destination) -> Path {
-        let are_all_there = self.connections.current.connectivity.outbound_up().len() == self.connections.origins.len();
-        let speculation = self.speculation.as_mut().filter(|_| to == Destination::Primary);
-        speculation.map_or(Path::Signed, |speculation| speculation.choose(are_all_there))
     }
 
     /// Submits a request for a caller. Returns its ticket, unless the caller was told why it has none.
@@ -361,6 +364,7 @@ impl Worker {
         self.calls.retain(|ticket, (_, caller)| {
             let is_abandoned = caller.is_closed();
             if is_abandoned {
+                self.paths.forget(*ticket);
                 self.logic.forget(*ticket, out);
             }
             !is_abandoned
@@ -375,7 +379,7 @@ impl Worker {
             match effect {
                 ClientEffect::Send { ticket, to, request } => {
                     self.receipts.on_sent(ticket, &request);
-                    self.speculation.iter_mut().for_each(|speculation| speculation.on_sent(ticket, &request));
+                    self.paths.note_sent(ticket, self.began.elapsed());
                     if !self.send(to, &request) {
                         self.logic.step(ClientInput::Unreachable { ticket }, out);
                         effects.extend(out.drain(..));
@@ -392,9 +396,10 @@ impl Worker {
         let is_unknown = outcome == Outcome::Unknown;
         if let Outcome::Committed { .. } = outcome {
             self.executed = Instant::now();
+            self.paths.note_executed(ticket, self.began.elapsed());
         }
         self.receipts.on_outcome(ticket, &outcome);
-        self.speculation.iter_mut().for_each(|speculation| speculation.on_outcome(ticket, &outcome));
+        self.paths.forget(ticket);
         let caller = self.calls.remove(&ticket);
         let told = caller.is_some_and(|(_, caller)| caller.send(Ok(CompletedCall { ticket, outcome })).is_ok());
         if is_unknown && !told {

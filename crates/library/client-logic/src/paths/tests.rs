@@ -1,30 +1,59 @@
 //! What early answers gain, and what they can lose.
 
-use super::{Path, Paths};
+use super::{Path, Paths, Route};
+use crate::{Destination, Ticket};
 use core::time::Duration;
+use synod_kernel::Protocol;
+use synod_testkit::chooser::{Chooser, Seeded};
 
 const SIGNED: Duration = Duration::from_millis(10);
 const PREPARED: Duration = Duration::from_millis(8);
 const FAST: Duration = Duration::from_millis(6);
 const REQUESTS: u32 = 10_000;
 
+/// A client that sends one group of requests after the other.
+struct Caller {
+    paths: Paths,
+    now: Duration,
+    ticket: Ticket,
+}
+
+impl Caller {
+    fn new(protocol: Protocol) -> Self {
+        Self { paths: Paths::new(protocol, false, 0), now: Duration::ZERO, ticket: Ticket::default() }
+    }
+
+    /// Sends so many requests at once. `answer` says how long they take by the route of the first, which is returned.
+    fn call(&mut self, count: usize, are_all_connected: bool, answer: impl FnOnce(Route) -> Duration) -> Route {
+        let mut submit = || {
+            let route = self.paths.choose(100, are_all_connected, self.now);
+            self.ticket = self.ticket.next();
+            self.paths.note_submitted(self.ticket, route);
+            self.paths.note_sent(self.ticket, self.now);
+            (self.ticket, route)
+        };
+        let sent: Vec<(Ticket, Route)> = (0..count).map(|_| submit()).collect();
+        self.now += answer(sent[0].1);
+        sent.iter().for_each(|(ticket, _)| self.paths.note_executed(*ticket, self.now));
+        sent[0].1
+    }
+}
+
 /// The time that all requests take, as a fraction of what they would with signed answers. `answer` gets the number of a
 /// request and its path, and says how long it takes.
 fn cost(are_all_connected: bool, mut answer: impl FnMut(u32, Path) -> Duration) -> f64 {
-    let (mut paths, mut total) = (Paths::default(), Duration::ZERO);
+    let mut caller = Caller::new(Protocol::SpeculativePbft);
     for number in 0..REQUESTS {
-        let path = paths.choose(are_all_connected);
-        let took = answer(number, path);
-        paths.note(path.kind(), took);
-        total += took;
+        let signed = |path| if let Path::SignedWithin(_) = path { Path::Signed } else { path };
+        caller.call(1, are_all_connected, |route| answer(number, signed(route.path)));
     }
-    total.div_duration_f64(SIGNED * REQUESTS)
+    caller.now.div_duration_f64(SIGNED * REQUESTS)
 }
 
 /// The same if answers when prepared work, and `answer` says how long a speculative request with this patience takes.
 fn cost_of_speculation(mut answer: impl FnMut(u32, Duration) -> Duration) -> f64 {
     cost(true, |number, path| match path {
-        Path::Signed => SIGNED,
+        Path::Signed | Path::SignedWithin(_) => SIGNED,
         Path::Prepared(_) => PREPARED,
         Path::Speculative(patience) => answer(number, patience),
     })
@@ -44,7 +73,7 @@ fn a_rare_failure_does_not_end_speculation() {
 fn without_one_replica_requests_are_answered_when_prepared() {
     assert!(cost_of_speculation(|_, patience| patience + SIGNED) < 0.85);
     let down = cost(false, |_, path| match path {
-        Path::Signed => SIGNED,
+        Path::Signed | Path::SignedWithin(_) => SIGNED,
         Path::Prepared(_) => PREPARED,
         Path::Speculative(_) => panic!("a replica is missing"),
     });
@@ -99,4 +128,77 @@ fn a_loss_under_heavy_load_does_not_keep_a_client_from_speculating_for_long_afte
         }
     });
     assert!(speculative > REQUESTS * 9 / 10, "{speculative}");
+}
+
+fn time_of(path: Path) -> Duration {
+    match path {
+        Path::Signed | Path::SignedWithin(_) => SIGNED,
+        Path::Prepared(_) => PREPARED,
+        Path::Speculative(_) => FAST,
+    }
+}
+
+#[test]
+fn one_pause_changes_the_route_of_no_later_request_however_many_it_holds_up() {
+    let routes = |paused: Option<u32>, count: usize| {
+        let mut caller = Caller::new(Protocol::SpeculativePbft);
+        let mut call = |number| {
+            let pause = if paused == Some(number) { Duration::from_millis(200) } else { Duration::ZERO };
+            caller.call(count, true, |route| time_of(route.path) + pause)
+        };
+        let routes: Vec<Route> = (0..400).map(&mut call).collect();
+        let slow = routes.iter().filter(|route| !matches!(route.path, Path::Speculative(_))).count();
+        (slow, routes.iter().filter(|route| route.destination == Destination::All).count())
+    };
+    for (paused, count) in [(4, 1), (4, 32), (100, 1), (100, 32)] {
+        let ((slow, watched), calm) = (routes(Some(paused), count), routes(None, count));
+        assert!(slow == calm.0 && watched <= calm.1 + 2, "{slow} and {watched}, beside {calm:?}");
+    }
+}
+
+#[test]
+fn noise_on_both_paths_does_not_hide_a_gain_of_a_quarter() {
+    let (mut dice, mut speculative) = (Seeded::new(1), 0);
+    cost(true, |_, path| {
+        speculative += u32::from(matches!(path, Path::Speculative(_)));
+        time_of(path) * [2, 3, 4, 4, 5, 6, 8, 12][dice.choose("noise", 8)] / 4
+    });
+    assert!(speculative > REQUESTS * 3 / 4, "{speculative}");
+}
+
+#[test]
+fn a_prompt_primary_gets_nearly_all_requests_alone_and_the_backups_see_one_every_few_seconds() {
+    for (took, most) in [(1, 20), (30, 100), (300, 400)] {
+        let (mut caller, took) = (Caller::new(Protocol::Pbft), Duration::from_millis(took));
+        let watched = (0..2000).filter(|_| caller.call(1, true, |_| took).destination == Destination::All).count();
+        assert!((caller.now.as_secs() / 3..=most).contains(&(watched as u64)), "{watched} at {took:?}");
+    }
+}
+
+#[test]
+fn a_primary_that_is_slow_where_no_backup_sees_it_costs_less_than_a_third() {
+    let delays: [fn(u32, Duration) -> Duration; 4] = [
+        |_, patience| patience + SIGNED,
+        |_, patience| patience,
+        |_, _| SIGNED * 5 / 4,
+        |number, patience| if number % 8 == 0 { patience + SIGNED } else { SIGNED },
+    ];
+    for delay in delays {
+        let mut caller = Caller::new(Protocol::Pbft);
+        for number in 0..REQUESTS {
+            caller.call(1, true, |route| match route.destination {
+                Destination::All => SIGNED,
+                Destination::Primary => delay(number, route.path.patience().unwrap()),
+            });
+        }
+        assert!(caller.now < SIGNED * REQUESTS * 4 / 3, "{:?}", caller.now);
+    }
+}
+
+#[test]
+fn large_requests_and_those_for_paxos_go_to_the_primary_alone() {
+    let destination = |protocol, bytes| Paths::new(protocol, false, 0).choose(bytes, true, Duration::ZERO).destination;
+    assert_eq!(destination(Protocol::Pbft, 64 << 10), Destination::All);
+    assert_eq!(destination(Protocol::Pbft, (64 << 10) + 1), Destination::Primary);
+    assert_eq!(destination(Protocol::Paxos, 1), Destination::Primary);
 }

@@ -1,0 +1,68 @@
+//! What a shortcut has gained or lost beside the usual way.
+//!
+//! A request that takes the shortcut is credited with what it took less than the usual time, or charged with what it
+//! took more. While the account is overdrawn, requests go the usual way, and each repays a part of its time. The
+//! account begins full, and one request costs it only a part of that, so one late answer changes nothing for others.
+
+use core::time::Duration;
+
+/// The balance counts in so many parts of the usual time. A debt from a slow period then shrinks with that time.
+const PARTS: i64 = 1024;
+/// The account holds the usual time of at most so many requests.
+const SAVED_MAX: i64 = 16;
+/// One request costs the usual time of at most so many.
+const LOSS_MAX: i64 = 4;
+/// Microseconds that a request waits for the shortcut besides twice the usual time: timers are not finer.
+const PATIENCE_MIN: i64 = 2_000;
+/// No request counts as longer than this many microseconds, so that no sum overflows.
+const TIME_MAX: i64 = 60_000_000;
+
+/// The account of one shortcut.
+#[derive(Clone, Debug)]
+pub(super) struct Account {
+    /// The moving average of the microseconds that the usual way took; none until a request has gone that way.
+    usual: Option<i64>,
+    balance: i64,
+    repaid: i64,
+}
+
+impl Account {
+    /// A full account, to which a request on the usual way repays this fraction of its time.
+    pub(super) fn repaying(fraction: u32) -> Self {
+        Self { usual: None, balance: SAVED_MAX * PARTS, repaid: PARTS / i64::from(fraction) }
+    }
+
+    pub(super) fn is_overdrawn(&self) -> bool {
+        self.balance < 0
+    }
+
+    /// For how long a request should wait for the shortcut; none if it should go the usual way.
+    pub(super) fn patience(&self) -> Option<Duration> {
+        let usual = self.usual.filter(|_| !self.is_overdrawn())?;
+        Some(Duration::from_micros((2 * usual + PATIENCE_MIN).unsigned_abs()))
+    }
+
+    /// A request has taken the shortcut.
+    pub(super) fn note_shortcut(&mut self, took: Duration) {
+        if let Some(usual) = self.usual {
+            self.add(((usual - counted(took, usual)) * PARTS / usual.max(1)).max(-LOSS_MAX * PARTS));
+        }
+    }
+
+    /// A request has gone the usual way. A slow period is soon forgotten, or the shortcut would seem to pay after it.
+    pub(super) fn note_usual(&mut self, took: Duration) {
+        let took = counted(took, self.usual.unwrap_or(TIME_MAX));
+        self.usual = Some(((3 * self.usual.unwrap_or(took) + took) / 4).min(4 * took));
+        self.add(self.repaid);
+    }
+
+    fn add(&mut self, gain: i64) {
+        self.balance = (self.balance + gain).min(SAVED_MAX * PARTS);
+    }
+}
+
+/// The microseconds that a request counts for on either way. When its patience is over, it goes the usual way, so what
+/// it takes beyond the two is no loss of the shortcut.
+fn counted(took: Duration, usual: i64) -> i64 {
+    i64::try_from(took.as_micros()).unwrap_or(TIME_MAX).min(TIME_MAX).min(3 * usual + PATIENCE_MIN)
+}
