@@ -97,11 +97,20 @@ impl Attack {
 
     /// Gives some attacks, in every second or third seed, what they rarely get by chance: the first primary is
     /// corrupted, no fault replaces it, and the load lasts or ends as the attack needs it.
-    pub(crate) fn prepare(self, options: &mut Options, parameters: &mut Parameters) {
+    pub(crate) fn prepare(self, protocol: Protocol, options: &mut Options, parameters: &mut Parameters) {
         // In these seeds all requests ask for speculative answers.
         let is_paced = options.seed % 3 == 2;
         match self.name() {
-            "rare-rounds" if is_paced => *parameters = pace(options, 20 * MILLISECOND),
+            "rare-rounds" | "serve-forwarded" | "busy-work" | "starve-backup" if is_paced => {
+                *parameters = pace(options, 20 * MILLISECOND);
+                options.load.measures = true;
+            }
+            // A correct primary has to keep its view, although its service is slow.
+            "none" if options.seed % 30 == 29 && protocol.survives_lies() => {
+                *parameters = pace(options, 20 * MILLISECOND);
+                (options.load.measures, options.load.clients, options.speed.task_max) = (true, 4, 20 * MILLISECOND);
+                options.load.requests /= 4;
+            }
             "late-commits" if is_paced => *parameters = pace(options, 300 * MILLISECOND),
             WITHHOLD_CERTIFICATES if is_paced => {
                 *parameters = Parameters { status_interval_ms: 40, ..pace(options, 10 * MILLISECOND) };

@@ -141,7 +141,7 @@ impl Setup {
         let corrupt = if attack == Attack::NONE { 0 } else { corrupt };
         let (mut sizes, mut options) = (Sizes::draw(seed), Options::draw(seed, membership, corrupt));
         let drawn = sizes.parameters;
-        attack.prepare(&mut options, &mut sizes.parameters);
+        attack.prepare(protocol, &mut options, &mut sizes.parameters);
         if sizes.parameters.window != drawn.window {
             // In long intervals, so few bytes would leave little but null requests.
             sizes.pipeline_bytes = 0;

@@ -274,6 +274,7 @@ fn load(rounds: &Rounds) -> Load {
         widen: 20 * MILLISECOND,
         deadline: 30 * SECOND,
         forgetful: false,
+        measures: false,
         programs: 0,
         queries: 0,
         liars: 0,

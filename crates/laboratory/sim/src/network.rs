@@ -183,6 +183,11 @@ impl Network {
         self.links.fill(Link::default());
     }
 
+    /// Gives ordinary messages these delays.
+    pub fn set_delays(&mut self, delay_min: u64, delay_max: u64) {
+        (self.rates.delay_min, self.rates.delay_max) = (delay_min, delay_max);
+    }
+
     /// Cuts an endpoint off for good: it receives nothing more, or nothing that it sends arrives, or both.
     pub fn exile(&mut self, endpoint: usize, choose: &mut dyn Chooser) {
         match choose.choose("exile", 3) {

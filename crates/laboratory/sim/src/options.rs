@@ -112,6 +112,8 @@ pub struct Load {
     pub pause_max: u64,
     /// The chance that a request is sent to every replica at once.
     pub broadcast: u64,
+    /// Whether clients choose the routes of their requests by what they measure, as real ones do, and not by chance.
+    pub measures: bool,
     /// How long a client waits before it sends a request again, to every replica.
     pub widen: u64,
     /// How long a client waits before it reports the outcome as unknown, and asks again.
@@ -331,6 +333,7 @@ impl Load {
             widen: pick(choose, "widen", &[20, 100, 300]) * MILLISECOND,
             deadline: pick(choose, "deadline", &[200, 2_000, 30_000]) * MILLISECOND,
             forgetful: false,
+            measures: false,
             programs: 0,
             queries: 8,
             liars: 0,

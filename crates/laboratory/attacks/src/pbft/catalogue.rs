@@ -16,9 +16,11 @@ use super::kinds::{self, OtherKinds};
 use super::last::{self, LastNumbers};
 use super::mutate::{self, Nudge, Swap};
 use super::numbers::{self, WildNumbers};
+use super::pace::{self, BusyWork, Dawdle, JustInTime, ServeForwarded, Stutter};
 use super::rewrite::{self, RewriteSettled};
 use super::slow::{self, SlowPrimary};
 use super::speculation;
+use super::starve::{self, StarveBackup};
 use super::state::{self, PoisonState};
 use super::suspects::{self, SuspectAlways};
 use super::unfounded::{self, Unfounded};
@@ -69,6 +71,11 @@ pub fn catalogue() -> Vec<Attack<Replica>> {
         Attack::of::<OtherKinds>(&kinds::DESCRIPTION),
         Attack::of::<LastNumbers>(&last::DESCRIPTION),
         Attack::of::<FloodLaterViews>(&flood::DESCRIPTION),
+        Attack::of::<StarveBackup>(&starve::DESCRIPTION),
+        Attack::of::<Dawdle<JustInTime>>(&pace::JUST_IN_TIME),
+        Attack::of::<Dawdle<Stutter>>(&pace::STUTTER),
+        Attack::of::<Dawdle<ServeForwarded>>(&pace::SERVE_FORWARDED),
+        Attack::of::<Dawdle<BusyWork>>(&pace::BUSY_WORK),
     ]);
     attacks
 }

@@ -1,15 +1,16 @@
 //! A slow primary that was replaced says that it has lost its log, and asks for view after view until it leads again.
 //!
 //! Nobody can check that claim. With f or more: this costs time. It asks one replica at a time, so that the others do
-//! not learn who has asked. Replicas grant few views in a row, and compare each primary with the one before it.
+//! not learn who has asked. Replicas grant few views in a row, and hold each primary to the same pace.
 
 use super::catalogue::HERE;
 use super::forge::sign;
+use super::slow::is_proposal;
 use crate::description::Description;
 use crate::strings::wishes;
 use alloc::vec::Vec;
-use synod_kernel::{Effect, Input, Message, Outbox, ReplicaId, Target};
-use synod_protocols::pbft::{Hint, Inquiry, Replica, Suspect, Timer, Vow};
+use synod_kernel::{Effect, Input, Outbox, ReplicaId, Target};
+use synod_protocols::pbft::{Hint, Inquiry, Replica, Suspect, Timer};
 use synod_testkit::adversary::{Adversary, ByzantineReplicas};
 use synod_testkit::chooser::Chooser;
 
@@ -17,8 +18,7 @@ pub(super) const DESCRIPTION: Description = Description {
     name: "ask-for-views",
     tells: "A corrupted replica says that it has lost its log, and asks for view after view until it is the primary. \
         Then it proposes only once in a status interval.",
-    withstood: "Few views are granted in a row, and a primary that is much slower than the one before it is replaced \
-        within seconds.",
+    withstood: "Few views are granted in a row, and a slow primary is replaced within seconds.",
     breaks: &[],
     sources: &["AARDVARK-09"],
     rows: &["L-29"],
@@ -45,8 +45,8 @@ impl Adversary<Replica> for AskForViews {
     ) {
         let is_time = matches!(input, Input::Timeout(Timer::Status));
         for effect in wishes(byzantine, at, input) {
-            let is_proposal = matches!(&effect, Effect::Send { message: Message::Vow(Vow::PrePrepare(_)), .. });
-            if is_proposal && self.held.len() < HELD_MAX { self.held.push((at, effect)) } else { out.append([effect]) }
+            let is_held = is_proposal(&effect) && self.held.len() < HELD_MAX;
+            if is_held { self.held.push((at, effect)) } else { out.append([effect]) }
         }
         if !is_time {
             return;

@@ -27,6 +27,12 @@ pub(super) const DESCRIPTION: Description = Description {
 /// Proposals held, at most.
 const HELD_MAX: usize = 64;
 
+/// Whether this sends a PRE-PREPARE, an offer or a round.
+pub(super) fn is_proposal(effect: &Effect<Replica>) -> bool {
+    let Effect::Send { message, .. } = effect else { return false };
+    matches!(message, Message::Vow(Vow::PrePrepare(_)) | Message::Hint(Hint::Offer { .. } | Hint::Round { .. }))
+}
+
 /// Waits until it is suspected.
 #[derive(Clone, Debug, Default, Hash)]
 pub struct SlowPrimary {
@@ -45,11 +51,8 @@ impl Adversary<Replica> for SlowPrimary {
         let is_suspected = matches!(&input, Input::Deliver { message: Message::Hint(Hint::Suspect(_)), .. });
         let gives_in = is_suspected || once_in(300, "gives in", choose);
         for effect in wishes(byzantine, at, input) {
-            let is_proposal = matches!(
-                &effect,
-                Effect::Send { message: Message::Vow(Vow::PrePrepare(_)) | Message::Hint(Hint::Offer { .. }), .. }
-            );
-            if is_proposal && self.held.len() < HELD_MAX { self.held.push((at, effect)) } else { out.append([effect]) }
+            let is_held = is_proposal(&effect) && self.held.len() < HELD_MAX;
+            if is_held { self.held.push((at, effect)) } else { out.append([effect]) }
         }
         if gives_in {
             let ours = self.held.extract_if(.., |(holder, _)| *holder == at);

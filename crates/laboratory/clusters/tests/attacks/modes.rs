@@ -84,9 +84,9 @@ fn run(setup: &Setup) -> Report {
 }
 
 #[test]
-fn a_slow_primary_with_rare_rounds_leads_until_the_first_trial() {
+fn a_slow_primary_with_rare_rounds_is_replaced_within_seconds() {
     let report = run(&paced(Protocol::SpeculativePbft, "rare-rounds"));
-    assert!((23 * SECOND..27 * SECOND).contains(&report.ended_at), "{report}");
+    assert!(report.ended_at < 12 * SECOND, "{report}");
     assert_eq!(report.counters.rule("EnterView"), 3);
 }
 
@@ -115,6 +115,7 @@ fn a_correct_primary_with_slow_disks_meets_its_deadlines() {
         let mut setup = paced(Protocol::SpeculativePbft, "rare-rounds");
         let options = &mut setup.options;
         (setup.attack, options.corrupt, options.checkpoints) = (Attack::NONE, Vec::new(), 0);
+        options.load.measures = false;
         (options.load.requests, options.load.outstanding, options.load.widen) = (60, 4, 10 * SECOND);
         (options.speed.sync_min, options.speed.sync_max) = (sync * MILLISECOND, sync * MILLISECOND);
         let report = run(&setup);

@@ -1,33 +1,80 @@
-//! What an attack on the pace costs over a long time, with the parameters of a real cluster.
+//! The pace in both directions, with the parameters of a real cluster and clients that choose their routes as real ones
+//! do: under attack each mode keeps a share of its own peaceful rate, and without faults no view ends.
 
-use crate::cluster::attack;
-use synod_clusters::{Attack, Protocol, Rule, Setup};
+use synod_clusters::{Attack, Protocol, Report, Rule, Setup};
+use synod_kernel::ReplicaId;
 use synod_kernel::descriptor::Parameters;
-use synod_kernel::{Faults, Membership, ReplicaId};
 use synod_sim::options::{MILLISECOND, SECOND};
 use synod_testkit::chooser::Seeded;
 
-/// The microseconds in which one client has so many requests executed, one after the other. Under attack the first
-/// primary is corrupted. In peace a backup is, and behaves, because a corrupted replica waits for no disk.
-fn time_for(requests: u64, attack: Attack) -> u64 {
-    let mut setup = Setup::calm(Protocol::Pbft, Membership::new(4, Faults::Byzantine(1)).unwrap());
-    (setup.attack, setup.sizes.parameters) = (attack, Parameters::default());
+const MODES: [Protocol; 3] = [Protocol::SpeculativePbft, Protocol::Pbft, Protocol::LinearPbft];
+
+/// A run of two clients over links of 10 ms, each with one request after the other.
+fn setup(protocol: Protocol, requests: u64) -> Setup {
+    let mut setup = Setup::calm(protocol, protocol.membership(4, 1).unwrap());
+    setup.sizes.parameters = Parameters::default();
     let options = &mut setup.options;
-    options.corrupt.push(ReplicaId::new(if attack == Attack::NONE { 3 } else { 0 }));
-    (options.load.requests, options.load.outstanding, options.load.widen) = (requests, 1, 300 * MILLISECOND);
-    (options.speed.sync_min, options.speed.sync_max) = (20 * MILLISECOND, 20 * MILLISECOND);
+    (options.load.clients, options.load.requests, options.load.outstanding) = (2, requests, 1);
+    (options.load.measures, options.load.widen) = (true, 300 * MILLISECOND);
+    (options.network.delay_min, options.network.delay_max) = (10 * MILLISECOND, 11 * MILLISECOND);
+    (options.speed.sync_min, options.speed.sync_max, options.speed.task_max) = (500, MILLISECOND, 200);
     (options.heal_at, options.budget, options.audit_every, options.wire) = (0, 3600 * SECOND, 0, false);
-    let report = setup.run(&[Rule::Agreement, Rule::Liveness], &mut Seeded::new(0));
+    setup
+}
+
+fn run(setup: &Setup) -> Report {
+    let rules = [Rule::Agreement, Rule::Liveness, Rule::BoundedWaiting, Rule::ViewsTerminate];
+    let report = setup.run(&rules, &mut Seeded::new(0));
     assert!(report.is_good(), "{report}");
-    report.ended_at
+    report
+}
+
+/// Each mode that has this attack keeps so many percent of its rate, over a run that takes about 20 s in peace. The time
+/// until a slow primary is replaced is part of the loss.
+fn keeps(name: &str, percent: u64) {
+    for protocol in MODES {
+        let Ok(attack) = Attack::named(name, protocol) else { continue };
+        let peaceful = 5 * run(&setup(protocol, 100)).ended_at;
+        assert!(peaceful > 15 * SECOND, "the links of {protocol} are not slow");
+        let mut attacked = setup(protocol, 500);
+        (attacked.attack, attacked.options.corrupt) = (attack, vec![ReplicaId::new(0)]);
+        let report = run(&attacked);
+        let share = 100 * peaceful / report.ended_at;
+        println!("{name} leaves {protocol} {share} %, in {} views", report.counters.rule("EnterView") / 3 + 1);
+        assert!(share >= percent, "{name} leaves {protocol} {share} % of its rate");
+    }
 }
 
 #[test]
-fn a_slow_primary_that_asks_for_views_costs_less_than_a_tenth_of_ten_minutes() {
-    let requests = 14_500;
-    let peaceful = 10 * time_for(requests / 10, Attack::NONE);
-    let attacked = time_for(requests, attack("ask-for-views"));
-    println!("{} s in peace, {} s under attack", peaceful / SECOND, attacked / SECOND);
-    assert!(peaceful >= 600 * SECOND && attacked > peaceful);
-    assert!(9 * attacked <= 10 * peaceful, "{attacked} µs instead of {peaceful}");
+fn primaries_that_are_slow_beyond_the_thresholds_leave_half_of_the_rate() {
+    for name in ["slow-primary", "rare-rounds", "late-commits", "busy-work", "ask-for-views"] {
+        keeps(name, 50);
+    }
+}
+
+#[test]
+fn primaries_that_withhold_messages_leave_half_of_the_rate() {
+    for name in ["starve-backup", "answer-and-hide", "withhold-certificates"] {
+        keeps(name, 50);
+    }
+}
+
+#[test]
+fn primaries_that_stay_below_the_thresholds_leave_half_of_the_rate() {
+    for name in ["just-in-time", "stutter", "serve-forwarded"] {
+        keeps(name, 50);
+    }
+}
+
+#[test]
+fn without_faults_nobody_suspects_a_primary_whatever_the_load_and_the_cost_of_requests() {
+    for protocol in MODES {
+        for (clients, pause_max, task_max) in [(1, SECOND, 200), (20, 0, 200), (6, 50 * MILLISECOND, 400 * MILLISECOND)]
+        {
+            let mut setup = setup(protocol, 40);
+            let options = &mut setup.options;
+            (options.load.clients, options.load.pause_max, options.speed.task_max) = (clients, pause_max, task_max);
+            assert_eq!(run(&setup).counters.rule("Suspect"), 0, "{protocol}, {clients} clients");
+        }
+    }
 }

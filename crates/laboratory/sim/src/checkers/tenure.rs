@@ -1,53 +1,54 @@
-//! A slow primary's tenure ends: a view in which clients are answered all the time is left for a trial of the next
-//! primary, however the answers come about.
+//! A slow primary's tenure ends, and a correct primary's does not.
 //!
-//! This checker knows only when clients are answered. It does not ask what replicas count as work.
+//! This checker knows only when clients ask and are answered, and how long the machines and the network can take. It
+//! does not ask what replicas measure.
 
 use super::{Rule, Violation};
 use crate::scenario::Timing;
 use synod_kernel::View;
 
-/// Busy status intervals until the first trial, and how often the views before a view may have doubled that.
-const TRIAL_AFTER: u64 = 80;
-const DOUBLINGS_MAX: u64 = 5;
-/// Status intervals until replicas take a load for steady, and further ones for the view to warm up and to be left.
-const ONSET: u64 = 8;
-const SLACK: u64 = 30;
+/// Syncs, tasks and message delays that a request may take, and the microseconds besides.
+const STEPS: u64 = 12;
+const GRACE: u64 = 20_000;
+/// View timeouts that a primary may cost its clients, besides half of its time.
+const TIMEOUTS: u64 = 4;
 
-/// For how long one view has been busy. Times are microseconds.
+/// For how long requests were late in one view. Times are microseconds.
 #[derive(Clone, Debug, Default)]
 pub struct Tenure {
-    /// When the present series of answers began, and its last answer.
-    series: Option<(u64, u64)>,
-    busy: u64,
+    /// When the last request was answered.
+    last: u64,
+    /// By how much the time in which a request was late exceeds the time in which none was.
+    excess: u64,
 }
 
 impl Tenure {
-    /// The replicas cannot compare primaries now, because one of them lags or the next primary is faulty.
-    pub fn interrupt(&mut self) {
-        self.series = None;
-    }
-
-    /// A client is answered at `now`.
+    /// A request that was sent at `sent` is answered at `now`. A sync, a task and a message take `step` at most.
     ///
     /// # Errors
-    /// If the view has been busy for too long.
-    pub fn answered(&mut self, timing: &Timing, view: View, now: u64) -> Result<(), Violation> {
-        let interval = timing.status_interval;
-        // Clocks differ a little, and each interval of each replica has to have an answer.
-        let series = self.series.filter(|(_, last)| 10 * (now - last) <= 9 * interval);
-        let (first, last) = series.unwrap_or((now, now));
-        self.series = Some((first, now));
-        self.busy += now.saturating_sub(last.max(first + ONSET * interval));
-        let trial = TRIAL_AFTER << view.get().min(DOUBLINGS_MAX);
-        let most = (trial + trial / 8 + SLACK) * interval;
-        if self.busy <= most {
+    /// If the primary has been slow for too long.
+    pub fn answered(&mut self, timing: &Timing, view: View, step: u64, sent: u64, now: u64) -> Result<(), Violation> {
+        let passed = now - std::mem::replace(&mut self.last, now).max(sent);
+        let late = (now - sent).saturating_sub(STEPS * step + GRACE).min(passed);
+        self.excess = (self.excess + late).saturating_sub(passed - late);
+        if self.excess <= TIMEOUTS * timing.view_timeout {
             return Ok(());
         }
-        let (busy, most) = (self.busy / 1000, most / 1000);
         let sentence =
-            format!("view {view} has been busy for {busy} ms without a trial; at most {most} ms are allowed");
+            format!("clients have lost {} ms to the primary of view {view}, which stays", self.excess / 1000);
         Err(Violation::of(Rule::BoundedWaiting, sentence))
+    }
+
+    /// A client is answered in this view, in a run in which nothing has failed and nobody has lied.
+    ///
+    /// # Errors
+    /// If that is not the first view.
+    pub fn kept(view: View) -> Result<(), Violation> {
+        if view == View::default() {
+            return Ok(());
+        }
+        let sentence = format!("the replicas are in view {view}, although the first primary is correct");
+        Err(Violation::of(Rule::ViewsTerminate, sentence))
     }
 }
 

@@ -53,6 +53,7 @@ impl Load {
             widen: pick(choose, "widen", &[300, 1_000]) * MILLISECOND,
             deadline: pick(choose, "deadline", &[5, 30]) * SECOND,
             forgetful: false,
+            measures: false,
             programs: 0,
             queries: 20,
             liars: 0,

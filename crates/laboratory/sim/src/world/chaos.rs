@@ -68,6 +68,11 @@ impl<S: Scenario> World<S> {
     pub(super) fn on_heal(&mut self, choose: &mut dyn Chooser) -> Result<(), Violation> {
         self.healed = true;
         self.network.heal();
+        let options = &self.setting.options;
+        if options.load.measures {
+            // Such a run is about the pace, for which the distance is no fault.
+            self.network.set_delays(options.network.delay_min, options.network.delay_max);
+        }
         self.checkers.views.heal();
         self.end_rounds(choose);
         self.note(Location::World, Event::World("HEAL", String::new()));

@@ -14,11 +14,11 @@ use std::mem;
 use std::sync::Arc;
 use std::time::Duration;
 use synod_client_logic::{
-    Client, ClientEffect, ClientInput, ClientTimer, Destination, Outcome, Path, Ticket, Timeouts,
+    Client, ClientEffect, ClientInput, ClientTimer, Destination, Outcome, Path, Paths, Route, Ticket, Timeouts,
 };
 use synod_kernel::reply::AnswerCertificate;
 use synod_kernel::signature::Author;
-use synod_kernel::{Address, AnswerKind, ClientId, ReplicaId, Reply, Request, Seq, SessionId};
+use synod_kernel::{Address, AnswerKind, ClientId, Protocol, ReplicaId, Reply, Request, Seq, SessionId};
 use synod_state::Refusal;
 use synod_testkit::chooser::Chooser;
 use synod_testkit::symbolic::Referee;
@@ -33,6 +33,8 @@ const CLOCK_MAX: u64 = 1 << 20;
 /// A client and its workload.
 pub(crate) struct Caller {
     client: Client,
+    /// What it has measured, if it goes by that.
+    paths: Option<Paths>,
     /// The last arming of each timer: earlier ones are void.
     timers: BTreeMap<ClientTimer, u64>,
     /// Requests still to be submitted.
@@ -76,6 +78,7 @@ pub(super) fn callers(setting: &Setting, referee: &Referee, agents: Vec<Box<dyn 
             idle: None,
             is_confused: false,
             client: if programs > 0 { client.asking_first() } else { client },
+            paths: None,
             timers: BTreeMap::new(),
             remaining: load.requests,
             is_planned: false,
@@ -160,6 +163,7 @@ impl Caller {
     fn replace(&mut self, (client, submitted): (Client, u64), requests: u64) -> (Client, u64) {
         let former = (mem::replace(&mut self.client, client), self.submitted - self.inherited);
         self.timers.clear();
+        self.paths = None;
         self.remaining = requests;
         self.inherited = self.submitted - submitted;
         former
@@ -267,7 +271,9 @@ impl<S: Scenario> World<S> {
         destination: Destination,
         choose: &mut dyn Chooser,
     ) -> Result<Option<Ticket>, Violation> {
-        let path = self.draw_path(choose);
+        let route = self.measured_route(client, &operations);
+        let (path, destination) =
+            route.map_or_else(|| (self.draw_path(choose), destination), |route| (route.path, route.destination));
         let is_idle = |caller: &Caller| caller.agent.is_some() || caller.is_idle();
         if self.callers[client].agent.is_none() && self.callers.iter().all(is_idle) {
             self.note_resumed();
@@ -277,6 +283,7 @@ impl<S: Scenario> World<S> {
         let Ok(ticket) = caller.client.submit_by(path, operations, destination, &mut effects) else {
             return Ok(None);
         };
+        caller.paths.iter_mut().zip(route).for_each(|(paths, route)| paths.note_submitted(ticket, route));
         self.asked += 1;
         caller.operations += count;
         caller.open.insert(ticket, count);
@@ -290,6 +297,15 @@ impl<S: Scenario> World<S> {
         self.checkers.history.asked(submission);
         self.perform_client(client, effects, choose)?;
         Ok(Some(ticket))
+    }
+
+    /// The route that a real client would choose, in a run whose clients measure.
+    fn measured_route(&mut self, client: usize, operations: &[Bytes]) -> Option<Route> {
+        let caller = Some(&mut self.callers[client]).filter(|caller| caller.agent.is_none());
+        let caller = caller.filter(|_| self.setting.options.load.measures)?;
+        let protocol = if self.scenario.speculates() { Protocol::SpeculativePbft } else { Protocol::Pbft };
+        let paths = caller.paths.get_or_insert_with(|| Paths::new(protocol, false, client as u64));
+        Some(paths.choose(operations.iter().map(Bytes::len).sum(), true, Duration::from_micros(self.now)))
     }
 
     /// The answers that a request asks for. In every third run all requests ask for speculative answers.
@@ -384,7 +400,8 @@ impl<S: Scenario> World<S> {
                 ClientEffect::Send { ticket, to, request } => {
                     let submission = self.callers[client].submission(client, ticket);
                     let first = self.checkers.reference.submit(submission, &request);
-                    let sent = &mut self.callers[client].sent;
+                    let Caller { sent, paths, .. } = &mut self.callers[client];
+                    paths.iter_mut().for_each(|paths| paths.note_sent(ticket, Duration::from_micros(self.now)));
                     let since = sent.get(&ticket).filter(|(known, ..)| *known == request).map_or(self.now, |it| it.2);
                     sent.insert(ticket, (request.clone(), first, since));
                     self.note(Location::Client(client), Event::Submitted(to, request.clone()));
@@ -442,7 +459,7 @@ impl<S: Scenario> World<S> {
         self.counters.add_many(Count::Operations, count);
         self.tell_agent(client, results)?;
         self.check_latency()?;
-        self.check_pace(client)
+        self.check_pace(client, sent_at)
     }
 
     fn on_outcome(
@@ -454,6 +471,11 @@ impl<S: Scenario> World<S> {
     ) -> Result<(), Violation> {
         let location = Location::Client(client);
         let submission = self.callers[client].submission(client, ticket);
+        match (&mut self.callers[client].paths, &outcome) {
+            (Some(paths), Outcome::Committed { .. }) => paths.note_executed(ticket, Duration::from_micros(self.now)),
+            (Some(paths), _) => paths.forget(ticket),
+            (None, _) => {}
+        }
         match outcome {
             Outcome::Committed { seq, results, certificate } => {
                 self.on_committed(client, ticket, seq, &results, &certificate)?;

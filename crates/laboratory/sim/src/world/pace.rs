@@ -3,12 +3,10 @@
 //! Their bounds are tight, so they look only at quiet runs, in which nothing but the corrupted replicas takes time.
 
 use super::World;
-use super::node::Node;
 use crate::checkers::{Bypass, Commits, Tenure, Violation};
 use crate::options::{Faults, Network, Speed};
 use crate::scenario::{Scenario, Timing};
-use synod_kernel::process::ReplicaState;
-use synod_kernel::{ReplicaId, Seq, View};
+use synod_kernel::{Seq, View};
 
 /// How many syncs, tasks, saves and message delays fit into a status interval of a quiet run, at least.
 const STEPS_MIN: u64 = 10;
@@ -44,41 +42,37 @@ impl<S: Scenario> World<S> {
         self.violations.record(commits.seen(&timing, *view, agreed, self.now))
     }
 
-    /// A client is answered. Agents do not count, because replicas have some of their own.
-    pub(super) fn check_pace(&mut self, client: usize) -> Result<(), Violation> {
+    /// A client is answered that has asked at `sent`. Agents do not count, because replicas have some of their own.
+    pub(super) fn check_pace(&mut self, client: usize, sent: u64) -> Result<(), Violation> {
         let Some(timing) = self.watch_pace().filter(|_| self.callers[client].agent.is_none()) else { return Ok(()) };
-        let can_compare = self.can_compare_primaries(&timing);
+        let (step, options) = (self.longest_step(), &self.setting.options);
         let Pace { view, tenure, bypass, .. } = &mut self.checkers.pace;
-        if !can_compare {
-            tenure.interrupt();
+        // Backups judge the pace by the requests that real clients show them.
+        if options.load.measures {
+            self.violations.record(tenure.answered(&timing, *view, step, sent, self.now))?;
+            self.violations.record(if options.corrupt.is_empty() { Tenure::kept(*view) } else { Ok(()) })?;
         }
-        self.violations.record(tenure.answered(&timing, *view, self.now))?;
         self.violations.record(if timing.only_withholds { bypass.answered(&timing, self.now) } else { Ok(()) })
     }
 
     /// The protocol's times, if the run is quiet. The checkers begin anew in each view.
     fn watch_pace(&mut self) -> Option<Timing> {
         let (options, view) = (&self.setting.options, self.checkers.views.highest());
-        let Speed { sync_max, task_max, save_max, .. } = options.speed;
         let timing = self.scenario.timing().filter(|_| self.healed && self.outsiders.is_empty())?;
-        let step = sync_max + task_max + save_max + options.network.delay_max;
-        let is_calm = options.faults == Faults::none() && options.network == Network::calm();
+        let step = self.longest_step();
+        let Network { delay_min, delay_max, .. } =
+            if options.load.measures { options.network.clone() } else { Network::calm() };
+        let is_calm =
+            options.faults == Faults::none() && options.network == Network { delay_min, delay_max, ..Network::calm() };
         if self.checkers.pace.view != view {
             self.checkers.pace = Pace { view, ..Pace::default() };
         }
         (is_calm && options.rounds.count == 0 && STEPS_MIN * step <= timing.status_interval).then_some(timing)
     }
 
-    /// Whether the next primary is honest, and all honest replicas take part in the highest view and keep up.
-    fn can_compare_primaries(&self, timing: &Timing) -> bool {
-        let (members, view) = (&self.setting.options.membership, self.checkers.views.highest());
-        let executed = |at: ReplicaId| {
-            let Node::Honest(honest) = &self.nodes[at.index()] else { return None };
-            let status = honest.running.as_ref()?.driver.status();
-            (status.view == view && status.replica_state() == Some(ReplicaState::Normal)).then_some(status.executed)
-        };
-        let agreed = Seq::new(self.checkers.agreement.order().len() as u64);
-        let keeps_up = |at| executed(at).is_some_and(|executed| executed.plus(timing.checkpoint_interval) >= agreed);
-        members.tolerated() > 0 && self.is_honest(members.primary(view.plus(1))) && self.honest().all(keeps_up)
+    /// The longest time that a sync, a task, a save and a message take together.
+    fn longest_step(&self) -> u64 {
+        let Speed { sync_max, task_max, save_max, .. } = self.setting.options.speed;
+        sync_max + task_max + save_max + self.setting.options.network.delay_max
     }
 }

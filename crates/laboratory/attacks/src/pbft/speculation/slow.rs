@@ -17,9 +17,9 @@ use synod_testkit::chooser::Chooser;
 
 pub(super) const RARE_ROUNDS: Description = Description {
     name: "rare-rounds",
-    tells: "A primary holds each batch back for 100 ms, and starts a round only every 900 ms, so that its view looks \
-            idle most of the time.",
-    withstood: "Batches that are answered or wait for their commit count as work, so the view is left for a trial.",
+    tells: "A primary holds each batch back for 100 ms, and starts a round only every 900 ms, just before the \
+            backups would call that a stall.",
+    withstood: "Backups time the requests that they forward until these are committed, and replace the primary.",
     breaks: &[],
     sources: &["AARDVARK-09"],
     rows: &["L-31"],

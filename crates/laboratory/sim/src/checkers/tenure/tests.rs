@@ -1,21 +1,34 @@
-//! How long a busy view may last.
-
 use super::*;
-use crate::checkers::fixture::TIMING;
 
-/// The first answer that is one too many, of 1000 answers with this gap.
-fn first_late(view: u64, gap: u64) -> Option<u64> {
-    let mut checker = Tenure::default();
-    (0..1000).find(|answer| checker.answered(&TIMING, View::new(view), answer * gap).is_err())
+const TIMING: Timing = Timing {
+    status_interval: 250_000,
+    view_timeout: 1_000_000,
+    checkpoint_interval: 128,
+    pipeline: 8,
+    only_withholds: false,
+};
+
+/// After how many seconds a view is found slow whose requests take these microseconds in turn, if within a minute.
+fn found_after(times: &[u64]) -> Option<u64> {
+    let (mut tenure, mut now) = (Tenure::default(), 0);
+    for took in times.iter().cycle() {
+        now += took;
+        if tenure.answered(&TIMING, View::default(), 1_000, now - took, now).is_err() || now > 60_000_000 {
+            break;
+        }
+    }
+    Some(now / 1_000_000).filter(|seconds| *seconds < 60)
 }
 
 #[test]
-fn a_busy_view_ends_after_its_trial_which_earlier_views_may_have_put_off() {
-    assert_eq!(first_late(0, TIMING.status_interval / 2), Some(2 * 128 + 1));
-    assert_eq!(first_late(1, TIMING.status_interval / 2), Some(2 * 218 + 1));
+fn a_primary_may_be_late_for_half_of_the_time_and_no_more() {
+    assert_eq!(found_after(&[64_000]), None);
+    assert_eq!(found_after(&[128_000]), Some(8));
+    assert_eq!(found_after(&[[500_000].as_slice(), &[5_000; 100]].concat()), None);
+    assert!(found_after(&[[500_000].as_slice(), &[5_000; 10]].concat()).is_some());
 }
 
 #[test]
-fn a_view_with_idle_intervals_may_last() {
-    assert_eq!(first_late(0, TIMING.status_interval), None);
+fn a_correct_primary_has_to_keep_its_view() {
+    assert!(Tenure::kept(View::new(0)).is_ok() && Tenure::kept(View::new(1)).is_err());
 }
