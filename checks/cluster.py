@@ -295,7 +295,7 @@ class Cluster(Folder):
         return max(self.ready(replica).get("view", 0) for replica in range(self.size))
 
     def suspicions(self) -> int:
-        """How often replicas have suspected a primary. Views also change without that, to compare primaries."""
+        """How often replicas have suspected a primary."""
         return sum(self.said(f"replica-{replica}").count("view change: suspecting") for replica in range(self.size))
 
     def end(self):

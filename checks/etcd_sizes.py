@@ -60,12 +60,9 @@ def measure_gateway(run: Any, client: pathlib.Path, sizes: tuple[int, int]) -> d
         cluster.start_and_connect()
         address = cluster.start_gateway()
         for call in CALLS:
-            view, suspected = cluster.view(), cluster.suspicions()
+            view = cluster.view()
             measured[call] = measure([client, address, call, *sizes], cluster, "gateway")
-            # Under a long load replicas try whether another primary is faster. A trial begins without a suspicion, also
-            # just after the load, and may end with one while a call of thousands of operations goes on.
-            is_single = not call.startswith(("fill", "compact"))
-            if is_single and cluster.view() > view and cluster.suspicions() > suspected:
+            if cluster.view() > view:
                 run.failures.append(f"{call}: the view has changed from {view} to {cluster.view()}")
     return measured
 

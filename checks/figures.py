@@ -173,17 +173,17 @@ def large_clusters(measured: Figures) -> str:
 
 
 def faulty_primary(measured: Figures) -> str:
-    """The rate under each attack."""
-    rows = (
+    """The share of the peaceful rate under each attack, two attacks in a row."""
+    cells = [
         [
             f"`{it['attack']}`",
-            f"{number(it['ops_per_second'])}/s",
-            f"{it['of_peaceful']:.2f}",
-            milliseconds(it["p99_us"]),
+            *(f"{it[links]:.2f}{'*' * (it[f'view, {links}'] > 0)}" for links in ("loopback", "10 ms")),
         ]
-        for it in measured["clusters"]
-    )
-    return table(["attack", "puts", "ratio to no attack", "99th percentile"], rows)
+        for it in measured["share of the peaceful rate"]
+    ]
+    half = (len(cells) + 1) // 2
+    rows = (left + right for left, right in zip(cells[:half], [*cells[half:], [""] * 3]))
+    return table(["attack", "loopback", "10 ms"] * 2, rows)
 
 
 def titled(rows: Iterable[Figures], key: str, titles: dict[str, str]) -> list[tuple[str, Figures]]:

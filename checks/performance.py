@@ -14,14 +14,13 @@ from etcd_suites import target
 from figures import write_figures
 from manual import Run
 from operators import operators
+from pace import attacks
 from snapshots import snapshots
 from transfer import transfer
 
 SIZES = (4, 13, 31)
 COSTS = ("p50_us", "cpu_us_per_op", "messages_per_op", "signatures_checked_per_op", "fsyncs_per_op")
-ATTACKS = ("silent", "equivocate", "slow-primary", "wild-numbers")
 CLUSTER = "the edition 2027: etcd's data model, joint governance and a retention of 7 days"
-ATTACK_WARMUP = 30  # Seconds. A slow primary is replaced after twenty.
 
 
 def large_clusters(run: Run, seconds: int, rounds: int) -> None:
@@ -35,12 +34,6 @@ def large_clusters(run: Run, seconds: int, rounds: int) -> None:
                 measured = [json.loads(output(command)) for _ in range(rounds)]
             costs = {cost: statistics.median(each[cost] for each in measured) for cost in COSTS}
             run.report["clusters"].append({"replicas": replicas, "protocol": protocol, **costs})
-
-
-def faulty_primary(run: Run, seconds: int) -> None:
-    """What is left of the rate once the replicas have had time to react to an attack."""
-    load = ["--clients", 16, "--outstanding", 8, "--warmup", ATTACK_WARMUP, "--seconds", 2 * seconds]
-    run.report.update(json.loads(output([run.program("synod"), "bench", "--json", "--attack", *ATTACKS, *load])))
 
 
 def performance(
@@ -57,7 +50,7 @@ def performance(
         raise CannotTry("the manual has the figures of the recommended cluster, so --write allows no variant")
     costs: dict[str, Callable[[Run], None]] = {
         "large clusters": partial(large_clusters, seconds=seconds, rounds=rounds),
-        "faulty primary": partial(faulty_primary, seconds=seconds),
+        "faulty primary": partial(attacks, seconds=seconds),
         "changes": operators,
         "large calls": etcd_sizes,
         "catching up": transfer,
