@@ -40,6 +40,7 @@ impl Specification {
         let mut parser = Parser {
             specification,
             definitions: Definitions::new(),
+            defined_in_proof: BTreeSet::new(),
             names: BTreeSet::from([("step", "init".to_owned())]),
             part: 0,
             is_in_proof: false,
@@ -63,6 +64,8 @@ const OF_PROOF: &str = "relation of the proof";
 struct Parser {
     specification: Specification,
     definitions: Definitions,
+    /// The names of those definitions that stand in files of the proof.
+    defined_in_proof: BTreeSet<String>,
     /// What has been declared, each with its kind.
     names: BTreeSet<(&'static str, String)>,
     part: usize,
@@ -125,7 +128,9 @@ impl Parser {
 
     fn reader<'a>(&'a self, tokens: &'a mut Tokens, parameters: &[Term]) -> Reader<'a> {
         let sorts = parameters.iter().map(|it| (it.name.clone(), it.sort.clone())).collect();
-        Reader { tokens, specification: &self.specification, definitions: &self.definitions, sorts, expansions: 0 }
+        let forbidden = (!self.is_in_proof).then_some(&self.defined_in_proof);
+        let Self { specification, definitions, .. } = self;
+        Reader { tokens, specification, definitions, forbidden, sorts, expansions: 0 }
     }
 
     /// Distinct names with their sorts, in parentheses. `is_allowed` says what a name may begin with.
@@ -156,6 +161,7 @@ impl Parser {
         if is_hidden || body.free_variables().iter().any(|variable| !parameters.contains(variable)) {
             return Err(tokens.error(format!("the definition of {name} binds a parameter, or has a free variable")));
         }
+        self.defined_in_proof.extend(self.is_in_proof.then(|| name.clone()));
         self.definitions.insert(name, (parameters, body));
         Ok(())
     }

@@ -6,7 +6,7 @@
 use super::SyntaxError;
 use super::tokens::Tokens;
 use crate::syntax::{Formula, Specification, Term, ZERO};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// How deeply a formula may nest.
 const DEPTH_MAX: usize = 64;
@@ -19,6 +19,8 @@ pub(super) struct Reader<'a> {
     pub(super) tokens: &'a mut Tokens,
     pub(super) specification: &'a Specification,
     pub(super) definitions: &'a Definitions,
+    /// The definitions that files of the proof have made, if the formula stands in another file and may not use them.
+    pub(super) forbidden: Option<&'a BTreeSet<String>>,
     /// The sorts of the parameters, and of the variables as far as they are known.
     pub(super) sorts: BTreeMap<String, String>,
     /// How many definitions were expanded.
@@ -95,6 +97,9 @@ impl Reader<'_> {
             return Err(self.tokens.error(format!("a formula is nested more than {DEPTH_MAX} deep")));
         }
         let word = self.tokens.peek().to_owned();
+        if self.forbidden.is_some_and(|forbidden| forbidden.contains(&word)) {
+            return Err(self.tokens.error(format!("{word} belongs to the proof")));
+        }
         let definition = self.definitions.get(&word);
         let relation = self.specification.sorts_of(&word);
         let is_special = ["~", "(", "true", "false", "forall", "exists"].contains(&word.as_str());

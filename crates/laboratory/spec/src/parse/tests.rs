@@ -103,7 +103,9 @@ fn the_proof_changes_no_rule_and_no_promise() {
         ("action t = { }", "", "cannot have `action`"),
         ("after s { a := false; }", "", "cannot both assign a"),
         ("relation past", "invariant [i] past", "past belongs to the proof"),
-        ("relation past relation d = past", "action t = { require [g] d; }", "past belongs to the proof"),
+        ("relation past relation d = past", "action t = { require [g] d; }", "d belongs to the proof"),
+        ("relation d = a", "action t = { require [g] d; }", "d belongs to the proof"),
+        ("relation d = a", "relation e = d invariant [i] e", "d belongs to the proof"),
         ("relation past", "after s { a := past; }", "past belongs to the proof"),
     ] {
         let main = format!("{HEAD} action s = {{ }} include proof_of_it {later}");
