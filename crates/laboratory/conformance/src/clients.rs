@@ -32,7 +32,9 @@ fn is_lowest(lowest: &mut BTreeMap<(ReplicaId, ReadId), Seq>, key: (ReplicaId, R
 
 impl Conformance {
     fn answer(&mut self, answer: &Answer) -> Value {
-        self.steps.value(Digest::of("synod traced answer", &answer.to_bytes()))
+        let value = self.steps.value(Digest::of("synod traced answer", &answer.to_bytes()));
+        self.steps.give("names", &[value, self.in_epoch(answer.seq).get()]);
+        value
     }
 
     /// The value of a read, and that of its answer with this result.

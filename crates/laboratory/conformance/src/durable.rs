@@ -1,4 +1,6 @@
 //! Lets an event of a replica count once the records before it are durable, and drops it if a crash has lost them.
+//!
+//! That is right only if no message leaves the replica earlier, so this module also looks for such a message.
 
 use std::collections::VecDeque;
 use synod_driver::trace::{Event, log_digest};
@@ -11,6 +13,11 @@ pub(crate) enum Item {
     Event(Event),
     /// A proposal in the replica's own NEW-VIEW message.
     Proposal(Prepare),
+    /// A message has left that followed so many commands to the log, of which fewer were durable.
+    Premature {
+        commanded: u64,
+        durable: u64,
+    },
 }
 
 /// The events of one replica.
@@ -44,6 +51,10 @@ impl Queue {
             Event::Durable(position) => return self.release(*position),
             // The batches of a saved state count already, and others may rely on that state at once.
             Event::Saved { .. } => return self.ready.push_back(Item::Event(event)),
+            &Event::Sent(commanded) => {
+                let durable = self.durable;
+                return self.ready.extend((commanded > durable).then_some(Item::Premature { commanded, durable }));
+            }
             Event::Append(record) => log_digest(before, [record]),
             Event::Replace(records) => log_digest(Digest::ZERO, records),
             _ => before,

@@ -127,6 +127,8 @@ fn check_epoch(setting: Setting, mut replicas: BTreeMap<ReplicaId, Files>) -> Re
     for id in members.replicas().filter(|id| checker.is_correct(*id)) {
         put_in_order(epoch, id, replicas.entry(id).or_default())?;
     }
+    let is_partly_traced = |files: &Files| files.iter().any(|(_, file)| !file.has_all_events);
+    checker.partly_traced.extend(replicas.iter().filter(|(_, files)| is_partly_traced(files)).map(|(id, _)| *id));
     let files = replicas.values().map(VecDeque::len).sum();
     loop {
         let (mut refusals, mut has_moved) = (Vec::new(), false);

@@ -3,16 +3,19 @@
 //! Each durable record of a correct replica, each task for its service, each of its answers and each belief of a client
 //! becomes steps of the specification, whose guards are evaluated by [`synod_spec::Run`]. This crate only chooses the
 //! steps and their arguments, and states facts about digests. It restates no rule: a wrong choice makes a guard refuse.
-//! Besides, it checks two assumptions of the proof: rewritten logs lose nothing, and the service is deterministic.
+//! Besides, it checks three assumptions of the proof: messages wait for the log, rewritten logs lose nothing, and the
+//! service is deterministic.
 //!
 //! The simulators feed a [`Conformance`] as things happen, and [`check_files`] feeds it the traces of real processes.
 
+mod batches;
 mod clients;
 mod durable;
 mod files;
 mod memory;
 mod new_view;
 mod recovery;
+mod saved;
 mod states;
 mod steps;
 mod votes;
@@ -59,9 +62,15 @@ pub struct Conformance {
     items: u64,
     votes: votes::Votes,
     states: states::States,
+    /// For each replica, the batches in its log and the states on its disk.
+    batches: Vec<batches::Batches>,
+    disks: Vec<saved::Disk>,
     /// The questions that replicas have asked after a start, and the answers that they have got.
     inquiries: recovery::Inquiries,
     clients: clients::Clients,
+    /// The replicas with a trace of an earlier format, which shows neither what they hear nor when they have saved an
+    /// installed state.
+    partly_traced: BTreeSet<ReplicaId>,
 }
 
 fn id(replica: ReplicaId) -> Value {
@@ -82,16 +91,21 @@ impl Conformance {
             steps.give("speculative", &[]);
         }
         let replicas = usize::from(members.size());
-        Some(Self {
-            votes: votes::Votes::new(replicas, &mut steps),
+        let mut checker = Self {
+            votes: votes::Votes::new(replicas),
             states: states::States::new(replicas, &mut steps),
             queues: (0..replicas).map(|_| Queue::default()).collect(),
+            batches: vec![batches::Batches::default(); replicas],
+            disks: vec![saved::Disk::default(); replicas],
             items: 0,
             inquiries: recovery::Inquiries::default(),
             clients: clients::Clients::default(),
+            partly_traced: BTreeSet::new(),
             steps,
             setting,
-        })
+        };
+        members.replicas().for_each(|at| checker.begin_log(at));
+        Some(checker)
     }
 
     /// Says which state the epoch begins with. Otherwise the first replica that starts is believed.
@@ -128,6 +142,12 @@ impl Conformance {
         let event = match item {
             Item::Event(event) => event,
             Item::Proposal(proposal) => return self.on_prepare(at, proposal).map(|()| Vec::new()),
+            Item::Premature { commanded, durable } => {
+                return Err(format!(
+                    "a message has left before its records were durable. It follows {commanded} commands to the log \
+                     since the start, of which {durable} were durable."
+                ));
+            }
         };
         match event {
             Event::Append(record) => return self.on_record(at, &self.decode(record)?),
@@ -137,17 +157,21 @@ impl Conformance {
             }
             Event::Start { seq, state, .. } => self.on_start(at, *seq, *state),
             Event::Hint { to, hint } => self.on_hint(at, to.map(ReplicaId::new), &self.decode(hint)?),
+            Event::Heard { from, hint } => {
+                self.decode(hint).map(|hint| self.inquiries.hear(at, &hint, ReplicaId::new(*from)))
+            }
             Event::Execute { seq, batch } => self.on_execute(at, *seq, *batch),
             Event::Speculate { seq, batch } => self.on_speculate(at, *seq, *batch),
             Event::Install { seq, state } => self.on_install(at, *seq, *state),
             Event::Saved { seq, state } => self.on_saved(at, *seq, *state),
+            Event::Discard(before) => self.on_discard(at, *before),
             Event::Closed(seq) => self.on_closed(at, *seq),
             Event::Reply { answer, view, history } => self.on_reply(at, answer, history.map(|it| (*view, it))),
             Event::PreparedReply { answer, view, history } => self.on_prepared_reply(at, answer, *view, *history),
             Event::Frontier(seq) => self.on_frontier(at, *seq),
             Event::Forgot => self.on_forgot(at),
             Event::MadeUp => self.on_made_up(at),
-            Event::Durable(_) => Ok(()),
+            Event::Durable(_) | Event::Sent(_) => Ok(()),
         }?;
         Ok(Vec::new())
     }

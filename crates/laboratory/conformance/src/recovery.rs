@@ -1,6 +1,7 @@
 //! The steps of `spec/recovery.ivy`, and the suspicions on which its argument rests.
 
 use crate::{Conformance, Verdict, id};
+use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 use synod_kernel::{ReplicaId, View};
 use synod_protocols::pbft::{Hint, Inquiry, Prepare};
@@ -13,9 +14,12 @@ pub(crate) struct Inquiries {
     nonces: BTreeMap<(ReplicaId, u64), Value>,
     /// The last question of each replica.
     last: BTreeMap<ReplicaId, Value>,
-    /// The questions that are steps, and who has answered which.
+    /// The questions that are steps.
     asked: BTreeSet<Value>,
-    answered: BTreeSet<(ReplicaId, Value)>,
+    /// For each question, the correct replicas that have answered it, each with the view in its first answer.
+    answered: BTreeMap<Value, BTreeMap<ReplicaId, View>>,
+    /// For each question, the replicas whose answers have reached the asker, each with the lowest view in them.
+    heard: BTreeMap<Value, BTreeMap<ReplicaId, View>>,
     /// The replicas that have lost their log, and have not shown their first view since.
     lost: BTreeSet<ReplicaId>,
 }
@@ -25,13 +29,22 @@ impl Inquiries {
         let next = self.nonces.len() as Value + 1;
         *self.nonces.entry((asker, nonce)).or_insert(next)
     }
+
+    pub(crate) fn hear(&mut self, at: ReplicaId, hint: &Hint, from: ReplicaId) {
+        if let Hint::Inquiry(Inquiry::Tell { nonce, view, is_sure: true, .. }) = *hint {
+            let question = self.value(at, nonce);
+            let lowest = self.heard.entry(question).or_default().entry(from).or_insert(view);
+            *lowest = view.min(*lowest);
+        }
+    }
 }
 
 impl Conformance {
     pub(crate) fn on_forgot(&mut self, at: ReplicaId) -> Verdict {
         self.inquiries.lost.insert(at);
         self.votes.replicas[at.index()].is_recovering = true;
-        self.steps.take("lose_log", &[id(at)])
+        self.disks[at.index()].stable = None;
+        self.steps.take("lose_log", &[id(at)]).map(|()| self.begin_log(at))
     }
 
     /// A replica repeats its question, and its peers answer each time. Later answers name no lower view than the first
@@ -53,9 +66,9 @@ impl Conformance {
                 if self.is_correct(asker) =>
             {
                 let question = self.inquiries.value(asker, *nonce);
-                if !self.inquiries.answered.contains(&(at, question)) {
+                if let Entry::Vacant(first) = self.inquiries.answered.entry(question).or_default().entry(at) {
                     self.steps.take("tell", &[id(at), question, view.get()])?;
-                    self.inquiries.answered.insert((at, question));
+                    first.insert(*view);
                 }
             }
             _ => {}
@@ -67,10 +80,26 @@ impl Conformance {
     pub(crate) fn learn_first_view(&mut self, at: ReplicaId, view: View) -> Verdict {
         if self.inquiries.lost.contains(&at) {
             let question = self.inquiries.last.get(&at).copied().unwrap_or_default();
-            self.steps.take("learn_first_view", &[id(at), question, view.get()])?;
+            let quorum = self.steps.quorum(self.answerers(at, question, view), None).map_err(|why| {
+                format!("the step learn_first_view lacks answers to the last question with views below {view}: {why}")
+            })?;
+            self.steps.take("learn_first_view", &[id(at), question, view.get(), quorum])?;
             self.inquiries.lost.remove(&at);
         }
         Ok(())
+    }
+
+    /// The replicas from which this replica has heard an answer to the question, with a lower view than `first`. If its
+    /// trace does not show what it has heard, these are all replicas that may have sent such an answer.
+    fn answerers(&self, at: ReplicaId, question: Value, first: View) -> Vec<ReplicaId> {
+        let below = |answers: &BTreeMap<Value, BTreeMap<ReplicaId, View>>| {
+            let answers = answers.get(&question).into_iter().flatten();
+            answers.filter(|(_, view)| **view < first).map(|(id, _)| *id).collect::<BTreeSet<_>>()
+        };
+        if self.partly_traced.contains(&at) {
+            return below(&self.inquiries.answered).union(&self.setting.faulty).copied().collect();
+        }
+        below(&self.inquiries.heard).into_iter().collect()
     }
 
     /// Takes the steps for the certificates that the replica has adopted, and leaves it to the guards of `make_up` to

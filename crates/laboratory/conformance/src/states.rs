@@ -25,6 +25,8 @@ pub(crate) struct States {
     names: BTreeMap<Seq, BTreeMap<Digest, Value>>,
     /// The state that has closed the epoch, once a replica has said so.
     closed: Option<Value>,
+    /// The stable checkpoints.
+    pub(crate) stable: BTreeMap<Seq, Value>,
     pub(crate) replicas: Vec<Holder>,
 }
 
@@ -65,6 +67,7 @@ impl States {
             next: BTreeMap::new(),
             names: BTreeMap::new(),
             closed: None,
+            stable: BTreeMap::new(),
             replicas: vec![holder; replicas],
         }
     }
@@ -165,11 +168,11 @@ impl Conformance {
     pub(crate) fn on_start(&mut self, at: ReplicaId, seq: Seq, digest: Digest) -> Verdict {
         let state = self.states.named(seq, digest);
         if state == UNKNOWN || state != self.states.of(at, seq) {
-            return self.on_install(at, seq, digest);
+            self.on_install(at, seq, digest)?;
         }
         let holder = &mut self.states.replicas[at.index()];
         (holder.present, holder.ahead) = (state, BTreeMap::new());
-        Ok(())
+        self.start_from(at, seq, state)
     }
 
     pub(crate) fn on_install(&mut self, at: ReplicaId, seq: Seq, digest: Digest) -> Verdict {
@@ -178,17 +181,20 @@ impl Conformance {
         let holder = &mut self.states.replicas[at.index()];
         (holder.present, holder.ahead) = (state, BTreeMap::new());
         holder.committed.insert(seq, state);
-        Ok(())
+        if self.partly_traced.contains(&at) { self.save(at, seq, state) } else { Ok(()) }
     }
 
     pub(crate) fn on_saved(&mut self, at: ReplicaId, seq: Seq, digest: Digest) -> Verdict {
         let state = self.states.of(at, seq);
-        if state != UNKNOWN && self.states.named(seq, digest) != state {
+        if state == UNKNOWN {
+            return Ok(());
+        }
+        if self.states.named(seq, digest) != state {
             return Err(format!(
                 "the service has another state after batch {seq} than others: it is not deterministic"
             ));
         }
-        Ok(())
+        self.save(at, seq, state)
     }
 
     pub(crate) fn on_announcement(&mut self, at: ReplicaId, checkpoint: &Checkpoint) -> Verdict {
@@ -200,12 +206,9 @@ impl Conformance {
     pub(crate) fn stabilize(&mut self, certificate: &Certificate<Checkpoint>) -> Result<Value, String> {
         let state = self.states.named(certificate.statement().seq, certificate.statement().state);
         let quorum = self.steps.quorum(certificate.signers().collect(), None)?;
-        self.steps.take("stabilize", &[quorum, state]).map(|()| state)
-    }
-
-    pub(crate) fn on_stable(&mut self, at: ReplicaId, certificate: &Certificate<Checkpoint>) -> Verdict {
-        let state = self.stabilize(certificate)?;
-        self.steps.take("discard", &[id(at), certificate.statement().seq.get(), state])
+        self.steps.take("stabilize", &[quorum, state])?;
+        self.states.stable.insert(certificate.statement().seq, state);
+        Ok(state)
     }
 
     pub(crate) fn on_closed(&mut self, at: ReplicaId, seq: Seq) -> Verdict {

@@ -1,13 +1,13 @@
 //! The steps of `spec/agreement.ivy`, for the records in a replica's log.
 
+use crate::batches::batch_in;
 use crate::durable::Item;
 use crate::memory::Memory;
 use crate::new_view::Beginning;
-use crate::steps::Steps;
 use crate::{Conformance, Verdict, id};
 use std::collections::{BTreeMap, BTreeSet};
 use synod_kernel::process::Record;
-use synod_kernel::{Batch, Digest, ReplicaId, Seq, View};
+use synod_kernel::{Digest, ReplicaId, Seq, View};
 use synod_protocols::pbft::{Acceptance, Certified, Commit, Fact, Prepare, Replica, Round, ViewChange, Vote, Vow};
 
 /// What is needed to turn records into steps.
@@ -36,9 +36,8 @@ pub(crate) struct Voter {
 }
 
 impl Votes {
-    pub(crate) fn new(replicas: usize, steps: &mut Steps) -> Self {
+    pub(crate) fn new(replicas: usize) -> Self {
         let replicas = (0..replicas).map(|_| Voter::default()).collect();
-        note_batch(&Batch::null(), steps);
         Self { rounds: BTreeMap::new(), commits: BTreeMap::new(), replicas }
     }
 
@@ -53,11 +52,9 @@ impl Conformance {
     /// A record that was appended to the log is durable.
     pub(crate) fn on_record(&mut self, at: ReplicaId, record: &Record<Replica>) -> Result<Vec<Item>, String> {
         self.votes.replicas[at.index()].memory.note(record);
+        batch_in(record).into_iter().for_each(|batch| self.store(at, batch));
         match record {
-            Record::Vow(Vow::PrePrepare(message)) => {
-                note_batch(message.batch(), &mut self.steps);
-                self.on_prepare(at, message.vote().statement())?;
-            }
+            Record::Vow(Vow::PrePrepare(message)) => self.on_prepare(at, message.vote().statement())?,
             Record::Vow(Vow::Prepare(vote)) => self.on_prepare(at, vote.statement())?,
             Record::Vow(Vow::Commit(vote)) => {
                 let Commit { view, seq, digest } = *vote.statement();
@@ -70,13 +67,9 @@ impl Conformance {
             Record::Vow(Vow::ViewChange(justified)) => self.on_view_change(at, justified.vote().statement())?,
             Record::Vow(Vow::NewView(message)) => {
                 self.on_new_view(at, message)?;
-                return Ok(self.votes.replicas[at.index()]
-                    .beginning
-                    .proposals
-                    .iter()
-                    .copied()
-                    .map(Item::Proposal)
-                    .collect());
+                let proposals = self.votes.replicas[at.index()].beginning.proposals.clone();
+                proposals.iter().for_each(|proposal| self.store_from_old_log(at, proposal.digest));
+                return Ok(proposals.into_iter().map(Item::Proposal).collect());
             }
             Record::Fact(fact) => self.on_fact(at, fact)?,
         }
@@ -85,7 +78,6 @@ impl Conformance {
 
     fn on_fact(&mut self, at: ReplicaId, fact: &Fact) -> Verdict {
         match fact {
-            Fact::Body(batch) => note_batch(batch, &mut self.steps),
             Fact::Round { round, .. } => drop(self.votes.rounds.insert(round.digest(), round.clone())),
             Fact::Accepted(Acceptance { view, seq, digest }) => {
                 let batch = Prepare { view: *view, seq: *seq, digest: *digest };
@@ -97,26 +89,30 @@ impl Conformance {
             Fact::NewView(message) => self.on_new_view(at, message)?,
             Fact::Decided(certificate) => self.certify("certify_commit", &Certified::from(certificate.clone()))?,
             Fact::DecidedInRound(proof) => self.certify("certify_commit", proof)?,
-            Fact::Proposal(_) | Fact::Evidence(_) => {}
+            Fact::Body(_) | Fact::Proposal(_) | Fact::Evidence(_) => {}
         }
         Ok(())
     }
 
-    /// A rewritten log is durable. Only its stable checkpoint and its VIEW-CHANGE message can be new, and the
-    /// certificates that a recovering replica has adopted.
+    /// A rewritten log is durable. Only its stable checkpoint, its commit certificates and its VIEW-CHANGE message can
+    /// be new, and the batches and certificates that a recovering replica has kept or adopted.
     pub(crate) fn on_rewritten_log(&mut self, at: ReplicaId, records: &[Record<Replica>]) -> Verdict {
         let (voter, mut memory) = (&self.votes.replicas[at.index()], Memory::default());
         records.iter().for_each(|record| memory.note(record));
         if !voter.is_recovering {
             voter.memory.is_kept_by(&memory)?;
         }
+        records.iter().filter_map(batch_in).for_each(|batch| self.store(at, batch));
         for record in records {
             match record {
-                Record::Fact(fact @ (Fact::Stable(_) | Fact::Body(_))) => self.on_fact(at, fact)?,
+                Record::Fact(fact @ (Fact::Stable(_) | Fact::Decided(_) | Fact::DecidedInRound(_))) => {
+                    self.on_fact(at, fact)?
+                }
                 Record::Vow(Vow::ViewChange(justified)) => self.on_view_change(at, justified.vote().statement())?,
                 Record::Vow(_) | Record::Fact(_) => {}
             }
         }
+        self.drop_batches(at, records)?;
         self.votes.replicas[at.index()].memory = memory;
         Ok(())
     }
@@ -184,9 +180,4 @@ impl Conformance {
         self.votes.replicas[at.index()].view_change = Some(message.clone());
         Ok(())
     }
-}
-
-fn note_batch(batch: &Batch, steps: &mut Steps) {
-    let digest = steps.value(batch.digest());
-    steps.give("is_batch", &[digest]);
 }

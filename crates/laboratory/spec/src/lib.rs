@@ -21,7 +21,7 @@ macro_rules! files {
 }
 
 /// The files of synod's specification, by the names under which they are included.
-const FILES: [(&str, &str); 13] = files!(
+const FILES: [(&str, &str); 14] = files!(
     "synod",
     "model",
     "agreement",
@@ -34,7 +34,8 @@ const FILES: [(&str, &str); 13] = files!(
     "proof_of_agreement",
     "proof_of_states",
     "proof_of_reads",
-    "proof_of_epochs"
+    "proof_of_epochs",
+    "proof_of_storage"
 );
 
 impl Specification {

@@ -121,7 +121,7 @@ impl<P: Process> Driver<P> {
             tracer.completion(completion, self.numbering.of_cluster(Seq::default()));
         }
         let Some(input) = self.numbering.input(input) else { return News::default() };
-        self.tracer.iter_mut().for_each(|tracer| tracer.start(&input));
+        self.tracer.iter_mut().for_each(|tracer| tracer.input(&input));
         let (is_first, frontier) = (matches!(input, Input::Start { .. }), self.process.frontier());
         self.process.step(input, out);
         if !is_first && out.effects().iter().any(|effect| matches!(effect, Effect::Compact(_))) {
@@ -229,6 +229,7 @@ impl<P: Process> Driver<P> {
     }
 
     fn let_out(&mut self, effect: Effect<P>, position: u64) -> Output<P> {
+        self.tracer.iter_mut().for_each(|tracer| tracer.let_out(&effect));
         if let Effect::Ask(Task::Execute { seq, .. }) = &effect {
             self.visible.executes(*seq, position);
         }

@@ -4,11 +4,15 @@
 //! effects, and count only once the commands to the log before them are durable. Whoever writes a trace to a file does
 //! so before it carries out the driver's next output. Then the file has every event that anybody else can know of, even
 //! after `kill -9`, and the digest of the log at the next start tells which of the last commands have survived.
+//!
+//! [`Event::Sent`] shows whether messages really wait for the log. The tracer counts the commands for that event
+//! itself, and does not ask the gate, whose mistakes it is meant to show.
 
 mod file;
 
 pub use file::{FileError, Header, TraceFile, frame};
 
+use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 use bytes::Bytes;
 use synod_kernel::gate::LogCommand;
@@ -39,7 +43,7 @@ pub enum Event {
     Speculate { seq: Seq, batch: Digest },
     /// The service is to install the state with this digest.
     Install { seq: Seq, state: Digest },
-    /// The service has saved the state with this digest.
+    /// The service has saved the state with this digest, which it has computed or installed.
     Saved { seq: Seq, state: Digest },
     /// The state after this batch has closed the epoch.
     Closed(Seq),
@@ -53,6 +57,13 @@ pub enum Event {
     MadeUp,
     /// The protocol gives a client an answer when prepared.
     PreparedReply { answer: Answer, view: View, history: Digest },
+    /// A message leaves the replica now, which the protocol has made after so many commands to the log. The event is
+    /// left out unless that number is higher than in the last such event.
+    Sent(u64),
+    /// The protocol receives a hint that [is traced](Process::is_traced), from the replica with this number.
+    Heard { from: u16, hint: Bytes },
+    /// The service may delete the saved states before this batch.
+    Discard(Seq),
 }
 
 wire!(enum Event("event of a trace") {
@@ -71,6 +82,9 @@ wire!(enum Event("event of a trace") {
     13 => Forgot,
     14 => MadeUp,
     15 => PreparedReply { answer, view, history },
+    16 => Sent(position),
+    17 => Heard { from, hint: bytes("hint", LENGTH_MAX) },
+    18 => Discard(before),
 });
 
 fn write_records(records: &[Bytes], writer: &mut Writer) {
@@ -98,20 +112,38 @@ pub(crate) struct Tracer {
     effects_left: usize,
     has_forgotten: bool,
     frontier: Option<Seq>,
+    /// How many commands the log has been given.
+    commanded: u64,
+    /// That number for each message that has not left yet, in order. The gate holds these messages, and bounds them.
+    unsent: VecDeque<u64>,
+    /// Whether the effect that is passing the gate is a message that has not left yet.
+    is_sending: bool,
+    /// The number in the last [`Event::Sent`].
+    sent: u64,
+}
+
+fn is_message<P: Process>(effect: &Effect<P>) -> bool {
+    matches!(effect, Effect::Send { .. } | Effect::Reply { .. } | Effect::Forward { .. })
 }
 
 impl Tracer {
-    /// Notes an input with the numbers of the epoch, if it is the first.
-    pub(crate) fn start<P: Process>(&mut self, input: &Input<P>) {
-        if let Input::Start { records, executed, state } = input {
-            let log = log_digest(Digest::ZERO, records.iter().map(Encode::to_bytes));
-            self.events.push(Event::Start { log, seq: *executed, state: *state });
+    /// Notes an input with the numbers of the epoch, if it is the first input or a hint that is traced.
+    pub(crate) fn input<P: Process>(&mut self, input: &Input<P>) {
+        match input {
+            Input::Start { records, executed, state } => {
+                let log = log_digest(Digest::ZERO, records.iter().map(Encode::to_bytes));
+                self.events.push(Event::Start { log, seq: *executed, state: *state });
+            }
+            Input::Deliver { from, message: Message::Hint(hint) } if P::is_traced(hint) => {
+                self.events.push(Event::Heard { from: from.get(), hint: hint.to_bytes().into() });
+            }
+            Input::Deliver { .. } | Input::Request { .. } | Input::Timeout(_) | Input::Done(_) => {}
         }
     }
 
     /// Notes a completion, with the numbers of the cluster. The epoch has begun after the batch `start`.
     pub(crate) fn completion(&mut self, completion: &Completion, start: Seq) {
-        if let Completion::CheckpointTaken { seq, state } = *completion {
+        if let Completion::CheckpointTaken { seq, state } | Completion::Installed { seq, state } = *completion {
             self.events.push(Event::Saved { seq: seq.minus(start.get()), state });
         }
     }
@@ -132,6 +164,7 @@ impl Tracer {
 
     /// An effect is about to pass the gate.
     pub(crate) fn effect<P: Process>(&mut self, effect: &Effect<P>) {
+        self.is_sending = is_message(effect);
         self.events.push(match effect {
             Effect::Send { to, message: Message::Hint(hint) } if P::is_traced(hint) => Event::Hint {
                 to: if let Target::One(id) = to { Some(id.get()) } else { None },
@@ -146,6 +179,7 @@ impl Tracer {
             Effect::Ask(Task::Execute { seq, batch }) => Event::Execute { seq: *seq, batch: batch.digest() },
             Effect::Ask(Task::Speculate { seq, batch, .. }) => Event::Speculate { seq: *seq, batch: batch.digest() },
             Effect::Ask(Task::Install { seq, root }) => Event::Install { seq: *seq, state: *root },
+            Effect::Ask(Task::Discard { before }) => Event::Discard(*before),
             _ => return,
         });
     }
@@ -156,8 +190,23 @@ impl Tracer {
             LogCommand::Append(record) => Event::Append(record.clone().into()),
             LogCommand::Replace(records) => Event::Replace(records.iter().cloned().map(Bytes::from).collect()),
         }));
+        self.commanded += u64::from(command.is_some());
+        self.unsent.extend(core::mem::take(&mut self.is_sending).then_some(self.commanded));
         self.effects_left = self.effects_left.saturating_sub(1);
         self.finish_step();
+    }
+
+    /// The gate lets an effect out: the one that is passing it, or else the one that has waited longest.
+    pub(crate) fn let_out<P: Process>(&mut self, effect: &Effect<P>) {
+        if !is_message(effect) {
+            return;
+        }
+        let waited = if core::mem::take(&mut self.is_sending) { None } else { self.unsent.pop_front() };
+        let position = waited.unwrap_or(self.commanded);
+        if position > self.sent {
+            self.sent = position;
+            self.events.push(Event::Sent(position));
+        }
     }
 
     fn finish_step(&mut self) {

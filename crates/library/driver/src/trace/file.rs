@@ -11,9 +11,10 @@ use synod_kernel::descriptor::Cluster;
 use synod_kernel::{Decode, Digest, Encode, Epoch, Malformed, ReplicaId, Seq, plain, wire};
 
 const KIND: &[u8] = b"synod trace ";
-const FORMAT: &[u8] = b"2\n";
-/// The same without answers when prepared.
-const FIRST_FORMAT: &[u8] = b"1\n";
+const FORMAT: &[u8] = b"3\n";
+/// The formats that have only [some of the events](TraceFile::has_all_events). The first also lacks answers when
+/// prepared.
+const EARLIER_FORMATS: [&[u8]; 2] = [b"1\n", b"2\n"];
 
 /// Whose trace a file has, and what is needed to read its records.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -69,6 +70,9 @@ pub enum FileError {
 pub struct TraceFile {
     /// Its header.
     pub header: Header,
+    /// False for the formats 1 and 2. They lack [`Event::Sent`], [`Event::Heard`] and [`Event::Discard`], and have no
+    /// [`Event::Saved`] for an installed state.
+    pub has_all_events: bool,
     rest: Bytes,
 }
 
@@ -132,10 +136,11 @@ impl TraceFile {
     /// [`FileError`].
     pub fn parse(file: &Bytes) -> Result<Self, FileError> {
         let rest = file.strip_prefix(KIND).ok_or(FileError::OtherKind)?;
-        let rest = rest.strip_prefix(FORMAT).or(rest.strip_prefix(FIRST_FORMAT));
+        let has_all_events = rest.starts_with(FORMAT);
+        let rest = EARLIER_FORMATS.into_iter().chain([FORMAT]).find_map(|format| rest.strip_prefix(format));
         let mut rest = file.slice_ref(rest.ok_or(FileError::OtherFormat)?);
         let header = next_frame(&mut rest).unwrap_or(Err(FileError::OtherKind))?;
-        Ok(Self { header, rest })
+        Ok(Self { header, has_all_events, rest })
     }
 }
 
@@ -152,7 +157,7 @@ impl fmt::Display for FileError {
         match self {
             Self::OtherKind => write!(f, "it is not the trace of a replica"),
             Self::OtherFormat => {
-                write!(f, "this release reads only traces of the formats 1 and 2; use a newer release")
+                write!(f, "this release reads only traces of the formats 1 to 3; use a newer release")
             }
             Self::Malformed(why) => write!(f, "it is damaged: {why}"),
         }
