@@ -209,10 +209,12 @@ class Trial:
             changing.join()
 
     def download(self, path: str, request: Report) -> None:
-        """Makes a call with a long answer, and throws that away. On a busy machine the gateway may give up first."""
+        """Makes a call with a long answer, and throws that away. Without the edition a piece of a list is not bounded
+        in bytes, so the gateway may give up first."""
         with self.open(path, request) as response:
             if response.status != http.client.OK:
-                require(b"timed out" in response.read(), f"{path} has failed with the status {response.status}")
+                is_excused = b"timed out" in response.read() and not self.cluster.run.edition
+                require(is_excused, f"{path} has failed with the status {response.status}")
                 say(f"{path} has timed out")
             while response.read(MIB):
                 pass
@@ -235,6 +237,8 @@ def reads(it: Trial) -> None:
     it.measure("list keys", lambda: it.download("kv/range", ALL | {"keys_only": True}), assembles=it.part == "tiny")
     last = ALL | {"sort_target": "VALUE", "sort_order": "DESCEND", "limit": 5}
     it.measure("list five by value", lambda: it.ask("kv/range", last))
+    by_value = ALL | {"keys_only": True, "sort_target": "VALUE", "sort_order": "ASCEND"}
+    it.measure("list keys by value", lambda: it.download("kv/range", by_value), assembles=it.part == "tiny")
     attached = {"ID": LEASE, "keys": True}
     it.measure("keys of a lease", lambda: it.download("lease/timetolive", attached), assembles=it.part == "tiny")
     it.measure("hash", lambda: it.ask("maintenance/hashkv", {}))

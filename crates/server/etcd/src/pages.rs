@@ -17,6 +17,7 @@
 //! }
 //! ```
 
+mod passes;
 mod rank;
 
 pub(crate) use rank::Source;
@@ -25,57 +26,95 @@ use crate::answer::{KeyValue, RangeResponse};
 use crate::number::Revision;
 use crate::operation::{RangeRequest, SortOrder, SortTarget};
 use crate::range::KeyRange;
+use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use bytes::Bytes;
-use rank::Rank;
+use passes::{PARTS_BYTES_MAX, Passes};
+use rank::{Excerpt, Excerpts, Rank};
 
-/// Puts the answer to a range together. A piece takes time for its own keys only.
+/// Puts the answer to a range together. A piece takes time for its own keys only, except that a list of keys which is
+/// sorted by value is sorted after each pass.
 pub struct Pieces<'r> {
-    page: Page<'r>,
+    request: &'r RangeRequest,
+    keys: Keys<'r>,
     /// The answer so far, without its keys.
     so_far: RangeResponse,
+}
+
+/// The keys of an answer so far.
+enum Keys<'r> {
+    Page(Page<'r>),
+    /// They are sorted by values that the answer leaves out.
+    Passes(Passes),
 }
 
 impl<'r> Pieces<'r> {
     /// Begins with the response to [`RangeRequest::first`].
     pub fn new(request: &'r RangeRequest, first: RangeResponse) -> Self {
-        let so_far = RangeResponse { revision: first.revision, ..RangeResponse::default() };
-        // The few keys that stay of a piece must not keep all of it in memory.
-        let detaches = request.limit > 0 && !request.is_in_key_order();
-        let page = Page { drops_values: request.first().keys_only, detaches, ..Page::new(request, usize::MAX) };
-        let mut pieces = Self { page, so_far };
+        Self::within(request, first, PARTS_BYTES_MAX)
+    }
+
+    fn within(request: &'r RangeRequest, first: RangeResponse, parts_bytes_max: usize) -> Self {
+        // As long as there is a next key, the first pass goes on.
+        let so_far = RangeResponse { revision: first.revision, next: Some(Bytes::new()), ..RangeResponse::default() };
+        let keys = if request.sorts_by_hidden_values() {
+            Keys::Passes(Passes::new(request, parts_bytes_max))
+        } else {
+            // The few keys that stay of a piece must not keep all of it in memory.
+            let detaches = request.limit > 0 && !request.is_in_key_order();
+            Keys::Page(Page { detaches, ..Page::new(request, usize::MAX) })
+        };
+        let mut pieces = Self { request, keys, so_far };
         pieces.add(first);
         pieces
     }
 
     /// What is still to be asked; `None` if the answer is complete.
     pub fn rest(&self) -> Option<RangeRequest> {
-        self.page.request.rest(&self.so_far)
+        let revision = self.request.revision_of(&self.so_far);
+        self.request.rest(&self.so_far).or_else(|| match &self.keys {
+            Keys::Passes(passes) => Some(RangeRequest { range: passes.rest()?, revision, ..RangeRequest::default() }),
+            Keys::Page(_) => None,
+        })
     }
 
     /// Adds the response to [`Pieces::rest`].
     pub fn add(&mut self, piece: RangeResponse) {
-        for kv in piece.kvs {
-            self.page.offer(kv, None);
+        match &mut self.keys {
+            Keys::Passes(passes) if self.so_far.next.is_none() => {
+                return passes.reread(&piece.kvs, piece.next.as_ref());
+            }
+            Keys::Passes(passes) => {
+                piece.kvs.iter().for_each(|kv| self.so_far.more |= passes.offer(kv));
+                if piece.next.is_none() {
+                    passes.end_pass();
+                }
+            }
+            Keys::Page(page) => {
+                piece.kvs.into_iter().for_each(|kv| _ = page.offer(kv, None));
+                self.so_far.more |= page.more;
+            }
         }
-        self.so_far.more |= piece.more || self.page.more;
+        self.so_far.more |= piece.more;
         self.so_far.count += piece.count;
         self.so_far.next = piece.next;
     }
 
-    /// How many keys the answer has so far, and the bytes of these keys and their values.
+    /// How many keys are kept for the answer so far, and the bytes of these keys and of what is kept of their values.
     pub fn size(&self) -> (usize, usize) {
-        let keys = self.page.len();
-        (keys, usize::MAX - self.page.bytes_left - keys * KeyValue::default().size())
+        match &self.keys {
+            Keys::Passes(passes) => passes.size(),
+            Keys::Page(page) => (page.len(), usize::MAX - page.bytes_left - page.len() * KeyValue::default().size()),
+        }
     }
 
-    /// The answer, as far as it has come.
+    /// The answer, as far as it has come. A list of keys that is sorted by value is in order only when it is complete.
     pub fn finish(self) -> RangeResponse {
-        let (keys_only, (mut kvs, _)) = (self.page.request.keys_only, self.page.finish());
-        if keys_only {
-            kvs.iter_mut().for_each(|kv| kv.value = Bytes::new());
-        }
+        let kvs = match self.keys {
+            Keys::Passes(passes) => passes.finish(),
+            Keys::Page(page) => page.finish().0,
+        };
         RangeResponse { kvs, ..self.so_far }
     }
 }
@@ -94,10 +133,24 @@ impl RangeRequest {
         let is_full = so_far.more && self.is_in_key_order();
         Some(Self {
             range: KeyRange { key, range_end: self.range.range_end.clone() },
-            revision: if self.revision.get() > 0 { self.revision } else { so_far.revision },
+            revision: self.revision_of(so_far),
             count_only: self.count_only || is_full,
             ..self.first()
         })
+    }
+
+    /// The revision at which this was read.
+    fn revision_of(&self, response: &RangeResponse) -> Revision {
+        if self.revision.get() > 0 { self.revision } else { response.revision }
+    }
+
+    fn keys_max(&self) -> usize {
+        usize::try_from(self.limit).ok().filter(|limit| *limit > 0).unwrap_or(usize::MAX)
+    }
+
+    /// Whether the keys are sorted by values that the answer leaves out.
+    pub(crate) fn sorts_by_hidden_values(&self) -> bool {
+        self.keys_only && self.sort_target == SortTarget::Value
     }
 
     fn is_in_key_order(&self) -> bool {
@@ -118,38 +171,43 @@ impl RangeRequest {
 /// unless the request has another.
 pub(crate) struct Page<'r> {
     request: &'r RangeRequest,
-    limit: usize,
-    drops_values: bool,
     /// Whether it keeps [copies](KeyValue::detached) of the keys and values that it is offered.
     pub(crate) detaches: bool,
     /// The keys, if the request wants them in key order.
     listed: Vec<KeyValue>,
     /// The keys, if it wants another order.
-    ranked: BTreeMap<(Rank<'r>, Bytes), KeyValue>,
+    ranked: BTreeMap<(Rank, Bytes), KeyValue>,
+    /// The keys, if they are sorted by values that the page does not show and can read again.
+    excerpts: Excerpts,
     /// Whether a key was left out for the limit.
     more: bool,
     /// Bytes that further keys may take.
     bytes_left: usize,
 }
 
+/// Where a key belongs in a page.
+enum Place {
+    Last,
+    Ranked((Rank, Bytes)),
+    At((Excerpt, usize)),
+}
+
 impl<'r> Page<'r> {
     /// An empty page for this request, which can hold `capacity` bytes.
     pub(crate) fn new(request: &'r RangeRequest, capacity: usize) -> Self {
-        let limit = usize::try_from(request.limit).ok().filter(|limit| *limit > 0).unwrap_or(usize::MAX);
         Self {
             request,
-            limit,
-            drops_values: request.keys_only,
             detaches: false,
             listed: Vec::new(),
             ranked: BTreeMap::new(),
+            excerpts: Excerpts::new(),
             more: false,
             bytes_left: capacity,
         }
     }
 
     fn len(&self) -> usize {
-        self.listed.len() + self.ranked.len()
+        self.listed.len() + self.ranked.len() + self.excerpts.len()
     }
 
     /// Whether keys that come later can make a difference.
@@ -158,27 +216,35 @@ impl<'r> Page<'r> {
     }
 
     /// Adds a key if it belongs to the page. Returns whether it fits; if not, the page stays as it is.
-    /// With a `source`, a page that is sorted by values which it does not show need not keep them either.
-    pub(crate) fn offer(&mut self, mut kv: KeyValue, source: Option<Source<'r>>) -> bool {
+    /// With a `source`, a page that is sorted by values which it does not show need not keep them either. Keys then
+    /// have to be offered in key order.
+    pub(crate) fn offer(&mut self, mut kv: KeyValue, source: Option<Source<'_>>) -> bool {
         if !self.request.is_met(&kv) {
             return true;
         }
-        if self.drops_values {
+        if self.request.keys_only {
             // The key is a part of the record that has the value, and would keep that record in memory.
             kv.key = Bytes::copy_from_slice(&kv.key);
         } else if self.detaches {
             kv = kv.detached();
         }
-        let rank = || Rank::of(self.request, &kv, source.filter(|_| self.drops_values));
-        let sort_key = (!self.request.is_in_key_order()).then(|| (rank(), kv.key.clone()));
-        if self.drops_values {
+        let place = match source.filter(|_| self.request.sorts_by_hidden_values()) {
+            Some(source) => Place::At(Excerpt::place(&self.excerpts, self.request.sort_order, &kv.value, source)),
+            None if self.request.is_in_key_order() => Place::Last,
+            None => Place::Ranked((Rank::of(self.request, &kv), kv.key.clone())),
+        };
+        if self.request.keys_only {
             kv.value = Bytes::new();
         }
         let mut bytes_left = self.bytes_left;
-        let is_full = self.len() == self.limit;
+        let is_full = self.len() == self.request.keys_max();
         if is_full {
-            let evicted = self.ranked.last_key_value().filter(|(last, _)| sort_key.as_ref() <= Some(last));
-            let Some((_, evicted)) = evicted else {
+            let evicted = match &place {
+                Place::Last => None,
+                Place::Ranked(rank) => self.ranked.last_key_value().filter(|(last, _)| rank <= last).map(|it| it.1),
+                Place::At((_, index)) => self.excerpts.back().filter(|_| *index < self.len()).map(|last| &last.1),
+            };
+            let Some(evicted) = evicted else {
                 self.more = true;
                 return true;
             };
@@ -187,11 +253,13 @@ impl<'r> Page<'r> {
         let Some(bytes_left) = bytes_left.checked_sub(kv.size()) else { return false };
         if is_full {
             self.ranked.pop_last();
+            self.excerpts.pop_back();
             self.more = true;
         }
-        match sort_key {
-            Some(sort_key) => drop(self.ranked.insert(sort_key, kv)),
-            None => self.listed.push(kv),
+        match place {
+            Place::Last => self.listed.push(kv),
+            Place::Ranked(rank) => drop(self.ranked.insert(rank, kv)),
+            Place::At((excerpt, index)) => self.excerpts.insert(index, Box::new((excerpt, kv))),
         }
         self.bytes_left = bytes_left;
         true
@@ -199,7 +267,10 @@ impl<'r> Page<'r> {
 
     /// The keys in order, and whether there are more than the limit.
     pub(crate) fn finish(mut self) -> (Vec<KeyValue>, bool) {
-        self.listed.extend(self.ranked.into_values());
+        self.listed.extend(self.ranked.into_values().chain(self.excerpts.into_iter().map(|entry| entry.1)));
         (self.listed, self.more)
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -52,7 +52,7 @@ use crate::operation::{FIRST_TAG, Operation, Position};
 use crate::request::{Caller, Request};
 use crate::tables::Tables;
 use alloc::collections::BTreeSet;
-use allowance::{Allowance, CHANGE};
+use allowance::{Allowance, CHANGE, READ_BYTES};
 use bytes::Bytes;
 use core::cell::Cell;
 use restricted::Restricted;
@@ -285,7 +285,7 @@ struct Store<'s, 'a> {
     /// Bytes that keys and values may still take in the answer.
     bytes_left: usize,
     quota: u64,
-    /// How many changes the searches for earlier values have read that are not counted as visits yet.
+    /// What searches for earlier values and sorts have read, in keys that are looked at. It is not in `visits` yet.
     searched: Cell<usize>,
 }
 
@@ -331,6 +331,16 @@ impl<'s, 'a> Store<'s, 'a> {
     fn leave_visits(&mut self, visits: usize) {
         self.tables.count_work(self.visits - visits);
         self.visits = visits;
+    }
+
+    /// How many further keys are as much work to look at as the bytes of this value.
+    fn weight_of(&self, value: &[u8]) -> usize {
+        self.edition().map_or(0, |_| value.len() / READ_BYTES)
+    }
+
+    /// Notes that a search or a sort has read a change with this value.
+    fn note_searched(&self, value: &[u8]) {
+        self.searched.set(self.searched.get() + self.edition().map_or(0, |_| 1 + self.weight_of(value)));
     }
 
     /// Puts a key into the answer, if space is left.

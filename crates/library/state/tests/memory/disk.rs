@@ -13,6 +13,8 @@ pub(crate) struct Disk {
     file: Mutex<Vec<u8>>,
     held_bytes: Arc<AtomicUsize>,
     peak_bytes: AtomicUsize,
+    /// The bytes of all records that were read.
+    pub(crate) read_bytes: AtomicUsize,
 }
 
 /// A record that was read.
@@ -57,6 +59,7 @@ impl Store for Disk {
     fn read(&self, pointer: &Pointer) -> Option<Bytes> {
         let start = usize::try_from(pointer.position).unwrap();
         let record = self.file.lock().unwrap()[start..][..pointer.length as usize].to_vec();
+        self.read_bytes.fetch_add(record.len(), Relaxed);
         self.peak_bytes.fetch_max(self.held_bytes.fetch_add(record.len(), Relaxed) + record.len(), Relaxed);
         Some(Bytes::from_owner(Held { record, held_bytes: self.held_bytes.clone() }))
     }

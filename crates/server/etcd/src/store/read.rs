@@ -9,7 +9,7 @@ use crate::number::Revision;
 use crate::operation::{EventsRequest, Position, RangeRequest, SortTarget};
 use crate::pages::{Page, Source};
 use crate::range::KeyRange;
-use crate::tables::{self, Change, DELETED, KEYS, Tables, entry};
+use crate::tables::{self, Change, DELETED, KEYS, entry};
 use crate::{MAX_KEY_BYTES, MAX_VISITED};
 use alloc::borrow::Cow;
 use alloc::boxed::Box;
@@ -58,8 +58,11 @@ impl<'s, 'a> Store<'s, 'a> {
 
     fn range_at(&mut self, at: Option<Revision>, request: &RangeRequest) -> Result<RangeResponse, Error> {
         let capacity = self.bytes_left.saturating_sub(RANGE_BYTES);
-        let tables = &self.tables;
-        let read = |position| change_in(tables, position).kv.value;
+        let read = |position| {
+            let value = self.change(position).kv.value;
+            self.note_searched(&value);
+            value
+        };
         // The key to continue from needs some, too.
         let mut page = Page::new(request, capacity - (4 + MAX_KEY_BYTES).min(capacity / 4));
         // A hundred thousand tiny keys could each keep a whole record in memory.
@@ -68,13 +71,14 @@ impl<'s, 'a> Store<'s, 'a> {
         let (mut visits, mut count, mut next) = (self.visits, 0, None);
         for (key, written) in self.keys(&request.range, at) {
             let is_counted = !page.is_open() && matches!(written, Some(Written::Latest(_)));
-            let (left, mut ranking) = (visits.checked_sub(if is_counted { 1 } else { VISIT }), 0);
+            let (left, mut weight) = (visits.checked_sub(if is_counted { 1 } else { VISIT }), 0);
             let fits = left.is_some()
                 && match &written {
                     Some(written) if page.is_open() => {
                         let position = written.position();
                         let kv = self.change(position).kv;
-                        ranking = if pays_for_values { kv.value.len() / RANKED_BYTES * VISIT } else { 0 };
+                        weight =
+                            if pays_for_values { kv.value.len() / RANKED_BYTES } else { self.weight_of(&kv.value) };
                         page.offer(kv, Some(Source { position, read: &read }))
                     }
                     Some(_) | None => true,
@@ -83,14 +87,13 @@ impl<'s, 'a> Store<'s, 'a> {
                 next = Some(Bytes::copy_from_slice(&key));
                 break;
             }
-            visits = left.unwrap_or(0).saturating_sub(ranking + self.searched.take() * VISIT);
+            visits = left.unwrap_or(0).saturating_sub((weight + self.searched.take()) * VISIT);
             count += u64::from(written.is_some());
         }
         let (has_not_begun, (kvs, more)) = (visits == self.visits, page.finish());
         self.leave_visits(visits);
         // Without their values, the parts could not be sorted by them.
-        let cannot_be_joined = request.keys_only && request.sort_target == SortTarget::Value;
-        if next.is_some() && (has_not_begun || cannot_be_joined) {
+        if next.is_some() && (has_not_begun || request.sorts_by_hidden_values()) {
             return Err(Error::AnswerTooLarge);
         }
         kvs.iter().try_for_each(|kv| self.show(kv))?;
@@ -162,7 +165,7 @@ impl<'s, 'a> Store<'s, 'a> {
 
     /// What was changed at a position.
     pub(super) fn change(&self, position: Position) -> Change {
-        change_in(&self.tables, position)
+        tables::read(self.tables.get(&tables::change(position)).expect("what is referred to is there"))
     }
 
     /// All changes from a position on, in order.
@@ -200,12 +203,13 @@ impl<'s, 'a> Store<'s, 'a> {
         let mut capacity = self.bytes_left.saturating_sub(EVENTS_BYTES);
         let (mut events, mut next) = (Vec::new(), Position::first(revision.next()).max(from));
         // Where the latest revision begins, here and among the events.
-        let (mut begin, mut before) = (from, 0);
-        for (visited, (position, change)) in self.changes_from(from).enumerate() {
+        let (mut begin, mut before, mut visited) = (from, 0, 0);
+        for (position, change) in self.changes_from(from) {
             if position.revision > begin.revision {
                 (begin, before) = (Position::first(position.revision), events.len());
             }
             let is_wanted = request.range.contains(&change.kv.key) && is_shown(&change.kv.key);
+            let weight = self.weight_of(&change.kv.value);
             let event = is_wanted.then(|| self.event(change, request.prev_kv));
             let left = capacity.checked_sub(event.as_ref().map_or(0, Event::size)).filter(|_| visited < MAX_VISITED);
             let Some(left) = left else {
@@ -214,7 +218,7 @@ impl<'s, 'a> Store<'s, 'a> {
                 events.truncate(if begin > from { before } else { events.len() });
                 break;
             };
-            capacity = left;
+            (capacity, visited) = (left, visited + 1 + weight);
             events.extend(event);
         }
         if next == from && from.revision <= revision {
@@ -236,8 +240,4 @@ impl<'s, 'a> Store<'s, 'a> {
         let position = previous.filter(|_| is_shown).and_then(at_before);
         Event { kind, kv, prev_kv: position.map(|position| self.change(position).kv) }
     }
-}
-
-fn change_in(tables: &Tables<'_, '_>, position: Position) -> Change {
-    tables::read(tables.get(&tables::change(position)).expect("what is referred to is there"))
 }

@@ -34,6 +34,7 @@ mod random;
 mod restore;
 mod restricted;
 mod txns;
+mod values;
 mod versions;
 
 /// Enough capacity for any answer that fits into one reply.

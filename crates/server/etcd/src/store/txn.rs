@@ -79,8 +79,9 @@ impl Store<'_, '_> {
         let (mut visited, mut holds, most) = (0, true, self.visits / VISIT);
         for (_, written) in self.keys(&compare.range, None) {
             visited += 1;
-            holds =
-                visited <= most && written.is_some_and(|written| compare.holds(&self.change(written.position()).kv));
+            let kv = written.filter(|_| visited <= most).map(|written| self.change(written.position()).kv);
+            visited += kv.as_ref().map_or(0, |kv| self.weight_of(&kv.value));
+            holds = kv.is_some_and(|kv| compare.holds(&kv));
             if !holds {
                 break;
             }

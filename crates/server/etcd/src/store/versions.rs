@@ -54,8 +54,9 @@ impl Store<'_, '_> {
     pub(super) fn superseded(&self, key: &[u8], later: Position, at: Position) -> Option<Superseded> {
         let mut next = self.edition().map(|_| later);
         while let Some(position) = next {
-            self.searched.set(self.searched.get() + 1);
-            let change = self.find(position)?.change;
+            let change = self.find(position).map(|stored| stored.change);
+            self.note_searched(change.as_ref().map_or(&[], |change| &change.kv.value));
+            let change = change?;
             let Some(link) = change.link else { break };
             next = [link.skip, change.predecessor()].into_iter().flatten().find(|earlier| *earlier > at);
             if next.is_none() {

@@ -6,6 +6,7 @@ use crate::fixture::ask_as;
 use crate::governed::{Governed, id};
 use crate::joint::register;
 use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
 use synod_etcd::{Answer, DeleteRangeRequest, KeyRange, LeaseId, Operation, PutRequest, RangeRequest, RequestOp};
 use synod_etcd::{ResponseOp, Revision, SortOrder, SortTarget, TxnRequest};
 use synod_kernel::descriptor::{Budget, Edition, Retention};
@@ -70,7 +71,8 @@ fn lists_deletions_and_compactions_hold_few_values_at_a_time() {
         };
         for sort_order in [SortOrder::None, SortOrder::Descend] {
             let list = RangeRequest { range: range.clone(), keys_only: true, sort_order, ..Default::default() };
-            assert!(matches!(it.run(HONEST, Operation::Range(list)), Answer::Range(list) if list.kvs.len() == KEYS));
+            let keys = if edition.is_some() { 63 } else { KEYS };
+            assert!(matches!(it.run(HONEST, Operation::Range(list)), Answer::Range(piece) if piece.kvs.len() == keys));
             assert_held_little("a list");
         }
         it.run(HONEST, deletion);
@@ -88,7 +90,7 @@ fn lists_deletions_and_compactions_hold_few_values_at_a_time() {
 }
 
 #[test]
-fn a_list_of_keys_that_is_sorted_by_value_holds_few_values_at_a_time() {
+fn a_list_of_keys_that_is_sorted_by_value_holds_few_values_at_a_time_and_reads_few_again() {
     let mut it = Governed::joint().running(store(5000));
     // Values differ at their beginning, only at their end or not at all, and some begin with a whole other value.
     let value = |key: usize| match key % 5 {
@@ -109,6 +111,8 @@ fn a_list_of_keys_that_is_sorted_by_value_holds_few_values_at_a_time() {
         let [ResponseOp::Range(listed)] = &answer.responses[..] else { panic!() };
         assert!(listed.kvs.iter().map(|kv| &kv.key[..]).eq(written[..limit].iter().map(|(key, _)| key.as_bytes())));
         assert!(disk.peak_bytes() < HELD_BYTES_MAX);
+        let values_read = disk.read_bytes.swap(0, Relaxed) / VALUE_BYTES;
+        assert!(values_read < KEYS * KEYS.ilog2() as usize, "{values_read}");
     }
 }
 

@@ -8,6 +8,8 @@ use crate::api::{etcdserverpb as pb, mvccpb};
 use crate::{Answered, Backend, CallError, Options};
 use bytes::Bytes;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
 use synod_etcd::{Answer, LeaseId, Level, Operation, PutRequest, Request, Revision, USUAL_CHANGES};
 use synod_kernel::ClientId;
 use tonic::client::Grpc;
@@ -45,6 +47,16 @@ async fn list(gateway: &Served<impl Backend>, revision: i64) -> Result<pb::Range
 
 async fn delete_all(gateway: &Served, prev_kv: bool) -> Result<pb::DeleteRangeResponse, Status> {
     gateway.call("KV/DeleteRange", pb::DeleteRangeRequest { key: "k".into(), range_end: "l".into(), prev_kv }).await
+}
+
+/// Why a stream ends that has only fragments left.
+async fn end_after_fragments(mut watching: Watching) -> Status {
+    loop {
+        match watching.answers.message().await {
+            Ok(answer) => assert!(answer.unwrap().fragment, "a client would take a part for the whole"),
+            Err(status) => return status,
+        }
+    }
 }
 
 /// A store in which somebody overwrites the last key, compacts and sweeps after every piece of a range.
@@ -183,13 +195,21 @@ async fn a_stream_ends_if_a_compaction_takes_the_rest_of_a_revision_of_which_it_
     delete_all(&gateway, false).await.unwrap();
     assert!(watching.next().await.fragment);
     gateway.store.run(Operation::Compact { revision: Revision::new(gateway.put("z", "").await) });
-    let status = loop {
-        match watching.answers.message().await {
-            Ok(answer) => assert!(answer.unwrap().fragment, "a client would take a part for the whole"),
-            Err(status) => break status,
-        }
-    };
-    assert_eq!(status.code(), Code::Unavailable);
+    assert_eq!(end_after_fragments(watching).await.code(), Code::Unavailable);
+}
+
+#[tokio::test]
+async fn a_stream_ends_if_the_store_stays_silent_about_the_rest_of_a_revision() {
+    let gateway = Served::start().await;
+    gateway.store.fill(60, 2, MIB, 0);
+    let mut watching = Watching::start(&gateway).await;
+    watching.create(pb::WatchCreateRequest { prev_kv: true, fragment: true, ..prefix("k", "l") }).await;
+    delete_all(&gateway, false).await.unwrap();
+    assert!(watching.next().await.fragment);
+    gateway.store.loses_events.store(true, Ordering::Relaxed);
+    tokio::time::pause();
+    let status = tokio::time::timeout(Duration::from_secs(60), end_after_fragments(watching)).await.unwrap();
+    assert!(status.code() == Code::Unavailable && status.message().contains("watch again"), "{status}");
 }
 
 #[tokio::test]
@@ -209,6 +229,23 @@ async fn a_sorted_range_with_a_limit_needs_memory_only_for_the_keys_that_stay() 
     };
     let listed: pb::RangeResponse = gateway.call("KV/Range", newest).await.unwrap();
     assert!(listed.kvs.iter().map(|kv| &kv.key).eq(["k29", "k28", "k27", "k26", "k25"]));
+}
+
+#[tokio::test]
+async fn a_list_of_keys_is_sorted_by_values_that_exceed_the_memory_for_long_answers() {
+    let options = Options { long_answers_bytes: 70 * MIB, ..Options::default() };
+    let gateway = Served::with_options(Arc::new(Memory::default()), options).await;
+    let key = |number: u8| format!("k{:02}", u32::from(number) * 7 % 80);
+    for number in 0..80 {
+        let value = [&vec![7; MIB][..], &[number]].concat().into();
+        gateway.store.run(Operation::Put(PutRequest { key: key(number).into(), value, ..PutRequest::default() }));
+    }
+    let (sort_order, sort_target) = (pb::range_request::SortOrder::Ascend, pb::range_request::SortTarget::Value);
+    let all = pb::RangeRequest { key: "k".into(), range_end: "l".into(), keys_only: true, ..Default::default() };
+    let by_value = pb::RangeRequest { sort_order: sort_order.into(), sort_target: sort_target.into(), ..all };
+    let listed: pb::RangeResponse = gateway.call("KV/Range", by_value).await.unwrap();
+    assert!(listed.kvs.iter().map(|kv| kv.key.clone()).eq((0..80).map(key)));
+    assert!(listed.kvs.iter().all(|kv| kv.value.is_empty()) && listed.count == 80 && !listed.more);
 }
 
 #[tokio::test]

@@ -24,6 +24,8 @@ pub(super) struct Memory {
     pub(super) is_shut_out: watch::Sender<bool>,
     /// Whether the next transaction gets no answer.
     pub(super) loses_transaction: AtomicBool,
+    /// Whether questions for events get no answer.
+    pub(super) loses_events: AtomicBool,
 }
 
 impl Default for Memory {
@@ -39,8 +41,8 @@ impl Memory {
     }
 
     fn new(store: EtcdStore, state: Arc<Mutex<(MerkleMap, u64)>>, client: ClientId) -> Self {
-        let (is_down, rights, is_shut_out, loses_transaction) = Default::default();
-        Self { store, state, is_down, client, rights, is_shut_out, loses_transaction }
+        let (is_down, rights, is_shut_out, loses_transaction, loses_events) = Default::default();
+        Self { store, state, is_down, client, rights, is_shut_out, loses_transaction, loses_events }
     }
 
     /// Lets the client read and write the keys with these prefixes, and no others.
@@ -68,6 +70,9 @@ impl Memory {
             return Err(CallError::NoQuorum);
         }
         if matches!(request.operation, Operation::Txn(_)) && self.loses_transaction.swap(false, Ordering::Relaxed) {
+            return Err(CallError::Unknown);
+        }
+        if matches!(request.operation, Operation::Events(_)) && self.loses_events.load(Ordering::Relaxed) {
             return Err(CallError::Unknown);
         }
         let operation = Bytes::from(request.to_bytes());

@@ -7,9 +7,13 @@ use crate::responses::refused;
 use crate::watches::batch::{Needs, Wanted, hull};
 use crate::watches::delivery::Delivery;
 use crate::watches::feed::{NoBatch, Piece};
+use std::time::Duration;
 use synod_etcd::{Error, Event, Position, Revision};
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 use tonic::Status;
+
+/// How long the store is asked again for one part of a revision, while the other watches of the stream wait.
+const PART_TIMEOUT: Duration = Duration::from_secs(30);
 
 impl Watches {
     /// Fetches older events for one watch, and for those that can use them as well. Each has its turn.
@@ -58,11 +62,14 @@ impl Watches {
         let answer = pb::WatchResponse { header, watch_id, ..pb::WatchResponse::default() };
         // A fragment waits until it is known whether it is the last one.
         let mut waiting: Option<pb::WatchResponse> = None;
+        let mut deadline = Instant::now() + PART_TIMEOUT;
         while position.revision == revision {
             let is_permitted = |piece: &Piece| piece.readable.as_ref().is_none_or(|it| it.may_read(&wanted.range));
             let response = match self.gateway.feed.piece(position, wanted).await {
                 Ok(piece) if is_permitted(&piece) => piece.response,
-                Err(NoBatch::Unanswered(error)) if !matches!(error, CallError::Behind | CallError::ShutOut) => {
+                Err(NoBatch::Unanswered(error))
+                    if !matches!(error, CallError::Behind | CallError::ShutOut) && Instant::now() < deadline =>
+                {
                     sleep(LONGEST_PAUSE).await;
                     continue;
                 }
@@ -85,7 +92,7 @@ impl Watches {
                     self.send_encoded(pb::WatchResponse { fragment: true, ..earlier }.into()).await?;
                 }
             }
-            position = response.next;
+            (position, deadline) = (response.next, Instant::now() + PART_TIMEOUT);
         }
         if let Some(watch) = self.watches.get_mut(&watch_id) {
             (watch.next, watch.needs_store) = (revision.next(), false);
