@@ -53,6 +53,9 @@ const INTERVAL: Duration = Duration::from_millis(250);
 /// How long a replica still takes everything after it has begun to report a full disk, if there is space for that. So
 /// clients that ask now and then learn of it before their requests are ignored.
 const GRACE: Duration = Duration::from_secs(3);
+/// How long a full disk needs an extra margin, although it has what it needs. Nothing may free that margin, because
+/// nothing is written.
+const PROBATION: Duration = Duration::from_secs(10);
 /// How often a replica tells the others that its disk is full.
 pub(crate) const REMIND: Duration = Duration::from_millis(500);
 /// How long that counts unless it is repeated.
@@ -121,6 +124,8 @@ struct State {
     report: DiskReport,
     /// Since when the disk is full, if it is.
     full_since: Option<Instant>,
+    /// Since when a full disk has had its reserve and what it needs.
+    sufficient_since: Option<Instant>,
     reserve: Reserve,
     /// When each of the other replicas last said that its disk is full: at most one entry for each.
     others: BTreeMap<ReplicaId, Instant>,
@@ -153,6 +158,7 @@ impl DiskSpace {
             setting,
             report: DiskReport::default(),
             full_since: None,
+            sufficient_since: None,
             reserve: Reserve::find(&folder),
             others: BTreeMap::new(),
             phase: Phase::Starting,
@@ -435,7 +441,10 @@ impl State {
         let budget = self.budget();
         let (needed, margin) = (budget.needed(), budget.margin());
         // A full disk needs an extra margin before it stops counting as full, or its state would change all the time.
-        let enough = if self.report.is_full { needed + margin } else { needed };
+        let is_sufficient = self.report.is_full && self.reserve.is_made() && measured.free >= needed;
+        self.sufficient_since = is_sufficient.then(|| self.sufficient_since.unwrap_or_else(Instant::now));
+        let has_passed = self.sufficient_since.is_some_and(|since| since.elapsed() >= PROBATION);
+        let enough = if self.report.is_full && !has_passed { needed + margin } else { needed };
         if !self.reserve.is_made() && measured.free >= enough + margin && self.reserve.make(margin) {
             self.measured.free -= margin;
         }

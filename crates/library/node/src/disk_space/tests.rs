@@ -64,6 +64,22 @@ fn a_replica_stops_while_its_state_can_still_be_saved_anew() {
 }
 
 #[test]
+fn a_disk_that_has_had_what_it_needs_for_a_while_is_no_longer_full() {
+    let site = Site::new();
+    let takes_growth_later = |free| {
+        site.takes_growth_with(free);
+        let mut state = site.space.state();
+        state.sufficient_since = state.sufficient_since.and_then(|since| since.checked_sub(PROBATION / 2));
+        drop(state);
+        site.takes_growth_with(free)
+    };
+    assert_eq!([NEEDED - 1; 3].map(takes_growth_later), [false; 3]);
+    assert_eq!([NEEDED, NEEDED - 1, NEEDED, NEEDED].map(takes_growth_later), [false, false, false, true]);
+    assert!(site.space.make_room());
+    assert_eq!([NEEDED + MARGIN; 3].map(takes_growth_later), [false; 3], "not without a reserve");
+}
+
+#[test]
 fn it_does_not_matter_how_many_checkpoints_are_on_the_disk_now() {
     let mut site = Site::new();
     let state = Arc::get_mut(&mut site.space).unwrap().state.get_mut().unwrap();
