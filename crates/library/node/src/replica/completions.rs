@@ -58,3 +58,6 @@ impl Drop for Completions {
         self.runtime.take().into_iter().for_each(Runtime::shutdown_background);
     }
 }
+
+#[cfg(test)]
+mod tests;
