@@ -34,10 +34,7 @@ impl<'a> Diff<'a> {
             _ if older.is_stored() || newer.is_stored() => {
                 Comparison::Scans(Box::new([older, newer].map(|map| map.scan(&[], None).peekable())))
             }
-            _ => Comparison::InMemory(ChangedLeaves {
-                compares_digests: true,
-                ..ChangedLeaves::by_content(older.top(), newer.top())
-            }),
+            _ => Comparison::InMemory(ChangedLeaves::new(Likeness::Digest, older.top(), newer.top())),
         })
     }
 
@@ -84,24 +81,34 @@ fn next_difference([older, newer]: &mut [Peekable<Entries<'_>>; 2]) -> Option<(B
 pub(super) struct ChangedLeaves<'a> {
     older: Cursor<'a>,
     newer: Cursor<'a>,
-    /// Layers are never hashed, so their leaves are compared by their content.
-    compares_digests: bool,
+    likeness: Likeness,
     /// The differences below the pending nodes of the newer trie are in the cache, from this position on.
     loaded_from: usize,
 }
 
+/// Which nodes count as equal.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Likeness {
+    Digest,
+    /// For layers, which are never hashed.
+    Content,
+    /// Only those that share their memory.
+    Identity,
+}
+
 impl<'a> ChangedLeaves<'a> {
-    pub(super) fn by_content(older: Option<&'a Node>, newer: Option<&'a Node>) -> Self {
-        Self { older: Cursor::new(older), newer: Cursor::new(newer), compares_digests: false, loaded_from: usize::MAX }
+    pub(super) fn new(likeness: Likeness, older: Option<&'a Node>, newer: Option<&'a Node>) -> Self {
+        Self { older: Cursor::new(older), newer: Cursor::new(newer), likeness, loaded_from: usize::MAX }
     }
 
     fn are_equal(&self, older: NodeRef<'_>, newer: NodeRef<'_>) -> bool {
         let are_alike =
             |(older, newer): (&Leaf, &Leaf)| older.key() == newer.key() && older.present() == newer.present();
-        match self.compares_digests {
+        match self.likeness {
             _ if older.is(newer) => true,
-            true => older.digest() == newer.digest(),
-            false => older.leaf().zip(newer.leaf()).is_some_and(are_alike),
+            Likeness::Digest => older.digest() == newer.digest(),
+            Likeness::Content => older.leaf().zip(newer.leaf()).is_some_and(are_alike),
+            Likeness::Identity => false,
         }
     }
 

@@ -4,6 +4,7 @@
 //! nodes; two threads that need it at the same time both compute it, with the same result.
 
 use super::{Diff, MerkleMap, Range};
+use alloc::sync::{Arc, Weak};
 use bytes::Bytes;
 use synod_kernel::Digest;
 use synod_kernel::process::KeyRange;
@@ -13,11 +14,13 @@ use synod_kernel::process::KeyRange;
 #[derive(Clone, Debug)]
 pub struct Snapshot {
     map: MerkleMap,
+    /// Counts the clones.
+    holders: Arc<()>,
 }
 
 impl Snapshot {
     pub(super) fn new(map: MerkleMap) -> Self {
-        Self { map }
+        Self { map, holders: Arc::default() }
     }
 
     /// The digest of the content. The first call hashes the nodes that have no digest yet; further calls cost O(1).
@@ -60,6 +63,19 @@ impl Snapshot {
     pub fn difference_for(&self, earlier: &Self, range: &KeyRange, max_bytes: usize) -> Option<Bytes> {
         let (from, to) = (range.from(), range.to().map(AsRef::as_ref));
         self.map.whole_base()?.difference(earlier.map.whole_base()?, from, to, max_bytes)
+    }
+
+    /// Tells how many clones of this snapshot there are, without keeping its content in memory.
+    #[doc(hidden)]
+    pub fn holders(&self) -> Weak<()> {
+        Arc::downgrade(&self.holders)
+    }
+
+    /// The memory that this snapshot takes besides what it shares with `other`, about. The cost is proportional to the
+    /// entries that they do not share.
+    #[doc(hidden)]
+    pub fn bytes_not_in(&self, other: &Self) -> usize {
+        self.map.layer().bytes_not_in(other.map.layer())
     }
 
     /// The content as a read-only map.

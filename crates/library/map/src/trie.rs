@@ -4,7 +4,7 @@
 //! every write, each branch on the path has at least two slots in use and is where its keys diverge, so the structure
 //! depends only on the content.
 
-use super::diff::ChangedLeaves;
+use super::diff::{ChangedLeaves, Likeness};
 use super::nibbles;
 use super::node::{Branch, Leaf, Node};
 use super::range::{self, Leaves};
@@ -106,7 +106,13 @@ impl Trie {
 
     /// The leaves in which `newer` differs. Nothing is hashed.
     pub(super) fn changed_leaves<'a>(&'a self, newer: &'a Self) -> ChangedLeaves<'a> {
-        ChangedLeaves::by_content(self.top(), newer.top())
+        ChangedLeaves::new(Likeness::Content, self.top(), newer.top())
+    }
+
+    /// The memory of the leaves that it does not share with `other`, about.
+    pub(super) fn bytes_not_in(&self, other: &Self) -> usize {
+        let leaves = ChangedLeaves::new(Likeness::Identity, self.top(), other.top());
+        leaves.filter_map(|(own, _)| own).map(memory_bytes).sum()
     }
 
     /// The digest of the node in the slot that begins at the end of `path`, which has one nibble per element; `None` if

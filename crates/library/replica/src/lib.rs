@@ -131,8 +131,8 @@ pub fn log_start(folder: &ReplicaFolder) {
     let (plan, terms) = (MemoryPlan::of(folder), Terms::of(cluster));
     let (worst, state) = (terms.memory_max(&plan).div_ceil(1 << 20), plan.state_bytes() >> 20);
     tracing::info!(
-        "memory: at most {worst} MiB even under attack, besides the sessions of registered clients and a budget of \
-         {state} MiB for the state; {plan}"
+        "memory: at most {worst} MiB even under attack, besides a budget of {state} MiB for the state, its \
+         earlier checkpoints and the sessions of registered clients; {plan}"
     );
     if let Some(shortage) = terms.shortage(&plan) {
         tracing::warn!("{shortage}");

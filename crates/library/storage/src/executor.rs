@@ -11,6 +11,7 @@
 //! saving of a checkpoint, and only if they do not replace the state. The executor knows no protocol; it is the same in
 //! the simulator and in a real process.
 
+mod earlier;
 mod epochs;
 mod incoming;
 mod loading;

@@ -90,6 +90,7 @@ pub(super) fn open_states(folder: &ReplicaFolder) -> Result<States, RunError> {
     }
     let disk = RealDisk::open(&path).map_err(|error| RunError::log(path.clone(), error.into()))?;
     let Opened { mut executor, mut saver, .. } = open_executor(folder, &disk)?;
+    saver.count_earlier_checkpoints();
     if executor.salvaged().is_some() {
         if folder.cluster().scope().membership.size() == 1 {
             return Err(damaged_records(folder));

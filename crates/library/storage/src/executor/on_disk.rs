@@ -4,9 +4,11 @@
 //! manifest on the disk has a map here, which keeps its records from being removed.
 //!
 //! A state that outgrows half of its budget is copied into records a little at a time, while its checkpoints are saved
-//! as before. Replicas with equal budgets get there at the same batch, so they must not pause for it.
+//! as before. Replicas with equal budgets get there at the same batch, so they must not pause for it. A state that exceeds
+//! its budget together with its [earlier checkpoints](super::earlier) moves at once.
 
 use super::ExecutorError;
+use super::earlier::Earlier;
 use crate::Disk;
 use crate::checkpoint::{CheckpointError, CheckpointStore};
 use crate::records::{ReadGuard, RecordStore, Uncached, write_error};
@@ -29,6 +31,17 @@ pub(super) struct OnDisk {
     held: Vec<(Seq, Snapshot)>,
     copying: Option<Copying>,
     pub(super) shown: Shown,
+    /// None if earlier checkpoints do not count towards the budget.
+    pub(super) earlier: Option<Earlier>,
+}
+
+/// Whether a state in memory moves to the disk with this checkpoint.
+#[derive(Clone, Copy)]
+pub(super) enum Move {
+    /// Not yet: saving it in memory costs only its changes.
+    Later,
+    IfLarge,
+    Now,
 }
 
 /// A state in memory that is being copied into records.
@@ -41,7 +54,8 @@ struct Copying {
 
 impl OnDisk {
     pub(super) fn new(records: Arc<dyn RecordStore>) -> Self {
-        Self { records, lineage: Lineage::default(), held: Vec::new(), copying: None, shown: Shown::default() }
+        let (lineage, held, copying, shown, earlier) = Default::default();
+        Self { records, lineage, held, copying, shown, earlier }
     }
 
     pub(super) fn store(&self) -> Arc<dyn Store> {
@@ -55,6 +69,12 @@ impl OnDisk {
     /// Whether a state is on disk, or should move there.
     pub(super) fn is_for(&self, map: &MerkleMap) -> bool {
         map.is_stored() || map.memory_bytes() > self.records.layout().memory_bytes / 2
+    }
+
+    /// Whether a state in memory that follows the checkpoint `before` exceeds the budget with all earlier checkpoints.
+    pub(super) fn exceeds_budget(&mut self, before: &Snapshot, state: &Snapshot) -> bool {
+        let budget = self.records.layout().memory_bytes;
+        self.earlier.as_mut().is_some_and(|earlier| earlier.exceed(budget, before, state))
     }
 
     /// Whether a copy has begun. It is finished even if the state shrinks again.
@@ -90,19 +110,23 @@ impl OnDisk {
     }
 
     /// Saves a state as records and a manifest, and returns it as it is stored. None if it stays in memory.
-    /// `can_wait` says that saving it in memory costs only its changes.
     pub(super) fn save<D: Disk>(
         &mut self,
         store: &mut CheckpointStore<D>,
         seq: Seq,
         state: &Snapshot,
-        can_wait: bool,
+        moves: Move,
     ) -> Result<Option<Snapshot>, CheckpointError> {
         let mut map = state.to_map();
         map.overflow_into(&self.store());
         self.lineage.forget_before(&map);
         self.lineage.follow(&mut map);
-        if !self.is_for(&map) || can_wait && !map.is_stored() {
+        let is_due = match moves {
+            Move::Later => map.is_stored(),
+            Move::IfLarge => self.is_for(&map),
+            Move::Now => true,
+        };
+        if !is_due {
             return Ok(None);
         }
         self.copying = None;

@@ -10,7 +10,7 @@
 //! The saver does not decide which states are saved, and does not serve them to peers.
 
 use super::ExecutorError;
-use super::on_disk::OnDisk;
+use super::on_disk::{Move, OnDisk};
 use super::partial::Partial;
 use super::renewal::Renewal;
 use super::shrinking::Shrinking;
@@ -159,6 +159,12 @@ impl<D: Disk> Saver<D> {
         Self { log: Some(log), ..self }
     }
 
+    /// From now on, earlier checkpoints in memory count towards the budget of the state.
+    #[doc(hidden)]
+    pub fn count_earlier_checkpoints(&mut self) {
+        self.on_disk.iter_mut().for_each(|on_disk| _ = on_disk.earlier.get_or_insert_default());
+    }
+
     /// Writes full checkpoints in parts of so many bytes at least, in place of a mebibyte.
     #[must_use]
     pub fn with_part_bytes(self, part_bytes: u64) -> Self {
@@ -180,12 +186,13 @@ impl<D: Disk> Saver<D> {
         }
         let is_due = self.store.should_rebase() && !self.store.is_compact(self.state_bytes());
         let is_due = (is_due || self.must_renew_base()) && !self.is_large() && !save.is_awaited;
-        match self.save_as(save.clone(), is_due) {
+        let moves = if self.exceeds_budget(&save) && !save.is_awaited { Move::Now } else { Move::IfLarge };
+        match self.save_as(save.clone(), is_due, moves) {
             Err(ExecutorError::Checkpoint(CheckpointError::Disk(error)))
                 if error.is_for_want_of_room() && self.renewal.is_some() =>
             {
                 self.postpone_renewal()?;
-                self.save_as(save, is_due)
+                self.save_as(save, is_due, moves)
             }
             saved => saved,
         }
@@ -356,7 +363,9 @@ impl<D: Disk> Saver<D> {
             self.prune(save.keep_from)?;
         }
         let is_due = self.store.should_rebase() || size(&save.state) <= self.store.newest_bytes() / 4 * 3;
-        self.save_as(save, is_due || self.must_renew_base())
+        // The checkpoint is counted, but there may be no room for the state as records.
+        self.exceeds_budget(&save);
+        self.save_as(save, is_due || self.must_renew_base(), Move::IfLarge)
     }
 
     /// Prepares another attempt at a checkpoint that has found no space. It then needs no records but those of the
@@ -390,7 +399,12 @@ impl<D: Disk> Saver<D> {
         self.newest.as_ref().map_or(0, |(_, state)| size(state))
     }
 
-    fn save_as(&mut self, save: Save, is_due: bool) -> Result<Saved, ExecutorError> {
+    fn exceeds_budget(&mut self, save: &Save) -> bool {
+        let (Some(on_disk), Some((_, before))) = (&mut self.on_disk, &self.newest) else { return false };
+        on_disk.exceeds_budget(before, &save.state)
+    }
+
+    fn save_as(&mut self, save: Save, is_due: bool, moves: Move) -> Result<Saved, ExecutorError> {
         let Save { seq, mut state, purpose, keep_from, retired, is_awaited: _, purge: _ } = save;
         if purpose == Purpose::Installation || self.replaces_damaged {
             // The state replaces our own later checkpoints, if there are any, because they were wrong or damaged.
@@ -401,8 +415,9 @@ impl<D: Disk> Saver<D> {
         }
         // No delta builds on a manifest.
         let parent = self.newest.clone().filter(|(_, before)| !before.map().is_stored() && !self.store.must_rebase());
+        let moves = if parent.is_some() && matches!(moves, Move::IfLarge) { Move::Later } else { moves };
         let (guard, store) = (self.guard(), &mut self.store);
-        let merged = self.on_disk.as_mut().map(|it| guard.run(|| it.save(store, seq, &state, parent.is_some()))?);
+        let merged = self.on_disk.as_mut().map(|it| guard.run(|| it.save(store, seq, &state, moves))?);
         match merged.transpose()?.flatten() {
             Some(merged) => {
                 self.stop_renewal()?;

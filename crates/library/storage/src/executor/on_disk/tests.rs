@@ -6,7 +6,7 @@ use crate::{Disk, Executor, ExecutorError, Inspected, Opened, Performed, RECORDS
 use bytes::Bytes;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
-use synod_kernel::process::Transfer;
+use synod_kernel::process::{KeyRange, Transfer};
 use synod_kernel::signature::Author;
 use synod_kernel::{Batch, ClientId, Completion, Digest, Domain, Epoch, Faults, Membership, ReplicaId, Request};
 use synod_kernel::{RequestId, Seq, SessionId, Task};
@@ -151,6 +151,47 @@ fn cut_power(disk: &mut MemoryDisk, survival: u64) {
     disk.power_cut(|name, sector| {
         survival == 0 || survival > 1 && !(sector / 512 + name.len() as u64 + survival).is_multiple_of(3)
     });
+}
+
+/// A filled replica that counts its earlier checkpoints, with a budget of so many halves of its state.
+fn counting(disk: &MemoryDisk, halves: usize) -> Replica {
+    let bytes = Replica::filled(&MemoryDisk::new(), usize::MAX).executor.service().seal().map().memory_bytes();
+    let mut replica = Replica::filled(disk, bytes * halves / 2);
+    replica.saver.count_earlier_checkpoints();
+    replica
+}
+
+#[test]
+fn a_state_moves_to_the_disk_when_it_exceeds_its_budget_together_with_its_earlier_checkpoints() {
+    // The same values are written again, and take memory all the same.
+    for (every, steps_in_memory) in [(1, 2), (20, 12)] {
+        let disk = MemoryDisk::new();
+        let mut replica = counting(&disk, 7);
+        let steps = (0..12).filter(|_| replica.step([PUT, every, 0]).is_ok() && !replica.is_stored()).count();
+        assert_eq!(steps, steps_in_memory, "a {every}th of the keys changes");
+        let root = replica.root();
+        drop(replica);
+        assert_eq!(Replica::open(&disk, usize::MAX).unwrap().root(), root);
+    }
+}
+
+#[test]
+fn a_checkpoint_counts_for_as_long_as_a_peer_or_a_backup_keeps_it() {
+    // The replica itself has up to five states at once, so it has room for one more.
+    for (peers, backups) in [(0, 0), (1, 0), (0, 1), (1, 1), (2, 0), (0, 2)] {
+        let (mut replica, mut backed_up) = (counting(&MemoryDisk::new(), 13), Vec::new());
+        for step in 0..12 {
+            replica.step([PUT, 1, step]).unwrap();
+            let (seq, state) = replica.executor.durable_states().pop_last().unwrap();
+            if step < peers {
+                let (to, range) = (ReplicaId::new(step.into()), KeyRange::all());
+                replica.perform(Task::ReadChunk { to, seq, range }).unwrap();
+            } else if step < peers + backups {
+                backed_up.push(state);
+            }
+        }
+        assert_eq!(replica.is_stored(), peers + backups > 1, "{peers} peers, {backups} backups");
+    }
 }
 
 #[test]
