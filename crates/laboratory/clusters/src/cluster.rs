@@ -172,6 +172,10 @@ impl<S: Subject> Scenario for Cluster<S> {
         self.subject.weight_max(setting, &self.sizes, asked)
     }
 
+    fn reply_bytes(&self) -> u64 {
+        self.sizes.caches().reply_bytes as u64
+    }
+
     fn interval_bounds(&self) -> Option<synod_sim::checkers::IntervalBounds> {
         self.subject.interval_bounds(&self.sizes)
     }

@@ -8,6 +8,7 @@ use std::sync::{Arc, LazyLock};
 use synod_attacks::Attacker;
 use synod_kernel::Membership;
 use synod_kernel::descriptor::{DescriptorError, Parameters};
+use synod_protocols::Caches;
 use synod_protocols::pbft::{ByteBounds, HISTORY_BYTES};
 use synod_sim::draw::pick;
 use synod_sim::options::{Lower, Number, NumberError, SECOND};
@@ -32,6 +33,8 @@ pub struct Sizes {
     pub parameters: Parameters,
     /// Bytes of decided batches that replicas remember.
     pub history_bytes: usize,
+    /// If this is not 0, replicas keep so many bytes of replies instead of their full cache.
+    pub reply_bytes: usize,
     /// If this is not 0, the window is bounded in bytes as under the edition, for a pipeline of so many bytes.
     pub pipeline_bytes: u64,
 }
@@ -54,7 +57,7 @@ impl Sizes {
         let history_bytes = pick(choose, "history", &[0, 6 << 10, HISTORY_BYTES]);
         // One batch fills an interval, or only the largest batches do.
         let pipeline_bytes = if seed % 8 == 5 { pick(choose, "pipeline bytes", &[100, 250, 1000]) } else { 0 };
-        Self { parameters, history_bytes, pipeline_bytes }
+        Self { parameters, history_bytes, reply_bytes: 0, pipeline_bytes }
     }
 
     /// Draws the sizes for a run with little load: those of an ordinary cluster.
@@ -70,12 +73,12 @@ impl Sizes {
             status_interval_ms: pick(choose, "status interval", &[5_000, 20_000, 60_000]),
         };
         let history_bytes = pick(choose, "history", &[0, 64 << 10]);
-        Self { parameters, history_bytes, pipeline_bytes: 0 }
+        Self { parameters, history_bytes, reply_bytes: 0, pipeline_bytes: 0 }
     }
 
     /// Every size by name. None of them makes a run calmer if it is lower.
     fn numbers(&self) -> Vec<Number> {
-        let Self { parameters, history_bytes, pipeline_bytes } = self;
+        let Self { parameters, history_bytes, reply_bytes, pipeline_bytes } = self;
         let Parameters { checkpoint_interval, window, pipeline, batch_bytes, view_timeout_ms, status_interval_ms } =
             *parameters;
         let number = |(name, value)| Number { name, value, bounds: (0, SIZE_MAX), lower: Lower::Different };
@@ -88,6 +91,7 @@ impl Sizes {
             ("status interval in ms", status_interval_ms.into()),
             ("history bytes", *history_bytes as u64),
             ("pipeline bytes", *pipeline_bytes),
+            ("reply bytes", *reply_bytes as u64),
         ];
         sizes.map(number).to_vec()
     }
@@ -96,7 +100,7 @@ impl Sizes {
         let bounds = (0, SIZE_MAX);
         let short = u32::try_from(value).ok().filter(|_| value <= SIZE_MAX);
         let short = short.ok_or(NumberError::OutOfBounds { bounds });
-        let Self { parameters, history_bytes, pipeline_bytes } = self;
+        let Self { parameters, history_bytes, reply_bytes, pipeline_bytes } = self;
         match name {
             "checkpoint interval" => parameters.checkpoint_interval = short?.into(),
             "window" => parameters.window = short?.into(),
@@ -106,9 +110,15 @@ impl Sizes {
             "status interval in ms" => parameters.status_interval_ms = short?,
             "history bytes" => *history_bytes = usize::try_from(short?).unwrap_or(usize::MAX),
             "pipeline bytes" => *pipeline_bytes = short?.into(),
+            "reply bytes" => *reply_bytes = usize::try_from(short?).unwrap_or(usize::MAX),
             _ => return Err(NumberError::Unknown),
         }
         Ok(())
+    }
+
+    pub(crate) fn caches(&self) -> Caches {
+        let reply_bytes = if self.reply_bytes > 0 { self.reply_bytes } else { Caches::FULL.reply_bytes };
+        Caches { history_bytes: self.history_bytes, reply_bytes }
     }
 
     /// The bounds of the window in bytes, if it has any.
@@ -216,7 +226,7 @@ impl Setup {
         (options.load.widen, options.load.deadline) = (SECOND / 10, 30 * SECOND);
         (options.heal_at, options.audit_every) = (u64::MAX, 1);
         (options.trial_restart_every, options.redeliver_every) = (0, 0);
-        Self { sizes: Sizes { parameters, history_bytes: 0, pipeline_bytes: 0 }, ..setup }
+        Self { sizes: Sizes { parameters, history_bytes: 0, reply_bytes: 0, pipeline_bytes: 0 }, ..setup }
     }
 
     /// Every number by name: the sizes of the protocol, then the options.

@@ -8,6 +8,7 @@ mod history;
 mod leases;
 mod model;
 mod roster;
+mod shares;
 mod specification;
 mod timers;
 
@@ -24,7 +25,7 @@ use synod_handover::StateName;
 use synod_kernel::change::{Chain, Closing};
 use synod_kernel::descriptor::Cluster;
 use synod_kernel::plain;
-use synod_kernel::{Batch, ClientId, Digest, Executed, RequestKey, Seq};
+use synod_kernel::{Batch, ClientId, Digest, Executed, ExecutionOutcome, RequestKey, Seq};
 use synod_sim::checkers::Vows;
 use synod_state::{ReplyBody, Resolution};
 
@@ -73,6 +74,8 @@ pub enum Rule {
     Undo,
     /// A client is charged only for its own changes, and is refused exactly when they have filled a budget.
     Budgets,
+    /// Under the edition, a batch postpones exactly the requests of clients that have had their share of large results.
+    Shares,
     /// Nothing panics, and what a correct replica writes or sends can be read.
     Assertions,
     /// Each epoch is a run of the specification that is proved, and begins with the state that the link names.
@@ -88,8 +91,11 @@ pub(crate) fn of_vows(finding: Result<(), synod_sim::Violation>, epoch: usize) -
     finding.map_err(|violation| (Rule::Vows, format!("in epoch {epoch}, {}", violation.sentence)))
 }
 
-/// The results of the operations of a request; none if it was refused.
+/// The results of the operations of a request; none if it was refused or postponed.
 fn results_of(outcome: &Executed) -> Vec<Bytes> {
+    if outcome.fate == ExecutionOutcome::Deferred {
+        return Vec::new();
+    }
     match plain::decode::<Resolution>(outcome.result.clone()).expect("a result is decodable").body {
         ReplyBody::Executed(results) => results,
         ReplyBody::Refused(_) => Vec::new(),

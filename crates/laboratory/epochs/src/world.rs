@@ -152,6 +152,8 @@ pub(crate) struct World {
     longest: Chain,
     /// The last epoch for which operators have made keys and started hosts.
     prepared: usize,
+    /// In how many epochs the worker has asked for large results.
+    bursts: usize,
     /// Every successor that was made. Liars know them all.
     successors: Vec<Successor>,
     checker: Checker,
@@ -195,6 +197,7 @@ impl World {
             tickets: 0,
             longest: chain,
             prepared: 0,
+            bursts: 0,
             successors: Vec::new(),
             counts: BTreeMap::new(),
             notes: VecDeque::new(),

@@ -30,6 +30,8 @@ const EXPECTED: &[&str] = &[
     "requests acknowledged across a switch",
     "requests ordered again in a later epoch",
     "batches dropped behind a switch",
+    "requests postponed for large results",
+    "requests beyond a share without the edition",
     "timers fired",
     "timers that votes of former members did not fire",
     "leases expired",

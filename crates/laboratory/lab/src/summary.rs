@@ -160,7 +160,9 @@ impl Summary {
             ..Subject::of(campaign.protocol, campaign.membership)
         };
         let of_liars: &[Count] = if campaign.do_clients_lie() { &[] } else { &OF_LYING_CLIENTS };
-        let never = never(campaign.protocol).iter().chain(of_liars).copied().chain([Count::Nudges]);
+        // No campaign has small disks.
+        let never =
+            never(campaign.protocol).iter().chain(of_liars).copied().chain([Count::Nudges, Count::PostponedSaves]);
         let mut summary = Self::of(subject, campaign.shard, never);
         summary.sometimes.extend(rules(campaign.protocol).into_iter().map(|rule| (named(rule), 0)));
         summary

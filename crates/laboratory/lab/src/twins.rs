@@ -290,7 +290,7 @@ fn sizes() -> Sizes {
         view_timeout_ms: VIEW_TIMEOUT_MS,
         status_interval_ms: 10,
     };
-    Sizes { parameters, history_bytes: HISTORY_BYTES, pipeline_bytes: 0 }
+    Sizes { parameters, history_bytes: HISTORY_BYTES, reply_bytes: 0, pipeline_bytes: 0 }
 }
 
 /// The greatest common divisor.

@@ -7,6 +7,7 @@ mod campaign;
 mod explored;
 mod fuzzed;
 mod grid;
+mod large_messages;
 mod lies;
 mod lying_clients;
 mod paxos_cluster;

@@ -52,7 +52,7 @@ pub use history::History;
 pub use intervals::{IntervalBounds, Intervals, bytes_of};
 pub use late_offers::LateOffers;
 pub use latency::Latency;
-pub use memory::{weigh, weight};
+pub use memory::{Payloads, weigh, weight};
 pub use old_copies::OldCopies;
 pub use prerequisites::{Prerequisite, Prerequisites};
 pub use proofs::Proofs;

@@ -122,6 +122,8 @@ counts! {
     SlowDisks => "slow disks",
     /// Times a disk failed an operation, and its replica stopped.
     DiskFailures => "disk failures",
+    /// Times a checkpoint found no space on a small disk, and waited.
+    PostponedSaves => "postponed saves",
     /// Times a disk was damaged while its replica was down.
     Damages => "damaged disks",
     /// Times the disk of a replica was replaced by an older copy of itself.

@@ -182,6 +182,11 @@ pub trait Scenario {
     /// get in this setting after `asked` requests. The formula is written independently of the replica.
     fn weight_max(&self, setting: &Setting, asked: u64) -> u64;
 
+    /// The bytes of the cache in which a replica keeps its replies. Their results come on top of `weight_max`.
+    fn reply_bytes(&self) -> u64 {
+        u64::MAX
+    }
+
     /// The largest size of its log, in the same measure, by an independent formula.
     fn log_max(&self, setting: &Setting) -> u64;
 

@@ -42,8 +42,8 @@ pub(crate) use watching::{LIES, Sighting, TRIES};
 use crate::agent::{Agent, agent_id};
 use crate::checkers::{
     Agreement, Beliefs, Clients, Damage, Disks, HeldBatches, History, Intervals, LateOffers, Latency, Model, OldCopies,
-    Prerequisites, Proofs, Proposals, Reference, Rule, States, Testimony, Validator, ViewChanges, Views, Violation,
-    Violations, Vows,
+    Payloads, Prerequisites, Proofs, Proposals, Reference, Rule, States, Testimony, Validator, ViewChanges, Views,
+    Violation, Violations, Vows,
 };
 use crate::counters::{Count, Counters};
 use crate::network::Network;
@@ -135,6 +135,8 @@ struct Checkers<M> {
     history: History,
     intervals: Intervals,
     held_batches: HeldBatches,
+    /// By replica.
+    payloads: Vec<Payloads>,
     latency: Latency,
     old_copies: OldCopies,
     late_offers: LateOffers,
@@ -166,6 +168,7 @@ impl<M: Model> Checkers<M> {
             clients: Clients::default(),
             history: History::default(),
             intervals: Intervals::new(scenario.interval_bounds()),
+            payloads: vec![Payloads::default(); replicas],
             held_batches: HeldBatches::new(scenario.interval_bounds(), replicas),
             latency: Latency::default(),
             old_copies: OldCopies::new(members),

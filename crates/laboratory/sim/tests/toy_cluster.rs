@@ -46,6 +46,7 @@ fn a_sound_toy_survives_every_seed() {
         Count::LiesExecuted,
         Count::KeptOut,
         Count::Churns,
+        Count::PostponedSaves,
         Count::Beliefs,
         Count::PreparedBeliefs,
     ];

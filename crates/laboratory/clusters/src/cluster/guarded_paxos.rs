@@ -65,7 +65,7 @@ impl Subject for GuardedPaxos {
     }
 
     fn replica(&self, setting: &Setting, sizes: &Sizes, signer: Arc<dyn Signer>) -> Self::Process {
-        let config = Config::of(setting.scope, sizes.parameters, signer).with_history(sizes.history_bytes);
+        let config = Config::of(setting.scope, sizes.parameters, signer).with_caches(sizes.caches());
         Guarded::new(Replica::new(config.clone()), config, Stance::Guarding)
     }
 

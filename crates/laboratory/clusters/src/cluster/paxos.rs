@@ -57,7 +57,7 @@ impl Subject for Paxos {
     }
 
     fn replica(&self, setting: &Setting, sizes: &Sizes, signer: Arc<dyn Signer>) -> Replica {
-        Replica::new(Config::of(setting.scope, sizes.parameters, signer).with_history(sizes.history_bytes))
+        Replica::new(Config::of(setting.scope, sizes.parameters, signer).with_caches(sizes.caches()))
     }
 
     fn proofs(shown: Shown<'_, Replica>) -> Vec<Proof> {

@@ -6,7 +6,7 @@ use super::history::{Agreed, Undone};
 use super::leases::is_job_of_clock;
 use super::roster::{Roster, Standing};
 use super::timers::Timers;
-use super::{Verdict, ensure, results_of};
+use super::{Verdict, ensure, results_of, shares};
 use crate::plan::{CONSPIRATORS, PARTIES, PUPPET, Plan, SESSION, TRAITOR, number};
 use crate::service::{COUNTERS, Service};
 use bytes::Bytes;
@@ -119,6 +119,7 @@ impl Model {
     /// Follows a batch. `undone` has what an undo has written in it, which the checker of the history has judged.
     pub(super) fn execute(&mut self, plan: &Plan, now: u64, agreed: &Agreed<'_>, undone: &Undone) -> Verdict {
         let &Agreed { epoch, seq, batch, outcomes, .. } = agreed;
+        self.events.extend(shares::check(plan, agreed)?);
         for (request, outcome) in batch.requests().iter().zip(outcomes) {
             let key = request.key();
             ensure!(self.epoch() == epoch, ExactlyOnce, "{key:?} is executed behind the switch in batch {seq}");

@@ -15,6 +15,9 @@ pub(crate) const BROKEN: u64 = 99;
 /// The first byte of an operation that increments a counter, and of one that reads it. The second byte names it.
 pub(crate) const ADD: u8 = b'+';
 pub(crate) const GET: u8 = b'?';
+/// An operation that changes nothing, and the bytes of its result: two such results exceed a client's share of a batch.
+pub(crate) const DUMP: u8 = b'*';
+const DUMP_BYTES: usize = (2 << 20) + 1;
 /// How many timers there are, and the first byte of a vote on one.
 pub(crate) const TIMERS: u8 = 3;
 const VOTE: u8 = b'!';
@@ -88,6 +91,7 @@ impl StateMachine for Counters {
     fn apply(&self, space: &mut Space<'_>, context: &Context, operation: &Bytes) -> Bytes {
         match operation[..] {
             [GET, counter] => shown(self.get(space, counter)),
+            [DUMP] => vec![0; DUMP_BYTES.min(context.room)].into(),
             [ADD, counter] => {
                 let value = self.get(space, counter) + 1;
                 self.set(space, counter, value);

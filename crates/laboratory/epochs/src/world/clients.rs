@@ -6,6 +6,8 @@ use super::{End, Event, Frame, MILLISECOND, World, epoch_of};
 use crate::checker::{Rule, Verdict, ensure};
 use crate::instance::receive;
 use crate::plan::{CHANGES, CLIENTS, GUEST, ROGUE, SUSPECT, WORKER};
+use crate::service::Service;
+use crate::service::counters::DUMP;
 use crate::service::store::draw_lease_operation;
 use bytes::Bytes;
 use std::collections::BTreeMap;
@@ -27,6 +29,8 @@ use synod_testkit::symbolic::Referee;
 
 /// The pause between two surveys of a client, at least.
 const SURVEY_PAUSE: u64 = 30 * MILLISECOND;
+/// Requests with large results that a client sends at once: more than a pipeline takes one by one.
+const BURST: usize = 8;
 
 /// A client.
 pub(super) struct User {
@@ -82,6 +86,7 @@ impl World {
         }
         if client == WORKER {
             self.continue_backup()?;
+            self.ask_for_large_results(epoch)?;
         }
         let user = &self.users[client];
         // With format 1 the signature of a client that the descriptor does not list is invalid.
@@ -102,6 +107,20 @@ impl World {
             self.begin_read(client)?;
         } else if self.users[client].pending.len() < 2 {
             self.submit_load(client)?;
+        }
+        Ok(())
+    }
+
+    /// Large results take time to hash, so only some seeds have them, once in each epoch. Another client has requests
+    /// in the same batches.
+    fn ask_for_large_results(&mut self, epoch: usize) -> Verdict {
+        if self.plan.service != Service::Counters || self.seed % 8 != 5 || self.bursts > epoch {
+            return Ok(());
+        }
+        self.bursts = epoch + 1;
+        for _ in 0..BURST {
+            self.submit_by_any_path(WORKER, vec![Bytes::from_static(&[DUMP])])?;
+            self.submit_load(ROGUE)?;
         }
         Ok(())
     }
@@ -306,6 +325,8 @@ impl World {
             // That is the answer to an operation beyond the client's rights, which the model has checked.
             Outcome::Rejected(Refusal::ResultForgotten { .. }) if self.plan.may_be_refused(client) => {}
             Outcome::Rejected(Refusal::ResultForgotten { seq }) if self.may_be_scrubbed(seq) => {}
+            // Replicas keep a large result only in their memory, which a crash or a switch clears.
+            Outcome::Rejected(Refusal::ResultForgotten { .. }) if operation[..] == [DUMP] => {}
             Outcome::Rejected(_) | Outcome::Unavailable | Outcome::Unknown => {
                 ensure!(
                     self.plan.may_be_refused(client),

@@ -15,8 +15,9 @@ const BLOCKS_MAX: u64 = 8;
 const REQUESTS_MAX: u64 = 100_000;
 
 /// Numbers that are missing in traces written before these options existed. They are zero there.
-pub const ADDED_LATER: [&str; 11] = [
+pub const ADDED_LATER: [&str; 12] = [
     "pipeline bytes",
+    "reply bytes",
     LYING_CLIENTS,
     CHECKPOINTS,
     CHURN_EVERY,

@@ -364,6 +364,7 @@ impl<S: Scenario> World<S> {
 
     /// Passes the status of a replica to the checkers.
     pub(super) fn look_at(&mut self, at: ReplicaId) -> Result<(), Violation> {
+        let accepted = self.accepted_max();
         let Node::Honest(honest) = &mut self.nodes[at.index()] else { return Ok(()) };
         let Some(running) = &honest.running else { return Ok(()) };
         let status = running.driver.status();
@@ -373,7 +374,8 @@ impl<S: Scenario> World<S> {
         }
         honest.looks += 1;
         if honest.looks.is_multiple_of(WEIGH_EVERY) {
-            let max = self.scenario.weight_max(&self.setting, self.asked) + self.liars.answers(at);
+            let results = self.checkers.payloads[at.index()].results_max(self.scenario.reply_bytes(), accepted);
+            let max = self.scenario.weight_max(&self.setting, self.asked) + results;
             let weighed = weigh(at, running.driver.process(), max);
             self.violations.record(weighed)?;
         }

@@ -14,9 +14,6 @@ use crate::draw::between;
 use crate::options::MILLISECOND;
 use crate::scenario::Scenario;
 use crate::transcript::{Event, Location};
-use std::collections::BTreeMap;
-use std::slice;
-use synod_kernel::process::{Completion, Recalled};
 use synod_kernel::signature::Author;
 use synod_kernel::{Address, ReplicaId, Request, View};
 use synod_testkit::adversary::{Adversary, ClientAdversary, Sent, Turn};
@@ -38,18 +35,11 @@ pub(crate) struct Liars {
     turns: u64,
     /// Requests of theirs that verified.
     signed: u64,
-    /// Bytes of all answers to them, for each replica.
-    answers: BTreeMap<ReplicaId, u64>,
 }
 
 impl Liars {
     pub(super) fn new(attack: Option<Box<dyn ClientAdversary>>) -> Self {
-        Self { attack, turns: 0, signed: 0, answers: BTreeMap::new() }
-    }
-
-    /// Bytes that a replica may keep to repeat answers to lying clients. Answers to honest clients are short.
-    pub(super) fn answers(&self, at: ReplicaId) -> u64 {
-        self.answers.get(&at).copied().unwrap_or(0)
+        Self { attack, turns: 0, signed: 0 }
     }
 }
 
@@ -116,29 +106,6 @@ impl<S: Scenario> World<S> {
         self.note(Location::Client(client), Event::Submitted(to, request.clone()));
         self.carry(from, to, &request, choose);
         Ok(())
-    }
-
-    /// Records the size of answers to lying clients in this completion.
-    pub(super) fn note_answers(&mut self, at: ReplicaId, completion: &Completion) {
-        let outcomes = match completion {
-            Completion::Executed { outcomes, .. } => outcomes.as_slice(),
-            Completion::Recalled { outcome: Recalled::Executed(outcome) | Recalled::Over(outcome), .. } => {
-                slice::from_ref(outcome)
-            }
-            Completion::Recalled { outcome: Recalled::Unknown, .. }
-            | Completion::CheckpointTaken { .. }
-            | Completion::ChunkRead { .. }
-            | Completion::TransferBegun { .. }
-            | Completion::ChunkStored { .. }
-            | Completion::Installed { .. }
-            | Completion::RolledBack { .. } => &[],
-        };
-        let liars = self.setting.lying_clients();
-        let theirs = outcomes.iter().filter(|outcome| liars.contains(&outcome.request.client));
-        let bytes: usize = theirs.map(|outcome| outcome.result.len()).sum();
-        if bytes > 0 {
-            *self.liars.answers.entry(at).or_default() += bytes as u64;
-        }
     }
 
     /// The highest view that an honest replica was seen in.

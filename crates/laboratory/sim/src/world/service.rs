@@ -58,6 +58,7 @@ impl<S: Scenario> World<S> {
         if let (Task::Speculate { seq, .. }, Some(completion)) = (&task, &completion) {
             // It binds nobody, and no read sees it. The checkers learn of it when a client believes an answer.
             self.note(Location::Replica(at), Event::World(TRIES, format!("batch {seq} on a copy of its state")));
+            self.note_answers(at, completion);
             return self.step(at, Input::Done(completion.clone()), choose);
         }
         let batch = if let Task::Execute { batch, .. } = &task { Some(batch) } else { None };
@@ -76,8 +77,7 @@ impl<S: Scenario> World<S> {
             Err(error) => return self.broken(at, error, choose),
         };
         if completion.is_none() && self.has_small_disks() && self.disk_failed(at) {
-            // As a rule, because every campaign is expected to see each count, and none has small disks.
-            self.counters.add_rule("PostponeSave".to_owned(), 1);
+            self.counters.add(Count::PostponedSaves);
         }
         self.go_on(at, choose);
         completion.map_or(Ok(()), |completion| self.on_completion(at, 0, None, completion, choose))
@@ -87,6 +87,24 @@ impl<S: Scenario> World<S> {
     /// corrupted replicas: they may withhold messages, but clients and lagging replicas believe what a single one says.
     pub(super) fn is_sound(&self, at: ReplicaId) -> bool {
         self.is_honest(at) || liars(&self.setting.options.membership) == 0
+    }
+
+    /// Records the size of the results in this completion.
+    fn note_answers(&mut self, at: ReplicaId, completion: &Completion) {
+        let outcomes = match completion {
+            Completion::Executed { outcomes, .. } => outcomes.as_slice(),
+            Completion::Recalled { outcome: Recalled::Executed(outcome) | Recalled::Over(outcome), .. } => {
+                std::slice::from_ref(outcome)
+            }
+            Completion::Recalled { outcome: Recalled::Unknown, .. }
+            | Completion::CheckpointTaken { .. }
+            | Completion::ChunkRead { .. }
+            | Completion::TransferBegun { .. }
+            | Completion::ChunkStored { .. }
+            | Completion::Installed { .. }
+            | Completion::RolledBack { .. } => &[],
+        };
+        self.checkers.payloads[at.index()].answered(outcomes);
     }
 
     /// Plans the next task and the next save, if there are any and they are not planned.

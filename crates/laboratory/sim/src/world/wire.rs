@@ -290,7 +290,17 @@ impl<S: Scenario> World<S> {
         }
         self.counters.add(Count::Delivered);
         self.note(Location::Replica(to), Event::Asked(from, request.clone()));
-        self.step(to, Input::Request { from, request }, choose)
+        self.checkers.payloads[to.index()].asked(from, &request);
+        self.step(to, Input::Request { from, request }, choose)?;
+        let accepted = self.accepted_max();
+        let Some(running) = self.nodes[to.index()].running() else { return Ok(()) };
+        let waiting = || running.driver.process().waiting();
+        self.violations.record(self.checkers.payloads[to.index()].weigh_waiting(to, accepted, waiting))
+    }
+
+    /// How many batches a replica can have accepted speculatively. It keeps their requests and their results.
+    pub(super) fn accepted_max(&self) -> u64 {
+        if self.scenario.speculates() { 2 * self.scenario.window() } else { 0 }
     }
 }
 

@@ -7,8 +7,8 @@
 use std::sync::Weak;
 use synod_state::map::Snapshot;
 
-/// A checkpoint that takes at most one of so many parts of the budget counts whole, which saves a comparison. All the
-/// checkpoints that a replica keeps with the default parameters fit into the budget then.
+/// A checkpoint that takes at most one of so many parts of the budget counts whole, which saves a comparison.
+/// A replica rarely keeps a quarter as many checkpoints.
 const SMALL_SHARE: usize = 32;
 
 /// The checkpoints in memory that anybody may still hold, the oldest first. Those that nobody holds are forgotten.
