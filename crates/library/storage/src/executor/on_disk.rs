@@ -4,8 +4,8 @@
 //! manifest on the disk has a map here, which keeps its records from being removed.
 //!
 //! A state that outgrows half of its budget is copied into records a little at a time, while its checkpoints are saved
-//! as before. Replicas with equal budgets get there at the same batch, so they must not pause for it. A state that exceeds
-//! its budget together with its [earlier checkpoints](super::earlier) moves at once.
+//! as before. Replicas with equal budgets get there at the same batch, so they must not pause for it. A state that
+//! exceeds its budget together with its [earlier checkpoints](super::earlier) moves at once.
 
 use super::ExecutorError;
 use super::earlier::Earlier;

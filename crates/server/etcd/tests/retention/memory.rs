@@ -71,7 +71,8 @@ fn lists_deletions_and_compactions_hold_few_values_at_a_time() {
         };
         for sort_order in [SortOrder::None, SortOrder::Descend] {
             let list = RangeRequest { range: range.clone(), keys_only: true, sort_order, ..Default::default() };
-            let keys = if edition.is_some() { 63 } else { KEYS };
+            // Under the edition, the first piece ends after 16 MiB.
+            let keys = if edition.is_some() { 61 } else { KEYS };
             assert!(matches!(it.run(HONEST, Operation::Range(list)), Answer::Range(piece) if piece.kvs.len() == keys));
             assert_held_little("a list");
         }
