@@ -136,12 +136,12 @@ fn among_replicas_that_answer_no_pings_only_the_view_timeout_counts() {
 }
 
 #[test]
-fn a_cluster_that_is_slow_everywhere_settles_on_one_primary_and_is_strict_again_when_it_is_fast() {
+fn a_cluster_that_is_slow_everywhere_settles_on_one_primary_for_half_an_hour() {
     let mut load = Load::new(50);
     let views = (0..20).take_while(|_| load.tenure(60, &[600]).is_some()).count();
     assert!((2..=6).contains(&views), "{views}");
-    assert_eq!(load.tenure(700, &[600]), None, "half of the allowance would still be too little");
-    assert_eq!(load.tenure(1400, &[150]), None);
+    assert_eq!(load.tenure(1500, &[600]), None);
+    load.wait(2 * 7200 * INTERVAL);
     assert!(load.tenure(10, &[600]).is_some());
 }
 
@@ -166,4 +166,20 @@ fn a_view_is_not_left_on_request_in_its_first_seconds() {
     assert_eq!(load.ask_for_view(), 1);
     load.wait(2 * INTERVAL);
     assert_eq!(load.ask_for_view(), 2);
+}
+
+#[test]
+fn a_request_that_is_over_and_was_never_ordered_does_not_make_the_primary_late() {
+    let mut load = Load::new(10);
+    assert_eq!(load.tenure(2, &[30]), None);
+    for _ in 0..4 {
+        load.request += 1;
+        (1..4).for_each(|at| load.cluster.submit(at, load.request));
+        load.wait(900);
+        // The services forget the request behind the protocol's back, as they do when a session is evicted.
+        load.cluster.nodes.iter_mut().for_each(|node| node.service.evicted = load.request);
+        load.cluster.time_out([1, 2, 3]);
+        load.wait(INTERVAL);
+    }
+    assert_eq!((load.view(), load.cluster.status(1).pending), (0, 0));
 }

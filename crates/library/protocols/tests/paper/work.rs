@@ -153,3 +153,32 @@ fn a_request_that_two_backups_forward_does_not_wait_for_the_primarys_service() {
     cluster.deliver_all();
     cluster.assert_executed(1..4, &[1]);
 }
+
+#[test]
+fn an_accomplice_whose_own_request_waits_longest_does_not_excuse_passing_over_another_client() {
+    let mut cluster = Cluster::new(4, 1);
+    cluster.lose_forwards(true);
+    let request = request_of(&cluster, OTHER_CLIENT, 100, 1);
+    (1..4).for_each(|at| {
+        cluster.step(at, Input::Request { from: Address::Client(OTHER_CLIENT), request: request.clone() })
+    });
+    cluster.elapse(1);
+    (1..4).for_each(|at| cluster.submit(at, 1));
+    assert!((2..10).any(|number| execute(&mut cluster, (OTHER_CLIENT, number), 1, 1) || pass(&mut cluster, 1)));
+}
+
+#[test]
+fn old_requests_earn_nothing_however_large_they_are() {
+    let mut cluster = Cluster::with(4, 1, Parameters::default());
+    let old = Batch::new(vec![request_of(&cluster, CLIENT, 2, LARGE)]);
+    cluster.lose_forwards(true);
+    cluster.crash(0);
+    for seq in 1..=20 {
+        let proposal = cluster.pre_prepare(0, 0, seq, old.clone());
+        (1..4).for_each(|at| cluster.deliver_now(0, at, &proposal));
+        cluster.deliver_all();
+        (1..4).for_each(|at| cluster.submit(at, 1));
+    }
+    assert_eq!(cluster.status(1).executed.get(), 20);
+    assert!(pass(&mut cluster, 1));
+}

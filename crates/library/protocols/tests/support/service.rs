@@ -126,6 +126,8 @@ pub struct Service {
     pub batches: Vec<(Seq, Batch)>,
     /// How many ids of a session are remembered; all, unless a test is about it. The same at every replica.
     pub window: Option<u64>,
+    /// Requests up to this number are over when the service is asked about them.
+    pub evicted: u64,
     /// What it adds to each range that it lacks.
     pub fingerprints: Option<Bytes>,
     /// Whether it declines to speculate, as a real service does when it holds too many results.
@@ -170,6 +172,13 @@ impl Service {
                 let outcome = match self.state.outcome(request.key(), self.window) {
                     Some(outcome) if outcome.fate == ExecutionOutcome::Repeated => Recalled::Executed(outcome),
                     Some(outcome) if outcome.fate == ExecutionOutcome::Refused => Recalled::Over(outcome),
+                    _ if request.key().id.get() <= self.evicted => Recalled::Over(Executed {
+                        request: request.key(),
+                        fate: ExecutionOutcome::Refused,
+                        seq: Seq::default(),
+                        result: Bytes::from_static(b"evicted"),
+                        floor: RequestId::default(),
+                    }),
                     _ => Recalled::Unknown,
                 };
                 Some(Completion::Recalled { request, outcome })

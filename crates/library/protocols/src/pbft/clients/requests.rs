@@ -140,7 +140,11 @@ impl Replica {
         match outcome {
             Recalled::Executed(outcome) | Recalled::Over(outcome) => {
                 let asked = self.requests.backlog.asked(&key);
-                self.stop_waiting_for(&outcome, out);
+                // The primary need not order what is over, so the time until this replica has learned that is not its.
+                self.requests.backlog.complete(&outcome, |key| {
+                    out.disarm(Timer::Request(key, self.view.number()));
+                    self.pace.forget(key);
+                });
                 match asked {
                     Asked::Here => {
                         self.answers.answer_recalled(request, outcome, self.view.number(), &self.config, out);
@@ -194,6 +198,7 @@ impl Replica {
         }
         self.requests.backlog.restart();
         self.pace.forgive();
+        self.work.forget_turns();
     }
 
     /// A view was entered: the primary proposes what waits, backups give it time to.

@@ -6,7 +6,8 @@
 //! that excess adds up to a view timeout.
 //!
 //! A cluster may be slower than all this allows for. Of f+1 primaries that a backup has found slow, one is correct, so
-//! the backup then allows twice as much. It takes that back when half would have been enough for ten minutes.
+//! the backup then allows twice as many phases. It takes that back after half an hour, whatever happens meanwhile,
+//! because a faulty primary could use the whole allowance and so make it seem needed.
 //!
 //! This decides only whether to suspect a primary, which binds nobody. So it cannot make anything wrong.
 
@@ -14,7 +15,7 @@ use super::notes::Reason;
 use crate::pbft::replica::{Out, Replica};
 use alloc::collections::{BTreeMap, BTreeSet};
 use core::time::Duration;
-use synod_kernel::{ReplicaId, RequestKey, Seq};
+use synod_kernel::{Batch, ClientId, ReplicaId, Request, RequestKey, Seq};
 
 /// A request waits for the batch before it, travels to the primary and back, and is voted on.
 const PHASES: u32 = 3;
@@ -24,9 +25,9 @@ const GRACE: Duration = Duration::from_millis(4);
 const PARTS: u32 = 4;
 /// Status intervals that the requests of one interval stand for, at most, if there were none before them.
 const REPRESENTED: u32 = 2;
-/// How often the allowance doubles at most, and the status intervals with requests after which it is halved.
+/// How often the allowance doubles at most, and the status intervals after which it is halved.
 const DOUBLINGS_MAX: u32 = 10;
-const HALVED_AFTER: u32 = 2400;
+const HALVED_AFTER: u32 = 7200;
 
 /// The requests that a backup waits for, and how late such requests were.
 #[derive(Clone, Debug, Default, Hash)]
@@ -39,39 +40,56 @@ pub(crate) struct Pace {
     waited: Duration,
     /// Status intervals since the last one with requests.
     idle: u32,
-    /// With the allowance, and with half of it.
-    lateness: [Lateness; 2],
+    /// For how long a request was late in this status interval, and by how much such times have exceeded their part.
+    late: Duration,
+    excess: Duration,
     /// The primaries that were slow since the allowance has changed.
     slow: BTreeSet<ReplicaId>,
     doublings: u32,
-    /// Status intervals with requests since half of the allowance was too little.
-    prompt: u32,
+    /// Status intervals since the allowance has changed.
+    unchanged: u32,
 }
 
-/// What was known when a request was forwarded: the time that was earned, and the last batch.
+/// A request that a backup waits for.
 #[derive(Clone, Copy, Debug, Hash)]
 struct Wait {
+    /// The time that was earned when it was forwarded.
     earned: Duration,
-    known: Seq,
-}
-
-#[derive(Clone, Copy, Debug, Default, Hash)]
-struct Lateness {
-    /// For how long a request was late in this status interval.
-    late: Duration,
-    /// By how much such times have exceeded their part.
-    excess: Duration,
+    /// The last batch that was known then. None once a batch has the request.
+    known: Option<Seq>,
+    /// How many batches have had other requests of its client.
+    overtaken: usize,
 }
 
 impl Pace {
-    /// The request that has waited longest, and the last batch that was known when it was forwarded.
-    pub(super) fn oldest(&self) -> Option<(RequestKey, Seq)> {
-        self.waits.first_key_value().map(|((_, key), wait)| (*key, wait.known))
+    /// A batch is executed. Returns the clients with requests that are in no batch yet, of which the primary knew by
+    /// then if `was_known` says so of their last known batch. Also returns how often such a request was overtaken.
+    pub(super) fn pass_over(&mut self, batch: &Batch, was_known: impl Fn(Seq) -> bool) -> (BTreeSet<ClientId>, usize) {
+        let (mut waiting, mut overtaken) = (BTreeSet::new(), 0);
+        let requests = batch.requests().iter().filter(|_| !self.waits.is_empty());
+        let keys: BTreeSet<RequestKey> = requests.map(Request::key).collect();
+        let clients: BTreeSet<ClientId> = keys.iter().map(|key| key.client).collect();
+        for ((_, key), wait) in &mut self.waits {
+            wait.known = wait.known.filter(|_| !keys.contains(key));
+            if wait.known.is_some_and(&was_known) {
+                wait.overtaken += usize::from(clients.contains(&key.client));
+                overtaken = wait.overtaken.max(overtaken);
+                waiting.insert(key.client);
+            }
+        }
+        (waiting, overtaken)
+    }
+
+    /// This request is not up to the primary any more.
+    pub(crate) fn forget(&mut self, key: RequestKey) {
+        if let Some(forwarded) = self.forwarded.remove(&key) {
+            self.waits.remove(&(forwarded, key));
+        }
     }
 
     /// Nothing that waits, or was late, counts against the primary any more.
     pub(crate) fn forgive(&mut self) {
-        (self.waits, self.forwarded, self.waited, self.lateness) = Default::default();
+        (self.waits, self.forwarded, self.waited, self.late, self.excess) = Default::default();
     }
 }
 
@@ -80,7 +98,8 @@ impl Replica {
     pub(crate) fn watch(&mut self, key: RequestKey, out: &mut Out) {
         let ordered = self.execution.ordered();
         let proposed = self.slots.range(ordered.next()..).take_while(|(_, slot)| slot.proposed().is_some());
-        let wait = Wait { earned: self.work.earned(), known: ordered.plus(proposed.count() as u64) };
+        let wait =
+            Wait { earned: self.work.earned(), known: Some(ordered.plus(proposed.count() as u64)), overtaken: 0 };
         let forwarded = *self.pace.forwarded.entry(key).or_insert(self.time.now);
         self.pace.waits.insert((forwarded, key), wait);
         self.ping(out);
@@ -89,17 +108,14 @@ impl Replica {
     /// A request has its outcome. Only the oldest is judged, because no other can be late while that one is not.
     pub(crate) fn end_watch(&mut self, key: RequestKey) {
         let (now, pace) = (self.time.now, &mut self.pace);
-        let is_oldest = pace.oldest().is_some_and(|(oldest, _)| oldest == key);
+        let is_oldest = pace.waits.first_key_value().is_some_and(|((_, oldest), _)| *oldest == key);
         let Some(forwarded) = pace.forwarded.remove(&key) else { return };
         let wait = pace.waits.remove(&(forwarded, key)).filter(|_| is_oldest && !self.peers.is_recovering());
         let Some((wait, phase)) = wait.zip(self.round_trips.phase()) else { return };
-        let allowed = phase * PHASES + GRACE + self.work.earned().saturating_sub(wait.earned);
-        let allowed = allowed * (1 << pace.doublings);
+        let allowed = (phase * PHASES + GRACE) * (1 << pace.doublings) + self.work.earned().saturating_sub(wait.earned);
         let unjudged = now - core::mem::replace(&mut pace.judged, now).max(forwarded);
         pace.waited += unjudged;
-        for (lateness, allowed) in pace.lateness.iter_mut().zip([allowed, allowed / 2]) {
-            lateness.late += (now - forwarded).saturating_sub(allowed).min(unjudged);
-        }
+        pace.late += (now - forwarded).saturating_sub(allowed).min(unjudged);
     }
 
     /// A status interval has passed: a reason to suspect the primary, as long as it is too slow.
@@ -109,19 +125,19 @@ impl Replica {
         let waited = core::mem::take(&mut pace.waited);
         pace.idle = REPRESENTED.min(pace.idle + 1);
         let weight = waited.max(interval * if waited.is_zero() { 0 } else { core::mem::take(&mut pace.idle) });
-        let [is_slow, would_be_slow] = pace.lateness.each_mut().map(|Lateness { late, excess }| {
-            let percent = core::mem::take(late).as_nanos() * 100 / waited.as_nanos().max(1);
-            let grown = *excess + weight * u32::try_from(percent).unwrap_or(100) / 100;
-            *excess = grown.saturating_sub(weight.max(interval / PARTS) / PARTS).min(2 * limit);
-            *excess > limit
-        });
-        pace.prompt = if would_be_slow { 0 } else { pace.prompt + u32::from(!waited.is_zero()) };
+        let percent = core::mem::take(&mut pace.late).as_nanos() * 100 / waited.as_nanos().max(1);
+        let grown = pace.excess + weight * u32::try_from(percent).unwrap_or(100) / 100;
+        pace.excess = grown.saturating_sub(weight.max(interval / PARTS) / PARTS).min(2 * limit);
+        let is_slow = pace.excess > limit;
         pace.slow.extend(is_slow.then_some(primary));
+        pace.unchanged += 1;
         if pace.slow.len() >= self.config.membership().weak() && pace.doublings < DOUBLINGS_MAX {
-            (pace.doublings, pace.slow, pace.lateness) = (pace.doublings + 1, BTreeSet::new(), Default::default());
+            pace.doublings += 1;
+            (pace.slow, pace.excess, pace.unchanged) = Default::default();
             return None;
-        } else if pace.prompt >= HALVED_AFTER {
-            (pace.doublings, pace.slow, pace.prompt) = (pace.doublings.saturating_sub(1), BTreeSet::new(), 0);
+        } else if pace.unchanged >= HALVED_AFTER {
+            pace.doublings = pace.doublings.saturating_sub(1);
+            (pace.slow, pace.unchanged) = Default::default();
         }
         is_slow.then_some(Reason::Slow)
     }

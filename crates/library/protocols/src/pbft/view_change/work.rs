@@ -1,19 +1,19 @@
 //! The time that a primary earns by work which rightly comes before the requests that a backup waits for.
 //!
 //! A backup knows what a batch costs, because it does the same work. A batch earns what the backup's service takes for
-//! it and half as much again, and the time to verify and to send its requests. Requests that were executed before earn
-//! only the time to send them. A checkpoint earns its time while it keeps the window full.
+//! it and half as much again, and the time to verify and to send its requests. Requests that were executed before, or
+//! are refused, earn nothing. A checkpoint earns its time while it keeps the window full.
 //!
 //! A faulty primary could keep every service busy with the requests of an accomplice. But a correct primary takes all
 //! waiting requests into its next batch, and if they do not fit, one request of each client in turn. So a batch earns
-//! nothing if it passes over the oldest request that the backup waits for (decision 0005).
+//! nothing if it gives a client another turn while a client that the backup waits for has had none (decision 0005).
 
 use crate::clients::{Load, is_large};
 use crate::pbft::replica::Replica;
 use alloc::collections::BTreeSet;
 use core::time::Duration;
 use synod_kernel::process::Time;
-use synod_kernel::{Batch, ClientId, Executed, ExecutionOutcome, Request, RequestKey, Seq};
+use synod_kernel::{Batch, ClientId, Executed, ExecutionOutcome, Request, Seq};
 
 /// The time to verify a request and to answer it.
 const OF_REQUEST: Duration = Duration::from_micros(50);
@@ -28,23 +28,46 @@ pub(crate) struct Work {
     earned: Duration,
     /// The part of that for the task which the service has not reported yet.
     unconfirmed: Duration,
-    turns: Option<Turns>,
+    turns: Turns,
 }
 
-/// Who has had a turn before the oldest request.
-#[derive(Clone, Debug, Hash)]
+/// One round of turns.
+#[derive(Clone, Debug, Default, Hash)]
 struct Turns {
-    before: RequestKey,
-    /// How many other requests of its own client have come first.
-    own: usize,
-    /// The clients since the last of these.
-    others: BTreeSet<ClientId>,
+    /// The clients that have had their turn.
+    served: BTreeSet<ClientId>,
+    /// Those that were waiting when the round began, and have not.
+    owed: BTreeSet<ClientId>,
+}
+
+impl Turns {
+    /// A client has a turn, while these are waiting. Returns whether that is fair.
+    fn take(&mut self, client: ClientId, is_new: bool, waiting: &BTreeSet<ClientId>) -> bool {
+        if self.served.is_empty() || self.served.contains(&client) && self.owed.is_empty() {
+            *self = Self { served: BTreeSet::new(), owed: waiting.clone() };
+        }
+        // A faulty primary can repeat the old requests of the client that it passes over.
+        if is_new {
+            self.owed.remove(&client);
+        }
+        self.served.insert(client)
+    }
+}
+
+/// Whether a request was neither executed before nor refused for good.
+fn is_new(outcome: &Executed) -> bool {
+    matches!(outcome.fate, ExecutionOutcome::Executed | ExecutionOutcome::Deferred)
 }
 
 impl Work {
     /// The time that was earned since this replica has started.
     pub(crate) fn earned(&self) -> Duration {
         self.earned
+    }
+
+    /// Another primary takes over, which owes nobody a turn yet.
+    pub(crate) fn forget_turns(&mut self) {
+        self.turns = Turns::default();
     }
 }
 
@@ -69,37 +92,31 @@ impl Replica {
     /// The service has executed a batch for the first time, be it speculatively.
     pub(crate) fn note_work(&mut self, seq: Seq, batch: &Batch, outcomes: &[Executed]) {
         let unconfirmed = core::mem::take(&mut self.work.unconfirmed);
-        let is_in_turn = self.is_in_turn(seq, batch);
-        if !is_in_turn || outcomes.iter().all(|outcome| outcome.fate == ExecutionOutcome::Repeated) {
+        if !self.is_in_turn(seq, batch, outcomes) || !outcomes.iter().any(is_new) {
             self.work.earned -= unconfirmed;
+            return;
         }
         let backups = u32::from(self.config.membership().size() - 1);
-        let requests = batch.requests().iter().zip(outcomes).filter(|_| is_in_turn);
-        for (request, outcome) in requests.filter(|(request, _)| !self.config.is_replicas(request.key().client)) {
-            let sending = OF_BYTE * backups * u32::try_from(request.size()).unwrap_or(u32::MAX);
-            self.work.earned += sending + OF_REQUEST * u32::from(outcome.fate != ExecutionOutcome::Repeated);
+        for (request, outcome) in batch.requests().iter().zip(outcomes) {
+            if is_new(outcome) && !self.config.is_replicas(request.key().client) {
+                self.work.earned += OF_REQUEST + OF_BYTE * backups * u32::try_from(request.size()).unwrap_or(u32::MAX);
+            }
         }
     }
 
-    /// Whether a correct primary could have proposed this batch while the oldest request waits.
-    fn is_in_turn(&mut self, seq: Seq, batch: &Batch) -> bool {
-        let Some((before, known)) = self.pace.oldest() else { return true };
-        let (requests, bytes) = (batch.requests(), batch.requests().iter().map(Request::size).sum());
-        let is_large = is_large(requests.len(), bytes, self.config.batch_bytes());
+    /// Whether a correct primary could have proposed this batch while the backup's requests wait.
+    fn is_in_turn(&mut self, seq: Seq, batch: &Batch, outcomes: &[Executed]) -> bool {
+        let bytes = batch.requests().iter().map(Request::size).sum();
+        let is_large = is_large(outcomes.len(), bytes, self.config.batch_bytes());
         let under_way = if is_large { self.config.pipeline().max(UNDER_WAY) } else { UNDER_WAY };
-        if seq <= known.plus(under_way) || requests.iter().any(|request| request.key() == before) {
+        let (waiting, overtaken) = self.pace.pass_over(batch, |known| known.plus(under_way) < seq);
+        if waiting.is_empty() {
+            self.work.forget_turns();
             return true;
         }
-        let turns = self.work.turns.take().filter(|turns| turns.before == before);
-        let turns = self.work.turns.insert(turns.unwrap_or(Turns { before, own: 0, others: BTreeSet::new() }));
-        let mut is_fair = true;
-        for client in requests.iter().map(|request| request.key().client) {
-            if client == before.client {
-                (turns.own, turns.others) = (turns.own + 1, BTreeSet::new());
-            } else {
-                is_fair &= turns.others.insert(client);
-            }
-        }
-        is_fair && turns.own <= Load::requests_of_client(self.config.membership().size().into())
+        let turns = &mut self.work.turns;
+        turns.owed.retain(|client| waiting.contains(client));
+        let unfair = outcomes.iter().filter(|it| !turns.take(it.request.client, is_new(it), &waiting)).count();
+        unfair == 0 && overtaken <= Load::requests_of_client(self.config.membership().size().into())
     }
 }
