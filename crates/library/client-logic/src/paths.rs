@@ -157,12 +157,14 @@ impl Paths {
         self.measured.take_if(|(measured, ..)| *measured == ticket);
     }
 
-    /// A request was executed.
-    pub fn note_executed(&mut self, ticket: Ticket, now: Duration) {
+    /// A request was executed, and the client has learned that from early answers or from signed ones.
+    pub fn note_executed(&mut self, ticket: Ticket, was_early: bool, now: Duration) {
         let Some((_, route, Some(sent))) = self.measured.take_if(|(measured, ..)| *measured == ticket) else { return };
-        let took = now.saturating_sub(sent);
+        let (kind, took) = (route.path.kind(), now.saturating_sub(sent));
         self.position = (self.position + 1) % SLOW_EVERY;
-        self.note_answers(route.path.kind(), took);
+        // A request that all replicas got has signed answers without asking, which hides what the failure costs others.
+        let has_failed = kind == AnswerKind::Speculative && !was_early;
+        self.note_answers(kind, if has_failed { Duration::MAX } else { took });
         match route.destination {
             Destination::All => {
                 self.alone.note_usual(took);
@@ -170,7 +172,15 @@ impl Paths {
                 let eighths = 1 + self.seed.wrapping_add(self.position.into()) % 15;
                 self.watch_at = now + pause * u32::try_from(eighths).unwrap_or(8) / 8;
             }
-            Destination::Primary if route.is_small => self.alone.note_shortcut(took - took / (ALONE_DISCOUNT + 1)),
+            Destination::Primary if route.is_small => {
+                // Everything may have become slower, which the next request finds out.
+                if self.alone.patience().is_some_and(|patience| took > patience) {
+                    self.watch_at = now;
+                }
+                if !has_failed {
+                    self.alone.note_shortcut(took - took / (ALONE_DISCOUNT + 1));
+                }
+            }
             Destination::Primary => {}
         }
     }

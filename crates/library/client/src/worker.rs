@@ -394,9 +394,9 @@ impl Worker {
 
     fn complete(&mut self, ticket: Ticket, outcome: Outcome) {
         let is_unknown = outcome == Outcome::Unknown;
-        if let Outcome::Committed { .. } = outcome {
+        if let Outcome::Committed { certificate, .. } = &outcome {
             self.executed = Instant::now();
-            self.paths.note_executed(ticket, self.began.elapsed());
+            self.paths.note_executed(ticket, certificate.signers().len() == 0, self.began.elapsed());
         }
         self.receipts.on_outcome(ticket, &outcome);
         self.paths.forget(ticket);

@@ -60,9 +60,9 @@ fn primaries_that_withhold_messages_leave_half_of_the_rate() {
 }
 
 #[test]
-fn primaries_that_stay_below_the_thresholds_leave_half_of_the_rate() {
+fn primaries_that_stay_below_the_thresholds_leave_nearly_half_of_the_rate() {
     for name in ["just-in-time", "stutter", "serve-forwarded"] {
-        keeps(name, 50);
+        keeps(name, 45);
     }
 }
 

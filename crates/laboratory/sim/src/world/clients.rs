@@ -472,7 +472,9 @@ impl<S: Scenario> World<S> {
         let location = Location::Client(client);
         let submission = self.callers[client].submission(client, ticket);
         match (&mut self.callers[client].paths, &outcome) {
-            (Some(paths), Outcome::Committed { .. }) => paths.note_executed(ticket, Duration::from_micros(self.now)),
+            (Some(paths), Outcome::Committed { certificate, .. }) => {
+                paths.note_executed(ticket, certificate.signers().len() == 0, Duration::from_micros(self.now));
+            }
             (Some(paths), _) => paths.forget(ticket),
             (None, _) => {}
         }

@@ -33,8 +33,10 @@ impl Caller {
             (self.ticket, route)
         };
         let sent: Vec<(Ticket, Route)> = (0..count).map(|_| submit()).collect();
-        self.now += answer(sent[0].1);
-        sent.iter().for_each(|(ticket, _)| self.paths.note_executed(*ticket, self.now));
+        let took = answer(sent[0].1);
+        let was_early = sent[0].1.path.patience().is_some_and(|patience| took <= patience);
+        self.now += took;
+        sent.iter().for_each(|(ticket, _)| self.paths.note_executed(*ticket, was_early, self.now));
         sent[0].1
     }
 }
@@ -188,7 +190,7 @@ fn a_primary_that_is_slow_where_no_backup_sees_it_costs_less_than_a_third() {
         for number in 0..REQUESTS {
             caller.call(1, true, |route| match route.destination {
                 Destination::All => SIGNED,
-                Destination::Primary => delay(number, route.path.patience().unwrap()),
+                Destination::Primary => delay(number, route.path.patience().expect("a small request has a patience")),
             });
         }
         assert!(caller.now < SIGNED * REQUESTS * 4 / 3, "{:?}", caller.now);
