@@ -19,6 +19,10 @@ use synod_kernel::{AnswerKind, Protocol};
 
 mod account;
 
+/// The accounts of early answers hold the usual time of so many requests. The account of sending to the primary alone
+/// holds less, because it is soon repaid.
+const SAVED: i64 = 16;
+const ALONE_SAVED: i64 = 4;
 /// A request with slower answers repays this fraction of its time, so both kinds of early answers together cost a
 /// client about a sixteenth of its time at most.
 const REPAID: u32 = 64;
@@ -114,9 +118,9 @@ impl Paths {
         Self {
             speculates: protocol.speculates() && !needs_signatures,
             is_judged: protocol.survives_lies(),
-            speculative: Account::repaying(REPAID),
-            prepared: Account::repaying(REPAID),
-            alone: Account::repaying(ALONE_DISCOUNT),
+            speculative: Account::new(SAVED, REPAID),
+            prepared: Account::new(SAVED, REPAID),
+            alone: Account::new(ALONE_SAVED, ALONE_DISCOUNT),
             measured: None,
             position: 0,
             last: None,

@@ -8,8 +8,6 @@ use core::time::Duration;
 
 /// The balance counts in so many parts of the usual time. A debt from a slow period then shrinks with that time.
 const PARTS: i64 = 1024;
-/// The account holds the usual time of at most so many requests.
-const SAVED_MAX: i64 = 16;
 /// One request costs the usual time of at most so many.
 const LOSS_MAX: i64 = 4;
 /// Microseconds that a request waits for the shortcut besides twice the usual time: timers are not finer.
@@ -23,13 +21,16 @@ pub(super) struct Account {
     /// The moving average of the microseconds that the usual way took; none until a request has gone that way.
     usual: Option<i64>,
     balance: i64,
+    /// The highest balance, and what a request on the usual way adds.
+    most: i64,
     repaid: i64,
 }
 
 impl Account {
-    /// A full account, to which a request on the usual way repays this fraction of its time.
-    pub(super) fn repaying(fraction: u32) -> Self {
-        Self { usual: None, balance: SAVED_MAX * PARTS, repaid: PARTS / i64::from(fraction) }
+    /// A full account that holds the usual time of so many `requests`. A request on the usual way repays this
+    /// `fraction` of its time.
+    pub(super) fn new(requests: i64, fraction: u32) -> Self {
+        Self { usual: None, balance: requests * PARTS, most: requests * PARTS, repaid: PARTS / i64::from(fraction) }
     }
 
     pub(super) fn is_overdrawn(&self) -> bool {
@@ -57,7 +58,7 @@ impl Account {
     }
 
     fn add(&mut self, gain: i64) {
-        self.balance = (self.balance + gain).min(SAVED_MAX * PARTS);
+        self.balance = (self.balance + gain).min(self.most);
     }
 }
 
