@@ -29,8 +29,8 @@ fn run(setup: &Setup) -> Report {
     report
 }
 
-/// Each mode that has this attack keeps so many percent of its rate, over a run that takes about 20 s in peace. The time
-/// until a slow primary is replaced is part of the loss.
+/// Each mode that has this attack keeps so many percent of its rate, over a run that takes about 20 s in peace. The
+/// time until a slow primary is replaced is part of the loss.
 fn keeps(name: &str, percent: u64) {
     for protocol in MODES {
         let Ok(attack) = Attack::named(name, protocol) else { continue };

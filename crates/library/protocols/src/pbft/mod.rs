@@ -66,8 +66,8 @@
 //! * Reads that are not ordered wait for what was prepared, and not only for f+1 equal answers: see `reads`.
 //!
 //! # What this does not do
-//! No I/O, no clock of its own, no execution, no verification: drivers and the service do. No authenticators (MACs), and
-//! no change of members.
+//! No I/O, no clock of its own, no execution, no verification: drivers and the service do. No authenticators (MACs),
+//! and no change of members.
 
 mod catch_up;
 mod checkpoints;

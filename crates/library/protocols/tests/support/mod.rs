@@ -1,6 +1,6 @@
-//! A cluster in a test: n cores, one queue of messages, no delays. Every message goes through the codec and is verified;
-//! every record is durable at once. Whatever a test does, this is checked: no replica contradicts itself, whatever it
-//! lost in a crash, and no two execute different batches at one sequence number.
+//! A cluster in a test: n cores, one queue of messages, no delays. Every message goes through the codec and is
+//! verified; every record is durable at once. Whatever a test does, this is checked: no replica contradicts itself,
+//! whatever it lost in a crash, and no two execute different batches at one sequence number.
 
 mod actions;
 mod service;

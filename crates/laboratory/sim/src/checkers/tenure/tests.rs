@@ -1,3 +1,5 @@
+//! When the end of a view counts as the deposition of a correct primary.
+
 use super::*;
 
 const TIMING: Timing = Timing {
