@@ -116,9 +116,11 @@ impl Replica {
         if !self.slots.keep(seq) || seq <= self.floor() {
             return out.applied(Rule::IgnoreOutsideWindow);
         }
+        // The answer to a question shows the proposal again, which must not lead to the next question.
+        let is_new = self.slots.at(seq).signed().is_none();
         if self.accept_proposal(&vote, out) {
             let slot = self.slots.at(seq);
-            if !self.batches.contain(digest) && slot.round().is_none() && !slot.has_asked() {
+            if is_new && !self.batches.contain(digest) && slot.round().is_none() && !slot.has_asked() {
                 out.hint(Target::One(from), Hint::Fetch(digest));
             }
             self.advance(seq, out);
