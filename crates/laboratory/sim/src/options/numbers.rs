@@ -15,7 +15,7 @@ const BLOCKS_MAX: u64 = 8;
 const REQUESTS_MAX: u64 = 100_000;
 
 /// Numbers that are missing in traces written before these options existed. They are zero there.
-pub const ADDED_LATER: [&str; 12] = [
+pub const ADDED_LATER: [&str; 13] = [
     "pipeline bytes",
     "reply bytes",
     LYING_CLIENTS,
@@ -28,7 +28,9 @@ pub const ADDED_LATER: [&str; 12] = [
     LOST_LOG,
     OLD_LOG,
     SMALL_DISK,
+    MEASURING,
 ];
+const MEASURING: &str = "measuring clients";
 const LYING_CLIENTS: &str = "lying clients";
 const CHECKPOINTS: &str = "stable checkpoints";
 const CHURN_EVERY: &str = "view churn every";
@@ -213,7 +215,7 @@ impl Load {
             ("outstanding", Size(outstanding), (1, 16), Calmer),
             ("pause at most", Long(pause_max), (0, TIME_MAX), Calmer),
             ("broadcast", Long(broadcast), (0, 1000), Calmer),
-            ("measuring clients", Flag(measures), (0, 1), Calmer),
+            (MEASURING, Flag(measures), (0, 1), Calmer),
             ("widen", Long(widen), (1, TIME_MAX), Different),
             ("deadline", Long(deadline), (1, TIME_MAX), Different),
             ("forgetful", Flag(forgetful), (0, 1), Calmer),
